@@ -5,7 +5,8 @@
 
 C++ gets clang-format and clang-tidy, Python flake8 and, but for its tests, mypy.
 Files that stood before are in exempt.txt: they get no lint pass, wherever they are
-moved. clang-tidy reads generated headers: build //... first.
+moved. clang-tidy reads generated headers: build //... first. --prepared: the plugin
+and compile_commands.json are there too, so that Bazel is free for other work.
 """
 
 import concurrent.futures
@@ -14,7 +15,10 @@ import os
 import pathlib
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterable
+
+import precompiled
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -107,7 +111,45 @@ def complaints(todo: list[Command]) -> str:
     return said
 
 
-def compile_commands() -> dict[str, dict[str, object]]:
+def quickly(todo: list[Command], more: list[str]) -> str:
+    """As `complaints`, with precompiled headers for clang-tidy.
+
+    What they add may clash with the names of a source. So a complaint counts only if
+    it is there without them.
+    """
+    quick = [
+        (folder, words + more if words[0] == "clang-tidy" else words)
+        for folder, words in todo
+    ]
+    said = complaints(quick)
+    return complaints(todo) if said and quick != todo else said
+
+
+def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[str]:
+    """The complaints about each."""
+    tops: dict[str, dict[str, list[str]]] = {name.split("/")[0]: {} for name in names}
+    for name in names:
+        if name in compiled:
+            words = tidy_command(compiled[name])[1]
+            tops[name.split("/")[0]][name] = words[words.index("--") + 1 :]
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool,
+    ):
+        more = {
+            top: pool.submit(
+                precompiled.precompile, flags, pathlib.Path(folder, f"{top}.h"), ROOT
+            )
+            for top, flags in tops.items()
+        }
+
+        def lint(name: str) -> str:
+            return quickly(commands(name, compiled), more[name.split("/")[0]].result())
+
+        return list(pool.map(lint, names))
+
+
+def prepare() -> None:
     subprocess.run(
         [str(ROOT / "bazelw"), "build", "//tools/lint:main_file_only"],
         check=True,
@@ -119,11 +161,16 @@ def compile_commands() -> dict[str, dict[str, object]]:
         check=True,
         stdout=subprocess.DEVNULL,
     )
+
+
+def compile_commands() -> dict[str, dict[str, object]]:
     text = (ROOT / "compile_commands.json").read_text(encoding="utf-8")
     return {entry["file"]: entry for entry in json.loads(text)}
 
 
 def main(words: list[str]) -> int:
+    prepared = "--prepared" in words
+    words = [word for word in words if word != "--prepared"]
     files = tracked(ROOT)
     exempted = exempt((HERE / "exempt.txt").read_text(encoding="utf-8"))
     here = os.environ.get("RAREGISTRY_CALLER_DIR", str(ROOT))
@@ -136,12 +183,12 @@ def main(words: list[str]) -> int:
         f"{name}: no source that is linted" for name in sorted(set(named) - set(new))
     ]
     has_cpp = any(name.endswith(".cc") for name in new)
+    if has_cpp and not prepared:
+        prepare()
     compiled = compile_commands() if has_cpp else {}
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        todo = [commands(name, compiled) for name in new]
-        for name, said in zip(new, pool.map(complaints, todo)):
-            if said:
-                wrong.append(f"{name}: {said}")
+    for name, said in zip(new, lint_all(new, compiled)):
+        if said:
+            wrong.append(f"{name}: {said}")
     print("\n".join(wrong))
     print(f"{len(new)} files linted, {len(wrong)} complaints")
     return 1 if wrong or not new else 0

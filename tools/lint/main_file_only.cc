@@ -30,8 +30,9 @@ class MainFileOnly : public ClangTidyCheck {
   void check(const matchers::MatchFinder::MatchResult& result) override {
     const clang::SourceManager& sources = *result.SourceManager;
     std::vector<clang::Decl*> own;
+    // Without those of a precompiled header, which would all be read for this.
     for (clang::Decl* decl :
-         result.Context->getTranslationUnitDecl()->decls()) {
+         result.Context->getTranslationUnitDecl()->noload_decls()) {
       // A test is a macro of gtest: what counts is where it is used.
       const auto place = sources.getExpansionLoc(decl->getLocation());
       if (sources.isInMainFile(place)) own.push_back(decl);
