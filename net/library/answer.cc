@@ -83,6 +83,9 @@ Answer Common(const NameText& name, const std::string& what, Error error,
   if (error == Error::kNoSpace && detail == "queue") {
     return Problem(code, what + ": too many others wait for it.");
   }
+  if (detail.find(registry::kTooManySessions) != detail.npos) {
+    return Problem(code, what + ": " + detail + ".");
+  }
   if (error == Error::kNoSpace) {
     return Problem(code, what +
                              ": the disk of the server that leads, or the "

@@ -117,7 +117,7 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;  // given up in the meantime
   lane->route.OnOpened();
-  if (!BelongsToCluster(*lane, event.founding, effects)) {
+  if (!BelongsToCluster(lane, event.founding, effects)) {
     trouble_ = TroubleWith(lane->route.address(), WrongAddress::kOtherCluster);
     return DropLink(lane, {}, effects);
   }
@@ -214,7 +214,8 @@ bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
   const auto* id = std::get_if<CallId>(&attempt.asker);
   if (failure == nullptr || id == nullptr) return false;
   const bool told = failure->error == Error::kUnavailable &&
-                    failure->detail.starts_with(kNeedsVersion);
+                    (failure->detail.starts_with(kNeedsVersion) ||
+                     failure->detail.starts_with(kTooManyRequests));
   // Release 1.0 takes a later operation for damaged bytes.
   const bool misread =
       failure->error == Error::kInvalid && failure->detail == "command";
@@ -222,8 +223,8 @@ bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
   const auto call = calls_.find(*id);
   if (call == calls_.end() || call->second.request != response.id) return false;
   const auto* command = std::get_if<Command>(&call->second.body);
-  return command != nullptr &&
-         (told || VersionOf(command->operation) > lane.version);
+  if (command == nullptr) return failure->detail.starts_with(kTooManyRequests);
+  return told || VersionOf(command->operation) > lane.version;
 }
 
 // It is asked again later, and until then nothing waits for it. Else
@@ -278,10 +279,11 @@ void Client::OnEvent(const StartCall& event, ClientEffects* effects) {
   call.deadline =
       event.deadline.value_or(now_ + options_.deadline +
                               PatienceOf(std::get_if<ReadRequest>(&call.body)));
-  // Its account may have got the right since.
+  // Its account may have got the right since, or room for another session.
   SessionState& session = sessions_[call.session];
   if (session.phase == SessionPhase::kNone &&
-      session.refusal.error == Error::kPermissionDenied) {
+      (session.refusal.error == Error::kPermissionDenied ||
+       session.refusal.detail.find(kTooManySessions) != std::string::npos)) {
     session.phase = SessionPhase::kWanted;
   }
   if (Failure refusal = RefusalOf(call); refusal.error != Error::kOk) {
@@ -410,7 +412,7 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
              failure != nullptr && call.maybe_done) {
     // Refused before the log; an earlier attempt may be in it.
     GiveUp(id, error,
-           error == Error::kNoSpace
+           failure->detail == kDiskFull
                ? "the leader's disk is full, or a member's memory"
                : failure->detail,
            effects);

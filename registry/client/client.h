@@ -378,6 +378,7 @@ class Client {
     uint32_t window = 0;
     uint32_t silences = 0;  // links given up for silence since a call's answer
     raft::Version version = raft::kFirstVersion;  // of the link's member
+    bool blank = false;  // its member named no cluster, and this client has one
     bool known = false;     // its member has taken the secret of this link
     bool stale = false;     // ... and does not any more, or never did
     raft::Time once_until;  // no other link because of that before this time
@@ -443,12 +444,14 @@ class Client {
                 ClientEffects* effects);
   // Whether the member is of this client's cluster, which may be another one
   // from now on.
-  bool BelongsToCluster(const LaneState& lane, raft::FoundingId founding,
+  bool BelongsToCluster(LaneState* lane, raft::FoundingId founding,
                         ClientEffects* effects);
+  // The lane's member is of another cluster. Whether all are known to be.
+  bool AllAreForeign(LaneState* lane);
   void CutOffAttempts(LaneState* lane, ClientEffects* effects);
   void NarrowWindow(LaneState* lane) const;
   // Whether the cluster, or this release of its leader, is too old for the
-  // call.
+  // call, or the account has used up its requests for now.
   bool IsTooEarly(const LaneState& lane, const Outstanding& attempt,
                   const ClientResponse& response) const;
   void Park(const LaneState& lane, CallId id, const Failure& failure);
@@ -521,6 +524,9 @@ class Client {
   bool members_asked_ = false;
   raft::FoundingId founding_;  // 0: of no cluster yet
   raft::Time cluster_heard_;   // of that cluster, last
+  // Addresses at which another cluster answered, and since when.
+  std::vector<std::pair<std::string, raft::Time>> foreign_;
+  std::vector<SessionId> sessions_had_;  // the last few that are over
   std::string trouble_;  // the last failure met, for the details of failures
   std::string refusal_;  // a member's last refusal, until a call is answered
 };

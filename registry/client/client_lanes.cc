@@ -44,7 +44,9 @@ void Client::OnRefusal(LaneState* lane, const Failure& failure) {
   if (failure.error == Error::kNotLeader &&
       lane->route.HintUsable(now_, failure.leader_address)) {
     lane->leave = Leave{until, failure.leader_address};
-  } else if (failure.detail == kNotMember || lane->route.OnRefused(now_)) {
+  } else if (failure.detail == kNotMember || lane->blank ||
+             lane->route.OnRefused(now_)) {
+    // A blank member may found another cluster, which only a new hello tells.
     lane->leave = Leave{until, {}};
   }
 }

@@ -23,27 +23,33 @@ constexpr raft::Duration kMembersAgain = raft::Millis(300'000);
 // The founding id tells the two apart. Such an answer may also come from an
 // address that leads to the wrong machine, so the client leaves its own cluster
 // only after a lease without an answer of it, when its sessions are over in any
-// case; and never for an address that a member has named: on another machine it
-// may be that of another cluster.
-bool Client::BelongsToCluster(const LaneState& lane, raft::FoundingId founding,
+// case, or when another cluster answers at every address that it knows. It
+// never goes on at an address that a member has named: on another machine that
+// may be the address of another cluster.
+bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
                               ClientEffects* effects) {
-  if (lane.route.learned() && founding != founding_) return false;
-  if (founding == raft::FoundingId()) return true;
-  if (founding == founding_ || founding_ == raft::FoundingId()) {
+  constexpr raft::FoundingId kNone;
+  lane->blank = founding == kNone && founding_ != kNone;
+  const bool foreign =
+      founding != kNone && founding_ != kNone && founding != founding_;
+  const bool replaced = foreign && AllAreForeign(lane);
+  if (lane->route.learned() && founding != founding_) return false;
+  if (founding == kNone) return true;
+  if (!foreign) {
     founding_ = founding;
     cluster_heard_ = now_;
     return true;
   }
   const raft::Duration stays = Leased() ? options_.session_ttl : kClusterStays;
-  if (now_ - cluster_heard_ < stays ||
-      std::ranges::find(options_.endpoints, lane.route.address()) ==
+  if ((!replaced && now_ - cluster_heard_ < stays) ||
+      std::ranges::find(options_.endpoints, lane->route.address()) ==
           options_.endpoints.end()) {
     return false;
   }
   founding_ = founding;
   cluster_heard_ = now_;
   for (LaneState& other : lanes_) {
-    if (&other != &lane && other.route.link() != LinkId()) {
+    if (&other != lane && other.route.link() != LinkId()) {
       DropLink(&other, {}, effects);
     }
   }
@@ -52,6 +58,23 @@ bool Client::BelongsToCluster(const LaneState& lane, raft::FoundingId founding,
   }
   effects->push_back(ClusterReplaced{});
   return true;
+}
+
+// A new cluster waits for one back-off before it gives out names
+// (ReplicaOptions::founding_wait), so the other addresses are tried at once.
+bool Client::AllAreForeign(LaneState* lane) {
+  std::erase_if(foreign_, [this](const auto& one) {
+    return one.second <= cluster_heard_;
+  });
+  const auto is_foreign = [this](const std::string& address) {
+    return std::ranges::any_of(
+        foreign_, [&](const auto& one) { return one.first == address; });
+  };
+  if (!is_foreign(lane->route.address())) {
+    foreign_.emplace_back(lane->route.address(), now_);
+    lane->route.OnAnswered();
+  }
+  return std::ranges::all_of(lane->route.addresses(), is_foreign);
 }
 
 raft::Time Client::MembersDue() const {

@@ -92,5 +92,29 @@ TEST(ClientMembersTest, AClusterThatWasFoundedAnewHasNoneOfItsSessions) {
   EXPECT_EQ(hand.client.session(), SessionId());
 }
 
+TEST(ClientMembersTest, GivesUpAtOnceWhenEveryMemberWasReplaced) {
+  ClientOptions options = OfOneMember();
+  options.reopen = true;
+  Hand hand(options);
+  LearnMembers(&hand);
+  const auto meet_other_at = [&hand](const std::string& address) {
+    const size_t dials = hand.dials.size();
+    while (hand.dials.size() == dials) hand.TickTo(hand.client.NextDeadline());
+    ASSERT_EQ(hand.dials.back().address, address);
+    EXPECT_TRUE(hand.lost.empty());
+    hand.Step(LinkOpened{.link = hand.link, .founding = kOther});
+  };
+  hand.Cut();
+  meet_other_at("b:2");
+  meet_other_at("a:1");
+  EXPECT_THAT(hand.lost, Contains(SessionId(7)));
+  EXPECT_LT(hand.now, Time(1'600'000));
+  // What was held in session 7 must not look alive again.
+  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
+  EXPECT_EQ(hand.client.session(), SessionId());
+  hand.Answer(hand.last(), CommandReply{.session = SessionId(8)});
+  EXPECT_EQ(hand.client.session(), SessionId(8));
+}
+
 }  // namespace
 }  // namespace raregistry::registry::client_test

@@ -29,6 +29,12 @@ void ClientRoute::Learn(const std::vector<std::string>& addresses) {
   }
 }
 
+std::vector<std::string> ClientRoute::addresses() const {
+  std::vector<std::string> all = options_.endpoints;
+  all.insert(all.end(), learned_.begin(), learned_.end());
+  return all;
+}
+
 void ClientRoute::Prefer(const std::string& address) {
   if (address_.empty()) hint_ = address;
 }

@@ -71,6 +71,8 @@ class ClientRoute {
   // Members that were not named as endpoints. They are tried when all endpoints
   // have failed.
   void Learn(const std::vector<std::string>& addresses);
+  // The endpoints, and those.
+  std::vector<std::string> addresses() const;
   // Whether the link, or the last one, leads to one of those.
   bool learned() const { return from_learned_; }
   // Dials this member first, if nobody else was tried yet.

@@ -112,6 +112,13 @@ void Client::OnOpenResponse(const OpenAttempt& attempt,
   const auto* reply = std::get_if<CommandReply>(&response.body);
   if (reply != nullptr && reply->error == Error::kOk &&
       reply->session != SessionId()) {
+    // A cluster that was formatted anew gives out the same numbers again:
+    //   A holds x in session 7; the new cluster gives x to B, and session 7 to
+    //   A A sees that the lease of session 7 runs, and believes in x
+    // That session is left to its lease.
+    if (std::ranges::count(sessions_had_, reply->session) > 0) {
+      return LeaveSession(&session, {}, /*open_another=*/true, effects);
+    }
     session.phase = SessionPhase::kOpen;
     session.id = reply->session;
     // Not from the attempt that was answered: an earlier one may have opened
@@ -193,6 +200,11 @@ void Client::OnSessionEnded(SessionId id, ClientEffects* effects) {
 // never sent goes to the next session, if there is one.
 void Client::LeaveSession(SessionState* session, Failure refusal,
                           bool open_another, ClientEffects* effects) {
+  constexpr size_t kSessionsRemembered = 64;
+  if (session->id != SessionId()) sessions_had_.push_back(session->id);
+  if (sessions_had_.size() > kSessionsRemembered) {
+    sessions_had_.erase(sessions_had_.begin());
+  }
   SessionState next{.nonce = std::move(session->nonce),
                     .grace = session->grace,
                     .reopen = session->reopen,

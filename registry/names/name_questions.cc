@@ -110,10 +110,10 @@ Names::Barrier Names::BarrierOf(const Key& key, bool released_only) const {
   if (same_key == by_key_.end()) return barrier;
   for (const HeldId held : same_key->second) {
     const Name& name = names_.at(held);
-    if (name.released) {
+    if (name.released()) {
       barrier.emplace_back(held, UINT64_MAX);  // until it is gone
-    } else if (!released_only && name.answered < name.wishes) {
-      barrier.emplace_back(held, name.wishes);
+    } else if (!released_only && name.wishes.answered < name.wishes.last) {
+      barrier.emplace_back(held, name.wishes.last);
     }
   }
   return barrier;
@@ -135,10 +135,12 @@ bool Names::Passed(const Barrier& barrier) const {
 }
 
 std::string Names::WhyNotPassed(const Barrier& barrier) const {
-  const bool at_work = std::ranges::any_of(barrier, [this](const auto& one) {
-    const auto found = names_.find(one.first);
-    return found != names_.end() && found->second.busy && !IsAnswered(one);
-  });
+  const bool at_work =
+      std::ranges::any_of(barrier, [this](const Barrier::value_type& one) {
+        const auto found = names_.find(one.first);
+        return found != names_.end() &&
+               found->second.program_is<Name::Finishing>() && !IsAnswered(one);
+      });
   return std::string(at_work ? kNameIsAtWork : kNameIsBusy);
 }
 
@@ -149,8 +151,8 @@ bool Names::IsAnswered(const std::pair<HeldId, uint64_t>& wish) const {
   const auto found = names_.find(wish.first);
   if (found == names_.end()) return true;
   const Name& name = found->second;
-  return name.answered >= wish.second ||
-         (name.behind.has_value() && !name.released);
+  return name.wishes.answered >= wish.second ||
+         (name.cluster_is<Name::Queued>() && !name.released());
 }
 
 const Names::Key& Names::KeyAwaited(const Barrier& barrier) const {
@@ -169,7 +171,7 @@ void Names::PumpWaiting(const Key& key, NameEffects* effects) {
     if (const auto* held = std::get_if<HeldId>(&waiter)) {
       const auto name = names_.find(*held);
       if (name == names_.end()) continue;
-      if (!Passed(name->second.before)) {
+      if (!Passed(name->second.delays.before)) {
         waiting_[key].push_back(waiter);
       } else {
         Pump(*held, effects);

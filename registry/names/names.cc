@@ -7,41 +7,6 @@
 #include "raft/base/check.h"
 
 namespace raregistry::registry {
-namespace {
-
-// After a refusal that another attempt may not meet: a full disk, say.
-constexpr raft::Duration kPause = raft::Millis(500);
-
-std::string DetailOf(const CallResult& result) {
-  if (const auto* failure = std::get_if<Failure>(&result)) {
-    return failure->detail;
-  }
-  const auto* reply = std::get_if<CommandReply>(&result);
-  return reply != nullptr ? reply->detail : std::string();
-}
-
-// Not now; nobody can say that it will never work.
-bool MayWorkLater(const CallResult& result) {
-  const Error error = ErrorOf(result);
-  return error == Error::kUnavailable ||
-         (error == Error::kNoSpace && DetailOf(result) == kDiskFull);
-}
-
-NameLost LossOf(HeldId held, RegistryKind kind, const CallResult& result) {
-  NameLost lost{
-      .held = held, .error = ErrorOf(result), .detail = DetailOf(result)};
-  if (lost.error == Error::kAlreadyRegistered &&
-      kind == RegistryKind::kDuplicate) {
-    // Only a unique registry says so: one that has taken the place of another.
-    lost.error = Error::kKindMismatch;
-    lost.detail = std::string(ToString(RegistryKind::kUnique));
-  } else if (const auto* reply = std::get_if<CommandReply>(&result)) {
-    lost.holder = reply->current;
-  }
-  return lost;
-}
-
-}  // namespace
 
 void Names::Step(const NameEvent& event, NameEffects* effects) {
   std::visit([&](const auto& e) { OnEvent(e, effects); }, event);
@@ -71,8 +36,8 @@ size_t Names::entries() const {
 bool Names::MayHoldAnything() const {
   return std::ranges::any_of(names_, [](const auto& entry) {
     const Name& name = entry.second;
-    return name.session != SessionId() || name.maybe || name.other ||
-           name.aim == Aim::kRegister;
+    return !name.cluster_is<Name::Free>() || name.processes.other ||
+           (name.open.has_value() && name.open->registers());
   });
 }
 
@@ -85,22 +50,9 @@ void Names::OnEvent(const raft::Tick& event, NameEffects* effects) {
     name_times_.erase(name_times_.begin());
     const auto found = names_.find(held);
     if (found == names_.end()) continue;
-    Name& name = found->second;
-    if (!name.told && !name.released && name.deadline <= now_) {
-      const bool waited = !Passed(name.before);
-      const bool done = name.session != SessionId() || name.maybe;
-      NameLost lost{
-          .held = held,
-          .error = done ? Error::kOutcomeUnknown : Error::kUnavailable,
-          .detail = waited ? WhyNotPassed(name.before) : "",
-          .open = name.aim == Aim::kRegister ? name.call : CallId()};
-      if (name.behind.has_value()) {
-        lost.error = Error::kAlreadyRegistered;
-        lost.holder = name.behind;
-      } else if (name.refused_by != SessionId()) {
-        lost = suspects_.at(name.refused_by).refused.at(held);
-      }
-      Lose(held, &name, std::move(lost), effects);
+    const auto* asked = std::get_if<Name::Asked>(&found->second.program);
+    if (asked != nullptr && asked->deadline <= now_) {
+      OnDeadline(held, &found->second, effects);
     }
     Pump(held, effects);
   }
@@ -115,28 +67,47 @@ void Names::OnEvent(const raft::Tick& event, NameEffects* effects) {
   }
 }
 
+void Names::OnDeadline(HeldId held, Name* name, NameEffects* effects) {
+  const Name::Delays& delays = name->delays;
+  NameLost lost{.held = held};
+  if (!name->cluster_is<Name::Free>()) lost.error = Error::kOutcomeUnknown;
+  if (!Passed(delays.before)) lost.detail = WhyNotPassed(delays.before);
+  if (name->open.has_value() && name->open->registers()) {
+    lost.open = name->open->call;
+  }
+  if (const auto* queued = std::get_if<Name::Queued>(&name->cluster)) {
+    lost.error = Error::kAlreadyRegistered;
+    lost.holder = queued->behind;
+  } else if (delays.suspect != SessionId()) {
+    lost = suspects_.at(delays.suspect).refused.at(held);
+  }
+  Lose(held, name, std::move(lost), effects);
+}
+
 // Whatever the session that was open had registered is gone.
+void Names::OnSessionOver(HeldId held, Name* name, NameEffects* effects) {
+  // Under another token it would lend that to what the program began under the
+  // old one.
+  if (name->use.lock && name->program_is<Name::Told>()) {
+    Lose(held, name, {.held = held, .error = Error::kSessionExpired}, effects);
+  }
+  StopWaiting(name);
+  if (name->open.has_value()) {
+    name->open->stale = SessionOf(*name).id != SessionId();
+  }
+  unbelieved_.erase(held);
+  name->cluster = Name::Free{};
+  name->processes.other = false;
+  name->wishes.answered = 0;
+}
+
 void Names::OnEvent(const SessionSeen& event, NameEffects* effects) {
   std::vector<HeldId> gone;
   Session& session = sessions_[event.of_locks ? 1 : 0];
   if (event.session != session.id) {
     for (auto& [held, name] : names_) {
-      if (OfLocks(name) != event.of_locks) continue;
-      // Under another token it would lend that to what the program began under
-      // the old one.
-      if (name.lock && name.told && !name.released) {
-        Lose(held, &name, {.held = held, .error = Error::kSessionExpired},
-             effects);
-      }
-      StopWaiting(&name);
-      name.stale = session.id != SessionId();
-      name.behind.reset();
-      unbelieved_.erase(held);
-      name.session = SessionId();
-      name.maybe = false;
-      name.other = false;
-      name.missing = false;
-      name.answered = 0;
+      if (name.of_locks() != event.of_locks) continue;
+      OnSessionOver(held, &name, effects);
       gone.push_back(held);
     }
   }
@@ -144,7 +115,7 @@ void Names::OnEvent(const SessionSeen& event, NameEffects* effects) {
       event.session == session.id && event.valid_until > session.valid_until;
   if (event.has_host && !session.has_host && event.session == session.id) {
     for (const auto& [held, name] : names_) {
-      if (name.serves) gone.push_back(held);
+      if (name.use.serves) gone.push_back(held);
     }
   }
   session = {event.session, event.valid_until, event.has_host};
@@ -164,14 +135,15 @@ void Names::LookAtNext(NameEffects* effects) {
   if (next == names_.end()) next = names_.begin();
   last_look_ = next->first;
   Name& name = next->second;
-  if (!name.told || name.released || name.aim != Aim::kNothing ||
-      name.session == SessionId()) {
+  if (!name.program_is<Name::Told>() || !name.cluster_is<Name::Registered>() ||
+      name.open.has_value()) {
     return;
   }
   Start(next->first, &name, Aim::kLook,
         ReadOperation(Keys{
             .registry = name.key.first,
-            .process = Pid{name.session, ProcessOf(next->first, name.second)}}),
+            .process = Pid{SessionOf(name).id,
+                           ProcessOf(next->first, name.processes.second)}}),
         effects);
 }
 
@@ -185,19 +157,17 @@ void Names::OnEvent(const HoldName& event, NameEffects* effects) {
   const Key key(event.registry, event.key);
   Name name{.key = key,
             .kind = event.kind,
+            .use = {event.lock, event.waits, event.serves},
             .value = event.value,
-            .deadline = event.deadline,
-            .lock = event.lock,
-            .waits = event.waits,
-            .serves = event.serves};
+            .program = Name::Asked{event.deadline}};
   // Of a unique name, what this client gives back must be free before:
   //   Held a = Hold("x"); a = {}; Held b = Hold("x");
   //   EndProcess(a) and Register(b) are in flight; a member is asked for b
   //   first, and b is refused by its own predecessor
   if (event.kind == RegistryKind::kUnique) {
-    name.before = BarrierOf(key, /*released_only=*/true);
+    name.delays.before = BarrierOf(key, /*released_only=*/true);
   }
-  const bool waits = !name.before.empty();
+  const bool waits = !name.delays.before.empty();
   CHECK(names_.emplace(event.held, std::move(name)).second);
   by_key_[key].insert(event.held);
   name_times_.emplace(event.deadline, event.held);
@@ -210,10 +180,10 @@ void Names::OnEvent(const HoldName& event, NameEffects* effects) {
 
 void Names::OnEvent(const UpdateName& event, NameEffects* effects) {
   const auto found = names_.find(event.held);
-  if (found == names_.end() || found->second.released) return;
+  if (found == names_.end() || found->second.released()) return;
   Name& name = found->second;
   name.value = event.value;
-  name.value_wish = ++name.wishes;
+  name.wishes.of_value = ++name.wishes.last;
   Pump(event.held, effects);
 }
 
@@ -221,21 +191,17 @@ void Names::OnEvent(const ReleaseName& event, NameEffects* effects) {
   const auto found = names_.find(event.held);
   if (found == names_.end()) return;
   Name& name = found->second;
-  const bool was_busy = std::exchange(name.busy, event.later);
-  if (name.released && !was_busy) return;
-  if (!std::exchange(name.released, true)) {
-    StopWaiting(&name);
-    ++name.wishes;
-    unbelieved_.erase(event.held);
-  }
+  if (!name.released()) Leave(event.held, &name);
+  name.program = Name::Leaving{};
+  if (event.later) name.program = Name::Finishing{};
   Pump(event.held, effects);
 }
 
 void Names::OnEvent(const GiveUpWaiting& event, NameEffects* effects) {
   std::vector<HeldId> over;
   for (const auto& [held, name] : names_) {
-    if (!OfLocks(name) || name.told || name.released) continue;
-    if (event.all || (name.serves && !name.waits)) over.push_back(held);
+    if (!name.of_locks() || !name.program_is<Name::Asked>()) continue;
+    if (event.all || (name.use.serves && !name.use.waits)) over.push_back(held);
   }
   for (const HeldId held : over) {
     Lose(held, &names_.at(held), {.held = held, .detail = event.why}, effects);
@@ -246,62 +212,61 @@ void Names::OnEvent(const GiveUpWaiting& event, NameEffects* effects) {
 // ------------------------------------------------------ the life of a name
 
 bool Names::MayBeRegistered(const Name& name) const {
-  return now_ >= name.not_before && Passed(name.before) &&
-         name.refused_by == SessionId() &&
-         (!name.serves || SessionOf(name).has_host);
+  return now_ >= name.delays.until && Passed(name.delays.before) &&
+         name.delays.suspect == SessionId() &&
+         (!name.use.serves || SessionOf(name).has_host);
 }
 
-// Starts the command that the name needs next, if none is open.
+// Starts the request that the name needs next, if none is open: the table of
+// name.h.
 void Names::Pump(HeldId held, NameEffects* effects) {
   const auto found = names_.find(held);
-  if (found == names_.end() || found->second.aim != Aim::kNothing) return;
+  if (found == names_.end() || found->second.open.has_value()) return;
   Name& name = found->second;
-  const bool registered = name.session != SessionId() || name.maybe;
-  if (name.released && !registered && !name.other) {
+  const uint64_t process = ProcessOf(held, name.processes.second);
+  if (name.processes.other) {
+    return Start(held, &name, Aim::kEndOther,
+                 EndProcess{ProcessOf(held, !name.processes.second)}, effects);
+  }
+  if (name.released() && name.cluster_is<Name::Free>()) {
     const Key key = name.key;
     Forget(held);
-    PumpWaiting(key, effects);
-    return;
+    return PumpWaiting(key, effects);
   }
-  const auto& [registry, key] = name.key;
-  if (name.other) {
-    Start(held, &name, Aim::kEndOther,
-          EndProcess{ProcessOf(held, !name.second)}, effects);
-    return;
-  }
-  if (name.released) {
-    if (name.busy) return;
-    Start(held, &name, Aim::kRelease, EndProcess{ProcessOf(held, name.second)},
-          effects);
-    return;
+  if (name.program_is<Name::Finishing>()) return;
+  if (name.released()) {
+    return Start(held, &name, Aim::kRelease, EndProcess{process}, effects);
   }
   if (!MayBeRegistered(name)) return;
-  if (name.missing) {
+  if (name.cluster_is<Name::Queued>()) return AskForGrant(held, &name, effects);
+  const auto* registered = std::get_if<Name::Registered>(&name.cluster);
+  if (registered == nullptr) return StartRegistration(held, &name, effects);
+  if (registered->missing) {
     // Its answer tells a name that was taken away from a session that is over.
     Start(held, &name, Aim::kAskAgain,
-          Operation(Unregister{.registry = registry,
-                               .key = key,
-                               .process = ProcessOf(held, name.second)}),
+          Operation(Unregister{.registry = name.key.first,
+                               .key = name.key.second,
+                               .process = process}),
           effects);
-    return;
+  } else if (name.wishes.written < name.wishes.of_value) {
+    StartUpdate(held, &name, effects);
   }
-  if (name.behind.has_value()) return AskForTurn(held, &name, effects);
-  if (name.session == SessionId()) {
-    return StartRegistration(held, &name, effects);
-  }
-  if (name.written < name.value_wish) {
-    if (name.kind == RegistryKind::kUnique) {
-      Start(held, &name, Aim::kUpdate,
-            UpdateValue{.registry = registry,
-                        .key = key,
-                        .change = SetValue{name.value},
-                        .process = ProcessOf(held, name.second)},
-            effects);
-    } else {
-      Start(held, &name, Aim::kUpdate,
-            Register{registry, key, name.value, ProcessOf(held, !name.second)},
-            effects);
-    }
+}
+
+void Names::StartUpdate(HeldId held, Name* name, NameEffects* effects) {
+  const auto& [registry, key] = name->key;
+  const bool second = name->processes.second;
+  if (name->kind == RegistryKind::kUnique) {
+    Start(held, name, Aim::kUpdate,
+          UpdateValue{.registry = registry,
+                      .key = key,
+                      .change = SetValue{name->value},
+                      .process = ProcessOf(held, second)},
+          effects);
+  } else {
+    Start(held, name, Aim::kUpdate,
+          Register{registry, key, name->value, ProcessOf(held, !second)},
+          effects);
   }
 }
 
@@ -314,13 +279,11 @@ void Names::StartRegistration(HeldId held, Name* name, NameEffects* effects) {
     return Start(held, name, Aim::kCreate, CreateRegistry{registry, name->kind},
                  effects);
   }
-  const uint64_t process = ProcessOf(held, name->second);
-  // A member refuses to queue for a name in a duplicate registry, and registers
-  // anything in either kind.
-  name->kind_seen = name->waits && (!name->told || name->serves);
-  if (name->kind_seen) {
-    Start(held, name, Aim::kRegister,
-          Claim{registry, key, name->value, process}, effects);
+  const uint64_t process = ProcessOf(held, name->processes.second);
+  if (name->use.waits &&
+      (name->program_is<Name::Asked>() || name->use.serves)) {
+    Start(held, name, Aim::kClaim, Claim{registry, key, name->value, process},
+          effects);
   } else {
     Start(held, name, Aim::kRegister,
           Register{registry, key, name->value, process}, effects);
@@ -332,142 +295,10 @@ void Names::StartRegistration(HeldId held, Name* name, NameEffects* effects) {
 //   the bytes of the first one reach the leader: registered for nobody
 void Names::Start(HeldId held, Name* name, Aim aim, CallBody body,
                   NameEffects* effects) {
-  name->aim = aim;
-  name->call = CallId(++last_call_);
-  name->call_session = SessionOf(*name).id;
-  name->call_wishes = name->wishes;
-  name->stale = false;
-  calls_.emplace(name->call, held);
-  effects->push_back(
-      StartCall{name->call, std::move(body), raft::Time::Never()});
-}
-
-void Names::OnEvent(const CallAnswered& event, NameEffects* effects) {
-  const auto found = calls_.find(event.call);
-  CHECK(found != calls_.end());
-  const auto asker = found->second;
-  calls_.erase(found);
-  if (const auto* id = std::get_if<QuestionId>(&asker)) {
-    if (questions_.at(*id).asks_kind) return OnKind(*id, event.result, effects);
-    return Answer(*id, event.result, effects);
-  }
-  if (std::holds_alternative<KindsAsked>(asker)) {
-    return OnKinds(event.result, effects);
-  }
-  if (const auto* asked = std::get_if<SuspectAsked>(&asker)) {
-    return OnSuspect(*asked, event.result, effects);
-  }
-  if (std::holds_alternative<std::monostate>(asker)) return;
-  const HeldId held = std::get<HeldId>(asker);
-  Name& name = names_.at(held);
-  const Key key = name.key;
-  const Aim aim = std::exchange(name.aim, Aim::kNothing);
-  name.call = CallId();
-  OnAnswer(held, &name, aim, event.result, effects);
-  Pump(held, effects);
-  PumpWaiting(key, effects);
-}
-
-void Names::OnAnswer(HeldId held, Name* name, Aim aim, const CallResult& result,
-                     NameEffects* effects) {
-  const Error error = ErrorOf(result);
-  const auto* reply = std::get_if<CommandReply>(&result);
-  if (aim == Aim::kEndOther || aim == Aim::kRelease) {
-    // Whatever the answer is: EndProcess is never refused, and "unknown" or
-    // "expired" are told of a session that has ended with all that it held.
-    (aim == Aim::kEndOther ? name->other : name->maybe) = false;
-    if (aim == Aim::kRelease) name->session = SessionId();
-    return;
-  }
-  if (aim == Aim::kTurn) return OnTurn(held, name, result, effects);
-  if (aim == Aim::kLook) {
-    const auto* found = std::get_if<ReadReply>(&result);
-    // Nobody has it, or it has gone with its registry.
-    name->missing =
-        found != nullptr && found->keys.empty() &&
-        (found->error == Error::kOk || found->error == Error::kNotFound) &&
-        name->session != SessionId();
-    return;
-  }
-  if (aim == Aim::kAskAgain) {
-    name->missing = false;
-    // Asked in a session that is over, or in the one after it.
-    if (std::exchange(name->session, SessionId()) == SessionId()) return;
-    if (error != Error::kNotFound && error != Error::kNotOwner) return;
-  }
-  // It was dropped since this client created it, or saw it, and with it went
-  // what this client had there: nobody can drop a registry before the names in
-  // it were taken away.
-  if (error == Error::kNotFound && reply != nullptr &&
-      reply->detail == "registry") {
-    standing_.erase(name->key.first);
-    if (aim == Aim::kRegister) return;
-  }
-  if (error == Error::kOk && reply != nullptr) {
-    if (aim == Aim::kCreate) {
-      standing_.insert_or_assign(name->key.first, Standing{name->kind, now_});
-    } else {
-      OnRegistered(held, name, aim, *reply, effects);
-    }
-    return;
-  }
-  if (error == Error::kOutcomeUnknown && aim != Aim::kCreate) {
-    const bool twice =
-        aim == Aim::kUpdate && name->kind == RegistryKind::kDuplicate;
-    (twice ? name->other : name->maybe) = true;
-  }
-  // The session has ended, or an update came to the next one, where the name is
-  // not registered yet: Pump does it.
-  if (error == Error::kSessionExpired) return;
-  if (aim == Aim::kUpdate && name->session == SessionId()) return;
-  if (error == Error::kOutcomeUnknown &&
-      name->call_session != SessionOf(*name).id) {
-    return;
-  }
-  const NameLost lost = LossOf(held, name->kind, result);
-  if (!name->released && Doubts(held, name, lost, effects)) return;
-  name->answered = name->call_wishes;
-  if (error == Error::kOutcomeUnknown || (MayWorkLater(result) && name->told)) {
-    name->not_before = now_ + kPause;
-    name_times_.emplace(name->not_before, held);
-    return;
-  }
-  if (name->released) return;
-  Lose(held, name, lost, effects);
-}
-
-void Names::OnRegistered(HeldId held, Name* name, Aim aim,
-                         const CommandReply& reply, NameEffects* effects) {
-  CHECK(reply.current.has_value());
-  if (name->waits && !IsOwn(held, *name, *reply.current)) {
-    if (name->stale) return;
-    name->behind = reply.current;
-    name->known = reply.revision;
-    if (!name->released) {
-      effects->push_back(NameQueued{held, *reply.current});
-      AskForLife(*name, *reply.current, effects);
-    }
-    // A place that it may have had before keeps the value of that time:
-    //   B waits with 1, and changes it to 2; the member has forgotten what
-    //   happened; B claims the name again, with 2; its turn comes, with 1
-    if (!std::exchange(name->maybe, true)) name->written = name->call_wishes;
-    name->answered = name->call_wishes;
-    return;
-  }
-  // Registered in a session that is over.
-  if (reply.current->pid.session != SessionOf(*name).id) return;
-  if (aim == Aim::kUpdate && name->kind == RegistryKind::kDuplicate) {
-    name->second = !name->second;
-    name->other = true;
-  }
-  name->maybe = false;
-  name->session = SessionOf(*name).id;
-  // A place in the queue has the value that it was taken with.
-  if (aim != Aim::kTurn) name->written = name->call_wishes;
-  name->answered = name->written;
-  const bool is_new = name->token != reply.current->revision;
-  name->token = reply.current->revision;
-  if (is_new && !name->released) TellIfBelieved(held, name, effects);
+  const CallId call(++last_call_);
+  name->open = {aim, call, SessionOf(*name).id, name->wishes.last};
+  calls_.emplace(call, held);
+  effects->push_back(StartCall{call, std::move(body), raft::Time::Never()});
 }
 
 // Not before the lease is known to run:
@@ -476,31 +307,45 @@ void Names::OnRegistered(HeldId held, Name* name, Aim aim,
 // The next keep-alive that is answered makes it true, or tells that it is not.
 // Nor before the kind of the registry is known (names_kinds.cc).
 void Names::TellIfBelieved(HeldId held, Name* name, NameEffects* effects) {
-  if (!name->kind_seen) AskForKinds(OfLocks(*name), effects);
-  if (!name->kind_seen || SessionOf(*name).valid_until <= now_) {
+  const auto& registered = std::get<Name::Registered>(name->cluster);
+  if (!registered.kind_seen) AskForKinds(name->of_locks(), effects);
+  if (!registered.kind_seen || SessionOf(*name).valid_until <= now_) {
     unbelieved_.insert(held);
     return;
   }
-  name_times_.erase({name->deadline, held});
-  name->told = true;
-  effects->push_back(NameHeld{held, name->session, name->token});
+  if (const auto* asked = std::get_if<Name::Asked>(&name->program)) {
+    name_times_.erase({asked->deadline, held});
+  }
+  name->program = Name::Told{};
+  effects->push_back(NameHeld{held, SessionOf(*name).id, registered.token});
 }
 
 void Names::Lose(HeldId held, Name* name, NameLost lost, NameEffects* effects) {
-  CHECK(!name->released);
-  lost.was_held = name->told;
-  StopWaiting(name);
-  name->released = true;
-  ++name->wishes;
-  unbelieved_.erase(held);
+  lost.was_held = name->program_is<Name::Told>();
+  Leave(held, name);
   effects->push_back(std::move(lost));
+}
+
+void Names::Leave(HeldId held, Name* name) {
+  CHECK(!name->released());
+  if (const auto* asked = std::get_if<Name::Asked>(&name->program)) {
+    name_times_.erase({asked->deadline, held});
+  }
+  name->program = Name::Leaving{};
+  StopWaiting(name);
+  ++name->wishes.last;
+  unbelieved_.erase(held);
+}
+
+void Names::Pause(HeldId held, Name* name, raft::Duration length) {
+  name->delays.until = now_ + length;
+  name_times_.emplace(name->delays.until, held);
 }
 
 void Names::Forget(HeldId held) {
   const auto found = names_.find(held);
   const Name& name = found->second;
-  name_times_.erase({name.deadline, held});
-  name_times_.erase({name.not_before, held});
+  name_times_.erase({name.delays.until, held});
   unbelieved_.erase(held);
   const auto same_key = by_key_.find(name.key);
   same_key->second.erase(held);

@@ -31,197 +31,18 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "raft/base/fields.h"
 #include "raft/base/types.h"
-#include "raft/io/raft_io.h"
-#include "registry/client/client.h"
-#include "registry/protocol/command.h"
+#include "registry/names/name.h"
+#include "registry/names/names_io.h"
 
 namespace raregistry::registry {
-
-// A holder; also the number of its process, so it is never used again within
-// one client's life. From 1, below kSecondProcess.
-using HeldId = raft::StrongNumber<struct HeldIdTag>;
-// Names a question; chosen by the caller, unique among those not answered.
-using QuestionId = raft::StrongNumber<struct QuestionIdTag>;
-
-// A registration in a duplicate registry cannot change its value. An update
-// registers anew, under the other process number of the holder, and then ends
-// the old one. Readers that use this package see only the newer one
-// (WithoutReplaced), so that for them it is one step.
-inline constexpr uint64_t kSecondProcess = uint64_t{1} << 40;
-std::vector<Registration> WithoutReplaced(std::vector<Registration> found);
-
-// ---------------------------------------------------------------- events
-
-// One of the two sessions and its lease; sent when they change. Session 0: none
-// is open. Names that are there to be found go when the connection of their
-// program is closed, and locks do not, so locks have a session of their own.
-struct SessionSeen {
-  static constexpr std::string_view kName = "SessionSeen";
-  SessionId session;
-  raft::Time valid_until;
-  bool of_locks = false;
-  bool has_host = false;  // the cluster knows its address
-  bool operator==(const SessionSeen&) const = default;
-  RAREGISTRY_FIELDS(session, valid_until, of_locks, has_host)
-};
-// The answer to a StartCall of this machine.
-struct CallAnswered {
-  static constexpr std::string_view kName = "CallAnswered";
-  CallId call;
-  CallResult result;
-  bool operator==(const CallAnswered&) const = default;
-  RAREGISTRY_FIELDS(call, result)
-};
-// Answered by NameHeld or NameLost, at `deadline` at the latest.
-struct HoldName {
-  static constexpr std::string_view kName = "HoldName";
-  HeldId held;
-  std::string registry;
-  RegistryKind kind = RegistryKind::kUnique;
-  std::string key;
-  Value value;
-  raft::Time deadline;
-  // Of a unique registry. `waits`: until the deadline if somebody else has it,
-  // the first time.
-  bool lock = false;
-  bool waits = false;
-  // A server takes messages under this name. It goes with the session of the
-  // locks, but is registered again, or waits again, in the next one. Of
-  // registries of both kinds.
-  bool serves = false;
-  bool operator==(const HoldName&) const = default;
-  RAREGISTRY_FIELDS(held, registry, kind, key, value, deadline, lock, waits,
-                    serves)
-};
-// Ignored for a name that is lost, as is ReleaseName.
-struct UpdateName {
-  static constexpr std::string_view kName = "UpdateName";
-  HeldId held;
-  Value value;
-  bool operator==(const UpdateName&) const = default;
-  RAREGISTRY_FIELDS(held, value)
-};
-// No effect about this name follows. `later`: the name stays registered until
-// another ReleaseName, because its server has a running call; what this client
-// wants to do with the name waits for that.
-struct ReleaseName {
-  static constexpr std::string_view kName = "ReleaseName";
-  HeldId held;
-  bool later = false;
-  bool operator==(const ReleaseName&) const = default;
-  RAREGISTRY_FIELDS(held, later)
-};
-// About one key of a registry of this kind, or, without a key, about all of
-// them; answered by QuestionAnswered.
-struct AskAboutName {
-  static constexpr std::string_view kName = "AskAboutName";
-  QuestionId question;
-  std::string registry;
-  RegistryKind kind = RegistryKind::kUnique;
-  std::string key;
-  CallBody body;
-  raft::Time deadline;
-  bool operator==(const AskAboutName&) const = default;
-  RAREGISTRY_FIELDS(question, registry, kind, key, body, deadline)
-};
-// Loses the names that have waited for their turn so far. `all`: of locks and
-// servers; else only of servers whose callers wait.
-struct GiveUpWaiting {
-  static constexpr std::string_view kName = "GiveUpWaiting";
-  bool all = false;
-  std::string why;  // the detail of their NameLost
-  bool operator==(const GiveUpWaiting&) const = default;
-  RAREGISTRY_FIELDS(all, why)
-};
-// The answer to JudgeProgram.
-struct ProgramJudged {
-  static constexpr std::string_view kName = "ProgramJudged";
-  SessionId session;
-  bool gone = false;  // provably
-  bool operator==(const ProgramJudged&) const = default;
-  RAREGISTRY_FIELDS(session, gone)
-};
-using NameEvent =
-    std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName, UpdateName,
-                 ReleaseName, AskAboutName, GiveUpWaiting, ProgramJudged>;
-
-// --------------------------------------------------------------- effects
-// (StartCall is in registry/client/client.h. Commands of names have no
-// deadline.)
-
-// The name is registered, and is held as long as the lease of `session` lasts.
-// Sent again after each registration: a renewal, or an update of a duplicate
-// one.
-struct NameHeld {
-  static constexpr std::string_view kName = "NameHeld";
-  HeldId held;
-  SessionId session;
-  Revision token;
-  bool operator==(const NameHeld&) const = default;
-  RAREGISTRY_FIELDS(held, session, token)
-};
-// The final answer for a name: it was never held, or it was lost for good. If
-// an open command still registers the name, it is released again. `error`:
-// kUnavailable at the deadline; `open` is then the command that has no answer
-// yet.
-struct NameLost {
-  static constexpr std::string_view kName = "NameLost";
-  HeldId held;
-  Error error = Error::kUnavailable;
-  std::string detail;
-  std::optional<Registration> holder;
-  CallId open;
-  bool was_held = false;
-  bool operator==(const NameLost&) const = default;
-  RAREGISTRY_FIELDS(held, error, detail, holder, open, was_held)
-};
-// Another program has the name, and this one waits for its turn.
-struct NameQueued {
-  static constexpr std::string_view kName = "NameQueued";
-  HeldId held;
-  Registration holder;
-  bool operator==(const NameQueued&) const = default;
-  RAREGISTRY_FIELDS(held, holder)
-};
-struct QuestionAnswered {
-  static constexpr std::string_view kName = "QuestionAnswered";
-  QuestionId question;
-  CallResult result;
-  bool operator==(const QuestionAnswered&) const = default;
-  RAREGISTRY_FIELDS(question, result)
-};
-// Whether the program of this session has ended, as far as this machine can
-// tell by its life (registry/protocol/life.h).
-struct JudgeProgram {
-  static constexpr std::string_view kName = "JudgeProgram";
-  SessionId session;
-  std::string life;
-  bool operator==(const JudgeProgram&) const = default;
-  RAREGISTRY_FIELDS(session, life)
-};
-using NameEffect = std::variant<StartCall, NameHeld, NameLost, NameQueued,
-                                QuestionAnswered, JudgeProgram>;
-using NameEffects = std::vector<NameEffect>;
-
-// The detail of a kUnavailable that comes from this machine, not from a member.
-inline constexpr std::string_view kNameIsBusy =
-    "an earlier command for this name has no answer yet";
-// Likewise: the program has given the name back.
-inline constexpr std::string_view kNameIsAtWork =
-    "a message to the server that this program had under this name still runs";
-
-// --------------------------------------------------------------- machine
 
 // Pure: no clock, entropy, thread or socket. Copyable, deeply.
 class Names {
@@ -255,63 +76,11 @@ class Names {
   bool OfLock(CallId call) const;
 
  private:
-  using Key = std::pair<std::string, std::string>;  // registry, key
+  using Aim = names_internal::Aim;
+  using Barrier = names_internal::Barrier;
+  using Key = names_internal::Key;
+  using Name = names_internal::Name;
 
-  // The purpose of the command that is open for a name.
-  enum class Aim : uint8_t {
-    kNothing,  // none is open
-    kCreate,   // of the registry
-    kRegister,
-    kUpdate,
-    kEndOther,  // the process that a duplicate's update has replaced
-    kRelease,
-    kLook,      // to see whether the name is still there
-    kAskAgain,  // it is not there: did the session end, or an operator take it?
-    kTurn,      // it waits in the queue
-  };
-
-  // Waits until each of these names has an answer to that wish, or is gone.
-  using Barrier = std::vector<std::pair<HeldId, uint64_t>>;
-
-  struct Name {
-    Key key;
-    RegistryKind kind = RegistryKind::kUnique;
-    Value value;          // the newest that the application gave
-    raft::Time deadline;  // of the first registration; Never() once it is told
-    bool told = false;    // the application knows that it has it
-    bool released = false;  // by the application, or the caller gave up
-
-    uint64_t wishes = 1;      // of the application, counted
-    uint64_t value_wish = 1;  // the one that gave the value
-    uint64_t written = 0;     // the newest one that the cluster's value is of
-    uint64_t answered = 0;    // the newest one that a member has answered
-
-    Barrier before;  // nothing is started until these are answered
-    Aim aim = Aim::kNothing;
-    CallId call;               // the open command
-    SessionId call_session;    // when it was started
-    uint64_t call_wishes = 0;  // likewise
-    raft::Time not_before;     // a pause after a refusal
-
-    SessionId session;  // where it is registered; 0: nowhere
-    Revision token;
-    bool kind_seen = false;  // the registry that it is in has its kind
-    bool maybe = false;      // it may be registered though no answer says so
-    bool second = false;     // its process is ProcessOf(held, second)
-    bool other = false;      // the other process may be registered as well
-    bool missing = false;    // a look did not find it
-
-    bool lock = false;
-    bool waits = false;
-    bool serves = false;
-    bool busy = false;   // released, but not yet
-    bool stale = false;  // the open call may be of the session before
-    // It has a place in the queue behind this one, and knows the changes of the
-    // name up to `known`.
-    std::optional<Registration> behind;
-    Revision known;
-    SessionId refused_by;  // whose program may have ended: see Suspect
-  };
   struct Session {
     SessionId id;
     raft::Time valid_until;
@@ -362,29 +131,41 @@ class Names {
   void Pump(HeldId held, NameEffects* effects);
   bool MayBeRegistered(const Name& name) const;
   void StartRegistration(HeldId held, Name* name, NameEffects* effects);
+  void StartUpdate(HeldId held, Name* name, NameEffects* effects);
   void Start(HeldId held, Name* name, Aim aim, CallBody body,
              NameEffects* effects);
+  void OnDeadline(HeldId held, Name* name, NameEffects* effects);
+  void OnSessionOver(HeldId held, Name* name, NameEffects* effects);
   void LookAtNext(NameEffects* effects);
   static uint64_t ProcessOf(HeldId held, bool second) {
     return held.value() + (second ? kSecondProcess : 0);
   }
-  void OnAnswer(HeldId held, Name* name, Aim aim, const CallResult& result,
-                NameEffects* effects);
-  void OnRegistered(HeldId held, Name* name, Aim aim, const CommandReply& reply,
-                    NameEffects* effects);
   void TellIfBelieved(HeldId held, Name* name, NameEffects* effects);
   void Lose(HeldId held, Name* name, NameLost lost, NameEffects* effects);
+  void Leave(HeldId held, Name* name);
+  void Pause(HeldId held, Name* name, raft::Duration length);
   void Forget(HeldId held);
-  static bool OfLocks(const Name& name) { return name.lock || name.serves; }
   const Session& SessionOf(const Name& name) const {
-    return sessions_[OfLocks(name) ? 1 : 0];
+    return sessions_[name.of_locks() ? 1 : 0];
   }
+
+  // names_answers.cc: what the answer to the request of a name means.
+  void OnAnswer(HeldId held, Name* name, const Name::Request& request,
+                const CallResult& result, NameEffects* effects);
+  void OnWritten(HeldId held, Name* name, const Name::Request& request,
+                 const CallResult& result, NameEffects* effects);
+  void OnRefused(HeldId held, Name* name, const Name::Request& request,
+                 const CallResult& result, NameEffects* effects);
+  void OnRegistered(HeldId held, Name* name, const Name::Request& request,
+                    const Registration& own, NameEffects* effects);
 
   // names_locks.cc: the queue.
   bool IsOwn(HeldId held, const Name& name, const Registration& one) const;
-  void AskForTurn(HeldId held, Name* name, NameEffects* effects);
-  void OnTurn(HeldId held, Name* name, const CallResult& result,
-              NameEffects* effects);
+  void OnQueued(HeldId held, Name* name, const Name::Request& request,
+                const CommandReply& reply, NameEffects* effects);
+  void AskForGrant(HeldId held, Name* name, NameEffects* effects);
+  void OnGrant(HeldId held, Name* name, const Name::Request& request,
+               const CallResult& result, NameEffects* effects);
   void StopWaiting(Name* name);
 
   // names_kinds.cc: registries, which come and go.

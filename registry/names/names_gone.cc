@@ -21,12 +21,12 @@ bool Names::AskForLife(const Name& name, const Registration& holder,
   const SessionId session = holder.pid.session;
   const bool own = std::ranges::any_of(
       sessions_, [&](const Session& one) { return one.id == session; });
-  if (!judges_[OfLocks(name) ? 1 : 0] || own) return false;
+  if (!judges_[name.of_locks() ? 1 : 0] || own) return false;
   const auto [suspect, is_new] = suspects_.try_emplace(session);
   if (!is_new) return true;
-  suspect->second.of_locks = OfLocks(name);
+  suspect->second.of_locks = name.of_locks();
   const CallId call(++last_call_);
-  calls_.emplace(call, SuspectAsked{session, OfLocks(name)});
+  calls_.emplace(call, SuspectAsked{session, name.of_locks()});
   effects->push_back(
       StartCall{call,
                 ReadOperation(Sessions{.after = SessionId(session.value() - 1),
@@ -42,8 +42,8 @@ bool Names::Doubts(HeldId held, Name* name, const NameLost& refusal,
       !AskForLife(*name, *refusal.holder, effects)) {
     return false;
   }
-  name->refused_by = refusal.holder->pid.session;
-  suspects_.at(name->refused_by).refused.emplace(held, refusal);
+  name->delays.suspect = refusal.holder->pid.session;
+  suspects_.at(name->delays.suspect).refused.emplace(held, refusal);
   return true;
 }
 
@@ -86,8 +86,8 @@ void Names::Conclude(SessionId session, bool ended, NameEffects* effects) {
     const auto found = names_.find(held);
     if (found == names_.end()) continue;
     Name& name = found->second;
-    name.refused_by = SessionId();
-    if (!ended && !name.released) Lose(held, &name, refusal, effects);
+    name.delays.suspect = SessionId();
+    if (!ended && !name.released()) Lose(held, &name, refusal, effects);
     Pump(held, effects);
   }
 }

@@ -36,16 +36,18 @@ void Names::OnKinds(const CallResult& result, NameEffects* effects) {
 void Names::JudgeKind(HeldId held, const ReadReply& reply,
                       NameEffects* effects) {
   Name& name = names_.at(held);
-  if (name.kind_seen || name.token > reply.revision) {
+  auto& registered = std::get<Name::Registered>(name.cluster);
+  if (registered.kind_seen || registered.token > reply.revision) {
     return TellIfBelieved(held, &name, effects);
   }
   const auto registry =
       std::ranges::find(reply.registries, name.key.first, &RegistryInfo::name);
-  if (registry == reply.registries.end() || registry->created > name.token) {
+  if (registry == reply.registries.end() ||
+      registry->created > registered.token) {
     // Taken away, and its registry dropped, before this client had it.
-    name.session = SessionId();
+    name.cluster = Name::Free{};
   } else if (registry->kind == name.kind) {
-    name.kind_seen = true;
+    registered.kind_seen = true;
     return TellIfBelieved(held, &name, effects);
   } else {
     Lose(held, &name,

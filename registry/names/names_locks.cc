@@ -23,7 +23,7 @@ bool Names::OfLock(CallId call) const {
     return asked->of_locks;
   }
   const auto* held = std::get_if<HeldId>(&found->second);
-  return held != nullptr && OfLocks(names_.at(*held));
+  return held != nullptr && names_.at(*held).of_locks();
 }
 
 bool Names::MayHoldAs(uint64_t process) const {
@@ -32,12 +32,27 @@ bool Names::MayHoldAs(uint64_t process) const {
   if (found == names_.end()) return false;
   const Name& name = found->second;
   return name.kind == RegistryKind::kDuplicate ||
-         process == ProcessOf(held, name.second);
+         process == ProcessOf(held, name.processes.second);
 }
 
 bool Names::IsOwn(HeldId held, const Name& name,
                   const Registration& one) const {
-  return one.pid == Pid{SessionOf(name).id, ProcessOf(held, name.second)};
+  return one.pid ==
+         Pid{SessionOf(name).id, ProcessOf(held, name.processes.second)};
+}
+
+void Names::OnQueued(HeldId held, Name* name, const Name::Request& request,
+                     const CommandReply& reply, NameEffects* effects) {
+  if (request.stale) return;
+  // A place that it may have had before keeps the value of that time:
+  //   B waits with 1, and changes it to 2; the member has forgotten what
+  //   happened; B claims the name again, with 2; its turn comes, with 1
+  if (name->cluster_is<Name::Free>()) name->wishes.written = request.wishes;
+  name->wishes.answered = request.wishes;
+  name->cluster = Name::Queued{*reply.current, reply.revision};
+  if (name->released()) return;
+  effects->push_back(NameQueued{held, *reply.current});
+  AskForLife(*name, *reply.current, effects);
 }
 
 // That it waits is only a receipt. Were the grant told once, it could be lost
@@ -46,54 +61,48 @@ bool Names::IsOwn(HeldId held, const Name& name,
 //   A waits for a name that it has
 // So the client asks for what has happened to its place since, and asks again
 // over each new connection.
-void Names::AskForTurn(HeldId held, Name* name, NameEffects* effects) {
+void Names::AskForGrant(HeldId held, Name* name, NameEffects* effects) {
   const auto& [registry, key] = name->key;
-  Start(held, name, Aim::kTurn,
-        ReadOperation(Changes{
-            .registry = registry,
-            .range = KeyRange::OfKey(key),
-            .process = Pid{SessionOf(*name).id, ProcessOf(held, name->second)},
-            .after = name->known,
-            .wait = kTurnWait}),
+  Start(held, name, Aim::kGrant,
+        ReadOperation(
+            Changes{.registry = registry,
+                    .range = KeyRange::OfKey(key),
+                    .process = Pid{SessionOf(*name).id,
+                                   ProcessOf(held, name->processes.second)},
+                    .after = std::get<Name::Queued>(name->cluster).known,
+                    .wait = kTurnWait}),
         effects);
 }
 
-void Names::OnTurn(HeldId held, Name* name, const CallResult& result,
-                   NameEffects* effects) {
+void Names::OnGrant(HeldId held, Name* name, const Name::Request& request,
+                    const CallResult& result, NameEffects* effects) {
   const auto* reply = std::get_if<ReadReply>(&result);
-  if (reply == nullptr) {
-    name->not_before = now_ + kLockPause;
-    name_times_.emplace(name->not_before, held);
-    return;
-  }
+  if (reply == nullptr) return Pause(held, name, kLockPause);
   // The member has forgotten what happened, or the registry is gone. To claim
   // the name again tells how things stand: a place is kept.
   if (reply->error != Error::kOk) {
-    name->behind.reset();
+    name->cluster = Name::Unsure{};
     return;
   }
-  name->known = reply->revision;
+  std::get<Name::Queued>(name->cluster).known = reply->revision;
   if (reply->changes.empty()) return;
-  name->behind.reset();
+  name->cluster = Name::Unsure{};
   const RegistrationChange& last = reply->changes.back();
   // Gone already: an operator took it away before this client knew. Others may
   // have found it meanwhile, and call the process that had it. That one is
   // over, and says so; were it to have the name again, they would call it for
   // ever while it waits (simulate_names 9464925 net, at af9a33b).
   if (last.gone != Reason::kNone) {
-    name->second = !name->second;
+    name->processes.second = !name->processes.second;
     return;
   }
-  OnRegistered(held, name, Aim::kTurn,
-               {.revision = last.revision, .current = last.registration},
-               effects);
+  OnRegistered(held, name, request, last.registration, effects);
 }
 
 void Names::StopWaiting(Name* name) {
-  if (name->aim != Aim::kTurn) return;
-  calls_.at(name->call) = std::monostate();
-  name->call = CallId();
-  name->aim = Aim::kNothing;
+  if (!name->open.has_value() || name->open->aim != Aim::kGrant) return;
+  calls_.at(name->open->call) = std::monostate();
+  name->open.reset();
 }
 
 }  // namespace raregistry::registry

@@ -49,7 +49,10 @@ void Node::Step(const Event& event, Effects* effects) {
           },
           [&](const raft::Receive& receive) { StepRaft(receive, effects); },
           [&](const raft::PeerClosed& closed) { StepRaft(closed, effects); },
-          [&](const raft::PeerOpened& opened) { StepRaft(opened, effects); },
+          [&](const raft::PeerOpened& opened) {
+            mark_soon_ = true;
+            StepRaft(opened, effects);
+          },
           [&](const raft::PersistDone& done) { StepRaft(done, effects); },
           [&](const ClientReceived& received) { OnClient(received, effects); },
           // What the connection asked for is on its way; the answers will find
@@ -161,6 +164,7 @@ void Node::OnRoleMoved(Effects* effects) {
     acknowledged_.clear();
   }
   if (is_leader()) ++counters_.leaderships;
+  mark_soon_ = true;
 }
 
 void Node::OnClient(const ClientReceived& event, Effects* effects) {
@@ -172,6 +176,11 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
                    OnCommand(connection, id, request, effects);
                  },
                  [&](const ReadRequest& request) {
+                   if (HasQuotas() && !WithinRate(connection)) {
+                     ++counters_.reads;
+                     ++counters_.reads_failed;
+                     return Answer(connection, id, TooManyRequests(), effects);
+                   }
                    OnRead(connection, id, request, effects);
                  },
                  [&](const KeepAliveRequest& request) {

@@ -97,6 +97,9 @@ struct Limits {
   uint64_t history_changes = kHistoryChanges;
   uint64_t history_drops = kRegistriesMax;
   uint64_t changes_bytes = kLookupBytesMax;  // of an answer; one goes always
+  // Of each account (node_quotas.cc); 0: any number.
+  uint64_t requests_per_second = 0;
+  uint64_t sessions_per_account = 0;
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -117,7 +120,8 @@ struct Limits {
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
                     snapshot_soonest_bytes, snapshot_slice_bytes,
                     snapshot_message_bytes, freed_per_turn, watchers,
-                    history_changes, history_drops, changes_bytes)
+                    history_changes, history_drops, changes_bytes,
+                    requests_per_second, sessions_per_account)
 };
 
 struct NodeConfig {
@@ -232,7 +236,7 @@ class Node {
       last_snapshot_bytes_, snapshot_unreadable_, retake_at_, retake_pause_,
       backups_, backup_reads_, room_, memory_, least_memory_, early_,
       comparison_, states_disputed_, counters_, callers_, admin_secret_,
-      admin_secret_proposed_);
+      admin_secret_proposed_, mark_soon_, requests_, requests_until_);
   }
 
  private:
@@ -366,6 +370,16 @@ class Node {
   // What is to be told of a command when it is applied; nullopt: nothing.
   static std::optional<Audited> ToAudit(const Command& command);
 
+  // node_quotas.cc: how much one account may ask for.
+  bool HasQuotas() const {
+    return config_.limits.requests_per_second > 0 ||
+           config_.limits.sessions_per_account > 0;
+  }
+  AccountId QuotaOwner(ConnectionId connection) const;
+  bool WithinRate(ConnectionId connection);  // counts the request
+  Failure TooManyRequests() const;
+  Failure RefusalForQuota(ConnectionId connection, const Command& command);
+
   // node_leases.cc: what the leader itself logs, and keep-alives.
   void ProposeNews();
   void ProposeOwn(Operation operation);
@@ -482,6 +496,8 @@ class Node {
   std::string admin_secret_;                // SHA-256; empty: none
   raft::Term admin_secret_proposed_;        // in this term
   std::vector<Audited> audited_;            // kAuditedMax at most
+  std::map<AccountId, uint64_t> requests_;  // in the second that ends ...
+  raft::Time requests_until_;               // ... then
 
   std::vector<WaitingRead> turn_reads_;  // of this turn; asked for at Flush
   raft::ReadId last_read_id_;
@@ -530,6 +546,7 @@ class Node {
   uint64_t least_memory_ = UINT64_MAX;
   EarlySnapshot early_;
   StateComparison comparison_;
+  bool mark_soon_ = false;  // as a leader, wherever the state stands
   bool states_disputed_ = false;
 
   Counters counters_;

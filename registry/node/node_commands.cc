@@ -53,6 +53,11 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
         .error = Error::kUnavailable,
         .detail = std::string(kNeedsVersion) + std::to_string(since.value()) +
                   ", and this is " + std::to_string(state_.version().value())};
+    // Of operations of release 1.1, its traces have the text without names.
+    for (const raft::VersionHeld& held : raft_.version_held()) {
+      if (since <= Claim::kSince || held.versions.allows >= since) continue;
+      failure.detail += "; " + ToString(held.node) + " holds it back";
+    }
   }
   if (TtlOf(command.operation) > config_.session_ttl_max) {
     failure = Failure{.error = Error::kInvalid, .detail = "ttl"};
@@ -64,6 +69,9 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       ++counters_.commands_without_room;
       effects->emplace_back(raft::Probe{raft::ProbeId::kRefusedWithoutRoom});
     }
+  }
+  if (failure.error == Error::kOk && HasQuotas()) {
+    failure = RefusalForQuota(connection, command);
   }
   if (failure.error != Error::kOk) {
     ++counters_.commands_refused;
@@ -203,7 +211,9 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
     links_.RemoveUnless(
         [this](SessionId session) { return state_.HasSession(session); });
   }
-  if (IsMarked(entry.index)) MarkState();
+  if (IsMarked(entry.index) || comparison_.MarkedByOthers(entry.index)) {
+    MarkState();
+  }
   if (!pending.has_value()) return;
   // What was denied Answer tells.
   if (audited.has_value() && reply.error != Error::kPermissionDenied) {

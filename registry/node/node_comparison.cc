@@ -6,6 +6,11 @@
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
+namespace {
+
+constexpr raft::Version kMarksAnywhere{3};
+
+}  // namespace
 
 void Node::MarkState() {
   comparison_.OnApplied({.index = state_.applied(), .digest = state_.digest()});
@@ -13,12 +18,20 @@ void Node::MarkState() {
 
 void Node::OnStateMarks(const StateMarksReceived& received, Effects* effects) {
   comparison_.OnMarks(received.from, received.marks);
+  if (comparison_.MarkedByOthers(state_.applied())) MarkState();
   CompareStates(effects);
 }
 
-// At the turn's end.
+// At the turn's end, when no follower can have applied more than its leader:
+// each hears of the leader's mark before it passes that index.
 void Node::TellStateMarks(Effects* effects) {
-  if (!comparison_.TakeDue(now_)) return;
+  const bool anew = mark_soon_ && state_.version() >= kMarksAnywhere &&
+                    (!is_leader() || leases_.leading());
+  if (anew) mark_soon_ = false;
+  if (anew && is_leader()) MarkState();
+  // Who connects needs the marks of a majority, not the leader's alone.
+  const bool again = anew && !comparison_.marks().empty();
+  if (!comparison_.TakeDue(now_) && !again) return;
   for (const raft::Peer& peer : raft_.peers()) {
     effects->emplace_back(
         SendStateMarks{.to = peer.id, .marks = comparison_.marks()});

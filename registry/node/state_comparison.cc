@@ -24,7 +24,9 @@ std::optional<StateMark> Find(const std::vector<StateMark>& marks,
 }  // namespace
 
 void StateComparison::OnApplied(const StateMark& mark) {
-  CHECK(IsMarked(mark.index));
+  if (!own_.empty() && own_.back().index == mark.index) {
+    own_.pop_back();  // memory may have changed without an entry
+  }
   CHECK(own_.empty() || own_.back().index < mark.index);
   if (own_.size() == kStateMarksKept) own_.erase(own_.begin());
   own_.push_back(mark);
@@ -39,7 +41,19 @@ void StateComparison::OnInstalled() {
 }
 
 void StateComparison::OnMarks(NodeId from, std::vector<StateMark> marks) {
+  for (const StateMark& mark : marks) {
+    if (IsMarked(mark.index)) continue;
+    newest_heard_ = std::max(newest_heard_, mark.index);
+  }
   others_[from] = std::move(marks);
+}
+
+// Once: else two members would answer each other's marks for ever.
+bool StateComparison::Heard(Index index) const {
+  if (!own_.empty() && own_.back().index >= index) return false;
+  return std::ranges::any_of(others_, [index](const auto& other) {
+    return Find(other.second, index).has_value();
+  });
 }
 
 bool StateComparison::TakeDue(raft::Time now) {

@@ -8,6 +8,13 @@
 // others its last few marks: when there is a new one, and again every
 // kStateMarksRepeat, because messages get lost and members come back.
 //
+// A quiet cluster may need days for so many entries. So from cluster version 3
+// on a leader also marks wherever it stands when it is new, and when a member
+// connects; the others mark what they hear of. That is when states differ:
+//   n3's disk was copied, and behind a partition n1 and n2 both led term 5
+//   the partition heals; both logs end at index 40 of term 5, with other
+//   entries
+//
 // What follows, from the newest mark that tells anything:
 //   another state than a majority of the voters has
 //       This replica stops (StateDiffers), at once and before it answers
@@ -71,8 +78,13 @@ class StateComparison {
     bool operator==(const Finding&) const = default;
   };
 
-  // This replica has applied everything up to a marked index, in order.
+  // This replica has applied everything up to this index, in order.
   void OnApplied(const StateMark& mark);
+  // Whether the state at `applied` is to be marked, though it is no multiple of
+  // kStateMarkEvery: another member has.
+  bool MarkedByOthers(raft::Index applied) const {
+    return applied <= newest_heard_ && Heard(applied);
+  }
   // Its state was replaced by another member's.
   void OnInstalled();
   // All that another member remembers; takes the place of what it said before.
@@ -88,12 +100,15 @@ class StateComparison {
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
-    f(own_, others_, news_, told_at_);
+    f(own_, others_, newest_heard_, news_, told_at_);
   }
 
  private:
+  bool Heard(raft::Index index) const;
+
   std::vector<StateMark> own_;  // ascending
   std::map<raft::NodeId, std::vector<StateMark>> others_;
+  raft::Index newest_heard_;  // of the marks between the multiples
   bool news_ = false;
   raft::Time told_at_;
 };

@@ -126,6 +126,12 @@ inline constexpr std::string_view kStatesDisputed =
 // How the detail of a kUnavailable begins when the operation is newer than the
 // cluster version.
 inline constexpr std::string_view kNeedsVersion = "needs cluster version ";
+// How the details of a kUnavailable and of a kNoSpace begin when an account has
+// used up a quota. The limit follows.
+inline constexpr std::string_view kTooManyRequests =
+    "too many requests of this account: requests_per_second = ";
+inline constexpr std::string_view kTooManySessions =
+    "too many sessions of this account: sessions_per_account = ";
 
 // The detail of a kNoSpace that a command gets before it enters the log.
 inline constexpr std::string_view kDiskFull = "disk";

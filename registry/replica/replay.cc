@@ -28,6 +28,41 @@ raft::NodeId NodeIdOf(const Wire& node) {
   return raft::NodeId{static_cast<uint8_t>(node.slot()), node.incarnation()};
 }
 
+void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
+  options->raft_limits = {
+      .append_bytes = told.append_bytes(),
+      .append_entries = told.append_entries(),
+      .inflight_appends = told.inflight_appends(),
+      .inflight_bytes = told.inflight_bytes(),
+      .uncommitted_bytes = told.uncommitted_bytes(),
+      .apply_lag = told.apply_lag() == 0 ? UINT64_MAX : told.apply_lag()};
+  options->limits = {.waiting_reads = told.waiting_reads(),
+                     .leases_per_check = told.leases_per_check(),
+                     .freed_per_turn = told.freed_per_turn() == 0
+                                           ? UINT64_MAX
+                                           : told.freed_per_turn()};
+  if (told.watchers() > 0) {
+    options->limits.watchers = told.watchers();
+    options->limits.history_changes = told.history_changes();
+    options->limits.changes_bytes = told.changes_bytes();
+  }
+  options->limits.requests_per_second = told.requests_per_second();
+  options->limits.sessions_per_account = told.sessions_per_account();
+  if (told.history_drops() > 0) {
+    options->limits.history_drops = told.history_drops();
+  }
+  if (told.snapshot_soonest_bytes() > 0) {
+    options->limits.snapshot_soonest_bytes = told.snapshot_soonest_bytes();
+  }
+  if (told.snapshot_bytes() > 0) {
+    options->limits.snapshot_bytes = told.snapshot_bytes();
+    options->limits.snapshot_slice_bytes = told.snapshot_slice_bytes();
+  }
+  if (told.snapshot_message_bytes() > 0) {
+    options->limits.snapshot_message_bytes = told.snapshot_message_bytes();
+  }
+}
+
 ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   ReplicaOptions options;
   options.cluster = raft::ClusterId(header.cluster());
@@ -56,45 +91,14 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.frame_timeout = raft::Duration(header.frame_timeout());
   options.room_retry = raft::Duration(header.room_retry());
   options.memory = header.memory();
+  options.founding_wait = raft::Duration(header.founding_wait());
   options.storage.segment_bytes = header.segment_bytes();
   options.storage.block_bytes = header.block_bytes();
   // A trace of before they could be set says nothing of them.
   options.limits.freed_per_turn = UINT64_MAX;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
-  if (header.has_limits()) {
-    const wire::TraceLimits& told = header.limits();
-    options.raft_limits = {
-        .append_bytes = told.append_bytes(),
-        .append_entries = told.append_entries(),
-        .inflight_appends = told.inflight_appends(),
-        .inflight_bytes = told.inflight_bytes(),
-        .uncommitted_bytes = told.uncommitted_bytes(),
-        .apply_lag = told.apply_lag() == 0 ? UINT64_MAX : told.apply_lag()};
-    options.limits = {.waiting_reads = told.waiting_reads(),
-                      .leases_per_check = told.leases_per_check(),
-                      .freed_per_turn = told.freed_per_turn() == 0
-                                            ? UINT64_MAX
-                                            : told.freed_per_turn()};
-    if (told.watchers() > 0) {
-      options.limits.watchers = told.watchers();
-      options.limits.history_changes = told.history_changes();
-      options.limits.changes_bytes = told.changes_bytes();
-    }
-    if (told.history_drops() > 0) {
-      options.limits.history_drops = told.history_drops();
-    }
-    if (told.snapshot_soonest_bytes() > 0) {
-      options.limits.snapshot_soonest_bytes = told.snapshot_soonest_bytes();
-    }
-    if (told.snapshot_bytes() > 0) {
-      options.limits.snapshot_bytes = told.snapshot_bytes();
-      options.limits.snapshot_slice_bytes = told.snapshot_slice_bytes();
-    }
-    if (told.snapshot_message_bytes() > 0) {
-      options.limits.snapshot_message_bytes = told.snapshot_message_bytes();
-    }
-  }
+  if (header.has_limits()) TakeLimits(header.limits(), &options);
   return options;
 }
 

@@ -122,6 +122,29 @@ absl::Status CheckIdentity(const ReplicaOptions& options,
   return absl::OkStatus();
 }
 
+void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
+  const raft::Limits& raft_limits = options.raft_limits;
+  told->set_append_bytes(raft_limits.append_bytes);
+  told->set_append_entries(raft_limits.append_entries);
+  told->set_inflight_appends(raft_limits.inflight_appends);
+  told->set_inflight_bytes(raft_limits.inflight_bytes);
+  told->set_uncommitted_bytes(raft_limits.uncommitted_bytes);
+  told->set_apply_lag(raft_limits.apply_lag);
+  told->set_waiting_reads(options.limits.waiting_reads);
+  told->set_leases_per_check(options.limits.leases_per_check);
+  told->set_snapshot_bytes(options.limits.snapshot_bytes);
+  told->set_snapshot_slice_bytes(options.limits.snapshot_slice_bytes);
+  told->set_snapshot_message_bytes(options.limits.snapshot_message_bytes);
+  told->set_snapshot_soonest_bytes(options.limits.snapshot_soonest_bytes);
+  told->set_freed_per_turn(options.limits.freed_per_turn);
+  told->set_watchers(options.limits.watchers);
+  told->set_history_changes(options.limits.history_changes);
+  told->set_changes_bytes(options.limits.changes_bytes);
+  told->set_history_drops(options.limits.history_drops);
+  told->set_requests_per_second(options.limits.requests_per_second);
+  told->set_sessions_per_account(options.limits.sessions_per_account);
+}
+
 // Before the recovered log is moved into the node.
 TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
                        const BootState& boot, raft::Time now) {
@@ -156,26 +179,9 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_dial_backoff_max(options.dial_backoff_max.value());
   header.set_handshake(options.handshake.value());
   header.set_frame_timeout(options.frame_timeout.value());
-  const raft::Limits& raft_limits = options.raft_limits;
-  wire::TraceLimits* told = header.mutable_limits();
-  told->set_append_bytes(raft_limits.append_bytes);
-  told->set_append_entries(raft_limits.append_entries);
-  told->set_inflight_appends(raft_limits.inflight_appends);
-  told->set_inflight_bytes(raft_limits.inflight_bytes);
-  told->set_uncommitted_bytes(raft_limits.uncommitted_bytes);
-  told->set_apply_lag(raft_limits.apply_lag);
-  told->set_waiting_reads(options.limits.waiting_reads);
-  told->set_leases_per_check(options.limits.leases_per_check);
-  told->set_snapshot_bytes(options.limits.snapshot_bytes);
-  told->set_snapshot_slice_bytes(options.limits.snapshot_slice_bytes);
-  told->set_snapshot_message_bytes(options.limits.snapshot_message_bytes);
-  told->set_snapshot_soonest_bytes(options.limits.snapshot_soonest_bytes);
-  told->set_freed_per_turn(options.limits.freed_per_turn);
-  told->set_watchers(options.limits.watchers);
-  told->set_history_changes(options.limits.history_changes);
-  told->set_changes_bytes(options.limits.changes_bytes);
-  told->set_history_drops(options.limits.history_drops);
+  TellLimits(options, header.mutable_limits());
   header.set_memory(options.memory);
+  header.set_founding_wait(options.founding_wait.value());
   header.set_release(options.release);
   header.set_peer_address(options.peer_address);
   header.set_understands(options.versions.understands.value());
@@ -219,7 +225,7 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
                            .boot = options.boot,
                            .limits = options.raft_limits,
                            .versions = options.versions,
-                           .founded = founding.founded()},
+                           .founded = founding.may_stand()},
       .cluster = identity.cluster,
       .session_ttl_max = options.session_ttl_max,
       .memory = options.memory,
@@ -374,8 +380,11 @@ void Replica::EndTurn() {
 // answer of this turn counts.
 void Replica::Found() {
   if (node_.raft().last_index() > raft::Index(0)) founding_.BeMember();
-  if (const bool founded = founding_.founded();
-      founded != node_.raft().config().founded) {
+  const bool begins_wait = founding_.CountWait(now_);
+  // A founder that still waits may get entries of one that has ended its wait,
+  // and must know before who was left out.
+  if (const bool founded = founding_.may_stand();
+      begins_wait || founded != node_.raft().config().founded) {
     Step(raft::Founded{founded, founding_.voters()});
   }
   if (const raft::DiskRecord* record = founding_.to_remember()) {

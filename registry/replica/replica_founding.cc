@@ -61,7 +61,8 @@ ReplicaFounding::ReplicaFounding(const ReplicaOptions* options,
     : options_(options),
       old_(options->versions.understands == raft::kFirstVersion),
       stage_(StageOf(recovered)),
-      record_(recovered.disk) {
+      record_(recovered.disk),
+      waits_(options->founding_wait > raft::Duration(0)) {
   // A simulated member of release 1.0 knows nothing of this, nor does a trace
   // of one: there, all may talk.
   if (old_) stage_ = Stage::kMember;
@@ -80,6 +81,14 @@ ReplicaFounding::ReplicaFounding(const ReplicaOptions* options,
 
 bool ReplicaFounding::founded() const {
   return !founding() || machine_->founded();
+}
+
+bool ReplicaFounding::CountWait(raft::Time now) {
+  if (!waits_ || !founding() || !founded()) return false;
+  const bool begins = waits_until_ == raft::Time::Never();
+  if (begins) waits_until_ = now + options_->founding_wait;
+  waits_ = now < waits_until_;
+  return begins;
 }
 
 std::vector<NodeId> ReplicaFounding::voters() const {
@@ -280,7 +289,9 @@ std::optional<raft::FounderSays> ReplicaFounding::TakeSaying(raft::Time now) {
 }
 
 raft::Time ReplicaFounding::NextDeadline() const {
-  return founding() && !machine_->founded() ? say_at_ : raft::Time::Never();
+  if (may_stand()) return raft::Time::Never();
+  // A sole founder is founded by its format: the first turn begins the wait.
+  return waits_until_ == raft::Time::Never() ? say_at_ : waits_until_;
 }
 
 std::optional<FoundingTrouble> ReplicaFounding::trouble() const {

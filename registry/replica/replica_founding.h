@@ -42,8 +42,12 @@ class ReplicaFounding {
   ReplicaFounding(const ReplicaOptions* options,
                   const raft::storage::Recovered& recovered);
 
-  // Whether raft may vote and stand.
+  // Whether raft may vote.
   bool founded() const;
+  // ... and stand: ReplicaOptions::founding_wait is over as well.
+  bool may_stand() const { return !founding() || (founded() && !waits_); }
+  // In each turn. True in the one in which that wait begins.
+  bool CountWait(raft::Time now);
   // The first members that vote, if it is known; those that an operator did
   // without join later.
   std::vector<raft::NodeId> voters() const;
@@ -112,7 +116,9 @@ class ReplicaFounding {
   std::optional<raft::Founding> machine_;     // of a first member
   raft::FounderSays said_;
   raft::Time say_at_;
-  bool answer_ = false;  // somebody still asks
+  bool waits_;
+  raft::Time waits_until_ = raft::Time::Never();  // Never: not founded yet
+  bool answer_ = false;                           // somebody still asks
   raft::Refusal refusal_ = raft::Refusal::kNone;
   raft::NodeId refused_by_;
   bool by_recovered_ = false;

@@ -29,6 +29,11 @@ struct ReplicaOptions {
   // First members without whom the cluster is to be founded: a minority of
   // them.
   std::vector<raft::NodeId> absent;
+  // From the founding of a cluster to its first election. Meanwhile programs of
+  // an earlier cluster at these addresses learn that their names are lost:
+  //   A has a lock; all disks are wiped, and formatted under the same token
+  //   B gets the lock at once, while A waits for its next dial
+  raft::Duration founding_wait;
   std::string peer_address;  // where other nodes reach this one
   raft::ClusterId cluster;   // expected; 0: whatever data_dir holds
   raft::Duration heartbeat = raft::Millis(50);

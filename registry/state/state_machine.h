@@ -125,6 +125,9 @@ class StateMachine : private StateTables {
   bool HasSession(SessionId session) const {
     return sessions_.contains(session);
   }
+  bool HasNonce(std::string_view nonce) const {
+    return session_of_nonce_.contains(nonce);
+  }
   // Whether the answer to that command is kept: it was applied.
   bool HasReply(SessionId session, Sequence sequence) const {
     const auto found = sessions_.find(session);
@@ -182,6 +185,8 @@ class StateMachine : private StateTables {
 
   uint64_t session_count() const { return sessions_.size(); }
   uint64_t registration_count() const { return registrations_; }
+  uint64_t registry_count() const { return registry_of_name_.size(); }
+  uint64_t queued_count() const { return queued_; }
   // About so many bytes of memory. Not part of the state: what ended sessions
   // held counts until it is freed.
   uint64_t memory() const {

@@ -25,7 +25,6 @@
 namespace raregistry::sim {
 
 inline constexpr char kDataDir[] = "data";
-inline constexpr raft::ClusterId kClusterId{0xc1a55};
 inline constexpr int64_t kHealedRestartUs = 100'000;
 
 inline raft::NodeId IdOf(uint32_t node) {

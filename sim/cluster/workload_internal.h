@@ -25,7 +25,7 @@ inline bool IsPassing(std::string_view registry) {
   return registry.starts_with(kPassing);
 }
 
-struct Watching {
+struct Observing {
   registry::View view;
   std::string registry;
   registry::KeyRange range;
@@ -62,7 +62,7 @@ struct Workload::Client {
   // Newest `modified` that it saw of a key: for compare-and-set.
   std::map<std::string, registry::Revision> seen;
   registry::Revision newest;  // of all answers
-  std::optional<Watching> watching;
+  std::optional<Observing> watching;
   // What the life before had sent, without an answer: asked again by the next.
   std::vector<registry::CallBody> again;
 };

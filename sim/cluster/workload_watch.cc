@@ -69,10 +69,10 @@ void Workload::BeginWatch(uint32_t client) {
   Draws draws(options_.seed, Stream::kClient, client, watcher.life, 2);
   if (options_.watch > raft::Duration(0)) {
     watcher.watching =
-        Watching{.view = registry::View(kUniqueRegistry, KeyRange(),
-                                        raft::Millis(draws.Between(20, 100))),
-                 .registry = kUniqueRegistry,
-                 .next_at = watcher.turns.Read()};
+        Observing{.view = registry::View(kUniqueRegistry, KeyRange(),
+                                         raft::Millis(draws.Between(20, 100))),
+                  .registry = kUniqueRegistry,
+                  .next_at = watcher.turns.Read()};
     return;
   }
   if (draws.Chance(300'000)) return;
@@ -86,10 +86,10 @@ void Workload::BeginWatch(uint32_t client) {
     range = KeyRange();
   }
   watcher.watching =
-      Watching{.view = registry::View(registry, range, wait, page),
-               .registry = registry,
-               .range = range,
-               .next_at = watcher.turns.Read()};
+      Observing{.view = registry::View(registry, range, wait, page),
+                .registry = registry,
+                .range = range,
+                .next_at = watcher.turns.Read()};
 }
 
 void Workload::GoOnWatching(uint32_t client) {
@@ -98,7 +98,7 @@ void Workload::GoOnWatching(uint32_t client) {
       *watcher.watching->next_at > watcher.turns.Read()) {
     return;
   }
-  Watching& watching = *watcher.watching;
+  Observing& watching = *watcher.watching;
   watching.next_at.reset();
   watching.call = registry::CallId(++watcher.last_call);
   watching.asked = watching.view.Next();
@@ -110,7 +110,7 @@ void Workload::GoOnWatching(uint32_t client) {
 //   50 clients watch, and something changes all the time; a member answers a
 //   few of them in each turn, and those ask again at once
 void Workload::CheckWatchTime(uint32_t client) {
-  const Watching& watching = *at(client).watching;
+  const Observing& watching = *at(client).watching;
   const auto* changes =
       std::get_if<registry::Changes>(&watching.asked.operation);
   if (options_.watch == raft::Duration(0) || changes == nullptr) return;
@@ -125,7 +125,7 @@ void Workload::CheckWatchTime(uint32_t client) {
 
 void Workload::OnWatched(uint32_t client, const registry::CallResult& result) {
   Client& watcher = at(client);
-  Watching& watching = *watcher.watching;
+  Observing& watching = *watcher.watching;
   watching.call.reset();
   CheckWatchTime(client);
   const auto* reply = std::get_if<ReadReply>(&result);

@@ -99,6 +99,7 @@ void CallRules::Arrived(const std::string& text) {
 }
 
 void CallRules::Wrong(const std::string& checker, const std::string& text) {
+  if (!ledger_->CanJudge(checker)) return;
   violations_->Add(Violation::Kind::kSafety, checker, text);
 }
 

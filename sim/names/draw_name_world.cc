@@ -18,8 +18,21 @@ NameWorldOptions DrawNameWorld(uint64_t seed, Profile profile) {
     options.bounds.node.snapshot_bytes = every[saves];
     options.bounds.node.snapshot_soonest_bytes = every[saves];
   }
-  options.disaster = draws.Chance(150'000);
-  if (options.disaster) options.rest_at_us = 10'000'000;
+  if (draws.Chance(150'000)) {
+    options.way_back = WayBack::kRecover;
+  } else if (draws.Chance(180'000)) {
+    const WayBack ways[] = {WayBack::kRestore, WayBack::kRestoreEmpty,
+                            WayBack::kFormat};
+    options.way_back = ways[draws.Below(3)];
+  }
+  if (options.way_back != WayBack::kNotNeeded) options.rest_at_us = 10'000'000;
+  if (options.way_back == WayBack::kFormat) {
+    options.rest_at_us += SimNetwork::kDuplicateLateUs;
+  }
+  // All programs are `anonymous`. At rest they need less than this.
+  if (draws.Chance(100'000)) {
+    options.bounds.node.requests_per_second = 60 + draws.Below(60);
+  }
   return options;
 }
 

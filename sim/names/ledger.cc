@@ -34,6 +34,13 @@ void Ledger::Follow(StateOf state) {
   SeeKinds();
 }
 
+bool Ledger::CanJudge(std::string_view checker) const {
+  constexpr std::string_view kByNumbers[] = {
+      "free_when_released", "gone_is_gone", "newest_begins",
+      "one_step",           "tokens_rise",  "view_goes_on"};
+  return !numbers_repeat_ || std::ranges::count(kByNumbers, checker) == 0;
+}
+
 std::set<registry::Revision> Ledger::TokensOf(const std::string& registry,
                                               const std::string& key) const {
   std::set<registry::Revision> tokens;

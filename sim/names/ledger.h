@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -27,6 +28,12 @@ class Ledger : public ApplyWitness {
   Ledger(const Scheduler* scheduler, StateOf state, ApplyWitness* next);
   // From now on this is the cluster, and nobody else is told.
   void Follow(StateOf state);
+  // The cluster was formatted anew, and gives out the numbers of sessions and
+  // revisions once more (docs/recovery.md).
+  void NumbersBeginAgain() { numbers_repeat_ = true; }
+  // False for the checkers that tell holders apart by such numbers, from then
+  // on.
+  bool CanJudge(std::string_view checker) const;
 
   void OnApply(const raft::Entry& entry,
                const std::optional<registry::Command>& command,
@@ -77,6 +84,7 @@ class Ledger : public ApplyWitness {
   std::map<std::string, registry::RegistryKind> kinds_;  // that stand
   // When the last registry of that name and kind was dropped.
   std::map<std::pair<std::string, registry::RegistryKind>, Instant> dropped_;
+  bool numbers_repeat_ = false;
   uint64_t renewed_ = 0;  // registries that stood with the other kind before
 };
 

@@ -371,6 +371,7 @@ void NameClient::CheckKind(const std::string& registry, bool unique,
 }
 
 void NameClient::Wrong(std::string_view checker, const std::string& text) {
+  if (!ledger_->CanJudge(checker)) return;
   violations_->Add(Violation::Kind::kSafety, checker,
                    "client " + std::to_string(process_) + " " + text);
 }

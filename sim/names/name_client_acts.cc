@@ -96,7 +96,10 @@ void NameClient::ActOnServers(Draws* draws) {
 
 // It tries once in its life to be the server, and then calls whoever is.
 void NameClient::Race(Draws* draws) {
-  if (last_held_ == 0) return Serve(draws, "server-0", /*waits=*/false);
+  // Again now and then: else a run tests nothing after its server has crashed.
+  if (last_held_ == 0 || draws->Chance(5'000)) {
+    return Serve(draws, "server-0", /*waits=*/false);
+  }
   if (draws->Chance(100'000)) CallServer(draws, "server-0");
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "raft/base/check.h"
@@ -16,8 +17,8 @@
 #include "sim/cluster/workload.h"
 #include "sim/names/administrator.h"
 #include "sim/names/contended.h"
+#include "sim/names/disaster.h"
 #include "sim/names/ledger.h"
-#include "sim/names/recovered_members.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/sim_network.h"
 
@@ -40,11 +41,6 @@ enum Phase : uint64_t {
   kHeal = 1,
   kRest,
   kPoll,
-  kDisaster,      // all members are gone
-  kRecover,       // an operator goes on with one disk
-  kWrong,         // that was the wrong one, which is stopped
-  kRecoverAgain,  // ... and the right one
-  kReturn,        // members that were only cut off come back
 };
 
 ClusterOptions ClusterOptionsOf(const NameWorldOptions& options) {
@@ -87,8 +83,7 @@ class NameWorld : public NetworkSink {
         first_client_(options.nodes + kBystanders),
         plan_(PlanOf(options)),
         trail_(nobody_),
-        network_(options.seed, first_client_ + options.clients + 1, &scheduler_,
-                 this),
+        network_(options.seed, spare() + 1, &scheduler_, this),
         bystanders_(BystandersOf(options), &no_operations_, &scheduler_,
                     &network_, &violations_, &trail_),
         ledger_(
@@ -100,6 +95,8 @@ class NameWorld : public NetworkSink {
                  &violations_, &trail_),
         injector_(plan_, LinkProfile(), &scheduler_, &network_, &cluster_,
                   &bystanders_),
+        disaster_({&options_, first_client_, spare(), &scheduler_, &network_,
+                   &cluster_, &checker_, &ledger_, &violations_}),
         administrator_(
             options.seed, first_client_ + options.clients,
             BystandersOf(options).endpoints, &scheduler_, &network_,
@@ -120,12 +117,13 @@ class NameWorld : public NetworkSink {
   NameWorldResult Run();
 
   void OnNetworkInput(Process process, NetworkInput input) override {
-    if (process < options_.nodes && recovered_ != nullptr) {
-      recovered_->OnNetworkInput(process, std::move(input));
+    if (process == spare() ||
+        (process < options_.nodes && disaster_.members() != nullptr)) {
+      disaster_.members()->OnNetworkInput(process, std::move(input));
     } else if (process < options_.nodes) {
       cluster_.OnNetworkInput(process, std::move(input));
     } else if (process < first_client_) {
-      if (recovered_ != nullptr) return;  // they follow one log
+      if (disaster_.members() != nullptr) return;  // they follow one log
       bystanders_.OnNetworkInput(process, std::move(input));
     } else if (process == first_client_ + options_.clients) {
       administrator_.OnNetworkInput(std::move(input));
@@ -137,13 +135,10 @@ class NameWorld : public NetworkSink {
  private:
   void Dispatch(const SimEvent& event);
   void OnPhase(uint64_t phase);
-  void OnDisaster(uint64_t phase);
-  void BlockClients(uint32_t node);
+  // The process behind the programs and the operator.
+  Process spare() const { return first_client_ + options_.clients + 1; }
   // What is committed.
-  const registry::StateMachine& state() const {
-    return recovered_ != nullptr && recovers_ ? recovered_->state()
-                                              : checker_.state();
-  }
+  const registry::StateMachine& state() const { return disaster_.state(); }
   // Faults of the clients that hold names.
   void OnClientFault(uint32_t client, uint64_t arg);
   void TroubleCallers(uint32_t client, Draws* draws, int64_t length_us);
@@ -176,6 +171,7 @@ class NameWorld : public NetworkSink {
   ClusterChecker checker_;
   Cluster cluster_;
   FaultInjector injector_;
+  Disaster disaster_;
   Administrator administrator_;
   std::vector<std::unique_ptr<NameClient>> clients_;
   std::map<uint32_t, bool> cut_;                 // clients that reach no member
@@ -183,9 +179,6 @@ class NameWorld : public NetworkSink {
   std::vector<std::vector<uint32_t>> stalls_;    // of connections
   std::map<uint32_t, uint64_t> client_faults_;
   std::map<std::string, registry::Revision> newest_;  // token told, by key
-  std::unique_ptr<RecoveredMembers> recovered_;       // since the disaster
-  bool recovers_ = false;                             // the new cluster began
-  std::vector<uint32_t> returned_;
   bool over_ = false;
 };
 
@@ -200,17 +193,10 @@ NameWorldResult NameWorld::Run() {
   if (options_.operators) administrator_.Start();
   scheduler_.At(Instant(options_.heal_at_us),
                 {SimEvent::Kind::kPhase, 0, kHeal});
-  if (options_.disaster) {
-    Draws draws(options_.seed, Stream::kFaults);
-    // Often at once, when some disks lack what others have acknowledged.
-    const int64_t later_us =
-        draws.Chance(600'000) ? 1 : draws.Between(1, 800'000);
-    scheduler_.At(Instant(options_.heal_at_us + later_us),
-                  {SimEvent::Kind::kPhase, 0, kDisaster});
-  }
+  disaster_.Start();
   scheduler_.At(Instant(options_.rest_at_us),
                 {SimEvent::Kind::kPhase, 0, kRest});
-  while (!over_ && violations_.empty()) {
+  while (!over_ && !disaster_.hopeless() && violations_.empty()) {
     const SimEvent event = scheduler_.Pop();
     Dispatch(event);
     if (event.kind == SimEvent::Kind::kTurn && event.who >= first_client_) {
@@ -243,14 +229,15 @@ void NameWorld::Dispatch(const SimEvent& event) {
     default:
       break;
   }
+  if (event.who >= spare()) return disaster_.members()->OnEvent(event);
   if (event.who == first_client_ + options_.clients) {
     administrator_.OnEvent(event);
   } else if (is_client) {
     clients_.at(event.who - first_client_)->OnEvent(event);
   } else if (event.who >= options_.nodes) {
-    if (recovered_ == nullptr) bystanders_.OnEvent(event);
-  } else if (recovered_ != nullptr) {
-    recovered_->OnEvent(event);
+    if (disaster_.members() == nullptr) bystanders_.OnEvent(event);
+  } else if (disaster_.members() != nullptr) {
+    disaster_.members()->OnEvent(event);
   } else {
     cluster_.OnEvent(event);
   }
@@ -258,7 +245,7 @@ void NameWorld::Dispatch(const SimEvent& event) {
 
 void NameWorld::OnPhase(uint64_t phase) {
   if (phase == kHeal) return injector_.Heal();
-  if (phase >= kDisaster) return OnDisaster(phase);
+  if (phase >= Disaster::kFirstPhase) return disaster_.OnPhase(phase);
   if (phase == kRest) {
     administrator_.Rest();
     for (uint32_t i = 0; i < options_.clients; ++i) {
@@ -283,80 +270,15 @@ void NameWorld::OnPhase(uint64_t phase) {
     text = WhyUntrue();
     if (!text.empty()) checker = "view_is_true";
   }
-  if (checker.empty()) {
-    for (const uint32_t node : returned_) {
-      if (recovered_->HasGivenUp(node)) continue;
-      checker = "gives_up";
-      text = "n" + std::to_string(node + 1) + " goes on without its cluster";
-    }
-  }
-  over_ = checker.empty() || (recovered_ == nullptr && !cluster_.Recoverable());
+  if (checker.empty()) std::tie(checker, text) = disaster_.Unfinished();
+  over_ = checker.empty() ||
+          (disaster_.members() == nullptr && !cluster_.Recoverable());
   if (over_) return;
   if (scheduler_.now() < Instant(options_.rest_at_us + kPatienceUs)) {
     return scheduler_.After(kPollUs, {SimEvent::Kind::kPhase, 0, kPoll});
   }
   violations_.Add(Violation::Kind::kSafety, checker,
                   text + "; " + cluster_.Describe());
-}
-
-// ----------------------------------------------------------------- disaster
-
-// No member can answer from here on. The operator waits as long as the longest
-// lease lasts, by the slowest clock that is allowed.
-void NameWorld::OnDisaster(uint64_t phase) {
-  constexpr int64_t kLeaseUs = 900'000 * 9 / 8;
-  Draws draws(options_.seed, Stream::kFaults, phase);
-  if (phase == kDisaster) {
-    recovered_ = std::make_unique<RecoveredMembers>(
-        options_.seed, cluster_.End(), &scheduler_, &network_, &ledger_);
-    return scheduler_.After(kLeaseUs, {SimEvent::Kind::kPhase, 0, kRecover});
-  }
-  if (phase == kWrong) {
-    recovered_->Stop();
-    return scheduler_.After(kLeaseUs,
-                            {SimEvent::Kind::kPhase, 0, kRecoverAgain});
-  }
-  if (phase == kReturn) {
-    for (uint32_t node = 0; node < options_.nodes; ++node) {
-      if (recovered_->WasRecovered(node)) continue;
-      BlockClients(node);
-      recovered_->Return(node);
-      returned_.push_back(node);
-    }
-    return;
-  }
-  const bool wrong = phase == kRecover && draws.Chance(300'000);
-  const std::optional<uint32_t> disk = recovered_->Choose(!wrong);
-  over_ = !disk.has_value();  // nothing is left that could be read
-  if (over_) return;
-  // Sessions and tokens are indexes: none may come again.
-  const raft::Index given_out = state().applied();
-  recovered_->Recover(*disk);
-  recovers_ = true;
-  if (state().applied() <= given_out) {
-    violations_.Add(Violation::Kind::kSafety, "tokens_rise",
-                    "a recovered cluster begins at index " +
-                        std::to_string(state().applied().value()) +
-                        ", and the one before has given out " +
-                        std::to_string(given_out.value()));
-  }
-  if (wrong) {
-    scheduler_.After(draws.Between(1, 500'000),
-                     {SimEvent::Kind::kPhase, 0, kWrong});
-  } else if (draws.Chance(500'000)) {
-    scheduler_.After(draws.Between(1, 500'000),
-                     {SimEvent::Kind::kPhase, 0, kReturn});
-  }
-}
-
-// Two members that come back are a majority of the old cluster until they hear
-// of the new one. No program may reach them before: the manual says so.
-void NameWorld::BlockClients(uint32_t node) {
-  for (uint32_t i = 0; i <= options_.clients; ++i) {
-    const Process client = first_client_ + i;
-    network_.AddBlock(node, client, SimNetwork::Block::kHold);
-    network_.AddBlock(client, node, SimNetwork::Block::kHold);
-  }
 }
 
 // ------------------------------------------------------------------- faults
@@ -464,7 +386,7 @@ void NameWorld::CheckBelievers() {
                             holding.key);
       }
       registry::Revision& newest = newest_[holding.key];
-      if (holding.token < newest) {
+      if (holding.token < newest && ledger_.CanJudge("tokens_rise")) {
         violations_.Add(Violation::Kind::kSafety, "tokens_rise",
                         who + " holds " + holding.key + " after token " +
                             std::to_string(newest.value()));

@@ -7,7 +7,8 @@
 // From `heal` on the cluster is well, and the clients alone have faults. From
 // `rest` on nothing is wrong and nobody asks for anything new. Then what
 // the cluster has must be what the clients hold. The rules, by the checker that
-// a violation names (those of messages are in call_rules.h):
+// a violation names (those of messages are in call_rules.h, those of a disaster
+// in disaster.h):
 //   one_believer        never two holders of a unique name that believe at the
 //                       same true moment, unless an operator took it from one
 //   tokens_rise         of a unique name, whoever gets it; of each holder
@@ -24,8 +25,8 @@
 //   keeps_little        at the end each program: no more than it needs for what
 //                       is open
 //   serves              at the end each server that is registered replies to
-//   gives_up            a member whose cluster was recovered without it
-//   all registered_for_nobody, holds_nothing, last_update
+//                       all
+//   registered_for_nobody, holds_nothing, last_update
 //                       at the end: cluster and clients say the same
 #ifndef RAREGISTRY_SIM_NAMES_NAME_WORLD_H_
 #define RAREGISTRY_SIM_NAMES_NAME_WORLD_H_
@@ -41,6 +42,15 @@
 
 namespace raregistry::sim {
 
+// What an operator does after all members were lost at once.
+enum class WayBack : uint8_t {
+  kNotNeeded,
+  kRecover,       // goes on with one disk
+  kRestore,       // ... with a backup
+  kRestoreEmpty,  // ... with nothing
+  kFormat,        // formats all nodes as for a first start; later one is cloned
+};
+
 struct NameWorldOptions {
   uint64_t seed = 0;
   Profile profile = Profile::kAll;
@@ -50,8 +60,7 @@ struct NameWorldOptions {
   bool race = false;
   // An operator takes names away, ends sessions, and renews a registry.
   bool operators = false;
-  // The members are lost at once, and an operator goes on with one disk.
-  bool disaster = false;
+  WayBack way_back = WayBack::kNotNeeded;
   // What programs remember of servers is bounded as tightly as can be.
   bool small_programs = false;
   Bounds bounds;  // of the members

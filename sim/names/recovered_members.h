@@ -1,12 +1,13 @@
-// RecoveredMembers: a world's members after a disaster, as an operator with
-// `registryd recover` makes them go on. These are Replicas on SimDisks, as in
-// Cluster, but without ClusterChecker, which follows one log from its first
-// entry on. What is judged here is what programs believe.
+// RecoveredMembers: a world's members after a disaster, as an operator makes
+// them go on. These are Replicas on SimDisks, as in Cluster, but without
+// ClusterChecker, which follows one log from its first entry on. What is judged
+// here is what programs believe.
 #ifndef RAREGISTRY_SIM_NAMES_RECOVERED_MEMBERS_H_
 #define RAREGISTRY_SIM_NAMES_RECOVERED_MEMBERS_H_
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,13 +36,20 @@ class RecoveredMembers {
   std::optional<uint32_t> Choose(bool highest) const;
   // A new cluster begins with this disk.
   void Recover(uint32_t node);
+  // ... or with this state, on a new disk of the node.
+  void Restore(uint32_t node, registry::StateMachine state);
   // It ends.
   void Stop() { Stop(*recovered_); }
+  // All nodes get new disks, and found a cluster under the old token.
+  void FormatAll(raft::Duration founding_wait);
+  // The node's machine is cloned while it runs; `as` starts with the copy.
+  void StartCopy(uint32_t node, Process as);
+  bool HasHalted(Process process) const { return members_.at(process)->halted; }
   // A member that was only cut off starts with what it has.
   void Return(uint32_t node);
   // By now: the newest one, or the wrong one, whose disk is deleted.
   bool WasRecovered(uint32_t node) const {
-    return members_[node]->was_recovered;
+    return members_.at(node)->was_recovered;
   }
   // It has stopped, and its directory does not open any more.
   bool HasGivenUp(uint32_t node) const;
@@ -64,10 +72,13 @@ class RecoveredMembers {
     std::vector<std::function<void(registry::Replica*)>> inbox;
     uint64_t boots = 0;
     bool was_recovered = false;
+    bool halted = false;  // in any life
   };
 
   static absl::StatusOr<registry::Survivor> Read(SimDisk disk);
   registry::ReplicaOptions OptionsOf(uint32_t node) const;
+  registry::NewCluster NewClusterAt(uint32_t node) const;
+  void GoOnWith(uint32_t node);
   bool Boot(uint32_t node);
   void Stop(uint32_t node);
   void RunTurn(uint32_t node);
@@ -77,7 +88,9 @@ class RecoveredMembers {
   Scheduler* const scheduler_;
   SimNetwork* const network_;
   Ledger* const ledger_;
-  std::vector<std::unique_ptr<Member>> members_;
+  const uint32_t nodes_;
+  std::map<Process, std::unique_ptr<Member>> members_;  // and a copy
+  std::optional<raft::Duration> founding_wait_;         // since FormatAll
   std::optional<uint32_t> recovered_;
   registry::StateMachine state_;
 };

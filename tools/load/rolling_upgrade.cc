@@ -297,7 +297,8 @@ absl::Status Run::Start() {
   auto cluster = LocalCluster::Create({.registryd = options_.old_registryd,
                                        .folder = folder_.path(),
                                        .nodes = kNodes,
-                                       .flags = {"--snapshot_mib=1"}});
+                                       .flags = {"--snapshot_mib=1"},
+                                       .released = true});
   if (!cluster.ok()) return cluster.status();
   cluster_ = *std::move(cluster);
   absl::Status started = cluster_->StartAll();

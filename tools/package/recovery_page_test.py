@@ -40,13 +40,23 @@ NAMES = """
 } | registryctl --timeout=20s import -
 """
 LOOK = '\n[ "$(registryctl --timeout=20s lookup s a --output=value)" = kept ]\n'
+# Without a backup: no names, and no revision a second time. The operator waits for
+# leases, which makes the first index a later one.
+EMPTY = """
+revision() { registryctl --timeout=20s registries --output=json | grep -o '[0-9]*'; }
+before=$(revision | sort -n | tail -n 1)
+lose 1
+registryd restore --empty --config=n1.conf
+registryd --config=n1.conf &
+[ "$(revision)" -gt "$before" ]
+"""
 BEFORE = {
     "When disks are lost": "",
     "Backups": BEGIN + NAMES,
     "One disk": "lose 3\n",
     "A majority": LOOK + "lose 2 3\nstop 1\n",
     "All disks": LOOK + "lose 1 2\n",
-    "A copied disk": LOOK,
+    "A copied disk": LOOK + EMPTY,
 }
 
 

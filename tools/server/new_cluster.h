@@ -14,8 +14,9 @@
 namespace raregistry::tools {
 
 struct BeginOptions {
-  bool go = false;   // else it is only looked at what there is
-  bool now = false;  // no lease can run any more
+  bool go = false;     // else it is only looked at what there is
+  bool now = false;    // no lease can run any more
+  bool empty = false;  // restore without a backup
 };
 
 // FailedPrecondition if a member runs: it may know more than what is at hand,

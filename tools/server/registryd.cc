@@ -109,6 +109,9 @@ void Declare(CommandLine* line, Flags* flags) {
   flags->Switch("now", &line->begin.now,
                 "with recover and restore: do not wait until all leases are "
                 "over; the members have been down for longer");
+  flags->Switch("empty", &line->begin.empty,
+                "with restore, in place of a backup: no names, but revisions "
+                "and fencing tokens above all earlier ones");
   flags->Switch("print-effective-config", &line->print_config,
                 "print every key with its value, and exit");
   flags->Switch("check", &line->check,
@@ -132,7 +135,7 @@ void PrintHelp() {
       "                       says what is on it without --go\n"
       "  registryd restore FILE --data_dir=DIR --node=N --cluster_token=TEXT\n"
       "                   --cluster=LIST\n"
-      "                       begin a new cluster with a backup\n"
+      "                       begin a new cluster with a backup, or --empty\n"
       "  registryd save_recording --data_dir=DIR\n"
       "                       the last minutes of a node that was killed\n\n"
       "Keys are flags, or `key = value` lines of a file, where # begins a\n"
@@ -173,12 +176,15 @@ absl::StatusOr<CommandLine> ParseCommandLine(
   line.save_recording = command == "save_recording";
   line.recover = command == "recover";
   const bool restore = command == "restore";
-  if (restore && words->size() == 1 && !line.help) {
+  if (restore && (words->size() == 1) != line.begin.empty && !line.help) {
     return absl::InvalidArgumentError(
-        "registryd restore needs the file that `registryctl backup` has "
-        "written, or - for standard input");
+        "registryd restore needs either the file that `registryctl backup` has "
+        "written (- for standard input), or --empty");
   }
-  if (restore && words->size() > 1) line.restore = (*words)[1];
+  if (restore) line.restore = words->size() > 1 ? (*words)[1] : "";
+  if (line.begin.empty && !restore) {
+    return absl::InvalidArgumentError("--empty belongs to `registryd restore`");
+  }
   const bool known =
       line.format || line.save_recording || line.recover || restore;
   if (words->size() > (restore ? 2 : known ? 1 : 0)) {
@@ -308,6 +314,7 @@ std::string DevelopmentDirectory() {
 void SetUpDevelopment(RegistrydConfig* config) {
   config->data_dir = DevelopmentDirectory();
   config->node = {.slot = 1, .incarnation = 1};
+  config->founding_wait_ms = 0;
   if (config->cluster_token.empty()) config->cluster_token = "development";
   config->cluster = {{.node = config->node,
                       .peer_address = "127.0.0.1:0",

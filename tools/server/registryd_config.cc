@@ -233,6 +233,15 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags) {
                 "the memory that this node may take; the cluster takes no "
                 "further names when its smallest voter is full; 0: what its "
                 "control group allows, or the machine has");
+  flags->Number(
+      "requests_per_second", &config->requests_per_second, 0, 1 << 30, "N",
+      "reads and writes that this node takes of one account; 0: any number");
+  flags->Number(
+      "sessions_per_account", &config->sessions_per_account, 0, 1 << 30, "N",
+      "sessions that one account may have; 0: as many as the memory holds");
+  flags->Number("founding_wait_ms", &config->founding_wait_ms, 0, 1 << 30, "MS",
+                "before the first election of a new cluster, so that programs "
+                "of an earlier one learn that their names are lost");
   flags->Add(
       "absent", Parsed(ParseNodes, &config->absent), "N,N",
       "begin a new cluster without these first members, a minority; they "

@@ -94,14 +94,8 @@ absl::Status Unreadable(const std::string& backup, const absl::Status& why) {
       why.message(), "). Nothing was changed; try another one"));
 }
 
-}  // namespace
-
-absl::Status RunRestore(const RegistrydConfig& config,
-                        const std::string& backup, const BeginOptions& how) {
-  absl::Status status = MakeOwnFolder(config.data_dir);
-  if (status.ok()) status = CheckEmpty(config.data_dir);
-  if (!status.ok()) return status;
-  ActAsOwnerOf(config.data_dir);
+absl::StatusOr<registry::StateMachine> StateToRestore(
+    const RegistrydConfig& config, const std::string& backup) {
   absl::StatusOr<Backup> read = ReadFrom(backup, config.data_dir);
   if (!read.ok()) return Unreadable(backup, read.status());
   const raft::SnapshotName& id = read->header.id;
@@ -112,13 +106,30 @@ absl::Status RunRestore(const RegistrydConfig& config,
           ? ""
           : " of " + TimeText(static_cast<std::time_t>(read->header.taken)),
       read->state.registration_count(), id.digest.high, id.digest.low);
-  status = RefuseWhileMembersRun(config, /*own_too=*/true);
+  return std::move(read->state);
+}
+
+}  // namespace
+
+absl::Status RunRestore(const RegistrydConfig& config,
+                        const std::string& backup, const BeginOptions& how) {
+  const bool existed = access(config.data_dir.c_str(), F_OK) == 0;
+  absl::Status status = MakeOwnFolder(config.data_dir);
+  if (status.ok()) status = CheckEmpty(config.data_dir);
   if (!status.ok()) return status;
-  if (!how.now) WaitForLeases(read->state);
+  ActAsOwnerOf(config.data_dir);
+  absl::StatusOr<registry::StateMachine> state = registry::StateMachine();
+  if (!how.empty) state = StateToRestore(config, backup);
+  status = state.ok() ? RefuseWhileMembersRun(config, /*own_too=*/true)
+                      : state.status();
+  if (!status.ok()) {
+    if (!existed) rmdir(config.data_dir.c_str());
+    return status;
+  }
+  if (!how.now) WaitForLeases(*state);
   net::PosixVfs vfs;
-  status =
-      registry::BeginElsewhere(&vfs, config.data_dir, IdentityOf(config),
-                               std::move(read->state), NewClusterOf(config));
+  status = registry::BeginElsewhere(&vfs, config.data_dir, IdentityOf(config),
+                                    *std::move(state), NewClusterOf(config));
   if (!status.ok()) return status;
   absl::PrintF(
       "\n%s is the only member of a new cluster now. Start it. Then, for each "

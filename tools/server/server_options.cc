@@ -52,6 +52,11 @@ net::ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.replica.session_ttl_max = raft::Millis(config.session_ttl_ms);
   options.replica.limits.snapshot_bytes =
       static_cast<uint64_t>(config.snapshot_mib) << 20;
+  options.replica.limits.requests_per_second =
+      static_cast<uint64_t>(config.requests_per_second);
+  options.replica.limits.sessions_per_account =
+      static_cast<uint64_t>(config.sessions_per_account);
+  options.replica.founding_wait = raft::Millis(config.founding_wait_ms);
   TakeMemoryLimit(config.memory_mib > 0
                       ? static_cast<uint64_t>(config.memory_mib) << 20
                       : MemoryLimit(),

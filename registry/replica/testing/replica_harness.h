@@ -225,10 +225,12 @@ class ReplicaHarness {
     options.peer_address = members_[i].peer_address;
     options.cluster = kCluster;
     options.seed = 3;
+    options.versions.allows = allows;
     options.boot = 100 * (i + 1) + ++boots_;
     options.storage = raft::storage::StorageOptions::Tiny();
     return options;
   }
+  raft::Version allows = raft::kNewestVersion;  // in those options
   absl::Status Boot(size_t i) { return Boot(i, Options(i)); }
   absl::Status Boot(size_t i, const ReplicaOptions& options) {
     Host& host = *hosts_[i];

@@ -18,7 +18,10 @@ constexpr std::string_view kRight = "value";
 
 class StateComparisonReplicaTest : public testing::Test {
  protected:
-  StateComparisonReplicaTest() : world(3) {
+  // Up to version 2 states are compared at fixed indexes alone.
+  explicit StateComparisonReplicaTest(raft::Version version = raft::Version(2))
+      : world(3) {
+    world.allows = version;
     world.BootAll();
     leader = world.Leader();
     client = world.Client(leader);
@@ -190,6 +193,36 @@ TEST_F(StateComparisonReplicaTest, TheOneThatWasAwayDecides) {
   EXPECT_FALSE(world.replica(leader).node().states_disputed());
   EXPECT_EQ(Write(CreateRegistry{"more", RegistryKind::kUnique}).error,
             Error::kOk);
+}
+
+class QuietComparisonTest : public StateComparisonReplicaTest {
+ protected:
+  QuietComparisonTest() : StateComparisonReplicaTest(raft::Version(3)) {}
+};
+
+TEST_F(QuietComparisonTest, AMemberIsComparedWhenItConnects) {
+  StartWith(Other(2), std::string(kRight));
+  StartWith(Other(1), "vamue");
+  EXPECT_TRUE(world.replica(Other(1)).state_differs());
+  EXPECT_FALSE(world.replica(Other(2)).halted());
+  EXPECT_EQ(Write(CreateRegistry{"more", RegistryKind::kUnique}).error,
+            Error::kOk);
+}
+
+TEST_F(QuietComparisonTest, AllAreComparedUnderANewLeader) {
+  raft::Index told;
+  world.replica(leader).SetObserver([&told](const Event&, const Effects& all) {
+    for (const Effect& effect : all) {
+      const auto* send = std::get_if<SendStateMarks>(&effect);
+      if (send != nullptr) told = send->marks.back().index;
+    }
+  });
+  world.replica(leader).OnTime(world.now());
+  world.replica(leader).HandOver(ReplicaHarness::Id(Other(1)));
+  world.replica(leader).OnTurnEnd();
+  world.Run(raft::Millis(100));
+  ASSERT_EQ(world.Leader(), Other(1));
+  EXPECT_EQ(told, world.replica(Other(1)).node().state().applied());
 }
 
 // A member of the first version is told nothing, and its connection lives.

@@ -1,0 +1,183 @@
+// What the answer to the open request of a name means for that name.
+#include <string>
+#include <utility>
+
+#include "raft/base/check.h"
+#include "registry/names/names.h"
+
+namespace raregistry::registry {
+namespace {
+
+// After a refusal that another attempt may not meet: a full disk, say.
+constexpr raft::Duration kPause = raft::Millis(500);
+
+std::string DetailOf(const CallResult& result) {
+  if (const auto* failure = std::get_if<Failure>(&result)) {
+    return failure->detail;
+  }
+  const auto* reply = std::get_if<CommandReply>(&result);
+  return reply != nullptr ? reply->detail : std::string();
+}
+
+// Not now; nobody can say that it will never work.
+bool MayWorkLater(const CallResult& result) {
+  const Error error = ErrorOf(result);
+  if (error != Error::kNoSpace) return error == Error::kUnavailable;
+  const std::string detail = DetailOf(result);
+  return detail == kDiskFull || detail.find(kTooManySessions) != detail.npos;
+}
+
+// Nobody has it, or it has gone with its registry.
+bool ShowsNoName(const CallResult& result) {
+  const auto* found = std::get_if<ReadReply>(&result);
+  return found != nullptr && found->keys.empty() &&
+         (found->error == Error::kOk || found->error == Error::kNotFound);
+}
+
+NameLost LossOf(HeldId held, RegistryKind kind, const CallResult& result) {
+  NameLost lost{
+      .held = held, .error = ErrorOf(result), .detail = DetailOf(result)};
+  if (lost.error == Error::kAlreadyRegistered &&
+      kind == RegistryKind::kDuplicate) {
+    // Only a unique registry says so: one that has taken the place of another.
+    lost.error = Error::kKindMismatch;
+    lost.detail = std::string(ToString(RegistryKind::kUnique));
+  } else if (const auto* reply = std::get_if<CommandReply>(&result)) {
+    lost.holder = reply->current;
+  }
+  return lost;
+}
+
+}  // namespace
+
+void Names::OnEvent(const CallAnswered& event, NameEffects* effects) {
+  const auto found = calls_.find(event.call);
+  CHECK(found != calls_.end());
+  const auto asker = found->second;
+  calls_.erase(found);
+  if (const auto* id = std::get_if<QuestionId>(&asker)) {
+    if (questions_.at(*id).asks_kind) return OnKind(*id, event.result, effects);
+    return Answer(*id, event.result, effects);
+  }
+  if (std::holds_alternative<KindsAsked>(asker)) {
+    return OnKinds(event.result, effects);
+  }
+  if (const auto* asked = std::get_if<SuspectAsked>(&asker)) {
+    return OnSuspect(*asked, event.result, effects);
+  }
+  if (std::holds_alternative<std::monostate>(asker)) return;
+  const HeldId held = std::get<HeldId>(asker);
+  Name& name = names_.at(held);
+  const Key key = name.key;
+  const Name::Request request = *std::exchange(name.open, std::nullopt);
+  OnAnswer(held, &name, request, event.result, effects);
+  Pump(held, effects);
+  PumpWaiting(key, effects);
+}
+
+void Names::OnAnswer(HeldId held, Name* name, const Name::Request& request,
+                     const CallResult& result, NameEffects* effects) {
+  auto* registered = std::get_if<Name::Registered>(&name->cluster);
+  switch (request.aim) {
+    // Whatever the answer is: EndProcess is never refused, and "unknown" or
+    // "expired" are told of a session that has ended with all that it held.
+    case Aim::kEndOther:
+      name->processes.other = false;
+      return;
+    case Aim::kRelease:
+      name->cluster = Name::Free{};
+      return;
+    case Aim::kGrant:
+      return OnGrant(held, name, request, result, effects);
+    case Aim::kLook:
+      if (registered != nullptr) registered->missing = ShowsNoName(result);
+      return;
+    case Aim::kAskAgain: {
+      // Asked in a session that is over, or in the one after it.
+      if (registered == nullptr) return;
+      name->cluster = Name::Free{};
+      unbelieved_.erase(held);
+      const Error error = ErrorOf(result);
+      if (error != Error::kNotFound && error != Error::kNotOwner) return;
+      return OnRefused(held, name, request, result, effects);
+    }
+    case Aim::kCreate:
+    case Aim::kRegister:
+    case Aim::kClaim:
+    case Aim::kUpdate:
+      return OnWritten(held, name, request, result, effects);
+  }
+}
+
+void Names::OnWritten(HeldId held, Name* name, const Name::Request& request,
+                      const CallResult& result, NameEffects* effects) {
+  const auto* reply = std::get_if<CommandReply>(&result);
+  if (reply == nullptr || reply->error != Error::kOk) {
+    return OnRefused(held, name, request, result, effects);
+  }
+  if (request.aim == Aim::kCreate) {
+    standing_.insert_or_assign(name->key.first, Standing{name->kind, now_});
+    return;
+  }
+  CHECK(reply->current.has_value());
+  if (request.aim == Aim::kClaim && !IsOwn(held, *name, *reply->current)) {
+    return OnQueued(held, name, request, *reply, effects);
+  }
+  OnRegistered(held, name, request, *reply->current, effects);
+}
+
+void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
+                      const CallResult& result, NameEffects* effects) {
+  const Error error = ErrorOf(result);
+  // It was dropped since this client created it, or saw it, and with it went
+  // what this client had there: nobody can drop a registry before the names in
+  // it were taken away.
+  if (error == Error::kNotFound && DetailOf(result) == "registry") {
+    standing_.erase(name->key.first);
+    if (request.registers()) return;
+  }
+  const bool updates = request.aim == Aim::kUpdate;
+  const bool unknown = error == Error::kOutcomeUnknown;
+  if (unknown && updates && name->kind == RegistryKind::kDuplicate) {
+    name->processes.other = true;
+  } else if (unknown && request.aim != Aim::kCreate &&
+             name->cluster_is<Name::Free>()) {
+    name->cluster = Name::Unsure{};
+  }
+  // The session has ended, or an update came to the next one, where the name is
+  // not registered yet: Pump does it.
+  if (error == Error::kSessionExpired) return;
+  if (updates && !name->cluster_is<Name::Registered>()) return;
+  if (unknown && request.session != SessionOf(*name).id) return;
+  const NameLost lost = LossOf(held, name->kind, result);
+  if (!name->released() && Doubts(held, name, lost, effects)) return;
+  name->wishes.answered = request.wishes;
+  if (name->released()) return;
+  if (unknown || (MayWorkLater(result) && name->program_is<Name::Told>())) {
+    return Pause(held, name, kPause);
+  }
+  Lose(held, name, lost, effects);
+}
+
+void Names::OnRegistered(HeldId held, Name* name, const Name::Request& request,
+                         const Registration& own, NameEffects* effects) {
+  // Registered in a session that is over.
+  if (own.pid.session != SessionOf(*name).id) return;
+  if (request.aim == Aim::kUpdate && name->kind == RegistryKind::kDuplicate) {
+    name->processes = {.second = !name->processes.second, .other = true};
+  }
+  // A place in the queue has the value that it was taken with.
+  if (request.aim != Aim::kGrant) name->wishes.written = request.wishes;
+  name->wishes.answered = name->wishes.written;
+  const auto* before = std::get_if<Name::Registered>(&name->cluster);
+  if (before != nullptr && before->token == own.revision) return;
+  // A member refuses to queue for a name in a duplicate registry, and registers
+  // anything in either kind.
+  const bool kind_seen = request.aim == Aim::kClaim ||
+                         request.aim == Aim::kGrant ||
+                         (before != nullptr && before->kind_seen);
+  name->cluster = Name::Registered{own.revision, kind_seen};
+  if (!name->released()) TellIfBelieved(held, name, effects);
+}
+
+}  // namespace raregistry::registry

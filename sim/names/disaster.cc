@@ -1,0 +1,135 @@
+#include "sim/names/disaster.h"
+
+#include <optional>
+
+namespace raregistry::sim {
+namespace {
+
+enum DisasterPhase : uint64_t {
+  kDisaster = Disaster::kFirstPhase,  // all members are gone
+  kRecover,                           // an operator goes on with one node
+  kWrong,         // that was the wrong one, which is stopped
+  kRecoverAgain,  // ... and the right one
+  kReturn,        // members that were only cut off come back
+  kBackup,
+  kCopy,
+};
+
+// The longest lease, by the slowest clock that is allowed.
+constexpr int64_t kLeaseUs = 900'000 * 9 / 8;
+
+}  // namespace
+
+void Disaster::After(int64_t us, uint64_t phase) {
+  world_.scheduler->After(us, {SimEvent::Kind::kPhase, 0, phase});
+}
+
+void Disaster::Start() {
+  const NameWorldOptions& options = *world_.options;
+  if (options.way_back == WayBack::kNotNeeded) return;
+  Draws draws(options.seed, Stream::kFaults);
+  // Often at once, when some disks lack what others have acknowledged.
+  const int64_t later_us =
+      draws.Chance(600'000) ? 1 : draws.Between(1, 800'000);
+  // The network delivers a late copy of a frame on whichever connection stands
+  // then. No real one carries a frame of one cluster into the next.
+  const int64_t quiet_us =
+      options.way_back == WayBack::kFormat ? SimNetwork::kDuplicateLateUs : 0;
+  After(options.heal_at_us + quiet_us + later_us, kDisaster);
+  if (options.way_back == WayBack::kRestore) {
+    After(draws.Between(1, options.heal_at_us), kBackup);
+  }
+}
+
+void Disaster::OnPhase(uint64_t phase) {
+  const NameWorldOptions& options = *world_.options;
+  Draws draws(options.seed, Stream::kFaults, phase);
+  switch (static_cast<DisasterPhase>(phase)) {
+    case kBackup:
+      backup_ = state();
+      return;
+    case kDisaster:
+      members_ = std::make_unique<RecoveredMembers>(
+          options.seed, world_.cluster->End(), world_.scheduler, world_.network,
+          world_.ledger);
+      if (options.way_back != WayBack::kFormat) {
+        return After(kLeaseUs, kRecover);
+      }
+      // Here the members wait for the leases, not the operator.
+      members_->FormatAll(raft::Duration(kLeaseUs));
+      began_ = true;
+      return After(draws.Between(2'500'000, 4'000'000), kCopy);
+    case kRecover:
+    case kRecoverAgain:
+      return Recover(phase == kRecover, &draws);
+    case kWrong:
+      members_->Stop();
+      return After(kLeaseUs, kRecoverAgain);
+    case kReturn:
+      return BringOthersBack();
+    case kCopy:
+      copied_ = true;
+      return members_->StartCopy(
+          static_cast<uint32_t>(draws.Below(options.nodes)), world_.spare);
+  }
+}
+
+void Disaster::Recover(bool first_try, Draws* draws) {
+  const bool wrong = first_try && draws->Chance(300'000);
+  // Sessions and tokens are indexes: none may come again.
+  const raft::Index given_out = state().applied();
+  if (world_.options->way_back == WayBack::kRecover) {
+    const std::optional<uint32_t> disk = members_->Choose(!wrong);
+    hopeless_ = !disk.has_value();
+    if (hopeless_) return;
+    members_->Recover(*disk);
+  } else {
+    members_->Restore(
+        static_cast<uint32_t>(draws->Below(world_.options->nodes)), backup_);
+  }
+  began_ = true;
+  if (state().applied() <= given_out) {
+    world_.violations->Add(Violation::Kind::kSafety, "tokens_rise",
+                           "a recovered cluster begins at index " +
+                               std::to_string(state().applied().value()) +
+                               ", and the one before has given out " +
+                               std::to_string(given_out.value()));
+  }
+  if (wrong) {
+    After(draws->Between(1, 500'000), kWrong);
+  } else if (draws->Chance(500'000)) {
+    After(draws->Between(1, 500'000), kReturn);
+  }
+}
+
+// Two members that come back are a majority of the old cluster until they hear
+// of the new one. No program may reach them before: the manual says so.
+void Disaster::BringOthersBack() {
+  for (uint32_t node = 0; node < world_.options->nodes; ++node) {
+    if (members_->WasRecovered(node)) continue;
+    for (Process client = world_.first_client; client < world_.spare;
+         ++client) {
+      world_.network->AddBlock(node, client, SimNetwork::Block::kHold);
+      world_.network->AddBlock(client, node, SimNetwork::Block::kHold);
+    }
+    members_->Return(node);
+    returned_.push_back(node);
+  }
+}
+
+std::pair<std::string, std::string> Disaster::Unfinished() const {
+  for (const uint32_t node : returned_) {
+    if (members_->HasGivenUp(node)) continue;
+    return {"gives_up",
+            "n" + std::to_string(node + 1) + " goes on without its cluster"};
+  }
+  if (!copied_) return {};
+  for (uint32_t node = 0; node < world_.options->nodes; ++node) {
+    if (!members_->HasHalted(node)) continue;
+    return {"copy_stops", "n" + std::to_string(node + 1) + " has halted"};
+  }
+  if (members_->HasHalted(world_.spare)) return {};
+  return {"copy_stops", "the copy of a member runs on"};
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,73 @@
+// Disaster: all members of a world are lost at once, and an operator goes on in
+// one of the ways of docs/recovery.md. Its rules:
+//   tokens_rise  a recovered cluster begins behind every index of those before
+//   gives_up     a member whose cluster was recovered without it
+//   copy_stops   a node on a copy of a member's disk, and never that member
+#ifndef RAREGISTRY_SIM_NAMES_DISASTER_H_
+#define RAREGISTRY_SIM_NAMES_DISASTER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/checkers/cluster_checker.h"
+#include "sim/cluster/cluster.h"
+#include "sim/names/ledger.h"
+#include "sim/names/name_world.h"
+#include "sim/names/recovered_members.h"
+
+namespace raregistry::sim {
+
+class Disaster {
+ public:
+  // The world's own phases are below.
+  static constexpr uint64_t kFirstPhase = 4;
+
+  // All of it outlives the disaster.
+  struct World {
+    const NameWorldOptions* options;
+    Process first_client;
+    Process spare;  // behind the last client; for the copy of a member
+    Scheduler* scheduler;
+    SimNetwork* network;
+    Cluster* cluster;
+    const ClusterChecker* checker;
+    Ledger* ledger;
+    Violations* violations;
+  };
+  explicit Disaster(const World& world) : world_(world) {}
+
+  // Nothing happens unless the options want it.
+  void Start();
+  void OnPhase(uint64_t phase);
+
+  // In place of the world's Cluster; null before the disaster.
+  RecoveredMembers* members() const { return members_.get(); }
+  // What the newest cluster has committed.
+  const registry::StateMachine& state() const {
+    return began_ ? members_->state() : world_.checker->state();
+  }
+  // No disk is left that can be read.
+  bool hopeless() const { return hopeless_; }
+  // The checker and the text of what has yet to happen; or empty.
+  std::pair<std::string, std::string> Unfinished() const;
+
+ private:
+  void After(int64_t us, uint64_t phase);
+  void Recover(bool first_try, Draws* draws);
+  void BringOthersBack();
+
+  const World world_;
+  std::unique_ptr<RecoveredMembers> members_;
+  registry::StateMachine backup_;
+  std::vector<uint32_t> returned_;
+  bool began_ = false;
+  bool copied_ = false;
+  bool hopeless_ = false;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_NAMES_DISASTER_H_
