@@ -93,6 +93,9 @@ std::string_view TitleOf(Error error, std::string_view detail) {
       return "changes since then are not known any more: list again";
     case Error::kUnavailable:
     case Error::kNotLeader:
+      if (detail.find(registry::kTooManyRequests) != detail.npos) {
+        return "this account asks too often: try again in a second";
+      }
       return detail.find(registry::kNeedsVersion) == detail.npos
                  ? "the cluster does not answer now: try again"
                  : "a node of an older release holds the cluster back: "

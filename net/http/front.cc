@@ -12,30 +12,30 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "net/client.h"
-#include "net/http/accounts.h"
-#include "net/http/administration.h"
 #include "net/http/calls.h"
 #include "net/http/change.h"
 #include "net/http/clients.h"
 #include "net/http/exchange.h"
 #include "net/http/parameters.h"
 #include "net/http/places.h"
-#include "net/http/question.h"
 #include "net/http/request.h"
+#include "net/http/routes.h"
 #include "net/http/visitors.h"
 #include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
-#include "net/tls/secrets.h"
+#include "raft/base/digest.h"
 
 namespace raregistry::net {
 namespace {
 
 using registry::ConnectionId;
 
-// From the first byte of a request to its last; and without any, which is
-// longer than load balancers keep a connection.
+// From the first byte of a request to the end of its header; from there to the
+// end of its body; and without any, which is longer than load balancers keep a
+// connection.
 constexpr raft::Duration kRequestWait = raft::Millis(10'000);
+constexpr raft::Duration kBodyWait = raft::Millis(30'000);
 constexpr raft::Duration kIdle = raft::Millis(75'000);
 // For a client that was told that the connection ends here.
 constexpr raft::Duration kFarewell = raft::Millis(2'000);
@@ -45,16 +45,29 @@ constexpr unsigned kHeldSilenceMs = 3'000;
 // Sessions of clients whose numbers are known; without it, a renewal is an
 // entry of the log.
 constexpr size_t kSessionsKnown = 100'000;
-// A stream whose reader is slower than the changes begins anew some other time.
-constexpr size_t kUnreadMax = 1 << 20;
+// A client that has not read so much gets nothing more until it has. A stream
+// keeps its place meanwhile.
+constexpr size_t kUnreadMax = 64 << 10;
+constexpr raft::Duration kUnreadPause = raft::Millis(20);
+// Messages longer than a value, at once: anybody may begin one.
+constexpr size_t kLongBodiesMax = 128;
 // Beyond the bound, for health checks: one that is refused costs a member its
 // life.
 constexpr size_t kPlacesForHealth = 64;
 
-std::string DrawNonce() { return WithEntropy({}).nonce; }
+RequestKind KindOfRequest(const HttpRequest& request,
+                          const HttpTarget& target) {
+  if (request.method != "GET" && request.method != "HEAD") {
+    return RequestKind::kWrite;
+  }
+  return target.parameters.contains("max_age") ||
+                 target.parameters.contains("at_least")
+             ? RequestKind::kStaleRead
+             : RequestKind::kRead;
+}
 
 std::string_view WhyRefused(int status) {
-  return status == 413   ? "a value has 64 KiB at most"
+  return status == 413 ? "a value has 64 KiB at most, a message 1,000,000 bytes"
          : status == 431 ? "the header has 16 KiB at most"
                          : "this is no request that HTTP/1.1 knows";
 }
@@ -101,6 +114,9 @@ class HttpFront::Impl : public TurnHandler {
   }
   void Tell(MemberFigures figures) {
     loop_.Post([this, figures = std::move(figures)]() mutable {
+      ListenerFigures own = transport_.FiguresOf(registry::Listener::kClient);
+      own.refused += turned_away_;
+      figures.listeners.emplace_back("http", own);
       self_.Hear(std::move(figures), now_);
     });
   }
@@ -129,7 +145,12 @@ class HttpFront::Impl : public TurnHandler {
         continue;
       }
       SetDeadline(id, &connection, raft::Time::Never());
-      Ask(id, &connection);
+      if (connection.busy()) {
+        Ask(id, &connection);
+      } else {
+        SetDeadline(id, &connection, now_ + kRequestWait);
+        ReadOn(id);
+      }
     }
     while (!ends_.empty() && ends_.begin()->first <= now_) {
       const SessionEnd end = std::move(ends_.begin()->second);
@@ -155,8 +176,12 @@ class HttpFront::Impl : public TurnHandler {
     if (found->second.streams) return;
     Connection& connection = found->second;
     places_.Busy(id);
+    const bool reads = !connection.busy() && !connection.pauses;
+    if (reads && !connection.reader.in_request()) {
+      SetDeadline(id, &connection, now_ + kRequestWait);
+    }
     connection.reader.Feed(bytes);
-    if (!connection.busy()) return ReadOn(id);
+    if (reads) return ReadOn(id);
     // While a request waits for its answer, others may stand behind it, but not
     // any number of them.
     if (connection.reader.buffered() >
@@ -191,6 +216,7 @@ class HttpFront::Impl : public TurnHandler {
     bool pauses = false;   // until its deadline
     bool streams = false;  // the answer has begun, and goes on
     raft::Time begun;
+    RequestKind kind = RequestKind::kRead;
     bool keep_alive = true;
     bool with_body = true;
     bool last = false;   // nothing is read any more
@@ -233,6 +259,7 @@ class HttpFront::Impl : public TurnHandler {
     }
     connections_.erase(found);
     places_.Leave(id);
+    long_bodies_.erase(id);
   }
   void EndSessionOf(const std::string& secret, const HttpChange& change) {
     if (auto end = change.AtEnd()) {
@@ -257,6 +284,15 @@ class HttpFront::Impl : public TurnHandler {
     Forget(id);
   }
 
+  // Else a client that asks and never reads would fill the member's memory. The
+  // kernel ends its connection after TcpOptions::unacknowledged_ms_max.
+  bool WaitsForReader(ConnectionId id, Connection* connection) {
+    if (transport_.Unsent(id) <= kUnreadMax) return false;
+    connection->pauses = true;
+    SetDeadline(id, connection, now_ + kUnreadPause);
+    return true;
+  }
+
   // One request after the other, as they were sent.
   void ReadOn(ConnectionId id) {
     while (true) {
@@ -266,9 +302,24 @@ class HttpFront::Impl : public TurnHandler {
         return;
       }
       Connection* connection = &found->second;
+      if (connection->reader.buffered() > 0 && WaitsForReader(id, connection)) {
+        return;
+      }
       HttpRequest request;
+      const bool was_in_body = connection->reader.in_body();
       switch (connection->reader.Next(&request)) {
         case RequestReader::Result::kNeedMore:
+          if (connection->reader.body_bytes() > kHttpBodyBytesMax &&
+              long_bodies_.insert(id).second &&
+              long_bodies_.size() > kLongBodiesMax) {
+            connection->keep_alive = false;
+            return Answer(id, connection,
+                          ErrorAnswer(registry::Error::kUnavailable,
+                                      "too many long messages are under way"));
+          }
+          if (!was_in_body && connection->reader.in_body()) {
+            SetDeadline(id, connection, now_ + kBodyWait);
+          }
           if (connection->reader.TakeContinue()) {
             transport_.Send(id, "HTTP/1.1 100 Continue\r\n\r\n");
           }
@@ -304,6 +355,7 @@ class HttpFront::Impl : public TurnHandler {
                                         : self_.Metrics());
     }
     if (places_.full()) {
+      ++turned_away_;
       connection->keep_alive = false;
       return Answer(
           id, connection,
@@ -331,16 +383,19 @@ class HttpFront::Impl : public TurnHandler {
         target->path[1] == "calls") {
       return CallServer(id, connection, request, *target);
     }
-    connection->exchange = Begin(id, connection, request, *target);
-    if (connection->exchange == nullptr) return;
-    SetDeadline(id, connection, raft::Time::Never());
-    if (connection->exchange->streams()) {
-      connection->streams = true;
-      // Not all clients of a member that dies come back at the same moment.
-      const int64_t retry_ms = 500 + now_.micros() % 2'500;
-      transport_.Send(id, absl::StrCat(EncodeStream(options_.node),
-                                       "retry: ", retry_ms, "\n\n"));
+    HttpRoute route = RouteOf(request, *target, now_);
+    if (route.refusal.has_value()) {
+      return Answer(id, connection, *route.refusal);
     }
+    if (route.change != nullptr) {
+      const auto known = sessions_.find(route.change->name());
+      if (known != sessions_.end()) route.change->Meet(known->second);
+      route.change->Begin(now_);
+    }
+    connection->exchange = std::move(route.exchange);
+    connection->change = route.change;
+    connection->kind = KindOfRequest(request, *target);
+    SetDeadline(id, connection, raft::Time::Never());
     Ask(id, connection);
   }
 
@@ -380,60 +435,9 @@ class HttpFront::Impl : public TurnHandler {
         });
   }
 
-  // nullptr: it was refused.
-  std::unique_ptr<HttpExchange> Begin(ConnectionId id, Connection* connection,
-                                      const HttpRequest& request,
-                                      const HttpTarget& target) {
-    if (HttpAccounts::IsMeant(target)) {
-      const std::string secret = NewSecret();
-      auto made = HttpAccounts::Of(request, target, secret, Sha256(secret));
-      if (auto* exchange = std::get_if<HttpAccounts>(&made)) {
-        return std::make_unique<HttpAccounts>(std::move(*exchange));
-      }
-      Answer(id, connection, std::get<HttpAnswer>(made));
-      return nullptr;
-    }
-    if (HttpAdministration::IsMeant(target)) {
-      auto made = HttpAdministration::Of(request, target);
-      if (auto* exchange = std::get_if<HttpAdministration>(&made)) {
-        return std::make_unique<HttpAdministration>(std::move(*exchange));
-      }
-      Answer(id, connection, std::get<HttpAnswer>(made));
-      return nullptr;
-    }
-    if (request.method == "GET" || request.method == "HEAD") {
-      auto question = HttpQuestion::Of(request, target, now_);
-      if (auto* made = std::get_if<HttpQuestion>(&question)) {
-        return std::make_unique<HttpQuestion>(std::move(*made));
-      }
-      Answer(id, connection, std::get<HttpAnswer>(question));
-      return nullptr;
-    }
-    if (request.method != "PUT" && request.method != "POST" &&
-        request.method != "DELETE") {
-      HttpAnswer refusal = Refusal(405, "this method means nothing here");
-      refusal.headers.emplace_back("Allow", "GET, HEAD, PUT, POST, DELETE");
-      Answer(id, connection, refusal);
-      return nullptr;
-    }
-    auto made = HttpChange::Of(request, target, DrawNonce());
-    if (const auto* refusal = std::get_if<HttpAnswer>(&made)) {
-      Answer(id, connection, *refusal);
-      return nullptr;
-    }
-    auto change =
-        std::make_unique<HttpChange>(std::move(std::get<HttpChange>(made)));
-    if (const auto known = sessions_.find(change->name());
-        known != sessions_.end()) {
-      change->Meet(known->second);
-    }
-    change->Begin(now_);
-    connection->change = change.get();
-    return change;
-  }
-
   void Ask(ConnectionId id, Connection* connection) {
     const HttpExchange& exchange = *connection->exchange;
+    if (connection->streams && WaitsForReader(id, connection)) return;
     if (exchange.when() > now_) {
       connection->pauses = true;
       return SetDeadline(id, connection, exchange.when());
@@ -455,30 +459,41 @@ class HttpFront::Impl : public TurnHandler {
 
   void OnResult(ConnectionId id, Connection* connection,
                 const registry::CallResult& result) {
+    now_ = Now();  // this is a turn of the client: OnTime may be long ago
     HttpExchange& exchange = *connection->exchange;
     const std::optional<HttpAnswer> answer = exchange.Take(result, now_);
+    // A browser gives up after any status but 200. That is right for a refusal,
+    // and wrong for an outage.
+    if (exchange.streams() && !connection->streams &&
+        connection->change == nullptr &&
+        (!answer.has_value() || answer->status >= 500)) {
+      connection->streams = true;
+      // Not all clients of a member that dies come back at the same moment.
+      const uint64_t retry_ms = 500 + raft::Mix(id.value()) % 2'500;
+      transport_.Send(id, absl::StrCat(EncodeStream(options_.node),
+                                       "retry: ", retry_ms, "\n\n"));
+    }
     if (connection->streams) {
       // What was sent before the outage stays true; the next connection goes
       // on.
       std::string more = exchange.TakeParts();
       if (answer.has_value()) {
-        return connection->change != nullptr || more.empty()
+        return connection->change != nullptr
                    ? End(id)
                    : EndWith(id, connection, std::move(more));
       }
       if (connection->change != nullptr && !more.empty()) {
         more = EncodeChunk(more);
       }
-      if (!more.empty() && transport_.Send(id, std::move(more)) > kUnreadMax) {
-        return End(id);
-      }
+      if (!more.empty()) transport_.Send(id, std::move(more));
     }
     if (!answer.has_value()) return Ask(id, connection);
-    self_.Count(answer->status, exchange.waited()
-                                    ? std::nullopt
-                                    : std::optional(now_ - connection->begun));
+    self_.Count(answer->status,
+                exchange.waited() ? std::nullopt
+                                  : std::optional(now_ - connection->begun),
+                connection->kind);
     if (connection->change != nullptr) Remember(*connection->change);
-    if (exchange.streams()) {
+    if (exchange.streams() && connection->change != nullptr) {
       connection->streams = true;
       transport_.GiveUpAfter(id, kHeldSilenceMs);
       transport_.Send(id, EncodeHeld(*answer, options_.node));
@@ -491,7 +506,7 @@ class HttpFront::Impl : public TurnHandler {
 
   // The last event of a stream.
   void EndWith(ConnectionId id, Connection* connection, std::string event) {
-    transport_.Send(id, std::move(event));
+    if (!event.empty()) transport_.Send(id, std::move(event));
     Finish(connection);
     connection->last = true;
     SetDeadline(id, connection, now_ + kAgain);
@@ -523,6 +538,8 @@ class HttpFront::Impl : public TurnHandler {
     transport_.Send(id, Encode(answer, options_.node, connection->keep_alive,
                                connection->with_body));
     connection->last = !connection->keep_alive;
+    if (connection->last) connection->reader = RequestReader();
+    long_bodies_.erase(id);
     places_.Idle(id, now_);
     SetDeadline(id, connection,
                 now_ + (connection->last                  ? kFarewell
@@ -541,7 +558,9 @@ class HttpFront::Impl : public TurnHandler {
   std::string address_;
   std::map<ConnectionId, Connection> connections_;
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
+  std::set<ConnectionId> long_bodies_;
   uint64_t questions_ = 0;
+  uint64_t turned_away_ = 0;  // for want of a place
   absl::flat_hash_map<std::string, HttpChange::Session> sessions_;  // by name
   std::multimap<raft::Time, SessionEnd> ends_;
   std::thread thread_;

@@ -26,9 +26,10 @@ class Visitor {
     const Address at = *ParseAddress(address);
     socket_.connect({asio::ip::make_address(at.host), at.port});
   }
-  void Ask(const std::string& path) {
+  void Ask(const std::string& path, const std::string& headers = "") {
     asio::write(socket_, asio::buffer("GET " + path +
-                                      " HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+                                      " HTTP/1.1\r\nHost: localhost\r\n" +
+                                      headers + "\r\n"));
   }
   // What comes next; empty: the connection is closed.
   std::string Hear() {
@@ -65,14 +66,26 @@ TEST(HttpFrontTest, ThereIsAlwaysAPlaceForHealth) {
   visitors[1]->Ask("/livez");
   EXPECT_THAT(visitors[1]->Hear(), HasSubstr("200 OK"));
 
-  // These are in the middle of an answer: they stay.
+  // These are in the middle of a request: they stay.
   for (int i = 1; i < 4; ++i) {
-    visitors[i]->Ask("/v1/changes/s?output=stream");
-    EXPECT_THAT(visitors[i]->Hear(), HasSubstr("200 OK"));
+    visitors[i]->Ask("/", "Content-Length: 1\r\nExpect: 100-continue\r\n");
+    EXPECT_THAT(visitors[i]->Hear(), HasSubstr("100 Continue"));
   }
   come();
   visitors.back()->Ask("/v1/registries");
   EXPECT_THAT(visitors.back()->Hear(), HasSubstr("no room for more"));
+}
+
+// A browser would not come back after any other status.
+TEST(HttpFrontTest, AStreamBeginsAndEndsWhileNoMemberAnswers) {
+  const Times syncs;
+  const auto front = HttpFront::Start(
+      {.listen = "127.0.0.1:0", .endpoints = {"127.0.0.1:1"}, .syncs = &syncs});
+  ASSERT_TRUE(front.ok());
+  Visitor browser((*front)->address());
+  browser.Ask("/v1/changes/s?output=stream");
+  EXPECT_THAT(browser.Hear(), HasSubstr("200 OK"));
+  EXPECT_EQ(browser.Hear(), "");
 }
 
 TEST(PlacesTest, WhoHasMostMakesRoom) {

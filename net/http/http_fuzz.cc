@@ -8,16 +8,19 @@
 #include <string_view>
 #include <variant>
 
+#include "net/http/accounts.h"
 #include "net/http/administration.h"
 #include "net/http/answer.h"
 #include "net/http/change.h"
 #include "net/http/question.h"
 #include "net/http/request.h"
+#include "net/http/visitors.h"
 #include "raft/base/check.h"
 #include "registry/wire/command_codec.h"
 
 namespace {
 
+using raregistry::net::HttpAccounts;
 using raregistry::net::HttpAdministration;
 using raregistry::net::HttpAnswer;
 using raregistry::net::HttpChange;
@@ -33,8 +36,9 @@ void Answer(const HttpRequest& request) {
     again += "/" + raregistry::net::PercentEncoded(part);
   }
   const auto same = raregistry::net::ParseTarget(again);
-  CHECK(same.ok());
-  CHECK(same->path == target->path);
+  // But for "." and "..", which may have come as %2E.
+  CHECK(same.ok() ? same->path == target->path
+                  : again.find("/.") != again.npos);
   const auto check = [&request](const HttpAnswer& answer) {
     const std::string text =
         raregistry::net::Encode(answer, "n1", request.keep_alive, true);
@@ -47,6 +51,15 @@ void Answer(const HttpRequest& request) {
   if (HttpAdministration::IsMeant(*target)) {
     const auto made = HttpAdministration::Of(request, *target);
     if (const auto* answer = std::get_if<HttpAnswer>(&made)) check(*answer);
+  }
+  if (HttpAccounts::IsMeant(*target)) {
+    const auto made =
+        HttpAccounts::Of(request, *target, "rr_x", std::string(32, 'x'));
+    if (const auto* answer = std::get_if<HttpAnswer>(&made)) check(*answer);
+  }
+  if (const auto answer =
+          raregistry::net::RefuseBrowser({"node1"}, request, false)) {
+    check(*answer);
   }
   auto change = HttpChange::Of(request, *target, "a fresh nonce");
   if (const auto* answer = std::get_if<HttpAnswer>(&change)) {

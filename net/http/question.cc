@@ -30,6 +30,17 @@ bool HasControl(std::string_view text) {
       text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
 }
 
+// Of a state that need not be the newest; null: the member cannot tell.
+void AddAge(raft::Duration age, HttpAnswer* answer) {
+  const size_t end = answer->body.rfind('}');
+  if (end == std::string::npos) return;
+  answer->body.insert(
+      end, absl::StrCat(",\"age_ms\":",
+                        age == registry::kAgeUnknown
+                            ? "null"
+                            : std::to_string((age.value() + 999) / 1000)));
+}
+
 }  // namespace
 
 std::variant<HttpQuestion, HttpAnswer> HttpQuestion::Of(
@@ -90,7 +101,9 @@ std::variant<HttpQuestion, HttpAnswer> HttpQuestion::Of(
   }
   const auto after = target.parameters.find("after");
   if (question.kind_ == Kind::kChanges) {
-    if (request.accept == "text/event-stream") question.streams_ = true;
+    if (request.accept.starts_with("text/event-stream")) {
+      question.streams_ = true;
+    }
     auto refused = question.ReadAfter(
         request, after == target.parameters.end() ? "" : after->second);
     if (refused.has_value()) return *std::move(refused);
@@ -152,26 +165,6 @@ HttpQuestion::Refused HttpQuestion::ReadParameters(const HttpTarget& target,
   return parameters.refusal();
 }
 
-// A browser sends the last id that it has seen when it connects again.
-HttpQuestion::Refused HttpQuestion::ReadAfter(const HttpRequest& request,
-                                              const std::string& after) {
-  const std::string& text = streams_ && !request.last_event_id.empty()
-                                ? request.last_event_id
-                                : after;
-  if (text.empty()) {
-    lists_ = streams_;
-    if (streams_) return std::nullopt;
-    return Refusal(400,
-                   "after is missing: take the revision of a list or look-up");
-  }
-  const absl::StatusOr<int64_t> revision = ParseInteger(text);
-  if (!revision.ok() || *revision < 0) {
-    return Refusal(400, "after is the revision of the last answer");
-  }
-  after_ = Revision(static_cast<uint64_t>(*revision));
-  return std::nullopt;
-}
-
 void HttpQuestion::Begin() {
   const KeyRange range =
       key_.has_value() ? KeyRange::OfKey(*key_) : KeyRange::OfPrefix(prefix_);
@@ -181,7 +174,9 @@ void HttpQuestion::Begin() {
       next_.operation = registry::ListRegistries{};
       return;
     case Kind::kSessions:
-      next_.operation = registry::Sessions{};
+      next_.operation = registry::Sessions{
+          .after = sessions_.empty() ? registry::SessionId()
+                                     : sessions_.back().session};
       return;
     case Kind::kCount:
       next_.operation = registry::CountRange{registry_, range};
@@ -202,12 +197,20 @@ void HttpQuestion::Begin() {
       return;
     }
     case Kind::kChanges:
+      // First whether the cluster has come as far as `after`, which may be of
+      // an earlier one: to wait for it would look like "nothing changes".
+      if (checks_after_) {
+        next_ = {.operation = registry::List{
+                     .registry = registry_, .range = range, .limit = 1}};
+        return;
+      }
       if (!lists_) {
         next_ = {
             .operation = registry::Changes{
                 .registry = registry_,
                 .range = range,
                 .after = after_,
+                .skip = skip_,
                 .wait = streams_ ? kStreamWait : wait_.value_or(kWaitUsual)}};
         return;
       }
@@ -235,44 +238,72 @@ std::optional<HttpAnswer> HttpQuestion::Take(const registry::CallResult& result,
         failure == nullptr ? Error::kUnavailable : failure->error,
         failure == nullptr ? "" : failure->detail, bare_);
   }
-  const bool waits = std::holds_alternative<registry::Changes>(next_.operation);
-  if (kind_ == Kind::kLookup && waits) {
-    if (reply->changes.empty()) until_ = now;  // the time is over
+  std::optional<HttpAnswer> answer = TakeReply(*reply, now);
+  if (answer.has_value() && !bare_ && !freshness_.linearizable()) {
+    AddAge(reply->age.value_or(raft::Duration(0)), &*answer);
+  }
+  return answer;
+}
+
+std::optional<HttpAnswer> HttpQuestion::TakeReply(const ReadReply& reply,
+                                                  raft::Time now) {
+  if (std::exchange(checks_after_, false) &&
+      (reply.error == Error::kOk || reply.error == Error::kNotFound)) {
+    if (reply.revision < after_) {
+      return TakeReply({.error = Error::kCompacted, .detail = "changes"}, now);
+    }
     Begin();
     return std::nullopt;
   }
-  if (streams_) return TakeStreamed(*reply);
-  if (kind_ == Kind::kLookup) return TakeLookup(*reply, now);
-  if (reply->error != Error::kOk) {
-    return ErrorAnswer(reply->error, reply->detail, bare_);
+  const bool waits = std::holds_alternative<registry::Changes>(next_.operation);
+  if (kind_ == Kind::kLookup && waits) {
+    if (reply.changes.empty()) until_ = now;  // the time is over
+    Begin();
+    return std::nullopt;
   }
-  if (kind_ == Kind::kList) return TakeList(*reply);
-  if (kind_ == Kind::kKeys) return TakeKeys(*reply);
-  if (kind_ == Kind::kChanges) return TakeChanges(*reply, now);
+  if (streams_) return TakeStreamed(reply);
+  if (kind_ == Kind::kLookup) return TakeLookup(reply, now);
+  if (reply.error != Error::kOk) {
+    return ErrorAnswer(reply.error, reply.detail, bare_);
+  }
+  if (kind_ == Kind::kList) return TakeList(reply);
+  if (kind_ == Kind::kKeys) return TakeKeys(reply);
+  if (kind_ == Kind::kSessions) return TakeSessions(reply);
+  if (kind_ == Kind::kChanges) return TakeChanges(reply, now);
   JsonWriter json;
   if (kind_ == Kind::kRegistries && bare_) {
-    for (const auto& info : reply->registries) AddValue(info.name);
+    for (const auto& info : reply.registries) AddValue(info.name);
     return Values();
   }
   if (kind_ == Kind::kRegistries) {
-    WriteRegistries(*reply, &json);
+    WriteRegistries(reply, &json);
   } else if (kind_ == Kind::kCount) {
     json.BeginObject();
     json.Key("registry").Text(registry_);
-    json.Key("revision").Unsigned(reply->revision.value());
-    json.Key("count").Unsigned(reply->count);
+    json.Key("revision").Unsigned(reply.revision.value());
+    json.Key("count").Unsigned(reply.count);
     json.EndObject();
-  } else if (kind_ == Kind::kMetadata || kind_ == Kind::kQueue) {
-    WriteAbout(*reply, &json);
   } else {
-    json.BeginObject();
-    json.Key("revision").Unsigned(reply->revision.value());
-    json.Key("sessions").BeginArray();
-    for (const registry::SessionInfo& info : reply->sessions) {
-      Write(info, &json);
-    }
-    json.EndArray().EndObject();
+    WriteAbout(reply, &json);
   }
+  return JsonAnswer(&json);
+}
+
+std::optional<HttpAnswer> HttpQuestion::TakeSessions(const ReadReply& reply) {
+  sessions_.insert(sessions_.end(), reply.sessions.begin(),
+                   reply.sessions.end());
+  if (reply.more && !reply.sessions.empty()) {
+    Begin();
+    return std::nullopt;
+  }
+  JsonWriter json;
+  json.BeginObject();
+  json.Key("revision").Unsigned(reply.revision.value());
+  json.Key("sessions").BeginArray();
+  for (const registry::SessionInfo& info : sessions_) {
+    Write(info, &json);
+  }
+  json.EndArray().EndObject();
   return JsonAnswer(&json);
 }
 
@@ -409,76 +440,6 @@ std::optional<HttpAnswer> HttpQuestion::TakeChanges(const ReadReply& reply,
   }
   json.EndArray().EndObject();
   return JsonAnswer(&json);
-}
-
-// What stands, `complete`, then each change. Between two answers the stream
-// keeps a place, and no copy of anything.
-HttpQuestion::Refused HttpQuestion::TakeStreamed(const ReadReply& reply) {
-  const auto event = [this](JsonWriter* json, Revision id) {
-    if (id != Revision()) absl::StrAppend(&events_, "id: ", id.value(), "\n");
-    absl::StrAppend(&events_, "data: ", json->Take(), "\n\n");
-  };
-  const bool missing =
-      reply.error == Error::kNotFound && reply.detail == "registry";
-  if (reply.error == Error::kCompacted) {
-    events_ += "event: reset\ndata: {}\n\n";
-    lists_ = true;
-    from_.reset();
-    listed_ = Revision();
-    Begin();
-    return std::nullopt;
-  }
-  if (reply.error != Error::kOk && !missing) {
-    // The last event. A browser that comes back hears it again.
-    if (reply.error == Error::kPermissionDenied) {
-      events_ += "event: denied\ndata: {}\n\n";
-    }
-    return ErrorAnswer(reply.error, reply.detail, bare_);
-  }
-  JsonWriter json;
-  if (lists_) {
-    if (listed_ == Revision()) listed_ = reply.revision;
-    for (size_t i = 0; i < reply.registrations.size(); ++i) {
-      Write(
-          registry::RegistrationChange{
-              .revision = reply.registrations[i].revision,
-              .key = reply.keys[i],
-              .registration = reply.registrations[i]},
-          &json);
-      event(&json, Revision());
-    }
-    if (reply.more) {
-      from_ = registry::Place{reply.keys.back(),
-                              reply.registrations.back().revision};
-      Begin();
-      return std::nullopt;
-    }
-    lists_ = false;
-    after_ = listed_;
-    json.BeginObject();
-    json.Key("revision").Unsigned(after_.value());
-    json.Key("event").Text("complete");
-    json.EndObject();
-    event(&json, after_);
-    Begin();
-    return std::nullopt;
-  }
-  for (size_t i = 0; i < reply.changes.size(); ++i) {
-    const bool last = !reply.more && i + 1 == reply.changes.size();
-    Write(reply.changes[i], &json);
-    event(&json, last ? reply.revision : Revision());
-  }
-  if (reply.more) {
-    std::get<registry::Changes>(next_.operation).skip += reply.changes.size();
-    return std::nullopt;
-  }
-  if (reply.changes.empty()) {
-    absl::StrAppend(&events_, ": nothing up to ", reply.revision.value(),
-                    "\n\n");
-  }
-  after_ = reply.revision;
-  Begin();
-  return std::nullopt;
 }
 
 // One program must not write lines into the configuration of others.

@@ -62,6 +62,12 @@ class HttpQuestion : public HttpExchange {
   std::optional<HttpAnswer> TakeChanges(const registry::ReadReply& reply,
                                         raft::Time now);
   Refused TakeStreamed(const registry::ReadReply& reply);
+  void StreamPage(const registry::ReadReply& reply);
+  void StreamChanges(const registry::ReadReply& reply);
+  std::string IdLine() const;
+  std::optional<HttpAnswer> TakeReply(const registry::ReadReply& reply,
+                                      raft::Time now);
+  std::optional<HttpAnswer> TakeSessions(const registry::ReadReply& reply);
   void WriteAbout(const registry::ReadReply& reply, JsonWriter* json) const;
   void AddValue(const registry::Value& value);
   HttpAnswer Values();
@@ -80,6 +86,8 @@ class HttpQuestion : public HttpExchange {
   bool streams_ = false;
   registry::Freshness freshness_;
   registry::Revision after_;  // of changes
+  uint64_t skip_ = 0;         // ... and so many behind it are known
+  bool checks_after_ = false;
   registry::ReadRequest next_;
   raft::Time until_;
 
@@ -87,7 +95,8 @@ class HttpQuestion : public HttpExchange {
   std::vector<std::string> keys_;              // so far
   std::vector<registry::Revision> revisions_;  // of their pages
   std::vector<registry::RegistrationChange>
-      changes_;  // of a part of a revision
+      changes_;                                  // of a part of a revision
+  std::vector<registry::SessionInfo> sessions_;  // so far
   std::string values_;
   uint64_t left_out_ = 0;
   registry::Revision listed_;  // a stream: of the first page

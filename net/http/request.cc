@@ -1,5 +1,6 @@
 #include "net/http/request.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -26,6 +27,13 @@ int StatusOf(const boost::beast::error_code& error) {
   if (error == http::error::header_limit) return 431;
   if (error == http::error::body_limit) return 413;
   return 400;
+}
+
+bool IsTooLongForValue(const BeastParser& parser) {
+  return parser.is_header_done() &&
+         !parser.get().target().starts_with("/v1/calls") &&
+         parser.content_length().value_or(parser.get().body().size()) >
+             kHttpBodyBytesMax;
 }
 
 int HexDigit(char c) {
@@ -58,7 +66,9 @@ std::optional<std::string> Decoded(std::string_view text, bool plus) {
 bool IsChangedOnItsWay(std::string_view path) {
   return path.find("//") != path.npos || path.find("/./") != path.npos ||
          path.find("/../") != path.npos || path.ends_with("/.") ||
-         path.ends_with("/..");
+         path.ends_with("/..") ||
+         // Behind a key; /v1/names/REGISTRY/ is the list.
+         (path.ends_with('/') && std::ranges::count(path, '/') > 4);
 }
 
 std::string SecretIn(std::string_view authorization) {
@@ -81,8 +91,7 @@ std::string SecretIn(std::string_view authorization) {
 struct RequestReader::Parser {
   Parser() {
     beast.header_limit(kHttpHeaderBytesMax);
-    beast.body_limit(kHttpBodyBytesMax);
-    beast.eager(true);
+    beast.body_limit(kHttpMessageBytesMax);
   }
   BeastParser beast;
   bool continued = false;
@@ -100,9 +109,12 @@ RequestReader::Result RequestReader::Next(HttpRequest* request) {
   BeastParser& parser = parser_->beast;
   while (!bytes_.empty() && !parser.is_done()) {
     boost::beast::error_code error;
+    // The header alone first, which says how long the body may be.
+    parser.eager(parser.is_header_done());
     const size_t taken =
         parser.put(boost::asio::buffer(bytes_.data(), bytes_.size()), error);
     bytes_.erase(0, taken);
+    if (IsTooLongForValue(parser)) error = http::error::body_limit;
     if (error == http::error::need_more) break;
     if (error) {
       refusal_ = StatusOf(error);
@@ -131,6 +143,16 @@ RequestReader::Result RequestReader::Next(HttpRequest* request) {
   request->body = std::move(parser.get().body());
   parser_ = std::make_unique<Parser>();
   return Result::kRequest;
+}
+
+bool RequestReader::in_request() const {
+  return !bytes_.empty() || parser_->beast.got_some();
+}
+
+bool RequestReader::in_body() const { return parser_->beast.is_header_done(); }
+
+size_t RequestReader::body_bytes() const {
+  return parser_->beast.get().body().size();
 }
 
 bool RequestReader::TakeContinue() {

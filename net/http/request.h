@@ -16,6 +16,7 @@ namespace raregistry::net {
 
 inline constexpr size_t kHttpHeaderBytesMax = 16 << 10;  // the first line too
 inline constexpr size_t kHttpBodyBytesMax = 64 << 10;
+inline constexpr size_t kHttpMessageBytesMax = 1'000'000;  // below /v1/calls
 
 struct HttpRequest {
   std::string method;
@@ -48,7 +49,10 @@ class RequestReader {
   // Once for a request that waits for a word before it sends its body.
   bool TakeContinue();
   // Whether a request has begun and is not whole.
-  bool in_request() const { return !bytes_.empty(); }
+  bool in_request() const;
+  // ... and its header is.
+  bool in_body() const;
+  size_t body_bytes() const;  // so far
   size_t buffered() const { return bytes_.size(); }
 
  private:

@@ -51,6 +51,10 @@ TEST(RequestReaderTest, RefusesWhatIsTooLongOrNoHttp) {
       // Never ends.
       {head + "X: " + std::string(2 * kHttpHeaderBytesMax, 'x'), 431},
       {head + "Content-Length: 70000\r\n\r\n", 413},
+      {head + "Transfer-Encoding: chunked\r\n\r\n11170\r\n" +
+           std::string(70'000, 'x'),
+       413},
+      {"POST /v1/calls/r/k HTTP/1.1\r\nContent-Length: 1000001\r\n\r\n", 413},
       {"\x16\x03\x01 a client that speaks TLS\r\n\r\n", 400},
   };
   for (const auto& [bytes, refusal] : cases) {
@@ -73,8 +77,9 @@ TEST(TargetTest, AKeyIsTheRestOfThePath) {
   EXPECT_THAT(ParseTarget("/v1/names/s/")->path,
               ElementsAre("v1", "names", "s"));
   EXPECT_EQ(ParseTarget("/x?key=x+y%2B")->parameters.at("key"), "x y+");
-  for (const char* path : {"/v1/names/s/a//b", "/v1/names/s/../t", "/%zz",
-                           "/%1", "x", "/x?a=1&a=2", "/x?a=%"}) {
+  for (const char* path :
+       {"/v1/names/s/a//b", "/v1/names/s/../t", "/%zz", "/v1/names/s/a/", "/%1",
+        "x", "/x?a=1&a=2", "/x?a=%"}) {
     EXPECT_FALSE(ParseTarget(path).ok()) << path;
   }
 }

@@ -45,6 +45,13 @@ bool Reaches(const StatusReply& status, const MemberStatus& member) {
          CounterOf(status, "peer_reached." + ToString(member.node)) > 0;
 }
 
+// Exact: with the six digits of a printed double, a sum of many days would
+// stand still between two scrapes.
+std::string SecondsText(uint64_t micros) {
+  return absl::StrCat(micros / 1'000'000, ".",
+                      absl::Dec(micros % 1'000'000, absl::kZeroPad6));
+}
+
 // The text format of Prometheus, 0.0.4. Labels are fixed, or numbers of
 // members: none holds what a client writes.
 class Exposition {
@@ -61,20 +68,26 @@ class Exposition {
     if (!labels.empty()) absl::StrAppend(&text_, "{", std::string(labels), "}");
     absl::StrAppend(&text_, " ", value, "\n");
   }
-  void AddTimes(std::string_view name, const Times& times) {
-    absl::StrAppend(&text_, "# TYPE ", std::string(name), " histogram\n");
-    last_ = name;
+  void AddTimes(const std::string& name, const Times& times,
+                const std::string& label = "") {
+    if (std::exchange(last_, name) != name) {
+      absl::StrAppend(&text_, "# TYPE ", name, " histogram\n");
+    }
+    const std::string bucket = absl::StrCat(name, "_bucket{", label,
+                                            label.empty() ? "" : ",", "le=\"");
+    const std::string labels = label.empty() ? " " : "{" + label + "} ";
     uint64_t sum = 0;
     for (size_t i = 0; i < Times::kEnds.size(); ++i) {
       sum += times.in(i);
-      absl::StrAppend(&text_, std::string(name), "_bucket{le=\"",
+      absl::StrAppend(&text_, bucket,
                       static_cast<double>(Times::kEnds[i]) / 1e6, "\"} ", sum,
                       "\n");
     }
-    absl::StrAppend(&text_, std::string(name), "_bucket{le=\"+Inf\"} ",
-                    times.count(), "\n", std::string(name), "_sum ",
-                    static_cast<double>(times.sum_us()) / 1e6, "\n",
-                    std::string(name), "_count ", times.count(), "\n");
+    // Another thread counts on meanwhile.
+    const uint64_t count = std::max(sum, times.count());
+    absl::StrAppend(&text_, bucket, "+Inf\"} ", count, "\n", name, "_sum",
+                    labels, SecondsText(times.sum_us()), "\n", name, "_count",
+                    labels, count, "\n");
   }
   std::string Take() { return std::move(text_); }
 
@@ -86,12 +99,11 @@ class Exposition {
 void AddProcess(Exposition* out) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
-  const auto seconds = [](const timeval& time) {
-    return static_cast<double>(time.tv_sec) +
-           static_cast<double>(time.tv_usec) / 1e6;
+  const auto micros = [](const timeval& time) {
+    return static_cast<uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
   };
   out->Add("process_cpu_seconds_total", "counter",
-           seconds(usage.ru_utime) + seconds(usage.ru_stime));
+           SecondsText(micros(usage.ru_utime) + micros(usage.ru_stime)));
   uint64_t pages = 0;
   std::ifstream("/proc/self/statm") >> pages >> pages;
   out->Add("process_resident_memory_bytes", "gauge",
@@ -119,6 +131,36 @@ void AddMembers(const StatusReply& status, Exposition* out) {
              static_cast<int>(Reaches(status, member)),
              absl::StrCat("peer=\"", ToString(member.node), "\""));
   }
+}
+
+void AddListeners(const MemberFigures& figures, Exposition* out) {
+  const auto add = [&](const char* name, const char* type,
+                       uint64_t ListenerFigures::*field, const char* more) {
+    for (const auto& [listener, connections] : figures.listeners) {
+      out->Add(name, type, connections.*field,
+               absl::StrCat("listener=\"", std::string(listener), "\"", more));
+    }
+  };
+  add("raregistry_connections", "gauge", &ListenerFigures::open, "");
+  add("raregistry_plaintext_connections", "gauge", &ListenerFigures::plaintext,
+      "");
+  add("raregistry_connections_refused_total", "counter",
+      &ListenerFigures::refused, ",reason=\"full\"");
+}
+
+void AddWork(const MemberFigures& figures, Exposition* out) {
+  out->Add("raregistry_registries", "gauge", figures.registries);
+  out->Add("raregistry_waiting", "gauge", figures.waiting);
+  for (const auto& [reason, count] :
+       {std::pair{"no_secret", figures.denials.no_secret},
+        std::pair{"wrong_secret", figures.denials.wrong_secret},
+        std::pair{"no_right", figures.denials.no_right}}) {
+    out->Add("raregistry_denied_total", "counter", count,
+             absl::StrCat("reason=\"", reason, "\""));
+  }
+  if (figures.turns == nullptr) return;
+  out->AddTimes("raregistry_turn_seconds", *figures.turns);
+  out->AddTimes("raregistry_commit_seconds", *figures.commits);
 }
 
 void AddTls(const MemberFigures& figures, Exposition* out) {
@@ -168,8 +210,9 @@ void SelfView::Hear(MemberFigures figures, raft::Time now) {
   figures_ = std::move(figures);
 }
 
-void SelfView::Count(int status, std::optional<raft::Duration> took) {
-  if (took.has_value()) requests_.Add(*took);
+void SelfView::Count(int status, std::optional<raft::Duration> took,
+                     RequestKind kind) {
+  if (took.has_value()) requests_[static_cast<size_t>(kind)].Add(*took);
   ++(status < 400    ? ok_
      : status == 503 ? unavailable_
      : status == 504 ? unknown_
@@ -266,7 +309,6 @@ HttpAnswer SelfView::Metrics() const {
     out.Add("raregistry_disk_room", "gauge", 2 - static_cast<int>(status.room));
     out.Add("raregistry_anonymous_requests_total", "counter",
             CounterOf(status, "anonymous_requests"));
-    out.Add("raregistry_denied_total", "counter", CounterOf(status, "denied"));
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);
     const auto binary = [&](const char* result, uint64_t count) {
       out.Add("raregistry_requests_total", "counter", count,
@@ -291,8 +333,8 @@ HttpAnswer SelfView::Metrics() const {
   http("unavailable", unavailable_);
   http("unknown", unknown_);
   if (figures_.has_value()) {
-    out.Add("raregistry_connections_refused_total", "counter",
-            figures_->clients_refused, "listener=\"client\",reason=\"full\"");
+    AddListeners(*figures_, &out);
+    AddWork(*figures_, &out);
     out.Add("raregistry_config_current", "gauge",
             static_cast<int>(figures_->config_current));
     AddTls(*figures_, &out);
@@ -303,7 +345,11 @@ HttpAnswer SelfView::Metrics() const {
             uint64_t{disk.f_bavail} * disk.f_frsize);
   }
   out.AddTimes("raregistry_log_sync_seconds", *syncs_);
-  out.AddTimes("raregistry_request_seconds", requests_);
+  constexpr std::array kKinds = {"read", "write", "stale_read"};
+  for (size_t i = 0; i < kKinds.size(); ++i) {
+    out.AddTimes("raregistry_request_seconds", requests_[i],
+                 absl::StrCat("kind=\"", kKinds[i], "\""));
+  }
   out.AddTimes("raregistry_leaderless_seconds", leaderless_);
   AddProcess(&out);
   return {.type = "text/plain; version=0.0.4; charset=utf-8",

@@ -4,6 +4,7 @@
 #ifndef RAREGISTRY_NET_HTTP_SELF_VIEW_H_
 #define RAREGISTRY_NET_HTTP_SELF_VIEW_H_
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 
 #include "net/http/answer.h"
 #include "net/http/times.h"
+#include "net/runtime/tcp_transport.h"
 #include "net/tls/tls_gate.h"
 #include "raft/base/types.h"
 #include "registry/protocol/protocol.h"
@@ -21,15 +23,30 @@
 
 namespace raregistry::net {
 
+enum class RequestKind : uint8_t { kRead, kWrite, kStaleRead };
+
+// Requests that were answered `permission_denied`.
+struct Denials {
+  uint64_t no_secret = 0;
+  uint64_t wrong_secret = 0;
+  uint64_t no_right = 0;
+};
+
 struct MemberFigures {
   registry::StatusReply status;
-  uint64_t clients_refused = 0;  // connections beyond the bound
-  bool config_current = true;    // the newest configuration is in use
+  uint64_t registries = 0;
+  uint64_t waiting = 0;  // places in the queues of names
+  std::vector<std::pair<std::string_view, ListenerFigures>> listeners = {};
+  bool config_current = true;  // the newest configuration is in use
   // By listener; none of those without TLS.
   std::vector<std::pair<std::string_view, TlsFigures>> tls = {};
   bool stopping = false;
   // Who may read the status; null: everybody.
   std::shared_ptr<const registry::Accounts> accounts = nullptr;
+  Denials denials = {};
+  // They outlive the view.
+  const Times* turns = nullptr;
+  const Times* commits = nullptr;
 };
 
 class SelfView {
@@ -44,7 +61,8 @@ class SelfView {
   void Hear(MemberFigures figures, raft::Time now);
   // An answer about the registry was given over HTTP. `took`: unless it was
   // asked to wait.
-  void Count(int status, std::optional<raft::Duration> took);
+  void Count(int status, std::optional<raft::Duration> took,
+             RequestKind kind = RequestKind::kRead);
 
   // 503 only where a restart helps.
   HttpAnswer Live(raft::Time now) const;
@@ -66,7 +84,7 @@ class SelfView {
   raft::NodeId leader_;
   uint64_t leader_changes_ = 0;
   uint64_t ok_ = 0, refused_ = 0, unavailable_ = 0, unknown_ = 0;
-  Times requests_;
+  std::array<Times, 3> requests_;  // by RequestKind
   Times leaderless_;
 };
 

@@ -89,6 +89,34 @@ TEST_F(SelfViewTest, SaysEachReasonForWhichItIsNotReady) {
   EXPECT_EQ(Ready(figures), "not_a_member");
 }
 
+// An alert tells these; to take the member out of service would help nobody.
+TEST_F(SelfViewTest, StaysReadyWhileItCanServe) {
+  MemberFigures figures = Well();
+  figures.status.counters.pop_back();
+  figures.status.room = registry::Room::kShort;
+  figures.listeners = {{"client", {.open = 10'000, .refused = 3}}};
+  figures.config_current = false;
+  TlsFigures tls;
+  tls.own_ends = 1;
+  tls.current = false;
+  figures.tls = {{"peer", tls}};
+  syncs.Add(raft::Millis(5'000));
+  EXPECT_EQ(Ready(figures), "ok");
+  EXPECT_EQ(Metric("raregistry_quorum_margin"), 0);
+  EXPECT_EQ(Metric("raregistry_disk_room"), 1);
+  EXPECT_EQ(Metric("raregistry_config_current"), 0);
+  EXPECT_EQ(Metric(R"(raregistry_certificates_current{listener="peer"})"), 0);
+  EXPECT_EQ(Metric("raregistry_connections_refused_total"
+                   R"({listener="client",reason="full"})"),
+            3);
+}
+
+TEST_F(SelfViewTest, ALearnerThatCatchesUpIsNotReady) {
+  MemberFigures figures = Well();
+  figures.status.members[0].promote = true;
+  EXPECT_EQ(Ready(figures), "behind");
+}
+
 TEST_F(SelfViewTest, AnElectionIsNoOutage) {
   MemberFigures figures = Well();
   figures.status.leader = raft::kNobody;
@@ -134,7 +162,7 @@ TEST_F(SelfViewTest, PrometheusCanReadAll) {
   EXPECT_EQ(Metric("raregistry_log_sync_seconds_bucket{le=\"0.005\"}"), 1);
   EXPECT_EQ(Metric("raregistry_log_sync_seconds_bucket{le=\"+Inf\"}"), 2);
   EXPECT_EQ(Metric("raregistry_log_sync_seconds_sum"), 60.003);
-  EXPECT_EQ(Metric("raregistry_request_seconds_count"), 1);
+  EXPECT_EQ(Metric("raregistry_request_seconds_count{kind=\"read\"}"), 1);
   std::istringstream lines(view.Metrics().body);
   std::map<std::string, int> types, series;
   std::string type;

@@ -128,6 +128,11 @@ size_t TcpTransport::Impl::Send(ConnectionId id, std::string bytes) {
   return connection->output.bytes();
 }
 
+size_t TcpTransport::Impl::Unsent(ConnectionId id) const {
+  const auto found = connections_.find(id.value());
+  return found == connections_.end() ? 0 : found->second->output.bytes();
+}
+
 void TcpTransport::Impl::MarkDirty(const ConnectionPtr& connection) {
   if (connection->in_dirty || connection->waits_to_write) return;
   connection->in_dirty = true;

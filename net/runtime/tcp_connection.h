@@ -29,7 +29,8 @@ struct Door {
   asio::ip::tcp::acceptor acceptor;
   asio::steady_timer pause;
   const registry::Listener listener;
-  size_t open = 0;  // accepted here and not closed
+  size_t open = 0;     // accepted here and not closed
+  size_t refused = 0;  // beyond the bound
   bool ready = false;
 };
 

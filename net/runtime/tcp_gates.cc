@@ -94,6 +94,22 @@ std::array<uint64_t, 4> TcpTransport::Impl::Editions() const {
           of(gates_.programs)};
 }
 
+ListenerFigures TcpTransport::Impl::FiguresOf(Listener listener) const {
+  ListenerFigures figures;
+  for (const auto& door : doors_) {
+    if (door->listener == listener) figures.refused += door->refused;
+  }
+  for (const auto& [id, connection] : connections_) {
+    const Door* door = connection->door;
+    if (!connection->open || door == nullptr || door->listener != listener) {
+      continue;
+    }
+    ++figures.open;
+    figures.plaintext += connection->socket.cipher() == nullptr;
+  }
+  return figures;
+}
+
 OtherSide TcpTransport::Impl::WhoIs(registry::ConnectionId id) const {
   const auto found = connections_.find(id.value());
   if (found == connections_.end()) return {};

@@ -136,6 +136,7 @@ void TcpTransport::Impl::AcceptFrom(Door* door) {
     }
     if (IsFull(door->listener)) {
       ++counters_.accept_refused;
+      ++door->refused;
       continue;
     }
     ++counters_.accepted;
@@ -383,6 +384,12 @@ void TcpTransport::GiveUpAfter(ConnectionId connection, unsigned ms) {
 
 void TcpTransport::Shutdown() { impl_->Shutdown(); }
 
+ListenerFigures TcpTransport::FiguresOf(Listener listener) const {
+  return impl_->FiguresOf(listener);
+}
+size_t TcpTransport::Unsent(ConnectionId connection) const {
+  return impl_->Unsent(connection);
+}
 const TcpCounters& TcpTransport::counters() const { return impl_->counters(); }
 
 }  // namespace raregistry::net

@@ -52,6 +52,13 @@ struct OtherSide {
   std::string host;        // its address
 };
 
+// The connections of one listener.
+struct ListenerFigures {
+  uint64_t open = 0;
+  uint64_t plaintext = 0;  // of these
+  uint64_t refused = 0;    // beyond the bound, since the start
+};
+
 // Connections that were refused or broke, since the start.
 struct TcpCounters {
   uint64_t accepted = 0;
@@ -117,6 +124,10 @@ class TcpTransport : public registry::Transport {
   void Shutdown();
 
   const TcpCounters& counters() const;
+  ListenerFigures FiguresOf(
+      registry::Listener listener) const;  // O(connections)
+  // Bytes of Send that the kernel has not taken yet.
+  size_t Unsent(registry::ConnectionId connection) const;
 
  private:
   class Impl;

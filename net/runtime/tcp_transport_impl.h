@@ -71,6 +71,8 @@ class TcpTransport::Impl : public Participant,
   }
 
   const TcpCounters& counters() const { return counters_; }
+  ListenerFigures FiguresOf(registry::Listener listener) const;
+  size_t Unsent(registry::ConnectionId id) const;
 
  private:
   absl::Status Open(Door* door);

@@ -21,6 +21,7 @@
 #include "net/runtime/tcp_transport.h"
 #include "net/server/disk_thread.h"
 #include "net/server/flight_recorder.h"
+#include "net/server/member_meter.h"
 #include "net/server/narrator.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/server_gates.h"
@@ -83,10 +84,8 @@ class ServedReplica : public TurnHandler {
   void CheckNames(TcpTransport* transport) { named_ = transport; }
   void HideSecrets(const TcpTransport* transport) { transport_ = transport; }
   // The gates may be others later.
-  void ShowTo(HttpFront* front, const TcpCounters* connections,
-              const std::unique_ptr<ServerGates>* gates) {
+  void ShowTo(HttpFront* front, const std::unique_ptr<ServerGates>* gates) {
     front_ = front;
-    connections_ = connections;
     gates_ = gates;
     SetTellAt();
   }
@@ -95,12 +94,18 @@ class ServedReplica : public TurnHandler {
     SetTellAt();
   }
   void SetConfigCurrent(bool current) { config_current_ = current; }
+  void Hear(const registry::Effects& effects) {
+    if (front_ != nullptr) meter_.Hear(effects);
+  }
   void TellThatItStops() {
     stopping_ = true;
     if (front_ != nullptr) Tell();
   }
 
-  void OnTime(raft::Time now) override { replica_->OnTime(now); }
+  void OnTime(raft::Time now) override {
+    turn_begun_ = now;
+    replica_->OnTime(now);
+  }
   void OnAccepted(registry::ConnectionId connection,
                   Listener listener) override {
     if (!listening_) return;
@@ -142,9 +147,13 @@ class ServedReplica : public TurnHandler {
     replica_->OnTurnEnd();
     // The last turns of a member that is killed are those that people look for.
     if (trace_ != nullptr) trace_->Flush();
-    narrator_->Look(replica_, Now());
+    const raft::Time now = Now();
+    narrator_->Look(replica_, now);
+    if (front_ != nullptr) {
+      meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
+    }
     const bool led_anew = front_ != nullptr && leader() != told_leader_;
-    if (led_anew || (tell_at_ != raft::Time::Never() && Now() >= tell_at_)) {
+    if (led_anew || now >= tell_at_) {
       if (front_ != nullptr) Tell();
       if (alive_) alive_();
       tell_at_ = Now() + kTellEvery;
@@ -159,12 +168,19 @@ class ServedReplica : public TurnHandler {
   raft::NodeId leader() const { return replica_->node().raft().leader(); }
   void Tell() {
     told_leader_ = leader();
-    front_->Tell({.status = replica_->Status(),
-                  .clients_refused = connections_->accept_refused,
-                  .config_current = config_current_,
-                  .tls = (*gates_)->figures(),
-                  .stopping = stopping_,
-                  .accounts = Accounts()});
+    const registry::StateMachine& state = replica_->node().state();
+    MemberFigures figures{
+        .status = replica_->Status(),
+        .registries = state.registry_count(),
+        .waiting = state.queued_count(),
+        .listeners = {{"peer", transport_->FiguresOf(Listener::kPeer)},
+                      {"client", transport_->FiguresOf(Listener::kClient)}},
+        .config_current = config_current_,
+        .tls = (*gates_)->figures(),
+        .stopping = stopping_,
+        .accounts = Accounts()};
+    meter_.AddTo(&figures);
+    front_->Tell(std::move(figures));
   }
   // Without their sessions: there may be a million, and this runs each second
   // on the thread that answers keep-alives.
@@ -195,7 +211,8 @@ class ServedReplica : public TurnHandler {
   Narrator* narrator_ = nullptr;
   TraceFile* trace_ = nullptr;  // null: nothing is recorded
   HttpFront* front_ = nullptr;  // null: HTTP is off
-  const TcpCounters* connections_ = nullptr;
+  MemberMeter meter_;
+  raft::Time turn_begun_;
   const std::unique_ptr<ServerGates>* gates_ = nullptr;
   bool config_current_ = true;
   TcpTransport* named_ = nullptr;  // null: members need no certificates
@@ -380,14 +397,14 @@ absl::Status Server::Impl::Boot() {
   }
   replica = *std::move(booted);
   replica->SetObserver(
-      [this](const registry::Event& event, const registry::Effects&) {
+      [this](const registry::Event& event, const registry::Effects& effects) {
+        served.Hear(effects);
         narrator.Hear(event);
         if (recorder != nullptr) recorder->Hear(event, replica->node());
       });
   if (recorder != nullptr) recorder->Started();
   served.Serve(replica.get(), &narrator, trace.get());
-  if (front != nullptr)
-    served.ShowTo(front.get(), &transport.counters(), &gates);
+  if (front != nullptr) served.ShowTo(front.get(), &gates);
   CheckNames();
   served.HideSecrets(&transport);
   if (!options.admin_secret_sha256.empty()) {
@@ -430,7 +447,7 @@ absl::Status Server::Run() {
   impl_->loop.RunUntil([this, &replica] {
     return replica.halted() || (impl_->stopping && !replica.HandingOver());
   });
-  impl_->served.ShowTo(nullptr, nullptr, nullptr);
+  impl_->served.ShowTo(nullptr, nullptr);
   impl_->front.reset();
   if (!replica.halted()) impl_->Drain();
   // Even if the process does not end yet: one whose thread hangs in a sync

@@ -5,6 +5,8 @@
 //   program    of spiffe://example.org/program
 //   revoked    likewise; member-crl/crl.pem names it
 //   expired    member's, but it ended yesterday
+//   midnight   member's, but it ends in ten seconds
+//   named      of spiffe://example.org/member, and of no host
 //   elsewhere  member's, but of 10.0.0.1
 //   other      everything of another CA
 //   both       member's, and ca.crt trusts the other CA as well
@@ -42,6 +44,9 @@ int main(int argc, char** argv) {
   write("revoked", revoked, own.certificate());
   write("expired", own.Issue({"127.0.0.1", "localhost"}, -9 * kDay, -kDay),
         own.certificate());
+  write("midnight", own.Issue({"127.0.0.1", "localhost"}, -kDay, 10),
+        own.certificate());
+  write("named", own.Issue({"spiffe://example.org/member"}), own.certificate());
   write("elsewhere", own.Issue({"10.0.0.1"}), own.certificate());
   write("other", next, other.certificate());
   write("both", member, both);

@@ -1,5 +1,7 @@
 #include "net/tls/tls_files.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <ctime>
 #include <utility>
@@ -13,9 +15,10 @@ namespace {
 constexpr int64_t kDay = int64_t{24} * 3600;
 
 // An operator hears of a certificate's end 30 days before, then each day of the
-// last week.
+// last week, at the end, and each day after it. -1: not yet.
 int64_t TellingDay(int64_t left) {
   const int64_t days = left / kDay;
+  if (left <= 0) return days - 2;
   return days >= 30 ? -1 : std::min<int64_t>(days, 7);
 }
 
@@ -92,6 +95,14 @@ void TlsFiles::Watch() {
     tell_(false, needs_.folder + ": new files are in use");
   }
   if (now != nullptr) TellOfEnds(*now);
+  // No refusal: Kubernetes mounts secrets so unless it is told otherwise.
+  const std::string key = needs_.folder + "/tls.key";
+  struct stat file {};
+  const bool open =
+      stat(key.c_str(), &file) == 0 && (file.st_mode & S_IROTH) != 0;
+  if (!std::exchange(key_is_open_, open) && open) {
+    tell_(true, key + " can be read by all users; chmod o-r closes it");
+  }
 }
 
 void TlsFiles::TellOfEnds(const Certificates& certificates) {

@@ -52,6 +52,7 @@ class TlsFiles {
   bool current_ = true;                         // under mutex_
   std::string refused_;  // told last, of the files on the disk
   int64_t told_day_ = -1;
+  bool key_is_open_ = false;  // to all users of the machine
 };
 
 }  // namespace raregistry::net

@@ -100,6 +100,7 @@ void JudgedLoad::AddClient(size_t number) {
   options.endpoints = options_.endpoints;
   options.session_ttl = raft::Duration(0);
   options.deadline = kCallDeadline;
+  options.reopen = true;               // in a cluster that was recovered
   options.read_any = number % 2 == 1;  // some read from followers
   clients_.push_back(std::make_unique<Client>());
   Client* client = clients_.back().get();

@@ -43,6 +43,7 @@ class AccountsTest(unittest.TestCase):
         )
         (self.folder / f"n{n}.conf").write_text(
             f"data_dir = {self.folder}/n{n}\nnode = {n + 1}\ncluster_token = t\n"
+            "founding_wait_ms = 0\n"
             f"cluster = {cluster}\nhttp_listen = 127.0.0.1:{self.ports[n + 6]}\n{more}"
         )
 

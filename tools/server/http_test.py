@@ -35,8 +35,8 @@ class PageTest(unittest.TestCase):
 
     def test_first_commands(self):
         page = pathlib.Path(sys.argv[3]).read_text()
-        block = re.search(r"(?:^    .*\n)+", page, re.M).group()
-        commands = re.findall(r"^    \$ (.*)\n((?:    [^$].*\n)*)", block, re.M)
+        block = re.search(r"(?:^    .*\n+)+", page, re.M).group()
+        commands = re.findall(r"^    \$ (.*)\n((?:    [^$].*\n+)*)", block, re.M)
         self.assertGreater(len(commands), 5)
         with tempfile.TemporaryDirectory() as folder:
             member = subprocess.Popen(
@@ -62,18 +62,16 @@ class PageTest(unittest.TestCase):
                     all_set = set_by_it.strip("\0").split("\0")
                     env = dict(one.split("=", 1) for one in all_set)
                     continue
-                run = subprocess.run(
-                    ["/bin/bash", "-c", command],
-                    env=env,
-                    stdout=subprocess.PIPE,
-                    text=True,
-                    check=True,
-                )
-                number = r'(revision"?[: ]|session":|modified":|process )\d+'
-                same = [
-                    re.sub(number, r"\1N", text)
-                    for text in (run.stdout, re.sub("^    ", "", printed, flags=re.M))
-                ]
+                words = ["/bin/bash", "-c", f"exec {command} --no-progress-meter 2>&1"]
+                wanted = printed.split()
+                with subprocess.Popen(words, env=env, stdout=subprocess.PIPE) as run:
+                    said = []
+                    for line in run.stdout:
+                        said += line.decode().split()
+                        if " -N " in command and len(said) >= len(wanted):
+                            run.kill()  # these answers do not end
+                number = r'(revision":|session":|modified":|retry: |id: )\d+'
+                same = [re.sub(number, r"\1N", " ".join(one)) for one in (said, wanted)]
                 self.assertEqual(same[0], same[1], command)
 
 
@@ -306,6 +304,8 @@ class HttpTest(unittest.TestCase):
         for count in "123":
             said = self.ask("/v1/calls/counters/visits", count, "POST", "one more")
             self.assertEqual(said[::2], (200, count))
+        longest = self.ask("/v1/calls/counters/visits", "1", "POST", "x" * 1_000_000)
+        self.assertEqual(longest[::2], (200, "3"))
 
     def test_health(self):
         self.assertEqual(self.ask("/livez")[::2], (200, "ok\n"))

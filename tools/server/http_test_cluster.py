@@ -1,6 +1,9 @@
 """Three members with HTTP ports, for tests."""
 
+import contextlib
+import http.client
 import json
+import os
 import pathlib
 import queue
 import signal
@@ -8,8 +11,9 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 import urllib.request
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 
 PATIENCE = 60
@@ -66,58 +70,131 @@ class Node:
             stream.close()
 
 
-class Cluster:
-    """`http`: the ports, by node. `more`: further lines for their configuration."""
+def until(holds: Callable[[], Any]) -> Any:
+    """For what no event tells, such as a metric: the first value that is true."""
+    deadline = time.monotonic() + PATIENCE
+    while not (value := holds()):
+        assert time.monotonic() < deadline, "it does not happen"
+        time.sleep(0.02)
+    return value
 
-    def __init__(self, registryd: str, registryctl: str, more: str = "") -> None:
+
+class Cluster:
+    """`http`: the ports, by node. `more`: further lines for their configuration.
+
+    `released`: the program is of a release that knows none of these keys.
+    """
+
+    def __init__(
+        self, registryd: str, registryctl: str, more: str = "", released: bool = False
+    ) -> None:
         self._registryctl = registryctl
         self._folder = tempfile.TemporaryDirectory()
-        folder = self._folder.name
+        self.folder = pathlib.Path(self._folder.name)
         ports = free_ports(9)
+        self.peers = dict(zip("123", ports[:3]))
+        self.clients = dict(zip("123", ports[3:6]))
         self.http = dict(zip("123", ports[6:]))
         self.endpoints = ",".join(f"127.0.0.1:{port}" for port in ports[3:6])
-        cluster = ",".join(
-            f"{n + 1}=127.0.0.1:{ports[n]}/127.0.0.1:{ports[n + 3]}" for n in range(3)
-        )
-        self._members: dict[str, subprocess.Popen[bytes]] = {}
-        for node, port in self.http.items():
-            path = pathlib.Path(folder, f"n{node}.conf")
-            path.write_text(
-                f"data_dir = {folder}/n{node}\nnode = {node}\ncluster_token = t\n"
-                f"cluster = {cluster}\nhttp_listen = localhost:{port}\n"
-                f"http_names = registry.example.com\n{more}"
-            )
+        self.nodes: dict[str, Node] = {}
+        for node in "123":
+            self.configure(node, more, released)
             subprocess.run(
-                [registryd, "format", f"--config={path}"],
+                [registryd, "format", f"--config={self.folder}/n{node}.conf"],
                 check=True,
                 stdout=subprocess.DEVNULL,
             )
-            self._members[node] = subprocess.Popen(
-                [registryd, f"--config={path}"], stdout=subprocess.PIPE
+            self.start(node, registryd)
+
+    def configure(self, node: str, more: str = "", released: bool = False) -> None:
+        cluster = ",".join(
+            f"{n}=127.0.0.1:{self.peers[n]}/127.0.0.1:{self.clients[n]}" for n in "123"
+        )
+        text = (
+            f"data_dir = {self.folder}/n{node}\nnode = {node}\ncluster_token = t\n"
+            f"cluster = {cluster}\n"
+        )
+        if not released:
+            text += (
+                f"http_listen = localhost:{self.http[node]}\nfounding_wait_ms = 0\n"
+                "http_names = registry.example.com\n"
             )
-        for member in self._members.values():
-            assert member.stdout is not None
-            ready = member.stdout.readline()
-            assert b" http=localhost:" in ready, ready
+        (self.folder / f"n{node}.conf").write_text(text + more)
+
+    def start(self, node: str, registryd: str) -> None:
+        self.nodes[node] = Node(registryd, self.folder / f"n{node}.conf")
+        output = self.nodes[node].process.stdout
+        assert output is not None
+        assert output.readline().startswith("ready "), self.nodes[node].hears(":")
+
+    def reload(self, node: str, more: str) -> None:
+        self.configure(node, more)
+        said = self.nodes[node].reload()
+        assert "changed: " in said and "restart" not in said, said
 
     def close(self) -> None:
-        for node in tuple(self._members):
+        for node in tuple(self.nodes):
             self.end(node)
         self._folder.cleanup()
 
-    def end(self, node: str) -> None:
-        with self._members.pop(node) as member:
-            member.kill()
+    def end(self, node: str, how: int = signal.SIGKILL) -> None:
+        self.nodes[node].process.send_signal(how)
+        self.nodes[node].process.wait()
+        self.nodes.pop(node).end()
 
-    def ctl(self, *args: str, text: Optional[str] = None) -> str:
-        endpoints = f"--endpoints={self.endpoints}"
-        return subprocess.run(
-            [self._registryctl, endpoints, "--timeout=30s", *args],
+    def ctl(
+        self, *args: str, text: Optional[str] = None, code: int = 0, secret: str = ""
+    ) -> str:
+        """What it prints; its complaint, if it is expected to fail."""
+        patient = not any(word.startswith("--timeout") for word in args)
+        run = subprocess.run(
+            [self._registryctl, f"--endpoints={self.endpoints}"]
+            + ["--timeout=30s"] * patient
+            + list(args),
             input=text,
-            check=True,
+            env=os.environ | {"RAREGISTRY_SECRET": secret},
+            check=False,
             capture_output=True,
             text=True,
-        ).stdout
+        )
+        assert run.returncode == code, f"{args}: {run.returncode} {run.stderr}"
+        return run.stderr if code else run.stdout
+
+    def administrator(self, more: str = "") -> str:
+        """The secret of `admin`, whose hash all members take by a reload."""
+        made = json.loads(self.ctl("account", "secret", "--offline", "--output=json"))
+        line = f"admin_secret_sha256 = {made['admin_secret_sha256']}\n"
+        for node in self.nodes:
+            self.reload(node, more + line)
+        until(lambda: self.ask("GET", "accounts", secret=made["secret"])[0] == 200)
+        return str(made["secret"])
+
+    def send(
+        self, method: str, path: str, body: str = "", node: str = "1", secret: str = ""
+    ) -> http.client.HTTPConnection:
+        """A request for a path below /v1, whose answer is not read yet."""
+        link = http.client.HTTPConnection("localhost", self.http[node], PATIENCE)
+        headers = {"Authorization": f"Bearer {secret}"} if secret else {}
+        link.request(method, f"/v1/{path}", body or None, headers)
+        return link
+
+    def ask(self, *request: str, **more: str) -> tuple[int, Any]:
+        """As `send`: the status, and the JSON of the answer."""
+        with contextlib.closing(self.send(*request, **more)) as link:
+            answer = link.getresponse()
+            return answer.status, json.load(answer)
+
+    def metrics(self, node: str) -> dict[str, float]:
+        """By series, without the prefix raregistry_."""
+        url = f"http://localhost:{self.http[node]}/metrics"
+        with urllib.request.urlopen(url) as answer:
+            lines = [line.decode().split() for line in answer if line[:1] != b"#"]
+        return {name.removeprefix("raregistry_"): float(n) for name, n in lines}
+
+    def roles(self) -> list[str]:
+        """The nodes that run, the leader first."""
+        leads = until(lambda: [n for n in self.nodes if self.metrics(n).get("leader")])
+        return sorted(self.nodes, key=lambda node: node not in leads)
 
     def get(self, path: str, node: str = "1") -> Any:
         url = f"http://localhost:{self.http[node]}{path}"

@@ -1,15 +1,15 @@
-"""A cluster with TLS, and on its way there: real processes and certificates."""
+"""A cluster with TLS: real processes and certificates."""
 
+import contextlib
 import http.client
 import os
 import pathlib
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
 import tempfile
-import threading
-import time
 import unittest
 
 from http_test_cluster import Node, free_ports
@@ -54,6 +54,7 @@ class TlsTest(unittest.TestCase):
             "data_dir": self.folder / f"n{n}",
             "node": n + 1,
             "cluster_token": "tls",
+            "founding_wait_ms": 0,
             "cluster": cluster,
             "http_listen": f"127.0.0.1:{self.ports[n + 6]}",
         }
@@ -94,51 +95,6 @@ class TlsTest(unittest.TestCase):
         text = answer.read().decode()
         connection.close()
         return answer.status, text
-
-    def test_from_plaintext_to_tls_under_load(self):
-        """Member by member, by reloads alone, and no call fails."""
-        self.start()
-        self.ctl("create", "counters", "--kind=unique")
-        self.ctl("register", "counters", "n", "0", "--integer", "--ttl=10m")
-        counted, stop, failures = [0], threading.Event(), []
-
-        def count():
-            while not stop.is_set():
-                try:
-                    self.ctl("update", "counters", "n", "--add=1")
-                    counted[0] += 1
-                except AssertionError as failure:
-                    failures.append(failure)
-
-        load = threading.Thread(target=count)
-        load.start()
-        try:
-            both = {"peer_tls": "member", "client_tls": "member"}
-            for keys in (
-                both | {"plaintext": "peers,clients"},
-                both,  # programs on this machine go on without
-            ):
-                for n, node in self.nodes.items():
-                    self.configure(n, **keys)
-                    self.assertIn("changed: ", node.reload())
-                    before = counted[0]
-                    while counted[0] < before + 3 and not failures:
-                        time.sleep(0.01)
-                # What the manual waits for before the next step.
-                for n, node in self.nodes.items():
-                    others = set(self.ports[:3]) - {self.ports[n]}
-                    while "plaintext" in keys and others:
-                        line = node.hears("reaches 127.0.0.1:")
-                        others -= {int(line.split()[-3].rpartition(":")[2])}
-        finally:
-            stop.set()
-            load.join()
-        self.assertEqual(failures, [])
-        self.assertIn(str(counted[0]), self.ctl("lookup", "counters", "n"))
-        # All of them talk by TLS now, so that the next leader has followers.
-        self.nodes.pop(0).end()
-        self.ctl("update", "counters", "n", "--add=1", "--timeout=30s")
-        self.ctl("lookup", "counters", "n", tls="client")
 
     def test_who_is_let_in(self):
         """Each refusal names its cause, on both sides."""
@@ -234,17 +190,52 @@ class TlsTest(unittest.TestCase):
             self.nodes[n] = Node(REGISTRYD, config)
         self.nodes[0].hears("refuses n3, which is at 127.0.0.3")
 
-    def test_another_ca(self):
-        """Trust both, then new certificates, then trust the new one alone."""
-        self.start(peer_tls="member", client_tls="member")
+    def test_members_may_share_one_name(self):
+        self.start(peer_tls="named", peer_tls_name="spiffe://example.org/member")
         self.ctl("create", "services", "--kind=unique")
-        for folder in ("both", "next", "other"):
-            for n, node in self.nodes.items():
-                self.configure(n, peer_tls=folder, client_tls=folder)
-                self.assertIn("changed: ", node.reload())
-                self.ctl("registries", "--timeout=10s")
-        self.ctl("create", "more", "--kind=unique")
+        # A certificate of the same CA, with another name.
+        with contextlib.suppress(OSError), self.shake(self.ports[0], "program") as link:
+            link.recv(1)
+        self.assertIn("example.org/program", self.nodes[0].hears("refuses"))
+
+    def shake(self, port, tls, newest=ssl.TLSVersion.TLSv1_3):
+        own = self.folder / tls
+        context = ssl.create_default_context(cafile=own / "ca.crt")
+        context.load_cert_chain(own / "tls.crt", own / "tls.key")
+        context.check_hostname, context.maximum_version = False, newest
+        return context.wrap_socket(socket.create_connection(("127.0.0.1", port)))
+
+    def test_versions_and_tickets(self):
+        """A resumed session would skip the list of revoked certificates."""
+        self.start(1, peer_tls="member", client_tls="member")
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            with self.shake(self.ports[6], "program", version) as link:
+                link.sendall(b"GET /livez HTTP/1.1\r\n\r\n")
+                self.assertIn(b" 200 ", link.recv(1000))
+                self.assertFalse(link.session.has_ticket)
+        for port in (self.ports[0], self.ports[3]):
+            with self.assertRaises(OSError):
+                self.shake(port, "member", ssl.TLSVersion.TLSv1_2)
+
+    def test_files_as_kubernetes_writes_them(self):
+        """Links into a folder that is swapped; read without a signal."""
+        mounted = self.folder / "mounted"
+        mounted.mkdir()
+        (mounted / "..data").symlink_to("../member")
+        for name in ("tls.crt", "tls.key", "ca.crt"):
+            (mounted / name).symlink_to(f"..data/{name}")
+        (mounted / "tls.key").chmod(0o644)
+        self.start(1, client_tls="mounted")
+        self.nodes[0].hears("tls.key can be read by all users")
+        (mounted / "..next").symlink_to("../other")
+        (mounted / "..next").replace(mounted / "..data")
+        self.nodes[0].hears("new files are in use")
         self.ctl("registries", tls="other")
+
+    def test_an_open_port_is_a_warning(self):
+        self.start(1, client_listen=f"0.0.0.0:{self.ports[3]}")
+        self.nodes[0].hears("other machines can connect without TLS")
+        self.ctl("registries")
 
     def test_wrong_files_end_the_start(self):
         self.start(1)

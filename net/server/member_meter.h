@@ -1,0 +1,32 @@
+// MemberMeter: what /metrics says of a member that the pure core does not
+// count. Used only where HTTP is on, on the member's thread.
+#ifndef RAREGISTRY_NET_SERVER_MEMBER_METER_H_
+#define RAREGISTRY_NET_SERVER_MEMBER_METER_H_
+
+#include <deque>
+#include <utility>
+
+#include "net/http/self_view.h"
+#include "net/http/times.h"
+#include "registry/node/node.h"
+
+namespace raregistry::net {
+
+class MemberMeter {
+ public:
+  void OnTurnEnd(const raft::Raft& raft, raft::Time begun, raft::Time now);
+  void Hear(const registry::Effects& effects);
+  // The figures then point into this object.
+  void AddTo(MemberFigures* figures) const;
+
+ private:
+  Times turns_;
+  Times commits_;  // at a leader, from the turn that proposes a batch
+  // The last index of each batch that is not committed, and its time.
+  std::deque<std::pair<raft::Index, raft::Time>> proposed_;
+  Denials denials_;
+};
+
+}  // namespace raregistry::net
+
+#endif  // RAREGISTRY_NET_SERVER_MEMBER_METER_H_

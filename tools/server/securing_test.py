@@ -1,0 +1,172 @@
+"""A cluster under load goes through the steps of docs/tls.md and docs/accounts.md.
+
+No call may fail on the way. The programs are found below the working directory.
+"""
+
+import json
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+import unittest
+
+from http_test_cluster import Cluster, until
+
+REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
+
+
+class Load(threading.Thread):
+    """One program holds a counter all the time, and others add to it."""
+
+    def __init__(self, registryctl, members, *flags):
+        super().__init__(daemon=True)
+        self.words = [registryctl, f"--endpoints={members.endpoints}", *flags]
+        self.added, self.failures, self.ends = 0, [], threading.Event()
+        members.ctl("create", "counters", "--kind=unique")
+        self.holder = subprocess.Popen(
+            self.words + ["register", "counters", "n", "0", "--integer", "--hold"],
+            stdout=subprocess.PIPE,
+        )
+        assert self.holder.stdout.readline()
+        self.start()
+
+    def run(self):
+        add = self.words + ["update", "counters", "n", "--add=1"]
+        while not self.ends.wait(0.02):
+            done = subprocess.run(add, capture_output=True, check=False)
+            self.added += 1
+            if done.returncode != 0:
+                self.failures.append(done.stderr)
+
+    def goes_on(self):
+        wanted = self.added + 3
+        until(lambda: self.added >= wanted)
+        assert not self.failures, self.failures
+
+    def stop(self):
+        self.ends.set()
+        self.join()
+
+    def close(self):
+        self.stop()
+        with self.holder:
+            self.holder.kill()
+
+
+class SecuringTest(unittest.TestCase):
+    def setUp(self):
+        self.tls = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run(["net/tls/make_certificates", self.tls], check=True)
+
+    def keys(self, folder):
+        return f"peer_tls = {self.tls}/{folder}\nclient_tls = {self.tls}/{folder}\n"
+
+    def cluster(self, more="", registryd=REGISTRYD):
+        self.members = Cluster(registryd, REGISTRYCTL, more, registryd != REGISTRYD)
+        self.addCleanup(self.members.close)
+        return self.members
+
+    def begin_load(self, registryctl, *flags):
+        self.load = Load(registryctl, self.members, *flags)
+        self.addCleanup(self.load.close)
+
+    def step(self, keys):
+        for node in "123":
+            self.members.reload(node, keys)
+            self.load.goes_on()
+
+    def nothing_is_lost(self, secret=""):
+        self.load.stop()
+        self.assertEqual(self.load.failures, [])
+        words = ("lookup", "counters", "n", "--output=value")
+        self.assertEqual(int(self.members.ctl(*words, secret=secret)), self.load.added)
+
+    def from_release(self, commit):
+        members = self.cluster(registryd=f"testdata/released/{commit}/registryd")
+        self.begin_load(f"testdata/released/{commit}/registryctl")
+        changing = self.keys("member") + "plaintext = peers,clients\n"
+        for node in "123":
+            if node == "3":
+                self.half_way()
+            members.end(node, signal.SIGTERM)
+            # The first one tries TLS beside members that know none.
+            members.configure(node, changing if node == "1" else "")
+            members.start(node, REGISTRYD)
+            self.load.goes_on()
+        for node in "23":
+            members.reload(node, changing)
+            self.load.goes_on()
+        plain = 'plaintext_connections{listener="peer"}'
+        until(lambda: not any(members.metrics(node)[plain] for node in "123"))
+        self.step(self.keys("member"))
+        admin = members.administrator(self.keys("member"))
+        allow = ("account", "allow", "anonymous")
+        members.ctl(*allow, "--allow=write:counters", secret=admin)
+        members.end(members.roles()[0])
+        self.load.goes_on()
+        self.load.stop()
+        members.ctl(*allow, "--allow=none", secret=admin)
+        self.nothing_is_lost(admin)
+        old = subprocess.run(self.load.words + ["count", "counters"], check=False)
+        self.assertNotEqual(old.returncode, 0)
+
+    def half_way(self):
+        self.members.ctl("transfer", "2")
+        self.assertEqual(self.members.ask("GET", "names/counters/n", node="2")[0], 200)
+        status, told = self.members.ask("PUT", "names/counters/x?hold", node="2")
+        self.assertEqual(status, 503)
+        self.assertIn("n3 holds it back", told["detail"])
+
+    def test_from_bc9533e(self):
+        self.from_release("bc9533e")
+
+    def test_from_fc3cf09(self):
+        self.from_release("fc3cf09")
+
+    def test_another_ca(self):
+        """Trust both, then new certificates, then trust the new one alone."""
+        members = self.cluster(self.keys("member"))
+        shutil.copy(f"{self.tls}/both/ca.crt", f"{self.tls}/client")
+        self.begin_load(REGISTRYCTL, f"--tls={self.tls}/client")
+        for folder in ("both", "next", "other"):
+            self.step(self.keys(folder))
+        members.end(members.roles()[0])
+        self.load.goes_on()
+        self.nothing_is_lost()
+
+    def test_certificates_end_at_midnight(self):
+        members = self.cluster(self.keys("midnight"))
+        self.begin_load(REGISTRYCTL)
+        put = "names/counters/web?session=11111111-aaaa&ttl=60s"
+        self.assertEqual(members.ask("PUT", put, "before")[0], 200)
+        members.nodes["1"].hears("tls.crt ends on")
+        members.nodes["1"].hears("tls.crt has ended")
+        words = ("registries", "--timeout=1s", f"--tls={self.tls}/client")
+        self.assertRegex(members.ctl(*words, code=3), "has expired.*from .* to ")
+        self.load.goes_on()
+        self.assertEqual(members.ask("PUT", put, "after")[0], 200)
+        self.nothing_is_lost()
+        for node in "123":
+            members.end(node)
+        for node in "123":
+            members.start(node, REGISTRYD)
+        members.nodes["1"].hears("certificate has expired")
+        for node in "123":
+            members.reload(node, self.keys("midnight") + "plaintext = peers\n")
+        members.ctl("create", "again", "--kind=unique")
+
+    def test_a_certificate_stands_for_a_secret(self):
+        members = self.cluster(self.keys("member"))
+        admin = members.administrator(self.keys("member"))
+        name = "--certificate=spiffe://example.org/program"
+        members.ctl("account", "create", "p", name, "--allow=write:s", secret=admin)
+        members.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
+        create = ("create", "s", "--kind=unique", "--output=json")
+        members.ctl(*create, f"--tls={self.tls}/member", code=1)
+        made = json.loads(members.ctl(*create, f"--tls={self.tls}/program"))
+        self.assertEqual(made["registry"], "s")
+
+
+if __name__ == "__main__":
+    unittest.main()
