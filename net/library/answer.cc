@@ -326,7 +326,8 @@ Answer WhyWaiting(const NameText& name, HeldFor use, bool was_held,
   return Problem(Code::kWaiting,
                  Told(name) +
                      " is not held at the moment: the cluster was not reached "
-                     "for as long as the lease. It is registered again as soon "
+                     "for as long as the lease, or this program was paused. It "
+                     "is registered again as soon "
                      "as possible.");
 }
 

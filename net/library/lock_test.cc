@@ -148,6 +148,23 @@ TEST_F(LockTest, AMonitorTellsOfOneEnd) {
               ElementsAre("db is gone: unregistered", "db is gone: unknown"));
 }
 
+// The new client has yet to connect when the name goes.
+TEST_F(LockTest, AMonitorTellsTheReasonOfAnEndRightAfterIt) {
+  Client holder(ToServer());
+  for (int round = 0; round < 20; ++round) {
+    Held db = holder.Unique("services").Hold("db");
+    const auto registration = holder.Unique("services").Lookup("db");
+    ASSERT_TRUE(registration) << registration.error();
+    Told told;
+    Client other(ToServer());
+    other.Unique("services").Monitor(*registration, [&](const Change& change) {
+      told.Add(change);
+    });
+    db = {};
+    ASSERT_THAT(told.WaitFor(1), ElementsAre("db is gone: unregistered"));
+  }
+}
+
 #if !defined(__SANITIZE_THREAD__)  // starts no thread after a fork
 // A name of Hold goes with its program, and one of Lock stays for the lease.
 TEST_F(LockTest, TheNameOfAKilledProgramIsFreeAtOnce) {

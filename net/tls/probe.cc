@@ -54,18 +54,32 @@ bool AnswersPlaintext(const Endpoints& where, raft::Duration patience) {
   return answers;
 }
 
+// Empty: it is no address.
+Endpoints EndpointsAt(const std::string& address) {
+  const absl::StatusOr<Address> where = ParseAddress(address);
+  if (!where.ok()) return {};
+  asio::io_context io;
+  asio::error_code ignored;
+  return tcp::resolver(io).resolve(where->host, std::to_string(where->port),
+                                   tcp::resolver::numeric_service, ignored);
+}
+
 }  // namespace
 
 bool WantsTls(const std::string& address, raft::Duration patience) {
-  const absl::StatusOr<Address> where = ParseAddress(address);
-  if (!where.ok()) return false;
+  const Endpoints found = EndpointsAt(address);
+  return TakesTls(found, patience) && !AnswersPlaintext(found, patience);
+}
+
+bool Listens(const std::string& address, raft::Duration patience) {
   asio::io_context io;
-  asio::error_code error;
-  const Endpoints found =
-      tcp::resolver(io).resolve(where->host, std::to_string(where->port),
-                                tcp::resolver::numeric_service, error);
-  return !error && TakesTls(found, patience) &&
-         !AnswersPlaintext(found, patience);
+  tcp::socket socket(io);
+  bool listens = false;
+  asio::async_connect(socket, EndpointsAt(address),
+                      [&](const asio::error_code& failed,
+                          const tcp::endpoint&) { listens = !failed; });
+  io.run_for(std::chrono::microseconds(patience.value()));
+  return listens;
 }
 
 }  // namespace raregistry::net

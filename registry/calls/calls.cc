@@ -28,10 +28,23 @@ size_t Calls::entries() const {
   return entries;
 }
 
+// The time of a turn comes before its bytes. So a program that has overslept a
+// deadline gives a message that is at its server this one turn more:
+//   A calls B, and is stopped for 6 s; B replies at once
+//   A would say that no reply came, with the reply in its socket
 void Calls::OnEvent(const raft::Tick& event, CallsEffects* effects) {
-  now_ = std::max(now_, event.now);
-  while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
-    Expire(deadlines_.begin()->second, "", effects);
+  const raft::Time before = std::exchange(now_, std::max(now_, event.now));
+  auto next = deadlines_.begin();
+  while (next != deadlines_.end() && next->first <= now_) {
+    const auto [deadline, id] = *next;
+    const Message& message = messages_.at(id);
+    const auto route = routes_.find(message.route);
+    const bool sent = route == routes_.end() ||
+                      !route->second.waiting.contains(message.order);
+    if (!sent || deadline <= before || now_ - deadline < kOverslept) {
+      Expire(id, "", effects);
+    }
+    next = deadlines_.upper_bound({deadline, id});
   }
   if (look_at_ <= now_) LookAtPeers(effects);
 }

@@ -46,6 +46,9 @@
 
 namespace raregistry::registry {
 
+// A turn so long after a deadline: the program did not run meanwhile.
+inline constexpr raft::Duration kOverslept = raft::Millis(100);
+
 // Names a message; chosen by the caller, unique among those without an answer.
 using MessageId = raft::StrongNumber<struct MessageIdTag>;
 // One name, or one process, to which messages are sent.

@@ -58,6 +58,8 @@ class World {
 
   void Pass(raft::Duration length) {
     now_ = now_ + length;
+    // After a pause, replies get the first turn.
+    if (length >= kOverslept) Step(raft::Tick{now_}, /*overslept=*/true);
     Step(raft::Tick{now_});
     for (const auto& [message, deadline] : open_) RC_ASSERT(deadline > now_);
   }
@@ -146,13 +148,13 @@ class World {
     });
   }
 
-  void Step(CallsEvent event) {
+  void Step(CallsEvent event, bool overslept = false) {
     CallsEffects effects;
     calls_.Step(std::move(event), &effects);
     for (const CallsEffect& effect : effects) {
       std::visit([this](const auto& one) { On(one); }, effect);
     }
-    RC_ASSERT(calls_.NextDeadline() > now_);
+    if (!overslept) RC_ASSERT(calls_.NextDeadline() > now_);
   }
 
   void On(const FindHolder& find) {

@@ -102,6 +102,19 @@ TEST(CallsTest, AReplyComesBack) {
   EXPECT_EQ(hand.Sent(), 1);
 }
 
+TEST(CallsTest, ACallerThatWasPausedReadsItsRepliesFirst) {
+  Hand hand;
+  hand.ServeAt(kHere, 2);
+  const raft::Tick late{Time() + Millis(60'000)};
+  hand.Step(late);
+  hand.Answer(1, CallOutcome::kReplied, "yes");
+  EXPECT_LE(hand.calls.NextDeadline(), late.now);
+  hand.Step(late);
+  ASSERT_EQ(hand.told.size(), 2u);
+  EXPECT_EQ(hand.told[0].text, "yes");
+  EXPECT_EQ(hand.told[1].error, Error::kOutcomeUnknown);
+}
+
 // The server that it went to has ended, but for this message, and since then
 // another name was called.
 TEST(CallsTest, AMessageMayOutliveTheMemoryOfItsName) {

@@ -134,6 +134,11 @@ void Program::Settle(ProgramEffects* effects) {
 }
 
 void Program::Deliver(CallDone done, ProgramEffects* effects) {
+  if (const auto* read = std::get_if<ReadReply>(&done.result)) {
+    views_.Saw(read->revision);
+  } else if (const auto* written = std::get_if<CommandReply>(&done.result)) {
+    views_.Saw(written->revision);
+  }
   const auto own = own_calls_.find(done.call);
   if (own == own_calls_.end()) {
     if (stage_ >= Stage::kLeaves) return;

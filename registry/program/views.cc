@@ -6,12 +6,23 @@
 #include "raft/base/check.h"
 
 namespace raregistry::registry {
+namespace {
+
+// For changes that another member has shown already.
+constexpr raft::Duration kMemberLags = raft::Millis(10);
+
+}  // namespace
 
 void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
   Open open{.view = View(event.registry, event.range, wait_),
             .once = event.once,
             .paced = event.paced,
-            .until_gone = event.until_gone};
+            .until_gone = event.until_gone,
+            .since_begin = {
+                .registry = event.registry,
+                .range = event.range,
+                .after = std::max(seen_, event.until_gone.value_or(seen_)),
+                .wait = kMemberLags}};
   CHECK(open_.emplace(event.view, std::move(open)).second);
   effects->push_back(
       AskForKind{event.view,
@@ -24,7 +35,9 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
 
 void Views::Ask(ViewId id, Open* open, ViewsEffects* effects) {
   open->asks = true;
-  effects->push_back(AskForNews{id, open->view.Next()});
+  effects->push_back(AskForNews{id, open->seeks_end
+                                        ? ReadRequest{open->since_begin}
+                                        : open->view.Next()});
 }
 
 void Views::TakeMore(ViewId view, ViewsEffects* effects) {
@@ -55,6 +68,13 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   Open& open = found->second;
   open.asks = false;
   if (std::exchange(open.stale, false)) return Ask(view, &open, effects);
+  if (open.seeks_end) {
+    if (SeeksEnd(view, &open, result, effects)) {
+      return Ask(view, &open, effects);
+    }
+    open_.erase(found);
+    return;
+  }
   const Error error = ErrorOf(result);
   if (error == Error::kInvalid || error == Error::kTooLarge) {
     open_.erase(found);
@@ -67,7 +87,12 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   std::optional<ViewNews> news = open.view.Take(std::move(*reply));
   const bool changed = news.has_value() && !news->changes.empty();
   if (open.until_gone.has_value()) {
-    if (news.has_value() && !Stands(view, open, *news, effects)) {
+    open.seeks_end = first && news.has_value() &&
+                     news->revision > open.since_begin.after &&
+                     !open.view.registrations().contains(
+                         {open.since_begin.range.from, *open.until_gone});
+    if (news.has_value() && !open.seeks_end &&
+        !Stands(view, open, *news, effects)) {
       open_.erase(found);
       return;
     }
@@ -78,6 +103,31 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
     if (over || (changed && open.paced)) return;
   }
   Ask(view, &open, effects);
+}
+
+// The end may lie between the call of Monitor and the first list:
+//   Monitor(x) returns; x is given back; then a member lists the name
+// The reason is among the changes since the last answer before that call.
+bool Views::SeeksEnd(ViewId id, Open* open, const CallResult& result,
+                     ViewsEffects* effects) {
+  const auto* reply = std::get_if<ReadReply>(&result);
+  RegistrationGone gone{.view = id};
+  if (reply != nullptr && reply->error == Error::kOk) {
+    const auto end =
+        std::ranges::find_if(reply->changes, [open](const auto& change) {
+          return change.registration.revision == open->until_gone &&
+                 change.gone != Reason::kNone;
+        });
+    if (end != reply->changes.end()) {
+      gone.change = *end;
+    } else if (!reply->more && reply->revision < open->view.revision()) {
+      open->since_begin.after =
+          std::max(open->since_begin.after, reply->revision);
+      return true;
+    }
+  }
+  effects->push_back(std::move(gone));
+  return false;
 }
 
 bool Views::Stands(ViewId id, const Open& open, const ViewNews& news,
@@ -103,10 +153,12 @@ bool Views::Stands(ViewId id, const Open& open, const ViewNews& news,
 }
 
 void Views::OnOtherCluster() {
+  seen_ = Revision();
   for (auto& [id, open] : open_) {
     // As if a member had forgotten what happened since.
     open.view.Take(ReadReply{.error = Error::kCompacted});
     open.stale = open.asks;
+    open.seeks_end = false;
   }
 }
 

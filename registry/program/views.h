@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_VIEWS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_VIEWS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <variant>
@@ -42,6 +43,8 @@ class Views {
   void EndAll(const CallResult& why, ViewsEffects* effects);
   void OnKind(ViewId view, const CallResult& result, ViewsEffects* effects);
   void OnAnswer(ViewId view, CallResult result, ViewsEffects* effects);
+  // A member has answered this program at that revision.
+  void Saw(Revision revision) { seen_ = std::max(seen_, revision); }
   // Revisions begin anew, so that later ones may be lower.
   void OnOtherCluster();
 
@@ -54,16 +57,22 @@ class Views {
     bool once = false;
     bool paced = false;
     std::optional<Revision> until_gone;
-    bool asks = false;   // a question about news is open
-    bool stale = false;  // ... and was made for another cluster
+    Changes since_begin;     // of that registration's name
+    bool seeks_end = false;  // the first list lacked it: it is sought in those
+    bool asks = false;       // a question about news is open
+    bool stale = false;      // ... and was made for another cluster
   };
 
   void Ask(ViewId id, Open* open, ViewsEffects* effects);
+  // False: it is told, with its reason or without.
+  static bool SeeksEnd(ViewId id, Open* open, const CallResult& result,
+                       ViewsEffects* effects);
   // False: it is gone, and told.
   bool Stands(ViewId id, const Open& open, const ViewNews& news,
               ViewsEffects* effects) const;
 
   raft::Duration wait_;
+  Revision seen_;
   absl::btree_map<ViewId, Open> open_;
 };
 

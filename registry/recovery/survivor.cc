@@ -144,9 +144,18 @@ raft::Duration LongestLease(const StateMachine& state) {
   return longest;
 }
 
+// By the clock alone, where the clock can be right. A distance from `last`
+// would run ahead of the clock, which then tells no two beginnings apart:
+//   a cluster is recovered, and backed up; that backup is restored twice
+//   both begin at its last index + kBeyond, and give out the same tokens
 Index FirstIndexAfter(Index last, uint64_t unix_seconds) {
-  return Index(
-      std::max(last.value() + kBeyond, unix_seconds * kIndexesPerSecond));
+  const uint64_t by_clock = unix_seconds * kIndexesPerSecond;
+  if (ClockIsPast(last, unix_seconds)) return Index(by_clock);
+  return last + kBeyond + by_clock % kBeyond;
+}
+
+bool ClockIsPast(Index last, uint64_t unix_seconds) {
+  return unix_seconds * kIndexesPerSecond > std::max(last.value(), 2 * kBeyond);
 }
 
 // The disk first. With the snapshot alone this node would go on as the only

@@ -18,9 +18,8 @@
 //       program is answered as ever, and believes in x while another has it
 //     Whoever begins the cluster waits first until no such lease can run.
 //   - It has an id of its own (raft::RecoveredId), and one member. What was
-//   only
-//     cut off, and comes back, is refused: it would take the new log for its
-//     own.
+//     only cut off, and comes back, is refused: it would take the new log for
+//     its own.
 #ifndef RAREGISTRY_REGISTRY_RECOVERY_SURVIVOR_H_
 #define RAREGISTRY_REGISTRY_RECOVERY_SURVIVOR_H_
 
@@ -66,6 +65,10 @@ struct NewCluster {
 
 // The index at which a cluster begins that goes on from `last`.
 raft::Index FirstIndexAfter(raft::Index last, uint64_t unix_seconds);
+// False: this clock is wrong, or that of an earlier recovery was. The first
+// index is then above those of the cluster of `last`, but not of every other
+// one.
+bool ClockIsPast(raft::Index last, uint64_t unix_seconds);
 
 // Makes the directory the only member of a new cluster. Killed at any moment,
 // the directory opens, belongs to no cluster with others, and ReadSurvivor and

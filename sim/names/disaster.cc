@@ -61,7 +61,7 @@ void Disaster::OnPhase(uint64_t phase) {
       return After(draws.Between(2'500'000, 4'000'000), kCopy);
     case kRecover:
     case kRecoverAgain:
-      return Recover(phase == kRecover, &draws);
+      return Recover(&draws);
     case kWrong:
       members_->Stop();
       return After(kLeaseUs, kRecoverAgain);
@@ -74,8 +74,12 @@ void Disaster::OnPhase(uint64_t phase) {
   }
 }
 
-void Disaster::Recover(bool first_try, Draws* draws) {
-  const bool wrong = first_try && draws->Chance(300'000);
+void Disaster::Recover(Draws* draws) {
+  // A backup of a restored cluster is restored twice.
+  const bool twice =
+      ++tries_ == 2 && world_.options->way_back == WayBack::kRestore;
+  if (twice) backup_ = state();
+  const bool wrong = twice || (tries_ == 1 && draws->Chance(300'000));
   // Sessions and tokens are indexes: none may come again.
   const raft::Index given_out = state().applied();
   if (world_.options->way_back == WayBack::kRecover) {

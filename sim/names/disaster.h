@@ -56,13 +56,14 @@ class Disaster {
 
  private:
   void After(int64_t us, uint64_t phase);
-  void Recover(bool first_try, Draws* draws);
+  void Recover(Draws* draws);
   void BringOthersBack();
 
   const World world_;
   std::unique_ptr<RecoveredMembers> members_;
   registry::StateMachine backup_;
   std::vector<uint32_t> returned_;
+  int tries_ = 0;
   bool began_ = false;
   bool copied_ = false;
   bool hopeless_ = false;

@@ -162,7 +162,10 @@ void NameClient::OnEvent(const SimEvent& event) {
 void NameClient::RunTurn() {
   const raft::Time now = turns_.Read();
   link_->OnTime(now);
-  if (serving_->IsLate(now)) Wrong("answer_in_time", "waits for a reply");
+  // After a pause, what has arrived meanwhile is read first.
+  const raft::Time before = std::exchange(last_turn_, now);
+  const raft::Time due = now - before < registry::kOverslept ? now : before;
+  if (serving_->IsLate(due)) Wrong("answer_in_time", "waits for a reply");
   for (const NetworkInput& input : std::exchange(inbox_, {})) {
     Dispatch(input, link_.get());
   }

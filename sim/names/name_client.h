@@ -172,6 +172,7 @@ class NameClient {
   std::vector<NetworkInput> inbox_;
   uint64_t life_ = 0;
   uint64_t actions_ = 0;
+  raft::Time last_turn_;
   bool act_due_ = false;
   bool rests_ = false;
   bool last_calls_ = false;  // they are made

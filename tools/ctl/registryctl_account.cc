@@ -112,8 +112,9 @@ int MakeOffline(const Invocation& ctl, const std::string& out) {
   std::fflush(stdout);
   std::fprintf(stderr,
                "Keep this secret of the account admin. The nodes get its hash, "
-               "in the file that\n--config names, and reload that:\n"
-               "admin_secret_sha256 = %s\n",
+               "in the file that\n--config names, and reload that:\n");
+  // Standard output has one thing, for whoever redirects it.
+  std::fprintf(out.empty() ? stderr : stdout, "admin_secret_sha256 = %s\n",
                hash.c_str());
   return kDone;
 }

@@ -40,15 +40,17 @@ NAMES = """
 } | registryctl --timeout=20s import -
 """
 LOOK = '\n[ "$(registryctl --timeout=20s lookup s a --output=value)" = kept ]\n'
-# Without a backup: no names, and no revision a second time. The operator waits for
-# leases, which makes the first index a later one.
+# No revision comes a second time: with a backup of a restored cluster, or with none.
 EMPTY = """
 revision() { registryctl --timeout=20s registries --output=json | grep -o '[0-9]*'; }
-before=$(revision | sort -n | tail -n 1)
-lose 1
-registryd restore --empty --config=n1.conf
-registryd --config=n1.conf &
-[ "$(revision)" -gt "$before" ]
+registryctl backup second.backup
+for from in second.backup second.backup --empty; do
+  before=$(revision | sort -n | tail -n 1)
+  lose 1
+  registryd restore $from --now --config=n1.conf
+  registryd --config=n1.conf &
+  [ "$(revision | sort -n | tail -n 1)" -gt "$before" ]
+done
 """
 BEFORE = {
     "When disks are lost": "",

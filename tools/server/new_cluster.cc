@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/client.h"
+#include "net/tls/probe.h"
 #include "registry/protocol/members.h"
 #include "tools/server/first_steps.h"
 
@@ -34,12 +35,28 @@ absl::Status RefuseWhileMembersRun(const RegistrydConfig& config,
   for (const MemberStatus& member : config.cluster) {
     const bool own = member.node.slot == config.node.slot;
     if ((own && !own_too) || member.client_address.empty()) continue;
+    const auto listens = [&member] {
+      return net::Listens(member.peer_address, kAnswerWait) ||
+             net::Listens(member.client_address, kAnswerWait);
+    };
+    if (!listens()) continue;
     net::BlockingClient client(
         {.client = net::OneMember(member.client_address)});
     const registry::CallResult answer =
         client.Call(registry::StatusRequest{}, kAnswerWait);
     const auto* status = std::get_if<registry::StatusReply>(&answer);
-    if (status == nullptr || status->node.slot != member.node.slot) continue;
+    // A member that is well gives no status without TLS or a secret, and would
+    // be stopped by the new cluster.
+    if (status == nullptr) {
+      if (!listens()) continue;  // it was ending
+      return absl::FailedPreconditionError(
+          absl::StrCat(ToString(member.node), " at ", member.client_address,
+                       " takes connections, so it seems to run; RAREGISTRY_TLS "
+                       "and RAREGISTRY_SECRET_FILE may be needed to ask it. "
+                       "Stop it first. If it is something else that listens "
+                       "there, leave this member out of --cluster"));
+    }
+    if (status->node.slot != member.node.slot) continue;
     const std::string who = absl::StrCat(ToString(status->node), " at ",
                                          member.client_address, " answers");
     if (status->leader.valid()) {
@@ -77,9 +94,23 @@ void ActAsOwnerOf(const std::string& folder) {
   if (setegid(status.st_gid) != 0 || seteuid(status.st_uid) != 0) return;
 }
 
-registry::NewCluster NewClusterOf(const RegistrydConfig& config) {
+registry::NewCluster NewClusterOf(const RegistrydConfig& config,
+                                  raft::Index last) {
+  // No two beginnings share a second.
+  const auto second =
+      std::chrono::ceil<std::chrono::seconds>(std::chrono::system_clock::now());
+  std::this_thread::sleep_until(second);
+  const auto now = static_cast<uint64_t>(second.time_since_epoch().count());
+  if (!registry::ClockIsPast(last, now)) {
+    absl::FPrintF(
+        stderr,
+        "warning: the clock of this machine (%s) is behind that of an earlier "
+        "recovery. Fencing tokens go on above those of this state, but a later "
+        "restore of another state may give out lower ones\n",
+        TimeText(static_cast<std::time_t>(now)));
+  }
   return {.disk = AnyDisk(),
-          .unix_seconds = static_cast<uint64_t>(std::time(nullptr)),
+          .unix_seconds = now,
           .contact = registry::ContactOf(*OwnMember(config))};
 }
 

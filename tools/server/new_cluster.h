@@ -31,8 +31,10 @@ void WaitForLeases(const registry::StateMachine& state);
 // So that what root does here can be read by the node afterwards.
 void ActAsOwnerOf(const std::string& folder);
 
-// With a new disk id, the time, and this node's addresses in `config`.
-registry::NewCluster NewClusterOf(const RegistrydConfig& config);
+// With a new disk id, the time, and this node's addresses in `config`. `last`:
+// of the state that it begins with.
+registry::NewCluster NewClusterOf(const RegistrydConfig& config,
+                                  raft::Index last);
 
 // "2026-12-22 21:03:11 UTC".
 std::string TimeText(std::time_t time);

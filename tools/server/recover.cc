@@ -227,8 +227,9 @@ absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how) {
   if (!how.now) WaitForLeases(survivor->state);
   const absl::StatusOr<std::string> aside = KeepAside(config.data_dir);
   if (!aside.ok()) return aside.status();
-  status = registry::BeginAnew(&vfs, config.data_dir, *std::move(survivor),
-                               NewClusterOf(config));
+  const registry::NewCluster next = NewClusterOf(config, survivor->last.index);
+  status =
+      registry::BeginAnew(&vfs, config.data_dir, *std::move(survivor), next);
   if (!status.ok()) return status;
   absl::PrintF(
       "\n%s is the only member of a new cluster now. What was here before is "

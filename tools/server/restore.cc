@@ -127,10 +127,16 @@ absl::Status RunRestore(const RegistrydConfig& config,
     return status;
   }
   if (!how.now) WaitForLeases(*state);
+  const registry::NewCluster next = NewClusterOf(config, state->applied());
   net::PosixVfs vfs;
   status = registry::BeginElsewhere(&vfs, config.data_dir, IdentityOf(config),
-                                    *std::move(state), NewClusterOf(config));
+                                    *std::move(state), next);
   if (!status.ok()) return status;
+  if (how.empty) {
+    absl::PrintF(
+        "No names, and no accounts: everybody may do everything until "
+        "`registryctl account allow anonymous` says otherwise.\n");
+  }
   absl::PrintF(
       "\n%s is the only member of a new cluster now. Start it. Then, for each "
       "other machine:%s\n",

@@ -156,6 +156,20 @@ class SecuringTest(unittest.TestCase):
             members.reload(node, self.keys("midnight") + "plaintext = peers\n")
         members.ctl("create", "again", "--kind=unique")
 
+    def test_recover_sees_members_that_it_may_not_ask(self):
+        members = self.cluster()
+        admin = members.administrator()
+        members.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
+        members.end("1")
+        words = [REGISTRYD, "recover", f"--config={members.folder}/n1.conf", "--go"]
+        only_tls = f"client_tls = {self.tls}/member\nplaintext = none\n"
+        for keys in ("", only_tls):
+            for node in "23":
+                members.reload(node, keys)
+            run = subprocess.run(words, capture_output=True, text=True, check=False)
+            self.assertEqual(run.returncode, 3)
+            self.assertIn("n2 at", run.stderr)
+
     def test_a_certificate_stands_for_a_secret(self):
         members = self.cluster(self.keys("member"))
         admin = members.administrator(self.keys("member"))

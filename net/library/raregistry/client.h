@@ -322,7 +322,7 @@ class UniqueRegistry {
   View Watch(std::string_view prefix,
              std::function<void(const Change&)> each) const;
   // Calls `ended` once, when this registration has ended; at once if it has
-  // already, then with kUnknown.
+  // already, then the reason may be kUnknown.
   void Monitor(const Registration& registration,
                std::function<void(const Change&)> ended) const;
   // Runs one instance of `server` in the cluster: an error if the name is
@@ -413,8 +413,8 @@ struct Options {
   std::chrono::milliseconds lease = std::chrono::seconds(10);
   // Of every call that waits for the cluster; with 0 no call succeeds.
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
-  // Called when a name is lost or a value is refused, with the reason. Empty:
-  // the message goes to std::cerr.
+  // Called when a name is lost for good or a value is refused, with the reason;
+  // not for a name that is registered again. Empty: it goes to std::cerr.
   std::function<void(const Error&)> report = {};
   // How long this program's names of Lock, Start and Standby outlive its closed
   // connection, as after a kill; empty: the lease. With less, a proxy that
