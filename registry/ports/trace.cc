@@ -159,7 +159,7 @@ absl::StatusOr<BulkResult> BulkResultOf(const wire::TraceBulkDone& done,
 }
 
 void AppendTraceRecord(std::string_view record, std::string* file) {
-  CHECK_LE(record.size(), kRecordBytesMax);
+  CHECK_LE(record.size(), size_t{UINT32_MAX});
   raft::little_endian::Put(static_cast<uint32_t>(record.size()), file);
   raft::little_endian::Put(raft::Crc32c(record), file);
   file->append(record);
@@ -409,8 +409,11 @@ absl::StatusOr<bool> TraceReader::Next(wire::TraceRecord* record) {
     return absl::DataLossError("the record at offset " +
                                std::to_string(offset_) + " " + what);
   };
-  if (length > kRecordBytesMax) return damaged("is too long to be one");
-  if (rest.size() - kRecordHeaderBytes < length) return false;
+  if (rest.size() - kRecordHeaderBytes < length) {
+    // A checkpoint of a large recorder may be longer, and is saved whole.
+    if (length > kRecordBytesMax) return damaged("is too long to be one");
+    return false;
+  }
   const std::string_view bytes = rest.substr(kRecordHeaderBytes, length);
   if (raft::little_endian::Get<uint32_t>(rest, 4) != raft::Crc32c(bytes)) {
     return damaged("does not match its checksum");

@@ -339,6 +339,15 @@ TEST_F(TraceTest, ATraceThatWasCutOffIsReplayedAsFarAsItGoes) {
   }
 }
 
+// As the checkpoint of a member that has started with a long log.
+TEST_F(TraceTest, ALongRecordIsReadIfItIsWhole) {
+  std::vector<wire::TraceRecord> records = Parse(first_life);
+  records[0].mutable_header()->mutable_release()->resize(17 << 20, 'x');
+  const std::string file = Write(records);
+  EXPECT_TRUE(ReplayTrace(file).ok());
+  EXPECT_TRUE(absl::IsDataLoss(ReplayTrace(file.substr(0, 1 << 20)).status()));
+}
+
 TEST_F(TraceTest, ADamagedFileIsNoTrace) {
   std::string damaged = first_life;
   damaged[damaged.size() / 2] =
