@@ -20,13 +20,15 @@ void Apply(const RegistrationChange& change, View::Registrations* to) {
   }
 }
 
-// What makes `after` of `before`.
+// What makes `after` of `before`. Equal revisions do not make two registrations
+// equal: a cluster that was formatted anew gives them out again.
 std::vector<RegistrationChange> Difference(const View::Registrations& before,
                                            const View::Registrations& after,
                                            Revision revision) {
   std::vector<RegistrationChange> changes;
   for (const auto& [place, registration] : before) {
-    if (after.contains(place)) continue;
+    const auto now = after.find(place);
+    if (now != after.end() && now->second.pid == registration.pid) continue;
     changes.push_back({.revision = revision,
                        .key = place.key,
                        .registration = registration,
@@ -37,9 +39,9 @@ std::vector<RegistrationChange> Difference(const View::Registrations& before,
                               .key = place.key,
                               .registration = registration};
     const auto old = before.find(place);
-    if (old == before.end()) {
+    if (old == before.end() || old->second.pid != registration.pid) {
       change.revision = registration.revision;
-    } else if (old->second.modified == registration.modified) {
+    } else if (old->second == registration) {
       continue;
     } else {
       change.before = old->second.value;

@@ -141,5 +141,25 @@ TEST_F(ViewTest, ListsAgainWhereChangesAreForgotten) {
   EXPECT_THAT(KeysOf(view_), ElementsAre("b", "c"));
 }
 
+// simulate_names 9701425 storm, at 43f56e3.
+TEST(ViewOfANewClusterTest, TellsAnotherHolderUnderTheSameRevision) {
+  View view("workers", KeyRange(), raft::Millis(1'000));
+  const auto list = [&view](uint64_t session) {
+    ReadReply page{.revision = Revision(9)};
+    page.keys = {"a"};
+    page.registrations = {{.pid = {SessionId(session), 1},
+                           .revision = Revision(7),
+                           .modified = Revision(7)}};
+    view.Take(ReadReply{.error = Error::kCompacted});
+    return view.Take(std::move(page)).value().changes;
+  };
+  list(3);
+  EXPECT_TRUE(list(3).empty());
+  const auto changes = list(4);
+  ASSERT_EQ(changes.size(), 2u);
+  EXPECT_EQ(changes[0].gone, Reason::kUnknown);
+  EXPECT_EQ(changes[1].registration.pid.session, SessionId(4));
+}
+
 }  // namespace
 }  // namespace raregistry::registry
