@@ -145,15 +145,20 @@ def streams(pairs: int) -> None:
 
 
 def backup(pairs: int) -> None:
-    """One backup after the other of 1,000,000 names, beside none."""
+    """The worst two seconds of a backup of 1,000,000 names, beside none."""
     line = '{"registry":"s","key":"service/%d","value":"%064d"}\n'
     with cluster() as members:
         members.ctl("import", "-", text="".join(line % (n, n) for n in range(10**6)))
         runs = []
         for _ in range(pairs):
             alone = load(members, "register,32,1")
-            with meanwhile(lambda: members.ctl("backup", f"{members.folder}/b"), 0):
-                runs.append((alone, load(members, "register,32,1")))
+            words = ["tools/registryctl", f"--endpoints={members.endpoints}"]
+            with subprocess.Popen([*words, "backup", f"{members.folder}/b"]) as saves:
+                during = [load(members, "register,32,1")]
+                while saves.poll() is None:
+                    during.append(load(members, "register,32,1"))
+            assert saves.returncode == 0
+            runs.append((alone, max(during, key=lambda one: one["p99"])))
     report("backups, register,32,1", runs)
 
 
