@@ -1,12 +1,15 @@
 // registryctl: backup.
 #include <unistd.h>
 
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -42,6 +45,13 @@ std::unique_ptr<net::BlockingClient> FindMember(const Invocation& ctl,
     if (first->error == Error::kOk && first->backup.has_value()) return client;
   }
   return nullptr;
+}
+
+// A member that sends piece after piece doubles the latency of writes. It gets
+// most of the time for those; a slow network leaves it enough by itself.
+void PauseAfter(std::chrono::nanoseconds took) {
+  constexpr std::chrono::nanoseconds kLongest = std::chrono::milliseconds(20);
+  std::this_thread::sleep_for(std::min(8 * took, kLongest));
 }
 
 std::string SizeText(uint64_t bytes) {
@@ -89,6 +99,7 @@ int RunBackup(Invocation* ctl) {
                   [&](std::string_view bytes) { return target.Write(bytes); });
   Progress progress;
   while (!file.whole()) {
+    const auto begun = std::chrono::steady_clock::now();
     reply = client->Read(file.next(), ctl->timeout(raft::Millis(60'000)));
     if (reply.error != Error::kOk) return ctl->Report(reply);
     if (!reply.backup.has_value()) {
@@ -104,6 +115,7 @@ int RunBackup(Invocation* ctl) {
       return ctl->Report(Error::kUnavailable, absl::StrCat(added.message()));
     }
     progress.Show([&] { return SizeText(file.bytes()); });
+    PauseAfter(std::chrono::steady_clock::now() - begun);
   }
   progress.Clear();
   if (const absl::Status finished = target.Finish(); !finished.ok()) {

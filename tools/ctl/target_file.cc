@@ -53,6 +53,9 @@ absl::Status TargetFile::Write(std::string_view bytes) {
       trouble_ = Why();
     }
   }
+  // To the disk bit by bit: one sync of everything would hold up the log of a
+  // member on this machine. Finish hears of errors.
+  if (!part_.empty()) sync_file_range(file_, 0, 0, SYNC_FILE_RANGE_WRITE);
   return trouble_;
 }
 

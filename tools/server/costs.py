@@ -144,21 +144,26 @@ def streams(pairs: int) -> None:
     report("streams, register,16,1", runs)
 
 
+def worst(runs: list[Figures]) -> Figures:
+    return max(runs, key=lambda one: one["p99"])
+
+
 def backup(pairs: int) -> None:
-    """The worst two seconds of a backup of 1,000,000 names, beside none."""
+    """The worst two seconds of a backup of 1,000,000 names, and of as long without."""
     line = '{"registry":"s","key":"service/%d","value":"%064d"}\n'
     with cluster() as members:
         members.ctl("import", "-", text="".join(line % (n, n) for n in range(10**6)))
         runs = []
         for _ in range(pairs):
-            alone = load(members, "register,32,1")
             words = ["tools/registryctl", f"--endpoints={members.endpoints}"]
             with subprocess.Popen([*words, "backup", f"{members.folder}/b"]) as saves:
                 during = [load(members, "register,32,1")]
                 while saves.poll() is None:
                     during.append(load(members, "register,32,1"))
             assert saves.returncode == 0
-            runs.append((alone, max(during, key=lambda one: one["p99"])))
+            alone = [load(members, "register,32,1") for _ in during]
+            runs.append((worst(alone), worst(during)))
+            print(f"{len(during)} runs; p99 in us:", *(one["p99"] for one in runs[-1]))
     report("backups, register,32,1", runs)
 
 
