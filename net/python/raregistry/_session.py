@@ -52,8 +52,12 @@ class Session:
         self._left: list[Parameters] = []  # names to be freed when somebody answers
         self._renew(opens=True)
         self._wake, self._woken = os.pipe()
+        self._streams = threading.Event()
         _SESSIONS.add(self)
         threading.Thread(target=self._live, name="raregistry", daemon=True).start()
+        # Else a program that is killed, or forks, right after its first `hold` would
+        # leave the name taken for the lease.
+        self._streams.wait(min(2.0, lease / 3))
 
     def alive(self) -> bool:
         """By this machine's clock, which a twentieth of the lease is left for."""
@@ -128,6 +132,7 @@ class Session:
             stream.request("PUT", where, headers=self._members.headers(stream))
             if stream.getresponse().status == 200:
                 self._stream = stream
+                self._streams.set()
                 return
         except (OSError, http.client.HTTPException):
             pass
