@@ -186,12 +186,21 @@ void ReplicaDisk::SubmitRaise() {
                  });
 }
 
-// Turns make a try due as well, after 64, 128, 256 and so on since the last one by
-// the clock, because the clock may stand still:
+// Turns make a try due as well, after 64, 128, 256 and so on since the last one
+// by the clock, because the clock may stand still:
 //   n1 leads, its disk is full, and its clock stops; the disk has room again
 //   reads make n1 speak, so no follower stands for election
 //   n1 would refuse every write for ever
+// A clock that is seen to stand needs no such patience: without its heartbeats
+// a leader may take many seconds for 128 turns.
 void ReplicaDisk::CountTurn() {
+  constexpr uint64_t kTurnsOfStandingClock = 8;
+  const raft::Time now = replica_->now();
+  if (std::exchange(last_turn_at_, now) != now) turns_at_one_time_ = 0;
+  if (++turns_at_one_time_ % kTurnsOfStandingClock == 0 &&
+      room_ != Room::kEnough) {
+    room_try_at_ = now;
+  }
   if (room_ == Room::kEnough || room_try_at_ <= replica_->now()) {
     turns_without_try_ = 0;
     turns_before_try_ = kTurnsBeforeTry;

@@ -73,7 +73,7 @@ class ReplicaDisk {
     f(last_job_, wal_token_, persists_, release_through_, released_through_,
       release_rest_, append_next_, version_, raise_to_, remember_, remembering_,
       remember_at_, room_, room_try_at_, turns_without_try_, turns_before_try_,
-      counters_);
+      last_turn_at_, turns_at_one_time_, counters_);
   }
 
  private:
@@ -134,6 +134,8 @@ class ReplicaDisk {
   // Since the last try, and how many make the next one due without the clock.
   uint64_t turns_without_try_ = 0;
   uint64_t turns_before_try_ = kTurnsBeforeTry;
+  raft::Time last_turn_at_;
+  uint64_t turns_at_one_time_ = 0;
 
   // The bulk lane: snapshots. The worker is shared with its jobs.
   std::shared_ptr<SnapshotWorker> worker_;
