@@ -40,12 +40,17 @@ bool MayStartAnew() {
 // is the operator's (or ours) and stays; if this fails, the pages stay small.
 void TakeHugePages(char** argv) {
   constexpr char kTunables[] = "GLIBC_TUNABLES";
+  // A turn frees what the next one needs again, for hundreds of commands, and a
+  // thread keeps only 7 blocks of a size by default. With more, the allocator's
+  // share of a registration falls by a quarter. They take 34 MB at most.
+  constexpr char kWanted[] =
+      "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1024";
   if (std::getenv(kTunables) != nullptr || !MayStartAnew()) return;
   // Not the link itself: `ps` would call the process "exe".
   std::error_code error;
   const std::filesystem::path program =
       std::filesystem::read_symlink("/proc/self/exe", error);
-  if (error || setenv(kTunables, "glibc.malloc.hugetlb=1", 1) != 0) return;
+  if (error || setenv(kTunables, kWanted, 1) != 0) return;
   HoldStopSignals();
   execv(program.c_str(), argv);
   EndOnStopSignals();
