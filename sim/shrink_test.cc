@@ -16,7 +16,7 @@ namespace {
 const Verdict kBug = {"safety", "rule"};
 
 template <typename T>
-size_t Count(const Scenario& scenario) {
+size_t CountFaults(const Scenario& scenario) {
   size_t count = 0;
   for (const TimedFault& timed : scenario.plan.faults) {
     count += std::holds_alternative<T>(timed.fault);
@@ -37,7 +37,8 @@ RunScenario Pretend(Fails fails) {
 Scenario Large() {
   for (uint64_t seed = 1;; ++seed) {
     Scenario scenario = DrawScenario({.seed = seed, .seconds = 20, .nodes = 5});
-    if (Count<Crash>(scenario) >= 4 && Count<Weather>(scenario) >= 2 &&
+    if (CountFaults<Crash>(scenario) >= 4 &&
+        CountFaults<Weather>(scenario) >= 2 &&
         !scenario.plan.lingering.empty()) {
       return scenario;
     }
@@ -75,8 +76,8 @@ TEST(ShrinkTest, KeepsThePairThatMatters) {
   const Shrunk shrunk = Shrink(Large(), Pretend(fails));
   EXPECT_TRUE(fails(shrunk.scenario));
   EXPECT_EQ(FaultsOf(shrunk.scenario), 2u) << ToText(shrunk.scenario);
-  EXPECT_EQ(Count<Crash>(shrunk.scenario), 1u);
-  EXPECT_EQ(Count<Weather>(shrunk.scenario), 1u);
+  EXPECT_EQ(CountFaults<Crash>(shrunk.scenario), 1u);
+  EXPECT_EQ(CountFaults<Weather>(shrunk.scenario), 1u);
   EXPECT_EQ(shrunk.scenario.operations.size(), 1u);
   EXPECT_EQ(shrunk.scenario.config.nodes, 4u);
   EXPECT_EQ(shrunk.scenario.config.clients, 3u);
@@ -97,12 +98,12 @@ TEST(ShrinkTest, KeepsThePairThatMatters) {
 // Taking out what the first bug needs uncovers another one: not taken.
 TEST(ShrinkTest, DoesNotSlipToAnotherBug) {
   const RunScenario run = [](const Scenario& scenario) {
-    const bool first = Count<Crash>(scenario) >= 2;
+    const bool first = CountFaults<Crash>(scenario) >= 2;
     return Outcome{.verdict = {"safety", first ? "first_rule" : "second_rule"}};
   };
   const Shrunk shrunk = Shrink(Large(), run);
   EXPECT_EQ(shrunk.verdict.checker, "first_rule");
-  EXPECT_EQ(Count<Crash>(shrunk.scenario), 2u);
+  EXPECT_EQ(CountFaults<Crash>(shrunk.scenario), 2u);
   EXPECT_EQ(FaultsOf(shrunk.scenario), 2u);
 }
 
@@ -112,8 +113,9 @@ TEST(ShrinkTest, RunsNothingTwice) {
     const std::string text = ToText(scenario);
     for (const std::string& other : seen) EXPECT_NE(text, other);
     seen.push_back(text);
-    return Outcome{.verdict = Count<Weather>(scenario) > 0 ? kBug : Verdict{},
-                   .events = 1};
+    return Outcome{
+        .verdict = CountFaults<Weather>(scenario) > 0 ? kBug : Verdict{},
+        .events = 1};
   };
   const Shrunk shrunk = Shrink(Large(), run);
   EXPECT_EQ(shrunk.runs, seen.size());

@@ -27,23 +27,23 @@ registry::Pid HostedServer::Running() { return running; }
 void HostedServer::Won(registry::Pid process,
                        std::shared_ptr<const SessionClock> clock,
                        uint64_t token) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   process_ = process;
   clock_ = std::move(clock);
   token_ = token;
-  WakeUnderLock();
+  Wake(std::move(lock));
 }
 
 bool HostedServer::Put(registry::Mailbox::Item item) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   if (!mailbox_.Put(std::move(item))) return false;
-  WakeUnderLock();
+  Wake(std::move(lock));
   return true;
 }
 
 void HostedServer::GoOn() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  WakeUnderLock();
+  std::unique_lock<std::mutex> lock(mutex_);
+  Wake(std::move(lock));
 }
 
 std::vector<registry::CallTicket> HostedServer::TakeBack() {
@@ -67,9 +67,14 @@ bool HostedServer::IsAtWork() {
   return working_ || unanswered_ > 0;
 }
 
-void HostedServer::WakeUnderLock() {
+// The lock is given up first: the thread that wakes takes it at once.
+void HostedServer::Wake(std::unique_lock<std::mutex> lock) {
   if (working_ || released_ || clock_ == nullptr || mailbox_.empty()) return;
-  working_ = threads_->Run([self = shared_from_this()] { self->Work(); });
+  working_ = true;
+  lock.unlock();
+  if (threads_->Run([self = shared_from_this()] { self->Work(); })) return;
+  lock.lock();
+  working_ = false;
 }
 
 // The copy is made before the lease is looked at: to make it may take longer

@@ -88,7 +88,7 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   static registry::Pid Running();
 
  private:
-  void WakeUnderLock();
+  void Wake(std::unique_lock<std::mutex> lock);
   void Work();
   void Copy(std::unique_lock<std::mutex>* lock);
   void Run(const registry::Mailbox::Item& message, uint64_t token);

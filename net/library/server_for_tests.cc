@@ -1,6 +1,7 @@
 #include "net/library/server_for_tests.h"
 
 #include <filesystem>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "net/client.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/server.h"
+#include "net/tls/secrets.h"
 #include "raft/base/check.h"
 #include "raft/storage/storage.h"
 
@@ -83,6 +85,26 @@ void ServerForTests::TakeAway(const std::string& registry,
                 .error,
             registry::Error::kOk);
   client.Do(registry::EndSession{});
+}
+
+void ServerForTests::AllowOnly(const std::string& grant) {
+  const std::string secret = net::NewSecret();
+  Stop();
+  impl_->options.admin_secret_sha256 = net::Sha256(secret);
+  Start();
+  const registry::ChangeAccount change{
+      "anonymous", registry::AllowAccount{{*registry::ParseGrant(grant)}}};
+  // Until the member leads, and has taken the secret from its configuration.
+  for (std::optional<registry::Error> error; error != registry::Error::kOk;) {
+    error.reset();
+    net::EventLoop loop;
+    net::AsyncClient admin(&loop, {.endpoints = {endpoint()}}, nullptr,
+                           [&secret] { return std::string(secret); });
+    admin.Start(registry::Operation(change), [&error](const auto& result) {
+      error = registry::ErrorOf(result);
+    });
+    loop.RunUntil([&error] { return error.has_value(); });
+  }
 }
 
 }  // namespace raregistry

@@ -45,6 +45,13 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
 
   // Under the lock.
   bool Start(std::function<void()> work) {
+    if (!Queue(std::move(work))) return false;
+    changed.notify_one();
+    return true;
+  }
+
+  // Under the lock. The caller notifies `changed`.
+  bool Queue(std::function<void()> work) {
     if (free <= waiting.size()) {
       std::thread thread =
           StartThread(mask, [self = shared_from_this()] { self->RunAll(); });
@@ -55,7 +62,6 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
       }
     }
     waiting.push_back(std::move(work));
-    changed.notify_one();
     return true;
   }
 
@@ -161,8 +167,9 @@ bool Threads::Run(std::function<void()> work) {
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     over = state_->TakeOver();
-    runs = !state_->finish && state_->Start(std::move(work));
+    runs = !state_->finish && state_->Queue(std::move(work));
   }
+  state_->changed.notify_one();
   for (std::thread& thread : over) thread.join();
   return runs;
 }

@@ -16,14 +16,7 @@ void ViewState::Heard(const std::optional<registry::ViewNews>& news) {
   heard_at_ = net::Now();
   if (!shown_current_) changed_.notify_all();
   if (!news.has_value() || (!news->listed && news->changes.empty())) return;
-  for (const registry::RegistrationChange& change : news->changes) {
-    const registry::Place place{change.key, change.registration.revision};
-    if (change.gone == registry::Reason::kNone) {
-      registrations_[place] = change.registration;
-    } else {
-      registrations_.erase(place);
-    }
-  }
+  registry::Apply(*news, &registrations_);
   ++news_;
   changed_.notify_all();
 }
@@ -54,7 +47,7 @@ std::vector<Answer::Entry> ViewState::Seen(std::string_view key,
   if (newest.size() < found.size()) {
     size_t kept = 0;  // they are in the same order
     for (size_t i = 0; i < found.size() && kept < newest.size(); ++i) {
-      if (found[i].second == newest[kept]) found[kept++] = std::move(found[i]);
+      if (found[i].second == newest[kept]) found[kept++].swap(found[i]);
     }
     found.resize(kept);
   }

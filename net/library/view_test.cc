@@ -114,4 +114,28 @@ TEST_F(ViewTest, EndsWithItsClientAndStaysReadable) {
   EXPECT_FALSE(services.Watch().Next());
 }
 
+TEST_F(ViewTest, EndsWithItsRight) {
+  Client cluster(ToServer());
+  auto services = cluster.Unique("services");
+  const Held held = services.Hold("db", "here");
+  View all = services.Watch();
+  View own = services.Watch("web");
+  ASSERT_TRUE(all.Next());
+  server_.AllowOnly("write:services:web");
+  const Held lock = services.Lock("db");
+  for (const raregistry::Error& error :
+       {services.List().error(), services.Wait("db").error(),
+        services.Lookup("db").error(), services.Call("db", "").error(),
+        lock.error()}) {
+    ASSERT_EQ(error.code, Code::kInvalid) << error;
+    EXPECT_THAT(testing::PrintToString(error),
+                testing::HasSubstr("has write:services:web"));
+  }
+  while (all.Next()) {
+  }
+  EXPECT_FALSE(all.current());
+  const Held web = services.Hold("web", "there");
+  while (own.List().empty()) ASSERT_TRUE(own.Next());
+}
+
 }  // namespace

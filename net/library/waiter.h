@@ -12,14 +12,16 @@ namespace raregistry {
 inline namespace v1 {
 namespace internal {
 
-// Where a caller waits for the answer to a question.
+// Where a caller waits for the answer to a question. Both sides own it.
 template <typename T>
 class WaiterFor {
  public:
   void Answer(const T& result) {
-    // Notified under the lock: once the waiter has it, all this may be gone.
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (!result_.has_value()) result_ = result;
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      if (!result_.has_value()) result_ = result;
+    }
+    // Under the lock, the caller would wake only to wait for the lock.
     answered_.notify_one();
   }
   T Wait() {

@@ -53,6 +53,10 @@ std::vector<RegistrationChange> Difference(const View::Registrations& before,
 
 }  // namespace
 
+void Apply(const ViewNews& news, View::Registrations* copy) {
+  for (const RegistrationChange& change : news.changes) Apply(change, copy);
+}
+
 View::View(std::string registry, KeyRange range, raft::Duration wait,
            uint32_t page)
     : asked_{.registry = std::move(registry), .range = std::move(range)},

@@ -80,6 +80,9 @@ class View {
   Registrations list_;
 };
 
+// Brings a copy that has had all earlier news of a view up to date.
+void Apply(const ViewNews& news, View::Registrations* copy);
+
 }  // namespace raregistry::registry
 
 #endif  // RAREGISTRY_REGISTRY_CLIENT_VIEW_H_

@@ -313,6 +313,8 @@ void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
       effects->push_back(std::move(*news));
     } else if (auto* gone = std::get_if<RegistrationGone>(&effect)) {
       effects->push_back(std::move(*gone));
+    } else if (auto* hindered = std::get_if<ViewHindered>(&effect)) {
+      effects->push_back(std::move(*hindered));
     } else {
       effects->push_back(std::move(std::get<ViewOver>(effect)));
     }

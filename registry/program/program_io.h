@@ -71,7 +71,7 @@ struct WatchNames {
   static constexpr std::string_view kName = "WatchNames";
   ViewId view;
   std::string registry;
-  RegistryKind kind = RegistryKind::kUnique;
+  std::optional<RegistryKind> kind;  // absent: either
   KeyRange range;
   bool once = false;
   bool paced = false;
@@ -165,6 +165,13 @@ struct RegistrationGone {
   ViewId view;
   std::optional<RegistrationChange> change;
 };
+// No member has answered in time, or the registry is not there. The view goes
+// on, unless the host ends it.
+struct ViewHindered {
+  static constexpr std::string_view kName = "ViewHindered";
+  ViewId view;
+  Failure why;
+};
 // There will be no news: the cluster refuses, or the program ends.
 struct ViewOver {
   static constexpr std::string_view kName = "ViewOver";
@@ -186,7 +193,7 @@ using ProgramEffect =
                  SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
                  QuestionAnswered, MessageDone, NameQueued, RunMessage,
                  TakeBack, Listen, JudgeProgram, NewsOfView, RegistrationGone,
-                 ViewOver, ProgramLeaves, ProgramEnded>;
+                 ViewHindered, ViewOver, ProgramLeaves, ProgramEnded>;
 using ProgramEffects = std::vector<ProgramEffect>;
 
 }  // namespace raregistry::registry

@@ -11,6 +11,14 @@ namespace {
 // For changes that another member has shown already.
 constexpr raft::Duration kMemberLags = raft::Millis(10);
 
+// A member answers a refused question at once, and the same again:
+//   an account loses its right; the view asks as fast as the network allows,
+//   and its old copy counts as current, because a member answers
+bool EndsView(Error error) {
+  return error == Error::kInvalid || error == Error::kTooLarge ||
+         error == Error::kPermissionDenied;
+}
+
 }  // namespace
 
 void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
@@ -23,11 +31,13 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
                 .range = event.range,
                 .after = std::max(seen_, event.until_gone.value_or(seen_)),
                 .wait = kMemberLags}};
-  CHECK(open_.emplace(event.view, std::move(open)).second);
+  const auto [place, is_new] = open_.emplace(event.view, std::move(open));
+  CHECK(is_new);
+  if (!event.kind.has_value()) return Ask(event.view, &place->second, effects);
   effects->push_back(
       AskForKind{event.view,
                  {.registry = event.registry,
-                  .kind = event.kind,
+                  .kind = *event.kind,
                   .key = event.range.one() ? event.range.from : "",
                   .body = ReadOperation(Count{.registry = event.registry}),
                   .deadline = raft::Time::Never()}});
@@ -76,13 +86,19 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
     return;
   }
   const Error error = ErrorOf(result);
-  if (error == Error::kInvalid || error == Error::kTooLarge) {
+  if (EndsView(error)) {
     open_.erase(found);
     effects->push_back(ViewOver{view, std::move(result)});
     return;
   }
   auto* reply = std::get_if<ReadReply>(&result);
-  if (reply == nullptr) return Ask(view, &open, effects);
+  if (reply == nullptr) {
+    effects->push_back(ViewHindered{view, std::get<Failure>(result)});
+    return Ask(view, &open, effects);
+  }
+  if (error == Error::kNotFound) {
+    effects->push_back(ViewHindered{view, {error, reply->detail}});
+  }
   const bool first = open.view.revision() == Revision();
   std::optional<ViewNews> news = open.view.Take(std::move(*reply));
   const bool changed = news.has_value() && !news->changes.empty();

@@ -28,7 +28,7 @@ struct AskForNews {
   ReadRequest request;
 };
 using ViewsEffect = std::variant<AskForKind, AskForNews, NewsOfView,
-                                 RegistrationGone, ViewOver>;
+                                 RegistrationGone, ViewHindered, ViewOver>;
 using ViewsEffects = std::vector<ViewsEffect>;
 
 // Copyable, deeply.

@@ -4,11 +4,21 @@
 
 #include "raft/base/check.h"
 #include "sim/names/contended.h"
+#include "sim/scenario/accounts.h"
 
 namespace raregistry::sim {
 namespace {
 
 constexpr int64_t kPlanGapUs = 300'000;
+
+registry::ChangeAccount Closing() {
+  registry::AllowAccount allow;
+  for (const char* name : {kUniqueNames, kDuplicateNames, kServers, kRenewed}) {
+    allow.grants.push_back(
+        {.right = registry::Right::kWrite, .registry = name});
+  }
+  return {"anonymous", allow};
+}
 
 }  // namespace
 
@@ -24,7 +34,8 @@ Administrator::Administrator(uint64_t seed, Process process,
       state_(std::move(state)),
       turns_(seed, process, scheduler, NodeClock(Instant(), 0, 0)) {}
 
-void Administrator::Start() {
+void Administrator::Start(bool closes) {
+  closes_ = closes;
   registry::ClientOptions options;
   options.learn_members = false;
   options.endpoints = endpoints_;
@@ -36,6 +47,7 @@ void Administrator::Start() {
   options.seed = seed_;
   turns_.NewLife();
   network_->StartProcess(process_);
+  if (closes) network_->SetSecret(process_, ConfiguredSecret(seed_, 0, 1));
   link_ = std::make_unique<registry::ClientLink>(
       options, network_->transport(process_), turns_.Read());
   link_->SetCompletion([this](registry::CallId, const registry::CallResult&) {
@@ -94,6 +106,7 @@ void Administrator::GoOn() {
 void Administrator::Plan() {
   Draws draws(seed_, Stream::kOperation, process_, ++plans_);
   const uint64_t what = draws.Below(100);
+  if (closes_ && what < 20) return planned_.push_back(Closing());
   if (what < 60) return PlanRenewal(&draws);
   const auto names = ContendedNames();
   const auto& [registry, key] = names[draws.Below(names.size())];

@@ -26,7 +26,8 @@ class Administrator {
                 std::vector<std::string> endpoints, Scheduler* scheduler,
                 SimNetwork* network, Ledger::StateOf state);
 
-  void Start();
+  // `closes`: it has the secret of `admin`, and takes rights from the programs.
+  void Start(bool closes);
   void OnNetworkInput(NetworkInput input);
   // kTurn, kWake and kClient of its process.
   void OnEvent(const SimEvent& event);
@@ -53,6 +54,7 @@ class Administrator {
   uint64_t plans_ = 0;
   uint64_t last_call_ = 0;
   bool waits_ = false;  // for an answer
+  bool closes_ = false;
   bool rests_ = false;
 };
 

@@ -20,6 +20,8 @@ inline constexpr uint64_t kServerKeys = 2;
 // Operators drop this registry and create it again as one of the other kind.
 inline constexpr char kRenewed[] = "renewed";
 inline constexpr char kRenewedName[] = "job";
+// Programs watch it. In worlds with accounts they lose the right to.
+inline constexpr char kClosed[] = "closed";
 // The nonce of the operator's sessions begins with it.
 inline constexpr char kAdministrator[] = "administrator";
 

@@ -33,6 +33,12 @@ NameWorldOptions DrawNameWorld(uint64_t seed, Profile profile) {
   if (draws.Chance(100'000)) {
     options.bounds.node.requests_per_second = 60 + draws.Below(60);
   }
+  if (draws.Chance(100'000)) {
+    options.bounds.node.sessions_per_account = 2 * options.clients + 2;
+  }
+  options.accounts = options.operators &&
+                     options.way_back == WayBack::kNotNeeded &&
+                     draws.Chance(400'000);
   return options;
 }
 

@@ -123,6 +123,9 @@ void NameClient::Begin() {
     watching_->Watch(kDuplicateNames, registry::RegistryKind::kDuplicate,
                      /*paced=*/draws.Chance(500'000));
   }
+  if (options_.operators) {  // as registryctl watches
+    watching_->Watch(kClosed, std::nullopt, /*paced=*/false);
+  }
   turns_.Request();
 }
 

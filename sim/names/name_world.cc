@@ -47,7 +47,8 @@ ClusterOptions ClusterOptionsOf(const NameWorldOptions& options) {
   return {.seed = options.seed,
           .nodes = options.nodes,
           .storage = raft::storage::StorageOptions::Tiny(),
-          .bounds = options.bounds};
+          .bounds = options.bounds,
+          .accounts = options.accounts};
 }
 
 WorkloadOptions BystandersOf(const NameWorldOptions& world) {
@@ -190,7 +191,7 @@ NameWorldResult NameWorld::Run() {
     clients_[i]->Start();
     scheduler_.After(1, {SimEvent::Kind::kFaultStep, first_client_ + i});
   }
-  if (options_.operators) administrator_.Start();
+  if (options_.operators) administrator_.Start(options_.accounts);
   scheduler_.At(Instant(options_.heal_at_us),
                 {SimEvent::Kind::kPhase, 0, kHeal});
   disaster_.Start();

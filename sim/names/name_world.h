@@ -60,6 +60,8 @@ struct NameWorldOptions {
   bool race = false;
   // An operator takes names away, ends sessions, and renews a registry.
   bool operators = false;
+  // ... and leaves the programs no more rights than their names need.
+  bool accounts = false;
   WayBack way_back = WayBack::kNotNeeded;
   // What programs remember of servers is bounded as tightly as can be.
   bool small_programs = false;

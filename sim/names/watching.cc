@@ -9,8 +9,8 @@ namespace raregistry::sim {
 
 using registry::ViewId;
 
-void Watching::Watch(const std::string& registry, registry::RegistryKind kind,
-                     bool paced) {
+void Watching::Watch(const std::string& registry,
+                     std::optional<registry::RegistryKind> kind, bool paced) {
   const ViewId id(++last_view_);
   views_.emplace(id, View{.registry = registry, .paced = paced});
   tell_(registry::WatchNames{
@@ -47,14 +47,7 @@ void Watching::OnNews(const registry::NewsOfView& news) {
                                std::to_string(view.revision.value()));
   }
   view.revision = news.news->revision;
-  for (const registry::RegistrationChange& change : news.news->changes) {
-    const registry::Place place{change.key, change.registration.revision};
-    if (change.gone == registry::Reason::kNone) {
-      view.registrations[place] = change.registration;
-    } else {
-      view.registrations.erase(place);
-    }
-  }
+  registry::Apply(*news.news, &view.registrations);
   if (view.paced && !news.news->changes.empty()) paused_.push_back(news.view);
 }
 
@@ -82,6 +75,11 @@ size_t Watching::entries(size_t holders) const {
 
 std::string Watching::WhyUntrue(const registry::StateMachine& state) const {
   for (const auto& [id, view] : views_) {
+    const registry::Need need{.right = registry::Right::kRead,
+                              .registry = view.registry};
+    if (!Allows(state.accounts().at(registry::AccountId()).grants, need)) {
+      return "still watches " + view.registry + ", without the right";
+    }
     registry::View::Registrations there;
     const registry::ReadReply reply =
         state.Read(registry::List{.registry = view.registry});

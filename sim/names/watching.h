@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,8 +32,8 @@ class Watching {
            std::function<void(std::string_view, const std::string&)> wrong)
       : ledger_(ledger), tell_(std::move(tell)), wrong_(std::move(wrong)) {}
 
-  void Watch(const std::string& registry, registry::RegistryKind kind,
-             bool paced);
+  void Watch(const std::string& registry,
+             std::optional<registry::RegistryKind> kind, bool paced);
   // Wants to hear of its end.
   void Monitor(const std::string& registry, registry::RegistryKind kind,
                const std::string& key, const registry::Registration& one);

@@ -102,6 +102,8 @@ void DrawDrops(Scenario* scenario, Draws* draws) {
            ClientPause{client, draws->Between(20, 300) * kMillisecond}});
     }
   }
+  // Or the member has forgotten the changes themselves.
+  if (draws->Chance(400'000)) config.bounds.node.history_changes = 2;
 }
 
 // Clients do something for a while; then all of them only live on. Nothing is

@@ -16,6 +16,7 @@
 #include "net/client.h"
 #include "registry/client/view.h"
 #include "tools/common/caller_path.h"
+#include "tools/ctl/followed_names.h"
 #include "tools/ctl/guard.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -31,9 +32,8 @@ constexpr raft::Duration kLease = raft::Millis(10'000);
 // A service manager that starts a killed service five times in a second must
 // not find its own name taken, and give up.
 constexpr raft::Duration kRunTimeout = raft::Millis(15'000);
-// How long a member may keep a question, and how long a first answer may take
-// until the caller is told that nobody answers.
-constexpr raft::Duration kWait = raft::Millis(2'000);
+// How long an answer may take until the caller is told that nobody answers.
+constexpr raft::Duration kWait = raft::Millis(4'000);
 
 // Keep-alives in a lease. The command of a lock is ended when a third of the
 // lease is left, and before that another member must lead, and be found. With
@@ -88,6 +88,27 @@ int Guarded(const Invocation& ctl, const Lease& lease, GuardedCommand command) {
   }
   setenv("RAREGISTRY_ENDPOINTS", endpoints.c_str(), 1);
   return RunGuarded(command);
+}
+
+void SayStillWaiting(const Invocation& ctl, const registry::Failure& why) {
+  const std::string text =
+      why.error == Error::kNotFound
+          ? "there is no registry " + Shown(ctl.word(0)) + " yet; still waiting"
+          : "still waiting: " + Shown(why.detail);
+  std::fprintf(stderr, "registryctl wait: %s\n", text.c_str());
+}
+
+void PrintHolders(const Invocation& ctl, registry::Revision revision,
+                  const registry::View::Registrations& holders) {
+  std::vector<registry::Registration> all;
+  for (const auto& [place, one] : holders) all.push_back(one);
+  // A view does not know their hosts.
+  ReadReply found;
+  if (!all.empty() && !ctl.bare()) {
+    net::BlockingClient client({.client = ctl.ReadOptions()});
+    found = client.Read(registry::Lookup{ctl.word(0), ctl.word(1)});
+  }
+  PrintRegistrations(ctl, revision, all, found.hosts);
 }
 
 }  // namespace
@@ -159,56 +180,39 @@ int RunWait(Invocation* ctl) {
   const raft::Duration patience =
       timeout.has_value() ? std::max(*timeout, ctl->timeout()) : ctl->timeout();
   const raft::Time begun = net::Now();
-  net::BlockingClient client({.client = ctl->ReadOptions()});
-  registry::View view(ctl->word(0), KeyRange::OfKey(ctl->word(1)), kWait);
+  registry::ClientOptions options = ctl->ReadOptions();
+  options.deadline = kWait;
+  FollowedNames names(options, ctl->word(0), KeyRange::OfKey(ctl->word(1)));
+  registry::View::Registrations holders;
+  bool complete = false;
   bool told = false;
-  bool missing = false;  // the registry
-  registry::Failure failure{Error::kUnavailable, "no answer"};
+  bool missing = false;    // the registry, by the last news
+  bool not_found = false;  // ... by the answer whose news come next
   while (true) {
-    const bool complete = view.revision() != registry::Revision(0);
-    std::vector<registry::Registration> holders;
-    for (const auto& [place, one] : view.registrations()) {
-      holders.push_back(one);
-    }
-    if (complete && holders.empty() == gone) {
-      // The view does not know their hosts.
-      const ReadReply found =
-          client.Read(registry::Lookup{ctl->word(0), ctl->word(1)});
-      PrintRegistrations(*ctl, view.revision(), holders, found.hosts);
-      return kDone;
-    }
-    const raft::Duration waited = net::Now() - begun;
-    if (complete && timeout.has_value() && waited >= *timeout) {
-      return gone ? ctl->Report(Error::kAlreadyRegistered, "key", holders[0])
+    const raft::Time until = complete && timeout.has_value()
+                                 ? begun + *timeout
+                                 : raft::Time::Never();
+    const auto [news, failure] = names.Next(until);
+    if (failure.has_value()) {
+      not_found = failure->error == Error::kNotFound;
+      const bool late =
+          !complete && timeout.has_value() && net::Now() - begun >= patience;
+      if (!not_found && (late || ExitCodeOf(failure->error) == kRefused)) {
+        return ctl->Report(failure->error, failure->detail);
+      }
+      if (!std::exchange(told, true)) SayStillWaiting(*ctl, *failure);
+    } else if (news.has_value()) {
+      complete = true;
+      missing = std::exchange(not_found, false);
+      registry::Apply(*news, &holders);
+      if (holders.empty() == gone) {
+        PrintHolders(*ctl, news->revision, holders);
+        return kDone;
+      }
+    } else if (net::Now() >= until) {
+      return gone ? ctl->Report(Error::kAlreadyRegistered, "key",
+                                holders.begin()->second)
                   : ctl->Report(Error::kNotFound, missing ? "registry" : "key");
-    }
-    if (!complete && timeout.has_value() && waited >= patience) {
-      return ctl->Report(failure.error, failure.detail);
-    }
-    const registry::CallResult result =
-        client.Call(view.Next(), raft::Duration(2 * kWait.value()));
-    if (const auto* reply = std::get_if<ReadReply>(&result)) {
-      missing = reply->error == Error::kNotFound;
-      if (reply->error != Error::kOk && reply->error != Error::kCompacted &&
-          !missing) {
-        return ctl->Report(*reply);
-      }
-      if (missing && !std::exchange(told, true)) {
-        std::fprintf(stderr,
-                     "registryctl wait: there is no registry %s yet; still "
-                     "waiting\n",
-                     Shown(ctl->word(0)).c_str());
-      }
-      view.Take(*reply);
-    } else if (const auto* failed = std::get_if<registry::Failure>(&result)) {
-      if (ExitCodeOf(failed->error) == kRefused) {
-        return ctl->Report(failed->error, failed->detail);
-      }
-      failure = *failed;
-      if (!std::exchange(told, true)) {
-        std::fprintf(stderr, "registryctl wait: still waiting: %s\n",
-                     Shown(failure.detail).c_str());
-      }
     }
   }
 }

@@ -3,13 +3,13 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "net/client.h"
 #include "registry/client/view.h"
 #include "tools/common/output.h"
 #include "tools/ctl/change_runner.h"
+#include "tools/ctl/followed_names.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -21,8 +21,7 @@ using registry::ReadReply;
 using registry::Reason;
 using registry::RegistrationChange;
 
-// How long a member may keep a question: so often this looks whether its reader
-// is still there.
+// So often a watch looks whether its reader is still there.
 constexpr raft::Duration kWatchWait = raft::Millis(2000);
 
 void Print(const RegistrationChange& change, bool json) {
@@ -131,26 +130,21 @@ int RunWatch(Invocation* ctl) {
   const KeyRange range = ctl->words() == 2
                              ? KeyRange::OfKey(ctl->word(1))
                              : KeyRange::OfPrefix(prefix.value_or(""));
-  net::BlockingClient client({.client = ctl->ReadOptions()});
-  registry::View view(ctl->word(0), range, kWatchWait);
+  FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<ChangeRunner> runner;
   if (command.has_value()) runner.emplace(*command, spread);
+  bool listed = false;
+  raft::Time begun = net::Now();
   while (runner.has_value() || !ReaderHasGone()) {
-    const raft::Time begun = net::Now();
-    const registry::CallResult result = client.Call(view.Next());
-    const auto* reply = std::get_if<ReadReply>(&result);
-    if (reply == nullptr) {
-      // The cluster may come back; nobody waits for this command to end.
-      if (view.revision() != registry::Revision(0)) continue;
-      if (ctl->StoodStill(begun)) continue;
-      const auto& failure = std::get<registry::Failure>(result);
-      return ctl->Report(failure.error, failure.detail);
+    const auto [news, failure] = names.Next(net::Now() + kWatchWait);
+    // The cluster may come back; nobody waits for this command to end.
+    if (failure.has_value() &&
+        (ExitCodeOf(failure->error) == kRefused ||
+         (!listed && !ctl->StoodStill(std::exchange(begun, net::Now()))))) {
+      return ctl->Report(failure->error, failure->detail);
     }
-    if (reply->error != Error::kOk && reply->error != Error::kCompacted) {
-      return ctl->Report(*reply);
-    }
-    const auto news = view.Take(*reply);
     if (!news.has_value()) continue;
+    listed = true;
     if (runner.has_value()) {
       if (news->listed || !news->changes.empty()) runner->Changed();
       continue;

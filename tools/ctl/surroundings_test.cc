@@ -1,11 +1,13 @@
-// `registryctl run` and `lock` where a command is not alone: other users,
-// containers, service managers, daemons, operators.
+// `registryctl run`, `lock` and `watch` where a command is not alone: other
+// users, containers, service managers, daemons, operators.
 #include <signal.h>
 #include <unistd.h>
 
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -119,6 +121,24 @@ TEST_F(SurroundingsTest, ARemovedNameEndsNoService) {
   Await(other, "begun");
   EXPECT_THAT(replaced->ReadOutput(), HasSubstr("SIGTERM\n"));
   EXPECT_EQ(replaced->Wait(), 123);
+}
+
+// The new cluster counts its revisions from 1, below what the watch knows.
+TEST_F(SurroundingsTest, AWatchGoesOnInAClusterThatWasFormattedAnew) {
+  const std::string create = "registryctl create services --kind=unique; ";
+  Run(create + create + create +
+      "registryctl register services old 1 --ttl=1m");
+  const Child watch = Start(
+      "registryctl watch services | while read -r _ rest; do echo $rest; done");
+  Await(watch, "complete");
+  cluster_->Kill(0);
+  std::vector<std::string> format = cluster_->Command(0);
+  format.insert(format.begin() + 1, "format");
+  Run("rm -r " + cluster_->data_dir(0) + "; " + absl::StrJoin(format, " "));
+  ASSERT_TRUE(cluster_->Start(0).ok());
+  Run(create + "registryctl register services new 2 --ttl=1m");
+  Await(watch, "registered new");
+  kill(-watch->pid(), SIGKILL);
 }
 
 }  // namespace

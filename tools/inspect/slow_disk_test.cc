@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
 #include "tools/inspect/shell_for_tests.h"
 
@@ -18,7 +19,8 @@ namespace {
 using testing::ContainsRegex;
 
 TEST(SlowDiskTest, CostsTheLead) {
-  const std::string folder = testing::TempDir();
+  const TemporaryFolder temporary("slow-disk-");
+  const std::string& folder = temporary.path();
   auto created =
       LocalCluster::Create({.registryd = "tools/registryd", .folder = folder});
   ASSERT_TRUE(created.ok()) << created.status();

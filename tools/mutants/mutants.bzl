@@ -13,13 +13,24 @@ survive the seeds in which the checker found it.
 
 load("@rules_cc//cc:defs.bzl", "cc_binary", "cc_library")
 load("//tools/tidy:python_test.bzl", "python_test")
-load("//tools/unit:unit.bzl", "unit")
+load("//tools/unit:unit.bzl", "unit", "with_precompiled")
 
 # Of a tool, the library that has its main function.
 MAINS = {
     "model_check": "//tools/model:main",
     "registryd": "//tools/server:main",
     "simulate": "//tools/simulator:main",
+}
+
+# Of a package with bugs, the header of //tools/unit that its sources include.
+PRECOMPILED = {
+    "//registry/calls": "client",
+    "//registry/client": "client",
+    "//registry/names": "client",
+    "//registry/program": "client",
+    "//registry/replica": "replica",
+    "//sim/checkers": "replica",
+    "//sim/names": "replica",
 }
 
 def planted(name, file, patch):
@@ -87,10 +98,10 @@ def plant(patches, checkers = {}):
             srcs = [":%s_unit" % library],
             alwayslink = True,
             tags = ["manual"],
-            deps = [
-                package,
-                "//tools/mutants:planted",
-            ],
+            **with_precompiled(
+                PRECOMPILED.get(package),
+                {"deps": [package, "//tools/mutants:planted"]},
+            )
         )
 
 def planted_libraries(files):

@@ -137,7 +137,9 @@ def make(target: pathlib.Path, args: argparse.Namespace) -> None:
         )
         (control / "triggers").write_text("activate-noawait ldconfig\n")
         subprocess.run(
-            ["dpkg-deb", "--root-owner-group", "-Zxz", "--build", folder, str(target)],
+            # The default level of xz takes half a minute of each build.
+            ["dpkg-deb", "--root-owner-group", "-Zxz", "-z1"]
+            + ["--build", folder, str(target)],
             check=True,
             stdout=subprocess.DEVNULL,
         )

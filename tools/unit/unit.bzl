@@ -80,23 +80,48 @@ def _joined(name, srcs, testonly):
         "//tools/unit:apart": srcs,
     })
 
-def cc_library(name, srcs = [], **kwargs):
+def with_precompiled(header, attributes):
+    """The attributes of a C++ rule whose source begins with a precompiled header.
+
+    Args:
+      header: one of //tools/unit, or None.
+      attributes: of the rule.
+    """
+    if not header:
+        return attributes
+    label = "//tools/unit:" + header
+    more = {
+        "copts": ["-fpch-deps", "-include", "$(execpath %s)" % label],
+        "deps": [label],
+    }
+    return dict(attributes, **{
+        key: attributes.get(key, []) + select({
+            "//conditions:default": [],
+            "//tools/unit:precompiles": values,
+        })
+        for key, values in more.items()
+    })
+
+def cc_library(name, srcs = [], precompiled = None, **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
 
     Args:
       name: of the library; `<name>_unit` is its one source.
       srcs: sources and private headers.
+      precompiled: "client" or "replica", if the sources include that header anyway.
       **kwargs: of the rule.
     """
     joined = _joined(name, srcs, kwargs.get("testonly", False))
-    _cc_library(name = name, srcs = joined, **kwargs)
+    _cc_library(name = name, srcs = joined, **with_precompiled(precompiled, kwargs))
 
-def cc_test(name, srcs = [], **kwargs):
+def cc_test(name, srcs = [], precompiled = None, **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
 
     Args:
       name: of the test.
       srcs: sources.
+      precompiled: as of a library.
       **kwargs: of the rule.
     """
-    _cc_test(name = name, srcs = _joined(name, srcs, True), **kwargs)
+    joined = _joined(name, srcs, True)
+    _cc_test(name = name, srcs = joined, **with_precompiled(precompiled, kwargs))
