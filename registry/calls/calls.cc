@@ -64,8 +64,17 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
     return;
   }
   Route& route = found->second;
-  effects->push_back(MessageDone{
-      id, Error::kUnavailable, why.empty() ? route.trouble : std::string(why)});
+  std::string trouble = why.empty() ? route.trouble : std::string(why);
+  // The members have named the holder, so the message waits for that program.
+  if (why.empty() && route.at.has_value()) {
+    const auto peer = peers_.find(route.at->address);
+    const bool answers = peer != peers_.end() &&
+                         peer->second.state == PeerState::kOpen &&
+                         !peer->second.asked.has_value();
+    trouble = answers ? std::string(kServerIsFull)
+                      : std::string(kServerUnreachable) + route.at->address;
+  }
+  effects->push_back(MessageDone{id, Error::kUnavailable, std::move(trouble)});
   route.waiting.erase(message.order);
   const RouteId of = message.route;
   Erase(id);

@@ -102,6 +102,21 @@ TEST(CallsTest, AReplyComesBack) {
   EXPECT_EQ(hand.Sent(), 1);
 }
 
+// The kernel of a stopped program accepts the connection, and no hello comes.
+TEST(CallsTest, AMessageThatWaitsForItsServerDoesNotBlameTheMembers) {
+  Hand hand({.window_messages = 1});
+  hand.Start(1, 500);
+  hand.Found(7, kHere);
+  hand.Step(raft::Tick{Time() + Millis(500)});
+  hand.Step(HostOpened{kHere});
+  hand.Start(2);
+  hand.Start(3, 600);
+  hand.Step(raft::Tick{Time() + Millis(600)});
+  ASSERT_EQ(hand.told.size(), 2u);
+  EXPECT_EQ(hand.told[0].text, std::string(kServerUnreachable) + kHere);
+  EXPECT_EQ(hand.told[1].text, kServerIsFull);
+}
+
 TEST(CallsTest, ACallerThatWasPausedReadsItsRepliesFirst) {
   Hand hand;
   hand.ServeAt(kHere, 2);

@@ -159,6 +159,12 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
     } else {
       listen_at_ = now_ + options_.client.backoff_max;
     }
+    // The cluster gives no session: Start is told why, Standby waits on.
+    const auto* refusal = std::get_if<Failure>(&done.result);
+    if (refusal != nullptr && (refusal->error == Error::kNoSpace ||
+                               refusal->error == Error::kPermissionDenied)) {
+      for_names_.emplace_back(GiveUpWaiting{.why = refusal->detail});
+    }
   }
 }
 

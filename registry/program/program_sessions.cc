@@ -79,14 +79,22 @@ void Program::OnEvent(Listening event, ProgramEffects* effects) {
 
 // Before the first name of a server is registered in this session: a caller
 // that finds the name finds the address.
+//
+// The request does not wait for the session, because only a request makes the
+// client ask again for a session that was refused:
+//   the account has all its sessions, so that of a standby is refused; others
+//   end theirs; the standby waits for its address to be known, for ever
 void Program::NameHost(ProgramEffects* effects) {
+  if (!serves_) return;
   const SessionId session = client_.session(1);
-  if (!serves_ || session == SessionId()) return;
-  if (address_.empty()) return AskToListen(effects);
-  if (host_asked_ || now_ < listen_at_ ||
-      (host_known_.session == session && host_known_.address == address_)) {
-    return;
+  if (host_asked_ && host_asked_for_.session == SessionId()) {
+    host_asked_for_.session = session;
   }
+  if (session == SessionId() && servers_.size() == 0) return;
+  if (address_.empty()) return AskToListen(effects);
+  const bool known = session != SessionId() && host_known_.session == session &&
+                     host_known_.address == address_;
+  if (host_asked_ || now_ < listen_at_ || known) return;
   host_asked_ = true;
   host_asked_for_ = {session, address_};
   StartOwn(HostOfSession{}, Operation(SetHost{address_}), raft::Time::Never(),

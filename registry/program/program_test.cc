@@ -62,6 +62,9 @@ class ProgramTest : public testing::Test {
                        .session = session_,
                        .current = Registration{.pid = {session_, kHeld.value()},
                                                .revision = Revision(9)}};
+      if (no_sessions_) {
+        response.body = Failure{Error::kNoSpace, std::string(kTooManySessions)};
+      }
     } else {
       response.body = ReadReply{
           .revision = Revision(9),
@@ -93,6 +96,7 @@ class ProgramTest : public testing::Test {
   }
 
   SessionId session_{7};
+  bool no_sessions_ = false;  // the quota of the account is used up
   std::string address_ = "here:1";
   std::vector<std::string> hosts_;  // as the cluster was told
   Program program_{Options(), Time(0)};
@@ -144,6 +148,35 @@ TEST_F(ProgramTest, SaysWhereItIsOnEachNewConnection) {
   Do(LinkClosed{program_.client().session_link()});
   Do(raft::Tick{Time(1) + Millis(2'000)});
   EXPECT_EQ(hosts_, (std::vector<std::string>{"here:1", "there:2"}));
+}
+
+// Found by simulate_names 9701998 clock.
+TEST_F(ProgramTest, AStandbyBeginsWhenItsAccountHasRoomForASession) {
+  no_sessions_ = true;
+  Do(raft::Tick{Time(1)});
+  Do(HoldName{.held = kHeld,
+              .registry = "r",
+              .key = "k",
+              .deadline = Time::Never(),
+              .waits = true,
+              .serves = true});
+  Do(raft::Tick{Time(1) + Millis(2'000)});
+  EXPECT_TRUE(Told<NameLost>().empty());
+  no_sessions_ = false;
+  Do(raft::Tick{Time(1) + Millis(4'000)});
+  EXPECT_EQ(Told<NameHeld>().size(), 1u);
+}
+
+TEST_F(ProgramTest, AServerIsToldWhyItGetsNoSession) {
+  no_sessions_ = true;
+  Do(raft::Tick{Time(1)});
+  Do(HoldName{.held = kHeld,
+              .registry = "r",
+              .key = "k",
+              .deadline = Time(1) + Millis(5'000),
+              .serves = true});
+  ASSERT_EQ(Told<NameLost>().size(), 1u);
+  EXPECT_TRUE(Told<NameLost>()[0].detail.ends_with(kTooManySessions));
 }
 
 TEST_F(ProgramTest, EndsAfterWhatRunsAndIsRefusedFromThenOn) {
