@@ -1,7 +1,7 @@
 #!/bin/sh
-# Writes the addresses of all web servers anew with each change.
+# Writes the addresses of all web servers anew with each change. Other values are left out.
 #   proxy-config.sh /etc/proxy/web.conf
 registryctl watch services --prefix=web/ | while read -r change; do
   registryctl list services --prefix=web/ --output=value |
-    sed 's/.*/server &;/' >"$1.new" && mv "$1.new" "$1"
+    sed -En 's/^[[:alnum:].-]+:[0-9]+$/server &;/p' >"$1.new" && mv "$1.new" "$1"
 done

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/http/entries.h"
+#include "registry/calls/calls.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::net {
@@ -85,6 +86,9 @@ int StatusOf(Error error, std::string_view detail) {
 std::string_view TitleOf(Error error, std::string_view detail) {
   switch (error) {
     case Error::kNotFound:
+      if (detail.find(registry::kNoServer) != detail.npos) {
+        return "this name is held, but not by a server";
+      }
       return detail == "registry" ? "there is no such registry; PUT of a name "
                                     "with create=unique "
                                     "makes it"
@@ -101,7 +105,8 @@ std::string_view TitleOf(Error error, std::string_view detail) {
                  : "a node of an older release holds the cluster back: "
                    "`registryctl status` says which";
     case Error::kTooLarge:
-      return "this is longer than the registry allows";
+      return "this is longer than the registry allows: a key has up to 1,024 "
+             "bytes, a value up to 65,536";
     case Error::kAlreadyRegistered:
       return "another program holds this name";
     case Error::kInvalid:

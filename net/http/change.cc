@@ -117,8 +117,12 @@ void HttpChange::ReadSession(Parameters* parameters) {
       registry_.empty() ? &key_ : parameters->Text("session");
   named_ = name != nullptr;
   if (named_) nonce_ = *name;
-  if (IsNumber(nonce_) || nonce_.size() < registry::kNonceBytesMin ||
-      nonce_.size() > registry::kNonceBytesMax) {
+  if (IsNumber(nonce_)) {
+    parameters->Refuse(
+        "digits alone are the number that the cluster gives a session; name "
+        "it, as by $(cat /proc/sys/kernel/random/uuid)");
+  } else if (nonce_.size() < registry::kNonceBytesMin ||
+             nonce_.size() > registry::kNonceBytesMax) {
     parameters->Refuse(
         "a session is named by 8 to 64 bytes that nobody guesses, as "
         "$(cat /proc/sys/kernel/random/uuid)");

@@ -25,9 +25,16 @@ constexpr raft::Duration kStreamWait = raft::Millis(10'000);
 // What output=value gathers before it is sent.
 constexpr size_t kValuesBytesMax = 64 << 20;
 
+// Also U+0080 to U+009F, which terminals obey, and U+2028 and U+2029, at which
+// Python and JavaScript end a line.
 bool HasControl(std::string_view text) {
-  return std::ranges::any_of(
-      text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+  unsigned char before = 0;
+  for (const unsigned char c : text) {
+    if (c < 0x20 || c == 0x7f) return true;
+    if (std::exchange(before, c) == 0xc2 && c >= 0x80 && c < 0xa0) return true;
+  }
+  return text.find("\xe2\x80\xa8") != text.npos ||
+         text.find("\xe2\x80\xa9") != text.npos;
 }
 
 // Of a state that need not be the newest; null: the member cannot tell.

@@ -294,7 +294,11 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
     }
     return attempt.done(std::move(socket));
   }
-  if (!why.empty()) {
+  // OpenSSL calls what the other side has sent an alert.
+  if (attempt.accepts && why.find(" alert ") != why.npos) {
+    Tell(true, absl::StrCat(attempt.address,
+                            " refuses the handshake with this node: ", why));
+  } else if (!why.empty()) {
     Tell(true,
          absl::StrCat(
              attempt.accepts ? "refuses a connection from " : "cannot reach ",

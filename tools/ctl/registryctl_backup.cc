@@ -55,6 +55,7 @@ void PauseAfter(std::chrono::nanoseconds took) {
 }
 
 std::string SizeText(uint64_t bytes) {
+  if (bytes < (1 << 20)) return absl::StrFormat("%d bytes", bytes);
   return absl::StrFormat("%.1f MiB", static_cast<double>(bytes) / (1 << 20));
 }
 

@@ -186,8 +186,10 @@ std::string Invocation::WhoAsks(std::string_view detail) {
            "loaded yet: admin_secret_sha256";
   }
   if (detail == registry::kNeedsAccount) {
-    return "if this is the first secret of admin, the node that leads has not "
-           "loaded its hash yet:\n  admin_secret_sha256";
+    return "take the secret of admin, or of another account with that right. "
+           "If "
+           "it is the first\n  secret of admin, the node that leads has not "
+           "loaded its hash yet: admin_secret_sha256";
   }
   return "`registryctl account allow` gives an account other rights";
 }

@@ -106,6 +106,23 @@ bool NothingReplaces(const MemberChange& change,
          added != nullptr && !added->promote && added->before == added->after;
 }
 
+// Why `--wait` has given up. The usual slip is a number without its
+// incarnation: the cluster then waits for n3, while n3.2 runs at that address.
+void SayWhoDoesNotVote(const registry::ChangeMembersReply& reply) {
+  for (const MemberStatus& member : reply.members) {
+    if (!member.promote) continue;
+    const std::string node = raft::ToString(member.node);
+    std::fprintf(
+        stderr,
+        "registryctl member: %s does not vote yet. If it is catching up, wait "
+        "again: registryctl member --wait\n  Else see whether the node at %s "
+        "runs, and whether its log calls it %s. If it has another number, add "
+        "that one, and: registryctl member remove %s\n",
+        node.c_str(), Shown(member.peer_address).c_str(), node.c_str(),
+        node.substr(1).c_str());
+  }
+}
+
 // To change nothing is to ask: the leader answers when nothing is under way.
 registry::CallResult AskUntilSettled(net::BlockingClient* client,
                                      raft::Time until) {
@@ -170,7 +187,9 @@ int RunMember(Invocation* ctl) {
                  old.substr(1).c_str());
     return kRefused;
   }
-  return wait && !Settled(reply) ? kNoAnswer : kDone;
+  if (!wait || Settled(reply)) return kDone;
+  SayWhoDoesNotVote(reply);
+  return kNoAnswer;
 }
 
 int RunTransfer(Invocation* ctl) {

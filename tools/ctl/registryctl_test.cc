@@ -323,6 +323,17 @@ TEST_F(RegistryctlTest, MembersComeAndGo) {
   EXPECT_EQ(Run({"member", "grow", "3"}).code, 2);
 }
 
+TEST_F(RegistryctlTest, AWaitForAMemberSaysWhoIsMissing) {
+  ASSERT_EQ(Run({"create", "services", "--kind=unique"}).code, kDone);
+  // n4 runs at these addresses.
+  const std::string other = "5" + cluster_->member(3).substr(1);
+  EXPECT_EQ(Run({"member", "add", other, "--wait"}, "2s").code, kUnavailable);
+  std::string said;
+  std::getline(std::ifstream(folder_.path() + "/stderr"), said, '\0');
+  EXPECT_THAT(said, HasSubstr("registryctl member remove 5"));
+  EXPECT_EQ(Run({"member", "remove", "5", "--wait"}).code, kDone);
+}
+
 // A client with such a list finds one name here and another there.
 TEST_F(RegistryctlTest, StatusSeesAListOfTwoClusters) {
   TemporaryFolder folder("registryctl-test-other-");

@@ -48,6 +48,7 @@ CommandReply UnregisterAll(const Invocation& ctl, const std::string& prefix) {
       sum.error = page.error;
       sum.detail = page.detail;
     }
+    if (sum.removed == 0) sum.revision = page.revision;
     if (page.error != Error::kOk || page.keys.empty()) break;
     const std::set<std::string> keys(page.keys.begin(), page.keys.end());
     std::mutex mutex;

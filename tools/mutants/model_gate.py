@@ -1,6 +1,6 @@
 """The exhaustive search finds planted bugs of the core, and nothing without them.
 
-Usage: model_gate.py MODEL_CHECK BINARY...
+Usage: model_gate.py MODEL_CHECK Sound, or BINARY Planted
 """
 
 import os
@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-SOUND, *MUTANTS = sys.argv[1:]
+BINARY, WHICH = sys.argv[1:]
 # All of these states in seconds, and enough for each bug to strike.
 BOUNDS = "elections=1,heartbeats=0,crashes=1,proposals=1,messages=4"
 # ... of which only a part is looked at.
@@ -34,32 +34,30 @@ def search(binary, bounds, *flags):
     return done.returncode, done.stdout
 
 
-class ModelGate(unittest.TestCase):
+class Sound(unittest.TestCase):
     def test_the_core_that_ships_breaks_no_rule(self):
-        code, out = search(SOUND, BOUNDS)
+        code, out = search(BINARY, BOUNDS)
         self.assertEqual(code, 0, out)
         self.assertIn("all states, nothing broken", out)
-        code, out = search(SOUND, TWO_CHANGES, "--elected")
+        code, out = search(BINARY, TWO_CHANGES, "--elected")
         self.assertEqual(code, 0, out)
         self.assertIn("all states, nothing broken", out)
-
-    def test_every_bug_breaks_one(self):
-        for binary in MUTANTS:
-            with self.subTest(os.path.basename(binary)):
-                name = os.path.basename(binary).removeprefix("model_check_")
-                flags = ["--elected"] if name in OF_MEMBERS else []
-                bounds = OF_MEMBERS.get(name, WIDE)
-                code, out = search(
-                    binary, bounds, f"--states_max={STATES_MAX}", *flags
-                )
-                self.assertEqual(code, 1, out)
-                # The way there is told, and ends with the rule.
-                self.assertRegex(out, r"(?s)n1 .*: .*\nbroken: ")
 
     def test_a_bound_that_nobody_knows_is_refused(self):
-        code, _ = search(SOUND, "electoins=1")
+        code, _ = search(BINARY, "electoins=1")
         self.assertEqual(code, 2)
 
 
+class Planted(unittest.TestCase):
+    def test_the_bug_breaks_a_rule(self):
+        name = os.path.basename(BINARY).removeprefix("model_check_")
+        flags = ["--elected"] if name in OF_MEMBERS else []
+        bounds = OF_MEMBERS.get(name, WIDE)
+        code, out = search(BINARY, bounds, f"--states_max={STATES_MAX}", *flags)
+        self.assertEqual(code, 1, out)
+        # The way there is told, and ends with the rule.
+        self.assertRegex(out, r"(?s)n1 .*: .*\nbroken: ")
+
+
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=[sys.argv[0], WHICH])

@@ -218,7 +218,7 @@ std::string JoinRecovered(const RegistrydConfig& config) {
     const uint32_t next = member.node.incarnation + 1;
     absl::StrAppend(&text, "\n  on the machine of node ",
                     static_cast<int>(member.node.slot),
-                    ", with an empty folder:\n    ",
+                    ", with its own data_dir, which must be empty:\n    ",
                     FormatCommand(other, absl::StrCat(" --incarnation=", next)),
                     "\n  and start it; then\n    registryctl --endpoints=",
                     Word(OwnMember(config)->client_address), " member add ",
@@ -232,14 +232,19 @@ std::string WithoutData(const RegistrydConfig& config) {
       "\n  If this node has never run, make its data directory, and start it "
       "again:\n    ",
       FormatCommand(config));
-  if (config.cluster.size() == 1) return text;
+  const std::string restore =
+      "\n  If a majority of the disks is lost, do not format: `registryd "
+      "recover` goes on with a disk that is left, `registryd restore` with a "
+      "backup.";
+  if (config.cluster.size() == 1) return text + restore;
   return absl::StrCat(
       text,
       "\n  If it has run before, its disk is lost, and it comes "
       "back as a new member:",
       LostDisk(config, /*moves=*/false),
       "\n  If it came back so before, count on: `registryctl "
-      "status` shows the last number (n2.2), and 2.3 is next.");
+      "status` shows the last number (n2.2), and 2.3 is next.",
+      restore);
 }
 
 std::string Explain(const RegistrydConfig& config,

@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -128,6 +129,33 @@ class HttpTest(unittest.TestCase):
         kind = json.loads(self.ask("/v1/names/s/wbe")[2])["type"]
         self.assertIn("nobody holds", self.ask(kind)[2])
         self.assertEqual(self.ask("/v1/names/s/wbe", method="HEAD")[2], "")
+
+    def test_lists_of_values_have_no_control_characters(self):
+        for number, value in enumerate(["a\x9bb", "a\x85b", "a\u2028b", "\xa3\u2026"]):
+            self.ctl("register", "s", f"text/{number}", value, "--ttl=60s")
+        _, headers, body = self.ask("/v1/names/s?prefix=text/&output=value")
+        self.assertEqual((body, headers["Raregistry-Left-Out"]), ("\xa3\u2026\n", "3"))
+
+    def test_the_loop_for_nginx_writes_addresses_alone(self):
+        blocks = re.findall(r"(?:^    .*\n)+", pathlib.Path(sys.argv[3]).read_text(), re.M)
+        loop = next(block for block in blocks if "servers.conf" in block)
+        loop = loop.replace("localhost:7280", f"localhost:{self.http['1']}")
+        for number, value in enumerate(["a:1 weight=9; server b:2", "}", ""]):
+            line = {"registry": "services", "key": f"web/{number}", "value": value}
+            self.ctl("import", "-", "--create=unique", text=json.dumps(line))
+        with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+            ["sh", "-c", loop], cwd=folder, stdout=subprocess.PIPE, process_group=0
+        ) as run:
+            try:
+                file = pathlib.Path(folder, "servers.conf")
+                run.stdout.readline()
+                never_empty = "server 127.0.0.1:1 down;\n"
+                self.assertEqual(file.read_text(), never_empty)
+                self.ctl("register", "services", "web/4", "[::1]:80", "--ttl=60s")
+                run.stdout.readline()
+                self.assertEqual(file.read_text(), never_empty + "server [::1]:80;\n")
+            finally:
+                os.killpg(run.pid, signal.SIGKILL)
 
     def test_members(self):
         status = self.get("/v1/status", "2")
@@ -295,6 +323,7 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(self.ask("/v1/calls/counters/visits")[0], 400)
         nobody = self.ask("/v1/calls/counters/visits", "1", "POST", "x")
         self.assertEqual(nobody[0], 404)
+        self.assertIn("not by a server", self.ask("/v1/calls/s/web/1", "1", "POST")[2])
         server = subprocess.Popen(
             [SERVER, "serve"], env={"RAREGISTRY_ENDPOINTS": self.members.endpoints}
         )
@@ -340,6 +369,8 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(self.ask(path, method="PATCH")[0], 405)
 
     def test_limits(self):
+        digits = self.ask("/v1/names/s/k?session=123456789&ttl=1s", method="PUT")
+        self.assertIn("digits alone", digits[2])
         with socket.create_connection(("localhost", self.http["1"])) as client:
             client.sendall(b"GET / HTTP/1.1\r\nX: " + b"x" * 20000)
             self.assertIn(b" 431 ", client.recv(100))

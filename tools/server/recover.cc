@@ -87,8 +87,8 @@ void PrintReport(const Survivor& survivor, const RegistrydConfig& config) {
                ToString(survivor.identity.node), members);
   absl::PrintF("  names         %d", state.registration_count());
   if (held.names > 0) {
-    absl::PrintF("; %d of %d programs, which register them again", held.names,
-                 held.sessions);
+    absl::PrintF("; %d of them end with the sessions of %d programs",
+                 held.names, held.sessions);
   }
   absl::PrintF("\n  last entry    index %d, term %d\n",
                survivor.last.index.value(), survivor.last.term.value());
@@ -185,7 +185,8 @@ absl::StatusOr<std::string> KeepAside(const std::string& data_dir) {
 
 absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how) {
   if (config.data_dir.empty()) {
-    return absl::InvalidArgumentError("data_dir is missing");
+    return absl::InvalidArgumentError(
+        "data_dir is missing: add --config=FILE, as for a start");
   }
   ActAsOwnerOf(config.data_dir);
   net::PosixVfs vfs;

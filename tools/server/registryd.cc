@@ -34,6 +34,7 @@
 #include "net/server/recording_files.h"
 #include "net/server/server.h"
 #include "net/server/shared_memory.h"
+#include "net/tls/probe.h"
 #include "raft/base/check.h"
 #include "spdlog/spdlog.h"
 #include "tools/common/args.h"
@@ -290,6 +291,26 @@ int RunOnce(const CommandLine& line) {
                      : Fail(CodeOf(status), std::string(status.message()));
 }
 
+// ------------------------------------------------------------------- check
+
+// A certificate that others refuse is only a warning: `systemctl reload` runs
+// this first, and a reload is the way back to plaintext when all have ended.
+int RunCheck(const RegistrydConfig& config) {
+  const net::TlsSettings tls = TlsSettingsOf(config);
+  const absl::Status usable = net::ServerGates::Check(tls);
+  if (!usable.ok()) return Fail(kWrongUsage, std::string(usable.message()));
+  const std::string why =
+      tls.peers.empty() ? "" : net::WhyOthersRefuse(tls.peers);
+  if (!why.empty()) {
+    std::fprintf(stderr,
+                 "warning: nodes with this ca.crt will refuse %s/tls.crt: %s\n",
+                 tls.peers.c_str(), why.c_str());
+  }
+  std::printf("this configuration is right, and for %s\n",
+              ToString(config.node).c_str());
+  return Printed();
+}
+
 // ------------------------------------------------------ development cluster
 
 std::string Variable(const char* name) {
@@ -517,15 +538,7 @@ int Main(const std::vector<std::string>& args) {
     return Fail(kWrongUsage,
                 absl::StrCat(valid.message(), "; see registryd --help"));
   }
-  if (line->check) {
-    const absl::Status tls =
-        net::ServerGates::Check(TlsSettingsOf(line->config));
-    if (!tls.ok()) return Fail(kWrongUsage, std::string(tls.message()));
-    std::printf("this configuration is right, and for %s\n",
-                ToString(line->config.node).c_str());
-    return Printed();
-  }
-  return Serve(*line, args);
+  return line->check ? RunCheck(line->config) : Serve(*line, args);
 }
 
 }  // namespace

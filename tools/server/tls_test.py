@@ -237,6 +237,21 @@ class TlsTest(unittest.TestCase):
         self.nodes[0].hears("other machines can connect without TLS")
         self.ctl("registries")
 
+    def test_check_warns_of_a_certificate_that_others_refuse(self):
+        shutil.copytree(self.folder / "other", self.folder / "foreign")
+        shutil.copy(self.folder / "member" / "ca.crt", self.folder / "foreign")
+        cases = {"member-crl": "^$", "expired": "has expired", "foreign": "issuer"}
+        for folder, warning in cases.items():
+            self.configure(0, peer_tls=folder)
+            words = [REGISTRYD, "--check", f"--config={self.folder}/n0.conf"]
+            run = subprocess.run(words, capture_output=True, text=True, check=True)
+            self.assertRegex(run.stderr, warning)
+
+    def test_the_log_says_which_side_refuses(self):
+        self.start(1, client_tls="member")
+        self.ctl("registries", "--timeout=1s", tls="other", code=3)
+        self.nodes[0].hears("127.0.0.1 refuses the handshake with this node")
+
     def test_wrong_files_end_the_start(self):
         self.start(1)
         self.nodes.pop(0).end()
