@@ -108,6 +108,13 @@ RequestReader::Result RequestReader::Next(HttpRequest* request) {
   if (refusal_ != 0) return Result::kRefused;
   BeastParser& parser = parser_->beast;
   while (!bytes_.empty() && !parser.is_done()) {
+    // Beast asserts that it is given as many bytes as the shortest end of a
+    // chunked body has, "0\r\n\r\n", once it has seen the first three.
+    constexpr size_t kLastChunkBytes = 5;
+    if (parser.is_header_done() && parser.chunked() &&
+        bytes_.size() < kLastChunkBytes) {
+      break;
+    }
     boost::beast::error_code error;
     // The header alone first, which says how long the body may be.
     parser.eager(parser.is_header_done());

@@ -44,6 +44,20 @@ TEST(RequestReaderTest, TakesPiecesAndSeveralAtOnce) {
   }
 }
 
+TEST(RequestReaderTest, TakesAChunkedBodyByteByByte) {
+  const std::string_view bytes =
+      "PUT /v1/names/s/k HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+      "1\r\na\r\n3\r\n0\r\n\r\n0\r\n\r\n";
+  RequestReader reader;
+  HttpRequest request;
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    ASSERT_EQ(reader.Next(&request), Result::kNeedMore) << at;
+    reader.Feed(bytes.substr(at, 1));
+  }
+  ASSERT_EQ(reader.Next(&request), Result::kRequest);
+  EXPECT_EQ(request.body, "a0\r\n");
+}
+
 TEST(RequestReaderTest, RefusesWhatIsTooLongOrNoHttp) {
   const std::string head = "GET / HTTP/1.1\r\nHost: a\r\n";
   const std::pair<std::string, int> cases[] = {
