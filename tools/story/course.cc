@@ -80,6 +80,7 @@ std::vector<Happening> Course::Add(const Turn& turn) {
   AddDelays(turn, &story);
   AddConnections(turn, &story);
   AddRoles(turn, &story);
+  AddMembers(turn, &story);
   AddNames(turn, &story);
   AddAnswers(turn, &story);
   if (!turn.differs.empty()) {
@@ -185,7 +186,8 @@ void Course::AddRoles(const Turn& turn, Story* story) {
   const bool leads = turn.after.role == raft::Role::kLeader;
   const bool stands = turn.after.role == raft::Role::kPreCandidate ||
                       turn.after.role == raft::Role::kCandidate || leads;
-  // Further campaigns have the cause of the first one.
+  // Further campaigns have the cause of the first one, until there is a leader.
+  if (!stands && (led || turn.after.leader.valid())) stood_.erase(member);
   if (stands && turn.before.role == raft::Role::kFollower &&
       (turn.campaign != raft::Campaign::kAgain || !stood_.contains(member))) {
     stood_[member] = StoodIn(turn);
@@ -201,6 +203,15 @@ void Course::AddRoles(const Turn& turn, Story* story) {
     Note("leader", name + " does not lead any more: it hears no majority",
          story);
   }
+}
+
+// A leader that was deposed and does not know it names old members.
+void Course::AddMembers(const Turn& turn, Story* story) {
+  if (turn.members.empty() || turn.after.term < members_term_) return;
+  members_term_ = turn.after.term;
+  const std::string before = std::exchange(members_, turn.members);
+  if (before.empty() || before == members_) return;
+  Note("members", "the members are " + members_, story);
 }
 
 void Course::AddDelays(const Turn& turn, Story* story) {

@@ -70,6 +70,7 @@ class Course {
             raft::Duration lasted = {}) const;
   void Remember(const Turn& turn);
   void AddRoles(const Turn& turn, Story* story);
+  void AddMembers(const Turn& turn, Story* story);
   void AddDelays(const Turn& turn, Story* story);
   void AddNames(const Turn& turn, Story* story);
   void AddConnections(const Turn& turn, Story* story);
@@ -93,6 +94,8 @@ class Course {
   std::map<registry::SessionId, std::pair<SessionEnd, Seen>> session_ends_;
   std::map<raft::NodeId, Seen> gave_up_;  // the lead, and why
   std::map<raft::NodeId, Stood> stood_;
+  raft::Term members_term_;  // of the leader that has named
+  std::string members_;      // ... these
   std::optional<raft::Time> without_majority_since_;
   registry::Revision names_told_;  // of lost names, up to here
   // Since there was a leader; before the first one nobody expects an answer.

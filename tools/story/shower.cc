@@ -120,10 +120,10 @@ void Shower::Turn(const tools::Turn& turn,
   absl::StrAppend(&text, "\n");
   const auto add = [&text](const char* way, const std::vector<Item>& items) {
     for (const Item& item : items) {
-      const std::string whom =
-          item.peer.valid()
-              ? ToString(item.peer)
-              : std::string(item.kind == ItemKind::kDisk ? "disk" : "client");
+      const std::string whom = item.peer.valid() ? ToString(item.peer)
+                               : item.kind == ItemKind::kDisk  ? "disk"
+                               : item.kind == ItemKind::kOther ? "host"
+                                                               : "client";
       absl::StrAppend(
           &text, "  ", way, whom, ": ", item.text,
           item.lost ? " (never arrives)" : "",

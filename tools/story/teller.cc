@@ -65,7 +65,8 @@ MemberView Teller::ViewOf(const registry::Node& node) const {
                   .last = raft.last_index(),
                   .applied = node.state().applied(),
                   .sessions = node.state().session_count(),
-                  .names = node.state().registration_count()};
+                  .names = node.state().registration_count(),
+                  .outside = raft.members().Find(member_) == nullptr};
   if (!writes_.empty()) {
     view.disk_job = writes_.begin()->first.value();
     view.disk_since = writes_.begin()->second;
@@ -270,6 +271,15 @@ void Teller::OnEffect(const registry::Effect& effect) {
       effect);
 }
 
+void Teller::NoteMembers(const raft::Membership& members) {
+  for (const raft::Member& member : members.members) {
+    absl::StrAppend(&turn_->members, turn_->members.empty() ? "" : ", ",
+                    ToString(member.node));
+    if (member.after == raft::Standing::kNone) turn_->members += " (leaves)";
+    if (member.after == raft::Standing::kLearner) turn_->members += " (learns)";
+  }
+}
+
 // From the member's own history, which is what watches are told.
 void Teller::CollectNames(const registry::Node& node) {
   const registry::History& history = node.history();
@@ -306,10 +316,12 @@ std::optional<Turn> Teller::Take(const registry::Node& node,
   if (!turn_.has_value()) return std::nullopt;
   if (options_.names) CollectNames(node);
   turn_->after = view_;
+  if (view_.role == raft::Role::kLeader) NoteMembers(node.raft().members());
   turn_->campaign = node.raft().campaign();
   deadline_ = node.NextDeadline();
   if (deadline_ != raft::Time::Never()) {
-    deadline_ = deadline_ + raft::Duration(-ahead.value());
+    // A node that wants a turn at once may name any time that has passed.
+    deadline_ = std::max(now_, deadline_ + raft::Duration(-ahead.value()));
   }
   return std::exchange(turn_, std::nullopt);
 }

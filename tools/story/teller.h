@@ -73,6 +73,7 @@ class Teller {
   void OnPersistDone(const raft::PersistDone& done);
   void Add(std::vector<Item>* to, ItemKind kind, std::string text,
            raft::NodeId peer = {}, bool routine = false);
+  void NoteMembers(const raft::Membership& members);
   void CollectNames(const registry::Node& node);
 
   const raft::NodeId member_;

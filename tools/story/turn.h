@@ -67,6 +67,7 @@ struct MemberView {
   raft::Index applied;
   uint64_t sessions = 0;
   uint64_t names = 0;
+  bool outside = false;  // its log does not name it as a member
   // What its disk is at: the newest write that was handed to it.
   uint64_t disk_job = 0;  // 0: nothing
   raft::Time disk_since;
@@ -112,6 +113,7 @@ struct Turn {
   MemberView after;
   raft::Campaign campaign = raft::Campaign::kNone;  // if it stands
   std::vector<NameChange> names;
+  std::string members;  // in words, by the log of a leader; else empty
 
   // What clients asked for or were told about, as REGISTRY/KEY, and sessions.
   std::vector<std::string> keys;

@@ -27,6 +27,7 @@ constexpr size_t kNamesShown = 40;
 constexpr size_t kFaultRows = 5;
 constexpr raft::Duration kLongPause = raft::Millis(100);
 constexpr int64_t kNowhere = -1;
+constexpr int64_t kOutside = 4;  // behind the roles of Raft
 
 // What items are, for page.js.
 constexpr int64_t kLost = 1;
@@ -205,6 +206,11 @@ void Page::AddFault(const Happening& happened) {
 void Page::AddStory(const Stop& stop) {
   for (const Happening& turned : stop.story) {
     if (turned.kind == "fault") AddFault(turned);
+    if (turned.kind == "heal") {
+      for (Fault& fault : faults_) {
+        fault.lasted = std::min(fault.lasted, Since(turned.at) - fault.at);
+      }
+    }
     Point point{.place = turned.place,
                 .at = Since(turned.at),
                 .text = texts_.Number(turned.text),
@@ -223,7 +229,9 @@ void Page::Add(const Stop& stop) {
   t_.push_back(at);
   m_.push_back(member);
   step_.push_back(static_cast<int64_t>(turn.place.step));
-  role_.push_back(static_cast<int64_t>(turn.after.role));
+  const bool outside =
+      turn.after.outside && turn.after.role == raft::Role::kFollower;
+  role_.push_back(outside ? kOutside : static_cast<int64_t>(turn.after.role));
   term_.push_back(static_cast<int64_t>(turn.after.term.value()));
   commit_.push_back(static_cast<int64_t>(turn.after.commit.value()));
   last_.push_back(static_cast<int64_t>(turn.after.last.value()));

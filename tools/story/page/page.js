@@ -12,7 +12,7 @@ const COLOURS = {
   bad: '#d55e00', slow: '#cc79a7', vote: '#c77f00', append: '#56b4e9',
   beat: '#cdd4da', order: '#000', good: '#009e73', text: '#1d2733', dim: '#51606f',
 };
-const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader'];
+const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader', 'no member'];
 const sums = deltas => { let at = 0; return deltas.map(delta => at += delta); };
 const T = sums(D.t), COUNT = T.length;
 const FIRST = [0];  // the first item of each turn
@@ -164,6 +164,8 @@ const paint = {
         bar(span.from, span.to, y, 14, '#fff', span.role === -1 ? 'down' : `does not run, ${milliseconds(span.to - span.from)}`, span.role === -1 ? HATCHED.down : HATCHED.still);
       } else if (span.role === 3) {
         bar(span.from, span.to, y, 14, COLOURS.leader, `leader of ${span.term}`, null, true);
+      } else if (span.role === 4) {
+        bar(span.from, span.to, y + 2, 11, '#fff', ROLES[4]);
       } else if (span.role === 0) {
         bar(span.from, span.to, y + 2, 11, COLOURS.follower, `follower of ${span.term}`);
       } else {
@@ -450,7 +452,7 @@ function show() {
     $('turn_title').textContent = `Turn ${place(selected)}`;
     for (let item = FIRST[selected]; item < FIRST[selected + 1]; ++item) {
       const out = D.items.flags[item] & 4, peer = D.items.peer[item];
-      const whom = peer >= 0 ? D.members[peer] : D.items.kind[item] === 1 ? 'disk' : 'client';
+      const whom = peer >= 0 ? D.members[peer] : {1: 'disk', 5: 'host'}[D.items.kind[item]] ?? 'client';
       const lost = D.items.flags[item] & 1 ? ' (never arrives)' : '';
       element('p', `${out ? '▸ to' : '◂ from'} ${whom}: ${D.texts[D.items.text[item]]}${lost}`, $('turn'));
     }
@@ -531,7 +533,7 @@ const ACTIONS = {
   ArrowUp: () => otherMember(-1), ArrowDown: () => otherMember(1),
   '[': () => turningPoint(-1), ']': () => turningPoint(1),
   c: () => { const cause = causes(selected).find(one => one.turn >= 0 && one.turn !== selected); if (cause) select(cause.turn, true); },
-  e: effect, f: () => { if (D.rule) look(D.rule.t - 600000, D.rule.t + 200000); },
+  e: effect, f: () => { if (D.rule) { look(D.rule.t - 600000, D.rule.t + 200000); select(D.open_turn, true); } },
   '+': () => zoom(0.5, selected < 0 ? (from + to) / 2 : T[selected]),
   '-': () => zoom(2, selected < 0 ? (from + to) / 2 : T[selected]),
   0: () => look(0, END), '/': () => $('find').focus(), n: () => search(1), N: () => search(-1),
@@ -548,6 +550,7 @@ $('find').onkeydown = event => {
   if (event.key === 'Escape') picture.focus();
   if (event.key !== 'Enter') return;
   found = $('find').value.toLowerCase();
+  picture.focus();
   search(event.shiftKey ? -1 : 1);
 };
 $('help').onclick = () => $('keys').showModal();

@@ -75,6 +75,15 @@ class PageTest(unittest.TestCase):
         names = [run["texts"][name["name"]] for name in run["names"]]
         self.assertIn("unique/" + NASTY, names)
 
+    def test_a_member_that_takes_turns_is_not_called_paused(self):
+        words = [SIMULATE, "--seed=1", "--profile=corners", "--story"]
+        self.assertNotIn("runs again", subprocess.check_output(words, text=True))
+
+    def test_changes_of_members_are_told(self):
+        words = [SIMULATE, "--seed=2", "--profile=membership", "--story"]
+        told = subprocess.check_output(words, text=True)
+        self.assertRegex(told, r"the members are .*n5 \(learns\)")
+
     def test_a_part(self):
         part, whole = data(page("--from=0.8s", "--until=1s")), data(page())
         self.assertLess(len(part["t"]), len(whole["t"]))
