@@ -36,7 +36,7 @@ def cpu_ticks(members: Cluster) -> int:
     return sum(int(one[13]) + int(one[14]) for one in fields)
 
 
-def load(members: Cluster, shape: str, **environment: str) -> Figures:
+def load(members: Cluster, shape: str, seconds: int = 2, /, **env: str) -> Figures:
     """`shape`: operation, clients, and calls in flight of each."""
     operation, clients, in_flight = shape.split(",")
     before = cpu_ticks(members)
@@ -44,8 +44,9 @@ def load(members: Cluster, shape: str, **environment: str) -> Figures:
         subprocess.check_output(
             ["tools/loadgen", f"--endpoints={members.endpoints}", f"--op={operation}"]
             + [f"--clients={clients}", f"--in_flight={in_flight}", "--json"]
-            + ["--duration=2s", "--warmup=500ms", f"--registry=r{time.time_ns()}"],
-            env=os.environ | environment,
+            + [f"--duration={seconds}s", "--warmup=500ms"]
+            + [f"--registry=r{time.time_ns()}"],
+            env=os.environ | env,
         )
     )
     rate, ticks = told["per_second"], cpu_ticks(members) - before
@@ -148,15 +149,34 @@ def worst(runs: list[Figures]) -> Figures:
     return max(runs, key=lambda one: one["p99"])
 
 
-def backup(pairs: int) -> None:
-    """The worst two seconds of a backup of 1,000,000 names, and of as long without."""
+def import_a_million(members: Cluster) -> list[str]:
+    """Returns the command that makes a backup of them."""
     line = '{"registry":"s","key":"service/%d","value":"%064d"}\n'
+    members.ctl("import", "-", text="".join(line % (n, n) for n in range(10**6)))
+    words = ["tools/registryctl", f"--endpoints={members.endpoints}"]
+    return [*words, "backup", f"{members.folder}/b"]
+
+
+def backup(pairs: int) -> None:
+    """All writes from the start of a backup of 1,000,000 names, and as long without."""
+    seconds = 80  # two slow cores take 75; on others one backup follows the other
     with cluster() as members:
-        members.ctl("import", "-", text="".join(line % (n, n) for n in range(10**6)))
+        save = import_a_million(members)
         runs = []
         for _ in range(pairs):
-            words = ["tools/registryctl", f"--endpoints={members.endpoints}"]
-            with subprocess.Popen([*words, "backup", f"{members.folder}/b"]) as saves:
+            alone = load(members, "register,32,1", seconds)
+            with meanwhile(lambda: subprocess.run(save, check=True), 0.5):
+                runs.append((alone, load(members, "register,32,1", seconds)))
+    report("backups, register,32,1", runs)
+
+
+def backup_peak(pairs: int) -> None:
+    """The worst two seconds of a backup of 1,000,000 names, and of as long without."""
+    with cluster() as members:
+        save = import_a_million(members)
+        runs = []
+        for _ in range(pairs):
+            with subprocess.Popen(save) as saves:
                 during = [load(members, "register,32,1")]
                 while saves.poll() is None:
                     during.append(load(members, "register,32,1"))
@@ -168,7 +188,8 @@ def backup(pairs: int) -> None:
 
 
 def main() -> None:
-    all_of = {one.__name__: one for one in (backup, recorder, security, streams)}
+    measures = (backup, backup_peak, recorder, security, streams)
+    all_of = {one.__name__: one for one in measures}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("what", choices=all_of)
     parser.add_argument("--pairs", type=int, default=5)
