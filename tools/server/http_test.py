@@ -137,7 +137,8 @@ class HttpTest(unittest.TestCase):
         self.assertEqual((body, headers["Raregistry-Left-Out"]), ("\xa3\u2026\n", "3"))
 
     def test_the_loop_for_nginx_writes_addresses_alone(self):
-        blocks = re.findall(r"(?:^    .*\n)+", pathlib.Path(sys.argv[3]).read_text(), re.M)
+        page = pathlib.Path(sys.argv[3]).read_text()
+        blocks = re.findall(r"(?:^    .*\n)+", page, re.M)
         loop = next(block for block in blocks if "servers.conf" in block)
         loop = loop.replace("localhost:7280", f"localhost:{self.http['1']}")
         for number, value in enumerate(["a:1 weight=9; server b:2", "}", ""]):
