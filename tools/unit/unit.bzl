@@ -120,8 +120,10 @@ def cc_test(name, srcs = [], precompiled = None, **kwargs):
     Args:
       name: of the test.
       srcs: sources.
-      precompiled: as of a library.
+      precompiled: as of a library; by default the headers of GoogleTest, if it uses that.
       **kwargs: of the rule.
     """
+    if not precompiled and "@com_google_googletest//:gtest_main" in kwargs.get("deps", []):
+        precompiled = "gtest"
     joined = _joined(name, srcs, True)
     _cc_test(name = name, srcs = joined, **with_precompiled(precompiled, kwargs))
