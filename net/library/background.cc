@@ -23,36 +23,45 @@ bool Door::Post(std::function<void(Background*)> work) {
   return true;
 }
 
-void Door::WakeForMessages() {
-  if (!messages_.answers.empty() || !messages_.calls.empty()) return;
-  loop_->Post([this] { TakeMessages(); });
+// mutex_ is held until the wake-up is posted. Else a second thread could add
+// its message and post the end of the program before that.
+template <typename Add>
+bool Door::AddMessage(Add add) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (loop_ == nullptr) return false;
+  bool first = false;
+  {
+    const std::lock_guard<std::mutex> adding(messages_mutex_);
+    first = messages_.answers.empty() && messages_.calls.empty();
+    add();
+  }
+  if (first) loop_->Post([this] { TakeMessages(); });
+  return true;
 }
 
 bool Door::Call(registry::StartMessage start, Told told) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (loop_ == nullptr) return false;
-  WakeForMessages();
-  messages_.calls.emplace_back(std::move(start), std::move(told));
-  return true;
+  return AddMessage(
+      [&] { messages_.calls.emplace_back(std::move(start), std::move(told)); });
 }
 
 bool Door::Answer(registry::MessageRun run) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (loop_ == nullptr) return false;
-  WakeForMessages();
-  messages_.answers.push_back(std::move(run));
-  return true;
+  return AddMessage([&] { messages_.answers.push_back(std::move(run)); });
 }
 
 void Door::TakeMessages() {
-  Messages taken;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    std::swap(taken, messages_);
+    const std::lock_guard<std::mutex> lock(messages_mutex_);
+    std::swap(taken_, messages_);
   }
-  for (registry::MessageRun& run : taken.answers) behind_->Do(std::move(run));
-  for (auto& [start, told] : taken.calls) {
+  for (registry::MessageRun& run : taken_.answers) behind_->Do(std::move(run));
+  for (auto& [start, told] : taken_.calls) {
     behind_->Call(std::move(start), std::move(told));
+  }
+  taken_.answers.clear();
+  taken_.calls.clear();
+  // The next messages use the same memory, unless these were a burst.
+  if (taken_.answers.capacity() + taken_.calls.capacity() > kKeptMax) {
+    taken_ = {};
   }
 }
 
@@ -72,6 +81,10 @@ void Door::Close() {
 }
 
 namespace {
+
+// Messages that wait for the end of a turn. More could fill the mailbox of a
+// server that would have kept up with them.
+constexpr size_t kBatchMax = 64;
 
 std::shared_ptr<net::TlsGate> ToCluster(const std::string& folder) {
   if (folder.empty()) return nullptr;
@@ -117,11 +130,13 @@ Background::Background(const registry::ClientOptions& options,
 // What came through the door before it closed is still answered.
 void Background::Run() {
   loop_.RunUntil([this] {
+    HandOver();
     SeeTrouble();
     return link_.program().ended();
   });
   door_->Close();
   loop_.Turn(net::Now());
+  HandOver();
 }
 
 void Background::SeeTrouble() {
@@ -271,19 +286,37 @@ void Background::Call(registry::StartMessage start, Told told) {
   link_.Do(std::move(start));
 }
 
-void Background::On(const registry::MessageDone& done) {
+void Background::On(registry::MessageDone done) {
   const auto found = messages_.find(done.message);
-  const Told told = std::move(found->second);
+  done_.emplace_back(std::move(found->second), std::move(done));
   messages_.erase(found);
-  told(done);
+  if (done_.size() == kBatchMax) HandOver();
 }
 
 void Background::On(registry::RunMessage message) {
-  HostedServer& server = *servers_.at(message.held);
-  if (server.Put({message.ticket, std::move(message.text)})) return;
-  link_.Do(registry::MessageRun{.held = message.held,
-                                .ticket = message.ticket,
-                                .outcome = registry::CallOutcome::kFull});
+  const std::shared_ptr<HostedServer>& server = servers_.at(message.held);
+  if (!server->Put({message.ticket, std::move(message.text)})) {
+    return link_.Do(
+        registry::MessageRun{.held = message.held,
+                             .ticket = message.ticket,
+                             .outcome = registry::CallOutcome::kFull});
+  }
+  with_mail_.push_back(message.held);
+  if (with_mail_.size() == kBatchMax) HandOver();
+}
+
+// A thread that is woken for each message has run it before the next one is
+// decoded, and sleeps again. So it is woken once for the messages of a turn.
+void Background::HandOver() {
+  const auto twice = std::ranges::unique(with_mail_);
+  with_mail_.erase(twice.begin(), twice.end());
+  for (const HeldId held : with_mail_) {
+    const auto found = servers_.find(held);
+    if (found != servers_.end()) found->second->GoOn();
+  }
+  with_mail_.clear();
+  for (const auto& [told, done] : done_) told(done);
+  done_.clear();
 }
 
 void Background::On(const registry::TakeBack& back) {

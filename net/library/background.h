@@ -59,14 +59,20 @@ class Door {
     std::vector<registry::MessageRun> answers;
     std::vector<std::pair<registry::StartMessage, Told>> calls;
   };
-  void WakeForMessages();
+  static constexpr size_t kKeptMax = 1024;  // places for messages
+
+  template <typename Add>
+  bool AddMessage(Add add);
   void TakeMessages();
 
   mutable std::mutex mutex_;
   std::string trouble_;
   net::EventLoop* loop_;  // nullptr: closed
   Background* const behind_;
+  // Not mutex_: the thread that wakes would wait for the one that woke it.
+  std::mutex messages_mutex_;
   Messages messages_;
+  Messages taken_;  // the background thread's own
 };
 
 // A function of the program that watches, and its thread. It gets no call after
@@ -137,7 +143,7 @@ class Background {
   void On(const registry::NameLost& lost);
   void On(const registry::NameQueued& queued);
   void On(const registry::QuestionAnswered& answered);
-  void On(const registry::MessageDone& done);
+  void On(registry::MessageDone done);
   void On(registry::RunMessage message);
   void On(const registry::TakeBack& back);
   void On(const registry::Listen& listen);
@@ -152,6 +158,7 @@ class Background {
                      const registry::Registration& holder);
   void TellWatcher(registry::ViewId view, const Watching& watching,
                    const registry::ViewNews& news);
+  void HandOver();
   void EndServer(registry::HeldId held);
   // The address that others can use, if the system gives one.
   std::string OwnHost(registry::LinkId link) const;
@@ -175,6 +182,9 @@ class Background {
   absl::btree_map<registry::QuestionId, Answered> questions_;
   uint64_t last_message_ = 0;
   absl::btree_map<registry::MessageId, Told> messages_;
+  // Until HandOver: answered calls, and the server of each new message.
+  std::vector<std::pair<Told, registry::MessageDone>> done_;
+  std::vector<registry::HeldId> with_mail_;
   absl::btree_map<registry::ViewId, Watching> views_;
   // That may still run, though their names are given back.
   std::vector<std::weak_ptr<HostedServer>> ended_servers_;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <future>
 #include <latch>
+#include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <string>
@@ -277,6 +278,25 @@ TEST_F(CallsTest, CallThenTellsOnce) {
     code.set_value(result.error().code);
   });
   EXPECT_EQ(code.get_future().get(), Code::kNotFound);
+}
+
+// On the background thread, the look-up of the destructor would never end.
+TEST_F(CallsTest, WhatAFunctionHasCapturedMayAskTheClusterAtItsEnd) {
+  constexpr int kCalls = 200;
+  Client cluster(OptionsOf());
+  auto names = cluster.Unique("r");
+  const Held held =
+      names.Start("k", [](const Message& message) { return message.text; });
+  std::latch ended(kCalls);
+  for (int i = 0; i < kCalls; ++i) {
+    std::shared_ptr<void> captured(nullptr, [&](void*) {
+      EXPECT_TRUE(names.Lookup("k"));
+      ended.count_down();
+    });
+    names.CallThen("k", "x",
+                   [kept = std::move(captured)](const Result<std::string>&) {});
+  }
+  ended.wait();
 }
 
 // Replies are taken by one thread, as long as that is quick. Here each function

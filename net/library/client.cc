@@ -357,10 +357,11 @@ void CallThenFor(Registry* registry, std::string_view key,
                  std::string_view message, int64_t timeout,
                  void (*then)(void*, const Answer*),
                  std::shared_ptr<void> context) noexcept {
-  const Core::Each each = EachOf(then, std::move(context));
+  Core::Each each = EachOf(then, std::move(context));
   if (registry == nullptr) return each(MovedFrom());
   if (registry->core->InForkedChild()) return each(InAForkedChild());
-  registry->core->CallThen(NameOf(registry, key), message, timeout, each);
+  registry->core->CallThen(NameOf(registry, key), message, timeout,
+                           std::move(each));
 }
 
 const Answer* Send(Registry* registry, std::string_view key,

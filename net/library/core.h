@@ -38,6 +38,8 @@ namespace internal {
 
 class Core {
  public:
+  using Each = Watcher::Each;
+
   explicit Core(Settings settings);
   ~Core();
   Core(const Core&) = delete;
@@ -68,7 +70,7 @@ class Core {
   Answer Call(const NameText& name, std::string_view text, int64_t timeout_ms);
   // `then` is called once, on another thread.
   void CallThen(const NameText& name, std::string_view text, int64_t timeout_ms,
-                const std::function<void(const Answer&)>& then);
+                Each then);
   // Only what is wrong with it at once.
   Answer Send(const NameText& name, std::string_view text);
   // Of all holders: an entry for each, and the answer of each at its place in
@@ -82,7 +84,6 @@ class Core {
 
   // The view goes on until EndWatch; `once`: it ends when the list is complete.
   // `each`: told of every change.
-  using Each = Watcher::Each;
   std::shared_ptr<ViewState> Watch(const NameText& name,
                                    const registry::KeyRange& range, bool once,
                                    uint64_t* watch, Each each = nullptr);

@@ -93,32 +93,32 @@ Answer Core::Call(const NameText& name, std::string_view text,
 
 // Once the client ends, no thread takes new work: then Close does it.
 void Core::CallThen(const NameText& name, std::string_view text,
-                    int64_t timeout_ms,
-                    const std::function<void(const Answer&)>& then) {
+                    int64_t timeout_ms, Each then) {
   struct Following {
     NameText name;
-    std::function<void(const Answer&)> then;
+    Each then;
+    Answer answer;
   };
-  const auto following =
-      std::make_shared<const Following>(Following{name, then});
-  const auto finish = [this, following](Answer answer) {
-    const std::function<void()> work = [this, following,
-                                        answer = std::move(answer)] {
+  const auto following = std::make_shared<Following>(
+      Following{name, std::move(then), CheckCall(name, text)});
+  const auto finish = [this](const std::shared_ptr<Following>& call) {
+    const auto work = [this, call] {
+      // What the function has captured ends here. On the background thread, a
+      // destructor that asks the cluster would wait for itself.
+      const Each function = std::move(call->then);
       CallGuarded(
-          "CallThen", following->name,
-          [this](const Answer& what) { Report(what); },
-          [&] { following->then(answer); });
+          "CallThen", call->name, [this](const Answer& what) { Report(what); },
+          [&] { function(call->answer); });
     };
     if (!threads_.RunShort(work)) DoLater(work);
   };
-  if (Answer wrong = CheckCall(name, text); wrong.code != Code::kOk) {
-    return finish(std::move(wrong));
-  }
+  if (following->answer.code != Code::kOk) return finish(following);
   if (!StartCall(name, text, DeadlineAfter(timeout_ms), CallerDoes::kGoOn,
                  std::nullopt, [following, finish](const MessageDone& done) {
-                   finish(OfCall(following->name, done));
+                   following->answer = OfCall(following->name, done);
+                   finish(following);
                  })) {
-    then(TheClientHasEnded());
+    following->then(TheClientHasEnded());
   }
 }
 

@@ -35,10 +35,8 @@ void HostedServer::Won(registry::Pid process,
 }
 
 bool HostedServer::Put(registry::Mailbox::Item item) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  if (!mailbox_.Put(std::move(item))) return false;
-  Wake(std::move(lock));
-  return true;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return mailbox_.Put(std::move(item));
 }
 
 void HostedServer::GoOn() {

@@ -72,9 +72,9 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   // It has the name, or has it again: a fresh copy of the function begins.
   void Won(registry::Pid process, std::shared_ptr<const SessionClock> clock,
            uint64_t token);
-  // False: too many messages wait.
+  // False: too many messages wait. It is begun after GoOn at the latest.
   bool Put(registry::Mailbox::Item item);
-  // The lease goes on, after it had perhaps run out.
+  // Messages have come, or the lease goes on after it had perhaps run out.
   void GoOn();
   // What was not begun, in order, and is not begun here any more.
   std::vector<registry::CallTicket> TakeBack();

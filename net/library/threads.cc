@@ -43,13 +43,6 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   uint64_t short_begun = 0;
   bool watched = false;  // a thread looks whether the short ones get on
 
-  // Under the lock.
-  bool Start(std::function<void()> work) {
-    if (!Queue(std::move(work))) return false;
-    changed.notify_one();
-    return true;
-  }
-
   // Under the lock. The caller notifies `changed`.
   bool Queue(std::function<void()> work) {
     if (free <= waiting.size()) {
@@ -88,20 +81,20 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   }
 
   // Under the lock. What is running may take long, and the new one must not
-  // wait for it.
+  // wait for it. The caller notifies `changed` if `waiting` has grown.
   bool AddShort(std::function<void()> work) {
     if (short_runners == 0) {
-      if (!StartShortRunner()) return false;
+      if (!QueueShortRunner()) return false;
     } else if (!watched) {
-      watched = Start([self = shared_from_this()] { self->Watch(); });
+      watched = Queue([self = shared_from_this()] { self->Watch(); });
     }
     short_ones.push_back(std::move(work));
     return true;
   }
 
-  // Under the lock.
-  bool StartShortRunner() {
-    if (!Start([self = shared_from_this()] { self->RunShortOnes(); })) {
+  // Under the lock. The caller notifies `changed`.
+  bool QueueShortRunner() {
+    if (!Queue([self = shared_from_this()] { self->RunShortOnes(); })) {
       return false;
     }
     ++short_runners;
@@ -129,7 +122,7 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
                           : begun < waited ? size_t{1}
                                            : size_t{0};
       for (size_t i = 0; i < std::min(more, short_ones.size()); ++i) {
-        StartShortRunner();
+        if (QueueShortRunner()) changed.notify_one();
       }
       before = short_begun;
       waited = short_ones.size();
@@ -177,11 +170,15 @@ bool Threads::Run(std::function<void()> work) {
 bool Threads::RunShort(std::function<void()> work) {
   std::vector<std::thread> over;
   bool runs = false;
+  bool wakes = false;
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     over = state_->TakeOver();
+    const size_t before = state_->waiting.size();
     runs = !state_->finish && state_->AddShort(std::move(work));
+    wakes = state_->waiting.size() > before;
   }
+  if (wakes) state_->changed.notify_one();
   for (std::thread& thread : over) thread.join();
   return runs;
 }

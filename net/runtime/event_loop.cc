@@ -85,9 +85,12 @@ struct EventLoop::Impl {
   void Wait(raft::Time wake_by) {
     if (active.empty() && !HasPosted()) {
       const raft::Duration sleep = std::min(wake_by - Now(), kSleepMax);
-      if (sleep > raft::Duration(0)) {
-        io.run_one_for(std::chrono::microseconds(sleep.value()));
-      }
+      const bool woken =
+          sleep > raft::Duration(0) &&
+          io.run_one_for(std::chrono::microseconds(sleep.value())) > 0;
+      // A second system call pays where it collects the sockets of other
+      // participants. Else what came at the same time ends the next wait.
+      if (woken && participants.size() == 1) return;
     }
     io.poll();
   }
