@@ -21,6 +21,9 @@ namespace {
 constexpr size_t kTurnBytesMax = 2 << 20;
 // The longest sleep, so that an unforeseen stall heals itself.
 constexpr raft::Duration kSleepMax = raft::Millis(1000);
+// See LookForMore.
+constexpr uint64_t kLoneEventsMin = 32;
+constexpr uint64_t kLookEvery = 8;
 
 }  // namespace
 
@@ -53,6 +56,7 @@ struct EventLoop::Impl {
   std::vector<Participant*> participants;
   std::vector<Participant*> active;  // takes part in the next handlers' run
   bool in_handlers = false;
+  uint64_t lone_events = 0;  // since LookForMore last found something
 
   std::mutex mutex;
   std::vector<std::function<void()>> posted;  // under mutex
@@ -85,14 +89,21 @@ struct EventLoop::Impl {
   void Wait(raft::Time wake_by) {
     if (active.empty() && !HasPosted()) {
       const raft::Duration sleep = std::min(wake_by - Now(), kSleepMax);
-      const bool woken =
-          sleep > raft::Duration(0) &&
-          io.run_one_for(std::chrono::microseconds(sleep.value())) > 0;
-      // A second system call pays where it collects the sockets of other
-      // participants. Else what came at the same time ends the next wait.
-      if (woken && participants.size() == 1) return;
+      if (sleep > raft::Duration(0) &&
+          io.run_one_for(std::chrono::microseconds(sleep.value())) > 0) {
+        return LookForMore();
+      }
     }
     io.poll();
+  }
+
+  // After one event has ended a sleep. Under load this system call finds more,
+  // and the batch of the turn grows. Where events come one by one it only
+  // delays them, and is made rarely; what it would find ends the next sleep.
+  void LookForMore() {
+    ++lone_events;
+    if (lone_events > kLoneEventsMin && lone_events % kLookEvery != 0) return;
+    if (io.poll() > 0) lone_events = 0;
   }
 
   void ActivateDue(raft::Time now, bool everyone) {
