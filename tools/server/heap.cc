@@ -13,12 +13,14 @@
 namespace raregistry::tools {
 namespace {
 
+constexpr int kFreeBytesKept = 64 << 20;
+
 // A heap that grows, and gives back, in large steps. In the small steps that
 // are the default the kernel clears the same pages again and again: a quarter
 // of its share in a start with 1,000,000 registrations.
 void KeepHeap() {
   mallopt(M_TOP_PAD, 16 << 20);
-  mallopt(M_TRIM_THRESHOLD, 64 << 20);
+  mallopt(M_TRIM_THRESHOLD, kFreeBytesKept);
   mallopt(M_MMAP_THRESHOLD, 32 << 20);  // the most there is
 }
 
@@ -61,6 +63,10 @@ void TakeHugePages(char** argv) {
 void SetUpHeap(char** argv) {
   TakeHugePages(argv);
   KeepHeap();
+}
+
+void GiveBackFreeHeap() {
+  if (mallinfo2().fordblks >= kFreeBytesKept) malloc_trim(0);
 }
 
 }  // namespace raregistry::tools

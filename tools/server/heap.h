@@ -8,6 +8,10 @@ namespace raregistry::tools {
 // same arguments. Stop signals wait meanwhile, see EndOnStopSignals.
 void SetUpHeap(char** argv);
 
+// Gives the system the free pages in the middle of the heap, which free() never
+// does. Does nothing for less than 64 MiB: it breaks huge pages up.
+void GiveBackFreeHeap();
+
 }  // namespace raregistry::tools
 
 #endif  // RAREGISTRY_TOOLS_SERVER_HEAP_H_

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -468,6 +469,24 @@ void AnnounceServer(const net::Server& server, const RegistrydConfig& config,
                         " data_dir=", config.data_dir, "\n"));
 }
 
+// A start reads the whole log into memory, and after a crash the recording too.
+// Once the log is applied, that memory lies free between the names.
+std::function<void()> EverySecond() {
+  return
+      [sign = WatchdogSign(), read = raft::Index(), applied = false]() mutable {
+        if (sign) sign();
+        if (applied || running_server == nullptr) return;
+        const registry::StatusReply status = running_server->replica().Status();
+        // A leader may cut the log back.
+        if (read == raft::Index() || status.last_index < read) {
+          read = status.last_index;
+          return;
+        }
+        applied = status.applied >= read;
+        if (applied) GiveBackFreeHeap();
+      };
+}
+
 int Serve(const CommandLine& line, const std::vector<std::string>& args) {
   RegistrydConfig config = line.config;
   if (line.development ||
@@ -488,7 +507,7 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
       Reload(args, &before);
     };
   }
-  options.on_alive = WatchdogSign();
+  options.on_alive = EverySecond();
   absl::StatusOr<std::unique_ptr<net::Server>> server =
       StartServer(std::move(options), line.development);
   if (!server.ok()) return StartFailed(config, server.status());
