@@ -308,8 +308,8 @@ void Background::On(registry::RunMessage message) {
 // A thread that is woken for each message has run it before the next one is
 // decoded, and sleeps again. So it is woken once for the messages of a turn.
 void Background::HandOver() {
-  const auto twice = std::ranges::unique(with_mail_);
-  with_mail_.erase(twice.begin(), twice.end());
+  with_mail_.erase(std::unique(with_mail_.begin(), with_mail_.end()),
+                   with_mail_.end());
   for (const HeldId held : with_mail_) {
     const auto found = servers_.find(held);
     if (found != servers_.end()) found->second->GoOn();
