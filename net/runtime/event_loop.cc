@@ -89,15 +89,17 @@ struct EventLoop::Impl {
   void Wait(raft::Time wake_by) {
     if (active.empty() && !HasPosted()) {
       const raft::Duration sleep = std::min(wake_by - Now(), kSleepMax);
-      if (sleep > raft::Duration(0) &&
-          io.run_one_for(std::chrono::microseconds(sleep.value())) > 0) {
-        return LookForMore();
+      if (sleep > raft::Duration(0)) {
+        io.run_one_for(std::chrono::microseconds(sleep.value()));
+        // Past a deadline all sockets are looked at: a caller that was paused
+        // has this one turn to find its reply.
+        if (Now() < wake_by) return LookForMore();
       }
     }
     io.poll();
   }
 
-  // After one event has ended a sleep. Under load this system call finds more,
+  // After a sleep that ended in time. Under load this system call finds more,
   // and the batch of the turn grows. Where events come one by one it only
   // delays them, and is made rarely; what it would find ends the next sleep.
   void LookForMore() {
