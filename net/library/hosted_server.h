@@ -72,7 +72,7 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   // It has the name, or has it again: a fresh copy of the function begins.
   void Won(registry::Pid process, std::shared_ptr<const SessionClock> clock,
            uint64_t token);
-  // False: too many messages wait. It is begun after GoOn at the latest.
+  // Wakes no thread: GoOn must follow. False: too many messages wait.
   bool Put(registry::Mailbox::Item item);
   // Messages have come, or the lease goes on after it had perhaps run out.
   void GoOn();

@@ -6,7 +6,8 @@
 // completions), OnTurnEnd; then write each socket once. The clock is read after
 // the last socket, and stepped before those bytes: a node back from SIGSTOP
 // learns the time before it answers anything. One clock read, one disk job and
-// one write per socket in a turn: batches grow with the load.
+// one write per socket in a turn: batches grow with the load. Where events come
+// one by one and no deadline has passed, a socket may be left to the next turn.
 #ifndef RAREGISTRY_NET_RUNTIME_EVENT_LOOP_H_
 #define RAREGISTRY_NET_RUNTIME_EVENT_LOOP_H_
 
