@@ -269,6 +269,12 @@ class Guard {
   // The command gets the terminal, the files and the group of registryctl.
   bool Start() {
     const std::string held = HeldText({session_, kHeld.value()});
+    // registryctl is told first. Else: the command runs and says so, SIGHUP is
+    // sent for it, and registryctl takes that for the end of its wait.
+    if (launcher_->process() != 0) {
+      launcher_->JoinGroup();
+      Tell(news_, News::Kind::kStarted, launcher_->process());
+    }
     const int error =
         launcher_->Begin({"RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
                           std::string(kHeldVariable) + "=" +
@@ -280,7 +286,6 @@ class Guard {
     }
     if (error == 0) {
       child_ = launcher_->process();
-      Tell(news_, News::Kind::kStarted, child_);
       return true;
     }
     result_ = {error == ENOENT ? kNoSuchCommand : kCannotRun,

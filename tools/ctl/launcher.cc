@@ -56,8 +56,6 @@ int Become(const std::vector<std::string>& command, const Origin& origin,
     argv.push_back(const_cast<char*>(word.c_str()));
   }
   argv.push_back(nullptr);
-  // Fails if registryctl was killed just now. Then the guard ends this one.
-  setpgid(0, origin.group);
   sigprocmask(SIG_SETMASK, &origin.mask, nullptr);
   execvp(argv[0], argv.data());
   return errno;
@@ -65,7 +63,8 @@ int Become(const std::vector<std::string>& command, const Origin& origin,
 
 }  // namespace
 
-Launcher::Launcher(const std::vector<std::string>& argv, const Origin& origin) {
+Launcher::Launcher(const std::vector<std::string>& argv, const Origin& origin)
+    : group_(origin.group) {
   std::array<int, 2> begin = {};
   std::array<int, 2> failed = {};
   CHECK_EQ(pipe2(begin.data(), O_CLOEXEC), 0);
@@ -94,6 +93,9 @@ Launcher::~Launcher() {
   if (begin_ >= 0) close(begin_);
   close(failed_);
 }
+
+// Fails if registryctl was killed just now. Then the guard ends the process.
+void Launcher::JoinGroup() const { setpgid(process_, group_); }
 
 int Launcher::Begin(const std::vector<std::string>& variables) {
   if (error_ != 0) return error_;

@@ -33,11 +33,15 @@ class Launcher {
 
   // The process, which is a child of this one; 0: there is none.
   pid_t process() const { return process_; }
+  // Before Begin, if there is a process. From now on it gets what is sent to
+  // registryctl's group; signals stay blocked until it runs the command.
+  void JoinGroup() const;
   // Runs the command with these variables ("NAME=VALUE"), one at least. 0, or
   // why it does not run (errno).
   int Begin(const std::vector<std::string>& variables);
 
  private:
+  const pid_t group_;
   pid_t process_ = 0;
   int error_ = 0;    // of the fork
   int begin_ = -1;   // written to: the variables, each with a 0 at its end
