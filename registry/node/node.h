@@ -54,8 +54,8 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // snapshots: as many as the last snapshot had, but from kSnapshotSoonestBytes
 // to twice kSnapshotEveryBytes. So a node that is restarted has little to apply
 // before it can lead, and the disk writes no more for snapshots than for the
-// log. What two snapshots lie apart is kept as log, for followers that are
-// behind and for a snapshot that is found damaged.
+// log. The disk keeps the log between the last two, for a snapshot that is
+// found damaged; the memory keeps less (kept_log.h).
 //
 // A cluster that fills up would take a snapshot after each doubling of its
 // state; of those below 32 MiB each is out of date before it has saved a start
@@ -65,7 +65,12 @@ inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
 // What of a snapshot is taken at once: a fifth of a millisecond, which whoever
 // wants something in the meantime has to wait.
 inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
-static_assert(kSnapshotSliceBytes <= raft::kSnapshotPieceBytesMax);
+// A snapshot that falls behind the log takes slices of up to so many times that
+// size: see Node::SliceBytes.
+inline constexpr uint64_t kSliceGrowthMax = 12;
+static_assert(kSliceGrowthMax * kSnapshotSliceBytes +
+                  raft::kSnapshotSliceOverheadBytes <=
+              raft::kSnapshotPieceBytesMax);
 // After each slice a pause of so many times as long as it took, to begin with:
 // see Node::SlicePause.
 inline constexpr int64_t kSlicePauseMax = 8;
@@ -447,6 +452,7 @@ class Node {
   void GoOnWithSnapshot(Effects* effects);
   void BeginSnapshotIfDue(Effects* effects);
   void WriteSlice(Effects* effects);
+  uint64_t SliceBytes() const;
   raft::Duration SlicePause() const;
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);

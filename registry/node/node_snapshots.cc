@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/node/kept_log.h"
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
@@ -81,8 +82,7 @@ void Node::WriteSlice(Effects* effects) {
   slice_begun_at_ = now_;
   slice_at_ = raft::Time::Never();
   std::string slice;
-  const bool more =
-      state_.TakeSlice(config_.limits.snapshot_slice_bytes, &slice);
+  const bool more = state_.TakeSlice(SliceBytes(), &slice);
   bytes_taken_ += slice.size();
   effects->emplace_back(WriteSnapshot{
       .snapshot = *taking_,
@@ -92,6 +92,22 @@ void Node::WriteSlice(Effects* effects) {
       .version = std::exchange(taking_version_, raft::kFirstVersion)});
 }
 
+// A turn takes at most one slice, but any number of entries. With slices of one
+// size:
+//   clients keep the leader busy; each turn applies 150 KiB of log and takes a
+//   slice of 16 KiB; a snapshot of 100 MiB ends after 900 MiB of log, all of
+//   which is in memory, and is applied again at a start
+// So once the log has grown by half of Limits::snapshot_bytes, the snapshot
+// owes several bytes for each further one, and slices grow by what it owes.
+uint64_t Node::SliceBytes() const {
+  constexpr uint64_t kOwedPerByte = 8;
+  const uint64_t usual = config_.limits.snapshot_slice_bytes;
+  const uint64_t grace = config_.limits.snapshot_bytes / 2;
+  const uint64_t due = kOwedPerByte * (std::max(bytes_applied_, grace) - grace);
+  const uint64_t owed = std::max(due, bytes_taken_) - bytes_taken_;
+  return std::clamp(owed, usual, kSliceGrowthMax * usual);
+}
+
 // All members take their snapshots at about the same time, and a write waits
 // for a majority of them: so each takes its time. But the log, which stays in
 // memory meanwhile, must not grow much more for it: the pauses get shorter as
@@ -99,7 +115,8 @@ void Node::WriteSlice(Effects* effects) {
 raft::Duration Node::SlicePause() const {
   const auto end = static_cast<int64_t>(SnapshotDueAt() / 2);
   const int64_t left = end - static_cast<int64_t>(bytes_applied_);
-  if (room_ != Room::kEnough || left <= 0) return raft::Duration(0);
+  const bool behind = SliceBytes() > config_.limits.snapshot_slice_bytes;
+  if (room_ != Room::kEnough || left <= 0 || behind) return raft::Duration(0);
   const raft::Duration took = now_ - slice_begun_at_;
   return std::min(raft::Duration(took.value() * kSlicePauseMax * left / end),
                   config_.raft.heartbeat);
@@ -128,13 +145,15 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
   snapshot_unreadable_ = false;  // what could not be read was an older one
   last_snapshot_bytes_ = bytes_taken_;
   OnSnapshotForBackup(taken.last, effects);
-  // Up to the snapshot before: if this one is found damaged at a boot, that one
-  // and the log give the same state.
-  const raft::Index forget = raft_.snapshot().index;
-  if (forget >= taken.last.index) return;  // one that was received covers more
+  const raft::Index before = raft_.snapshot().index;
+  if (before >= taken.last.index) return;  // one that was received covers more
+  const raft::Index forget = ForgettableThrough(raft_, taken.last.index,
+                                                config_.limits.snapshot_bytes);
   StepRaft(raft::SnapshotTaken{.snapshot = taken.last, .forget = forget},
            effects);
-  ReleaseLogTo(room_ == Room::kEnough ? forget : taken.last.index, effects);
+  // Up to the snapshot before: if this one is found damaged at a boot, that one
+  // and the log give the same state.
+  ReleaseLogTo(room_ == Room::kEnough ? before : taken.last.index, effects);
 }
 
 void Node::OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects) {

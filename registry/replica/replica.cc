@@ -8,6 +8,7 @@
 #include "raft/base/check.h"
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/format/identity.h"
+#include "registry/node/kept_log.h"
 
 namespace raregistry::registry {
 namespace {
@@ -285,6 +286,13 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
       });
   if (!opened.ok()) return opened.status();
   boot.opened = *std::move(opened);
+  // Not in Start: a replay begins there, with the log that the member had.
+  raft::storage::Recovered& recovered = boot.opened.recovered;
+  if (recovered.snapshot.has_value()) {
+    ForgetCoveredLog(recovered.snapshot->id.last.index,
+                     options.limits.snapshot_bytes, &recovered.log,
+                     &recovered.base);
+  }
   return Start(options, ports, std::move(boot), now);
 }
 

@@ -7,6 +7,7 @@
 #include "raft/base/digest.h"
 #include "registry/wire/command_codec.h"
 #include "sim/checkers/acted.h"
+#include "sim/checkers/kept_log_checker.h"
 #include "sim/checkers/load_checkers.h"
 #include "sim/checkers/log/checker_text.h"
 #include "sim/checkers/log/message_checkers.h"
@@ -63,6 +64,8 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   view.expiries_refused = 0;
   view.cut_in.reset();
   view.taking = {};
+  view.snapshot = raft.snapshot().index;
+  Report("kept_log", node, WhyWrongLogIsKept(booted, view.snapshot));
   DiskState found{.term = raft.term(),
                   .vote = raft.vote(),
                   .covered = raft.snapshot().index};
@@ -162,6 +165,11 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
     Report("earlier_life_answers_nothing", node, Describe(*receive));
   }
   view.reads_forwarded = reads_forwarded;
+  const Index snapshot = std::exchange(view.snapshot, raft.snapshot().index);
+  if (snapshot != view.snapshot &&
+      std::holds_alternative<registry::SnapshotWritten>(event)) {
+    Report("kept_log", node, WhyWrongLogIsKept(stepped, snapshot));
+  }
   if (!raft::StillIs(view.before, raft)) OnMoved(node, stepped, receive);
   OnVersions(node, raft, receive);
   if (stepped.state().applied() != view.applied) {

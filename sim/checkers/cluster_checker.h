@@ -120,6 +120,7 @@ class ClusterChecker {
     // In which its log was first cut since it last asked its disk for anything.
     std::optional<raft::Term> cut_in;
     raft::SnapshotName taking;  // the snapshot of which it wrote last
+    raft::Index snapshot;       // its newest durable one
     raft::Version needs;        // of its log, to be followed
     // In force there, or at its death.
     raft::Index members_index;

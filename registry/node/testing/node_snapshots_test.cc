@@ -1,5 +1,6 @@
 // When a node takes a snapshot. How bytes become one: snapshot_test.cc,
 // snapshot_worker_test.cc.
+#include <algorithm>
 #include <variant>
 
 #include "gtest/gtest.h"
@@ -112,9 +113,86 @@ TEST_F(SlicePauseTest, GetsShorterAsTheLogGrows) {
   EXPECT_EQ(NextSlice(), Millis(0));
 }
 
+// Each turn applies three times as much log as a slice usually has.
+TEST_F(SlicePauseTest, SlicesGrowWhereTheLogOutrunsThem) {
+  const raft::Index begun = world.node(0).raft().last_index();
+  uint64_t largest = 0;
+  while (!world.slices().back().end) {
+    Register();
+    Register();
+    NextSlice();
+    largest = std::max<uint64_t>(largest, world.slices().back().slice.size());
+  }
+  const raft::Raft& raft = world.node(0).raft();
+  uint64_t grown = 0;
+  for (raft::Index i = begun + 1; i <= raft.last_index(); ++i) {
+    grown += raft::EntryBytes(raft.entry(i));
+  }
+  EXPECT_LT(grown, kEvery);
+  EXPECT_EQ(largest, kSliceGrowthMax * 100);
+  EXPECT_EQ(world.slices()[5].slice.size(), 100u);
+}
+
 TEST_F(SlicePauseTest, IsNoneWhereTheSnapshotMakesRoom) {
   world.Step(0, RoomTried{Room::kShort});
   EXPECT_EQ(NextSlice(), Millis(0));
+}
+
+// Three members, whose snapshots are one slice each.
+class KeptLogTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kEvery = 8'000;
+  static constexpr uint64_t kEntries = 6;  // that make kEvery / kKeptLogPart
+
+  KeptLogTest() { Write(CreateRegistry{"r", RegistryKind::kUnique}); }
+
+  void Write(const Operation& operation) {
+    world.Do(leader, {.session = session,
+                      .sequence = ++sequence,
+                      .acknowledged = sequence - 1,
+                      .operation = operation});
+    for (; written < world.slices().size(); ++written) {
+      const raft::SnapshotName name = world.slices()[written].snapshot;
+      world.Step(name.origin.slot - size_t{1}, SnapshotWritten{name});
+    }
+  }
+  // Writes until the leader has taken another snapshot; its index.
+  raft::Index NextSnapshot() {
+    const raft::Index before = RaftOf(leader).snapshot().index;
+    while (RaftOf(leader).snapshot().index == before) {
+      Write(Register{"r", "key", std::string(120, 'v')});
+    }
+    world.Run(Millis(100));
+    Write(Register{"r", "key", "v"});
+    return RaftOf(leader).snapshot().index;
+  }
+  const raft::Raft& RaftOf(size_t i) { return world.node(i).raft(); }
+
+  NodeHarness world{3, {.snapshot_bytes = kEvery}};
+  const size_t leader = world.Leader();
+  const SessionId session = world.Open(leader, raft::Duration(0));
+  Sequence sequence;
+  size_t written = 0;
+};
+
+TEST_F(KeptLogTest, IsASmallPartOfWhatTheSnapshotCovers) {
+  for (int round = 0; round < 3; ++round) {
+    const raft::Index taken = NextSnapshot();
+    for (size_t i = 0; i < 3; ++i) {
+      EXPECT_EQ(RaftOf(i).snapshot().index, taken) << i;
+      EXPECT_NEAR(taken - RaftOf(i).base().index, kEntries, 1) << i;
+    }
+  }
+}
+
+TEST_F(KeptLogTest, HasWhatAFollowerLacksBackToTheSnapshotBefore) {
+  NextSnapshot();
+  const size_t away = (leader + 1) % 3;
+  world.CutOff(away);
+  const raft::Index second = NextSnapshot();
+  EXPECT_EQ(RaftOf(leader).base().index, RaftOf(away).last_index());
+  NextSnapshot();
+  EXPECT_EQ(RaftOf(leader).base().index, second);
 }
 
 }  // namespace

@@ -148,6 +148,32 @@ TEST(ReplicaLogTest, GivesItsRoomBackInTurnsWithWrites) {
   EXPECT_GE(releases, 4 * cluster.Counter(0, "snapshots_taken"));
 }
 
+// The disk has the log from the snapshot before the newest one.
+TEST(ReplicaLogTest, ABootLeavesMostOfWhatTheSnapshotCoversOnTheDisk) {
+  ReplicaHarness cluster(1);
+  ReplicaOptions options = cluster.Options(0);
+  options.limits.snapshot_bytes = 80 << 10;
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Leader();
+  ReplicaHarness::Outsider* client = cluster.Client(0);
+  const SessionId session = cluster.Do(client, OpenPermanent()).session;
+  cluster.Do(client, In(session, 1, CreateRegistry{"r"}));
+  for (uint64_t i = 2; cluster.Counter(0, "snapshots_taken") < 2; ++i) {
+    const Register write{
+        .registry = "r", .key = "k", .value = std::string(1000, 'v')};
+    cluster.Do(client, In(session, i, write));
+  }
+  const StateDigest digest = cluster.replica(0).node().state().digest();
+  const raft::EntryId base = cluster.replica(0).node().raft().base();
+  cluster.Kill(0);
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  const raft::Raft& raft = cluster.replica(0).node().raft();
+  EXPECT_EQ(raft.base(), base);
+  EXPECT_EQ(raft.snapshot().index - raft.base().index, 10u);
+  cluster.Leader();
+  EXPECT_EQ(cluster.replica(0).node().state().digest(), digest);
+}
+
 TEST_F(ReplicaTest, AFailedDiskEndsEverything) {
   const SessionId session = world.Do(client, OpenPermanent()).session;
   world.disk(leader).verdict = absl::DataLossError("sync of wal/7: EIO");
