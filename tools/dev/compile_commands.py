@@ -52,6 +52,7 @@ def main():
             "directory": directory,
             "file": source,
             "arguments": clean(arguments),
+            "output": arguments[arguments.index("-o") + 1],
         }
     path = os.path.join(ROOT, "compile_commands.json")
     with open(path, "w") as output:

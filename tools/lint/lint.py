@@ -18,6 +18,7 @@ import sys
 import tempfile
 from collections.abc import Iterable
 
+import joined
 import precompiled
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -78,18 +79,15 @@ def tidy_command(entry: dict[str, object]) -> Command:
     ]
 
 
-def commands(name: str, compiled: dict[str, dict[str, object]]) -> list[Command]:
-    """Each must succeed for the file to pass."""
+def commands(name: str) -> list[Command]:
+    """Each must succeed for the file to pass; so must clang-tidy."""
     root = str(ROOT)
-    if name.endswith(".py"):
-        found = [(root, [*PYTHON, "flake8", "--config=tools/lint/flake8.ini", name])]
-        if not name.endswith("_test.py"):
-            mypy = [*PYTHON, "mypy", "--config-file=tools/lint/mypy.ini", name]
-            found.append((root, mypy))
-        return found
-    found = [(root, ["clang-format", "--dry-run", "--Werror", name])]
-    if name in compiled:
-        found.append(tidy_command(compiled[name]))
+    if not name.endswith(".py"):
+        return [(root, ["clang-format", "--dry-run", "--Werror", name])]
+    found = [(root, [*PYTHON, "flake8", "--config=tools/lint/flake8.ini", name])]
+    if not name.endswith("_test.py"):
+        mypy = [*PYTHON, "mypy", "--config-file=tools/lint/mypy.ini", name]
+        found.append((root, mypy))
     return found
 
 
@@ -111,27 +109,33 @@ def complaints(todo: list[Command]) -> str:
     return said
 
 
-def quickly(todo: list[Command], more: list[str]) -> str:
-    """As `complaints`, with precompiled headers for clang-tidy.
+def tidy_group(
+    alone: dict[str, Command], text: str, more: list[str]
+) -> dict[str, str]:
+    """What clang-tidy says of some sources, which make `text` together.
 
-    What they add may clash with the names of a source. So a complaint counts only if
-    it is there without them.
+    They are tried as one file, with the flags `more` for precompiled headers. Those
+    and the other sources may clash with the names of one. So a complaint counts only
+    if it is there without them.
     """
-    quick = [
-        (folder, words + more if words[0] == "clang-tidy" else words)
-        for folder, words in todo
-    ]
-    said = complaints(quick)
-    return complaints(todo) if said and quick != todo else said
+    first, (folder, words) = next(iter(alone.items()))
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc") as unit:
+        unit.write(text)
+        unit.flush()
+        together = [unit.name if word == first else word for word in words]
+        if not complaints([(folder, together + more)]):
+            return {}
+    return {name: complaints([command]) for name, command in alone.items()}
 
 
 def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[str]:
     """The complaints about each."""
-    tops: dict[str, dict[str, list[str]]] = {name.split("/")[0]: {} for name in names}
-    for name in names:
-        if name in compiled:
-            words = tidy_command(compiled[name])[1]
-            tops[name.split("/")[0]][name] = words[words.index("--") + 1 :]
+    tidy = {name: tidy_command(compiled[name]) for name in names if name in compiled}
+    texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in tidy}
+    objects = {name: str(compiled[name]["output"]) for name in tidy}
+    tops: dict[str, dict[str, list[str]]] = {}
+    for name, (_, words) in tidy.items():
+        tops.setdefault(name.split("/")[0], {})[name] = words[words.index("--") + 1 :]
     with (
         tempfile.TemporaryDirectory() as folder,
         concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool,
@@ -143,10 +147,17 @@ def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[s
             for top, flags in tops.items()
         }
 
-        def lint(name: str) -> str:
-            return quickly(commands(name, compiled), more[name.split("/")[0]].result())
+        def lint(group: list[str]) -> dict[str, str]:
+            return tidy_group(
+                {name: tidy[name] for name in group},
+                "".join(texts[name] for name in group),
+                more[group[0].split("/")[0]].result(),
+            )
 
-        return list(pool.map(lint, names))
+        tidied = pool.map(lint, joined.groups(objects, texts))
+        others = pool.map(complaints, map(commands, names))
+        said = {name: text for group in tidied for name, text in group.items()}
+        return [text + said.get(name, "") for name, text in zip(names, others)]
 
 
 def prepare() -> None:

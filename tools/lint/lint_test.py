@@ -1,7 +1,10 @@
 """Which files are linted, and with what."""
 
+import pathlib
+import tempfile
 import unittest
 
+import joined
 import lint
 
 
@@ -19,7 +22,7 @@ class LintTest(unittest.TestCase):
 
     def test_tests_are_linted_but_not_typed(self):
         def names(file):
-            return [words[2] for _, words in lint.commands(file, {})]
+            return [words[2] for _, words in lint.commands(file)]
 
         self.assertEqual(names("tools/x.py"), ["flake8", "mypy"])
         self.assertEqual(names("tools/x_test.py"), ["flake8"])
@@ -37,6 +40,37 @@ class LintTest(unittest.TestCase):
         self.assertEqual(lint.complaints([("/", ["true"])]), "")
         said = lint.complaints([("/", ["sh", "-c", "echo bad; exit 1"])])
         self.assertIn("bad", said)
+
+    def test_the_sources_of_a_target_are_joined(self):
+        objects = {"a.cc": "x/a.o", "b.cc": "x/b.o", "c.cc": "x/c.o", "d.cc": "y/d.o"}
+        texts = {
+            "a.cc": "using raft::Index;\nIndex first;\n",
+            "b.cc": "int b;\n",
+            "c.cc": "using raft::Index;\nraft::Index last;  // Index\n",
+            "d.cc": "int d;\n",
+        }
+        self.assertEqual(
+            sorted(joined.groups(objects, texts)),
+            [["a.cc", "b.cc"], ["c.cc"], ["d.cc"]],
+        )
+        self.assertTrue(joined.has_unused_name("namespace fs = std::filesystem;\n"))
+        self.assertTrue(joined.has_unused_name("#include <set>\nusing std::set;\n"))
+        self.assertFalse(joined.has_unused_name("namespace fs = a::b;\nfs::path p;\n"))
+
+    def test_a_complaint_is_traced_to_its_source(self):
+        def tidy(texts):
+            with tempfile.TemporaryDirectory() as folder:
+                for name, text in texts.items():
+                    pathlib.Path(folder, name).write_text(text)
+                # Refuses a file in which "x" stands twice.
+                check = ["sh", "-c", '! grep x.*x "$0"']
+                alone = {name: (folder, [*check, name]) for name in texts}
+                said = lint.tidy_group(alone, "".join(texts.values()), [])
+            return [name for name, text in said.items() if text]
+
+        self.assertEqual(tidy({"a.cc": "x", "b.cc": "y"}), [])
+        self.assertEqual(tidy({"a.cc": "y", "b.cc": "xx"}), ["b.cc"])
+        self.assertEqual(tidy({"a.cc": "x", "b.cc": "x"}), [], "only together")
 
 
 if __name__ == "__main__":
