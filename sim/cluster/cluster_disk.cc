@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "raft/storage/format/snapshot_format.h"
+#include "raft/storage/snapshot_store.h"
 #include "raft/storage/storage.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_internal.h"
@@ -29,6 +30,21 @@ bool SaysWhatToDo(const std::string& text) {
 bool IsIndispensable(const std::string& path) {
   return path.ends_with(".wal") || path.ends_with("/identity") ||
          path.ends_with("/disk");
+}
+
+// Damage that a boot would not mind now may cost the copy of a node that runs
+// on. `what` names the damaged files. A newest batch that says nothing new, or
+// what a snapshot covers:
+//   n5 writes its term and vote again; bits of that rot, n5 goes on
+//   n5 appends an entry, which proves that the batch was durable, and dies
+// A snapshot that is being received, which no boot reads before it has its
+// name:
+//   n1 has synced the header; that write is lost, the page cache has it
+//   n1 installs the snapshot and acknowledges it; n1 loses power
+bool GrowsWhileItRuns(const std::string& what, uint64_t records_before,
+                      uint64_t records_after) {
+  return records_after < records_before ||
+         what.find(raft::storage::kReceivedSnapshot) != std::string::npos;
 }
 
 }  // namespace
@@ -168,12 +184,8 @@ void Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
   if (damage.harmless() && !Recover(std::move(kept)).ok()) {
     damage.after.reset();
   }
-  // Nor is it over with a newest batch that says nothing new, or what a
-  // snapshot covers:
-  //   n5 writes its term and vote again; bits of that rot, n5 goes on
-  //   n5 appends an entry, which proves that the batch was durable, and dies
   if (victim.replica != nullptr && damage.harmless() &&
-      records_after < records_before) {
+      GrowsWhileItRuns(what, records_before, records_after)) {
     damage.after.reset();
   }
   if (damage.silent() && !owed.MayBeLeft(*damage.after, damage.before)) {
