@@ -4,11 +4,13 @@
 #include <asio/ssl.hpp>
 #include <chrono>
 #include <memory>
-#include <string_view>
+#include <string>
 #include <utility>
 
 #include "net/runtime/address.h"
 #include "net/tls/certificates.h"
+#include "raft/wire/codec.h"
+#include "raft/wire/frame.h"
 
 namespace raregistry::net {
 
@@ -34,27 +36,28 @@ bool TakesTls(const Endpoints& where, raft::Duration patience) {
   return takes;
 }
 
-// Every port of a member answers a request of HTTP, if it answers plaintext.
-bool AnswersPlaintext(const Endpoints& where, raft::Duration patience) {
-  constexpr std::string_view kQuestion = "GET / HTTP/1.0\r\n\r\n";
+// A member that takes plaintext answers the hello of a client, on either port.
+// A frozen one is silent.
+bool HangsUpOnPlaintext(const Endpoints& where, raft::Duration patience) {
+  std::string hello;
+  raft::EncodeHello({}, &hello);
+  std::string frame;
+  raft::AppendFrame(raft::FrameType::kHello, hello, &frame);
   asio::io_context io;
   tcp::socket socket(io);
   char answer = 0;
-  bool answers = false;
+  bool hangs_up = false;
+  const auto read = [&](const asio::error_code&, size_t) {
+    socket.async_read_some(
+        asio::buffer(&answer, 1),
+        [&](const asio::error_code&, size_t got) { hangs_up = got == 0; });
+  };
   asio::async_connect(
       socket, where, [&](const asio::error_code& failed, const tcp::endpoint&) {
-        if (failed) return;
-        asio::async_write(socket, asio::buffer(kQuestion),
-                          [&](const asio::error_code&, size_t) {
-                            socket.async_read_some(
-                                asio::buffer(&answer, 1),
-                                [&](const asio::error_code&, size_t got) {
-                                  answers = got > 0;
-                                });
-                          });
+        if (!failed) asio::async_write(socket, asio::buffer(frame), read);
       });
   io.run_for(std::chrono::microseconds(patience.value()));
-  return answers;
+  return hangs_up;
 }
 
 // Empty: it is no address.
@@ -71,7 +74,9 @@ Endpoints EndpointsAt(const std::string& address) {
 
 bool WantsTls(const std::string& address, raft::Duration patience) {
   const Endpoints found = EndpointsAt(address);
-  return TakesTls(found, patience) && !AnswersPlaintext(found, patience);
+  // In this order: a member without TLS counts a handshake as a refused frame,
+  // which would mislead the operator who looks for the cause of an outage.
+  return HangsUpOnPlaintext(found, patience) && TakesTls(found, patience);
 }
 
 bool Listens(const std::string& address, raft::Duration patience) {

@@ -334,6 +334,22 @@ TEST_F(RegistryctlTest, AWaitForAMemberSaysWhoIsMissing) {
   EXPECT_EQ(Run({"member", "remove", "5", "--wait"}).code, kDone);
 }
 
+// A command that gets no answer looks whether the members want TLS. An operator
+// who then asks for the status must not find these looks as refused frames.
+TEST_F(RegistryctlTest, ACommandWithoutAnswerLeavesNoRefusedFrames) {
+  ASSERT_EQ(Run({"create", "services", "--kind=unique"}).code, kDone);
+  cluster_->Kill(1);
+  cluster_->Kill(2);
+  const auto unanswered =
+      ChildProcess::Start({"tools/registryctl", "registries", "--timeout=1s",
+                           "--endpoints=" + cluster_->client_address(0)});
+  ASSERT_TRUE(unanswered.ok()) << unanswered.status();
+  EXPECT_EQ((*unanswered)->Wait(), kUnavailable);
+  EXPECT_THAT(Run({"status"}, "1s").out,
+              AllOf(HasSubstr("\"frames_refused.frame_too_large\":0"),
+                    Not(HasSubstr("\"frames_refused.frame_too_large\":1"))));
+}
+
 // A client with such a list finds one name here and another there.
 TEST_F(RegistryctlTest, StatusSeesAListOfTwoClusters) {
   TemporaryFolder folder("registryctl-test-other-");
