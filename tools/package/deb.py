@@ -43,11 +43,13 @@ def needed_packages(binaries: list[pathlib.Path]) -> list[str]:
             re.findall(r"NEEDED\s+(\S+)", output("objdump", "-p", str(binary)))
         )
     packages: set[str] = set()
-    for name in sorted(names):
-        for line in output("dpkg-query", "-S", f"*/{name}").splitlines():
-            package, _, path = line.partition(": ")
-            if f"/{multiarch()}/{name}" in path or "/ld-linux" in path:
-                packages.add(package.split(":")[0])
+    folder = f"/{multiarch()}"
+    # One search for all: each reads the lists of every installed package.
+    found = output("dpkg-query", "-S", *(f"*/{name}" for name in sorted(names)))
+    for line in found.splitlines():
+        package, _, path = line.partition(": ")
+        if os.path.dirname(path).endswith(folder) or "/ld-linux" in path:
+            packages.add(package.split(":")[0])
     return sorted(packages)
 
 
