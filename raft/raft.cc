@@ -77,12 +77,15 @@ void Raft::On(const Tick& tick) {
 
 void Raft::On(const Receive& receive) {
   if (Peer* peer = FindPeer(receive.from)) peer->gone = false;
-  if (!Counts(receive)) {
+  if (Counts(receive)) {
+    std::visit([&](const auto& message) { Handle(receive.from, message); },
+               receive.message);
+  } else {
     EmitProbe(ProbeId::kTooOldToCount);
-    return;
   }
-  std::visit([&](const auto& message) { Handle(receive.from, message); },
-             receive.message);
+  // An answer that does not count tells the release of its sender all the same:
+  //   the cluster has version 2; n3, which allowed 3, goes back to release 1.0
+  //   n2 is upgraded, and was the last: the version must not rise to 3 over n3
   if (role_ != Role::kLeader || !IsAnswer(receive.message) ||
       TermOf(receive.message) != term_) {
     return;

@@ -71,6 +71,21 @@ TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
                                       {N(3), {Version(0), Version(0)}}}));
 }
 
+// The answer of n3 counts for nothing else, as it cannot follow version 2. But it
+// may come back with the release of that version.
+TEST_F(LeaderTest, WaitsForWhoWentBackBehindTheVersion) {
+  constexpr Versions kSecond = {Version(2), Version(2)};
+  LeadWith(kSecond, kNew);
+  ASSERT_EQ(node.raft().needs(), Version(2));
+  node.Get(3, HeartbeatReply{.term = node.raft().term()}, kOld);
+  Acknowledge(2, kNew);
+  EXPECT_EQ(node.raft().needs(), Version(2));
+  EXPECT_EQ(node.raft().version_held(),
+            (std::vector<VersionHeld>{{N(3), kOld}}));
+  Acknowledge(3, kNew);
+  EXPECT_EQ(node.raft().needs(), kNewestVersion);
+}
+
 // n2 and n3 went back to the older release before the entry reached them. They
 // answer heartbeats and cannot follow: n1 must not lead for ever.
 TEST_F(LeaderTest, StepsDownWhenTheOthersWentBack) {
