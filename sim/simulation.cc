@@ -120,6 +120,7 @@ class World : public NetworkSink {
   int64_t put_off_us_ = 0;            // all that comes after the heal
   Instant last_led_;                  // while something stays faulty
   uint32_t last_leader_ = 0;          // then
+  bool leader_clock_stood_ = false;   // of that leader, at some time
   raft::Index committed_when_due_;    // at kLeaderDue
   std::optional<raft::Index> logged_when_still_;  // at kStill
   std::string last_view_;
@@ -292,6 +293,8 @@ void World::SeeLeader() {
   const std::optional<uint32_t> leader = cluster_.leader();
   if (!leader.has_value()) return;
   last_led_ = scheduler_.now();
+  if (last_leader_ != *leader) leader_clock_stood_ = false;
+  leader_clock_stood_ |= cluster_.LeaderClockStands();
   last_leader_ = *leader;
 }
 
@@ -339,9 +342,11 @@ void World::CheckStill() {
 
 void World::OnLeaderDue() {
   // Where something comes and goes, so may a leader: it must have led lately.
-  const int64_t lately_us = injector_.restless() || SickLeaderHasLeft()
-                                ? 4 * scenario_.config.election_us
-                                : 0;
+  // And one whose clock stands still sends heartbeats only when its clients
+  // ask: it is deposed whenever they happen to pause for an election timeout.
+  const bool may_go =
+      injector_.restless() || SickLeaderHasLeft() || leader_clock_stood_;
+  const int64_t lately_us = may_go ? 4 * scenario_.config.election_us : 0;
   const bool led =
       cluster_.leader().has_value() || scheduler_.now() - last_led_ < lately_us;
   if (!led && PutOff()) return;
