@@ -148,8 +148,10 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
 //   eleven commands were done, the leader died, all eleven go to the next one
 //   it knows the answers, which together exceed the bound of 500 bytes: closed
 //   and so on with every link, until the deadlines pass
+// The answer to a keep-alive proves nothing: it may come a turn before those.
+// One request alone is never too much.
 void Client::NarrowWindow(LaneState* lane) const {
-  if (lane->answered || lane->outstanding.empty() ||
+  if (lane->answered || lane->outstanding.size() < 2 ||
       lane->window == UINT32_MAX) {
     return;
   }
@@ -192,7 +194,10 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     OnRefusal(lane, *failure);
   } else if (!std::holds_alternative<StatusReply>(response.body)) {
     lane->route.OnAnswered();
-    lane->answered = true;
+    // Not what the client asks again and again by itself: see NarrowWindow.
+    lane->answered |=
+        !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&
+        !std::holds_alternative<MembersAttempt>(attempt.asker);
     if (lane->window < options_.in_flight_max) ++lane->window;
   }
   if (failure == nullptr) cluster_heard_ = now_;

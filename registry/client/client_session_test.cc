@@ -72,6 +72,27 @@ TEST(ClientSessionTest, AKeepAliveOpensEachNewConnection) {
   EXPECT_TRUE(std::holds_alternative<KeepAliveRequest>(hand.last().body));
 }
 
+// The answers to the commands may be what breaks each link.
+TEST(ClientSessionTest, AnAnsweredKeepAliveDoesNotProveALinkSound) {
+  Hand hand;
+  hand.OpenSessionNow();
+  for (uint64_t call = 1; call <= 8; ++call) hand.Start(call, Put("k"));
+  const auto reconnect = [&hand] {
+    hand.requests.clear();
+    hand.Cut();
+    const size_t dials = hand.dials.size();
+    while (hand.dials.size() == dials) hand.TickTo(hand.client.NextDeadline());
+    hand.Open();
+  };
+  hand.RunTo(Time(100'000));
+  reconnect();
+  ASSERT_EQ(hand.requests.size(), 9u);
+  ASSERT_TRUE(std::holds_alternative<KeepAliveRequest>(hand.requests[0].body));
+  hand.Answer(hand.requests[0], KeepAliveReply{});
+  reconnect();
+  EXPECT_EQ(hand.requests.size(), 4u);
+}
+
 // What the cluster keeps for retries is of no use any more, though no further
 // command says so.
 TEST(ClientSessionTest, AKeepAliveAcknowledgesWhatWasAnswered) {
