@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <chrono>
 #include <future>
+#include <sstream>
 #include <string>
 
 #include "gmock/gmock.h"
@@ -60,10 +61,22 @@ TEST_F(LineWriterTest, CountsWhatNobodyReads) {
   constexpr size_t kLines = 2 * LineWriter::kLinesMax;
   for (size_t i = 0; i < kLines; ++i) writer.Write(line);
   EXPECT_FALSE(writer.Drain(milliseconds(1)));
-  const std::string text = ReadTo("than read\n");
-  const size_t told = text.rfind('\n', text.size() - 2) + 1;
-  EXPECT_THAT(text.substr(told), HasSubstr(" lines of the log are lost here"));
-  EXPECT_EQ(told / line.size() + std::stoul(text.substr(told)), kLines);
+  // If the writer's thread begins after the queue is full, there are more gaps.
+  size_t written = 0;
+  size_t lost = 0;
+  while (written + lost < kLines) {
+    std::istringstream text(ReadTo("\n"));
+    for (std::string one; std::getline(text, one);) {
+      if (one + "\n" == line) {
+        ++written;
+      } else {
+        ASSERT_THAT(one, HasSubstr(" lines of the log are lost here"));
+        lost += std::stoul(one);
+      }
+    }
+  }
+  EXPECT_EQ(written + lost, kLines);
+  EXPECT_GT(lost, 0u);
   writer.Write("and on\n");
   EXPECT_EQ(ReadTo("and on\n"), "and on\n");
 }
