@@ -83,7 +83,7 @@ void Raft::On(const Receive& receive) {
   } else {
     EmitProbe(ProbeId::kTooOldToCount);
   }
-  // An answer that does not count tells the release of its sender all the same:
+  // The leader notes the release of a member even if it ignores its answer:
   //   the cluster has version 2; n3, which allowed 3, goes back to release 1.0
   //   n2 is upgraded, and was the last: the version must not rise to 3 over n3
   if (role_ != Role::kLeader || !IsAnswer(receive.message) ||

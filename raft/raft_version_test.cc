@@ -71,8 +71,8 @@ TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
                                       {N(3), {Version(0), Version(0)}}}));
 }
 
-// The answer of n3 counts for nothing else, as it cannot follow version 2. But
-// it may come back with the release of that version.
+// The leader ignores the answer of n3, which cannot follow version 2. It must
+// not go on to 3: n3 may come back with the release of version 2.
 TEST_F(LeaderTest, WaitsForWhoWentBackBehindTheVersion) {
   constexpr Versions kSecond = {Version(2), Version(2)};
   LeadWith(kSecond, kNew);

@@ -342,8 +342,8 @@ void World::CheckStill() {
 
 void World::OnLeaderDue() {
   // Where something comes and goes, so may a leader: it must have led lately.
-  // And one whose clock stands still sends heartbeats only when its clients
-  // ask: it is deposed whenever they happen to pause for an election timeout.
+  // A leader whose clock stands still sends heartbeats only when its clients
+  // ask, so a follower deposes it whenever they pause for an election timeout.
   const bool may_go =
       injector_.restless() || SickLeaderHasLeft() || leader_clock_stood_;
   const int64_t lately_us = may_go ? 4 * scenario_.config.election_us : 0;

@@ -148,8 +148,8 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
 //   eleven commands were done, the leader died, all eleven go to the next one
 //   it knows the answers, which together exceed the bound of 500 bytes: closed
 //   and so on with every link, until the deadlines pass
-// The answer to a keep-alive proves nothing: it may come a turn before those.
-// One request alone is never too much.
+// The client narrows even if a keep-alive was answered: the member may do so
+// a turn before it closes the link. With one request out, nothing is to narrow.
 void Client::NarrowWindow(LaneState* lane) const {
   if (lane->answered || lane->outstanding.size() < 2 ||
       lane->window == UINT32_MAX) {
@@ -194,7 +194,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     OnRefusal(lane, *failure);
   } else if (!std::holds_alternative<StatusReply>(response.body)) {
     lane->route.OnAnswered();
-    // Not what the client asks again and again by itself: see NarrowWindow.
+    // The client sends these two by itself on any link: see NarrowWindow.
     lane->answered |=
         !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&
         !std::holds_alternative<MembersAttempt>(attempt.asker);

@@ -87,7 +87,7 @@ struct ClientOptions {
   uint64_t seed = 0;  // disperses clients: first endpoint and jitter
   // Requests outstanding at once on a link (reads and watches may have links of
   // their own); below kReplyWindow. Further calls wait. Fewer after links that
-  // broke before any answer came.
+  // broke before a call was answered.
   uint32_t in_flight_max = 64;
   // Calls that wait; one more is answered `unavailable` at once.
   uint32_t waiting_max = 4096;
@@ -374,7 +374,7 @@ class Client {
     raft::Time last_answer;
     bool answered = false;  // a call was answered over this link
     // How many may be outstanding: in_flight_max, or half of what was so when
-    // the link broke without an answer; one more with every answer.
+    // the link broke before `answered`; one more with every answer.
     uint32_t window = 0;
     uint32_t silences = 0;  // links given up for silence since a call's answer
     raft::Version version = raft::kFirstVersion;  // of the link's member

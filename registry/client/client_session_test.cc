@@ -77,19 +77,12 @@ TEST(ClientSessionTest, AnAnsweredKeepAliveDoesNotProveALinkSound) {
   Hand hand;
   hand.OpenSessionNow();
   for (uint64_t call = 1; call <= 8; ++call) hand.Start(call, Put("k"));
-  const auto reconnect = [&hand] {
-    hand.requests.clear();
-    hand.Cut();
-    const size_t dials = hand.dials.size();
-    while (hand.dials.size() == dials) hand.TickTo(hand.client.NextDeadline());
-    hand.Open();
-  };
   hand.RunTo(Time(100'000));
-  reconnect();
+  hand.Reconnect();
   ASSERT_EQ(hand.requests.size(), 9u);
   ASSERT_TRUE(std::holds_alternative<KeepAliveRequest>(hand.requests[0].body));
   hand.Answer(hand.requests[0], KeepAliveReply{});
-  reconnect();
+  hand.Reconnect();
   EXPECT_EQ(hand.requests.size(), 4u);
 }
 

@@ -490,18 +490,11 @@ TEST(ClientTest, AfterABrokenLinkFewerAreSentAtOnce) {
   hand.OpenSessionNow();
   for (uint64_t call = 1; call <= 9; ++call) hand.Start(call, Put("k"));
   ASSERT_EQ(hand.requests.size(), 9u);
-  const auto reconnect = [&hand] {
-    hand.requests.clear();
-    hand.Cut();
-    const size_t dials = hand.dials.size();
-    while (hand.dials.size() == dials) hand.TickTo(hand.client.NextDeadline());
-    hand.Open();
-  };
   // The session was opened on the first link: it works.
-  reconnect();
+  hand.Reconnect();
   EXPECT_EQ(hand.requests.size(), 9u);
   for (const size_t expected : {4u, 2u, 1u, 1u}) {
-    reconnect();
+    hand.Reconnect();
     EXPECT_EQ(hand.requests.size(), expected);
   }
   // Each answer makes room for its successor and for one more.
@@ -510,7 +503,7 @@ TEST(ClientTest, AfterABrokenLinkFewerAreSentAtOnce) {
   hand.Answer(hand.requests[1], CommandReply{});
   EXPECT_EQ(hand.requests.size(), 5u);
   // A link that has answered breaks for another reason.
-  reconnect();
+  hand.Reconnect();
   EXPECT_EQ(hand.requests.size(), 3u);
 }
 

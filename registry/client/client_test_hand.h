@@ -67,6 +67,14 @@ class Hand {
   }
   void Open() { Step(LinkOpened{link}); }
   void Cut() { Step(LinkClosed{link}); }
+  // Breaks the link and opens the next; `requests` has what is sent on that.
+  void Reconnect() {
+    requests.clear();
+    Cut();
+    const size_t before = dials.size();
+    while (dials.size() == before) TickTo(client.NextDeadline());
+    Open();
+  }
 
   // The last request sent, its command decoded.
   const ClientRequest& last() const { return requests.back(); }
