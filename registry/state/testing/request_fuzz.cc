@@ -1,0 +1,104 @@
+// The payloads of frames between clients and nodes, each behind one byte with
+// its length. Every decoder sees every payload. A decoder either refuses a
+// payload or returns a value that survives encoding again, and the state
+// machine executes every request that the checks accept.
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "raft/base/check.h"
+#include "raft/base/version.h"
+#include "registry/state/state_machine.h"
+#include "registry/wire/command_codec.h"
+#include "registry/wire/protocol_codec.h"
+
+namespace raregistry::registry {
+namespace {
+
+void FuzzResponse(std::string_view payload) {
+  ClientResponse response;
+  if (!DecodeClientResponse(payload, &response)) return;
+  ClientResponse again;
+  CHECK(DecodeClientResponse(EncodeClientResponse(response), &again));
+  CHECK(again == response);
+}
+
+void FuzzStateMarks(std::string_view payload) {
+  std::vector<StateMark> marks;
+  if (!DecodeStateMarks(payload, &marks)) return;
+  std::string encoded;
+  EncodeStateMarks(marks, &encoded);
+  std::vector<StateMark> again;
+  CHECK(DecodeStateMarks(encoded, &again));
+  CHECK(again == marks);
+}
+
+void FuzzRequest(std::string_view payload, const StateMachine& state) {
+  ClientRequest request;
+  if (!DecodeClientRequest(payload, &request)) return;
+  ClientRequest again;
+  CHECK(DecodeClientRequest(EncodeClientRequest(request), &again));
+  CHECK(again == request);
+  const auto* read = std::get_if<ReadRequest>(&request.body);
+  std::string detail;
+  if (read != nullptr && ValidateRead(read->operation, &detail) == Error::kOk) {
+    state.ReadAs(Revision(), read->operation);
+  }
+}
+
+void FuzzCommand(std::string_view payload, StateMachine* state) {
+  const std::optional<Command> command = DecodeCommand(payload);
+  if (!command.has_value()) return;
+  CHECK(DecodeCommand(EncodeCommand(*command)) == command);
+  Command checked;
+  std::string detail;
+  if (ParseClientCommand(payload, &checked, &detail) != Error::kOk) return;
+  state->Apply(state->applied() + 1, payload);
+}
+
+// The newest cluster version with session 2 and the registry "r", so that a
+// short input reaches more than the first check.
+StateMachine PreparedState() {
+  StateMachine state;
+  state.Apply(raft::Entry{
+      .index = raft::Index(1),
+      .kind = raft::EntryKind::kVersion,
+      .payload = raft::Bytes(raft::EncodeVersion(raft::kNewestVersion))});
+  const CommandReply opened = state.Apply(
+      raft::Index(2),
+      Command{.operation = OpenSession{.nonce = "sixteen bytes: n"}});
+  const CommandReply created = state.Apply(
+      raft::Index(3), Command{.session = opened.session,
+                              .sequence = Sequence(1),
+                              .operation = CreateRegistry{.registry = "r"}});
+  CHECK(created.error == Error::kOk);
+  return state;
+}
+
+void FuzzPayloads(std::string_view bytes) {
+  StateMachine state = PreparedState();
+  while (!bytes.empty()) {
+    const size_t size = static_cast<uint8_t>(bytes.front());
+    const std::string_view payload = bytes.substr(1, size);
+    bytes.remove_prefix(1 + payload.size());
+    FuzzResponse(payload);
+    FuzzStateMarks(payload);
+    FuzzRequest(payload, state);
+    FuzzCommand(payload, &state);
+  }
+  state.FreeEnded(UINT64_MAX);
+  CHECK(state.digest() == state.RecomputeDigest());
+}
+
+}  // namespace
+}  // namespace raregistry::registry
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  raregistry::registry::FuzzPayloads(
+      {reinterpret_cast<const char*>(data), size});
+  return 0;
+}
