@@ -79,8 +79,7 @@ void StateMachine::NameHosts(ReadReply* reply) const {
     if (one.pid.session != SessionId()) owners.push_back(one.pid.session);
   }
   std::ranges::sort(owners);
-  const auto repeats = std::ranges::unique(owners);
-  owners.erase(repeats.begin(), repeats.end());
+  owners.erase(std::unique(owners.begin(), owners.end()), owners.end());
   size_t bytes = 0;
   for (const SessionId owner : owners) {
     const std::string& address = sessions_.at(owner).host();
@@ -146,7 +145,8 @@ ReadReply StateMachine::Answer(const Keys& operation) const {
   const std::string* after = operation.after ? &*operation.after : nullptr;
   KeysPage page(limit);
   if (!operation.process) {
-    const std::string_view from = after == nullptr ? "" : *after;
+    const std::string_view from =
+        after == nullptr ? std::string_view() : std::string_view(*after);
     const Revision revision(after == nullptr ? 0 : UINT64_MAX);
     if (registry->kind() == RegistryKind::kUnique) {
       registry->ForEachFrom(from, revision, [&](const Record& record) {

@@ -295,6 +295,23 @@ TEST_F(RegistrationTest, EndProcessTakesItsOwnEverywhere) {
 
 // --------------------------------------------------------------------- reads
 
+// A key of this length does not fit inside a std::string, so a view of a
+// temporary copy would point to freed memory.
+TEST_F(RegistrationTest, APageOfKeysBeginsAfterALongKey) {
+  std::vector<std::string> keys;
+  for (const char letter : {'a', 'm', 'z'}) {
+    keys.emplace_back(40, letter);
+    Do(a_, Register{.registry = "u", .key = keys.back()});
+    Do(a_, Register{.registry = "d", .key = keys.back()});
+  }
+  for (const char* registry : {"u", "d"}) {
+    for (auto after = keys.begin(); after != keys.end(); ++after) {
+      EXPECT_EQ(machine_.Read(Keys{.registry = registry, .after = *after}).keys,
+                std::vector<std::string>(after + 1, keys.end()));
+    }
+  }
+}
+
 TEST_F(RegistrationTest, CountKeysAndList) {
   for (const char* key : {"b", "a", "\xff", "b"}) {
     Do(a_, Register{.registry = "d", .key = key, .value = "v"});
