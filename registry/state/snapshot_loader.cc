@@ -141,7 +141,8 @@ absl::Status SnapshotLoader::On(wire::SnapshotAccount* in) {
     state_.accounts_.Allow(id, std::move(account.grants));
     return absl::OkStatus();
   }
-  if (state_.accounts_.FindNamed(account.name).has_value()) {
+  if (state_.accounts_.Has(id) ||
+      state_.accounts_.FindNamed(account.name).has_value()) {
     return Wrong("an account twice");
   }
   state_.accounts_.Add(id, std::move(account));
