@@ -5,16 +5,14 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-import ssl
 import urllib.parse
 from typing import Optional
 
+from raregistry import _tls
 from raregistry._answers import Denied, Unavailable
 
 _PADDING = " \t\r\n\"'"  # `docker run --env-file` keeps quotation marks
 _PORT = 7280
-_TLS_FILES = ("ca.crt", "tls.crt", "tls.key", "crl.pem")
-_PARTIAL_CHAIN = 0x80000  # X509_V_FLAG_PARTIAL_CHAIN, which Python names from 3.10 on
 
 
 def environment(name: str) -> str:
@@ -61,22 +59,27 @@ class Credentials:
     def __init__(self, tls: str, secret: Optional[str]) -> None:
         self._folder = pathlib.Path(tls) if tls else None
         self._secret = secret
-        self._context: Optional[ssl.SSLContext] = None
+        self._trust: Optional[_tls.Trust] = None
         self._versions: list[Optional[tuple[int, int, int]]] = []
         if self._folder is not None:
-            self.context()  # an unusable folder is reported immediately
+            self.trust()  # an unusable folder is reported immediately
 
-    def context(self) -> ssl.SSLContext:
+    def trust(self) -> _tls.Trust:
         folder = self._folder
-        versions = [_version(folder / name) for name in _TLS_FILES] if folder else []
-        if self._context is None or versions != self._versions:
+        versions = [_version(folder / name) for name in _tls.FILES] if folder else []
+        if self._trust is None or versions != self._versions:
             try:
-                self._context, self._versions = _load(folder), versions
+                trust = _tls.load(folder)
+                # A certificate may be missing only because a tool is rewriting it.
+                old = self._trust
+                if old is None or trust.has_certificate or not old.has_certificate:
+                    self._trust, self._versions = trust, versions
             except OSError:
                 # Half of a new key pair must not cost a lease.
-                if self._context is None:
+                if self._trust is None:
                     raise
-        return self._context
+        assert self._trust is not None
+        return self._trust
 
     def secret(self, endpoint: Endpoint, local: bool) -> str:
         """A secret travels only over TLS, or within this machine."""
@@ -98,22 +101,6 @@ def _version(path: pathlib.Path) -> Optional[tuple[int, int, int]]:
     except OSError:
         return None
     return status.st_ino, status.st_size, status.st_ctime_ns
-
-
-def _load(folder: Optional[pathlib.Path]) -> ssl.SSLContext:
-    """Accepts what the C++ library accepts. No folder means the system's CAs."""
-    if folder is None:
-        return ssl.create_default_context()
-    context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
-    # Python 3.13 turns on strict checks, which refuse a CA without `keyUsage`.
-    flags = int(context.verify_flags) & ~int(ssl.VERIFY_X509_STRICT) | _PARTIAL_CHAIN
-    if (folder / "tls.crt").exists():
-        context.load_cert_chain(folder / "tls.crt", folder / "tls.key")
-    if (folder / "crl.pem").exists():
-        context.load_verify_locations(folder / "crl.pem")
-        flags |= ssl.VERIFY_CRL_CHECK_LEAF
-    context.verify_flags = ssl.VerifyFlags(flags)
-    return context
 
 
 def _secret_of_environment() -> str:

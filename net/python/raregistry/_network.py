@@ -236,13 +236,14 @@ class Network:
         connection.local = link.getpeername()[0] == link.getsockname()[0]
         if not endpoint.encrypted:
             return link
-        context = self._credentials.context()
+        trust = self._credentials.trust()
         self._unregister(connection)
         with SOCKETS_LOCK:
-            connection.socket = secure = context.wrap_socket(
+            connection.socket = secure = trust.context.wrap_socket(
                 link, server_hostname=endpoint.host, do_handshake_on_connect=False
             )
         yield from _retry(secure.do_handshake, _READ)
+        trust.check(secure)
         return secure
 
     def _connect_to(

@@ -1,0 +1,151 @@
+"""The Python client and registryctl accept and refuse the same TLS folders."""
+
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import raregistry
+from authority import Authority
+from http_test_cluster import PATIENCE, Cluster
+
+WORKS, UNUSABLE, REVOKED = "works", "the folder is unusable", "revoked"
+
+
+class TlsFoldersTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.root = cls.authority("root")
+        cls.middle = cls.authority("middle", cls.root)
+        cls.other = cls.authority("other")
+        cls.node, cls.program = cls.middle.issue("node"), cls.middle.issue("program")
+        with open(cls.node / "tls.crt", "a", encoding="ascii") as chain:
+            chain.write(cls.middle.pem)
+        keys = f"client_tls = {cls.node}\n"
+        cls.cluster = Cluster("tools/registryd", "tools/registryctl", keys)
+        cls.addClassCleanup(cls.cluster.close)
+        cls.cluster.ctl("create", "s", "--kind=unique")
+        cls.endpoint = f"https://127.0.0.1:{cls.cluster.http['1']}"
+
+    @classmethod
+    def authority(cls, name, parent=None):
+        return Authority(cls.folder, name, parent)
+
+    @staticmethod
+    def crl(authority, *revoked, options=()):
+        """A list with only these certificates."""
+        pathlib.Path(f"{authority.path}.db").write_text("")
+        return authority.crl(*revoked, options=options)
+
+    def folder_with(self, files):
+        folder = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+        for name, text in ({"ca.crt": self.root.pem} | files).items():
+            if text is not None:
+                (folder / name).write_text(text, encoding="utf-8")
+        return folder
+
+    def of_registryctl(self, folder, timeout):
+        words = ["tools/registryctl", f"--endpoints={self.cluster.endpoints}"]
+        words += [f"--tls={folder}", f"--timeout={timeout}s", "registries"]
+        run = subprocess.run(words, capture_output=True, text=True)
+        if run.returncode == 3 and REVOKED in run.stderr:
+            return REVOKED
+        return {0: WORKS, 2: UNUSABLE}.get(run.returncode, run.stderr)
+
+    def of_python(self, folder, timeout):
+        try:
+            client = raregistry.Client(self.endpoint, tls=str(folder), timeout=timeout)
+        except OSError:
+            return UNUSABLE
+        with client:
+            return self.outcome(client)
+
+    @staticmethod
+    def outcome(client):
+        try:
+            client.unique("s").count()
+        except raregistry.Unavailable as error:
+            return REVOKED if REVOKED in str(error) else str(error)
+        return WORKS
+
+    def expect(self, expected, cases):
+        # Both clients repeat a refused handshake until their timeout.
+        timeout = 1 if expected == REVOKED else PATIENCE
+        for name, files in cases.items():
+            for client in (self.of_registryctl, self.of_python):
+                with self.subTest(name, client=client.__name__):
+                    self.assertEqual(client(self.folder_with(files), timeout), expected)
+
+    @staticmethod
+    def dates(year):
+        last, following = f"{year}0101000000Z", f"{year}0201000000Z"
+        return "-crl_lastupdate", last, "-crl_nextupdate", following
+
+    def own_files(self):
+        return {n: (self.program / n).read_text() for n in ("tls.crt", "tls.key")}
+
+    def test_folders_that_work(self):
+        middle, unrelated = self.middle, self.program / "tls.crt"
+        lists = {
+            "a current list": self.crl(middle, unrelated),
+            "an expired list": self.crl(middle, options=self.dates(2020)),
+            "a list from the future": self.crl(middle, options=self.dates(2090)),
+            "no list of the issuing CA": self.crl(self.root),
+            "the serial at another CA": self.crl(self.other, self.node / "tls.crt"),
+        }
+        cases = {name: {"crl.pem": text} for name, text in lists.items()}
+        cases["an intermediate CA alone"] = {"ca.crt": middle.pem}
+        cases["the same with a list"] = {"ca.crt": middle.pem, "crl.pem": middle.crl()}
+        cases["a certificate"] = self.own_files()
+        cases["no certificate yet"] = {"tls.crt": "", "tls.key": ""}
+        complete = self.own_files() | cases["the same with a list"]
+        cases["files from Windows"] = {
+            name: "\ufeff" + pem.replace("\n", "\r\n") for name, pem in complete.items()
+        }
+        cases["comments"] = {name: f"é\n{text}é\n" for name, text in complete.items()}
+        self.expect(WORKS, cases)
+
+    def test_revoked_certificates(self):
+        middle, node = self.middle, self.node / "tls.crt"
+        expired = self.crl(middle, node, options=self.dates(2020))
+        of_root = self.crl(self.root, f"{middle.path}.crt")
+        both = self.root.pem + middle.pem
+        cases = {
+            "in a second list": {"crl.pem": self.other.crl() + self.crl(middle, node)},
+            "in an expired list": {"ca.crt": middle.pem, "crl.pem": expired},
+            "the CA that the node sends": {"crl.pem": of_root},
+            "a CA in ca.crt": {"ca.crt": both, "crl.pem": of_root},
+        }
+        self.expect(REVOKED, cases)
+
+    def test_empty_and_truncated_files(self):
+        own = self.own_files()
+        cases = {"no ca.crt": {"ca.crt": None}, "no key": own | {"tls.key": None}}
+        cases["no certificate for the key"] = own | {"tls.crt": None}
+        pairs = {
+            "ca.crt": (self.root.pem, self.other.pem),
+            "crl.pem": (self.root.crl(), self.other.crl()),
+            "tls.crt": (own["tls.crt"], self.middle.pem),
+            "tls.key": ("", own["tls.key"]),
+        }
+        for name, (first, second) in pairs.items():
+            cases[f"an empty {name}"] = own | {name: ""}
+            for size in (3, 20, 100, -10):
+                cases[f"{name} cut at {size}"] = own | {name: first + second[:size]}
+        key = self.program / "tls.key"
+        locked = ("pkey", "-in", key, "-aes128", "-passout", "pass:word")
+        cases["a key with a password"] = own | {"tls.key": Authority.openssl(*locked)}
+        self.expect(UNUSABLE, cases)
+
+    def test_a_damaged_list_leaves_the_previous_one_in_use(self):
+        revoking = self.crl(self.middle, self.node / "tls.crt")
+        first = self.other.crl()
+        folder = self.folder_with({"crl.pem": first + revoking})
+        with raregistry.Client(self.endpoint, tls=str(folder), timeout=1) as client:
+            (folder / "crl.pem").write_text(first + revoking[:8])
+            self.assertEqual(self.outcome(client), REVOKED)
+
+
+if __name__ == "__main__":
+    unittest.main()
