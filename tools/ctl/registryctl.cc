@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tools/common/output.h"
+#include "tools/common/secret_text.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -363,7 +364,7 @@ int PrintHelp() {
 
 int Fail(std::string_view problem) {
   std::fprintf(stderr, "registryctl: %s\n       registryctl --help\n",
-               ShownLines(problem).c_str());
+               HideSecrets(ShownLines(problem)).c_str());
   return kWrongUsage;
 }
 

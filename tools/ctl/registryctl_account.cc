@@ -12,6 +12,7 @@
 #include "net/tls/secrets.h"
 #include "registry/text/entries.h"
 #include "registry/text/results.h"
+#include "tools/common/secret_text.h"
 #include "tools/ctl/registryctl_command.h"
 #include "tools/ctl/target_file.h"
 
@@ -218,7 +219,9 @@ int Change(const Invocation& ctl, const Wanted& wanted) {
   if (reply.error != Error::kOk) {
     const int code = ctl.Report(reply);
     const std::string advice = Advice(ctl, reply);
-    if (!advice.empty()) std::fprintf(stderr, "  %s\n", advice.c_str());
+    if (!advice.empty()) {
+      std::fprintf(stderr, "  %s\n", HideSecrets(advice).c_str());
+    }
     return code;
   }
   if (file.has_value()) {

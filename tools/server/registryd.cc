@@ -39,6 +39,7 @@
 #include "spdlog/spdlog.h"
 #include "tools/common/args.h"
 #include "tools/common/output.h"
+#include "tools/common/secret_text.h"
 #include "tools/server/config_file.h"
 #include "tools/server/data_folder.h"
 #include "tools/server/first_steps.h"
@@ -85,8 +86,8 @@ struct CommandLine {
 net::Server* running_server = nullptr;
 
 int Fail(ExitCode code, std::string_view text) {
-  std::fprintf(stderr, "registryd: %.*s\n", static_cast<int>(text.size()),
-               text.data());
+  std::fprintf(stderr, "registryd: %s\n",
+               HideSecrets(std::string(text)).c_str());
   return code;
 }
 
@@ -144,6 +145,21 @@ void PrintHelp() {
       flags.Help().c_str());
 }
 
+// Such a value would reach other nodes, a name server or the file system. The
+// token is any text, and only its hash is used.
+absl::Status RefuseSecrets(const RegistrydConfig& config) {
+  const std::vector<std::string> lines =
+      absl::StrSplit(EffectiveConfig(config), '\n');
+  for (const std::string& line : lines) {
+    const std::string key = line.substr(0, line.find(' '));
+    if (key != "cluster_token" && ContainsSecret(line)) {
+      return absl::InvalidArgumentError(key +
+                                        " contains the secret of an account");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<CommandLine> ParseCommandLine(
     const std::vector<std::string>& args) {
   // First for the file alone: what it says gives way to the flags.
@@ -171,6 +187,8 @@ absl::StatusOr<CommandLine> ParseCommandLine(
   Declare(&line, &flags);
   const absl::Status parsed = flags.Parse(args).status();
   if (!parsed.ok()) return parsed;
+  absl::Status harmless = RefuseSecrets(line.config);
+  if (!harmless.ok()) return harmless;
   KeepWhatWasFormatted(from_file, &line.config);
   const std::string command = words->empty() ? "" : words->front();
   line.format = command == "format";

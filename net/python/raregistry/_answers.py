@@ -4,11 +4,17 @@ from __future__ import annotations
 
 import base64
 import dataclasses
+import re
 from typing import Any, Optional, Union
 
 Value = Union[int, str]
 """Strings are sent as UTF-8. Other bytes are represented by `surrogateescape`."""
 Json = dict[str, Any]
+
+
+def hide_secrets(text: str) -> str:
+    """For messages that quote an argument, which may be a misplaced secret."""
+    return re.sub("rr_[0-9a-f]{24,}", "rr_...", text)
 
 
 class Error(Exception):
@@ -22,7 +28,7 @@ class Error(Exception):
         holder: Optional[Registration] = None,
         detail: str = "",
     ) -> None:
-        super().__init__(text)
+        super().__init__(hide_secrets(text))
         self.name = name
         self.holder = holder
         self.detail = detail

@@ -9,7 +9,7 @@ import urllib.parse
 from typing import Optional
 
 from raregistry import _tls
-from raregistry._answers import Denied, Unavailable
+from raregistry._answers import Denied, Unavailable, hide_secrets
 
 _PADDING = " \t\r\n\"'"  # `docker run --env-file` keeps quotation marks
 _PORT = 7280
@@ -17,6 +17,11 @@ _PORT = 7280
 
 def environment(name: str) -> str:
     return os.environ.get(name, "").strip(_PADDING)
+
+
+def _refuse_secret(text: str, place: str) -> None:
+    if hide_secrets(text) != text:
+        raise ValueError(f"{place} contains the secret of an account: use `secret`")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,6 +46,8 @@ def parse_endpoints(text: str, encrypted: bool) -> list[Endpoint]:
 
 
 def _parse_endpoint(word: str, encrypted: bool) -> Endpoint:
+    # The part before an @ is ignored, and no message quotes it.
+    _refuse_secret(word.rpartition("@")[2], "an endpoint")
     parts = urllib.parse.urlsplit(word if "//" in word else f"//{word}")
     if parts.scheme not in ("", "http", "https") or not parts.hostname:
         word = word.rpartition("@")[2]  # what precedes it may be a secret
@@ -57,6 +64,7 @@ class Credentials:
     """Follows the files, which may be replaced while the program runs."""
 
     def __init__(self, tls: str, secret: Optional[str]) -> None:
+        _refuse_secret(str(tls), "the name of the TLS folder")
         self._folder = pathlib.Path(tls) if tls else None
         self._secret = secret
         self._trust: Optional[_tls.Trust] = None
@@ -111,7 +119,8 @@ def _secret_of_environment() -> str:
     try:
         lines = pathlib.Path(file).read_text(encoding="utf-8").splitlines()
     except (OSError, UnicodeDecodeError) as error:
-        raise Unavailable(f"RAREGISTRY_SECRET_FILE: {error}") from error
+        # A traceback would print the cause, with the name that may be a secret.
+        raise Unavailable(f"RAREGISTRY_SECRET_FILE: {error}") from None
     if not lines or not lines[0].strip(_PADDING):
         raise Unavailable(f"RAREGISTRY_SECRET_FILE: {file} contains no secret")
     return lines[0].strip(_PADDING)
