@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "net/client.h"
+#include "net/tls/program_tls.h"
 #include "net/tls/tls_gate.h"
 #include "raft/base/check.h"
 
@@ -33,12 +34,22 @@ void SimplifyError(registry::MessageDone* done) {
 
 }  // namespace
 
-// The cluster tells a server's address, but no name that its certificate must
-// have. A server without certificates speaks only plaintext.
-std::shared_ptr<Gate> GateToPrograms(const std::string& folder) {
-  if (folder.empty()) return nullptr;
-  return TlsGate::OpenLater(
-      {.folder = folder, .dials_plaintext = true, .any_name = true});
+std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder) {
+  return GateForCalls(folder, {}, CallRole::kRelay);
+}
+
+void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {
+  if (gate == nullptr || done->error != registry::Error::kUnavailable ||
+      !done->text.starts_with(registry::kServerUnreachable)) {
+    return;
+  }
+  const std::string address =
+      done->text.substr(registry::kServerUnreachable.size());
+  const std::string failure = gate->trouble();
+  if (failure.starts_with(address + ":") ||
+      failure.starts_with(address + " ")) {
+    done->text += " (last TLS failure: " + failure + ")";
+  }
 }
 
 Caller::Caller(EventLoop* loop, registry::ClientOptions options,

@@ -18,8 +18,15 @@
 
 namespace raregistry::net {
 
-// For Gates::programs, with the certificates in `folder`; null if it is empty.
-std::shared_ptr<Gate> GateToPrograms(const std::string& folder);
+class TlsGate;
+
+// Gates::programs of a node, which relays the calls of HTTP clients with the
+// certificates in `folder`; null if that is empty.
+std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder);
+
+// If `done` says that its server was not reached, adds the last failure of
+// `gate` at that address. `gate` may be null.
+void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done);
 
 // Used on the loop's thread; created and destroyed outside of turns.
 class Caller {

@@ -30,7 +30,7 @@ HttpClients::HttpClients(EventLoop* loop, registry::ClientOptions options,
       secrets_(secrets),
       gate_(std::move(gate)),
       folder_(folder),
-      to_programs_(GateToPrograms(folder)) {}
+      to_programs_(GateForRelayedCalls(folder)) {}
 
 void HttpClients::Start(const std::string& secret, bool in_session,
                         registry::CallBody body, AsyncClient::Done done,
@@ -76,7 +76,7 @@ void HttpClients::SetTls(std::shared_ptr<Gate> gate,
                          const std::string& folder) {
   gate_ = std::move(gate);
   if (std::exchange(folder_, folder) != folder) {
-    to_programs_ = GateToPrograms(folder);
+    to_programs_ = GateForRelayedCalls(folder);
   }
   for (auto& [secret, entry] : entries_) {
     entry.client->SetGate(gate_);

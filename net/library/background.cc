@@ -5,9 +5,11 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "net/caller.h"
 #include "net/library/guarded.h"
 #include "net/runtime/address.h"
 #include "net/runtime/program_life.h"
+#include "net/tls/program_tls.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -85,40 +87,33 @@ namespace {
 // Messages that wait for the end of a turn. More could fill the mailbox of a
 // server that would have kept up with them.
 constexpr size_t kBatchMax = 64;
+constexpr size_t kAdmissionsMax = 16'384;
+constexpr char kRelayedCallRefused[] =
+    "it requires mutual TLS, and accepts no calls that are relayed from HTTP "
+    "or made with library 1.2 (Options::relayed_calls, "
+    "RAREGISTRY_RELAYED_CALLS)";
 
 std::shared_ptr<net::TlsGate> ToCluster(const std::string& folder) {
   if (folder.empty()) return nullptr;
   return net::TlsGate::OpenLater({.folder = folder});
 }
 
-// Programs call each other by TLS where both have certificates. Whoever dials
-// knows an address that the cluster gave, and no name that a certificate could
-// have. Programs of earlier releases know plaintext alone.
-net::TcpOptions TransportOptions(const std::string& folder,
-                                 std::shared_ptr<net::TlsGate> to_cluster,
-                                 std::function<std::string()> secret) {
-  if (folder.empty()) return {.secret = std::move(secret)};
-  const std::shared_ptr<net::TlsGate> programs =
-      net::TlsGate::OpenLater({.folder = folder,
-                               .plaintext_from = net::PlaintextFrom::kEverybody,
-                               .dials_plaintext = true,
-                               .any_name = true});
-  return {.gates = {.clients = programs,
-                    .dialled = std::move(to_cluster),
-                    .programs = programs},
-          .secret = std::move(secret)};
-}
-
 }  // namespace
 
 Background::Background(const registry::ClientOptions& options,
-                       std::string listen, const std::string& tls,
+                       std::string listen, const Tls& tls,
                        std::function<std::string()> secret, Report report)
     : listen_(std::move(listen)),
       report_(std::move(report)),
       door_(std::make_shared<Door>(&loop_, this)),
-      to_cluster_(ToCluster(tls)),
-      transport_(&loop_, TransportOptions(tls, to_cluster_, std::move(secret))),
+      to_cluster_(ToCluster(tls.cluster_folder)),
+      policy_(tls.policy),
+      programs_(
+          net::GateForCalls(tls.calls_folder, policy_, net::CallRole::kDirect)),
+      transport_(&loop_, {.gates = {.clients = programs_,
+                                    .dialled = to_cluster_,
+                                    .programs = programs_},
+                          .secret = std::move(secret)}),
       link_({options, {}}, &transport_, net::Now(),
             [this](registry::ProgramEffect effect) {
               OnEffect(std::move(effect));
@@ -287,19 +282,38 @@ void Background::Call(registry::StartMessage start, Told told) {
 }
 
 void Background::On(registry::MessageDone done) {
+  net::AddTlsFailure(programs_.get(), &done);
   const auto found = messages_.find(done.message);
   done_.emplace_back(std::move(found->second), std::move(done));
   messages_.erase(found);
   if (done_.size() == kBatchMax) HandOver();
 }
 
+Background::Admission Background::AdmissionOf(
+    registry::ConnectionId connection) {
+  if (programs_ == nullptr) return {net::AdmitsCall(policy_, {}), nullptr};
+  if (admissions_.size() >= kAdmissionsMax) admissions_.clear();
+  const auto [entry, is_new] = admissions_.try_emplace(connection);
+  if (is_new) {
+    const net::OtherSide caller = transport_.WhoIs(connection);
+    entry->second = {
+        net::AdmitsCall(policy_, {.encrypted = caller.encrypted,
+                                  .identified = caller.certified}),
+        std::make_shared<const CallerNames>(transport_.NamesOf(connection))};
+  }
+  return entry->second;
+}
+
 void Background::On(registry::RunMessage message) {
+  Admission caller = AdmissionOf(message.ticket.connection);
   const std::shared_ptr<HostedServer>& server = servers_.at(message.held);
-  if (!server->Put({message.ticket, std::move(message.text)})) {
-    return link_.Do(
-        registry::MessageRun{.held = message.held,
-                             .ticket = message.ticket,
-                             .outcome = registry::CallOutcome::kFull});
+  if (!caller.admitted || !server->Put({message.ticket, std::move(message.text),
+                                        std::move(caller.names)})) {
+    return link_.Do(registry::MessageRun{
+        .held = message.held,
+        .ticket = message.ticket,
+        .outcome = registry::CallOutcome::kFull,
+        .text = caller.admitted ? "" : kRelayedCallRefused});
   }
   with_mail_.push_back(message.held);
   if (with_mail_.size() == kBatchMax) HandOver();

@@ -26,6 +26,7 @@
 #include "net/library/worker.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/tls/call_policy.h"
 #include "net/tls/tls_gate.h"
 #include "registry/program/program_link.h"
 
@@ -34,6 +35,8 @@ inline namespace v1 {
 namespace internal {
 
 class Background;
+
+using CallerNames = std::vector<std::string>;
 
 // The way to the background thread, from any other, until that has ended.
 class Door {
@@ -98,12 +101,17 @@ class Background {
   using Answered = std::function<void(const registry::CallResult&)>;
   using Told = Door::Told;
   using Report = std::function<void(const Answer&)>;
+  struct Tls {
+    // The folders of certificates; empty: plaintext.
+    std::string cluster_folder;
+    std::string calls_folder;
+    net::CallPolicy policy;
+  };
 
   // `listen`: where messages for servers are taken; empty: wherever the cluster
-  // sees this program. `tls`: the folder of certificates; empty: plaintext.
-  // `secret`: of the account, for each connection.
+  // sees this program. `secret`: of the account, for each connection.
   Background(const registry::ClientOptions& options, std::string listen,
-             const std::string& tls, std::function<std::string()> secret,
+             const Tls& tls, std::function<std::string()> secret,
              Report report);
 
   // Until the program has ended.
@@ -132,6 +140,10 @@ class Background {
     registry::SessionId id;
     std::shared_ptr<SessionClock> clock;
   };
+  struct Admission {
+    bool admitted = false;
+    std::shared_ptr<const CallerNames> names;  // may be null
+  };
   struct Watching {
     std::shared_ptr<ViewState> state;
     std::shared_ptr<Watcher> watcher;  // or nullptr
@@ -158,6 +170,7 @@ class Background {
                      const registry::Registration& holder);
   void TellWatcher(registry::ViewId view, const Watching& watching,
                    const registry::ViewNews& news);
+  Admission AdmissionOf(registry::ConnectionId connection);
   void HandOver();
   void EndServer(registry::HeldId held);
   // The address that others can use, if the system gives one.
@@ -170,6 +183,8 @@ class Background {
   net::EventLoop loop_;
   const std::shared_ptr<Door> door_;
   const std::shared_ptr<net::TlsGate> to_cluster_;  // null: plaintext
+  const net::CallPolicy policy_;
+  const std::shared_ptr<net::TlsGate> programs_;  // null: plaintext
   net::TcpTransport transport_;
   registry::ProgramLink link_;
   net::TurnAdapter<registry::ProgramLink> turns_;
@@ -178,6 +193,8 @@ class Background {
   std::array<Session, 2> sessions_;  // of names to be found, and of locks
   absl::btree_map<registry::HeldId, std::shared_ptr<HeldState>> held_;
   absl::btree_map<registry::HeldId, std::shared_ptr<HostedServer>> servers_;
+  // A cache, because reading a certificate costs more than a call.
+  absl::btree_map<registry::ConnectionId, Admission> admissions_;
   uint64_t last_question_ = 0;
   absl::btree_map<registry::QuestionId, Answered> questions_;
   uint64_t last_message_ = 0;

@@ -35,10 +35,12 @@ struct Held {
 struct Replier {
   std::string text;
   bool failed = false;
+  const CallerNames* caller_names = nullptr;
 };
 
 struct LaterReply {
   std::unique_ptr<PendingReply> pending;
+  std::shared_ptr<const CallerNames> caller_names;
 };
 
 struct View {
@@ -156,6 +158,12 @@ void SetTls(Settings* settings, std::string_view folder) noexcept {
 }
 void SetSecret(Settings* settings, std::string_view secret) noexcept {
   settings->secret = secret;
+}
+void RequireMutualTls(Settings* settings) noexcept {
+  settings->calls.mutual_tls = true;
+}
+void AcceptRelayedCalls(Settings* settings) noexcept {
+  settings->calls.accepts_relayed = true;
 }
 void SetReport(Settings* settings, void (*report)(void*, const Answer*),
                std::shared_ptr<void> context) noexcept {
@@ -300,10 +308,12 @@ Held* Start(Registry* registry, std::string_view key, bool waits,
       NameOf(registry, key), waits,
       {.copy = [server] { return server.copy(server.original.get()); },
        .run =
-           [run = server.run](void* copy, std::string_view text, uint64_t token,
-                              std::string* reply) {
+           [run = server.run](void* copy,
+                              const registry::Mailbox::Item& message,
+                              uint64_t token, std::string* reply) {
              Replier replier;
-             run(copy, text, token, &replier);
+             replier.caller_names = message.caller_names.get();
+             run(copy, message.text, token, &replier);
              *reply = std::move(replier.text);
              return !replier.failed;
            },
@@ -333,12 +343,31 @@ Held* StartLater(Registry* registry, std::string_view key, bool waits,
       {.copy = [server] { return server.copy(server.original.get()); },
        .run = nullptr,
        .run_later =
-           [run = server.run](void* copy, std::string_view text, uint64_t token,
-                              std::unique_ptr<PendingReply> reply) {
-             run(copy, text, token, new LaterReply{std::move(reply)});
+           [run = server.run](
+               void* copy, const registry::Mailbox::Item& message,
+               uint64_t token, std::unique_ptr<PendingReply> reply) {
+             run(copy, message.text, token,
+                 new LaterReply{std::move(reply), message.caller_names});
            }},
       &held->id);
   return held.release();
+}
+
+namespace {
+bool NameAt(const CallerNames* names, size_t i, std::string_view* name) {
+  if (names == nullptr || i >= names->size()) return false;
+  *name = (*names)[i];
+  return true;
+}
+}  // namespace
+
+bool CallerNameAt(const Replier* replier, size_t i,
+                  std::string_view* name) noexcept {
+  return NameAt(replier->caller_names, i, name);
+}
+bool CallerNameAt(const LaterReply* reply, size_t i,
+                  std::string_view* name) noexcept {
+  return NameAt(reply->caller_names.get(), i, name);
 }
 
 const Answer* Call(Registry* registry, std::string_view key,

@@ -10,9 +10,11 @@
 #include <iostream>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "net/library/guarded.h"
 #include "net/library/waiter.h"
 #include "net/runtime/event_loop.h"
+#include "net/tls/program_tls.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -53,11 +55,23 @@ Core::Core(Settings settings)
   }
   invalid_ = CheckSettings(settings_, endpoints);
   if (invalid_.code != Code::kOk) return;
+  const std::string folder = TlsFolderOf(settings_);
+  const absl::StatusOr<net::CallPolicy> policy =
+      net::ReadCallPolicy(settings_.calls, folder);
+  if (!policy.ok()) {
+    invalid_ =
+        Problem(Code::kInvalid, absl::StrCat(policy.status().message(), "."));
+    return;
+  }
+  // A cluster in memory has no TLS, but its programs may require it for calls.
+  const Background::Tls tls{
+      .cluster_folder = memory_ == nullptr ? folder : "",
+      .calls_folder = memory_ == nullptr || policy->mutual_tls ? folder : "",
+      .policy = *policy};
   try {
     background_ = std::make_unique<Background>(
         ClientOptionsOf(settings_, std::move(endpoints)), ListenOf(settings_),
-        memory_ == nullptr ? TlsFolderOf(settings_) : "",
-        memory_ == nullptr ? SecretOf(settings_) : nullptr,
+        tls, memory_ == nullptr ? SecretOf(settings_) : nullptr,
         [this](const Answer& what) { Report(what); });
     // It takes none of the program's signals.
     sigset_t all;

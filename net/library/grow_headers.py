@@ -14,6 +14,7 @@ GROWN = {
     "struct Error": '  std::string later = "of an error";\n',
     "struct Options": '  std::string later = "of the options";\n',
     "struct Change": '  std::string later = "of a change";\n',
+    "struct Message": '  std::string later = "of a message";\n',
     "enum class Reason": "  kLater,\n",
     "enum class Code": "  kLater,\n",
 }

@@ -109,7 +109,7 @@ void HostedServer::Run(const registry::Mailbox::Item& message, uint64_t token) {
   } else if (function_.run_later) {
     ++unanswered_;
     return function_.run_later(
-        copy_.get(), message.text, token,
+        copy_.get(), message, token,
         std::make_unique<PendingReply>(
             message.ticket,
             [self = shared_from_this()](const registry::CallTicket& ticket,
@@ -119,7 +119,7 @@ void HostedServer::Run(const registry::Mailbox::Item& message, uint64_t token) {
               --self->unanswered_;
             }));
   } else {
-    returned = function_.run(copy_.get(), message.text, token, &reply);
+    returned = function_.run(copy_.get(), message, token, &reply);
   }
   answered_(message.ticket,
             returned ? registry::CallOutcome::kReplied

@@ -52,12 +52,12 @@ class PendingReply {
 struct ServerFunction {
   std::function<std::shared_ptr<void>()> copy;
   // False: it threw `reply`.
-  std::function<bool(void* copy, std::string_view text, uint64_t token,
-                     std::string* reply)>
+  std::function<bool(void* copy, const registry::Mailbox::Item& message,
+                     uint64_t token, std::string* reply)>
       run;
   // Instead: answers later.
-  std::function<void(void* copy, std::string_view text, uint64_t token,
-                     std::unique_ptr<PendingReply> reply)>
+  std::function<void(void* copy, const registry::Mailbox::Item& message,
+                     uint64_t token, std::unique_ptr<PendingReply> reply)>
       run_later;
 };
 

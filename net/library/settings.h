@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "net/library/answer.h"
+#include "net/tls/call_policy.h"
 #include "raft/base/types.h"
 #include "registry/client/client.h"
 
@@ -25,6 +26,7 @@ struct Settings {
   std::string listen;  // empty: RAREGISTRY_LISTEN, else see Background::OwnHost
   std::string tls;     // empty: RAREGISTRY_TLS, else plaintext
   std::string secret;  // empty: RAREGISTRY_SECRET, else none
+  net::CallPolicy calls;  // without what the environment adds
   std::function<void(const Answer&)> report;  // empty: to std::cerr
 };
 

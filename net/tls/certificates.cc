@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/tls/direct_mark.h"
 
 namespace raregistry::net {
 namespace {
@@ -264,6 +265,7 @@ absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
                                 SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(context, 1);
+  RecognizeDirectMark(context);
   ERR_clear_error();
   if (absl::Status own = SayWhoWeAre(made.get()); !own.ok()) {
     return own;

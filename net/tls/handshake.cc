@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "net/runtime/address.h"
+#include "net/tls/direct_mark.h"
 #include "net/tls/log_text.h"
 
 namespace raregistry::net {
@@ -120,7 +121,10 @@ bool Handshaking::HasGone() const {
 void Handshaking::BeginTls() {
   const Certificates& own = *terms_.certificates;
   ssl_ = NewSsl(own.context.get(), socket_.descriptor());
-  if (ssl_ == nullptr) return End(Handshake::kFailed, "out of memory");
+  if (ssl_ == nullptr || (!terms_.accepts && terms_.marks_direct &&
+                          !OfferDirectMark(ssl_.get()))) {
+    return End(Handshake::kFailed, "out of memory");
+  }
   SSL* ssl = ssl_.get();
   SSL_set_app_data(ssl, this);
   SSL_set_min_proto_version(
@@ -187,8 +191,10 @@ void Handshaking::Finished() {
                absl::StrCat("it is not ", EscapeForLog(name), ": ",
                             AboutCertificate(other)));
   }
-  socket_.Encrypt(
-      std::make_unique<TlsCipher>(std::move(ssl_), std::move(refused_)));
+  const bool may_relay =
+      terms_.accepts && terms_.between_programs && !HasDirectMark(ssl_.get());
+  socket_.Encrypt(std::make_unique<TlsCipher>(
+      std::move(ssl_), std::move(refused_), /*identifies=*/!may_relay));
   End(Handshake::kOk, "");
 }
 
@@ -205,19 +211,23 @@ void Handshaking::Failed() {
   if (error.find("peer did not return a certificate") != error.npos) {
     return End(Handshake::kUntrusted, "it shows no certificate");
   }
+  const bool no_server_hello =
+      SSL_get_state(ssl_.get()) == TLS_ST_CW_CLNT_HELLO;
   End(Handshake::kFailed,
-      error.empty() ? "it has no TLS, or broke the handshake off" : error);
+      error.empty() ? "it has no TLS, or broke the handshake off" : error,
+      no_server_hello ? DialFailure::kNoTls : DialFailure::kOther);
 }
 
-void Handshaking::End(Handshake how, const std::string& why) {
+void Handshaking::End(Handshake how, const std::string& why,
+                      DialFailure failure) {
   if (!ended_) return;
   const Ended ended = std::exchange(ended_, nullptr);
   if (how == Handshake::kOk || how == Handshake::kPlaintext) {
     deadline_.cancel();
     watch_.release();  // the socket stays open
-    return ended(how, std::move(socket_), why);
+    return ended(how, std::move(socket_), why, failure);
   }
-  ended(how, Socket(), why);
+  ended(how, Socket(), why, failure);
   if (terms_.accepts && ssl_ != nullptr) return ReadUntilItHears();
   deadline_.cancel();
   if (watch_.is_open()) watch_.release();

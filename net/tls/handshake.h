@@ -12,6 +12,7 @@
 #include <string>
 
 #include "net/runtime/socket.h"
+#include "net/tls/call_policy.h"
 #include "net/tls/certificates.h"
 #include "net/tls/tls_cipher.h"
 #include "net/tls/tls_gate.h"
@@ -24,6 +25,8 @@ struct HandshakeTerms {
   PlaintextFrom plaintext_from = PlaintextFrom::kNobody;
   bool both_certified = false;
   bool old_clients = false;
+  bool between_programs = false;
+  bool marks_direct = false;
   std::string name;     // that the certificate must have; empty: any
   std::string address;  // what was dialled, or who has
   Gate::GivenUp given_up;
@@ -36,7 +39,8 @@ class Handshaking : public std::enable_shared_from_this<Handshaking> {
  public:
   // With a socket that is closed if it failed; `why` then says so.
   using Ended =
-      std::function<void(Handshake how, Socket socket, const std::string& why)>;
+      std::function<void(Handshake how, Socket socket, const std::string& why,
+                         DialFailure failure)>;
 
   Handshaking(asio::io_context& io, Socket socket, HandshakeTerms terms,
               TlsCipher::Refused refused, Ended ended);
@@ -53,7 +57,8 @@ class Handshaking : public std::enable_shared_from_this<Handshaking> {
                void (Handshaking::*then)());
   void Finished();
   void Failed();
-  void End(Handshake how, const std::string& why);
+  void End(Handshake how, const std::string& why,
+           DialFailure failure = DialFailure::kOther);
   void ReadUntilItHears();
   void Discard();
   static int Verify(int fine, X509_STORE_CTX* chain);

@@ -160,13 +160,13 @@ bool TlsCipher::FinishSending() {
 }
 
 std::vector<std::string> TlsCipher::Names() const {
-  const X509* certificate = SSL_get0_peer_certificate(ssl_.get());
+  const X509* certificate = Identity();
   return certificate == nullptr ? std::vector<std::string>()
                                 : NamesOf(certificate);
 }
 
 bool TlsCipher::Certifies(const std::string& name) const {
-  X509* certificate = SSL_get0_peer_certificate(ssl_.get());
+  X509* certificate = Identity();
   return certificate != nullptr && IsOf(certificate, name);
 }
 

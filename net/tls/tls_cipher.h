@@ -30,23 +30,29 @@ class TlsCipher : public Cipher {
   // of OpenSSL: in TLS 1.3 it looks at our certificate only then.
   using Refused = std::function<void(const std::string&)>;
 
-  TlsCipher(SslPtr ssl, Refused refused)
-      : ssl_(std::move(ssl)), refused_(std::move(refused)) {}
+  // Without `identifies`, the other side may act for somebody else, and the
+  // cipher reports no certificate and no name.
+  TlsCipher(SslPtr ssl, Refused refused, bool identifies)
+      : ssl_(std::move(ssl)),
+        identifies_(identifies),
+        refused_(std::move(refused)) {}
 
   Transfer Receive(char* bytes, size_t size) override;
   Transfer Send(std::span<const iovec> buffers) override;
   bool FinishSending() override;
   bool Certifies(const std::string& name) const override;
-  bool HasCertificate() const override {
-    return SSL_get0_peer_certificate(ssl_.get()) != nullptr;
-  }
+  bool HasCertificate() const override { return Identity() != nullptr; }
   std::vector<std::string> Names() const override;
   const SSL* ssl() const { return ssl_.get(); }
 
  private:
   Transfer::Result WhyNot(int result);
+  X509* Identity() const {
+    return identifies_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+  }
 
   const SslPtr ssl_;
+  const bool identifies_;
   Refused refused_;
   std::string record_;  // what is encrypted together
 };

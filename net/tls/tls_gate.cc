@@ -20,6 +20,7 @@
 #include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/unproven_connections.h"
+#include "net/tls/call_policy.h"
 #include "net/tls/certificates.h"
 #include "net/tls/handshake.h"
 #include "net/tls/log_text.h"
@@ -104,9 +105,9 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
   std::string NameFor(const Attempt& attempt) const;
   TlsCipher::Refused RefusalOf(const Attempt& attempt);
   void Ended(const Attempt& attempt, Handshake how, Socket socket,
-             const std::string& why);
+             const std::string& why, DialFailure failure = DialFailure::kOther);
   bool SpeaksPlaintext(const std::string& address) const;
-  bool NotePlaintext(const Attempt& attempt);
+  bool NotePlaintext(const Attempt& attempt, DialFailure failure);
   void SeeWhoHasTls();
   void Connect(const asio::ip::tcp::endpoint& to, const Done& done);
   void SetTrouble(std::string text) {
@@ -202,7 +203,7 @@ void TlsGate::Impl::Stop() {
 
 // Who must be there.
 std::string TlsGate::Impl::NameFor(const Attempt& attempt) const {
-  if (options_.any_name) return "";
+  if (options_.between_programs) return "";
   if (attempt.accepts || !options_.name.empty()) return options_.name;
   const absl::StatusOr<Address> dialled = ParseAddress(attempt.address);
   return dialled.ok() ? dialled->host : attempt.address;
@@ -272,6 +273,8 @@ void TlsGate::Impl::Shake(Socket socket, Attempt attempt) {
   HandshakeTerms terms{.certificates = certificates,
                        .accepts = attempt.accepts,
                        .old_clients = options_.old_clients,
+                       .between_programs = options_.between_programs,
+                       .marks_direct = options_.marks_direct,
                        .name = NameFor(attempt),
                        .address = attempt.address,
                        .given_up = attempt.given_up,
@@ -286,12 +289,12 @@ void TlsGate::Impl::Shake(Socket socket, Attempt attempt) {
   const uint64_t key = KeyOf(attempt.given_up);
   const auto handshake = std::make_shared<Handshaking>(
       io_, std::move(socket), std::move(terms), RefusalOf(attempt),
-      [this, attempt, key](Handshake how, Socket passed,
-                           const std::string& why) {
+      [this, attempt, key](Handshake how, Socket passed, const std::string& why,
+                           DialFailure failure) {
         accepted_.erase(key);
         handshakes_.Remove(key);
         dials_ -= attempt.accepts ? 0 : 1;
-        Ended(attempt, how, std::move(passed), why);
+        Ended(attempt, how, std::move(passed), why, failure);
         DialNext();
       });
   if (attempt.accepts) accepted_.emplace(key, handshake);
@@ -311,7 +314,7 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
                                    : " wants a certificate; there is none in ",
         self->options_.folder, ": ", why);
     self->SetTrouble(text);
-    self->NotePlaintext(attempt);
+    self->NotePlaintext(attempt, DialFailure::kOther);
     self->Post([impl = self.get(), text] {
       impl->Tell(&impl->dial_log_, true, text);
     });
@@ -319,13 +322,13 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
 }
 
 void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
-                          const std::string& why) {
+                          const std::string& why, DialFailure failure) {
   ++ended_[static_cast<size_t>(how)];
   // A dialled address may come from the hello of another node.
   const std::string address = EscapeForLog(attempt.address);
   LogLimiter* log = attempt.accepts ? &accept_log_ : &dial_log_;
   if (socket.is_open()) {
-    if (!attempt.accepts) SetTrouble("");
+    if (!attempt.accepts && !options_.between_programs) SetTrouble("");
     if (how == Handshake::kOk && !attempt.accepts && options_.looks_again) {
       Tell(log, false, absl::StrCat("reaches ", address, " by TLS"));
     }
@@ -342,10 +345,13 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
              attempt.accepts ? "refuses a connection from " : "cannot reach ",
              address, attempt.accepts ? ": " : " by TLS: ", why));
   }
-  if (!attempt.accepts) SetTrouble(absl::StrCat(address, ": ", why));
-  if (attempt.accepts || !NotePlaintext(attempt) || attempt.only_looks) {
-    return attempt.done(Socket());
+  if (attempt.accepts) return attempt.done(Socket());
+  const bool retries = NotePlaintext(attempt, failure);
+  // A program without a certificate is no fault where plaintext is allowed.
+  if (!options_.between_programs || (!retries && !why.empty())) {
+    SetTrouble(absl::StrCat(address, ": ", why));
   }
+  if (!retries || attempt.only_looks) return attempt.done(Socket());
   Connect(attempt.other, attempt.done);
 }
 
@@ -357,9 +363,9 @@ bool TlsGate::Impl::SpeaksPlaintext(const std::string& address) const {
 }
 
 // False if it must not be dialled without TLS.
-bool TlsGate::Impl::NotePlaintext(const Attempt& attempt) {
+bool TlsGate::Impl::NotePlaintext(const Attempt& attempt, DialFailure failure) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (!options_.dials_plaintext) return false;
+  if (!RetriesInPlaintext(options_, failure)) return false;
   if (plain_.size() >= kPlainAddressesMax) plain_.clear();
   plain_[attempt.address] = {attempt.other, Clock::now() + kLookAgain};
   return true;
@@ -554,39 +560,5 @@ void TlsGate::SetPlaintext(PlaintextFrom from, bool dials) {
 void TlsGate::SetBothCertified(bool both) { impl_->SetBothCertified(both); }
 TlsFigures TlsGate::figures() const { return impl_->figures(); }
 std::string TlsGate::trouble() const { return impl_->trouble(); }
-
-std::string TlsFolderOfEnvironment() {
-  const char* text = std::getenv("RAREGISTRY_TLS");
-  std::string_view folder = text == nullptr ? "" : text;
-  while (!folder.empty() && std::string_view(" \t\"'").find(folder.front()) !=
-                                std::string_view::npos) {
-    folder.remove_prefix(1);
-  }
-  while (!folder.empty() && std::string_view(" \t\r\"'").find(folder.back()) !=
-                                std::string_view::npos) {
-    folder.remove_suffix(1);
-  }
-  return std::string(folder);
-}
-
-std::shared_ptr<TlsGate> TlsOfEnvironment() {
-  // Never destroyed: a client may outlive main. A forked child has no thread of
-  // its parent, and makes a gate of its own.
-  struct Own {
-    pid_t process;
-    std::shared_ptr<TlsGate> gate;
-  };
-  static std::atomic<const Own*> newest = nullptr;
-  const Own* own = newest.load();
-  while (own == nullptr || own->process != getpid()) {
-    const std::string folder = TlsFolderOfEnvironment();
-    const auto* made = new Own{
-        getpid(),
-        folder.empty() ? nullptr : TlsGate::OpenLater({.folder = folder})};
-    if (newest.compare_exchange_strong(own, made)) return made->gate;
-    delete made;  // another thread was first
-  }
-  return own->gate;
-}
 
 }  // namespace raregistry::net

@@ -21,7 +21,8 @@ enum class PlaintextFrom { kNobody, kThisMachine, kEverybody };
 struct TlsOptions {
   std::string folder;  // see CertificateFiles
   PlaintextFrom plaintext_from = PlaintextFrom::kNobody;
-  // Dials without TLS where it fails. Somebody on the path can force that.
+  // Dials without TLS where it fails, see RetriesInPlaintext. Somebody on the
+  // path can force that.
   bool dials_plaintext = false;
   // ... and sees now and then whether TLS works there meanwhile. Tells which
   // addresses it reaches by TLS.
@@ -35,8 +36,12 @@ struct TlsOptions {
   // The certificate of who is dialled must have the host of the address, or
   // `name`; that of who dials, `name` if there is one.
   std::string name = {};
-  bool any_name = false;
-  bool old_clients = false;  // TLS 1.2 as well
+  // For calls between programs. Any name will do, because the cluster tells
+  // only a server's address. The certificate of an accepted connection
+  // identifies its caller only with the mark of direct_mark.h.
+  bool between_programs = false;
+  bool marks_direct = false;  // on the connections that it dials
+  bool old_clients = false;   // TLS 1.2 as well
   // Hears what an operator should know, in a sentence; `trouble`: something is
   // wrong. Another thread. May be null.
   std::function<void(bool trouble, const std::string&)> tell = {};
@@ -85,6 +90,8 @@ class TlsGate : public Gate {
   void SetBothCertified(bool both);
   TlsFigures figures() const;
   // Why the last connection that it dialled failed; empty: it did not.
+  // Between programs a later handshake does not clear it, because the server
+  // may still reject our certificate after that.
   std::string trouble() const;
 
  private:

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/tls/call_policy.h"
 #include "net/tls/certificates.h"
 #include "net/tls/certificates_for_tests.h"
 #include "net/tls/log_text.h"
@@ -90,6 +91,32 @@ class TlsTest : public ::testing::Test {
   }
   static uint64_t Count(const TlsGate& gate, Handshake how) {
     return gate.figures().handshakes.at(static_cast<size_t>(how));
+  }
+
+  std::shared_ptr<TlsGate> ForCalls(const std::string& name,
+                                    const IssuedForTests& issued,
+                                    CallPolicy policy,
+                                    const std::string& revoked = "",
+                                    CallRole role = CallRole::kDirect) {
+    WriteFolderForTests(Folder(name), issued, authority_.certificate(),
+                        revoked);
+    return Gate(OptionsForCalls(Folder(name), policy, role));
+  }
+  // Returns whether the server admits the connection that is being dialled. A
+  // gate recognizes plaintext only by its first byte.
+  bool Admitted() {
+    const auto closed = [this] { return here_.closed + here_.ended > 0; };
+    Until([&] { return closed() || here_.entered > 0; });
+    if (!closed()) client_->Send(here_.last, "question");
+    Until([&] { return closed() || there_.entered > 0; });
+    return there_.entered > 0;
+  }
+  // The second dial shows that the first one has not chosen plaintext for it.
+  void ExpectTwoDialsToFail() {
+    ASSERT_FALSE(Admitted());
+    here_ = {};
+    client_->Connect(address_);
+    EXPECT_FALSE(Admitted());
   }
 
   AuthorityForTests authority_{"the cluster's"};
@@ -263,6 +290,74 @@ TEST_F(TlsTest, ADiallerMayGoBackToPlaintext) {
   there_ = {};
   ExpectTalk();
   EXPECT_EQ(here_.closed, 0);
+}
+
+constexpr CallPolicy kMutual{.mutual_tls = true};
+
+TEST_F(TlsTest, ACallerDoesNotRetryARevokedServerInPlaintext) {
+  const IssuedForTests server = authority_.Issue({"server"});
+  Open(ForCalls("server", server, {}),
+       ForCalls("caller", {}, {}, authority_.Revoke({server.number})));
+  ExpectTwoDialsToFail();
+}
+
+TEST_F(TlsTest, ARevokedCallerDoesNotRetryInPlaintext) {
+  const IssuedForTests caller = authority_.Issue({"caller"});
+  Open(ForCalls("server", authority_.Issue({"server"}), {},
+                authority_.Revoke({caller.number})),
+       ForCalls("caller", caller, {}));
+  ExpectTwoDialsToFail();
+}
+
+TEST_F(TlsTest, AServerWithoutACertificateIsCalledInPlaintext) {
+  Open(ForCalls("server", {}, {}),
+       ForCalls("caller", authority_.Issue({"caller"}), {}));
+  ASSERT_TRUE(Admitted());
+  EXPECT_FALSE(server_->WhoIs(there_.last).encrypted);
+}
+
+TEST_F(TlsTest, MutualTlsRefusesAServerWithoutACertificate) {
+  Open(ForCalls("server", {}, {}),
+       ForCalls("caller", authority_.Issue({"caller"}), kMutual));
+  ExpectTwoDialsToFail();
+}
+
+TEST_F(TlsTest, MutualTlsRefusesACallerWithoutACertificate) {
+  Open(ForCalls("server", authority_.Issue({"server"}), kMutual),
+       ForCalls("caller", {}, {}));
+  ExpectTwoDialsToFail();
+}
+
+TEST_F(TlsTest, TheCertificateOfARelayIdentifiesNoCaller) {
+  Open(ForCalls("server", authority_.Issue({"server"}), kMutual),
+       ForCalls("node", authority_.Issue({"node"}), {}, "", CallRole::kRelay));
+  ExpectTalk();
+  EXPECT_TRUE(server_->WhoIs(there_.last).encrypted);
+  EXPECT_FALSE(server_->WhoIs(there_.last).certified);
+  EXPECT_FALSE(server_->Certifies(there_.last, "node"));
+  EXPECT_TRUE(server_->NamesOf(there_.last).empty());
+}
+
+TEST_F(TlsTest, ANewListEndsOpenConnectionsBetweenPrograms) {
+  const IssuedForTests serves = authority_.Issue({"server"});
+  const IssuedForTests calls = authority_.Issue({"caller"});
+  for (const bool at_server : {true, false}) {
+    const auto server = ForCalls("server", serves, kMutual);
+    const auto caller = ForCalls("caller", calls, kMutual);
+    here_ = there_ = {};
+    Open(server, caller);
+    ExpectTalk();
+    WriteFolderForTests(Folder(at_server ? "server" : "caller"),
+                        at_server ? serves : calls, authority_.certificate(),
+                        authority_.Revoke({serves.number, calls.number}));
+    (at_server ? server : caller)->ReadFilesAgain();
+    Until([this] {
+      return here_.closed + here_.ended > 0 && there_.closed + there_.ended > 0;
+    });
+    here_ = there_ = {};
+    client_->Connect(address_);
+    ExpectTwoDialsToFail();
+  }
 }
 
 TEST_F(TlsTest, NewFilesAreUsedAndHalfOnesAreNot) {

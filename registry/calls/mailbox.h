@@ -5,9 +5,11 @@
 
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "raft/base/types.h"
 #include "registry/calls/calls_receiver.h"
@@ -24,6 +26,8 @@ class Mailbox {
   struct Item {
     CallTicket ticket;
     std::string text;
+    // The names that the host has verified for the caller; may be null.
+    std::shared_ptr<const std::vector<std::string>> caller_names = nullptr;
   };
 
   // False: too many wait; answer kFull.

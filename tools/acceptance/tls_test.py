@@ -11,12 +11,13 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 from http_test_cluster import Node, free_ports
 
-REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME = sys.argv[1:5]
-PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[5])))
-sys.argv[1:] = sys.argv[6:]
+REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
+PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[6])))
+sys.argv[1:] = sys.argv[7:]
 PATIENCE = 60
 
 
@@ -150,6 +151,67 @@ class TlsTest(unittest.TestCase):
         while 'client",result="ok"} 0' in (text := self.ask(0, "/metrics")[1]):
             pass
         self.assertIn('expiry_timestamp_seconds{listener="http",file="ca.crt"}', text)
+
+    @contextlib.contextmanager
+    def serving(self, tls, **variables):
+        """Runs the server counters/visits; `tls` is its folder, or None."""
+        variables["RAREGISTRY_ENDPOINTS"] = f"127.0.0.1:{self.ports[3]}"
+        variables["RAREGISTRY_TLS"] = str(self.folder / tls) if tls else ""
+        words = [CALL_BY_NAME, "serve"]
+        with subprocess.Popen(words, env=os.environ | variables) as server:
+            try:
+                name = "/v1/names/counters/visits?wait=60s"
+                self.assertEqual(self.ask(0, name)[0], 200)
+                yield
+            finally:
+                server.terminate()
+
+    def call(self, tls, code=0, mutual="0"):
+        timeout = f"--timeout={2 if code else PATIENCE}s"
+        words = ["call", "counters", "visits", "one more", timeout]
+        with mock.patch.dict(os.environ, {"RAREGISTRY_MUTUAL_TLS": mutual}):
+            return self.ctl(*words, tls=tls, code=code)
+
+    def relay(self):
+        link = http.client.HTTPConnection("127.0.0.1", self.ports[6], PATIENCE)
+        with contextlib.closing(link):
+            link.request("POST", "/v1/calls/counters/visits", "one more")
+            response = link.getresponse()
+            return response.status, response.read().decode()
+
+    def test_calls_use_plaintext_only_to_a_server_without_tls(self):
+        self.start(1, client_tls="member")
+        with self.serving("revoked"):
+            self.assertIn("certificate revoked", self.call("member-crl", code=3))
+            self.assertEqual(self.call("program"), "1\n")
+        with self.serving(None):
+            self.assertIn("no TLS", self.call("program", code=3, mutual="1"))
+            self.assertIn("tls.crt", self.call("client", code=2, mutual="1"))
+            self.assertEqual(self.call("program"), "1\n")
+
+    def test_a_server_requires_mutual_tls(self):
+        """The counter shows that no refused call has run."""
+        self.start(1, client_tls="member")
+        with self.serving("program", RAREGISTRY_MUTUAL_TLS="1"):
+            self.call(None, code=3)
+            self.assertIn("wants a certificate", self.call("client", code=3))
+            self.assertEqual(self.call("named", mutual="1"), "1\n")
+            self.assertEqual(self.call("named"), "2\n")
+
+    def test_relayed_calls_need_the_consent_of_the_server(self):
+        self.configure(0, 1, client_tls="member")
+        config = self.folder / "n0.conf"
+        subprocess.run([RELEASED, "format", f"--config={config}"], check=True)
+        mutual = {"RAREGISTRY_MUTUAL_TLS": "1"}
+        for registryd in (RELEASED, REGISTRYD):
+            self.nodes[0] = Node(registryd, config)
+            self.assertIn("ready", self.nodes[0].process.stdout.readline())
+            with self.serving("program", **mutual):
+                status, text = self.relay()
+                self.assertEqual((status, "relayed from HTTP" in text), (503, True))
+            with self.serving("program", RAREGISTRY_RELAYED_CALLS="1", **mutual):
+                self.assertEqual(self.relay(), (200, "1"))
+            self.nodes.pop(0).end()
 
     def test_certificates_of_clients_may_be_required(self):
         self.start(1, client_tls="member", client_certificates="required")

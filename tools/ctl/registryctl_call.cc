@@ -1,8 +1,11 @@
 // registryctl: call.
 #include <cstdio>
+#include <memory>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "net/caller.h"
+#include "net/tls/program_tls.h"
 #include "net/tls/secrets.h"
 #include "net/tls/tls_gate.h"
 #include "tools/ctl/registryctl_command.h"
@@ -10,17 +13,19 @@
 namespace raregistry::tools::registryctl {
 namespace {
 
-registry::MessageDone CallServer(const Invocation& ctl) {
+registry::MessageDone CallServer(const Invocation& ctl,
+                                 net::CallPolicy policy) {
+  const std::shared_ptr<net::TlsGate> gate = net::GateForCalls(
+      net::TlsFolderOfEnvironment(), policy, net::CallRole::kDirect);
   net::EventLoop loop;
-  net::Caller caller(
-      &loop, ctl.ReadOptions(),
-      {.dialled = net::TlsOfEnvironment(),
-       .programs = net::GateToPrograms(net::TlsFolderOfEnvironment())},
-      net::SecretOfEnvironment);
+  net::Caller caller(&loop, ctl.ReadOptions(),
+                     {.dialled = net::TlsOfEnvironment(), .programs = gate},
+                     net::SecretOfEnvironment);
   registry::MessageDone result;
   caller.Call(ctl.word(0), ctl.word(1), ctl.word(2), ctl.timeout(),
               [&result](const registry::MessageDone& done) { result = done; });
   loop.RunUntil([&caller] { return caller.unfinished() == 0; });
+  net::AddTlsFailure(gate.get(), &result);
   return result;
 }
 
@@ -28,7 +33,10 @@ registry::MessageDone CallServer(const Invocation& ctl) {
 
 int RunCall(Invocation* ctl) {
   if (auto code = ctl->Parse(3, 3)) return *code;
-  const registry::MessageDone reply = CallServer(*ctl);
+  const absl::StatusOr<net::CallPolicy> policy =
+      net::ReadCallPolicy({}, net::TlsFolderOfEnvironment());
+  if (!policy.ok()) return ctl->Refuse(absl::StrCat(policy.status().message()));
+  const registry::MessageDone reply = CallServer(*ctl, *policy);
   if (reply.error != registry::Error::kOk) {
     const int code = ctl->Report(reply.error, reply.text);
     if (reply.text == registry::kNoServer) {

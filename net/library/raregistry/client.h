@@ -242,6 +242,10 @@ using Timeout = std::optional<std::chrono::milliseconds>;
 struct Message {
   std::string text = {};
   uint64_t token = 0;  // of the name under which the server runs
+  // The subject alternative names (DNS names, URIs and IP addresses) in the
+  // caller's verified certificate. Empty if the caller has none, or if the call
+  // may have been relayed from HTTP. See Options::mutual_tls.
+  std::vector<std::string> caller_names = {};
 };
 using Server = std::function<std::string(Message)>;
 
@@ -434,6 +438,14 @@ struct Options {
   // Of the account that this program has, in a cluster that wants one. Empty:
   // what the file RAREGISTRY_SECRET_FILE says, or else RAREGISTRY_SECRET.
   std::string secret = {};
+  // Requires TLS with a certificate on both sides, for the calls that this
+  // program makes and for those that it serves. Without a usable certificate in
+  // `tls`, everything fails with kInvalid. False: RAREGISTRY_MUTUAL_TLS.
+  bool mutual_tls = false;
+  // With `mutual_tls`, also serves the calls that a node relays from HTTP, and
+  // those of programs with library 1.2. They have no Message::caller_names.
+  // False: RAREGISTRY_RELAYED_CALLS.
+  bool relayed_calls = false;
 };
 
 // Objects that a client has returned may outlive it; their calls then fail with

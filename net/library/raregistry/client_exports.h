@@ -49,6 +49,8 @@ void SetGrace(Settings* settings, int64_t milliseconds) noexcept;
 void SetListen(Settings* settings, std::string_view address) noexcept;
 void SetTls(Settings* settings, std::string_view folder) noexcept;
 void SetSecret(Settings* settings, std::string_view secret) noexcept;
+void RequireMutualTls(Settings* settings) noexcept;
+void AcceptRelayedCalls(Settings* settings) noexcept;
 void SetReport(Settings* settings, void (*report)(void*, const Answer*),
                std::shared_ptr<void> context) noexcept;
 
@@ -119,6 +121,11 @@ struct LaterServerOf {
 };
 Held* StartLater(Registry* registry, std::string_view key, bool waits,
                  const LaterServerOf& server) noexcept;
+// A name of the caller who gets this reply; false if it has no more than `i`.
+bool CallerNameAt(const Replier* replier, size_t i,
+                  std::string_view* name) noexcept;
+bool CallerNameAt(const LaterReply* reply, size_t i,
+                  std::string_view* name) noexcept;
 // The message of the answer is the reply. `timeout` as that of Wait.
 const Answer* Call(Registry* registry, std::string_view key,
                    std::string_view message, int64_t timeout) noexcept;

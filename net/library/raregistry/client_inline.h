@@ -224,12 +224,21 @@ inline Held UniqueRegistry::Lock(std::string_view key, Value value,
        &internal::GiveBack});
 }
 namespace internal {
+template <typename R>
+Message ToMessage(std::string_view text, uint64_t token, const R* reply) {
+  Message message;
+  message.text = text;
+  message.token = token;
+  std::string_view name;
+  while (CallerNameAt(reply, message.caller_names.size(), &name)) {
+    message.caller_names.emplace_back(name);
+  }
+  return message;
+}
 inline void Run(void* copy, std::string_view text, uint64_t token,
                 Replier* replier) {
   const auto run = [&] {
-    Message message;
-    message.text = text;
-    message.token = token;
+    Message message = ToMessage(text, token, replier);
     Reply(replier, (*static_cast<Server*>(copy))(std::move(message)), false);
   };
 #if defined(__cpp_exceptions)
@@ -291,9 +300,7 @@ inline void AnyServer::RunLater(void* copy, std::string_view text,
       later_reply,
       [](internal::LaterReply* unanswered) { internal::Free(unanswered); }));
   const auto run = [&] {
-    Message message;
-    message.text = text;
-    message.token = token;
+    Message message = internal::ToMessage(text, token, later_reply);
     (*static_cast<Later*>(copy))(std::move(message), reply);
   };
 #if defined(__cpp_exceptions)
@@ -487,6 +494,8 @@ inline Client::Client(Options options) {
   internal::SetListen(settings, options.listen);
   internal::SetTls(settings, options.tls);
   if (!options.secret.empty()) internal::SetSecret(settings, options.secret);
+  if (options.mutual_tls) internal::RequireMutualTls(settings);
+  if (options.relayed_calls) internal::AcceptRelayedCalls(settings);
   if (options.grace) internal::SetGrace(settings, options.grace->count());
   if (options.report) {
     using Report = std::function<void(const Error&)>;
