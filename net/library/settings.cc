@@ -11,6 +11,7 @@
 #include "net/tls/secrets.h"
 #include "net/tls/tls_files.h"
 #include "net/tls/tls_gate.h"
+#include "registry/text/secret_text.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -79,9 +80,10 @@ std::string ListenOf(const Settings& settings) {
 Answer CheckSettings(const Settings& settings,
                      const std::vector<std::string>& endpoints) {
   for (const std::string& endpoint : endpoints) {
-    if (!net::ParseAddress(endpoint).ok()) {
+    if (!net::ParseAddress(endpoint).ok() ||
+        registry::ContainsSecret(endpoint)) {
       return Problem(Code::kInvalid,
-                     "The endpoint \"" + endpoint +
+                     "The endpoint \"" + registry::HideSecrets(endpoint) +
                          "\" is no address: write host:port, as in "
                          "\"10.0.0.5:7201\" or \"[::1]:7201\".");
     }
@@ -89,7 +91,7 @@ Answer CheckSettings(const Settings& settings,
   const std::string listen = ListenOf(settings);
   if (!listen.empty() && !net::ParseAddress(listen).ok()) {
     return Problem(Code::kInvalid,
-                   "Options::listen is \"" + listen +
+                   "Options::listen is \"" + registry::HideSecrets(listen) +
                        "\", which is no address: write host:port, as in "
                        "\"10.0.0.5:4000\", with port 0 for any.");
   }
@@ -97,8 +99,10 @@ Answer CheckSettings(const Settings& settings,
     const absl::Status usable =
         net::TlsFiles({.folder = folder, .trusted = true}, nullptr).Read();
     if (!usable.ok()) {
-      return Problem(Code::kInvalid, "Options::tls, or RAREGISTRY_TLS: " +
-                                         absl::StrCat(usable.message(), "."));
+      return Problem(
+          Code::kInvalid,
+          registry::HideSecrets(absl::StrCat(
+              "Options::tls, or RAREGISTRY_TLS: ", usable.message(), ".")));
     }
   }
   if (settings.secret.empty()) {

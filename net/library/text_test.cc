@@ -51,6 +51,18 @@ TEST(ListenTest, ComesFromTheEnvironmentAsPeopleWriteIt) {
   unsetenv("RAREGISTRY_LISTEN");
 }
 
+TEST(SettingsTest, AMisplacedSecretIsRefusedAndNotRepeated) {
+  const std::string digits(48, 'a');
+  const std::string secret = "rr_" + digits;
+  for (const Answer& answer :
+       {CheckSettings({}, {secret}), CheckSettings({}, {secret + ":7201"}),
+        CheckSettings({.listen = secret}, {"a:1"}),
+        CheckSettings({.tls = secret}, {"a:1"})}) {
+    EXPECT_EQ(answer.code, Code::kInvalid);
+    EXPECT_EQ(answer.message.find(digits), std::string::npos) << answer.message;
+  }
+}
+
 TEST(SettingsTest, WhatCanNeverWorkIsToldWithItsLimits) {
   EXPECT_EQ(CheckSettings({}, {"a:1", "[::1]:2"}).code, Code::kOk);
   EXPECT_EQ(CheckSettings({}, {"localhost"}).message,

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "registry/text/secret_text.h"
 #include "tools/common/output.h"
-#include "tools/common/secret_text.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -364,7 +364,7 @@ int PrintHelp() {
 
 int Fail(std::string_view problem) {
   std::fprintf(stderr, "registryctl: %s\n       registryctl --help\n",
-               HideSecrets(ShownLines(problem)).c_str());
+               registry::HideSecrets(ShownLines(problem)).c_str());
   return kWrongUsage;
 }
 

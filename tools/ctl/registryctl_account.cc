@@ -12,7 +12,7 @@
 #include "net/tls/secrets.h"
 #include "registry/text/entries.h"
 #include "registry/text/results.h"
-#include "tools/common/secret_text.h"
+#include "registry/text/secret_text.h"
 #include "tools/ctl/registryctl_command.h"
 #include "tools/ctl/target_file.h"
 
@@ -220,7 +220,7 @@ int Change(const Invocation& ctl, const Wanted& wanted) {
     const int code = ctl.Report(reply);
     const std::string advice = Advice(ctl, reply);
     if (!advice.empty()) {
-      std::fprintf(stderr, "  %s\n", HideSecrets(advice).c_str());
+      std::fprintf(stderr, "  %s\n", registry::HideSecrets(advice).c_str());
     }
     return code;
   }

@@ -15,7 +15,7 @@
 #include "net/tls/tls_files.h"
 #include "net/tls/tls_gate.h"
 #include "registry/text/results.h"
-#include "tools/common/secret_text.h"
+#include "registry/text/secret_text.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -116,7 +116,7 @@ std::optional<int> Invocation::CheckTls() const {
 // One that can never answer is left out; without any left, nothing is asked.
 std::optional<int> Invocation::CheckEndpoints() {
   // As the name of a host, a secret would be sent to a name server.
-  if (std::ranges::any_of(settings_.endpoints, ContainsSecret)) {
+  if (std::ranges::any_of(settings_.endpoints, registry::ContainsSecret)) {
     return Refuse(
         "--endpoints or RAREGISTRY_ENDPOINTS contains the secret of an "
         "account: use RAREGISTRY_SECRET");
@@ -275,7 +275,7 @@ int Invocation::Usage(std::string_view problem) const {
                "registryctl %s: %s\n"
                "usage: registryctl %s %s\n"
                "       registryctl %s --help\n",
-               name.c_str(), HideSecrets(ShownLines(problem)).c_str(),
+               name.c_str(), registry::HideSecrets(ShownLines(problem)).c_str(),
                name.c_str(), std::string(command_.words).c_str(), name.c_str());
   return kWrongUsage;
 }
@@ -283,7 +283,7 @@ int Invocation::Usage(std::string_view problem) const {
 int Invocation::Refuse(std::string_view problem) const {
   std::fprintf(stderr, "registryctl %s: %s\n",
                std::string(command_.name).c_str(),
-               HideSecrets(ShownLines(problem)).c_str());
+               registry::HideSecrets(ShownLines(problem)).c_str());
   return kWrongUsage;
 }
 
@@ -325,7 +325,7 @@ int Invocation::Report(
   const std::string name(ToString(error));
   if (json()) {
     PrintJsonObject(registry::WriteErrorFields, name,
-                    HideSecrets(std::string(detail)), holder);
+                    registry::HideSecrets(std::string(detail)), holder);
     return ExitCodeOf(error);
   }
   std::string text = name;
@@ -338,9 +338,10 @@ int Invocation::Report(
             std::to_string(holder->modified.value());
   }
   const std::string more = Explanation(error, detail, holder.has_value());
-  std::fprintf(stderr, "registryctl %s: %s\n%s",
-               std::string(command_.name).c_str(), HideSecrets(text).c_str(),
-               more.empty() ? "" : HideSecrets("  " + more + "\n").c_str());
+  std::fprintf(
+      stderr, "registryctl %s: %s\n%s", std::string(command_.name).c_str(),
+      registry::HideSecrets(text).c_str(),
+      more.empty() ? "" : registry::HideSecrets("  " + more + "\n").c_str());
   return ExitCodeOf(error);
 }
 

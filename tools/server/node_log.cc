@@ -14,11 +14,11 @@
 #include <utility>
 
 #include "registry/text/json.h"
+#include "registry/text/secret_text.h"
 #include "spdlog/details/os.h"
 #include "spdlog/pattern_formatter.h"
 #include "spdlog/sinks/base_sink.h"
 #include "spdlog/spdlog.h"
-#include "tools/common/secret_text.h"
 #include "tools/server/line_writer.h"
 
 namespace raregistry::tools {
@@ -100,7 +100,8 @@ class LogSink : public spdlog::sinks::base_sink<std::mutex> {
 
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (as_json) return Errors().Write(HideSecrets(JsonOf(node_, message)));
+    if (as_json)
+      return Errors().Write(registry::HideSecrets(JsonOf(node_, message)));
     spdlog::memory_buf_t text;
     formatter_->format(message, text);
     std::string line(text.data(), text.size());
@@ -108,7 +109,7 @@ class LogSink : public spdlog::sinks::base_sink<std::mutex> {
       line.insert(message.color_range_end, "\033[m");
       line.insert(message.color_range_start, ColorOf(message.level));
     }
-    Errors().Write(HideSecrets(std::move(line)));
+    Errors().Write(registry::HideSecrets(std::move(line)));
   }
   void flush_() override {}
 

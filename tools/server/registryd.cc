@@ -36,10 +36,10 @@
 #include "net/server/server.h"
 #include "net/server/shared_memory.h"
 #include "raft/base/check.h"
+#include "registry/text/secret_text.h"
 #include "spdlog/spdlog.h"
 #include "tools/common/args.h"
 #include "tools/common/output.h"
-#include "tools/common/secret_text.h"
 #include "tools/server/config_file.h"
 #include "tools/server/data_folder.h"
 #include "tools/server/first_steps.h"
@@ -87,7 +87,7 @@ net::Server* running_server = nullptr;
 
 int Fail(ExitCode code, std::string_view text) {
   std::fprintf(stderr, "registryd: %s\n",
-               HideSecrets(std::string(text)).c_str());
+               registry::HideSecrets(std::string(text)).c_str());
   return code;
 }
 
@@ -152,7 +152,7 @@ absl::Status RefuseSecrets(const RegistrydConfig& config) {
       absl::StrSplit(EffectiveConfig(config), '\n');
   for (const std::string& line : lines) {
     const std::string key = line.substr(0, line.find(' '));
-    if (key != "cluster_token" && ContainsSecret(line)) {
+    if (key != "cluster_token" && registry::ContainsSecret(line)) {
       return absl::InvalidArgumentError(key +
                                         " contains the secret of an account");
     }

@@ -1,14 +1,14 @@
 // Keeps the secret of an account out of messages when a user has put it in the
 // wrong place, such as an address or the name of a file.
-#ifndef RAREGISTRY_TOOLS_COMMON_SECRET_TEXT_H_
-#define RAREGISTRY_TOOLS_COMMON_SECRET_TEXT_H_
+#ifndef RAREGISTRY_REGISTRY_TEXT_SECRET_TEXT_H_
+#define RAREGISTRY_REGISTRY_TEXT_SECRET_TEXT_H_
 
 #include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
 
-namespace raregistry::tools {
+namespace raregistry::registry {
 
 // Replaces the digits of each secret with "...". A secret is "rr_" and 48
 // hexadecimal digits, but a message may quote only its beginning.
@@ -29,6 +29,6 @@ inline bool ContainsSecret(const std::string& text) {
   return HideSecrets(text) != text;
 }
 
-}  // namespace raregistry::tools
+}  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_TOOLS_COMMON_SECRET_TEXT_H_
+#endif  // RAREGISTRY_REGISTRY_TEXT_SECRET_TEXT_H_
