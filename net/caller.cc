@@ -45,16 +45,14 @@ void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {
   }
   const std::string address =
       done->text.substr(registry::kServerUnreachable.size());
-  const std::string failure = gate->trouble();
-  if (failure.starts_with(address + ":") ||
-      failure.starts_with(address + " ")) {
-    done->text += " (last TLS failure: " + failure + ")";
-  }
+  const std::string failure = gate->RecentFailureAt(address);
+  if (!failure.empty()) done->text += " (last TLS failure: " + failure + ")";
 }
 
 Caller::Caller(EventLoop* loop, registry::ClientOptions options,
                const Gates& gates, std::function<std::string()> secret)
-    : transport_(loop, {.gates = gates, .secret = std::move(secret)}),
+    : programs_(gates.programs),
+      transport_(loop, {.gates = gates, .secret = std::move(secret)}),
       link_({WithEntropy(std::move(options)), {}}, &transport_, Now(),
             [this](registry::ProgramEffect effect) {
               OnEffect(std::move(effect));
@@ -88,6 +86,7 @@ void Caller::OnEffect(registry::ProgramEffect effect) {
   const auto call = calls_.extract(done->message);
   CHECK(!call.empty());
   SimplifyError(done);
+  AddTlsFailure(dynamic_cast<const TlsGate*>(programs_.get()), done);
   call.mapped()(*done);
 }
 

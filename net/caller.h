@@ -43,7 +43,10 @@ class Caller {
   // `done` is called once, inside a later turn, unless this is destroyed first.
   void Call(std::string registry, std::string key, std::string message,
             raft::Duration timeout, Done done);
-  void SetGates(const Gates& gates) { transport_.SetGates(gates); }
+  void SetGates(const Gates& gates) {
+    programs_ = gates.programs;
+    transport_.SetGates(gates);
+  }
   size_t unfinished() const { return calls_.size(); }
 
  private:
@@ -59,6 +62,7 @@ class Caller {
 
   void OnEffect(registry::ProgramEffect effect);
 
+  std::shared_ptr<Gate> programs_;
   TcpTransport transport_;
   registry::ProgramLink link_;
   Turns turns_;

@@ -36,6 +36,9 @@ constexpr auto kReadEvery = std::chrono::seconds(5);
 constexpr size_t kPlainAddressesMax = 1'000;
 // Whether an address that took no TLS has it now.
 constexpr auto kLookAgain = std::chrono::seconds(10);
+// Longer than a caller pauses between two dials of one address.
+constexpr auto kFailureKept = std::chrono::seconds(15);
+constexpr size_t kFailuresMax = 1'000;
 
 // Of several handshakes at once each takes as long as all together. So the
 // first of many that a program begins would wait for the last, and be given up.
@@ -97,6 +100,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
     const std::lock_guard<std::mutex> lock(mutex_);
     return trouble_;
   }
+  std::string RecentFailureAt(const std::string& address) const;
 
  private:
   void DialNext();
@@ -114,6 +118,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
     const std::lock_guard<std::mutex> lock(mutex_);
     trouble_ = std::move(text);
   }
+  void NoteFailure(const std::string& address, const std::string& text);
   void Tell(LogLimiter* limiter, bool trouble, const std::string& text);
 
   TlsOptions options_;  // plaintext and certificates: under mutex_
@@ -125,6 +130,11 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
 
   mutable std::mutex mutex_;
   std::string trouble_;  // under mutex_
+  struct Failure {
+    std::string text;
+    Clock::time_point at;
+  };
+  std::map<std::string, Failure> failures_;  // by address, under mutex_
   // Dialled addresses that took no TLS: where that was, and when to see again.
   struct Plain {
     asio::ip::tcp::endpoint at;
@@ -313,7 +323,7 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
         own != nullptr && own->own ? " refuses the certificate in "
                                    : " wants a certificate; there is none in ",
         self->options_.folder, ": ", why);
-    self->SetTrouble(text);
+    self->NoteFailure(attempt.address, text);
     self->NotePlaintext(attempt, DialFailure::kOther);
     self->Post([impl = self.get(), text] {
       impl->Tell(&impl->dial_log_, true, text);
@@ -328,7 +338,7 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
   const std::string address = EscapeForLog(attempt.address);
   LogLimiter* log = attempt.accepts ? &accept_log_ : &dial_log_;
   if (socket.is_open()) {
-    if (!attempt.accepts && !options_.between_programs) SetTrouble("");
+    if (!attempt.accepts) SetTrouble("");
     if (how == Handshake::kOk && !attempt.accepts && options_.looks_again) {
       Tell(log, false, absl::StrCat("reaches ", address, " by TLS"));
     }
@@ -349,10 +359,26 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
   const bool retries = NotePlaintext(attempt, failure);
   // A program without a certificate is no fault where plaintext is allowed.
   if (!options_.between_programs || (!retries && !why.empty())) {
-    SetTrouble(absl::StrCat(address, ": ", why));
+    NoteFailure(attempt.address, absl::StrCat(address, ": ", why));
   }
   if (!retries || attempt.only_looks) return attempt.done(Socket());
   Connect(attempt.other, attempt.done);
+}
+
+void TlsGate::Impl::NoteFailure(const std::string& address,
+                                const std::string& text) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  trouble_ = text;
+  if (failures_.size() >= kFailuresMax) failures_.clear();
+  failures_[address] = {text, Clock::now()};
+}
+
+std::string TlsGate::Impl::RecentFailureAt(const std::string& address) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = failures_.find(address);
+  if (found == failures_.end()) return "";
+  const Failure& failure = found->second;
+  return Clock::now() - failure.at < kFailureKept ? failure.text : "";
 }
 
 // --------------------------------------------------------------- plaintext
@@ -366,6 +392,9 @@ bool TlsGate::Impl::SpeaksPlaintext(const std::string& address) const {
 bool TlsGate::Impl::NotePlaintext(const Attempt& attempt, DialFailure failure) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!RetriesInPlaintext(options_, failure)) return false;
+  // A server that restarts also ends a handshake early. Its successor must not
+  // be dialled in plaintext, so each dial of a program begins with TLS.
+  if (options_.between_programs) return true;
   if (plain_.size() >= kPlainAddressesMax) plain_.clear();
   plain_[attempt.address] = {attempt.other, Clock::now() + kLookAgain};
   return true;
@@ -560,5 +589,8 @@ void TlsGate::SetPlaintext(PlaintextFrom from, bool dials) {
 void TlsGate::SetBothCertified(bool both) { impl_->SetBothCertified(both); }
 TlsFigures TlsGate::figures() const { return impl_->figures(); }
 std::string TlsGate::trouble() const { return impl_->trouble(); }
+std::string TlsGate::RecentFailureAt(const std::string& address) const {
+  return impl_->RecentFailureAt(address);
+}
 
 }  // namespace raregistry::net

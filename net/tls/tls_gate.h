@@ -90,9 +90,11 @@ class TlsGate : public Gate {
   void SetBothCertified(bool both);
   TlsFigures figures() const;
   // Why the last connection that it dialled failed; empty: it did not.
-  // Between programs a later handshake does not clear it, because the server
-  // may still reject our certificate after that.
   std::string trouble() const;
+  // Why a dial of `address` failed in the last seconds; empty if none did. A
+  // later handshake does not clear it, because the other side may still reject
+  // our certificate after that.
+  std::string RecentFailureAt(const std::string& address) const;
 
  private:
   class Impl;

@@ -25,7 +25,6 @@ registry::MessageDone CallServer(const Invocation& ctl,
   caller.Call(ctl.word(0), ctl.word(1), ctl.word(2), ctl.timeout(),
               [&result](const registry::MessageDone& done) { result = done; });
   loop.RunUntil([&caller] { return caller.unfinished() == 0; });
-  net::AddTlsFailure(gate.get(), &result);
   return result;
 }
 

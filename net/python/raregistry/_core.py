@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _operations
-from raregistry._answers import Json, Lost, Member, Registration, Value
+from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import to_member, to_registration
 from raregistry._arguments import Endpoints, Key
 from raregistry._endpoints import Credentials, environment, parse_endpoints
@@ -23,6 +23,7 @@ from raregistry._runner import Runner, now
 from raregistry._tasks import NEVER, Steps
 
 T = TypeVar("T")
+_SWITCHED_OFF = ("", "0", "false", "no", "off")
 _LEASE_MAX = 1e9  # the nodes have a much lower limit
 
 
@@ -190,6 +191,11 @@ class RegistryCore:
         return Operation(lambda machine: machine.counters.change(request), writes=True)
 
     def call(self, key: Key, message: Union[str, bytes]) -> Operation[bytes]:
+        if environment("RAREGISTRY_MUTUAL_TLS").lower() not in _SWITCHED_OFF:
+            raise Invalid(
+                "RAREGISTRY_MUTUAL_TLS is set, but a node relays the calls of a Python"
+                " program and cannot guarantee mutual TLS: unset the variable"
+            )
         where, body = self._where(key=key), _arguments.body(message)
         request = Request("POST", "/v1/calls", where, body, None, repeatable=False)
         return _perform(request, lambda reply: reply.body)

@@ -43,10 +43,18 @@ class Trust:
         chain = [_certificate(one) for one in _chain_of(link)]
         # The chain ends at the first trusted CA, which one above it may have revoked.
         for _ in self.authorities:
-            top = chain[-1].issuer
-            chain += [one for one in self.authorities if one.subject == top][:1]
-        if any((one.issuer, one.serial) in self.revoked for one in chain):
-            raise OSError("certificate verify failed: certificate revoked")
+            issuers = [one for one in self.authorities if one.subject == chain[-1].issuer]
+            # A CA may have been issued again under the name of a revoked one.
+            chain += sorted(issuers, key=self._is_listed)[:1]
+        # Nothing revokes a root, or a trusted CA whose issuer is unknown.
+        trusted = {one.subject for one in self.authorities}
+        for one in chain:
+            anchor = one.issuer == one.subject or one.issuer not in trusted
+            if self._is_listed(one) and not (anchor and one in self.authorities):
+                raise OSError("certificate verify failed: certificate revoked")
+
+    def _is_listed(self, certificate: _Certificate) -> bool:
+        return (certificate.issuer, certificate.serial) in self.revoked
 
 
 def load(folder: Optional[pathlib.Path]) -> Trust:

@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import raregistry
 from authority import Authority
@@ -97,6 +98,13 @@ class TlsFoldersTest(unittest.TestCase):
         cases = {name: {"crl.pem": text} for name, text in lists.items()}
         cases["an intermediate CA alone"] = {"ca.crt": middle.pem}
         cases["the same with a list"] = {"ca.crt": middle.pem, "crl.pem": middle.crl()}
+        cases["a root on its own list"] = {
+            "crl.pem": self.crl(self.root, f"{self.root.path}.crt")
+        }
+        cases["a trusted CA on the list of an unknown issuer"] = {
+            "ca.crt": middle.pem,
+            "crl.pem": self.crl(self.root, f"{middle.path}.crt"),
+        }
         cases["a certificate"] = self.own_files()
         cases["no certificate yet"] = {"tls.crt": "", "tls.key": ""}
         complete = self.own_files() | cases["the same with a list"]
@@ -145,6 +153,12 @@ class TlsFoldersTest(unittest.TestCase):
         with raregistry.Client(self.endpoint, tls=str(folder), timeout=1) as client:
             (folder / "crl.pem").write_text(first + revoking[:8])
             self.assertEqual(self.outcome(client), REVOKED)
+
+    def test_python_makes_no_call_when_mutual_tls_is_required(self):
+        with raregistry.Client(self.endpoint, tls=str(self.folder_with({}))) as client:
+            with mock.patch.dict("os.environ", RAREGISTRY_MUTUAL_TLS="True"):
+                with self.assertRaisesRegex(raregistry.Invalid, "MUTUAL_TLS"):
+                    client.unique("s").call("server", "message")
 
 
 if __name__ == "__main__":
