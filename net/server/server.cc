@@ -350,7 +350,7 @@ absl::Status Server::SetTls(const TlsSettings& settings) {
   if (!usable.ok()) return usable;
   if (!impl_->gates->Change(settings)) {
     absl::StatusOr<std::unique_ptr<ServerGates>> gates =
-        ServerGates::Open(settings);
+        ServerGates::Open(settings, impl_->gates.get());
     if (!gates.ok()) return gates.status();
     impl_->gates = *std::move(gates);
     impl_->transport.SetGates(impl_->gates->gates());

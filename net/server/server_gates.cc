@@ -50,24 +50,32 @@ const std::string& PeerHost(const TlsSettings& settings) {
   return settings.peer_name.empty() ? settings.peer_host : settings.peer_name;
 }
 
-// Why a node with the same folder rejects the folder's certificate. The result
-// is empty if there is no reason, or if ServerGates::Check reports it.
-std::string FaultOfFolder(const std::string& folder, bool dials) {
-  absl::StatusOr<CertificateFiles> files = ReadCertificateFiles(folder);
-  if (!files.ok()) return "";
-  const auto used = UseCertificates(*std::move(files));
-  if (!used.ok() || !(*used)->own) return "";
-  if (!(*used)->trusts) {
-    return absl::StrCat(folder, "/ca.crt is missing, or empty");
-  }
-  const int as_server = VerifyOwn(**used, X509_PURPOSE_SSL_SERVER);
+// Why a node with the same files rejects their certificate. The result is empty
+// if there is no reason, or if ServerGates::Check reports it.
+std::string FaultOf(const Certificates& used, bool dials) {
+  const std::string& folder = used.files.folder;
+  if (!used.own) return "";
+  if (!used.trusts) return absl::StrCat(folder, "/ca.crt is missing, or empty");
+  const int as_server = VerifyOwn(used, X509_PURPOSE_SSL_SERVER);
   const int error = as_server == X509_V_OK && dials
-                        ? VerifyOwn(**used, X509_PURPOSE_SSL_CLIENT)
+                        ? VerifyOwn(used, X509_PURPOSE_SSL_CLIENT)
                         : as_server;
   if (error == X509_V_OK) return "";
   return absl::StrCat(folder, "/tls.crt is not valid for a TLS ",
                       as_server == X509_V_OK ? "client: " : "server: ",
                       VerifyErrorText(error, folder));
+}
+
+// Returns null if the files cannot be used; ServerGates::Check says why.
+std::shared_ptr<const Certificates> FilesOnDisk(const std::string& folder) {
+  absl::StatusOr<CertificateFiles> files = ReadCertificateFiles(folder);
+  if (!files.ok()) return nullptr;
+  return UseCertificates(*std::move(files)).value_or(nullptr);
+}
+
+std::string FaultOfFolder(const std::string& folder, bool dials) {
+  const std::shared_ptr<const Certificates> files = FilesOnDisk(folder);
+  return files == nullptr ? "" : FaultOf(*files, dials);
 }
 
 }  // namespace
@@ -127,14 +135,26 @@ std::vector<std::string> ServerGates::Warnings(const TlsSettings& settings) {
   return warnings;
 }
 
+std::shared_ptr<const Certificates> ServerGates::FilesInUse(
+    const std::string& folder, bool of_peers) const {
+  const bool clients = folder == settings_.clients;
+  if (folder == settings_.peers && (of_peers || !clients)) {
+    return peers_->certificates();
+  }
+  return clients ? clients_->certificates() : nullptr;
+}
+
 absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
-    const TlsSettings& settings) {
+    const TlsSettings& settings, const ServerGates* replaced) {
   auto gates = std::make_unique<ServerGates>();
   gates->settings_ = settings;
-  const auto open = [](std::shared_ptr<TlsGate>* gate,
-                       const TlsOptions& options) {
-    const absl::StatusOr<std::shared_ptr<TlsGate>> opened =
-        TlsGate::Open(options);
+  const auto open = [&](std::shared_ptr<TlsGate>* gate,
+                        const TlsOptions& options) {
+    const bool of_peers = gate == &gates->peers_;
+    const absl::StatusOr<std::shared_ptr<TlsGate>> opened = TlsGate::Open(
+        options, replaced == nullptr
+                     ? nullptr
+                     : replaced->FilesInUse(options.folder, of_peers));
     if (opened.ok()) *gate = *opened;
     return opened.status();
   };
@@ -175,17 +195,19 @@ absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
 }
 
 absl::Status ServerGates::CheckNewFolders(const TlsSettings& next) const {
-  const auto new_fault = [](const std::string& before,
-                            const std::string& after) {
-    const bool replaced = !before.empty() && !after.empty() && before != after;
-    return replaced && FaultOfFolder(before, /*dials=*/true).empty()
+  const auto new_fault = [](const std::shared_ptr<TlsGate>& gate,
+                            const std::string& after) -> std::string {
+    if (gate == nullptr || after.empty()) return "";
+    const std::shared_ptr<const Certificates> before = gate->certificates();
+    return before->files.folder != after &&
+                   FaultOf(*before, /*dials=*/true).empty()
                ? FaultOfFolder(after, /*dials=*/true)
                : "";
   };
-  std::string fault = new_fault(settings_.peers, next.peers);
+  std::string fault = new_fault(peers_, next.peers);
   // Without HTTP, the ca.crt for clients need not cover the node's certificate.
   if (fault.empty() && next.serves_http) {
-    fault = new_fault(settings_.clients, next.clients);
+    fault = new_fault(clients_, next.clients);
   }
   return fault.empty() ? absl::OkStatus() : absl::InvalidArgumentError(fault);
 }

@@ -47,8 +47,10 @@ class ServerGates {
       const TlsSettings& settings);
   // These faults, and the settings that protect less than they seem to.
   static std::vector<std::string> Warnings(const TlsSettings& settings);
+  // A folder that `replaced` uses too keeps its files in use, unless those on
+  // the disk are acceptable as their successors.
   static absl::StatusOr<std::unique_ptr<ServerGates>> Open(
-      const TlsSettings& settings);
+      const TlsSettings& settings, const ServerGates* replaced = nullptr);
 
   const TlsSettings& settings() const { return settings_; }
   Gates gates() const { return {peers_, clients_, peers_, nullptr}; }
@@ -63,6 +65,11 @@ class ServerGates {
   bool Change(const TlsSettings& settings);
 
  private:
+  // The files in use for `folder`, or null. If both ports have that folder,
+  // `of_peers` selects the port.
+  std::shared_ptr<const Certificates> FilesInUse(const std::string& folder,
+                                                 bool of_peers) const;
+
   TlsSettings settings_;
   std::shared_ptr<TlsGate> peers_, clients_, http_, to_members_;
 };

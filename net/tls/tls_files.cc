@@ -112,8 +112,21 @@ absl::Status TlsFiles::Read() {
   return absl::OkStatus();
 }
 
+absl::Status TlsFiles::ReadAfter(std::shared_ptr<const Certificates> previous) {
+  if (previous == nullptr) return Read();
+  checked_ = previous;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    in_use_ = std::move(previous);
+  }
+  const absl::Status read = Read();
+  const absl::Status fits = Check(*in_use(), nullptr);
+  return fits.ok() || read.ok() ? fits : read;
+}
+
 void TlsFiles::Watch() {
-  const std::shared_ptr<const Certificates> before = in_use();
+  const std::shared_ptr<const Certificates> before =
+      checked_ != nullptr ? checked_ : in_use();
   const absl::Status read = Read();
   const std::shared_ptr<const Certificates> now = in_use();
   const std::string refused(read.message());

@@ -35,7 +35,10 @@ class TlsFiles {
   // Uses what is in the folder now. If that is wrong, it says why, and what was
   // in use stays.
   absl::Status Read();
-  // The same, and tells of news: new files, wrong ones, ends of certificates.
+  // Instead of the first Read, if `previous` was in use for this folder. It
+  // stays in use if the files on the disk are wrong and it meets the needs.
+  absl::Status ReadAfter(std::shared_ptr<const Certificates> previous);
+  // As Read, and tells of news: new files, wrong ones, ends of certificates.
   // One thread.
   void Watch();
 

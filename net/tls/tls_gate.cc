@@ -66,7 +66,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
                  if (options_.tell) options_.tell(trouble, text);
                }) {}
 
-  absl::Status ReadFiles() { return files_.Read(); }
+  TlsFiles& files() { return files_; }
   void Start();
   void Stop();
   void Post(std::function<void()> work) { asio::post(io_, std::move(work)); }
@@ -277,7 +277,7 @@ void TlsGate::Impl::Shake(Socket socket, Attempt attempt) {
   const std::shared_ptr<const Certificates> certificates = this->certificates();
   if (certificates == nullptr) {
     return Ended(attempt, Handshake::kFailed, Socket(),
-                 absl::StrCat(ReadFiles().message()));
+                 absl::StrCat(files_.Read().message()));
   }
   dials_ += attempt.accepts ? 0 : 1;
   HandshakeTerms terms{.certificates = certificates,
@@ -526,16 +526,17 @@ TlsFigures TlsGate::Impl::figures() const {
 // --------------------------------------------------------------- the gate
 
 absl::StatusOr<std::shared_ptr<TlsGate>> TlsGate::Open(
-    const TlsOptions& options) {
+    const TlsOptions& options, std::shared_ptr<const Certificates> previous) {
   auto impl = std::make_shared<Impl>(options);
-  if (absl::Status read = impl->ReadFiles(); !read.ok()) return read;
+  absl::Status read = impl->files().ReadAfter(std::move(previous));
+  if (!read.ok()) return read;
   impl->Start();
   return std::shared_ptr<TlsGate>(new TlsGate(std::move(impl)));
 }
 
 std::shared_ptr<TlsGate> TlsGate::OpenLater(const TlsOptions& options) {
   auto impl = std::make_shared<Impl>(options);
-  static_cast<void>(impl->ReadFiles());  // each dial says what is wrong
+  static_cast<void>(impl->files().Read());  // each dial says what is wrong
   impl->Start();
   return std::shared_ptr<TlsGate>(new TlsGate(std::move(impl)));
 }
@@ -588,6 +589,9 @@ void TlsGate::SetPlaintext(PlaintextFrom from, bool dials) {
 }
 void TlsGate::SetBothCertified(bool both) { impl_->SetBothCertified(both); }
 TlsFigures TlsGate::figures() const { return impl_->figures(); }
+std::shared_ptr<const Certificates> TlsGate::certificates() const {
+  return impl_->certificates();
+}
 std::string TlsGate::trouble() const { return impl_->trouble(); }
 std::string TlsGate::RecentFailureAt(const std::string& address) const {
   return impl_->RecentFailureAt(address);

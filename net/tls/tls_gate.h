@@ -15,6 +15,8 @@
 
 namespace raregistry::net {
 
+struct Certificates;
+
 // Who may connect without TLS.
 enum class PlaintextFrom { kNobody, kThisMachine, kEverybody };
 
@@ -70,9 +72,11 @@ struct TlsFigures {
 
 class TlsGate : public Gate {
  public:
-  // Fails if the files cannot be used, and says why.
+  // Fails if the files cannot be used, and says why. `previous` are the files
+  // that a replaced gate used for this folder: see TlsFiles::ReadAfter.
   static absl::StatusOr<std::shared_ptr<TlsGate>> Open(
-      const TlsOptions& options);
+      const TlsOptions& options,
+      std::shared_ptr<const Certificates> previous = nullptr);
   // Likewise, but a gate all the same: nobody passes until the files are right.
   static std::shared_ptr<TlsGate> OpenLater(const TlsOptions& options);
   ~TlsGate() override;
@@ -89,6 +93,8 @@ class TlsGate : public Gate {
   void SetPlaintext(PlaintextFrom from, bool dials);
   void SetBothCertified(bool both);
   TlsFigures figures() const;
+  // The files in use; null if there were no valid ones yet.
+  std::shared_ptr<const Certificates> certificates() const;
   // Why the last connection that it dialled failed; empty: it did not.
   std::string trouble() const;
   // Why a dial of `address` failed in the last seconds; empty if none did. A

@@ -424,6 +424,22 @@ class AdmissionTest(unittest.TestCase):
             line = self.reload("SIGHUP", **(working | {key: tls}))
             self.assertRegex(line, "nothing changes.*extendedKeyUsage")
 
+    def test_a_reload_does_not_adopt_rejected_files(self):
+        keys = {"peer_tls": self.tls, "client_tls": self.tls}
+        node = self.start(1, [1, 2], **keys)
+        self.replace("ca.crt", Authority(self.folder, "other").pem)
+        self.reload("is not valid with the new files")
+        self.reload("changed: peer_tls_name", **keys, peer_tls_name="127.0.0.1")
+        self.start(2, [1, 2], peer_tls=self.ca.issue("second"))
+        node.hears("peer n2 is up")
+        self.assertTrue(self.admits(self.program))
+        # The files in use must meet the new settings, and still count as working.
+        line = self.reload("SIGHUP", **keys, peer_tls_name="elsewhere")
+        self.assertIn("nothing changes", line)
+        tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
+        line = self.reload("SIGHUP", **(keys | {"peer_tls": tls}))
+        self.assertRegex(line, "nothing changes.*extendedKeyUsage")
+
 
 if __name__ == "__main__":
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
