@@ -26,11 +26,17 @@ int64_t TellingDay(int64_t left) {
   return days >= 30 ? -1 : std::min<int64_t>(days, 7);
 }
 
-// A node must not replace files that work by files that lock it out.
+// A node must not replace files that work by files that lock it out. The
+// exception is a list that revokes the certificate in use: the CA has signed
+// it, and it may revoke other certificates too.
 absl::Status CheckReplacement(const Certificates& old,
                               const Certificates& made) {
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     const int error = VerifyOwn(made, purpose);
+    if (error == X509_V_ERR_CERT_REVOKED &&
+        made.files.certificate == old.files.certificate) {
+      continue;
+    }
     if (error != X509_V_OK && VerifyOwn(old, purpose) == X509_V_OK) {
       return absl::InvalidArgumentError(absl::StrCat(
           made.files.folder, "/tls.crt: is not valid with the new files: ",
@@ -144,6 +150,13 @@ void TlsFiles::Watch() {
                                    : "was removed",
                                "; certificates that only the missing lists "
                                "revoked are accepted again"));
+    }
+    if (now->own &&
+        VerifyOwn(*now, X509_PURPOSE_SSL_SERVER) == X509_V_ERR_CERT_REVOKED) {
+      tell_(true, absl::StrCat(needs_.folder,
+                               "/crl.pem revokes this folder's own tls.crt; "
+                               "the list is in use, and everybody who has it "
+                               "refuses that certificate: replace it"));
     }
   }
   const bool unchecked = std::exchange(checked_, now) != now;

@@ -440,6 +440,15 @@ class AdmissionTest(unittest.TestCase):
         line = self.reload("SIGHUP", **(keys | {"peer_tls": tls}))
         self.assertRegex(line, "nothing changes.*extendedKeyUsage")
 
+    def test_a_list_that_revokes_the_node_applies_to_others(self):
+        other = self.ca.issue("other")
+        self.start(client_tls=self.tls)
+        lists = self.ca.crl(self.tls / "tls.crt", self.program / "tls.crt")
+        self.replace("crl.pem", lists)
+        self.reload("revokes this folder's own tls.crt")
+        until(lambda: not self.admits(self.program))
+        self.assertTrue(self.admits(other))
+
 
 if __name__ == "__main__":
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
