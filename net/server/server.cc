@@ -346,14 +346,19 @@ void Server::SetHttpNames(std::vector<std::string> names) {
 }
 
 absl::Status Server::SetTls(const TlsSettings& settings) {
-  const absl::Status usable = impl_->gates->CheckNewFolders(settings);
+  absl::Status usable = impl_->gates->CheckTlsStaysOn(settings);
+  if (usable.ok()) usable = impl_->gates->CheckNewFolders(settings);
   if (!usable.ok()) return usable;
+  const std::vector<std::string> lost = impl_->gates->LostProtections(settings);
   if (!impl_->gates->Change(settings)) {
     absl::StatusOr<std::unique_ptr<ServerGates>> gates =
         ServerGates::Open(settings, impl_->gates.get());
     if (!gates.ok()) return gates.status();
     impl_->gates = *std::move(gates);
     impl_->transport.SetGates(impl_->gates->gates());
+  }
+  for (const std::string& text : lost) {
+    spdlog::warn("TLS: the reload removes protection: {}", text);
   }
   impl_->served.GuardPeers(&impl_->transport, settings);
   if (impl_->front != nullptr) impl_->front->SetDoor(impl_->gates->http_door());

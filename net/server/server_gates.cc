@@ -212,6 +212,65 @@ absl::Status ServerGates::CheckNewFolders(const TlsSettings& next) const {
   return fault.empty() ? absl::OkStatus() : absl::InvalidArgumentError(fault);
 }
 
+absl::Status ServerGates::CheckTlsStaysOn(const TlsSettings& next) const {
+  const auto refusal = [](const char* key, const char* port) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(key, " is missing; a reload switches TLS off only if ",
+                     "plaintext includes ", port));
+  };
+  if (peers_ != nullptr && next.peers.empty() && !settings_.plaintext_peers &&
+      !next.plaintext_peers) {
+    return refusal("peer_tls", "peers");
+  }
+  if (clients_ != nullptr && next.clients.empty() &&
+      !settings_.plaintext_clients && !next.plaintext_clients) {
+    return refusal("client_tls", "clients");
+  }
+  return absl::OkStatus();
+}
+
+std::vector<std::string> ServerGates::LostProtections(
+    const TlsSettings& next) const {
+  std::vector<std::string> lost;
+  const auto note = [&lost](bool before, bool after, const char* text) {
+    if (before && !after) lost.emplace_back(text);
+  };
+  const auto compare_lists = [&lost](const TlsGate& gate,
+                                     const std::string& folder) {
+    const std::shared_ptr<const Certificates> before = gate.certificates();
+    if (folder.empty() || folder == before->files.folder) return;
+    const std::shared_ptr<const Certificates> after = FilesOnDisk(folder);
+    if (after != nullptr &&
+        after->revocations.list_count() < before->revocations.list_count()) {
+      lost.push_back(absl::StrCat(
+          folder, " has fewer lists in crl.pem than ", before->files.folder,
+          "; certificates that only the missing lists revoked are accepted "
+          "again"));
+    }
+  };
+  if (peers_ != nullptr) {
+    note(true, !next.peers.empty(), "TLS between nodes is off");
+    note(!settings_.plaintext_peers, !next.plaintext_peers,
+         "nodes may connect without TLS");
+    note(!settings_.peer_name.empty(), !next.peer_name.empty(),
+         "the certificate of a node no longer needs peer_tls_name");
+    compare_lists(*peers_, next.peers);
+  }
+  if (clients_ != nullptr) {
+    note(true, !next.clients.empty(), "TLS for clients and HTTP is off");
+    note(!settings_.plaintext_clients, !next.plaintext_clients,
+         "clients on other machines may connect without TLS");
+    note(!settings_.plaintext_http, !next.plaintext_http,
+         "other machines may use HTTP without TLS");
+    note(settings_.plaintext_nowhere, next.plaintext_nowhere,
+         "programs on this machine may connect without TLS");
+    note(settings_.certificates_required, next.certificates_required,
+         "clients no longer need a certificate");
+    compare_lists(*clients_, next.clients);
+  }
+  return lost;
+}
+
 bool ServerGates::Change(const TlsSettings& settings) {
   if (settings.peers != settings_.peers ||
       settings.clients != settings_.clients ||

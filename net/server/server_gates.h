@@ -60,6 +60,11 @@ class ServerGates {
   // Fails if `next` replaces a folder that works by one that locks this node
   // out.
   absl::Status CheckNewFolders(const TlsSettings& next) const;
+  // Fails if `next` switches TLS off for a port, unless `plaintext` includes
+  // that port now or in `next`. A truncated configuration file looks like that.
+  absl::Status CheckTlsStaysOn(const TlsSettings& next) const;
+  // Describes each protection that is in effect and that `next` removes.
+  std::vector<std::string> LostProtections(const TlsSettings& next) const;
   // Applies other settings and reads the files again. Returns false, and
   // changes nothing, if the settings need new gates.
   bool Change(const TlsSettings& settings);

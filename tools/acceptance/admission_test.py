@@ -449,6 +449,40 @@ class AdmissionTest(unittest.TestCase):
         until(lambda: not self.admits(self.program))
         self.assertTrue(self.admits(other))
 
+    def test_a_reload_switches_tls_off_only_with_plaintext(self):
+        keys = {"peer_tls": self.tls, "client_tls": self.tls}
+        node = self.start(**keys)
+        for kept, missing in (("peer_tls", "client_tls"), ("client_tls", "peer_tls")):
+            line = self.reload("SIGHUP", **{kept: self.tls})
+            self.assertIn(f"nothing changes: {missing} is missing", line)
+        self.assertTrue(self.admits(self.program))
+        self.reload("between nodes is off", client_tls=self.tls, plaintext="peers")
+        self.reload("changed: plaintext", client_tls=self.tls, plaintext="clients")
+        self.configure(1)
+        self.reload("for clients and HTTP is off")
+        node.hears("changed: client_tls")
+
+    def test_a_reload_warns_of_each_protection_that_it_removes(self):
+        self.replace("crl.pem", self.ca.crl())
+        without_list = self.ca.issue("next")
+        keys = {"peer_tls": self.tls, "client_tls": self.tls, "plaintext": "none"}
+        keys |= {"peer_tls_name": "127.0.0.1", "client_certificates": "required"}
+        node = self.start(**keys)
+        for key, value, warning in (
+            ("peer_tls", without_list, "fewer lists"),
+            ("client_tls", without_list, "fewer lists"),
+            ("peer_tls_name", None, "no longer needs peer_tls_name"),
+            ("client_certificates", None, "no longer need a certificate"),
+            ("plaintext", None, "programs on this machine"),
+            ("plaintext", "http", "HTTP without TLS"),
+            ("plaintext", "clients", "clients on other machines"),
+            ("plaintext", "peers", "nodes may connect"),
+        ):
+            keys = {k: v for k, v in (keys | {key: value}).items() if v}
+            line = self.reload("the reload removes protection", **keys)
+            self.assertRegex(line, f"warning.*{warning}")
+            node.hears(f"changed: {key}")
+
 
 if __name__ == "__main__":
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
