@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "net/http/dial_pacer.h"
 #include "net/http/eviction.h"
 #include "net/http/secret_checks.h"
 #include "net/http/visitors.h"
@@ -156,6 +157,26 @@ TEST(SecretChecksTest, ALaggingNodeNeverCallsAValidSecretWrong) {
   EXPECT_GT(seen[SecretStatus::kAccount], 0);
   EXPECT_GT(seen[SecretStatus::kWrong], 0);
   EXPECT_GT(seen[SecretStatus::kUnknown], 0);
+}
+
+TEST(DialPacerTest, ANewClientWaitsUntilADialEndsOrItIsDue) {
+  const registry::LinkId link(1);
+  const raft::Time now(1);
+  DialPacer full;
+  for (uint64_t client = 0; client < kPacedDialsMax; ++client) {
+    ASSERT_TRUE(full.MayDial(now));
+    full.OnAdmitted(now);
+    full.OnStep(client, raft::Tick{}, {registry::OpenLink{link, "member"}});
+  }
+  EXPECT_FALSE(full.MayDial(now));
+  EXPECT_TRUE(full.MayDial(now + kPacedDialAtLeastEvery));
+
+  std::vector<DialPacer> ended(4, full);
+  ended[0].OnStep(0, registry::LinkOpened{link}, {});
+  ended[1].OnStep(1, registry::LinkClosed{link}, {});
+  ended[2].OnStep(2, raft::Tick{}, {registry::CloseLink{link}});
+  ended[3].OnClientClosed(3);
+  for (const DialPacer& pacer : ended) EXPECT_TRUE(pacer.MayDial(now));
 }
 
 TEST(HostCheckTest, OnlyTlsOrTheSecretOfAnAccountAllowsAnUnknownHost) {

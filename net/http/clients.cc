@@ -1,5 +1,6 @@
 #include "net/http/clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "net/http/eviction.h"
@@ -12,6 +13,8 @@ namespace {
 constexpr raft::Duration kEvictEvery = raft::Millis(1'000);
 constexpr std::string_view kNoRoomForSecret =
     "too many secrets that this node cannot verify are in use";
+constexpr std::string_view kNotConnectedYet =
+    "this node is still connecting to the cluster for other accounts";
 
 // Neither the node's certificate nor its environment may identify a caller.
 std::function<std::string()> SecretToSend(const std::string& secret) {
@@ -36,13 +39,23 @@ void HttpClients::Start(const std::string& secret, bool in_session,
                         registry::CallBody body, AsyncClient::Done done,
                         raft::Duration timeout) {
   Waiting call{secret, in_session, std::move(body), std::move(done), timeout};
-  const auto found = entries_.find(secret);
-  if (found != entries_.end()) return Ask(&found->second, std::move(call));
+  if (HasLinkFor(call)) return Ask(&entries_.at(secret), std::move(call));
+  call.waits_until = Now() + kWaitForDialMax;
+  call.verified = secret.empty() || IsVerified(Sha256(secret));
   waiting_.push_back(std::move(call));
+}
+
+bool HttpClients::HasLinkFor(const Waiting& call) const {
+  const auto found = entries_.find(call.secret);
+  return found != entries_.end() &&
+         (gate_ == nullptr || found->second.link_used[LinkFor(call.body)]);
 }
 
 void HttpClients::Ask(Entry* entry, Waiting call) {
   entry->last_used = Now();
+  if (!std::exchange(entry->link_used[LinkFor(call.body)], true)) {
+    pacer_.OnAdmitted(Now());
+  }
   // The first change opens the session with which this member acts: a caller
   // that only reads needs none.
   if (call.in_session && !std::exchange(entry->has_session, true)) {
@@ -107,7 +120,10 @@ bool HttpClients::Evict(bool adds_unverified) {
                     .last_used = entry.last_used});
   }
   const Eviction plan = PlanEviction(uses, adds_unverified, now);
-  for (const size_t index : plan.close) entries_.erase(entries[index]);
+  for (const size_t index : plan.close) {
+    pacer_.OnClientClosed(entries[index]->second.number);
+    entries_.erase(entries[index]);
+  }
   evict_at_ = now + kEvictEvery;
   return plan.has_room;
 }
@@ -122,21 +138,52 @@ HttpClients::Entry* HttpClients::FindOrAdd(const std::string& secret) {
   entry.sha256 = std::move(sha256);
   entry.client = std::make_unique<AsyncClient>(loop_, options_, gate_,
                                                SecretToSend(secret));
+  entry.number = ++last_entry_;
+  entry.client->link().SetObserver(
+      [this, number = entry.number](const registry::ClientEvent& event,
+                                    const registry::ClientEffects& effects) {
+        pacer_.OnStep(number, event, effects);
+      });
   return &entry;
 }
 
-void HttpClients::Sweep() {
-  for (Waiting& call : std::exchange(waiting_, {})) {
-    if (Entry* entry = FindOrAdd(call.secret)) {
+// Without TLS a dial costs too little to wait for.
+bool HttpClients::MayDial() const {
+  return gate_ == nullptr || pacer_.MayDial(Now());
+}
+
+// Answers within a turn, as every call is answered.
+void HttpClients::Refuse(AsyncClient::Done done, std::string_view why) {
+  loop_->Post([done = std::move(done), detail = std::string(why)] {
+    done(registry::Failure{.error = registry::Error::kUnavailable,
+                           .detail = detail});
+  });
+}
+
+// Accounts come first, in the order of their arrival.
+void HttpClients::StartWaitingCalls() {
+  std::vector<Waiting> calls = std::exchange(waiting_, {});
+  std::ranges::stable_partition(calls, &Waiting::verified);
+  bool may_open = true;
+  for (Waiting& call : calls) {
+    // Once false it stays so, or a call could overtake one of the same secret.
+    may_open = may_open && MayDial();
+    if (!may_open && !HasLinkFor(call)) {
+      if (Now() < call.waits_until) {
+        waiting_.push_back(std::move(call));
+      } else {
+        Refuse(std::move(call.done), kNotConnectedYet);
+      }
+    } else if (Entry* entry = FindOrAdd(call.secret)) {
       Ask(entry, std::move(call));
-      continue;
+    } else {
+      Refuse(std::move(call.done), kNoRoomForSecret);
     }
-    // Answered within a turn, as every call.
-    loop_->Post([done = std::move(call.done)] {
-      done(registry::Failure{.error = registry::Error::kUnavailable,
-                             .detail = std::string(kNoRoomForSecret)});
-    });
   }
+}
+
+void HttpClients::Sweep() {
+  if (!waiting_.empty() && MayDial()) StartWaitingCalls();
   for (Message& message : std::exchange(messages_, {})) {
     SendNow(std::move(message));
   }

@@ -4,14 +4,18 @@
 #ifndef RAREGISTRY_NET_HTTP_CLIENTS_H_
 #define RAREGISTRY_NET_HTTP_CLIENTS_H_
 
+#include <array>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "net/caller.h"
 #include "net/client.h"
+#include "net/http/dial_pacer.h"
 #include "net/http/secret_checks.h"
 #include "net/runtime/event_loop.h"
 #include "raft/base/types.h"
@@ -47,14 +51,20 @@ class HttpClients {
 
   // Between two turns, when clients may be opened and closed.
   void Sweep();
+  // When Sweep is needed at the latest.
+  raft::Time NextDeadline() const {
+    return waiting_.empty() ? raft::Time::Never() : pacer_.due();
+  }
 
  private:
   // What is open for one secret.
   struct Entry {
-    std::string sha256;  // empty: no secret
+    uint64_t number = 0;  // identifies it to `pacer_`
+    std::string sha256;   // empty: no secret
     std::unique_ptr<AsyncClient> client;
     std::unique_ptr<Caller> caller;  // from the first message on
     bool has_session = false;
+    std::array<bool, kLinksOfClient> link_used = {};  // by LinkFor
     raft::Time last_used;
   };
   struct Waiting {
@@ -63,12 +73,18 @@ class HttpClients {
     registry::CallBody body;
     AsyncClient::Done done;
     raft::Duration timeout;
+    raft::Time waits_until = {};
+    bool verified = false;
   };
 
   bool IsVerified(const std::string& sha256) const;
   bool Evict(bool adds_unverified);
   Entry* FindOrAdd(const std::string& secret);
-  static void Ask(Entry* entry, Waiting call);
+  bool HasLinkFor(const Waiting& call) const;
+  void Ask(Entry* entry, Waiting call);
+  bool MayDial() const;
+  void StartWaitingCalls();
+  void Refuse(AsyncClient::Done done, std::string_view why);
   void SendNow(Message message);
 
   EventLoop* const loop_;
@@ -77,8 +93,10 @@ class HttpClients {
   std::shared_ptr<Gate> gate_;
   std::string folder_;
   std::shared_ptr<Gate> to_programs_;
+  DialPacer pacer_;
+  uint64_t last_entry_ = 0;
   std::map<std::string, Entry> entries_;  // by secret
-  std::vector<Waiting> waiting_;          // for a client
+  std::vector<Waiting> waiting_;          // for a client or a link
   std::vector<Message> messages_;         // for the end of the turn
   raft::Time evict_at_;
 };

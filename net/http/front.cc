@@ -143,7 +143,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void OnTurnEnd() override { connections_.OnTurnEnd(); }
   raft::Time NextDeadline() const override {
     return std::min({connections_.NextDeadline(), admission_.NextDeadline(),
-                     dispatcher_.NextDeadline()});
+                     dispatcher_.NextDeadline(), clients_.NextDeadline()});
   }
 
  private:

@@ -220,7 +220,10 @@ std::string TlsGate::Impl::NameFor(const Attempt& attempt) const {
 }
 
 void TlsGate::Impl::Dial(Socket socket, Attempt attempt) {
-  waiting_dials_.emplace_back(std::move(socket), std::move(attempt));
+  std::erase_if(waiting_dials_,
+                [](const auto& dial) { return dial.second.given_up->load(); });
+  // Newest first: in a crowd, the oldest would time out during its handshake.
+  waiting_dials_.emplace_front(std::move(socket), std::move(attempt));
   DialNext();
 }
 

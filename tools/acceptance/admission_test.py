@@ -2,7 +2,9 @@
 
 import contextlib
 import datetime
+import hashlib
 import http.client
+import json
 import pathlib
 import re
 import resource
@@ -19,6 +21,7 @@ from http_test_cluster import PATIENCE, Node, free_ports, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 sys.argv[1:] = sys.argv[3:]
+ACCOUNTS = 200
 
 
 def hello_frame(node=None, address=b""):
@@ -482,6 +485,38 @@ class AdmissionTest(unittest.TestCase):
             line = self.reload("the reload removes protection", **keys)
             self.assertRegex(line, f"warning.*{warning}")
             node.hears(f"changed: {key}")
+
+    def test_many_accounts_begin_at_once_beside_wrong_secrets(self):
+        admin = hashlib.sha256(b"admin").hexdigest()
+        self.start(client_tls=self.tls, admin_secret_sha256=admin)
+
+        def send(method, path, secret):
+            connection = http.client.HTTPConnection("127.0.0.1", self.http[1], PATIENCE)
+            self.addCleanup(connection.close)
+            headers = {"Authorization": f"Bearer {secret}"}
+            connection.request(method, path, headers=headers)
+            return connection
+
+        def create(name):
+            return send("PUT", f"/v1/accounts/{name}?allow=read:*", "admin")
+
+        until(lambda: create("first").getresponse().status < 300)
+        created = [create(f"a{n}") for n in range(ACCOUNTS)]
+        secrets = [json.load(one.getresponse())["secret"] for one in created]
+        secrets += [f"wrong{n}" for n in range(80)]
+        self.ctl("create", "s", "--kind=unique")
+        # A waiting read needs a second connection to a member.
+        for path in ("/v1/names/s/none", "/v1/names/s/none?wait=1s"):
+            asked = [send("GET", path, secret) for secret in secrets]
+            statuses = [one.getresponse().status for one in asked]
+            self.assertEqual(statuses, [404] * ACCOUNTS + [401] * 80)
+
+        def handshakes(result):
+            text = send("GET", "/metrics", "admin").getresponse().read().decode()
+            return int(re.search(f'"client",result="{result}"}} (.*)', text)[1])
+
+        until(lambda: handshakes("ok") >= ACCOUNTS)
+        self.assertLess(handshakes("failed"), ACCOUNTS // 4)
 
 
 if __name__ == "__main__":
