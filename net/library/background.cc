@@ -93,12 +93,24 @@ constexpr char kRelayedCallRefused[] =
     "or made with library 1.2 (Options::relayed_calls, "
     "RAREGISTRY_RELAYED_CALLS)";
 
-std::shared_ptr<net::TlsGate> ToCluster(const std::string& folder) {
-  if (folder.empty()) return nullptr;
-  return net::TlsGate::OpenLater({.folder = folder});
-}
-
 }  // namespace
+
+// A program that requires mutual TLS relies on its files, so it reports a new
+// file that is rejected, such as a revocation list that does not take effect.
+std::shared_ptr<net::TlsGate> Background::OpenGateToCluster(const Tls& tls) {
+  if (tls.cluster_folder.empty()) return nullptr;
+  net::TlsOptions options{.folder = tls.cluster_folder,
+                          .tells_connections = false};
+  if (tls.policy.mutual_tls) {
+    options.tell = [door = door_](bool trouble, const std::string& text) {
+      if (!trouble) return;
+      door->Post([text](Background* self) {
+        self->report_(Problem(Code::kInvalid, "TLS: " + text + "."));
+      });
+    };
+  }
+  return net::TlsGate::OpenLater(options);
+}
 
 Background::Background(const registry::ClientOptions& options,
                        std::string listen, const Tls& tls,
@@ -106,7 +118,7 @@ Background::Background(const registry::ClientOptions& options,
     : listen_(std::move(listen)),
       report_(std::move(report)),
       door_(std::make_shared<Door>(&loop_, this)),
-      to_cluster_(ToCluster(tls.cluster_folder)),
+      to_cluster_(OpenGateToCluster(tls)),
       policy_(tls.policy),
       programs_(
           net::GateForCalls(tls.calls_folder, policy_, net::CallRole::kDirect)),

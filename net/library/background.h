@@ -176,6 +176,7 @@ class Background {
   // The address that others can use, if the system gives one.
   std::string OwnHost(registry::LinkId link) const;
   void SeeTrouble();
+  std::shared_ptr<net::TlsGate> OpenGateToCluster(const Tls& tls);
   absl::StatusOr<std::string> ListenAt(const std::string& where);
 
   const std::string listen_;

@@ -198,7 +198,8 @@ int VerifyChain(const Certificates& trust, X509* leaf, STACK_OF(X509) * behind,
                           behind) != 1) {
     return X509_V_ERR_OUT_OF_MEM;
   }
-  X509_STORE_CTX_set_purpose(chain.get(), purpose);
+  X509_STORE_CTX_purpose_inherit(chain.get(), X509_PURPOSE_SSL_SERVER, purpose,
+                                 /*trust=*/0);
   X509_STORE_CTX_set_flags(chain.get(), flags);
   const bool valid = X509_verify_cert(chain.get()) == 1;
   ERR_clear_error();
@@ -287,11 +288,12 @@ int CheckRevocation(const Certificates& trust, int fine,
   return 0;
 }
 
-int VerifyPeer(const Certificates& trust, const SSL* connection) {
+int VerifyPeer(const Certificates& trust, const SSL* connection,
+               bool between_programs) {
+  int purpose = between_programs ? X509_PURPOSE_ANY : X509_PURPOSE_SSL_SERVER;
+  if (SSL_is_server(connection) == 1) purpose = X509_PURPOSE_SSL_CLIENT;
   return VerifyChain(trust, SSL_get0_peer_certificate(connection),
-                     SSL_get_peer_cert_chain(connection),
-                     SSL_is_server(connection) == 1 ? X509_PURPOSE_SSL_CLIENT
-                                                    : X509_PURPOSE_SSL_SERVER,
+                     SSL_get_peer_cert_chain(connection), purpose,
                      X509_V_FLAG_NO_CHECK_TIME);
 }
 
@@ -315,7 +317,7 @@ std::string VerifyErrorText(int error, const std::string& folder) {
                           ")");
     case X509_V_ERR_INVALID_PURPOSE:
       return "its extendedKeyUsage or keyUsage does not allow this use (a node "
-             "needs serverAuth and clientAuth)";
+             "needs serverAuth and clientAuth, and a program needs clientAuth)";
     default:
       return text;
   }

@@ -55,7 +55,9 @@ int CheckRevocation(const Certificates& trust, int fine, X509_STORE_CTX* chain);
 
 // These return X509_V_OK, or the reason why `trust` rejects the certificate.
 // VerifyPeer ignores dates, because it is for connections that are open.
-int VerifyPeer(const Certificates& trust, const SSL* connection);
+// Between programs, a server's certificate need not allow server use.
+int VerifyPeer(const Certificates& trust, const SSL* connection,
+               bool between_programs);
 // `purpose` is X509_PURPOSE_SSL_SERVER or X509_PURPOSE_SSL_CLIENT.
 int VerifyOwn(const Certificates& trust, int purpose);
 

@@ -142,6 +142,9 @@ void Handshaking::BeginTls() {
     asio::error_code is_name;
     if (dialled.ok()) asio::ip::make_address(dialled->host, is_name);
     if (is_name) SSL_set_tlsext_host_name(ssl, dialled->host.c_str());
+    // Many programs have a certificate for client use only. A caller checks no
+    // name of a server either.
+    if (terms_.between_programs) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
     SSL_set_verify(ssl, SSL_VERIFY_PEER, &Verify);
     SSL_set_connect_state(ssl);
   }

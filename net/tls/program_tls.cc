@@ -16,7 +16,7 @@ namespace raregistry::net {
 namespace {
 
 std::string UnquotedVariable(const char* name) {
-  constexpr std::string_view kAround = " \t\r\"'";
+  constexpr std::string_view kAround = " \t\r\n\"'";
   const char* text = std::getenv(name);
   const std::string_view value = text == nullptr ? "" : text;
   const size_t begin = value.find_first_not_of(kAround);
@@ -37,8 +37,8 @@ absl::StatusOr<bool> ReadSwitch(const char* name) {
   return absl::InvalidArgumentError(absl::StrCat(name, " must be 1 or 0"));
 }
 
-// Returns an empty string if the folder is usable. A program may only call or
-// only serve, so its certificate needs only one of the two uses.
+// Returns an empty string if the folder is usable. Every program is a client
+// of the cluster, so its certificate must allow client use.
 std::string WhyNoMutualTls(const std::string& folder) {
   if (folder.empty()) {
     return "no certificate folder is set (RAREGISTRY_TLS, Options::tls or "
@@ -49,10 +49,7 @@ std::string WhyNoMutualTls(const std::string& folder) {
     return absl::StrCat(read.message());
   }
   const int error = VerifyOwn(*files.in_use(), X509_PURPOSE_SSL_CLIENT);
-  if (error == X509_V_OK ||
-      VerifyOwn(*files.in_use(), X509_PURPOSE_SSL_SERVER) == X509_V_OK) {
-    return "";
-  }
+  if (error == X509_V_OK) return "";
   return absl::StrCat(folder, "/tls.crt: ", VerifyErrorText(error, folder));
 }
 

@@ -22,6 +22,7 @@
 #include "net/runtime/unproven_connections.h"
 #include "net/tls/call_policy.h"
 #include "net/tls/certificates.h"
+#include "net/tls/dial_failures.h"
 #include "net/tls/handshake.h"
 #include "net/tls/log_text.h"
 #include "net/tls/tls_files.h"
@@ -36,9 +37,6 @@ constexpr auto kReadEvery = std::chrono::seconds(5);
 constexpr size_t kPlainAddressesMax = 1'000;
 // Whether an address that took no TLS has it now.
 constexpr auto kLookAgain = std::chrono::seconds(10);
-// Longer than a caller pauses between two dials of one address.
-constexpr auto kFailureKept = std::chrono::seconds(15);
-constexpr size_t kFailuresMax = 1'000;
 
 // Of several handshakes at once each takes as long as all together. So the
 // first of many that a program begins would wait for the last, and be given up.
@@ -96,11 +94,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
     return files_.in_use();
   }
   TlsFigures figures() const;
-  std::string trouble() const {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    return trouble_;
-  }
-  std::string RecentFailureAt(const std::string& address) const;
+  const DialFailures& failures() const { return failures_; }
 
  private:
   void DialNext();
@@ -114,27 +108,17 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
   bool NotePlaintext(const Attempt& attempt, DialFailure failure);
   void SeeWhoHasTls();
   void Connect(const asio::ip::tcp::endpoint& to, const Done& done);
-  void SetTrouble(std::string text) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    trouble_ = std::move(text);
-  }
-  void NoteFailure(const std::string& address, const std::string& text);
   void Tell(LogLimiter* limiter, bool trouble, const std::string& text);
 
   TlsOptions options_;  // plaintext and certificates: under mutex_
   TlsFiles files_;
+  DialFailures failures_;
   asio::io_context io_;
   asio::executor_work_guard<asio::io_context::executor_type> work_{
       io_.get_executor()};
   asio::steady_timer timer_{io_};
 
   mutable std::mutex mutex_;
-  std::string trouble_;  // under mutex_
-  struct Failure {
-    std::string text;
-    Clock::time_point at;
-  };
-  std::map<std::string, Failure> failures_;  // by address, under mutex_
   // Dialled addresses that took no TLS: where that was, and when to see again.
   struct Plain {
     asio::ip::tcp::endpoint at;
@@ -326,7 +310,7 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
         own != nullptr && own->own ? " refuses the certificate in "
                                    : " wants a certificate; there is none in ",
         self->options_.folder, ": ", why);
-    self->NoteFailure(attempt.address, text);
+    self->failures_.Failed(attempt.address, text, /*after_handshake=*/true);
     self->NotePlaintext(attempt, DialFailure::kOther);
     self->Post([impl = self.get(), text] {
       impl->Tell(&impl->dial_log_, true, text);
@@ -341,7 +325,7 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
   const std::string address = EscapeForLog(attempt.address);
   LogLimiter* log = attempt.accepts ? &accept_log_ : &dial_log_;
   if (socket.is_open()) {
-    if (!attempt.accepts) SetTrouble("");
+    if (!attempt.accepts) failures_.HandshakeFinished(attempt.address);
     if (how == Handshake::kOk && !attempt.accepts && options_.looks_again) {
       Tell(log, false, absl::StrCat("reaches ", address, " by TLS"));
     }
@@ -362,26 +346,11 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
   const bool retries = NotePlaintext(attempt, failure);
   // A program without a certificate is no fault where plaintext is allowed.
   if (!options_.between_programs || (!retries && !why.empty())) {
-    NoteFailure(attempt.address, absl::StrCat(address, ": ", why));
+    failures_.Failed(attempt.address, absl::StrCat(address, ": ", why),
+                     /*after_handshake=*/false);
   }
   if (!retries || attempt.only_looks) return attempt.done(Socket());
   Connect(attempt.other, attempt.done);
-}
-
-void TlsGate::Impl::NoteFailure(const std::string& address,
-                                const std::string& text) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  trouble_ = text;
-  if (failures_.size() >= kFailuresMax) failures_.clear();
-  failures_[address] = {text, Clock::now()};
-}
-
-std::string TlsGate::Impl::RecentFailureAt(const std::string& address) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  const auto found = failures_.find(address);
-  if (found == failures_.end()) return "";
-  const Failure& failure = found->second;
-  return Clock::now() - failure.at < kFailureKept ? failure.text : "";
 }
 
 // --------------------------------------------------------------- plaintext
@@ -477,7 +446,7 @@ bool TlsGate::Impl::KeepsPlaintext(const Socket& socket,
 // A member that is refused comes back several times a second.
 void TlsGate::Impl::Tell(LogLimiter* limiter, bool trouble,
                          const std::string& text) {
-  if (!options_.tell) return;
+  if (!options_.tell || !options_.tells_connections) return;
   if (const auto line = limiter->Filter(text, Now())) {
     options_.tell(trouble, *line);
   }
@@ -511,7 +480,7 @@ bool TlsGate::Impl::KeepsEncrypted(const SSL* ssl,
       NameFor({.accepts = dialled.empty(), .address = dialled});
   const std::shared_ptr<const Certificates> now = certificates();
   return now != nullptr && (name.empty() || IsOf(other, name)) &&
-         VerifyPeer(*now, ssl) == X509_V_OK;
+         VerifyPeer(*now, ssl, options_.between_programs) == X509_V_OK;
 }
 
 TlsFigures TlsGate::Impl::figures() const {
@@ -595,9 +564,9 @@ TlsFigures TlsGate::figures() const { return impl_->figures(); }
 std::shared_ptr<const Certificates> TlsGate::certificates() const {
   return impl_->certificates();
 }
-std::string TlsGate::trouble() const { return impl_->trouble(); }
+std::string TlsGate::trouble() const { return impl_->failures().Last(); }
 std::string TlsGate::RecentFailureAt(const std::string& address) const {
-  return impl_->RecentFailureAt(address);
+  return impl_->failures().RecentAt(address);
 }
 
 }  // namespace raregistry::net

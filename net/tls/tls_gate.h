@@ -47,6 +47,7 @@ struct TlsOptions {
   // Hears what an operator should know, in a sentence; `trouble`: something is
   // wrong. Another thread. May be null.
   std::function<void(bool trouble, const std::string&)> tell = {};
+  bool tells_connections = true;  // false: `tell` hears only about the files
 };
 
 // How handshakes ended, by name in the metrics.
@@ -97,9 +98,7 @@ class TlsGate : public Gate {
   std::shared_ptr<const Certificates> certificates() const;
   // Why the last connection that it dialled failed; empty: it did not.
   std::string trouble() const;
-  // Why a dial of `address` failed in the last seconds; empty if none did. A
-  // later handshake does not clear it, because the other side may still reject
-  // our certificate after that.
+  // Why a dial of `address` failed in the last seconds; empty if none did.
   std::string RecentFailureAt(const std::string& address) const;
 
  private:

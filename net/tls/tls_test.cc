@@ -316,6 +316,18 @@ TEST_F(TlsTest, AServerWithoutACertificateIsCalledInPlaintext) {
   EXPECT_FALSE(server_->WhoIs(there_.last).encrypted);
 }
 
+TEST_F(TlsTest, ACallerTriesTlsAgainAfterAServerWithoutACertificate) {
+  const auto caller = ForCalls("caller", authority_.Issue({"caller"}), {});
+  Open(ForCalls("server", {}, {}), caller);
+  ASSERT_TRUE(Admitted());
+  server_->SetGates(
+      {.clients = ForCalls("next", authority_.Issue({"next"}), {})});
+  here_ = there_ = {};
+  client_->Connect(address_);
+  ASSERT_TRUE(Admitted());
+  EXPECT_TRUE(server_->WhoIs(there_.last).encrypted);
+}
+
 TEST_F(TlsTest, MutualTlsRefusesAServerWithoutACertificate) {
   Open(ForCalls("server", {}, {}),
        ForCalls("caller", authority_.Issue({"caller"}), kMutual));

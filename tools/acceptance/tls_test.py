@@ -13,6 +13,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+from authority import Authority
 from http_test_cluster import Node, free_ports
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
@@ -194,6 +195,14 @@ class TlsTest(unittest.TestCase):
         with self.serving("revoked"):
             status, text = self.relay()
             self.assertEqual((status, "certificate revoked" in text), (503, True), text)
+
+    def test_a_server_may_have_a_certificate_for_client_use_only(self):
+        authority = Authority(self.folder, "own")
+        authority.issue("node")
+        authority.issue("app", "DNS:app", "extendedKeyUsage=clientAuth")
+        self.start(1, client_tls="node")
+        with self.serving("app", RAREGISTRY_MUTUAL_TLS="1"):
+            self.assertEqual(self.call("app", mutual="1"), "1\n")
 
     def test_a_server_requires_mutual_tls(self):
         """The counter shows that no refused call has run."""
