@@ -6,6 +6,7 @@
 #include "net/http/eviction.h"
 #include "net/tls/secrets.h"
 #include "raft/wire/secret.h"
+#include "registry/protocol/life.h"
 
 namespace raregistry::net {
 namespace {
@@ -59,8 +60,11 @@ void HttpClients::Ask(Entry* entry, Waiting call) {
   // The first change opens the session with which this member acts: a caller
   // that only reads needs none.
   if (call.in_session && !std::exchange(entry->has_session, true)) {
+    // The leader recognizes a relay session by this life, and opens it even if
+    // the account is at its quota (registry/node/node_quotas.cc).
     entry->client->link().Want(
-        {.nonce = WithEntropy({}).nonce, .grace = raft::Duration(0)});
+        {.nonce = registry::WithLife(WithEntropy({}).nonce, "http-relay"),
+         .grace = raft::Duration(0)});
   }
   entry->client->Start(std::move(call.body), std::move(call.done),
                        call.timeout);

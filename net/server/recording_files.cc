@@ -1,6 +1,7 @@
 #include "net/server/recording_files.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -73,7 +74,7 @@ absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
                      " MiB that ", data_dir, " has left"));
   }
   const std::string folder = data_dir + "/traces";
-  fs::create_directory(folder, error);
+  mkdir(folder.c_str(), 0750);  // If this fails, so does the file below.
   const std::string path = absl::StrCat(folder, "/", Timestamp(), "-",
                                         std::string(reason), ".trace");
   const std::string part = path + ".part";

@@ -111,7 +111,8 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     failure.detail = WhyAnonymousIsDenied(state_, command);
     if (!failure.detail.empty()) failure.error = Error::kPermissionDenied;
   }
-  if (failure.error == Error::kOk && HasQuotas()) {
+  if (failure.error == Error::kOk &&
+      (HasQuotas() || !state_.accounts().anonymous_may_all())) {
     failure = RefusalForQuota(connection, command);
   }
   if (failure.error != Error::kOk) {

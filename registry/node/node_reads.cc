@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "registry/node/node.h"
+#include "registry/node/pending_permissions.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -42,6 +43,8 @@ raft::Duration Node::Age() const {
 }
 
 bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {
+  // A removed node learns of no later change, not even of accounts.
+  if (IsOutside() && HasAccessRulesOfVersion4(config_.raft)) return false;
   // Not under permissions that the log has superseded: pending_permissions.h.
   if (accounts_seen_ > state_.applied()) return false;
   return !asked.linearizable() &&

@@ -1,6 +1,7 @@
 #include "registry/requests/accounts.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -21,6 +22,15 @@ std::vector<std::string> SplitAtCommas(const std::string& text) {
     }
   }
   return parts;
+}
+
+// Whether the text begins like a secret that the cluster generates.
+bool HasFormOfSecret(std::string_view text) {
+  constexpr std::string_view kPrefix = "rr_";
+  constexpr size_t kDigits = 48;
+  return text.starts_with(kPrefix) && text.size() >= kPrefix.size() + kDigits &&
+         text.find_first_not_of("0123456789abcdef", kPrefix.size()) >=
+             kPrefix.size() + kDigits;
 }
 
 std::vector<Grant> AllowedBy(const HttpRequest& request,
@@ -61,6 +71,10 @@ std::variant<HttpAccounts, HttpResponse> HttpAccounts::Of(
     made.next_ = ReadOperation(ListAccounts{});
   } else if (one &&
              (method == "PUT" || method == "POST" || method == "DELETE")) {
+    // A name enters the replicated log and the audit log.
+    if (HasFormOfSecret(target.path[2])) {
+      return Refusal(400, "the path has a secret in place of an account name");
+    }
     made.account_ = target.path[2];
     if (method == "PUT") {
       parameters.Know({"allow", "certificate"});

@@ -1,6 +1,7 @@
 #include "registry/requests/registration.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -11,6 +12,8 @@ namespace {
 
 // Another client may drop the registry each time that this one has created it.
 constexpr uint32_t kCreationsMax = 3;
+// A renewal waits this long for a lookup that the account's rate holds up.
+constexpr raft::Duration kFirstLookupTimeout = raft::Millis(1'000);
 
 }  // namespace
 
@@ -38,6 +41,23 @@ WriteExchange::Outcome RegistrationExchange::OnReply(const CallResult& reply,
                                                      raft::Time now) {
   now_ = now;
   return (this->*then_)(reply);
+}
+
+bool RegistrationExchange::OnFailure(const Failure& failure, raft::Time now) {
+  now_ = now;
+  denied_ = !acted_ && failure.error == Error::kPermissionDenied;
+  if (then_ != &RegistrationExchange::OnKnownNameRead ||
+      timeout() != kFirstLookupTimeout ||
+      failure.error != Error::kUnavailable) {
+    return false;
+  }
+  // The leader accepts a repeated registration beyond the rate.
+  if (failure.detail.find(kTooManyRequests) != std::string::npos) {
+    return !Write().has_value();
+  }
+  return !Call(next(), then_,
+               raft::Duration(kCallTimeout - kFirstLookupTimeout))
+              .has_value();
 }
 
 WriteExchange::Outcome RegistrationExchange::Call(CallBody body, Step then,
@@ -77,8 +97,8 @@ WriteExchange::Outcome RegistrationExchange::OnKnownSessionRenewed(
   }
   lease_.renewed = called_;
   if (!has_name_) return Respond();
-  return Read(Lookup{name_.registry, name_.key},
-              &RegistrationExchange::OnKnownNameRead);
+  return Call(ReadRequest{.operation = Lookup{name_.registry, name_.key}},
+              &RegistrationExchange::OnKnownNameRead, kFirstLookupTimeout);
 }
 
 WriteExchange::Outcome RegistrationExchange::OnKnownNameRead(

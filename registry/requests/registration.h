@@ -44,6 +44,7 @@ class RegistrationExchange : public WriteExchange {
   }
   void OnHalfClose() override { half_closed_ = true; }
   std::optional<Cleanup> CleanupAfter(ExchangeEnd end) const override {
+    if (denied_) return std::nullopt;
     return HoldCleanup(session_, lease_, end);
   }
 
@@ -51,6 +52,7 @@ class RegistrationExchange : public WriteExchange {
   using Step = Outcome (RegistrationExchange::*)(const CallResult&);
 
   Outcome OnReply(const CallResult& reply, raft::Time now) override;
+  bool OnFailure(const Failure& failure, raft::Time now) override;
   Outcome Call(CallBody body, Step then, raft::Duration timeout = kCallTimeout);
   Outcome Read(ReadOperation operation, Step then);
   Pid self() const { return {.session = lease_.id, .local = name_.process}; }
@@ -99,7 +101,8 @@ class RegistrationExchange : public WriteExchange {
   raft::Time now_;
   raft::Time called_;  // when the last call was named
   SessionLease lease_;
-  bool acted_ = false;  // the state machine has told the session's number
+  bool acted_ = false;   // the state machine has told the session's number
+  bool denied_ = false;  // before the log, so there is no session to end
   uint32_t creations_ = 0;
   std::optional<RegistryKind> checked_kind_;  // by the last command
   bool half_closed_ = false;

@@ -13,6 +13,7 @@ std::optional<HttpResponse> WriteExchange::Take(const CallResult& result,
                                                 raft::Time now) {
   const auto* failure = std::get_if<Failure>(&result);
   if (failure == nullptr) return OnReply(result, now);
+  if (OnFailure(*failure, now)) return std::nullopt;
   if (failure->error != Error::kSessionExpired) {
     return Fail(failure->error, failure->detail);
   }

@@ -30,8 +30,11 @@ class WriteExchange : public HttpExchange {
   explicit WriteExchange(bool bare = false) : bare_(bare) {}
 
   // Takes the reply to the last call, which has the type that belongs to the
-  // call. A call that failed has ended the exchange before.
+  // call. A call that failed goes to OnFailure instead.
   virtual Outcome OnReply(const CallResult& reply, raft::Time now) = 0;
+  // Sees a failed call first. Returns true if it has named another call, so
+  // that the exchange continues.
+  virtual bool OnFailure(const Failure&, raft::Time) { return false; }
 
   Outcome Call(CallBody body, raft::Duration timeout = kCallTimeout) {
     next_ = std::move(body);

@@ -1,9 +1,11 @@
 // registryctl: account.
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,16 +26,25 @@ using registry::Error;
 
 constexpr raft::Duration kAccountTtl = raft::Millis(10'000);
 
-int List(const Invocation& ctl) {
+// All pages in one reply, or the reply that failed.
+registry::ReadReply ReadAccounts(const Invocation& ctl) {
   net::BlockingClient client({.client = ctl.ReadOptions()});
   std::vector<registry::AccountInfo> all;
   registry::ReadReply reply;
   do {
     reply = ctl.Read(
         &client, registry::ListAccounts{all.empty() ? "" : all.back().name});
-    if (reply.error != Error::kOk) return ctl.Report(reply);
+    if (reply.error != Error::kOk) return reply;
     all.insert(all.end(), reply.accounts.begin(), reply.accounts.end());
   } while (reply.more);
+  reply.accounts = std::move(all);
+  return reply;
+}
+
+int List(const Invocation& ctl) {
+  const registry::ReadReply reply = ReadAccounts(ctl);
+  if (reply.error != Error::kOk) return ctl.Report(reply);
+  const std::vector<registry::AccountInfo>& all = reply.accounts;
   if (ctl.json()) {
     JsonWriter json;
     registry::WriteAccounts(reply.revision, all, &json);
@@ -90,17 +101,40 @@ void PrintSecret(const Invocation& ctl, const std::string& account,
                account.c_str());
 }
 
+// nullopt: `out` names no regular file.
+std::optional<struct stat> RegularFile(const std::string& out) {
+  struct stat file {};
+  if (out == "-" || stat(out.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) {
+    return std::nullopt;
+  }
+  return file;
+}
+
+bool HasContent(const std::string& out) {
+  const auto file = RegularFile(out);
+  return file.has_value() && file->st_size > 0;
+}
+
+int RefuseToOverwrite(const Invocation& ctl, const std::string& out) {
+  return ctl.Refuse(Shown(out) +
+                    " exists, and may hold a secret that is in use: remove "
+                    "it, or name another file");
+}
+
+void WarnIfPublic(const std::string& out) {
+  const auto file = RegularFile(out);
+  if (!file.has_value() || (file->st_mode & S_IROTH) == 0) return;
+  std::fprintf(stderr,
+               "registryctl account: warning: every user can read the secret "
+               "in %s; `chmod o-r` prevents that\n",
+               Shown(out).c_str());
+}
+
 int MakeOffline(const Invocation& ctl, const std::string& out) {
   const std::string secret = net::NewSecret();
   const std::string hash = net::SecretHashText(net::Sha256(secret));
   if (!out.empty()) {
-    struct stat old {};
-    if (out != "-" && stat(out.c_str(), &old) == 0 && S_ISREG(old.st_mode) &&
-        old.st_size > 0) {
-      return ctl.Refuse(Shown(out) +
-                        " exists, and may hold a secret that is in use: remove "
-                        "it, or name another file");
-    }
+    if (HasContent(out)) return RefuseToOverwrite(ctl, out);
     TargetFile file(out);
     absl::Status written = file.Write(secret + "\n");
     if (written.ok()) written = file.Finish();
@@ -147,6 +181,36 @@ std::string Advice(const Invocation& ctl, const registry::CommandReply& reply) {
   return "";
 }
 
+int ReportRefusal(const Invocation& ctl, const registry::CommandReply& reply) {
+  const int code = ctl.Report(reply);
+  const std::string advice = Advice(ctl, reply);
+  if (!advice.empty())
+    std::fprintf(stderr, "  %s\n", registry::HideSecrets(advice).c_str());
+  return code;
+}
+
+// A script that repeats `create` gets the same conflict as without --out.
+int RefuseToCreate(const Invocation& ctl, const std::string& out) {
+  const registry::ReadReply reply = ReadAccounts(ctl);
+  if (reply.error != Error::kOk) return ctl.Report(reply);
+  if (std::ranges::count(reply.accounts, ctl.word(1),
+                         &registry::AccountInfo::name) == 0) {
+    return RefuseToOverwrite(ctl, out);
+  }
+  return ReportRefusal(ctl, {.error = Error::kConflict,
+                             .detail = "account",
+                             .revision = reply.revision});
+}
+
+// Whether the text begins like a secret that the cluster generates.
+bool HasFormOfSecret(std::string_view text) {
+  constexpr std::string_view kPrefix = "rr_";
+  constexpr size_t kDigits = 48;
+  return text.starts_with(kPrefix) && text.size() >= kPrefix.size() + kDigits &&
+         text.find_first_not_of("0123456789abcdef", kPrefix.size()) >=
+             kPrefix.size() + kDigits;
+}
+
 // What is wrong with the words and flags; empty: nothing.
 std::string WrongWith(const std::string& verb, size_t words,
                       const Wanted& wanted) {
@@ -189,6 +253,9 @@ int Change(const Invocation& ctl, const Wanted& wanted) {
     return ctl.Usage("--allow: " +
                      Shown(absl::StrCat(grants.status().message())));
   }
+  if (verb == "create" && HasContent(wanted.out)) {
+    return RefuseToCreate(ctl, wanted.out);
+  }
   const std::string secret =
       verb == "secret" || (verb == "create" && wanted.certificates.empty())
           ? net::NewSecret()
@@ -216,17 +283,11 @@ int Change(const Invocation& ctl, const Wanted& wanted) {
   net::BlockingClient client({.client = ctl.WriteOptions(kAccountTtl)});
   const registry::CommandReply reply = client.Do(std::move(change));
   client.Do(registry::EndSession{}, kEndTimeout);
-  if (reply.error != Error::kOk) {
-    const int code = ctl.Report(reply);
-    const std::string advice = Advice(ctl, reply);
-    if (!advice.empty()) {
-      std::fprintf(stderr, "  %s\n", registry::HideSecrets(advice).c_str());
-    }
-    return code;
-  }
+  if (reply.error != Error::kOk) return ReportRefusal(ctl, reply);
   if (file.has_value()) {
     const absl::Status kept = file->Finish();
     if (!kept.ok()) return ctl.Refuse(absl::StrCat(kept.message()));
+    WarnIfPublic(wanted.out);
     return kDone;
   }
   PrintSecret(ctl, ctl.word(1), secret, reply.revision);
@@ -250,6 +311,12 @@ int RunAccount(Invocation* ctl) {
                       "of `secret`: make the first one, and ask nobody");
   ctl->AsksNobodyIf(&wanted.offline);
   if (auto code = ctl->Parse(0, 2)) return *code;
+  // A name enters the replicated log and the audit log.
+  for (size_t i = 0; i < ctl->words(); ++i) {
+    if (HasFormOfSecret(ctl->word(i))) {
+      return ctl->Usage("a secret was given in place of an account name");
+    }
+  }
   if (wanted.offline && ctl->words() == 1 && ctl->word(0) == "secret") {
     return MakeOffline(*ctl, wanted.out);
   }

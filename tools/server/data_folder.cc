@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <unistd.h>
 
@@ -47,7 +48,12 @@ absl::Status MakeDurableFolder(const std::string& path) {
        at = at.parent_path()) {
     parents.push_back(at.parent_path());
   }
-  fs::create_directories(path, error);
+  fs::create_directories(parents.front(), error);
+  // Other users may not enter it. One that exists keeps its mode.
+  if (!error && mkdir(path.c_str(), 0750) != 0) {
+    error.assign(errno, std::generic_category());
+  }
+  if (std::error_code ignored; fs::is_directory(path, ignored)) error.clear();
   if (error) return Failed("cannot create", path, error.value());
   net::PosixVfs vfs;
   bool all_synced = true;

@@ -141,9 +141,17 @@ void KeepFile(const std::filesystem::path& from,
   if (!is_snapshot || error) std::filesystem::copy_file(from, to);
 }
 
+// Other users may not enter it. Throws, like the calls around it.
+void MakeClosedFolder(const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  if (!std::filesystem::create_directory(path)) return;
+  std::filesystem::permissions(path, perms::group_write | perms::others_all,
+                               std::filesystem::perm_options::remove);
+}
+
 void KeepFiles(const std::filesystem::path& from,
                const std::filesystem::path& to) {
-  std::filesystem::create_directory(to);
+  MakeClosedFolder(to);
   for (const char* file : {"identity", "disk"}) {
     if (std::filesystem::exists(from / file)) {
       std::filesystem::copy_file(from / file, to / file);
@@ -151,7 +159,7 @@ void KeepFiles(const std::filesystem::path& from,
   }
   for (const std::string folder : {"wal", "snapshots"}) {
     if (!std::filesystem::exists(from / folder)) continue;
-    std::filesystem::create_directory(to / folder);
+    MakeClosedFolder(to / folder);
     for (const auto& file :
          std::filesystem::directory_iterator(from / folder)) {
       const std::string name = file.path().filename();

@@ -277,7 +277,10 @@ TEST_F(AccessTest, RenewalsAndReleasesOverHttpDoNotCount) {
     Do(kStranger, front, hold);
     Ask(follower, kStranger, Stale());
   }
-  ASSERT_EQ(Do(kStranger, front, hold), Error::kUnavailable);
+  ActFor change = hold;
+  change.what = Register{"r", "a", "another value"};
+  ASSERT_EQ(Do(kStranger, front, change), Error::kUnavailable);
+  EXPECT_EQ(Do(kStranger, front, hold), Error::kOk);
   EXPECT_EQ(Do(kStranger, front, ActFor{"a-new-session", kLongLease}),
             Error::kUnavailable);
   EXPECT_EQ(ReadSession(kStranger, session).error, Error::kOk);
@@ -287,6 +290,30 @@ TEST_F(AccessTest, RenewalsAndReleasesOverHttpDoNotCount) {
                      .what = what,
                      .fenced = std::holds_alternative<EndProcess>(what)};
     EXPECT_EQ(Do(kStranger, front, act), Error::kOk);
+  }
+}
+
+TEST_F(AccessTest, RelaySessionsBeyondTheQuotaAreFewAndTakeNoNames) {
+  Start({.sessions_per_account = 1});
+  CreateProgram({{Right::kWrite}});
+  for (const ConnectionId who : {kProgram, kStranger}) {
+    const SessionId own = Open(who);
+    const auto relay = [&](int n) {
+      return OpenSession{std::to_string(own.value() * 10 + n) + "@http-relay",
+                         kLongLease};
+    };
+    SessionId last;
+    for (int n = 0; n < 6; ++n) {
+      last = world->As<CommandReply>(Ask(leader, who, Encoded({}, relay(n))))
+                 .session;
+    }
+    EXPECT_EQ(Do(who, SessionId(), relay(6)), Error::kNoSpace);
+    EXPECT_EQ(Do(who, SessionId(), NewSession()), Error::kNoSpace);
+    const Register name{"r", std::to_string(own.value())};
+    EXPECT_EQ(Do(who, last, name), Error::kNoSpace);
+    EXPECT_EQ(Do(who, own, ActFor{.nonce = relay(0).nonce, .what = name}),
+              Error::kNoSpace);
+    EXPECT_EQ(Do(who, own, name), Error::kOk);
   }
 }
 

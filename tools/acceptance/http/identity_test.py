@@ -14,12 +14,14 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 from unittest import mock
 
 from http_test_cluster import PATIENCE, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
+READS_FAILED = 'requests_total{surface="binary",result="unavailable"}'
 
 
 def status_with_unknown_host(cluster, secret):
@@ -321,6 +323,50 @@ class RightsTest(ClosedClusterCase):
         for field in ("st_uid", "st_gid", "st_mode"):
             self.assertEqual(getattr(file.stat(), field), getattr(old, field))
 
+    def test_create_does_not_overwrite_a_secret(self):
+        file = self.cluster.folder / "first.secret"
+
+        def create(name, code):
+            words = ("account", "create", name, "--allow=read:s", f"--out={file}")
+            return self.cluster.ctl(*words, secret=self.admin, code=code)
+
+        create("first", 0)
+        secret = file.read_text()
+        self.assertIn("conflict", create("first", 1))
+        self.assertIn("may hold a secret", create("second", 2))
+        self.assertEqual(file.read_text(), secret)
+        self.assertNotIn("second", str(self.as_admin("GET", "accounts")))
+
+    def test_a_secret_that_every_user_can_read_causes_a_warning(self):
+        for mode, warns in ((0o644, True), (0o640, False)):
+            file = self.cluster.folder / f"{mode}.secret"
+            file.touch()
+            file.chmod(mode)
+            for words in (["create", "--allow=read:s"], ["secret"]):
+                run = subprocess.run(
+                    [REGISTRYCTL, f"--endpoints={self.cluster.endpoints}", "account"]
+                    + [*words, f"mode{mode}", f"--out={file}", "--timeout=30s"],
+                    env={"RAREGISTRY_SECRET": self.admin},
+                    capture_output=True,
+                    text=True,
+                    check=True,
+                )
+                self.assertEqual("every user can read" in run.stderr, warns)
+
+    def test_a_secret_in_place_of_an_account_name_is_not_sent(self):
+        secret = self.new_account("mistaken", "read:s")
+        for words in (["remove"], ["secret"], ["create", "--allow=none"], []):
+            said = self.cluster.ctl(
+                "account", *words, secret, secret=self.admin, code=2
+            )
+            self.assertNotIn(secret, said)
+        for method, query in (("DELETE", ""), ("POST", ""), ("PUT", "?allow=none")):
+            status, body = self.cluster.ask(
+                method, f"accounts/{secret}{query}", secret=self.admin
+            )
+            self.assertEqual(status, 400)
+            self.assertNotIn(secret, str(body))
+
     def test_an_offline_secret_is_neither_overwritten_nor_printed(self):
         file = self.cluster.folder / "offline.secret"
         make = ("account", "secret", "--offline", f"--out={file}", "--output=json")
@@ -340,6 +386,114 @@ class RightsTest(ClosedClusterCase):
         )
         self.assertIn("RAREGISTRY_SECRET_FILE", run.stderr)
         self.assertNotIn(self.admin, run.stdout + run.stderr)
+
+
+class QuotasTest(ClosedClusterCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.start("sessions_per_account = 2\nrequests_per_second = 3\n")
+
+    def test_an_account_at_its_quota_renews_and_releases_at_any_node(self):
+        secret = self.new_account("full", "write:s")
+        put = ("PUT", "names/s/full?session=full-session&ttl=5m")
+        for node in "123":
+            self.assertEqual(self.status(*put, node=node, secret=secret), 200)
+            other = ("PUT", "sessions/other-session?ttl=5m")
+            self.assertEqual(self.status(*other, node=node, secret=secret), 507)
+        end = ("DELETE", "sessions/full-session")
+        self.assertEqual(self.cluster.ask(*end, node="3", secret=secret)[0], 200)
+        self.assertEqual(self.status("GET", "names/s/full", secret=self.admin), 404)
+
+    def test_a_repeated_put_succeeds_beyond_the_rate(self):
+        secret = self.new_account("busy", "write:s")
+        leader, follower, _ = self.cluster.roles()
+        put = ("PUT", "names/s/busy?session=busy-session&ttl=5m&create=unique", "v")
+        self.assertEqual(self.status(*put, node=follower, secret=secret), 200)
+        done = threading.Event()
+
+        def flood():
+            while not done.is_set():
+                self.cluster.ask("GET", "names/s/busy", node=leader, secret=secret)
+
+        def refused():
+            return sum(self.cluster.metrics(node)[READS_FAILED] for node in "123")
+
+        before = refused()
+        threads = [threading.Thread(target=flood) for _ in range(40)]
+        for thread in threads:
+            thread.start()
+            self.addCleanup(thread.join)
+        self.addCleanup(done.set)
+        until(lambda: refused() > before)
+        # The node knows the session from the second time on.
+        for _ in range(3):
+            self.assertEqual(self.status(*put, node=leader, secret=secret), 200)
+
+
+class ReadOnlyAnonymousTest(ClosedClusterCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.start()
+
+    def setUp(self):
+        self.as_admin("PUT", "accounts/anonymous?allow=read:*")
+
+    def test_a_refused_hold_writes_nothing(self):
+        def revision():
+            return self.cluster.ask("GET", "registries")[1]["revision"]
+
+        before = revision()
+        for _ in range(30):
+            self.assertEqual(self.status("PUT", "names/s/k?hold"), 401)
+        # The node opens one session, and the leader logs its own entries.
+        self.assertLess(revision() - before, 15)
+
+    def test_sessions_are_bounded(self):
+        links = [
+            self.cluster.send("PUT", f"sessions/stranger-{n}?ttl=1h")
+            for n in range(300)
+        ]
+        self.assertEqual(statuses(links), {200, 401})
+        listed = self.cluster.ctl("sessions", secret=self.admin)
+        self.assertLessEqual(listed.count("3600000ms"), 256)
+        self.assertEqual(self.status("GET", "names/s"), 200)
+        self.cluster.ctl("registries")
+        self.as_admin("PUT", "accounts/anonymous?allow=write:s")
+        self.assertEqual(self.status("PUT", "sessions/of-a-writer?ttl=1h"), 200)
+
+
+class RemovedNodeTest(ClosedClusterCase):
+    def test_a_removed_node_serves_no_stale_read(self):
+        self.start()
+        secret = self.new_account("gone", "read:s")
+        leader, removed, _ = self.cluster.roles()
+        read = ("GET", "names/s?at_least=1")
+        self.assertEqual(self.status(*read, node=removed, secret=secret), 200)
+        self.cluster.ctl("member", "remove", removed, "--wait", secret=self.admin)
+        self.as_admin("DELETE", "accounts/gone", node=leader)
+        until(lambda: self.status(*read, node=removed, secret=secret) in (401, 503))
+
+
+class DataDirectoryTest(unittest.TestCase):
+    def test_new_directories_are_closed_and_existing_ones_keep_their_mode(self):
+        self.addCleanup(os.umask, os.umask(0o022))
+        cluster = Cluster(REGISTRYD, REGISTRYCTL)
+        self.addCleanup(cluster.close)
+        cluster.ctl("create", "s", "--kind=unique")
+        cluster.ctl("debug", "dump")
+        for node in "123":
+            cluster.end(node)
+        config = f"--config={cluster.folder}/n1.conf"
+        subprocess.check_output([REGISTRYD, "recover", config, "--go", "--now"])
+        folders = [one for one in cluster.folder.rglob("*") if one.is_dir()]
+        self.assertIn("traces", str(folders))
+        self.assertIn("before-recovery", str(folders))
+        for folder in folders:
+            self.assertEqual(folder.stat().st_mode & 0o777, 0o750, folder)
+        existing = cluster.folder / "existing"
+        existing.mkdir()
+        subprocess.check_output([REGISTRYD, "format", config, f"--data_dir={existing}"])
+        self.assertEqual(existing.stat().st_mode & 0o777, 0o755)
 
 
 class RestoreTest(unittest.TestCase):
