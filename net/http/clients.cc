@@ -167,7 +167,8 @@ void HttpClients::Refuse(AsyncClient::Done done, std::string_view why) {
 // Accounts come first, in the order of their arrival.
 void HttpClients::StartWaitingCalls() {
   std::vector<Waiting> calls = std::exchange(waiting_, {});
-  std::ranges::stable_partition(calls, &Waiting::verified);
+  std::stable_partition(calls.begin(), calls.end(),
+                        [](const Waiting& call) { return call.verified; });
   bool may_open = true;
   for (Waiting& call : calls) {
     // Once false it stays so, or a call could overtake one of the same secret.

@@ -8,6 +8,7 @@
 #include "registry/requests/parameters.h"
 #include "registry/text/entries.h"
 #include "registry/text/results.h"
+#include "registry/text/secret_text.h"
 
 namespace raregistry::registry {
 namespace {
@@ -22,15 +23,6 @@ std::vector<std::string> SplitAtCommas(const std::string& text) {
     }
   }
   return parts;
-}
-
-// Whether the text begins like a secret that the cluster generates.
-bool HasFormOfSecret(std::string_view text) {
-  constexpr std::string_view kPrefix = "rr_";
-  constexpr size_t kDigits = 48;
-  return text.starts_with(kPrefix) && text.size() >= kPrefix.size() + kDigits &&
-         text.find_first_not_of("0123456789abcdef", kPrefix.size()) >=
-             kPrefix.size() + kDigits;
 }
 
 std::vector<Grant> AllowedBy(const HttpRequest& request,
@@ -72,7 +64,7 @@ std::variant<HttpAccounts, HttpResponse> HttpAccounts::Of(
   } else if (one &&
              (method == "PUT" || method == "POST" || method == "DELETE")) {
     // A name enters the replicated log and the audit log.
-    if (HasFormOfSecret(target.path[2])) {
+    if (ContainsSecret(target.path[2])) {
       return Refusal(400, "the path has a secret in place of an account name");
     }
     made.account_ = target.path[2];

@@ -184,8 +184,9 @@ std::string Advice(const Invocation& ctl, const registry::CommandReply& reply) {
 int ReportRefusal(const Invocation& ctl, const registry::CommandReply& reply) {
   const int code = ctl.Report(reply);
   const std::string advice = Advice(ctl, reply);
-  if (!advice.empty())
+  if (!advice.empty()) {
     std::fprintf(stderr, "  %s\n", registry::HideSecrets(advice).c_str());
+  }
   return code;
 }
 
@@ -200,15 +201,6 @@ int RefuseToCreate(const Invocation& ctl, const std::string& out) {
   return ReportRefusal(ctl, {.error = Error::kConflict,
                              .detail = "account",
                              .revision = reply.revision});
-}
-
-// Whether the text begins like a secret that the cluster generates.
-bool HasFormOfSecret(std::string_view text) {
-  constexpr std::string_view kPrefix = "rr_";
-  constexpr size_t kDigits = 48;
-  return text.starts_with(kPrefix) && text.size() >= kPrefix.size() + kDigits &&
-         text.find_first_not_of("0123456789abcdef", kPrefix.size()) >=
-             kPrefix.size() + kDigits;
 }
 
 // What is wrong with the words and flags; empty: nothing.
@@ -313,7 +305,7 @@ int RunAccount(Invocation* ctl) {
   if (auto code = ctl->Parse(0, 2)) return *code;
   // A name enters the replicated log and the audit log.
   for (size_t i = 0; i < ctl->words(); ++i) {
-    if (HasFormOfSecret(ctl->word(i))) {
+    if (registry::ContainsSecret(ctl->word(i))) {
       return ctl->Usage("a secret was given in place of an account name");
     }
   }
