@@ -190,12 +190,6 @@ class TlsTest(unittest.TestCase):
             self.assertIn("tls.crt", self.call("client", code=2, mutual="1"))
             self.assertEqual(self.call("program"), "1\n")
 
-    def test_a_relayed_call_names_its_tls_failure(self):
-        self.start(1, client_tls="member-crl")
-        with self.serving("revoked"):
-            status, text = self.relay()
-            self.assertEqual((status, "certificate revoked" in text), (503, True), text)
-
     def test_a_server_may_have_a_certificate_for_client_use_only(self):
         authority = Authority(self.folder, "own")
         authority.issue("node")

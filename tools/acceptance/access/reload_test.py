@@ -197,7 +197,11 @@ class ReloadTest(unittest.TestCase):
                 line = self.reload(others | {key: value})
                 self.assertRegex(line, rf'changed: {key}("}})?$')
                 until(has_effect)
-                self.assertIn(f"changed: {key}", self.reload(others))
+                if key.endswith("_tls"):
+                    self.assertIn("switches TLS off only if", self.reload(others))
+                    self.assertTrue(has_effect())
+                    others = others | {"plaintext": "peers,clients"}
+                self.assertRegex(self.reload(others), f"changed: .*{key}")
                 # The account keeps its secret, because that is replicated state.
                 until(lambda: has_effect() == (key in ADMIN))
 
