@@ -13,6 +13,7 @@
 #include "registry/text/entries.h"
 #include "registry/text/json.h"
 #include "tools/common/args.h"
+#include "tools/common/ctl_basics.h"
 
 namespace raregistry::net {
 class BlockingClient;
@@ -20,19 +21,7 @@ class BlockingClient;
 
 namespace raregistry::tools::registryctl {
 
-// Documented in docs/registryctl.md.
-enum ExitCode {
-  kDone = 0,
-  kRefused = 1,     // the operation's own error: not_found, conflict, ...
-  kWrongUsage = 2,  // nothing was asked of the cluster
-  kNoAnswer = 3,    // unavailable or outcome_unknown
-  kNotPrinted = 4,  // done, but standard output did not take all of it
-};
 ExitCode ExitCodeOf(registry::Error error);
-
-// Ending a session is tidiness: a leased one that is not ended soon runs out by
-// itself.
-inline constexpr raft::Duration kEndTimeout = raft::Millis(1000);
 
 class Invocation;
 
@@ -166,14 +155,6 @@ class Invocation {
 
 // ----------------------------------------------------------------- output
 
-// Printable text as it is, other bytes as \xNN: nothing a registry holds may
-// play with the terminal.
-std::string Shown(std::string_view text);
-// The same for a message with lines, parts of which may be Shown already.
-std::string ShownLines(std::string_view text);
-std::string ShownValue(
-    const registry::Value& value);               // text in quotation marks
-std::string ShownPid(const registry::Pid& pid);  // "12:0"
 
 using registry::JsonWriter;
 using registry::Write;

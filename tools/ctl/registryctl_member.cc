@@ -16,7 +16,7 @@
 #include "registry/text/results.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
-#include "tools/server/registryd_config.h"
+#include "tools/server/config/registryd_config.h"
 
 namespace raregistry::tools::registryctl {
 namespace {

@@ -17,7 +17,7 @@
 #include "registry/client/view.h"
 #include "tools/common/caller_path.h"
 #include "tools/ctl/followed_names.h"
-#include "tools/ctl/guard.h"
+#include "tools/ctl/guard/guard.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {

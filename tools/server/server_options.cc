@@ -6,8 +6,8 @@
 
 #include "net/runtime/address.h"
 #include "spdlog/spdlog.h"
-#include "tools/server/first_steps.h"
-#include "tools/server/memory_limit.h"
+#include "tools/server/disk/first_steps.h"
+#include "tools/server/process/memory_limit.h"
 
 namespace raregistry::tools {
 

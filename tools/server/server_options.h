@@ -3,7 +3,7 @@
 #define RAREGISTRY_TOOLS_SERVER_SERVER_OPTIONS_H_
 
 #include "net/server/server.h"
-#include "tools/server/registryd_config.h"
+#include "tools/server/config/registryd_config.h"
 
 namespace raregistry::tools {
 

@@ -1,0 +1,38 @@
+// What the commands of registryctl share with its guard process.
+#ifndef RAREGISTRY_TOOLS_COMMON_CTL_BASICS_H_
+#define RAREGISTRY_TOOLS_COMMON_CTL_BASICS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "raft/base/types.h"
+#include "registry/protocol/values.h"
+
+namespace raregistry::tools::registryctl {
+
+// Documented in docs/registryctl.md.
+enum ExitCode : uint8_t {
+  kDone = 0,
+  kRefused = 1,     // the operation's own error: not_found, conflict, ...
+  kWrongUsage = 2,  // nothing was asked of the cluster
+  kNoAnswer = 3,    // unavailable or outcome_unknown
+  kNotPrinted = 4,  // done, but standard output did not take all of it
+};
+
+// Ending a session is tidiness: a leased one that is not ended soon runs out by
+// itself.
+inline constexpr raft::Duration kEndTimeout = raft::Millis(1000);
+
+// Printable text as it is, other bytes as \xNN: nothing a registry holds may
+// play with the terminal.
+std::string Shown(std::string_view text);
+// The same for a message with lines, parts of which may be Shown already.
+std::string ShownLines(std::string_view text);
+std::string ShownValue(
+    const registry::Value& value);               // text in quotation marks
+std::string ShownPid(const registry::Pid& pid);  // "12:0"
+
+}  // namespace raregistry::tools::registryctl
+
+#endif  // RAREGISTRY_TOOLS_COMMON_CTL_BASICS_H_

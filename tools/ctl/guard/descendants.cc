@@ -1,0 +1,94 @@
+#include "tools/ctl/guard/descendants.h"
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <set>
+#include <system_error>
+
+#include "raft/base/check.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+// The kernel numbers processes one after another, and begins again above its
+// own ones. So those of a command stand near the guard's number, or there.
+constexpr pid_t kNear = 30'000;
+constexpr pid_t kFirst = 300;
+
+// Without /proc: waitid(2) tells of any number whether it is a child's.
+std::vector<pid_t> ChildrenByNumber() {
+  std::set<pid_t> children;
+  for (const pid_t first : {getpid() + 1, kFirst}) {
+    for (pid_t process = first; process < first + kNear; ++process) {
+      siginfo_t info = {};
+      if (waitid(P_PID, static_cast<id_t>(process), &info,
+                 WEXITED | WNOHANG | WNOWAIT) == 0 &&
+          info.si_pid == 0) {
+        children.insert(process);
+      }
+    }
+  }
+  return {children.begin(), children.end()};
+}
+
+}  // namespace
+
+void AdoptOrphans() { CHECK_EQ(prctl(PR_SET_CHILD_SUBREAPER, 1), 0); }
+
+// 0: it has ended.
+pid_t Descendants::ParentOf(const std::string& process) const {
+  std::ifstream file(proc_ + "/" + process + "/stat");
+  std::string stat;
+  std::getline(file, stat);
+  // "12 (name) S 11 ...", and a name may have blanks and brackets.
+  const size_t name_end = stat.rfind(')');
+  if (name_end == std::string::npos || name_end + 4 > stat.size()) return 0;
+  if (stat[name_end + 2] == 'Z') return 0;
+  pid_t parent = 0;
+  std::from_chars(stat.data() + name_end + 4, stat.data() + stat.size(),
+                  parent);
+  return parent;
+}
+
+std::vector<pid_t> Descendants::Find(pid_t child) const {
+  std::multimap<pid_t, pid_t> children;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(proc_, error)) {
+    const std::string name = entry.path().filename();
+    pid_t process = 0;
+    const auto [end, wrong] =
+        std::from_chars(name.data(), name.data() + name.size(), process);
+    if (wrong != std::errc() || end != name.data() + name.size()) continue;
+    children.emplace(ParentOf(name), process);
+  }
+  std::vector<pid_t> found = {getpid()};
+  for (size_t i = 0; i < found.size(); ++i) {
+    const auto [first, last] = children.equal_range(found[i]);
+    for (auto it = first; it != last; ++it) found.push_back(it->second);
+  }
+  found.erase(found.begin());
+  if (child != 0 && std::ranges::find(found, child) == found.end()) {
+    found.insert(found.begin(), child);
+  }
+  return found.empty() ? ChildrenByNumber() : found;
+}
+
+std::vector<pid_t> Descendants::Signal(int signal, pid_t child) const {
+  std::vector<pid_t> refused;
+  for (const pid_t process : Find(child)) {
+    if (kill_(process, signal) != 0 && errno == EPERM) {
+      refused.push_back(process);
+    }
+  }
+  return refused;
+}
+
+}  // namespace raregistry::tools::registryctl

@@ -1,0 +1,475 @@
+#include "tools/ctl/guard/guard.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <string_view>
+#include <utility>
+
+#include "net/client.h"
+#include "net/runtime/event_loop.h"
+#include "net/runtime/program_life.h"
+#include "net/runtime/tcp_transport.h"
+#include "net/tls/secrets.h"
+#include "net/tls/tls_gate.h"
+#include "raft/base/check.h"
+#include "registry/program/program_link.h"
+#include "tools/common/ctl_basics.h"
+#include "tools/ctl/guard/attendant.h"
+#include "tools/ctl/guard/descendants.h"
+#include "tools/ctl/guard/guard_news.h"
+#include "tools/ctl/guard/launcher.h"
+#include "tools/ctl/guard/witness.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+using raft::Millis;
+using registry::Error;
+
+constexpr registry::HeldId kHeld{1};
+// Between two looks at the processes and the lease.
+constexpr raft::Duration kGuardLook = Millis(50);
+// From the wish that the command ends to SIGKILL, if nothing is urgent.
+constexpr raft::Duration kPatience = Millis(5'000);
+// Until people are told what is waited for, and between two questions who has
+// the name.
+constexpr raft::Duration kAsk = Millis(1'000);
+// The names under which a command runs, and those of the commands around it,
+// with blanks between: CLUSTER:SESSION:PROCESS.
+constexpr char kHeldVariable[] = "RAREGISTRY_HELD";
+
+// The process that holds the name.
+class Guard {
+ public:
+  // `parent`: readable when registryctl has ended.
+  Guard(const GuardedCommand& command, const Origin& origin, int parent,
+        int news, Launcher* launcher)
+      : command_(command),
+        first_process_(origin.process == 1),
+        parent_(parent),
+        news_(news),
+        launcher_(launcher),
+        transport_(&loop_, {.gates = {.dialled = net::TlsOfEnvironment()},
+                            .secret = net::SecretOfEnvironment}),
+        link_({OptionsOf(command), {}}, &transport_, net::Now(),
+              [this](const registry::ProgramEffect& effect) {
+                OnEffect(effect);
+              }),
+        turns_(&link_) {
+    CHECK(transport_.Start(&turns_).ok());   // it listens nowhere
+    loop_.OnSignals({SIGCHLD}, [](int) {});  // for the look that follows
+    const char* held = std::getenv(kHeldVariable);
+    if (held != nullptr) around_ = held;
+  }
+
+  void Run() {
+    registry::HoldName hold{.held = kHeld,
+                            .registry = command_.registry,
+                            .key = command_.key,
+                            .value = command_.value,
+                            .deadline = raft::Time::Never(),
+                            .lock = command_.lock,
+                            .waits = true};
+    const raft::Time begun = net::Now();
+    // What stands around this command may be what it waits for.
+    ask_at_ = around_.empty() ? begun + kAsk : begun;
+    tell_at_ = begun + kAsk;
+    if (command_.timeout == raft::Duration(0)) {
+      hold.waits = false;
+      hold.deadline = begun + command_.client.deadline;
+      ask_at_ = raft::Time::Never();
+    } else if (command_.timeout.has_value()) {
+      hold.deadline = begun + *command_.timeout;
+    }
+    loop_.Post([this, hold] { link_.Do(hold); });
+    while (!held_ && !result_.has_value() && !ParentHasGone()) {
+      AskWhoHasIt();
+      Turn();
+    }
+    ask_at_ = raft::Time::Never();
+    if (held_ && Start()) {
+      while (Reap()) {
+        if (!ending_) ending_ = WhyEnd();
+        if (ending_) End();
+        AskWhoHasIt();
+        NameAProcess();
+        Turn();
+      }
+    }
+    GiveBack();
+  }
+
+ private:
+  struct Result {
+    int code = News::kAsCommand;
+    std::string text;
+  };
+
+  static registry::ClientOptions OptionsOf(const GuardedCommand& command) {
+    registry::ClientOptions options = net::WithEntropy(command.client);
+    options.life = net::OwnLife();
+    return options;
+  }
+
+  void Turn() { loop_.Turn(net::Now() + kGuardLook); }
+
+  // The last word to registryctl; later ones are not heard.
+  void Return(const Result& result) {
+    if (std::exchange(returned_, true)) return;
+    Tell(news_, News::Kind::kReturn, result.code, result.text);
+  }
+
+  // Before registryctl returns, if nothing of the command is left: who waits
+  // for it may want the name next, and all processes of a container end with
+  // the first one. A member that hangs holds registryctl up for a second; the
+  // guard asks others for as long as the lease lasts.
+  void GiveBack() {
+    const raft::Time now = net::Now();
+    loop_.Post([this, now] {
+      link_.Do(registry::EndProgram{
+          now + std::max(kEndTimeout, command_.client.session_ttl)});
+    });
+    Turn();
+    while (!link_.program().ended()) {
+      if (net::Now() - now >= kEndTimeout) Return(result_.value_or(Result{}));
+      Turn();
+    }
+    Return(result_.value_or(Result{}));
+  }
+
+  void OnEffect(const registry::ProgramEffect& effect) {
+    if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
+      if (seen->of_locks == command_.lock) valid_until_ = seen->valid_until;
+    } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
+      held_ = true;
+      session_ = held->session;
+      token_ = held->token;
+    } else if (const auto* judge =
+                   std::get_if<registry::JudgeProgram>(&effect)) {
+      link_.Do(
+          registry::ProgramJudged{judge->session, net::IsGone(judge->life)});
+    } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
+      lost->was_held ? OnLost(*lost) : OnRefused(*lost);
+    } else if (const auto* answer =
+                   std::get_if<registry::QuestionAnswered>(&effect)) {
+      OnAnswer(answer->result);
+    }
+  }
+
+  void OnRefused(const registry::NameLost& lost) {
+    if (result_.has_value()) return;
+    const bool taken = lost.error == Error::kAlreadyRegistered;
+    std::string text(ToString(lost.error));
+    if (!lost.detail.empty()) text += ": " + Shown(lost.detail);
+    if (taken && lost.holder.has_value()) {
+      text = HolderText(*lost.holder);
+    } else if (const std::string trouble = link_.program().client().trouble();
+               !trouble.empty()) {
+      text += "; " + trouble;
+    }
+    result_ = {taken ? kNotFree : kNotStarted,
+               Shown(command_.key) +
+                   (taken ? " was not free in time: " : " could not be had: ") +
+                   text};
+  }
+
+  // An operator who takes a service's name away wants no new callers for it. It
+  // may finish what it does, as long as nobody else has the name. A lock that
+  // is taken away is free for the next one.
+  void OnLost(const registry::NameLost& lost) {
+    if (command_.lock || lost.holder.has_value() ||
+        lost.error == Error::kNotOwner) {
+      lost_ = true;
+      return;
+    }
+    removed_ = true;
+    ask_at_ = net::Now();
+    Tell(news_, News::Kind::kSays, 0,
+         Shown(command_.key) +
+             " was removed, and nobody else has it: the command goes on "
+             "without the name");
+  }
+
+  static std::string HolderText(const registry::Registration& holder) {
+    return "held by process " + ShownPid(holder.pid) + " with the value " +
+           ShownValue(holder.value);
+  }
+
+  void AskWhoHasIt() {
+    const raft::Time now = net::Now();
+    if (now < ask_at_) return;
+    ask_at_ = raft::Time::Never();  // until there is an answer
+    loop_.Post([this, now] {
+      link_.Do(registry::AskAboutName{
+          .question = registry::QuestionId(++questions_),
+          .registry = command_.registry,
+          .key = command_.key,
+          .body = registry::ReadOperation(
+              registry::Lookup{command_.registry, command_.key}),
+          .deadline = now + kAsk});
+    });
+  }
+
+  void OnAnswer(const registry::CallResult& result) {
+    const raft::Time now = net::Now();
+    const auto* reply = std::get_if<registry::ReadReply>(&result);
+    const registry::Registration* holder =
+        reply != nullptr && !reply->registrations.empty()
+            ? &reply->registrations.front()
+            : nullptr;
+    if (removed_) {
+      if (holder != nullptr) lost_ = true;
+      ask_at_ = now + kAsk;
+      return;
+    }
+    if (held_ || result_.has_value()) return;
+    if (holder != nullptr && IsAround(holder->pid)) {
+      result_ = {kNotStarted,
+                 Shown(command_.key) +
+                     " is held by the command that this one is a part of, and "
+                     "would never be free"};
+      return;
+    }
+    ask_at_ = std::max(now + kAsk, tell_at_);
+    if (now < tell_at_) return;
+    if (holder != nullptr) {
+      Tell(news_, News::Kind::kSays, 0,
+           "waits for " + Shown(command_.key) + ", " + HolderText(*holder));
+      ask_at_ = raft::Time::Never();
+    } else if (reply == nullptr && !std::exchange(told_trouble_, true)) {
+      Tell(news_, News::Kind::kSays, 0,
+           "waits for " + Shown(command_.key) + ", and no member answers; " +
+               link_.program().client().trouble());
+    }
+  }
+
+  std::string HeldText(const registry::Pid& pid) const {
+    return std::to_string(link_.cluster().value()) + ":" + ShownPid(pid);
+  }
+  bool IsAround(const registry::Pid& pid) const {
+    return (" " + around_ + " ").find(" " + HeldText(pid) + " ") !=
+           std::string::npos;
+  }
+
+  bool ParentHasGone() const {
+    pollfd parent{.fd = parent_, .events = POLLIN, .revents = 0};
+    return poll(&parent, 1, 0) > 0;
+  }
+
+  // The command gets the terminal, the files and the group of registryctl.
+  bool Start() {
+    const std::string held = HeldText({session_, kHeld.value()});
+    // registryctl is told first. Else: the command runs and says so, SIGHUP is
+    // sent for it, and registryctl takes that for the end of its wait.
+    if (launcher_->process() != 0) {
+      launcher_->JoinGroup();
+      Tell(news_, News::Kind::kStarted, launcher_->process());
+    }
+    const int error =
+        launcher_->Begin({"RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
+                          std::string(kHeldVariable) + "=" +
+                              (around_.empty() ? held : around_ + " " + held)});
+    // A pipe that reads what the command prints ends with the command.
+    const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    for (const int file : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+      dup2(nothing, file);
+    }
+    if (error == 0) {
+      child_ = launcher_->process();
+      return true;
+    }
+    result_ = {error == ENOENT ? kNoSuchCommand : kCannotRun,
+               Shown(command_.argv[0]) + ": " + std::strerror(error)};
+    return false;
+  }
+
+  // False: nothing of the command is left.
+  bool Reap() {
+    int status = 0;
+    while (true) {
+      const pid_t ended = waitpid(-1, &status, WNOHANG);
+      if (ended == 0) break;
+      if (ended < 0) {
+        // Only now: who is told that the name is lost may count on it that
+        // nothing runs any more.
+        if (name_is_gone_) {
+          result_ = {kNameLost, WhyLost() + ", and the command ended"};
+        }
+        return false;
+      }
+      if (ended == named_) named_ = 0;
+      if (ended != child_) continue;
+      child_ = 0;
+      Tell(news_, News::Kind::kEnded, status);
+    }
+    // What the command has left goes on without registryctl.
+    if (child_ == 0 && !name_is_gone_ && !first_process_) Return({});
+    return true;
+  }
+
+  std::string WhyLost() const {
+    return Shown(command_.key) + " was lost (" +
+           (lost_ ? "it was removed, or another program has it"
+                  : "no member answers") +
+           ")";
+  }
+
+  raft::Duration Left() const { return valid_until_ - net::Now(); }
+  raft::Duration Tenth() const {
+    return raft::Duration(command_.client.session_ttl.value() / 10);
+  }
+
+  // Of a lock, a third of the lease is left when the command is asked to end,
+  // and a tenth when it is killed.
+  bool WhyEnd() {
+    const raft::Duration lease = command_.client.session_ttl;
+    name_is_gone_ =
+        lost_ || (command_.lock && Left() < raft::Duration(lease.value() / 3));
+    const bool abandoned = child_ != 0 && ParentHasGone();
+    // With the first process of a container, the kernel kills all others: the
+    // guard too, before it could give the name back.
+    const bool last = child_ == 0 && first_process_;
+    if (!name_is_gone_ && !abandoned && !last) return false;
+    kill_at_ = net::Now();
+    if (last) return true;
+    kill_at_ = kill_at_ + kPatience;
+    descendants_.Signal(SIGTERM, child_);
+    descendants_.Signal(SIGCONT, child_);  // what is stopped would not hear it
+    return true;
+  }
+
+  void End() {
+    const raft::Time now = net::Now();
+    if (command_.lock && (lost_ || Left() < Tenth())) {
+      kill_at_ = std::min(kill_at_, now);
+    }
+    if (now < kill_at_ || now < kill_again_at_) return;
+    std::vector<pid_t> left = descendants_.Signal(SIGKILL, child_);
+    // Those of other users will never end. The rest do nothing any more, but it
+    // may take a busy machine a moment to remove them.
+    if (left.empty() && now - kill_at_ < kPatience) return;
+    kill_again_at_ = now + kAsk;
+    if (!name_is_gone_ || returned_) return;
+    if (left.empty()) left = descendants_.Find(child_);
+    std::string text = WhyLost() + ", and could not end ";
+    text += left.empty() ? "processes that /proc does not show" : "process";
+    for (const pid_t process : left) text += " " + std::to_string(process);
+    Return({kNameLost, text + ": the next holder runs beside it"});
+  }
+
+  // `list locks` shows whom to ask about a lock that is not given back.
+  void NameAProcess() {
+    if (command_.host.empty() || named_ != 0 || lost_ || !ParentHasGone()) {
+      return;
+    }
+    const std::vector<pid_t> left = descendants_.Find(child_);
+    named_ = left.empty() ? getpid() : left.front();
+    loop_.Post([this] {
+      link_.Do(registry::UpdateName{
+          kHeld, command_.host + ":" + std::to_string(named_)});
+    });
+  }
+
+  const GuardedCommand& command_;
+  const bool first_process_;  // registryctl is, of a container
+  const int parent_;
+  const int news_;
+  Launcher* const launcher_;
+  const Descendants descendants_;
+  net::EventLoop loop_;
+  net::TcpTransport transport_;
+  registry::ProgramLink link_;
+  net::TurnAdapter<registry::ProgramLink> turns_;
+  std::string around_;  // what RAREGISTRY_HELD was
+  raft::Time valid_until_;
+  bool held_ = false;     // at some time
+  bool removed_ = false;  // by an operator, who lets the command go on
+  bool lost_ = false;     // for good
+  registry::SessionId session_;
+  registry::Revision token_;
+  std::optional<Result> result_;  // none: the command's
+  bool returned_ = false;         // registryctl has it
+
+  uint64_t questions_ = 0;
+  raft::Time ask_at_;   // who has the name
+  raft::Time tell_at_;  // not before
+  bool told_trouble_ = false;
+
+  pid_t child_ = 0;  // 0: it has ended
+  pid_t named_ = 0;  // in the value; 0: registryctl
+  bool name_is_gone_ = false;
+  bool ending_ = false;
+  raft::Time kill_at_;
+  raft::Time kill_again_at_;
+};
+
+// What the command has from registryctl's caller must end with the command: a
+// pipe's reader waits for the last who has it open.
+void CloseInheritedFiles() {
+  constexpr int kFilesMax = 1024;
+  for (int file = STDERR_FILENO + 1; file < kFilesMax; ++file) {
+    const int flags = fcntl(file, F_GETFD);
+    if (flags >= 0 && (flags & FD_CLOEXEC) == 0) close(file);
+  }
+}
+
+void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
+              int news) {
+  // What is typed at the terminal is not for the guard, nor what systemd sends
+  // to all processes of a service: the command may take its time to end.
+  setpgid(0, 0);
+  sigset_t all;
+  sigfillset(&all);
+  sigprocmask(SIG_SETMASK, &all, nullptr);
+  Launcher launcher(command.argv, origin);
+  sigdelset(&all, SIGCHLD);
+  sigprocmask(SIG_SETMASK, &all, nullptr);
+  CloseInheritedFiles();
+  AdoptOrphans();
+  if (command.before) command.before();
+  Guard(command, origin, parent, news, &launcher).Run();
+}
+
+}  // namespace
+
+int RunGuarded(const GuardedCommand& command) {
+  Origin origin{.process = getpid(), .group = getpgrp()};
+  const sigset_t signals = SignalsToPass();
+  sigprocmask(SIG_BLOCK, &signals, &origin.mask);
+  std::optional<Witness> witness(std::in_place, signals);
+  std::array<int, 2> alive = {};
+  std::array<int, 2> news = {};
+  if (pipe2(alive.data(), O_CLOEXEC) != 0 ||
+      pipe2(news.data(), O_CLOEXEC) != 0) {
+    std::perror("registryctl: pipe");
+    return kNotStarted;
+  }
+  const pid_t guard = fork();
+  if (guard < 0) {
+    std::perror("registryctl: fork");
+    return kNotStarted;
+  }
+  if (guard == 0) {
+    close(alive[1]);
+    close(news[0]);
+    RunGuard(command, origin, alive[0], news[1]);
+    _exit(0);
+  }
+  close(alive[0]);
+  close(news[1]);
+  const Ending ending = Attendant(signals, &*witness, news[0], alive[1]).Run();
+  witness.reset();
+  return EndLike(ending);
+}
+
+}  // namespace raregistry::tools::registryctl

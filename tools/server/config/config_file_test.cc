@@ -1,0 +1,150 @@
+// Configuration files as people write them.
+#include "tools/server/config/config_file.h"
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "net/server/posix_vfs.h"
+#include "raft/storage/storage.h"
+#include "tools/common/child_process.h"
+
+namespace raregistry::tools {
+namespace {
+
+using testing::HasSubstr;
+
+class ConfigFileTest : public testing::Test {
+ protected:
+  std::string Write(const std::string& text) {
+    std::ofstream(path_, std::ios::binary | std::ios::trunc) << text;
+    return path_;
+  }
+  // What `text` says; its error as a text in `error_`.
+  RegistrydConfig Read(const std::string& text) {
+    RegistrydConfig config;
+    Flags flags;
+    DeclareKeys(&config, &flags);
+    const auto read = ReadConfigFile(Write(text), flags);
+    error_ = std::string{read.status().message()};
+    if (read.ok()) KeepWhatWasFormatted(*read, &config);
+    return config;
+  }
+
+  TemporaryFolder folder_{"config-file-test"};
+  const std::string path_ = folder_.path() + "/registryd.conf";
+  std::string error_;
+};
+
+TEST_F(ConfigFileTest, WhatPeopleWriteIsTheSameAsCleanInput) {
+  const std::string clean =
+      "data_dir = /nowhere/x\n"
+      "node = 2\n"
+      "cluster = 2=b:1/b:2,1=a:1/a:2\n"
+      "election_ms = 400\n";
+  const RegistrydConfig wanted = Read(clean);
+  EXPECT_EQ(error_, "");
+  EXPECT_EQ(wanted.data_dir, "/nowhere/x");
+  const std::vector<std::string> same = {
+      "data_dir = \"/nowhere/x\"  # data\n"
+      "node = '2'\n"
+      "cluster = \"2=b:1/b:2, 1=a:1/a:2\" # all\n"
+      "election_ms = 400\t# twice the usual\n",
+      "\xef\xbb\xbf"
+      "data_dir=/nowhere/x\r\n\r\n# node = 7\r\n\tnode\t=\t2\t\r\n"
+      "cluster = '2=b:1/b:2,1=a:1/a:2'# all\r\nelection_ms = \"400\"",
+  };
+  for (const std::string& text : same) {
+    EXPECT_EQ(Read(text), wanted) << text;
+    EXPECT_EQ(error_, "") << text;
+  }
+}
+
+TEST_F(ConfigFileTest, WhatWasPlainStaysAsItIs) {
+  const RegistrydConfig config = Read(
+      "data_dir = /nowhere/my disk#1/it's \"x\"\n"
+      "cluster_token = a = b: 'c' #d\n"
+      "record =\n");
+  EXPECT_EQ(error_, "");
+  EXPECT_EQ(config.data_dir, "/nowhere/my disk#1/it's \"x\"");
+  EXPECT_EQ(config.record, "");
+  // A token is any text, and may well begin like that.
+  EXPECT_EQ(Read("cluster_token = 'xK/+2\n").cluster_token, "'xK/+2");
+  EXPECT_EQ(Read("cluster_token = \"a\" b\n").cluster_token, "\"a\" b");
+}
+
+TEST_F(ConfigFileTest, WhatCannotBeMeantIsRefusedWithItsCause) {
+  const std::vector<std::pair<std::string, std::string>> wrong_and_said = {
+      {"", "is empty"},
+      {" \r\n\n", "is empty"},
+      {std::string("\xff\xfen\0o\0", 6), "UTF-16"},
+      {std::string("n\0o\0", 4), "UTF-16"},
+      {"node = 1\ndata_dir: /x\n", ":2: wanted is key = value: write data_dir"},
+      {"cluster: 1=a:1/a:2\n", "write cluster = "},
+      {"data_dir /x\n", "write data_dir = "},
+      {"; a comment\n", "a comment begins with #"},
+      {"[server]\n", "wanted is key = value"},
+      {"DATA-DIR = /x\n", "did you mean data_dir?"},
+      {"--data_dir=/x\n", "did you mean data_dir?"},
+      {"data_dir = \"/x\n", "quote is not closed"},
+      {"data_dir = \"/x\" /y\n", "\"/y\" behind the quotes"},
+      {"data_dir = ~/x\n", "whole path"},
+      {"data_dir = $HOME/x\n", "whole path"},
+      {"data_dir = /nowhere/x;\n", "at its end"},
+      {"record = \xe2\x80\x9c/x\xe2\x80\x9d\n", "typographic"},
+      {"data_dir = /x\rnode = 1\r", "each key"},
+      {"node = 1\nnode = 1\n", "given twice"},
+  };
+  for (const auto& [wrong, said] : wrong_and_said) {
+    Read(wrong);
+    EXPECT_THAT(error_, HasSubstr(said)) << wrong;
+    EXPECT_THAT(error_, HasSubstr(path_)) << wrong;
+  }
+}
+
+TEST_F(ConfigFileTest, WhatCannotBeReadIsNamed) {
+  RegistrydConfig config;
+  Flags flags;
+  DeclareKeys(&config, &flags);
+  const auto said = [&](const std::string& path) {
+    return std::string{ReadConfigFile(path, flags).status().message()};
+  };
+  EXPECT_THAT(said(folder_.path()), HasSubstr("it is a folder"));
+  EXPECT_THAT(said(folder_.path() + "/no"), HasSubstr("No such file"));
+  EXPECT_THAT(said(""), HasSubstr("names no file"));
+  EXPECT_THAT(said("/dev/zero"), HasSubstr("too large"));
+}
+
+// The quotes were part of the cluster's identity, and of the folder's name.
+TEST_F(ConfigFileTest, ADirectoryThatWasFormattedWithTheQuotesGoesOn) {
+  const std::string literal = folder_.path() + "/n1 # first";
+  const std::string text = "data_dir = " + literal +
+                           "\n"
+                           "cluster_token = \"blue\"  # ours\n";
+  EXPECT_EQ(Read(text).data_dir, folder_.path() + "/n1");
+  EXPECT_EQ(Read(text).cluster_token, "blue");
+  net::PosixVfs vfs;
+  ASSERT_TRUE(raft::storage::Format(
+                  &vfs, literal,
+                  {.cluster = ClusterIdOf("\"blue\"  # ours"), .node = {1, 1}})
+                  .ok());
+  const RegistrydConfig config = Read(text);
+  EXPECT_EQ(config.data_dir, literal);
+  EXPECT_EQ(config.cluster_token, "\"blue\"  # ours");
+}
+
+TEST_F(ConfigFileTest, WhatIsPrintedReadsTheSame) {
+  for (const std::string value :
+       {"plain", "\"blue\"", "'blue' # ours", " spaces ", "#1", "a#1", "'x"}) {
+    RegistrydConfig config;
+    config.cluster_token = value;
+    EXPECT_EQ(Read(EffectiveConfig(config)), config) << value;
+    EXPECT_EQ(error_, "");
+  }
+}
+
+}  // namespace
+}  // namespace raregistry::tools

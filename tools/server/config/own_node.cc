@@ -1,0 +1,82 @@
+#include "tools/server/config/own_node.h"
+
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "net/runtime/address.h"
+
+namespace raregistry::tools {
+namespace {
+
+std::string Lower(std::string_view text) {
+  std::string lower(text);
+  std::ranges::transform(lower, lower.begin(),
+                         [](unsigned char c) { return std::tolower(c); });
+  return lower;
+}
+
+std::string TextOf(const sockaddr* address) {
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  const void* bytes = nullptr;
+  if (address != nullptr && address->sa_family == AF_INET) {
+    bytes = &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
+  } else if (address != nullptr && address->sa_family == AF_INET6) {
+    bytes = &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
+  }
+  if (bytes == nullptr) return "";
+  return inet_ntop(address->sa_family, bytes, text.data(), text.size());
+}
+
+bool IsHere(const std::string& host, const std::vector<std::string>& own) {
+  return std::ranges::any_of(own, [&host](const std::string& mine) {
+    const bool short_name = mine.find_first_of(".:") == std::string::npos;
+    return host == mine || (short_name && host.starts_with(mine + "."));
+  });
+}
+
+}  // namespace
+
+std::vector<std::string> OwnHosts() {
+  std::vector<std::string> hosts = {"localhost"};
+  std::array<char, 256> name{};
+  if (gethostname(name.data(), name.size() - 1) == 0 && name[0] != '\0') {
+    hosts.push_back(Lower(name.data()));
+  }
+  ifaddrs* all = nullptr;
+  if (getifaddrs(&all) != 0) return hosts;
+  for (const ifaddrs* one = all; one != nullptr; one = one->ifa_next) {
+    std::string address = TextOf(one->ifa_addr);
+    if (!address.empty()) hosts.push_back(std::move(address));
+  }
+  freeifaddrs(all);
+  return hosts;
+}
+
+absl::StatusOr<raft::NodeId> FindOwnNode(
+    const std::vector<registry::MemberStatus>& cluster,
+    const std::vector<std::string>& own) {
+  std::vector<raft::NodeId> found;
+  for (const registry::MemberStatus& member : cluster) {
+    const absl::StatusOr<net::Address> address =
+        net::ParseAddress(member.peer_address);
+    if (address.ok() && IsHere(Lower(address->host), own)) {
+      found.push_back(member.node);
+    }
+  }
+  if (found.size() == 1) return found[0];
+  return absl::InvalidArgumentError(absl::StrCat(
+      "node = auto: ", found.empty() ? "no node" : "more than one node",
+      " of `cluster` is on this machine, which is ", absl::StrJoin(own, ", "),
+      "; write its number"));
+}
+
+}  // namespace raregistry::tools

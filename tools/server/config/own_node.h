@@ -1,0 +1,25 @@
+// `node = auto`: which node of the list this machine is.
+#ifndef RAREGISTRY_TOOLS_SERVER_CONFIG_OWN_NODE_H_
+#define RAREGISTRY_TOOLS_SERVER_CONFIG_OWN_NODE_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "raft/base/types.h"
+#include "registry/protocol/protocol.h"
+
+namespace raregistry::tools {
+
+// Names and addresses of this machine, in small letters.
+std::vector<std::string> OwnHosts();
+
+// The one whose peer address has a host of `own`. "db-0" is also that of
+// "db-0.db.default.svc". InvalidArgument if there is none, or more than one.
+absl::StatusOr<raft::NodeId> FindOwnNode(
+    const std::vector<registry::MemberStatus>& cluster,
+    const std::vector<std::string>& own);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_CONFIG_OWN_NODE_H_

@@ -1,0 +1,78 @@
+// What registryd can be told, by flag or by config file (config_file.h).
+#ifndef RAREGISTRY_TOOLS_SERVER_CONFIG_REGISTRYD_CONFIG_H_
+#define RAREGISTRY_TOOLS_SERVER_CONFIG_REGISTRYD_CONFIG_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "raft/storage/storage.h"
+#include "registry/protocol/protocol.h"
+#include "tools/common/args.h"
+
+namespace raregistry::tools {
+
+struct RegistrydConfig {
+  std::string data_dir;
+  raft::NodeId node;
+  bool finds_node =
+      false;  // it is the one of `cluster` that is on this machine
+  std::vector<registry::MemberStatus> cluster;  // sorted by node
+  std::string cluster_token;                    // its hash is the cluster's id
+  std::string peer_listen;              // empty: this node's peer address
+  std::string client_listen;            // empty: this node's client address
+  std::string http_listen;              // empty: nothing over HTTP
+  std::vector<std::string> http_names;  // hosts, beside those of `cluster`
+  std::string peer_tls, client_tls;     // folders; empty: plaintext
+  std::string peer_tls_name;            // empty: the host of the peer address
+  std::string client_certificates = "asked";
+  std::vector<std::string> plaintext;  // listeners that take it from afar
+  std::string admin_secret_sha256;     // 32 bytes; empty: none
+  int64_t heartbeat_ms = 50;
+  int64_t election_ms = 300;
+  int64_t session_ttl_ms = 24 * 3600 * 1000;
+  int64_t snapshot_mib = 64;         // see registry::kSnapshotEveryBytes
+  int64_t memory_mib = 0;            // 0: see memory_limit.h
+  int64_t requests_per_second = 0;   // 0: any number
+  int64_t sessions_per_account = 0;  // likewise
+  int64_t founding_wait_ms = 1500;   // longer than a client's back-off
+  int64_t cluster_version = 0;       // the newest that it allows; 0: every one
+  std::vector<raft::NodeId> absent;  // first members to begin without
+  std::string record;                // empty: no trace
+  int64_t recorder_mib = 16;         // 0: no flight recorder
+  int64_t recorder_saved_mib = 256;
+  std::string log_level = "info";
+  std::string log_format = "text";
+  std::string format;  // "if_empty": makes the data directory at the start
+
+  bool operator==(const RegistrydConfig&) const = default;
+};
+
+// Declares every key: as flags of a command line and as keys of a config file
+// alike. `config` must outlive `flags`.
+void DeclareKeys(RegistrydConfig* config, Flags* flags);
+
+// Everything is there and fits together; also says which setting is missing.
+absl::Status Validate(const RegistrydConfig& config);
+
+// "1=127.0.0.1:7101/127.0.0.1:7201,2=...": peer address, then client address.
+absl::StatusOr<std::vector<registry::MemberStatus>> ParseCluster(
+    std::string_view text);
+std::string FormatCluster(const std::vector<registry::MemberStatus>& members);
+
+// One of the words of `plaintext`.
+bool AllowsPlaintext(const RegistrydConfig& config, std::string_view word);
+
+// "2,3".
+std::string FormatNodes(const std::vector<raft::NodeId>& nodes);
+
+raft::ClusterId ClusterIdOf(std::string_view token);
+// What `registryd format` writes for this node.
+raft::storage::Identity IdentityOf(const RegistrydConfig& config);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_CONFIG_REGISTRYD_CONFIG_H_

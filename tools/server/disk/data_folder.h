@@ -1,0 +1,30 @@
+// The folder that a node's data directory is.
+#ifndef RAREGISTRY_TOOLS_SERVER_DISK_DATA_FOLDER_H_
+#define RAREGISTRY_TOOLS_SERVER_DISK_DATA_FOLDER_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+
+namespace raregistry::tools {
+
+// Makes `path`, and the folders above it that are missing. On return their
+// names are durable, as what is written into the last one will be: else a power
+// cut takes a node's whole log with the name of its folder. Nothing outside of
+// the new folders has to be readable: a service's folder often lies in one of
+// root's that only lets pass.
+absl::Status MakeDurableFolder(const std::string& path);
+
+// Also one that is missing, or a file system of its own with nothing in it.
+bool IsEmptyFolder(const std::string& path);
+
+// The name of the file system of `path` if its locks do not hold on other
+// machines: two of them could start one node on one data directory. Else empty.
+std::string SharedFileSystem(const std::string& path);
+// Of statfs(2), f_type.
+std::string NameIfShared(int64_t type);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_DISK_DATA_FOLDER_H_

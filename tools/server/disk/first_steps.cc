@@ -1,0 +1,364 @@
+#include "tools/server/disk/first_steps.h"
+
+#include <sys/random.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "net/server/posix_vfs.h"
+#include "raft/base/check.h"
+#include "raft/parts/quorum.h"
+#include "raft/storage/format/identity.h"
+#include "raft/storage/storage.h"
+#include "spdlog/spdlog.h"
+#include "tools/server/disk/data_folder.h"
+
+namespace raregistry::tools {
+namespace {
+
+using raft::NodeId;
+using raft::Refusal;
+using registry::MemberStatus;
+
+// As one word of a shell command, whatever it holds.
+std::string Word(std::string_view text) {
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+      "_./:=,@%+-";
+  if (!text.empty() && text.find_first_not_of(kPlain) == text.npos) {
+    return std::string(text);
+  }
+  std::string word = "'";
+  for (const char c : text) {
+    c == '\'' ? word.append("'\\''") : word.append(1, c);
+  }
+  return word + "'";
+}
+
+// "n1, n2 and n3".
+std::string Names(const std::vector<NodeId>& nodes) {
+  std::string names;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (i > 0) names += i + 1 < nodes.size() ? ", " : " and ";
+    names += ToString(nodes[i]);
+  }
+  return names;
+}
+
+// "registryctl --endpoints=..." with the other members'.
+std::string Ctl(const RegistrydConfig& config) {
+  std::string endpoints;
+  for (const MemberStatus& member : config.cluster) {
+    if (member.node.slot == config.node.slot) continue;
+    absl::StrAppend(&endpoints, endpoints.empty() ? "" : ",",
+                    member.client_address);
+  }
+  // A node that joins may know no other member: the operator does.
+  if (endpoints.empty()) return "registryctl --endpoints=...";
+  return "registryctl --endpoints=" + Word(endpoints);
+}
+
+std::string FormatCommand(const RegistrydConfig& config,
+                          std::string_view more = "") {
+  return absl::StrCat("registryd format --data_dir=", Word(config.data_dir),
+                      " --node=", static_cast<int>(config.node.slot),
+                      std::string(more),
+                      " --cluster_token=", Word(config.cluster_token),
+                      " --cluster=", Word(FormatCluster(config.cluster)));
+}
+
+// To a name that is free: into a folder that is there, mv would put it.
+std::string MoveAway(const RegistrydConfig& config) {
+  std::string to = config.data_dir + ".old";
+  for (int i = 2; std::filesystem::exists(to); ++i) {
+    to = absl::StrCat(config.data_dir, ".old", i);
+  }
+  return absl::StrCat("\n    mv ", Word(config.data_dir), " ", Word(to));
+}
+
+// "2.3=PEER/CLIENT": this node, as member commands take it.
+std::string MemberWord(const RegistrydConfig& config, uint32_t incarnation) {
+  MemberStatus member = *OwnMember(config);
+  member.node.incarnation = incarnation;
+  return Word(FormatCluster({member}));
+}
+
+std::string WaitsFor(const raft::Founding::Waits& waits) {
+  std::string text;
+  if (!waits.silent.empty()) {
+    absl::StrAppend(
+        &text,
+        "the cluster begins when all its first members are there; nothing is "
+        "heard of ",
+        Names(waits.silent),
+        ". To begin without a minority of them, if no cluster stands: "
+        "--absent=N, "
+        "and let them join later");
+  }
+  if (!waits.unanswered.empty()) {
+    absl::StrAppend(&text, text.empty() ? "" : ". ", Names(waits.unanswered),
+                    " can be heard, but does not answer: look whether every "
+                    "node has the right addresses in `cluster`");
+  }
+  if (!waits.other_list.empty()) {
+    absl::StrAppend(&text, text.empty() ? "" : ". ", Names(waits.other_list),
+                    waits.other_list.size() == 1 ? " was" : " were",
+                    " formatted for other members than this node: `cluster` "
+                    "must be the same everywhere, then format again");
+  }
+  return text;
+}
+
+}  // namespace
+
+raft::DiskId AnyDisk() {
+  uint64_t id = 0;
+  CHECK_EQ(getrandom(&id, sizeof(id), 0), static_cast<ssize_t>(sizeof(id)));
+  return raft::DiskId(std::max<uint64_t>(id, 1));
+}
+
+const MemberStatus* OwnMember(const RegistrydConfig& config) {
+  for (const MemberStatus& member : config.cluster) {
+    if (member.node.slot == config.node.slot) return &member;
+  }
+  return nullptr;
+}
+
+absl::Status MakeOwnFolder(const std::string& data_dir) {
+  absl::Status made = MakeDurableFolder(data_dir);
+  if (!made.ok()) return made;
+  const std::string shared = SharedFileSystem(data_dir);
+  if (shared.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      data_dir, " is on ", shared,
+      ", where a second machine could start this node on the same data; take "
+      "a disk of this machine"));
+}
+
+absl::Status FormatDirectory(const RegistrydConfig& config, bool joins) {
+  absl::Status made = MakeOwnFolder(config.data_dir);
+  if (!made.ok()) return made;
+  net::PosixVfs vfs;
+  raft::storage::Identity identity = IdentityOf(config);
+  raft::DiskRecord disk{.disk = AnyDisk()};
+  if (joins) {
+    identity.initial_voters.clear();
+  } else if (identity.initial_voters.size() == 1) {
+    disk = raft::FoundedBy({{identity.node, disk.disk}}, identity.node);
+  }
+  return raft::storage::Format(&vfs, config.data_dir, identity, disk);
+}
+
+void SetIncarnation(uint32_t incarnation, RegistrydConfig* config) {
+  for (MemberStatus& member : config->cluster) {
+    if (member.node.slot == config->node.slot) {
+      member.node.incarnation = incarnation;
+    }
+  }
+  config->node.incarnation = incarnation;
+}
+
+void TakeIncarnation(RegistrydConfig* config) {
+  net::PosixVfs vfs;
+  const absl::StatusOr<raft::storage::Identity> identity =
+      raft::storage::ReadIdentity(&vfs, config->data_dir);
+  if (identity.ok() && identity->node.slot == config->node.slot &&
+      config->node.incarnation == 1) {
+    SetIncarnation(identity->node.incarnation, config);
+  }
+}
+
+// Formatted before that was refused.
+void WarnOfFolder(const RegistrydConfig& config) {
+  const std::string shared = SharedFileSystem(config.data_dir);
+  if (shared.empty()) return;
+  spdlog::warn(
+      "{} is on {}: nothing keeps a second machine from starting this node on "
+      "the same data, and that would destroy it; move it to a disk of this "
+      "machine",
+      config.data_dir, shared);
+}
+
+void WarnOfVersion(const RegistrydConfig& config) {
+  net::PosixVfs vfs;
+  const absl::StatusOr<raft::storage::Identity> identity =
+      raft::storage::ReadIdentity(&vfs, config.data_dir);
+  if (!identity.ok() || config.cluster_version == 0 ||
+      config.cluster_version >= int64_t{identity->version.value()}) {
+    return;
+  }
+  spdlog::warn(
+      "the cluster has version {} already, and a version never falls: "
+      "--cluster_version={} holds nothing",
+      identity->version.value(), config.cluster_version);
+}
+
+std::string LostDisk(const RegistrydConfig& config, bool moves) {
+  const uint32_t next = config.node.incarnation + 1;
+  return absl::StrCat(
+      moves ? MoveAway(config) : "", "\n    ",
+      FormatCommand(config, absl::StrCat(" --incarnation=", next)), "\n    ",
+      Ctl(config), " member replace ", ToString(config.node), " ",
+      MemberWord(config, next),
+      "\n  and is started as before. The others must have a leader for that.");
+}
+
+// As new incarnations: the old ones may still run somewhere.
+std::string JoinRecovered(const RegistrydConfig& config) {
+  std::string text;
+  for (const MemberStatus& member : config.cluster) {
+    if (member.node.slot == config.node.slot) continue;
+    RegistrydConfig other = config;
+    other.node = member.node;
+    if (other.cluster_token.empty()) other.cluster_token = "TOKEN";
+    SetIncarnation(1, &other);
+    const uint32_t next = member.node.incarnation + 1;
+    absl::StrAppend(&text, "\n  on the machine of node ",
+                    static_cast<int>(member.node.slot),
+                    ", with its own data_dir, which must be empty:\n    ",
+                    FormatCommand(other, absl::StrCat(" --incarnation=", next)),
+                    "\n  and start it; then\n    registryctl --endpoints=",
+                    Word(OwnMember(config)->client_address), " member add ",
+                    MemberWord(other, next));
+  }
+  return text;
+}
+
+std::string WithoutData(const RegistrydConfig& config) {
+  std::string text = absl::StrCat(
+      "\n  If this node has never run, make its data directory, and start it "
+      "again:\n    ",
+      FormatCommand(config));
+  const std::string restore =
+      "\n  If a majority of the disks is lost, do not format: `registryd "
+      "recover` goes on with a disk that is left, `registryd restore` with a "
+      "backup.";
+  if (config.cluster.size() == 1) return text + restore;
+  return absl::StrCat(
+      text,
+      "\n  If it has run before, its disk is lost, and it comes "
+      "back as a new member:",
+      LostDisk(config, /*moves=*/false),
+      "\n  If it came back so before, count on: `registryctl "
+      "status` shows the last number (n2.2), and 2.3 is next.",
+      restore);
+}
+
+std::string Explain(const RegistrydConfig& config,
+                    const registry::FoundingTrouble& trouble) {
+  const std::string by = ToString(trouble.by);
+  switch (trouble.refusal) {
+    case Refusal::kNone:
+      if (!trouble.joins) return WaitsFor(trouble.waits);
+      return absl::StrCat(
+          "waits to be let into its cluster. If a member has not done so yet:"
+          "\n    ",
+          Ctl(config), " member add ",
+          MemberWord(config, config.node.incarnation),
+          "\n  or, in the place of an earlier one, member replace");
+    case Refusal::kOtherDisk: {
+      const size_t lost = trouble.waits.blank.size() + 1;
+      const size_t left = config.cluster.size() - lost;
+      if (left < raft::MajorityOf(config.cluster.size())) {
+        return absl::StrCat(
+            by, " knows another disk of this node, and ",
+            Names(trouble.waits.blank),
+            " lost its disk as well: no majority of the disks is left that "
+            "this cluster was founded on. Bring one of the lost disks back; or "
+            "stop all nodes, and go on with what one disk has: `registryd "
+            "recover` where a disk is left");
+      }
+      return absl::StrCat(
+          by,
+          " knows another disk of this node: this one is blank, or another "
+          "node's. It takes no part. If the disk of this node is lost, it "
+          "comes "
+          "back as a new member. Stop it, then:",
+          LostDisk(config, /*moves=*/true));
+    }
+    case Refusal::kStranger:
+      return absl::StrCat(by,
+                          " belongs to a cluster that stands, and that does "
+                          "not know this node. "
+                          "It takes no part. To let it join, stop it, then:",
+                          MoveAway(config), "\n    ",
+                          FormatCommand(config, " --join"), "\n    ",
+                          Ctl(config), " member add ",
+                          MemberWord(config, config.node.incarnation),
+                          "\n  and start it as before");
+    case Refusal::kOtherCluster:
+      if (trouble.by_recovered) {
+        const uint32_t next = config.node.incarnation + 1;
+        return absl::StrCat(
+            by,
+            " belongs to a cluster that was recovered, which began without "
+            "this node. It joins as a new one. Stop it, then:",
+            MoveAway(config), "\n    ",
+            FormatCommand(config, absl::StrCat(" --incarnation=", next)),
+            "\n  start it, and\n    ", Ctl(config), " member add ",
+            MemberWord(config, next));
+      }
+      return absl::StrCat(
+          by,
+          " belongs to another cluster of the same cluster_token. Give each "
+          "cluster a token of its own, and look whether `cluster` names the "
+          "right addresses");
+    case Refusal::kTooOld:
+      return absl::StrCat(
+          by,
+          " runs a newer release, whose cluster this one cannot follow any "
+          "more: upgrade this node");
+    case Refusal::kRunsTwice:
+      break;  // the node stops, and says why
+  }
+  return "";
+}
+
+std::string Explain(const registry::RefusedPeer& refused) {
+  if (refused.wrong_port && !refused.node.valid()) {
+    return "a client came to the port where members talk with each other; "
+           "clients use the second address of a member in `cluster`";
+  }
+  if (refused.wrong_port) {
+    return absl::StrCat(
+        ToString(refused.node), " at ", refused.address,
+        " came to the port for clients: look whether its `cluster` has the "
+        "addresses of this node as N=PEER_ADDRESS/CLIENT_ADDRESS");
+  }
+  std::string who =
+      absl::StrCat(ToString(refused.node), " at ", refused.address);
+  if (refused.other_token) {
+    return who + " has another cluster_token: both do not talk with each other";
+  }
+  switch (refused.refusal) {
+    case Refusal::kOtherDisk:
+      return who +
+             " is not let in: it runs on another disk than this cluster "
+             "knows. Its own log says how it comes back";
+    case Refusal::kStranger:
+      return who +
+             " is not let in: it is no member, and was formatted to begin "
+             "a cluster. Its own log says how it can join";
+    case Refusal::kOtherCluster:
+      return who +
+             " is not let in: it belongs to another cluster of the same "
+             "cluster_token";
+    case Refusal::kTooOld:
+      return who +
+             " is not let in: its release is too old for this cluster; "
+             "upgrade it";
+    case Refusal::kRunsTwice:
+      return who +
+             " is not let in: it runs on a copy of the disk of that node, "
+             "which "
+             "runs at its own address";
+    case Refusal::kNone:
+      break;
+  }
+  return who;
+}
+
+}  // namespace raregistry::tools

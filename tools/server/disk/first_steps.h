@@ -1,0 +1,59 @@
+// How a node comes to its data directory: `format` makes it, and where it is
+// missing, or is not the one that the cluster knows, the operator is told which
+// commands bring the node in. They can be pasted as they are printed.
+#ifndef RAREGISTRY_TOOLS_SERVER_DISK_FIRST_STEPS_H_
+#define RAREGISTRY_TOOLS_SERVER_DISK_FIRST_STEPS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "raft/base/disk.h"
+#include "registry/replica/replica.h"
+#include "tools/server/config/registryd_config.h"
+
+namespace raregistry::tools {
+
+// Makes the folder, on a disk that only this machine can start a node from.
+absl::Status MakeOwnFolder(const std::string& data_dir);
+// The id of a disk that is formatted now.
+raft::DiskId AnyDisk();
+// This node among the members; nullptr: it is none of them.
+const registry::MemberStatus* OwnMember(const RegistrydConfig& config);
+
+// A node that joins knows nobody: were it to believe that it votes, it could
+// help to elect a second leader before the cluster has let it in.
+absl::Status FormatDirectory(const RegistrydConfig& config, bool joins);
+
+// The node itself becomes `incarnation`, in the list of members too.
+void SetIncarnation(uint32_t incarnation, RegistrydConfig* config);
+// The same with what the data directory says, unless the configuration names an
+// incarnation itself: a node that came back on a new disk starts with the
+// configuration that it always had.
+void TakeIncarnation(RegistrydConfig* config);
+// Says in the log if the cluster has risen above the version that is to be
+// held.
+void WarnOfVersion(const RegistrydConfig& config);
+// Likewise if another machine could start this node on the same data.
+void WarnOfFolder(const RegistrydConfig& config);
+
+// The data directory is missing: there are two cases, and the program cannot
+// know which it is.
+std::string WithoutData(const RegistrydConfig& config);
+// The commands for a node whose disk is lost, or not trusted any more. `moves`:
+// what there is must be moved away first.
+std::string LostDisk(const RegistrydConfig& config, bool moves);
+
+// The commands that bring the other machines into a cluster that was recovered,
+// and has no member but this node.
+std::string JoinRecovered(const RegistrydConfig& config);
+
+// Why the node takes no part in its cluster, and what to do.
+std::string Explain(const RegistrydConfig& config,
+                    const registry::FoundingTrouble& trouble);
+// Of a node that this one does not let in.
+std::string Explain(const registry::RefusedPeer& refused);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_DISK_FIRST_STEPS_H_

@@ -1,0 +1,125 @@
+#include "tools/server/disk/new_cluster.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <thread>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "net/client.h"
+#include "net/tls/probe.h"
+#include "registry/protocol/members.h"
+#include "tools/server/disk/first_steps.h"
+
+namespace raregistry::tools {
+namespace {
+
+using registry::MemberStatus;
+
+// What programs use if they say nothing. They may have opened sessions that
+// this state has not heard of.
+constexpr raft::Duration kUsualLease = raft::Millis(10'000);
+constexpr raft::Duration kAnswerWait = raft::Millis(1'500);
+
+}  // namespace
+
+absl::Status RefuseWhileMembersRun(const RegistrydConfig& config,
+                                   bool own_too) {
+  for (const MemberStatus& member : config.cluster) {
+    const bool own = member.node.slot == config.node.slot;
+    if ((own && !own_too) || member.client_address.empty()) continue;
+    const auto listens = [&member] {
+      return net::Listens(member.peer_address, kAnswerWait) ||
+             net::Listens(member.client_address, kAnswerWait);
+    };
+    if (!listens()) continue;
+    net::BlockingClient client(
+        {.client = net::OneMember(member.client_address)});
+    const registry::CallResult answer =
+        client.Call(registry::StatusRequest{}, kAnswerWait);
+    const auto* status = std::get_if<registry::StatusReply>(&answer);
+    // A member that is well gives no status without TLS or a secret, and would
+    // be stopped by the new cluster.
+    if (status == nullptr) {
+      if (!listens()) continue;  // it was ending
+      return absl::FailedPreconditionError(
+          absl::StrCat(ToString(member.node), " at ", member.client_address,
+                       " takes connections, so it seems to run; RAREGISTRY_TLS "
+                       "and RAREGISTRY_SECRET_FILE may be needed to ask it. "
+                       "Stop it first. If it is something else that listens "
+                       "there, leave this member out of --cluster"));
+    }
+    if (status->node.slot != member.node.slot) continue;
+    const std::string who = absl::StrCat(ToString(status->node), " at ",
+                                         member.client_address, " answers");
+    if (status->leader.valid()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          who,
+          ", and its cluster has a leader: nothing is lost there. A node whose "
+          "disk is gone comes back with `registryctl member replace`"));
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        who,
+        ". Stop it, see what `registryd recover` says of its disk, "
+        "and go on with the highest rank"));
+  }
+  return absl::OkStatus();
+}
+
+void WaitForLeases(const registry::StateMachine& state) {
+  const raft::Duration lease =
+      std::max(registry::LongestLease(state), kUsualLease);
+  // The clock of a program may be slower by the declared error, and the last
+  // keep-alive may have been answered just now.
+  const int64_t seconds = lease.value() * 9 / 8 / 1'000'000 + 1;
+  std::fflush(stdout);
+  absl::FPrintF(stderr,
+                "waiting %d s: for so long a program may believe that it still "
+                "has its names. If all members have been down for longer, "
+                "--now saves the wait\n",
+                seconds);
+  std::this_thread::sleep_for(std::chrono::seconds(seconds));
+}
+
+void ActAsOwnerOf(const std::string& folder) {
+  struct stat status {};
+  if (geteuid() != 0 || stat(folder.c_str(), &status) != 0) return;
+  if (setegid(status.st_gid) != 0 || seteuid(status.st_uid) != 0) return;
+}
+
+registry::NewCluster NewClusterOf(const RegistrydConfig& config,
+                                  raft::Index last) {
+  // No two beginnings share a second.
+  const auto second =
+      std::chrono::ceil<std::chrono::seconds>(std::chrono::system_clock::now());
+  std::this_thread::sleep_until(second);
+  const auto now = static_cast<uint64_t>(second.time_since_epoch().count());
+  if (!registry::ClockIsPast(last, now)) {
+    absl::FPrintF(
+        stderr,
+        "warning: the clock of this machine (%s) is behind that of an earlier "
+        "recovery. Fencing tokens go on above those of this state, but a later "
+        "restore of another state may give out lower ones\n",
+        TimeText(static_cast<std::time_t>(now)));
+  }
+  return {.disk = AnyDisk(),
+          .unix_seconds = now,
+          .contact = registry::ContactOf(*OwnMember(config))};
+}
+
+std::string TimeText(std::time_t time) {
+  std::tm parts{};
+  char text[32];
+  gmtime_r(&time, &parts);
+  return {text,
+          std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts)};
+}
+
+}  // namespace raregistry::tools

@@ -1,0 +1,44 @@
+// What `registryd recover` and `registryd restore` do alike before a cluster
+// begins anew with a state that there was before.
+#ifndef RAREGISTRY_TOOLS_SERVER_DISK_NEW_CLUSTER_H_
+#define RAREGISTRY_TOOLS_SERVER_DISK_NEW_CLUSTER_H_
+
+#include <ctime>
+#include <string>
+
+#include "absl/status/status.h"
+#include "registry/recovery/survivor.h"
+#include "registry/state/state_machine.h"
+#include "tools/server/config/registryd_config.h"
+
+namespace raregistry::tools {
+
+struct BeginOptions {
+  bool go = false;     // else it is only looked at what there is
+  bool now = false;    // no lease can run any more
+  bool empty = false;  // restore without a backup
+};
+
+// FailedPrecondition if a member runs: it may know more than what is at hand,
+// and two clusters would answer the same programs. `own_too`: also where this
+// node is to be.
+absl::Status RefuseWhileMembersRun(const RegistrydConfig& config, bool own_too);
+
+// Until no program can believe in a name that `state` gives it. What it says on
+// standard error is the reason.
+void WaitForLeases(const registry::StateMachine& state);
+
+// So that what root does here can be read by the node afterwards.
+void ActAsOwnerOf(const std::string& folder);
+
+// With a new disk id, the time, and this node's addresses in `config`. `last`:
+// of the state that it begins with.
+registry::NewCluster NewClusterOf(const RegistrydConfig& config,
+                                  raft::Index last);
+
+// "2026-12-22 21:03:11 UTC".
+std::string TimeText(std::time_t time);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_DISK_NEW_CLUSTER_H_

@@ -1,0 +1,250 @@
+#include "tools/server/disk/recover.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <ctime>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "net/server/posix_vfs.h"
+#include "registry/protocol/members.h"
+#include "registry/recovery/survivor.h"
+#include "tools/server/disk/first_steps.h"
+#include "tools/server/disk/new_cluster.h"
+
+namespace raregistry::tools {
+namespace {
+
+using raft::NodeId;
+using registry::MemberStatus;
+using registry::Survivor;
+
+// When the log was written last; 0: not known.
+std::time_t LastWritten(const std::string& data_dir) {
+  std::time_t newest = 0;
+  std::error_code error;
+  for (const auto& file :
+       std::filesystem::directory_iterator(data_dir + "/wal", error)) {
+    struct stat status {};
+    if (file.path().extension() == ".wal" &&
+        stat(file.path().c_str(), &status) == 0) {
+      newest = std::max(newest, status.st_mtime);
+    }
+  }
+  return newest;
+}
+
+// What programs hold that have to keep their sessions alive.
+struct Held {
+  uint64_t sessions = 0;
+  uint64_t names = 0;
+};
+Held HeldByPrograms(const registry::StateMachine& state) {
+  Held held;
+  registry::Sessions next;
+  while (true) {
+    const registry::ReadReply page = state.Read(next);
+    for (const registry::SessionInfo& session : page.sessions) {
+      if (session.ttl == raft::Duration(0)) continue;
+      ++held.sessions;
+      held.names += session.registrations;
+    }
+    if (!page.more) return held;
+    next.after = page.sessions.back().session;
+  }
+}
+
+// What decides between two logs: the term of the last entry, then its index.
+std::string Rank(const Survivor& survivor) {
+  return absl::StrFormat("%d%016d", survivor.last.term.value(),
+                         survivor.last.index.value());
+}
+
+void PrintReport(const Survivor& survivor, const RegistrydConfig& config) {
+  const registry::StateMachine& state = survivor.state;
+  const Held held = HeldByPrograms(state);
+  const raft::StateDigest digest = state.digest();
+  const std::time_t written = LastWritten(config.data_dir);
+  std::string members;
+  for (const MemberStatus& member : config.cluster) {
+    absl::StrAppend(&members, members.empty() ? "" : ", ",
+                    ToString(member.node));
+  }
+  absl::PrintF("%s: node %s, members %s\n", config.data_dir,
+               ToString(survivor.identity.node), members);
+  absl::PrintF("  names         %d", state.registration_count());
+  if (held.names > 0) {
+    absl::PrintF("; %d of them end with the sessions of %d programs",
+                 held.names, held.sessions);
+  }
+  absl::PrintF("\n  last entry    index %d, term %d\n",
+               survivor.last.index.value(), survivor.last.term.value());
+  if (written != 0) absl::PrintF("  last written  %s\n", TimeText(written));
+  absl::PrintF("  digest        %016x%016x\n", digest.high, digest.low);
+  absl::PrintF("  rank          %s\n", Rank(survivor));
+  std::fflush(stdout);
+}
+
+// Fills in what the command line leaves out, as the disk knows it.
+absl::Status TakeMembers(const Survivor& survivor, RegistrydConfig* config) {
+  const NodeId self = survivor.identity.node;
+  if (config->node.valid() && config->node.slot != self.slot) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(config->data_dir, " belongs to ", ToString(self),
+                     ", not to ", ToString(config->node)));
+  }
+  if (!config->cluster_token.empty() &&
+      ClusterIdOf(config->cluster_token) != survivor.identity.cluster) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        config->data_dir, " belongs to a cluster of another cluster_token"));
+  }
+  config->node = self;
+  std::vector<MemberStatus> known = registry::StatusOf(survivor.members);
+  if (known.empty()) {
+    for (const NodeId node : survivor.identity.initial_voters) {
+      known.push_back({.node = node});
+    }
+  }
+  if (config->cluster.empty()) config->cluster = known;
+  for (MemberStatus& member : config->cluster) {
+    const auto same = std::ranges::find_if(known, [&](const MemberStatus& one) {
+      return one.node.slot == member.node.slot;
+    });
+    if (same != known.end()) member.node = same->node;
+  }
+  const MemberStatus* own = OwnMember(*config);
+  if (own != nullptr && !own->peer_address.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      config->data_dir,
+      " does not say where its node is reached: add --config=FILE or "
+      "--cluster=LIST, as for a start"));
+}
+
+// Snapshots are never written to again, so that a second name will do.
+void KeepFile(const std::filesystem::path& from,
+              const std::filesystem::path& to, bool is_snapshot) {
+  std::error_code error;
+  if (is_snapshot) std::filesystem::create_hard_link(from, to, error);
+  if (!is_snapshot || error) std::filesystem::copy_file(from, to);
+}
+
+// Other users may not enter it. Throws, like the calls around it.
+void MakeClosedFolder(const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  if (!std::filesystem::create_directory(path)) return;
+  std::filesystem::permissions(path, perms::group_write | perms::others_all,
+                               std::filesystem::perm_options::remove);
+}
+
+void KeepFiles(const std::filesystem::path& from,
+               const std::filesystem::path& to) {
+  MakeClosedFolder(to);
+  for (const char* file : {"identity", "disk"}) {
+    if (std::filesystem::exists(from / file)) {
+      std::filesystem::copy_file(from / file, to / file);
+    }
+  }
+  for (const std::string folder : {"wal", "snapshots"}) {
+    if (!std::filesystem::exists(from / folder)) continue;
+    MakeClosedFolder(to / folder);
+    for (const auto& file :
+         std::filesystem::directory_iterator(from / folder)) {
+      const std::string name = file.path().filename();
+      if (name == "spare" || name == "reserve") continue;  // zeros
+      KeepFile(file.path(), to / folder / name, folder == "snapshots");
+    }
+  }
+}
+
+// What there is now, in a folder of its own: who went on with the wrong disk
+// can come back to it.
+absl::StatusOr<std::string> KeepAside(const std::string& data_dir) {
+  const std::string to =
+      absl::StrCat(data_dir, "/before-recovery-", std::time(nullptr));
+  try {
+    KeepFiles(data_dir, to);
+  } catch (const std::filesystem::filesystem_error& error) {
+    std::error_code ignored;
+    std::filesystem::remove_all(to, ignored);
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "what is in ", data_dir, " now cannot be kept aside: ", error.what()));
+  }
+  const int folder = open(to.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool durable = folder >= 0 && syncfs(folder) == 0;
+  if (folder >= 0) close(folder);
+  if (!durable) return absl::ResourceExhaustedError("the disk is not written");
+  return to;
+}
+
+}  // namespace
+
+absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how) {
+  if (config.data_dir.empty()) {
+    return absl::InvalidArgumentError(
+        "data_dir is missing: add --config=FILE, as for a start");
+  }
+  ActAsOwnerOf(config.data_dir);
+  net::PosixVfs vfs;
+  const absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> lock =
+      vfs.LockDir(config.data_dir);
+  if (absl::IsFailedPrecondition(lock.status())) {
+    return absl::FailedPreconditionError(config.data_dir +
+                                         ": this node runs; stop it first");
+  }
+  if (!lock.ok()) return lock.status();
+  absl::StatusOr<Survivor> survivor =
+      registry::ReadSurvivor(&vfs, config.data_dir);
+  if (!survivor.ok()) return survivor.status();
+  absl::Status addressed = TakeMembers(*survivor, &config);
+  if (!addressed.ok() && (how.go || !absl::IsInvalidArgument(addressed))) {
+    return addressed;
+  }
+  PrintReport(*survivor, config);
+  if (!how.go) {
+    absl::PrintF(
+        "\nNothing was changed. If a majority of the members is lost for good, "
+        "look at each\ndisk that is left, and go on with the one of the "
+        "highest "
+        "rank: add --go%s.\nWhat only the lost disks had is lost, and nobody "
+        "can know how much that is.\n",
+        addressed.ok() ? " there"
+                       : " there,\nand --config=FILE or --cluster=LIST as for "
+                         "a start");
+    return absl::OkStatus();
+  }
+  if (survivor->last.index == raft::Index(0)) {
+    return absl::FailedPreconditionError(
+        config.data_dir +
+        " has no entry of its cluster: there is nothing to "
+        "go on with");
+  }
+  absl::Status status = RefuseWhileMembersRun(config, /*own_too=*/false);
+  if (!status.ok()) return status;
+  if (!how.now) WaitForLeases(survivor->state);
+  const absl::StatusOr<std::string> aside = KeepAside(config.data_dir);
+  if (!aside.ok()) return aside.status();
+  const registry::NewCluster next = NewClusterOf(config, survivor->last.index);
+  status =
+      registry::BeginAnew(&vfs, config.data_dir, *std::move(survivor), next);
+  if (!status.ok()) return status;
+  absl::PrintF(
+      "\n%s is the only member of a new cluster now. What was here before is "
+      "in\n  %s\nStart the node as always. Then, for each other machine:%s\n",
+      ToString(config.node), *aside, JoinRecovered(config));
+  return absl::OkStatus();
+}
+
+}  // namespace raregistry::tools

@@ -1,0 +1,20 @@
+// `registryd recover`: a cluster goes on with one disk after the others are
+// lost. What it does to the directory: registry/recovery/survivor.h.
+#ifndef RAREGISTRY_TOOLS_SERVER_DISK_RECOVER_H_
+#define RAREGISTRY_TOOLS_SERVER_DISK_RECOVER_H_
+
+#include "absl/status/status.h"
+#include "tools/server/config/registryd_config.h"
+#include "tools/server/disk/new_cluster.h"
+
+namespace raregistry::tools {
+
+// Prints what `config.data_dir` knows of its cluster, so that an operator can
+// compare the disks that are left, and changes nothing. With `how.go` it begins
+// the new cluster, and prints how the other machines join. FailedPrecondition:
+// the directory is refused, or a member runs; nothing has changed then.
+absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_DISK_RECOVER_H_

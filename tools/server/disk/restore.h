@@ -1,0 +1,20 @@
+// `registryd restore`: a new cluster begins with a backup.
+#ifndef RAREGISTRY_TOOLS_SERVER_DISK_RESTORE_H_
+#define RAREGISTRY_TOOLS_SERVER_DISK_RESTORE_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "tools/server/config/registryd_config.h"
+#include "tools/server/disk/new_cluster.h"
+
+namespace raregistry::tools {
+
+// `backup`: the file that `registryctl backup` has written, or "-" for standard
+// input. It is verified before anything is written. Errors as RunRecover's.
+absl::Status RunRestore(const RegistrydConfig& config,
+                        const std::string& backup, const BeginOptions& how);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_SERVER_DISK_RESTORE_H_

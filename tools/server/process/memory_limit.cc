@@ -1,0 +1,80 @@
+#include "tools/server/process/memory_limit.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <string_view>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+
+namespace raregistry::tools {
+namespace {
+
+// Of the process without names, clients or a log.
+constexpr uint64_t kProcessBytes = 16 << 20;
+constexpr uint64_t kSnapshotBytesMin = 1 << 20;
+// Of log that is in memory, in times of Limits::snapshot_bytes: the next
+// snapshot comes after twice that at the latest, and the log of the last one
+// stays until then.
+constexpr uint64_t kLogShare = 4;
+
+// What the first line of a file says; UINT64_MAX if it is no number ("max"), or
+// there is no such file.
+uint64_t ReadLimit(const std::string& path) {
+  std::ifstream file(path);
+  std::string line;
+  uint64_t limit = 0;
+  return std::getline(file, line) && absl::SimpleAtoi(line, &limit)
+             ? limit
+             : UINT64_MAX;
+}
+
+// Of a group and of all above it. A container may see its own group as the top,
+// and be told the path that it has outside: then only the top is there.
+uint64_t LimitOfGroups(const std::string& top, std::string path,
+                       const std::string& file) {
+  uint64_t limit = ReadLimit(absl::StrCat(top, "/", file));
+  while (path.size() > 1) {
+    limit = std::min(limit, ReadLimit(absl::StrCat(top, path, "/", file)));
+    path.resize(path.rfind('/'));
+  }
+  return limit;
+}
+
+}  // namespace
+
+uint64_t MemoryLimit(const std::string& root) {
+  const std::string groups = root + "/sys/fs/cgroup";
+  uint64_t limit = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
+                   static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  // Lines are "ID:CONTROLLERS:PATH", of version 2 "0::PATH".
+  std::ifstream file(root + "/proc/self/cgroup");
+  for (std::string line; std::getline(file, line);) {
+    const size_t first = line.find(':');
+    const size_t second = line.find(':', first + 1);
+    if (first == std::string::npos || second == std::string::npos) continue;
+    const std::string controllers = line.substr(first + 1, second - first - 1);
+    const std::string path = line.substr(second + 1);
+    if (controllers.empty()) {
+      limit = std::min(limit, LimitOfGroups(groups, path, "memory.max"));
+    } else if (("," + controllers + ",").find(",memory,") !=
+               std::string::npos) {
+      limit = std::min(limit, LimitOfGroups(groups + "/memory", path,
+                                            "memory.limit_in_bytes"));
+    }
+  }
+  return limit;
+}
+
+void TakeMemoryLimit(uint64_t limit, registry::ReplicaOptions* options) {
+  uint64_t* const snapshot = &options->limits.snapshot_bytes;
+  *snapshot = std::max(std::min(*snapshot, limit / 32), kSnapshotBytesMin);
+  const uint64_t taken = kProcessBytes + kLogShare * *snapshot;
+  // The heap takes a fifth more than what the state counts (500,000 names). At
+  // least something: 0 would mean that there is no limit.
+  options->memory = limit > taken ? (limit - taken) / 6 * 5 : 1;
+}
+
+}  // namespace raregistry::tools
