@@ -26,7 +26,6 @@ using registry::StatusReply;
 constexpr raft::Duration kStuckAfter = raft::Millis(30'000);
 // An election is shorter.
 constexpr raft::Duration kLeaderless = raft::Millis(3'000);
-constexpr uint64_t kBehind = 10'000;  // entries
 
 registry::HttpResponse Text(int status, std::string body) {
   return {.status = status,
@@ -248,9 +247,8 @@ registry::HttpResponse SelfView::Ready(raft::Time now) const {
       "no_leader: no member leads, or this one does not hear it");
   add(status.room == registry::Room::kNone,
       "disk_full: the log has no room; the member goes on when there is some");
-  add(status.commit.value() > status.applied.value() + kBehind ||
-          (self != status.members.end() && self->promote),
-      "behind: the member catches up with the others");
+  add(CounterOf(status, "behind") > 0,
+      "behind: the node has not caught up, or is not a voter yet");
   add(CounterOf(status, "states_disputed") > 0,
       "states_differ: members have different states, and no majority agrees");
   return why.empty() ? Text(200, "ok\n") : Text(503, why);

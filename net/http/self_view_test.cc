@@ -79,7 +79,7 @@ TEST_F(SelfViewTest, SaysEachReasonForWhichItIsNotReady) {
   figures.status.room = registry::Room::kNone;
   EXPECT_EQ(Ready(figures), "disk_full");
   figures = Well();
-  figures.status.commit = raft::Index(20'000);
+  figures.status.counters.emplace_back("behind", 1);
   EXPECT_EQ(Ready(figures), "behind");
   figures = Well();
   figures.status.counters.emplace_back("states_disputed", 1);
@@ -111,10 +111,10 @@ TEST_F(SelfViewTest, StaysReadyWhileItCanServe) {
             3);
 }
 
-TEST_F(SelfViewTest, ALearnerThatCatchesUpIsNotReady) {
+TEST_F(SelfViewTest, LagAloneDoesNotMakeANodeUnready) {
   MemberFigures figures = Well();
-  figures.status.members[0].promote = true;
-  EXPECT_EQ(Ready(figures), "behind");
+  figures.status.commit = raft::Index(20'000);
+  EXPECT_EQ(Ready(figures), "ok");
 }
 
 TEST_F(SelfViewTest, AnElectionIsNoOutage) {

@@ -15,6 +15,7 @@
 #include "net/http/front.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/server/health_monitor.h"
 #include "net/server/hidden_secrets.h"
 #include "net/server/member_meter.h"
 #include "net/server/narrator.h"
@@ -31,6 +32,7 @@ class ServedReplica : public TurnHandler {
     replica_ = replica;
     narrator_ = narrator;
     trace_ = trace;
+    health_ = std::make_unique<HealthMonitor>(&replica->node());
   }
   void StopListening() { listening_ = false; }
   void GuardPeers(TcpTransport* transport, const TlsSettings& settings) {
@@ -52,7 +54,11 @@ class ServedReplica : public TurnHandler {
     SetTellAt();
   }
   void SetConfigCurrent(bool current) { config_current_ = current; }
-  void Hear(const registry::Effects& effects) {
+  void AddHealthTo(registry::StatusReply* status) const {
+    health_->AddTo(status);
+  }
+  void Hear(const registry::Event& event, const registry::Effects& effects) {
+    health_->OnEvent(event, turn_begun_);
     if (front_ != nullptr) meter_.Hear(effects);
   }
   void TellThatItStops() {
@@ -102,6 +108,7 @@ class ServedReplica : public TurnHandler {
       Disconnect(connection);
     }
     replica_->OnTurnEnd();
+    health_->OnTurnEnd(turn_begun_);
     secrets_.ForgetExpired(turn_begun_);
     // The last turns of a member that is killed are those that people look for.
     if (trace_ != nullptr) trace_->Flush();
@@ -111,8 +118,9 @@ class ServedReplica : public TurnHandler {
       meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
     }
     const bool has_news =
-        front_ != nullptr && (leader() != told_leader_ ||
-                              version() != told_version_ || AccountsMoved());
+        front_ != nullptr &&
+        (leader() != told_leader_ || version() != told_version_ ||
+         AccountsMoved() || health_->Behind() != told_behind_);
     if (front_ != nullptr && FrontNeedsAccounts()) {
       tell_at_ = std::min(tell_at_, told_at_ + kTellAtMostEvery);
     }
@@ -156,6 +164,7 @@ class ServedReplica : public TurnHandler {
     told_applied_ = replica_->node().state().applied();
     told_leader_ = leader();
     told_version_ = version();
+    told_behind_ = health_->Behind();
     const registry::StateMachine& state = replica_->node().state();
     MemberFigures figures{
         .status = replica_->Status(),
@@ -174,6 +183,7 @@ class ServedReplica : public TurnHandler {
     for (const auto& [name, count] : figures.status.counters) {
       if (name == "permissions_pending") told_pending_at_ = state.applied();
     }
+    health_->AddTo(&figures.status);
     meter_.AddTo(&figures);
     front_->Tell(std::move(figures));
   }
@@ -207,6 +217,7 @@ class ServedReplica : public TurnHandler {
   TraceFile* trace_ = nullptr;  // null: nothing is recorded
   HttpFront* front_ = nullptr;  // null: HTTP is off
   MemberMeter meter_;
+  std::unique_ptr<HealthMonitor> health_;
   raft::Time turn_begun_;
   const std::unique_ptr<ServerGates>* gates_ = nullptr;
   bool config_current_ = true;
@@ -223,6 +234,7 @@ class ServedReplica : public TurnHandler {
   raft::Version told_version_;
   registry::Revision told_accounts_;
   std::optional<raft::Index> told_pending_at_;
+  bool told_behind_ = false;
   bool stopping_ = false;
   bool listening_ = true;
 };

@@ -229,12 +229,11 @@ absl::Status Server::Impl::Boot() {
                         .transport = &transport,
                         .disk = disk.get(),
                         .trace = trace.get()};
-  if (recorder != nullptr) {
-    ports.trace = recorder->sink();
-    ports.describe_host = [this](registry::StatusReply* status) {
-      recorder->AddTo(status);
-    };
-  }
+  if (recorder != nullptr) ports.trace = recorder->sink();
+  ports.describe_host = [this](registry::StatusReply* status) {
+    served.AddHealthTo(status);
+    if (recorder != nullptr) recorder->AddTo(status);
+  };
   absl::StatusOr<std::unique_ptr<Replica>> booted =
       Replica::Boot(options.replica, ports, Now());
   if (!booted.ok()) {
@@ -244,7 +243,7 @@ absl::Status Server::Impl::Boot() {
   replica = *std::move(booted);
   replica->SetObserver(
       [this](const registry::Event& event, const registry::Effects& effects) {
-        served.Hear(effects);
+        served.Hear(event, effects);
         narrator.Hear(event);
         if (recorder != nullptr && !IsRefusedRequest(event, effects)) {
           recorder->Hear(event, replica->node());

@@ -270,11 +270,13 @@ constexpr Command kCommands[] = {
      .words = "[--member]",
      .summary = "0 if a leader answers, else 1",
      .example = "registryctl health && echo ready",
-     .notes = "For readiness; with --member and one endpoint, 0 if that member "
-              "answers: for\n"
-              "liveness, which must not restart members when a majority is "
-              "lost. `status`\n"
-              "asks every endpoint, and exits 3 if one is down.",
+     .notes =
+         "For readiness. A single endpoint must also have caught up, as for "
+         "/readyz.\n"
+         "With --member and one endpoint, 0 if that member answers: for\n"
+         "liveness, which must not restart members when a majority is "
+         "lost. `status`\n"
+         "asks every endpoint, and exits 3 if one is down.",
      .run = RunHealth},
     {.name = "debug",
      .words = "dump",

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdio>
 #include <fstream>
 #include <iostream>
 #include <iterator>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -44,6 +46,30 @@ constexpr raft::Duration kWait = raft::Millis(4'000);
 constexpr int64_t kKeepAlives = 6;
 // Between two of them: less would give up members that are merely busy.
 constexpr raft::Duration kKeepAliveMin = raft::Millis(200);
+
+// Waits until the only endpoint of `options` is not behind, by the rule of
+// /readyz. Returns why the node is not ready at `until`.
+std::optional<registry::Failure> AwaitCatchUp(
+    const registry::ClientOptions& options, raft::Time until) {
+  constexpr std::chrono::milliseconds kPollInterval(50);
+  net::BlockingClient client({.client = options});
+  while (true) {
+    const registry::CallResult result =
+        client.Call(registry::CallBody(registry::StatusRequest{}));
+    const auto* status = std::get_if<registry::StatusReply>(&result);
+    if (status == nullptr) return std::get<registry::Failure>(result);
+    const bool behind = std::ranges::any_of(
+        status->counters,
+        [](const auto& counter) { return counter.first == "behind"; });
+    if (!behind) return std::nullopt;
+    if (net::Now() >= until) {
+      return registry::Failure{.detail =
+                                   raft::ToString(status->node) +
+                                   " has not caught up, or is not a voter yet"};
+    }
+    std::this_thread::sleep_for(kPollInterval);
+  }
+}
 
 std::string Host() {
   std::array<char, 256> host = {};
@@ -222,11 +248,18 @@ int RunHealth(Invocation* ctl) {
   ctl->flags().Switch("member", &member,
                       "whether this member answers, with a leader or without");
   if (auto code = ctl->Parse(0, 0)) return *code;
-  net::BlockingClient client({.client = ctl->ReadOptions()});
-  const registry::CallResult result =
+  const registry::ClientOptions options = ctl->ReadOptions();
+  const raft::Time until = net::Now() + options.deadline;
+  net::BlockingClient client({.client = options});
+  registry::CallResult result =
       client.Call(member ? registry::CallBody(registry::StatusRequest{})
                          : registry::CallBody(registry::ReadOperation(
                                registry::Lookup{"health", "-"})));
+  // Another node may have answered the lookup.
+  if (!member && options.endpoints.size() == 1 &&
+      !std::holds_alternative<registry::Failure>(result)) {
+    if (auto unready = AwaitCatchUp(options, until)) result = *unready;
+  }
   const auto* failure = std::get_if<registry::Failure>(&result);
   if (ctl->json()) {
     JsonWriter json;

@@ -1,0 +1,60 @@
+#include "net/server/health_monitor.h"
+
+#include <algorithm>
+#include <variant>
+
+namespace raregistry::net {
+namespace {
+
+// A longer silence is neither an election nor a pause between two messages.
+raft::Duration LongestNormalSilence(const raft::Config& config) {
+  return std::max(raft::Millis(3'000),
+                  raft::Duration(3 * config.election.value()));
+}
+
+bool AwaitsPromotion(const raft::Raft& raft) {
+  return std::ranges::any_of(
+      raft.members().members, [&raft](const raft::Member& member) {
+        const bool becomes_voter = member.after == raft::Standing::kVoter &&
+                                   member.before != raft::Standing::kVoter;
+        return member.node == raft.config().self &&
+               (member.promote || becomes_voter);
+      });
+}
+
+}  // namespace
+
+HealthMonitor::HealthMonitor(const registry::Node* node)
+    : node_(node), catch_up_(LongestNormalSilence(node->raft().config())) {}
+
+void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
+  const auto* received = std::get_if<raft::Receive>(&event);
+  if (received == nullptr) return;
+  const raft::Raft& raft = node_->raft();
+  if (received->from == raft.leader() &&
+      raft::TermOf(received->message) == raft.term()) {
+    catch_up_.OnLeaderMessage(received->message, now);
+  }
+}
+
+void HealthMonitor::OnTurnEnd(raft::Time now) {
+  const raft::Raft& raft = node_->raft();
+  const raft::Index applied = node_->state().applied();
+  catch_up_.OnTurnEnd({.leads = raft.role() == raft::Role::kLeader,
+                       .applied = applied,
+                       .applied_in_term = raft.KnowsTermAt(applied) &&
+                                          raft.TermAt(applied) == raft.term()},
+                      now);
+}
+
+bool HealthMonitor::Behind() const {
+  return !catch_up_.caught_up() || AwaitsPromotion(node_->raft());
+}
+
+void HealthMonitor::AddTo(registry::StatusReply* status) const {
+  if (!Behind()) return;
+  status->counters.emplace_back("behind", 1);
+  std::ranges::sort(status->counters);
+}
+
+}  // namespace raregistry::net

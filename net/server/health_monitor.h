@@ -1,0 +1,32 @@
+// HealthMonitor feeds the pure health machines with the events of a node, and
+// adds their results to the node's status. It runs on the node's thread.
+#ifndef RAREGISTRY_NET_SERVER_HEALTH_MONITOR_H_
+#define RAREGISTRY_NET_SERVER_HEALTH_MONITOR_H_
+
+#include "net/server/catch_up_tracker.h"
+#include "registry/node/node.h"
+
+namespace raregistry::net {
+
+class HealthMonitor {
+ public:
+  // `node` must outlive the monitor.
+  explicit HealthMonitor(const registry::Node* node);
+
+  // The node has just processed `event`.
+  void OnEvent(const registry::Event& event, raft::Time now);
+  void OnTurnEnd(raft::Time now);
+
+  // The node has not caught up, or is to become a voter and is not one yet.
+  bool Behind() const;
+  // Adds the counter `behind` if the node is behind.
+  void AddTo(registry::StatusReply* status) const;
+
+ private:
+  const registry::Node* node_;
+  CatchUpTracker catch_up_;
+};
+
+}  // namespace raregistry::net
+
+#endif  // RAREGISTRY_NET_SERVER_HEALTH_MONITOR_H_

@@ -1,0 +1,150 @@
+"""What /readyz, `registryctl health` and /metrics report about unhealthy nodes."""
+
+import contextlib
+import http.client
+import json
+import os
+import socket
+import subprocess
+import sys
+import threading
+import unittest
+
+from http_test_cluster import PATIENCE, Cluster, free_ports, until
+
+REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:3])
+NAMES = 3000
+
+
+class SlowLink:
+    """Forwards connections to a port, at about 800 kB/s until `fast` is set."""
+
+    def __init__(self, port, target):
+        self.fast = threading.Event()
+        self.forwarded = 0
+        self.target = target
+        self.listener = socket.create_server(("127.0.0.1", port))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                link = self.listener.accept()[0]
+                threading.Thread(target=self.serve, args=[link], daemon=True).start()
+
+    def serve(self, near):
+        with near, contextlib.suppress(OSError):
+            with socket.create_connection(("127.0.0.1", self.target)) as far:
+                back = threading.Thread(target=self.copy, args=[far, near], daemon=True)
+                back.start()
+                self.copy(near, far)
+                back.join()
+
+    def copy(self, source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(16384):
+                sink.sendall(data)
+                self.forwarded += len(data)
+                self.fast.wait(len(data) / 800e3)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+class HealthTest(unittest.TestCase):
+    def start(self, more=""):
+        self.cluster = Cluster(REGISTRYD, REGISTRYCTL, more)
+        self.addCleanup(self.cluster.close)
+        until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
+
+    def readiness(self, node):
+        link = http.client.HTTPConnection(
+            "localhost", self.cluster.http[node], PATIENCE
+        )
+        with contextlib.closing(link):
+            link.request("GET", "/readyz")
+            response = link.getresponse()
+            body = response.read().decode()
+        self.assertEqual(response.status, 200 if body == "ok\n" else 503)
+        return body
+
+    def health(self, node, timeout):
+        endpoint = f"--endpoints=127.0.0.1:{self.cluster.clients[node]}"
+        command = [REGISTRYCTL, endpoint, f"--timeout={timeout}", "health"]
+        return subprocess.run(command, check=False, capture_output=True).returncode
+
+    def names_at(self, node):
+        return self.cluster.get("/v1/status", node)["registrations"]
+
+    def register_names(self, size=1000):
+        lines = (
+            json.dumps({"registry": "s", "key": f"k{i}", "value": "v" * size})
+            for i in range(NAMES)
+        )
+        self.cluster.ctl("import", "-", "--create=unique", text="\n".join(lines))
+
+    def check_return_over_slow_link(self, more, size):
+        self.start(more)
+        cluster = self.cluster
+        cluster.end("3")
+        self.register_names(size)
+        (port,) = free_ports(1)
+        link = SlowLink(cluster.peers["3"], port)
+        self.addCleanup(link.close)
+        cluster.configure("3", f"{more}peer_listen = 127.0.0.1:{port}\n")
+        cluster.start("3", REGISTRYD)
+
+        def ready():
+            is_ready = self.readiness("3") == "ok\n"
+            if is_ready:
+                self.assertEqual(self.names_at("3"), NAMES)
+            return is_ready
+
+        until(lambda: ready() or link.forwarded > 500_000)
+        if self.health("3", "1500ms") == 0:
+            self.assertGreater(link.forwarded, NAMES * size)
+        link.fast.set()
+        until(ready)
+        self.assertEqual(self.health("3", "30s"), 0)
+
+    def test_a_node_is_ready_only_after_it_has_received_the_log(self):
+        self.check_return_over_slow_link("", size=1000)
+
+    def test_a_node_is_ready_only_after_it_has_received_a_snapshot(self):
+        self.check_return_over_slow_link("snapshot_mib = 1\n", size=5000)
+        counters = self.cluster.get("/v1/status", "3")["counters"]
+        self.assertGreater(counters["snapshots_installed"], 0)
+
+    def join(self, node, *flags):
+        """Adds a node, and returns its standings when it is first ready."""
+        cluster = self.cluster
+        peer, client, cluster.http[node] = free_ports(3)
+        member = f"{node}=127.0.0.1:{peer}/127.0.0.1:{client}"
+        config = cluster.folder / f"n{node}.conf"
+        config.write_text(
+            f"data_dir = {cluster.folder}/n{node}\nnode = {node}\ncluster_token = t\n"
+            f"cluster = {member}\nhttp_listen = localhost:{cluster.http[node]}\n"
+        )
+        command = [REGISTRYD, "format", "--join", f"--config={config}"]
+        subprocess.run(command, check=True, capture_output=True)
+        cluster.start(node, REGISTRYD)
+        self.assertNotEqual(self.readiness(node), "ok\n")
+        cluster.ctl("member", "add", member, *flags)
+        until(lambda: self.readiness(node) == "ok\n")
+        status = cluster.get("/v1/status", node)
+        self.assertEqual(status["registrations"], NAMES)
+        (own,) = (one for one in status["members"] if one["node"] == status["node"])
+        return own["before"], own["after"]
+
+    def test_a_new_node_is_ready_when_it_has_its_final_standing(self):
+        self.start()
+        self.register_names()
+        self.assertEqual(self.join("4"), ("voter", "voter"))
+        self.assertEqual(self.join("5", "--learner"), ("learner", "learner"))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
