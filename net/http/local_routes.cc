@@ -42,7 +42,7 @@ std::optional<registry::HttpResponse> ServeHealth(
     return MethodNotAllowed("GET, HEAD, OPTIONS");
   }
   if (name == "livez") return self.Live(now);
-  return name == "readyz" ? self.Ready(now) : self.Metrics();
+  return name == "readyz" ? self.Ready(now) : self.Metrics(now);
 }
 
 std::optional<registry::HttpResponse> ServeErrorPage(

@@ -39,9 +39,10 @@ uint64_t CounterOf(const StatusReply& status, std::string_view name) {
   return found == status.counters.end() ? 0 : found->second;
 }
 
-bool Reaches(const StatusReply& status, const MemberStatus& member) {
-  return member.node == status.node ||
-         CounterOf(status, "peer_reached." + ToString(member.node)) > 0;
+bool Reaches(const MemberFigures& figures, raft::NodeId node) {
+  return node == figures.status.node ||
+         (CounterOf(figures.status, "peer_reached." + ToString(node)) > 0 &&
+          std::ranges::count(figures.silent_peers, node) == 0);
 }
 
 // Exact: with the six digits of a printed double, a sum of many days would
@@ -113,12 +114,19 @@ void AddProcess(Exposition* out) {
            std::distance(begin(files), end(files)));
 }
 
-void AddMembers(const StatusReply& status, Exposition* out) {
+// A node that is not `running` neither leads nor follows, and reaches no voter,
+// whatever its last figures say.
+void AddMembers(const MemberFigures& figures, bool running, Exposition* out) {
+  const StatusReply& status = figures.status;
+  out->Add("raregistry_leader", "gauge",
+           static_cast<int>(running && status.role == raft::Role::kLeader));
+  out->Add("raregistry_has_leader", "gauge",
+           static_cast<int>(running && status.leader.valid()));
   int64_t voters = 0, reached = 0;
   for (const MemberStatus& member : status.members) {
     if (member.after != Standing::kVoter) continue;
     ++voters;
-    reached += Reaches(status, member);
+    reached += running && Reaches(figures, member.node);
   }
   const auto majority =
       static_cast<int64_t>(raft::MajorityOf(static_cast<size_t>(voters)));
@@ -127,7 +135,7 @@ void AddMembers(const StatusReply& status, Exposition* out) {
   for (const MemberStatus& member : status.members) {
     if (member.node == status.node) continue;
     out->Add("raregistry_peer_reached", "gauge",
-             static_cast<int>(Reaches(status, member)),
+             static_cast<int>(running && Reaches(figures, member.node)),
              absl::StrCat("peer=\"", ToString(member.node), "\""));
   }
 }
@@ -291,17 +299,14 @@ registry::HttpResponse SelfView::Status(const std::string& secret) const {
   return registry::JsonResponse(&json);
 }
 
-registry::HttpResponse SelfView::Metrics() const {
+registry::HttpResponse SelfView::Metrics(raft::Time now) const {
   Exposition out;
   out.Add("raregistry_build_info", "gauge", 1,
           absl::StrCat("version=\"", release_, "\""));
+  out.Add("raregistry_stuck", "gauge", static_cast<int>(Stuck(now)));
   if (figures_.has_value()) {
     const StatusReply& status = figures_->status;
-    out.Add("raregistry_leader", "gauge",
-            static_cast<int>(status.role == raft::Role::kLeader));
-    out.Add("raregistry_has_leader", "gauge",
-            static_cast<int>(status.leader.valid()));
-    AddMembers(status, &out);
+    AddMembers(*figures_, /*running=*/now - heard_at_ < kLeaderless, &out);
     out.Add("raregistry_commit_index", "gauge", status.commit.value());
     out.Add("raregistry_applied_index", "gauge", status.applied.value());
     out.Add("raregistry_cluster_version", "gauge", status.version.value());

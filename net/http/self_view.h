@@ -34,6 +34,8 @@ struct Denials {
 
 struct MemberFigures {
   registry::StatusReply status;
+  // Peers that do not respond, even if their connections are open.
+  std::vector<raft::NodeId> silent_peers = {};
   uint64_t registries = 0;
   uint64_t waiting = 0;  // places in the queues of names
   std::vector<std::pair<std::string_view, ListenerFigures>> listeners = {};
@@ -67,7 +69,7 @@ class SelfView {
   // 503 only where a restart helps.
   registry::HttpResponse Live(raft::Time now) const;
   registry::HttpResponse Ready(raft::Time now) const;
-  registry::HttpResponse Metrics() const;
+  registry::HttpResponse Metrics(raft::Time now) const;
   // As `registryctl status --output=json` has it of one endpoint, for whoever
   // has shown this secret.
   registry::HttpResponse Status(const std::string& secret) const;

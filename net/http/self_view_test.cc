@@ -50,8 +50,8 @@ class SelfViewTest : public testing::Test {
     EXPECT_EQ(answer.status, answer.body == "ok\n" ? 200 : 503);
     return answer.body.substr(0, answer.body.find_first_of(":\n"));
   }
-  double Metric(const std::string& name) const {
-    std::istringstream lines(view.Metrics().body);
+  double Metric(const std::string& name, int64_t at_ms = 0) const {
+    std::istringstream lines(view.Metrics(After(at_ms)).body);
     for (std::string line; std::getline(lines, line);) {
       if (line.starts_with(name + " ")) {
         return std::stod(line.substr(name.size() + 1));
@@ -150,6 +150,34 @@ TEST_F(SelfViewTest, MetricsTellHowFarTheClusterIsFromAStop) {
   EXPECT_EQ(Metric("raregistry_peer_reached{peer=\"n3\"}"), 0);
 }
 
+TEST_F(SelfViewTest, ASilentVoterIsMissingAlthoughItIsConnected) {
+  MemberFigures figures = Well();
+  figures.silent_peers = {{3, 1}};
+  view.Hear(figures, kStart);
+  EXPECT_EQ(Metric("raregistry_quorum_margin"), 0);
+  EXPECT_EQ(Metric("raregistry_voters_missing"), 1);
+  EXPECT_EQ(Metric("raregistry_peer_reached{peer=\"n3\"}"), 0);
+}
+
+TEST_F(SelfViewTest, AHungNodeDoesNotRepeatItsLastGoodFigures) {
+  EXPECT_EQ(Metric("raregistry_stuck", 60'000), 0);  // It is still starting.
+  MemberFigures figures = Well();
+  figures.status.role = raft::Role::kLeader;
+  figures.status.leader = kSelf;
+  view.Hear(figures, kStart);
+  for (const char* name : {"raregistry_leader", "raregistry_has_leader",
+                           "raregistry_peer_reached{peer=\"n2\"}"}) {
+    EXPECT_EQ(Metric(name, 2'999), 1) << name;
+    EXPECT_EQ(Metric(name, 3'000), 0) << name;
+  }
+  EXPECT_EQ(Metric("raregistry_quorum_margin", 3'000), -2);
+  EXPECT_EQ(Metric("raregistry_stuck", 29'999), 0);
+  EXPECT_EQ(Metric("raregistry_stuck", 30'000), 1);
+  view.Hear(figures, After(31'000));
+  EXPECT_EQ(Metric("raregistry_stuck", 31'000), 0);
+  EXPECT_EQ(Metric("raregistry_quorum_margin", 31'000), 1);
+}
+
 // A name that stands twice, or a type behind its values, makes Prometheus
 // refuse all of it.
 TEST_F(SelfViewTest, PrometheusCanReadAll) {
@@ -163,7 +191,7 @@ TEST_F(SelfViewTest, PrometheusCanReadAll) {
   EXPECT_EQ(Metric("raregistry_log_sync_seconds_bucket{le=\"+Inf\"}"), 2);
   EXPECT_EQ(Metric("raregistry_log_sync_seconds_sum"), 60.003);
   EXPECT_EQ(Metric("raregistry_request_seconds_count{kind=\"read\"}"), 1);
-  std::istringstream lines(view.Metrics().body);
+  std::istringstream lines(view.Metrics(kStart).body);
   std::map<std::string, int> types, series;
   std::string type;
   for (std::string line; std::getline(lines, line);) {

@@ -22,18 +22,32 @@ bool AwaitsPromotion(const raft::Raft& raft) {
       });
 }
 
+// A leader sends heartbeats to all peers, and a voter without a leader keeps
+// asking the other voters for their votes.
+bool ExpectsMessages(const raft::Raft& raft, const raft::Peer& peer) {
+  if (raft.role() == raft::Role::kLeader) return true;
+  if (raft.leader().valid()) return peer.id == raft.leader();
+  return raft.config().founded && raft.may_campaign() &&
+         peer.after == raft::Standing::kVoter;
+}
+
 }  // namespace
 
 HealthMonitor::HealthMonitor(const registry::Node* node)
-    : node_(node), catch_up_(LongestNormalSilence(node->raft().config())) {}
+    : node_(node),
+      catch_up_(LongestNormalSilence(node->raft().config())),
+      silence_(LongestNormalSilence(node->raft().config())) {}
 
 void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
   const auto* received = std::get_if<raft::Receive>(&event);
   if (received == nullptr) return;
   const raft::Raft& raft = node_->raft();
-  if (received->from == raft.leader() &&
-      raft::TermOf(received->message) == raft.term()) {
-    catch_up_.OnLeaderMessage(received->message, now);
+  const bool from_leader = received->from == raft.leader() &&
+                           raft::TermOf(received->message) == raft.term();
+  if (from_leader) catch_up_.OnLeaderMessage(received->message, now);
+  // Other requests do not count: their sender may be unable to receive.
+  if (from_leader || raft::IsAnswer(received->message)) {
+    silence_.OnResponse(received->from, now);
   }
 }
 
@@ -55,6 +69,14 @@ void HealthMonitor::AddTo(registry::StatusReply* status) const {
   if (!Behind()) return;
   status->counters.emplace_back("behind", 1);
   std::ranges::sort(status->counters);
+}
+
+std::vector<raft::NodeId> HealthMonitor::CheckSilentPeers(raft::Time now) {
+  std::vector<raft::NodeId> expected;
+  for (const raft::Peer& peer : node_->raft().peers()) {
+    if (ExpectsMessages(node_->raft(), peer)) expected.push_back(peer.id);
+  }
+  return silence_.Check(expected, now);
 }
 
 }  // namespace raregistry::net

@@ -3,7 +3,10 @@
 #ifndef RAREGISTRY_NET_SERVER_HEALTH_MONITOR_H_
 #define RAREGISTRY_NET_SERVER_HEALTH_MONITOR_H_
 
+#include <vector>
+
 #include "net/server/catch_up_tracker.h"
+#include "net/server/silence_detector.h"
 #include "registry/node/node.h"
 
 namespace raregistry::net {
@@ -21,10 +24,13 @@ class HealthMonitor {
   bool Behind() const;
   // Adds the counter `behind` if the node is behind.
   void AddTo(registry::StatusReply* status) const;
+  // Call it regularly, and whenever the leader changes.
+  std::vector<raft::NodeId> CheckSilentPeers(raft::Time now);
 
  private:
   const registry::Node* node_;
   CatchUpTracker catch_up_;
+  SilenceDetector silence_;
 };
 
 }  // namespace raregistry::net

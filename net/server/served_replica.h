@@ -168,6 +168,7 @@ class ServedReplica : public TurnHandler {
     const registry::StateMachine& state = replica_->node().state();
     MemberFigures figures{
         .status = replica_->Status(),
+        .silent_peers = health_->CheckSilentPeers(turn_begun_),
         .registries = state.registry_count(),
         .waiting = state.queued_count(),
         .listeners = {{"peer",

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -144,6 +145,31 @@ class HealthTest(unittest.TestCase):
         self.register_names()
         self.assertEqual(self.join("4"), ("voter", "voter"))
         self.assertEqual(self.join("5", "--learner"), ("learner", "learner"))
+
+    def test_a_hung_voter_lowers_the_quorum_margin(self):
+        self.start()
+        cluster = self.cluster
+
+        def margins(nodes, leader_only=False):
+            reports = [cluster.metrics(node) for node in nodes]
+            return [
+                (report["quorum_margin"], report["voters_missing"])
+                for report in reports
+                if report["leader"] or not leader_only
+            ]
+
+        until(lambda: margins("123") == [(1, 0)] * 3)
+        leader, follower, hung = cluster.roles()
+        cluster.nodes[hung].process.send_signal(signal.SIGSTOP)
+        until(lambda: margins([leader, follower], leader_only=True) == [(0, 1)])
+        cluster.nodes[leader].process.send_signal(signal.SIGSTOP)
+        until(lambda: margins([follower]) == [(-1, 2)])
+        self.assertEqual(cluster.metrics(follower)["stuck"], 0)
+
+        for node in (hung, leader):
+            cluster.nodes[node].process.send_signal(signal.SIGCONT)
+        until(lambda: margins("123") == [(1, 0)] * 3)
+        until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 # Each alert of debian/alerts.yml rings when it should, and not before:
 #
-#   promtool test rules tools/package/alerts_test.yml    # of Debian's package prometheus
+#   ./bazelw test //tools/package:alerts_test
 rule_files:
   - debian/alerts.yml
 evaluation_interval: 10s
@@ -62,6 +62,7 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="RaregistryMemberDown", job="raregistry"}', value: 1}
+          - {labels: '{alertname="RaregistryNoLeader", job="raregistry"}', value: 1}
           - {labels: '{alertname="RaregistryNoLeader", job="a"}', value: 1}
           - {labels: '{alertname="RaregistryMemberCutOff", job="b"}', value: 1}
           - {labels: '{alertname="RaregistryOneFailureFromStop", job="c"}', value: 1}
@@ -73,3 +74,107 @@ tests:
           - {labels: '{alertname="RaregistryConnectionsFull", job="k"}', value: 1}
           - {labels: '{alertname="RaregistryBehind", job="l"}', value: 1}
           - {labels: '{alertname="RaregistryDiskSlow", job="m"}', value: 1}
+
+  # In a, n3 hangs, which the follower n2 cannot know. In b, only a follower misses a voter.
+  - interval: 1m
+    input_series:
+      - {series: 'raregistry_leader{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_has_leader{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_quorum_margin{job="a", instance="n1"}', values: "0x10"}
+      - {series: 'raregistry_voters_missing{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_stuck{job="a", instance="n1"}', values: "0x10"}
+      - {series: 'raregistry_leader{job="a", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_has_leader{job="a", instance="n2"}', values: "1x10"}
+      - {series: 'raregistry_quorum_margin{job="a", instance="n2"}', values: "1x10"}
+      - {series: 'raregistry_voters_missing{job="a", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_stuck{job="a", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_leader{job="a", instance="n3"}', values: "0x10"}
+      - {series: 'raregistry_has_leader{job="a", instance="n3"}', values: "0x10"}
+      - {series: 'raregistry_quorum_margin{job="a", instance="n3"}', values: "-2x10"}
+      - {series: 'raregistry_voters_missing{job="a", instance="n3"}', values: "3x10"}
+      - {series: 'raregistry_stuck{job="a", instance="n3"}', values: "1x10"}
+      - {series: 'raregistry_leader{job="b", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_has_leader{job="b", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_quorum_margin{job="b", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_voters_missing{job="b", instance="n1"}', values: "0x10"}
+      - {series: 'raregistry_stuck{job="b", instance="n1"}', values: "0x10"}
+      - {series: 'raregistry_leader{job="b", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_has_leader{job="b", instance="n2"}', values: "1x10"}
+      - {series: 'raregistry_quorum_margin{job="b", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_voters_missing{job="b", instance="n2"}', values: "1x10"}
+      - {series: 'raregistry_stuck{job="b", instance="n2"}', values: "0x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RaregistryOneFailureFromStop", job="a", severity="page"}', value: 1}
+          - {labels: '{alertname="RaregistryMemberStuck", job="a", severity="warn"}', value: 1}
+
+  # Beside the healthy cluster a, b goes down, raregistry-c was never up, and d stays in its start.
+  # Cluster e is removed from Prometheus, and the other jobs are no clusters.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_build_info{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_has_leader{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'up{job="b", instance="n1"}', values: "1 1 0x8"}
+      - {series: 'raregistry_build_info{job="b", instance="n1"}', values: "1 1 stale"}
+      - {series: 'raregistry_has_leader{job="b", instance="n1"}', values: "1 1 stale"}
+      - {series: 'up{job="raregistry-c", instance="n1"}', values: "0x10"}
+      - {series: 'up{job="d", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_build_info{job="d", instance="n1"}', values: "1x10"}
+      - {series: 'up{job="e", instance="n1"}', values: "1 1 stale"}
+      - {series: 'raregistry_build_info{job="e", instance="n1"}', values: "1 1 stale"}
+      - {series: 'raregistry_has_leader{job="e", instance="n1"}', values: "1 1 stale"}
+      - {series: 'up{job="database", instance="n1"}', values: "0x10"}
+      - {series: 'up{job="raregistry-hosts", instance="n1"}', values: "1x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RaregistryNoLeader", job="b", severity="page"}', value: 1}
+          - {labels: '{alertname="RaregistryNoLeader", job="raregistry-c", severity="page"}', value: 1}
+          - {labels: '{alertname="RaregistryMemberDown", job="raregistry-c", severity="warn"}', value: 1}
+          - {labels: '{alertname="RaregistryNoLeader", job="d", severity="page"}', value: 1}
+
+  # The only cluster is down: one page.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="raregistry", instance="n1"}', values: "0x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RaregistryNoLeader", job="raregistry", severity="page"}', value: 1}
+          - {labels: '{alertname="RaregistryMemberDown", job="raregistry", severity="warn"}', value: 1}
+
+  # Prometheus finds no cluster.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="database", instance="n1"}', values: "1x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RaregistryNoLeader", severity="page"}', value: 1}
+
+  # Just after the installation, a and b write 300 MB once. Both c and d lose 100 MB a minute,
+  # but only d has little space left.
+  - interval: 1m
+    input_series:
+      - {series: 'raregistry_has_leader{job="a", instance="n1"}', values: "1x70"}
+      - {series: 'raregistry_disk_free_bytes{job="a", instance="n1"}', values: "50000000000x1 49700000000x68"}
+      - {series: 'raregistry_disk_free_bytes{job="b", instance="n1"}', values: "5000000000x1 4700000000x68"}
+      - {series: 'raregistry_disk_free_bytes{job="c", instance="n1"}', values: "80000000000-100000000x70"}
+      - {series: 'raregistry_disk_free_bytes{job="d", instance="n1"}', values: "15000000000-100000000x70"}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples: []
+      - expr: 'count by (alertname, job, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="RaregistryDiskFilling", job="d", severity="warn"}', value: 1}

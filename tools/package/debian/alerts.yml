@@ -1,9 +1,20 @@
 # Alert rules of Prometheus for a registry. `job` is the scrape job: one for each cluster.
+# RaregistryMemberDown needs "raregistry" in the name of the job.
 groups:
   - name: raregistry
     rules:
       - alert: RaregistryNoLeader
-        expr: max by (job) (raregistry_has_leader) == 0 or absent(raregistry_has_leader)
+        # A cluster that is down has no metrics. Its job is recognized by its name, or by the
+        # metrics of the last day. absent() covers a Prometheus that finds no cluster at all.
+        expr: |
+          max by (job) (raregistry_has_leader) == 0
+          or max by (job) (up{job=~".*raregistry.*"}) == 0
+          or (
+            max by (job) (up)
+            and on (job) last_over_time(raregistry_build_info[1d])
+            unless on (job) raregistry_has_leader
+          )
+          or on () absent(raregistry_has_leader)
         for: 10s
         labels: {severity: page}
         annotations:
@@ -18,14 +29,25 @@ groups:
           action: "systemctl status raregistry; exit codes are in the manual"
       - alert: RaregistryOneFailureFromStop
         # A cluster of one or two has no margin either, when all is well.
-        expr: max by (job) (raregistry_quorum_margin) == 0 and min by (job) (raregistry_voters_missing) > 0
+        # Only the leader notices a follower that hangs. The second part needs no leader's metrics.
+        expr: |
+          max by (job) (raregistry_quorum_margin == 0 and raregistry_voters_missing > 0 and raregistry_leader == 1)
+          or (max by (job) (raregistry_quorum_margin) == 0 and min by (job) (raregistry_voters_missing) > 0)
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "One more voter down, and the cluster stops"
           action: "bring a node back, or replace it"
+      - alert: RaregistryMemberStuck
+        expr: raregistry_stuck == 1
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has made no progress for 30 s"
+          action: "restart the node"
       - alert: RaregistryMemberCutOff
-        expr: raregistry_has_leader == 0 and on (job) max by (job) (raregistry_has_leader) == 1
+        expr: |
+          raregistry_has_leader == 0 and on (job) max by (job) (raregistry_has_leader) == 1
+          unless raregistry_stuck == 1
         for: 30s
         labels: {severity: warn}
         annotations:
@@ -44,12 +66,21 @@ groups:
         annotations:
           summary: "Syncs of {{ $labels.instance }} take over 100 ms"
       - alert: RaregistryDiskFull
-        expr: raregistry_disk_room < 2 or predict_linear(raregistry_disk_free_bytes[6h], 86400) < 0
+        expr: raregistry_disk_room < 2
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full, or will be in a day"
+          summary: "The disk of {{ $labels.instance }} is full"
           action: "free space: the node goes on by itself"
+      - alert: RaregistryDiskFilling
+        # predict_linear extrapolates from as few as two samples, so one large write can satisfy
+        # it for minutes. The trend must last, and the free space must be small.
+        expr: predict_linear(raregistry_disk_free_bytes[6h], 86400) < 0 and raregistry_disk_free_bytes < 20e9
+        for: 1h
+        labels: {severity: warn}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day"
+          action: "free space, or enlarge the disk"
       - alert: RaregistryStatesDiffer
         expr: raregistry_states_disputed == 1
         labels: {severity: page}
