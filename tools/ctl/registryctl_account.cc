@@ -133,12 +133,15 @@ void WarnIfPublic(const std::string& out) {
 int MakeOffline(const Invocation& ctl, const std::string& out) {
   const std::string secret = net::NewSecret();
   const std::string hash = net::SecretHashText(net::Sha256(secret));
+  std::FILE* summary = stdout;
   if (!out.empty()) {
     if (HasContent(out)) return RefuseToOverwrite(ctl, out);
     TargetFile file(out);
     absl::Status written = file.Write(secret + "\n");
     if (written.ok()) written = file.Finish();
     if (!written.ok()) return ctl.Refuse(absl::StrCat(written.message()));
+    summary = file.SummaryStream();
+    if (summary == nullptr) return kDone;
   }
   if (ctl.json()) {
     JsonWriter json;
@@ -146,7 +149,7 @@ int MakeOffline(const Invocation& ctl, const std::string& out) {
     if (out.empty()) json.Key("secret").Text(secret);
     json.Key("admin_secret_sha256").Text(hash);
     json.EndObject();
-    PrintJson(&json);
+    std::fprintf(summary, "%s\n", json.Take().c_str());
     return kDone;
   }
   if (out.empty()) std::printf("%s\n", secret.c_str());
@@ -156,7 +159,7 @@ int MakeOffline(const Invocation& ctl, const std::string& out) {
                "Keep this secret of the account admin. The nodes get its hash, "
                "in the file that\n--config names, and reload that:\n");
   // Standard output has one thing, for whoever redirects it.
-  std::fprintf(out.empty() ? stderr : stdout, "admin_secret_sha256 = %s\n",
+  std::fprintf(out.empty() ? stderr : summary, "admin_secret_sha256 = %s\n",
                hash.c_str());
   return kDone;
 }
@@ -272,7 +275,12 @@ int Change(const Invocation& ctl, const Wanted& wanted) {
     const absl::Status written = file->Write(secret + "\n");
     if (!written.ok()) return ctl.Refuse(absl::StrCat(written.message()));
   }
-  net::BlockingClient client({.client = ctl.WriteOptions(kAccountTtl)});
+  // The change is sent as soon as the session is open. An interruption after
+  // that would leave an account whose secret is in no file.
+  net::BlockingClient client({.client = ctl.WriteOptions(kAccountTtl),
+                              .on_session_opened = [](registry::SessionId) {
+                                TargetFile::DeferSignal();
+                              }});
   const registry::CommandReply reply = client.Do(std::move(change));
   client.Do(registry::EndSession{}, kEndTimeout);
   if (reply.error != Error::kOk) return ReportRefusal(ctl, reply);

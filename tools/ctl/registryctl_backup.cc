@@ -1,6 +1,4 @@
 // registryctl: backup.
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -60,7 +58,9 @@ std::string SizeText(uint64_t bytes) {
 }
 
 void PrintBackup(const Invocation& ctl, const std::string& path,
-                 const BackupFile& file) {
+                 const BackupFile& file, const TargetFile& target) {
+  std::FILE* stream = target.SummaryStream();
+  if (path == "-" || stream == nullptr) return;
   const raft::SnapshotName& id = file.header().id;
   const std::string digest =
       absl::StrFormat("%016x%016x", id.digest.high, id.digest.low);
@@ -70,13 +70,15 @@ void PrintBackup(const Invocation& ctl, const std::string& path,
     json.Key("file").Text(path);
     json.Key("revision").Unsigned(id.last.index.value());
     json.Key("taken").Unsigned(file.header().taken);
-    json.Key("bytes").Unsigned(file.bytes());
+    json.Key("bytes").Unsigned(target.bytes_written());
     json.Key("digest").Text(digest);
     json.EndObject();
-    return PrintJson(&json);
+    absl::FPrintF(stream, "%s\n", json.Take());
+    return;
   }
-  absl::PrintF("%s: the state at revision %d, %s, digest %s\n", Shown(path),
-               id.last.index.value(), SizeText(file.bytes()), digest);
+  absl::FPrintF(stream, "%s: the state at revision %d, %s, digest %s\n",
+                Shown(path), id.last.index.value(),
+                SizeText(target.bytes_written()), digest);
 }
 
 }  // namespace
@@ -84,14 +86,18 @@ void PrintBackup(const Invocation& ctl, const std::string& path,
 int RunBackup(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 1)) return *code;
   const std::string& path = ctl->word(0);
-  const bool prints = path == "-";
-  if (prints && isatty(STDOUT_FILENO) != 0) {
-    return ctl->Refuse("a backup is no text: name a file, or > one");
-  }
   if (path.empty()) return ctl->Refuse("a file is to be named");
   TargetFile target(path);
   if (!target.trouble().ok()) {
     return ctl->Refuse(absl::StrCat(target.trouble().message()));
+  }
+  if (target.is_terminal()) {
+    return ctl->Refuse("a backup is no text: name a file, or > one");
+  }
+  if (target.has_earlier_content()) {
+    return ctl->Refuse(
+        "the output file already has content, and a backup that is appended to "
+        "it cannot be restored: use > instead of >>");
   }
   ReadReply reply;
   const std::unique_ptr<net::BlockingClient> client = FindMember(*ctl, &reply);
@@ -109,7 +115,7 @@ int RunBackup(Invocation* ctl) {
     const absl::Status added = file.Add(*reply.backup);
     if (!target.trouble().ok()) {
       // What is wrong with standard output, main says.
-      if (prints) return kNotPrinted;
+      if (target.is_standard_output()) return kNotPrinted;
       return ctl->Refuse(absl::StrCat(target.trouble().message()));
     }
     if (!added.ok()) {
@@ -122,7 +128,7 @@ int RunBackup(Invocation* ctl) {
   if (const absl::Status finished = target.Finish(); !finished.ok()) {
     return ctl->Refuse(absl::StrCat(finished.message()));
   }
-  if (!prints) PrintBackup(*ctl, path, file);
+  PrintBackup(*ctl, path, file, target);
   return kDone;
 }
 

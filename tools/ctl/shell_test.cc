@@ -104,12 +104,12 @@ TEST_F(ShellTest, ABackupReplacesAFileAndNothingElse) {
   // A link stays, too; the file behind it is replaced.
   EXPECT_EQ(Run("cd $HERE; echo old >1.backup; ln -s 1.backup last; "
                 "registryctl backup last >/dev/null; "
-                "readlink last; stat -c %a 1.backup; ls *.part"),
+                "readlink last; stat -c %a 1.backup; ls .*.part"),
             "1.backup\n600\n2\n");
   // No member answers: the old one is still there, and nothing else.
   EXPECT_EQ(Run("cd $HERE; cp 1.backup kept; registryctl --timeout=100ms "
                 "--endpoints=127.0.0.1:1 backup 1.backup 2>/dev/null; echo $?; "
-                "cmp 1.backup kept; ls *.part 2>/dev/null"),
+                "cmp 1.backup kept; ls .*.part 2>/dev/null"),
             "3\n2\n");
   EXPECT_THAT(Run("registryctl backup $HERE/none/x 2>&1"),
               AllOf(HasSubstr("none/x: No such file"), HasSubstr("\n2\n")));

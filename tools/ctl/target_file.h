@@ -1,7 +1,9 @@
-// A file that registryctl writes: a backup, a secret.
+// A file that registryctl writes: a backup or a secret.
 #ifndef RAREGISTRY_TOOLS_CTL_TARGET_FILE_H_
 #define RAREGISTRY_TOOLS_CTL_TARGET_FILE_H_
 
+#include <cstdint>
+#include <cstdio>
 #include <string>
 #include <string_view>
 
@@ -9,30 +11,58 @@
 
 namespace raregistry::tools::registryctl {
 
-// Takes the place of the file only when it is whole and durable: a job that
-// runs each night leaves the backup of the last one if it fails, and a program
-// never reads half a secret. Its owner alone may read it, unless KeepAccess is
-// called.
+// Writes to a temporary file with a unique name, which replaces the target only
+// when it is complete and durable. A nightly job that fails therefore leaves
+// the previous backup, and a program never reads half a secret. Only the owner
+// may read the file, unless KeepAccess is called.
+//
+// Standard output, other open descriptors (/dev/fd/N), pipes and devices cannot
+// be replaced, so they are written in place.
+//
+// The exit status tells whether the file is complete. Until Finish, SIGINT,
+// SIGTERM and SIGHUP remove the temporary file and end the process with status
+// 128 + N; afterwards they are ignored. A process therefore has only one
+// TargetFile, and creates it before it starts a thread.
 class TargetFile {
  public:
-  explicit TargetFile(const std::string& path);  // "-": standard output
+  explicit TargetFile(const std::string& path);  // "-" is standard output.
   TargetFile(const TargetFile&) = delete;
   TargetFile& operator=(const TargetFile&) = delete;
-  ~TargetFile();  // unfinished: the file stays as it was
+  ~TargetFile();  // Without Finish, the target stays as it was.
 
   // Keeps the owner, group and mode of the file that is replaced, if there is
   // one. Write reports a failure.
   void KeepAccess();
   absl::Status Write(std::string_view bytes);
   absl::Status Finish();
+
+  // From now on the first signal does not end the process, because the cluster
+  // is about to make a change that needs this file. Any thread may call this.
+  static void DeferSignal();
+
   const absl::Status& trouble() const { return trouble_; }
+  uint64_t bytes_written() const { return bytes_written_; }
+  bool is_standard_output() const { return standard_output_; }
+  bool is_terminal() const;
+  // Whether the target is an open regular file that has content, as after `>>`.
+  bool has_earlier_content() const { return earlier_content_; }
+  // The stream on which a summary does not mix with the file: stdout, else
+  // stderr, else null.
+  std::FILE* SummaryStream() const;
 
  private:
-  absl::Status Why() const;
+  void OpenInPlace();
+  void CreateTemporary();
+  absl::Status SyncDirectory() const;
+  absl::Status WriteError() const;
 
   std::string path_;
-  std::string part_;  // empty: it is written in place
-  int file_ = -1;     // -1: standard output, or nothing
+  std::string temporary_;  // Empty if the target is written in place.
+  int file_ = -1;
+  bool standard_output_ = false;
+  bool earlier_content_ = false;
+  bool make_private_ = false;  // The first Write sets mode 0600.
+  uint64_t bytes_written_ = 0;
   absl::Status trouble_;
 };
 
