@@ -190,8 +190,11 @@ constexpr Command kCommands[] = {
               "takes a snapshot for it. `registryd restore FILE` begins a "
               "cluster with it. - is\n"
               "standard output. To move names into another cluster: export "
-              "and import.",
-     .run = RunBackup},
+              "and import.\n"
+              "--timeout bounds the time without progress, not the whole "
+              "backup.",
+     .run = RunBackup,
+     .patience = "5s to find a node, then 60s"},
     {.name = "sessions",
      .words = "",
      .summary = "list open sessions",

@@ -3,16 +3,18 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/client.h"
+#include "net/runtime/event_loop.h"
 #include "registry/recovery/backup_file.h"
+#include "tools/ctl/backup_source.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
 #include "tools/ctl/target_file.h"
@@ -24,25 +26,17 @@ using registry::BackupFile;
 using registry::Error;
 using registry::ReadReply;
 
-registry::ClientOptions OptionsFor(const std::string& endpoint) {
-  registry::ClientOptions options = net::OneMember(endpoint);
-  options.attempt_timeout = registry::kBackupWaitMax;
-  return options;
-}
-
-// The first that begins; the others are not asked, as each has the same state.
-std::unique_ptr<net::BlockingClient> FindMember(const Invocation& ctl,
-                                                ReadReply* first) {
-  for (const std::string& endpoint : ctl.endpoints()) {
-    auto client = std::make_unique<net::BlockingClient>(
-        net::BlockingClientOptions{.client = OptionsFor(endpoint)});
-    // Whether it is there, before it is given the time to write its state.
-    *first = client->Read(registry::ListRegistries{}, ctl.timeout());
-    if (first->error != Error::kOk) continue;
-    *first = client->Read(registry::Backup{}, registry::kBackupWaitMax);
-    if (first->error == Error::kOk && first->backup.has_value()) return client;
+// Asks again if this process was suspended until after the deadline.
+ReadReply ReadPiece(net::BlockingClient* client, const registry::Backup& piece,
+                    raft::Duration timeout) {
+  while (true) {
+    const raft::Time begun = net::Now();
+    ReadReply reply = client->Read(piece, timeout);
+    if (reply.error != Error::kUnavailable ||
+        !Invocation::StoodStill(begun, timeout)) {
+      return reply;
+    }
   }
-  return nullptr;
 }
 
 // A member that sends piece after piece doubles the latency of writes. It gets
@@ -99,15 +93,23 @@ int RunBackup(Invocation* ctl) {
         "the output file already has content, and a backup that is appended to "
         "it cannot be restored: use > instead of >>");
   }
-  ReadReply reply;
-  const std::unique_ptr<net::BlockingClient> client = FindMember(*ctl, &reply);
-  if (client == nullptr) return ctl->Report(reply);
-  BackupFile file(*reply.backup, static_cast<uint64_t>(std::time(nullptr)),
+  const std::variant<BackupSource, registry::Failure> found = BeginBackup(*ctl);
+  if (const auto* failure = std::get_if<registry::Failure>(&found)) {
+    return ctl->Report(failure->error, failure->detail);
+  }
+  const auto& source = std::get<BackupSource>(found);
+  BackupFile file(source.first, static_cast<uint64_t>(std::time(nullptr)),
                   [&](std::string_view bytes) { return target.Write(bytes); });
   Progress progress;
   while (!file.whole()) {
     const auto begun = std::chrono::steady_clock::now();
-    reply = client->Read(file.next(), ctl->timeout(raft::Millis(60'000)));
+    const ReadReply reply = ReadPiece(source.client.get(), file.next(),
+                                      ctl->timeout(kBackupStallDefault));
+    if (reply.error == Error::kUnavailable) {
+      return ctl->Report(
+          reply.error,
+          source.endpoint + " stopped sending the backup: " + reply.detail);
+    }
     if (reply.error != Error::kOk) return ctl->Report(reply);
     if (!reply.backup.has_value()) {
       return ctl->Report(Error::kInvalid, "backup");
