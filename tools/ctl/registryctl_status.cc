@@ -10,6 +10,7 @@
 
 #include "registry/text/members.h"
 #include "tools/ctl/ask_members.h"
+#include "tools/ctl/cluster_comparison.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -27,22 +28,37 @@ uint64_t FramesRefused(const StatusReply& status) {
   return sum;
 }
 
+// The first endpoint before `answer` that belongs to another cluster, or null.
+// With such a list, a client finds one name here and another there.
+const Answer* EarlierStranger(const std::vector<Answer>& answers,
+                              const Answer& answer) {
+  if (answer.status() == nullptr) return nullptr;
+  for (const Answer* other = answers.data(); other != &answer; ++other) {
+    if (other->status() != nullptr &&
+        InDifferentClusters(*other->status(), *answer.status())) {
+      return other;
+    }
+  }
+  return nullptr;
+}
+
+bool SpansClusters(const std::vector<Answer>& answers) {
+  return std::ranges::any_of(answers, [&](const Answer& answer) {
+    return EarlierStranger(answers, answer) != nullptr;
+  });
+}
+
 // Members that applied the same entries to different ends: the worst there is.
-// And a list of endpoints that belongs to two clusters, in which a client finds
-// one name here and another there. A node without data has no cluster yet.
+// And a list of endpoints that belongs to two clusters.
 std::vector<std::string> Disagreements(const std::vector<Answer>& answers) {
   std::map<std::pair<raft::ClusterId, raft::Index>, const Answer*> seen;
-  const Answer* first = nullptr;
   std::vector<std::string> found;
   for (const Answer& answer : answers) {
     const StatusReply* status = answer.status();
     if (status == nullptr) continue;
-    if (status->cluster != raft::ClusterId()) {
-      if (first == nullptr) first = &answer;
-      if (first->status()->cluster != status->cluster) {
-        found.push_back(first->endpoint + " and " + answer.endpoint +
-                        " are members of different clusters");
-      }
+    if (const Answer* stranger = EarlierStranger(answers, answer)) {
+      found.push_back(stranger->endpoint + " and " + answer.endpoint +
+                      " are members of different clusters");
     }
     const auto [it, fresh] =
         seen.emplace(std::pair(status->cluster, status->applied), &answer);
@@ -50,6 +66,7 @@ std::vector<std::string> Disagreements(const std::vector<Answer>& answers) {
                      registry::DigestText(*status)) {
       continue;
     }
+    if (InDifferentClusters(*it->second->status(), *status)) continue;
     found.push_back(it->second->endpoint + " and " + answer.endpoint +
                     " disagree about the state at index " +
                     std::to_string(status->applied.value()));
@@ -77,7 +94,9 @@ void PrintAsJson(const std::vector<Answer>& answers,
   json.EndArray();
   json.Key("disagreements").BeginArray();
   for (const std::string& text : disagreements) json.Text(text);
-  json.EndArray().EndObject();
+  json.EndArray();
+  json.Key("different_clusters").Bool(SpansClusters(answers));
+  json.EndObject();
   PrintJson(&json);
 }
 
