@@ -9,14 +9,15 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
 #include "registry/protocol/members.h"
 #include "registry/text/members.h"
 #include "registry/text/results.h"
+#include "tools/common/cluster_list.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
-#include "tools/server/config/registryd_config.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -26,8 +27,9 @@ using raft::Standing;
 using registry::MemberStatus;
 
 // What the words after `member` ask for; the error is wrong usage.
-absl::StatusOr<std::vector<MemberChange>> ChangesOf(const Invocation& ctl,
-                                                    bool learner) {
+// `added` gets the node of `add` and `replace`.
+absl::StatusOr<std::vector<MemberChange>> ChangesOf(
+    const Invocation& ctl, bool learner, std::optional<MemberStatus>* added) {
   const std::string& verb = ctl.word(0);
   const bool adds = verb == "add" || verb == "replace";
   const size_t wanted = verb == "replace" ? 3 : 2;
@@ -44,6 +46,7 @@ absl::StatusOr<std::vector<MemberChange>> ChangesOf(const Invocation& ctl,
         ParseCluster(ctl.word(wanted - 1));
     if (!member.ok()) return member.status();
     if (member->size() != 1) return absl::InvalidArgumentError("one at a time");
+    *added = member->front();
     change = {.node = member->front().node,
               .to = Standing::kLearner,
               .promote = !learner,
@@ -61,6 +64,50 @@ absl::StatusOr<std::vector<MemberChange>> ChangesOf(const Invocation& ctl,
     change.replaces = *old;
   }
   return std::vector<MemberChange>{change};
+}
+
+// The member that keeps `change` from using its peer address, or null. Another
+// incarnation of the node may have the address, and so may the node that it
+// replaces.
+const MemberStatus* AddressHolder(const MemberChange& change,
+                                  const std::string& address,
+                                  const std::vector<MemberStatus>& members) {
+  const MemberStatus* holder = nullptr;
+  for (const MemberStatus& member : members) {
+    if (!IsSameAddress(member.peer_address, address)) continue;
+    if (member.node == change.node) return nullptr;  // The change is repeated.
+    if (member.node.slot != change.node.slot &&
+        member.node != change.replaces) {
+      holder = &member;
+    }
+  }
+  return holder;
+}
+
+// Asks for the members, and says why `added` cannot become one of them.
+std::optional<registry::Failure> CheckAddressIsFree(net::BlockingClient* client,
+                                                    const MemberChange& change,
+                                                    const MemberStatus& added) {
+  registry::CallResult result = client->Call(registry::ChangeMembersRequest{});
+  if (auto* failure = std::get_if<registry::Failure>(&result)) {
+    // The change itself was not sent, so its outcome is known.
+    if (failure->error == registry::Error::kOutcomeUnknown) {
+      *failure = {.error = registry::Error::kUnavailable,
+                  .detail = "the leader did not send the list of members"};
+    }
+    return *failure;
+  }
+  const MemberStatus* holder =
+      AddressHolder(change, added.peer_address,
+                    std::get<registry::ChangeMembersReply>(result).members);
+  if (holder == nullptr) return std::nullopt;
+  const std::string name = raft::ToString(holder->node);
+  return registry::Failure{
+      .error = registry::Error::kConflict,
+      .detail =
+          absl::StrCat(name, " has the peer address ", holder->peer_address,
+                       "; use another address, or `member replace ",
+                       name.substr(1), " ...`")};
 }
 
 std::string StandingText(const MemberStatus& member) {
@@ -161,8 +208,9 @@ int RunMember(Invocation* ctl) {
   ctl->flags().Switch("wait", &wait, "until nobody is on the way to vote");
   if (auto code = ctl->Parse(0, 3)) return *code;
   registry::ChangeMembersRequest request;
+  std::optional<MemberStatus> added;
   if (ctl->words() > 0 && !(ctl->words() == 1 && ctl->word(0) == "list")) {
-    auto changes = ChangesOf(*ctl, learner);
+    auto changes = ChangesOf(*ctl, learner, &added);
     if (!changes.ok()) {
       return ctl->Usage(std::string(changes.status().message()));
     }
@@ -170,7 +218,14 @@ int RunMember(Invocation* ctl) {
   }
   const raft::Time until = net::Now() + ctl->timeout();
   net::BlockingClient client({.client = ctl->ReadOptions()});
-  registry::CallResult result = client.Call(request);
+  if (added.has_value()) {
+    const std::optional<registry::Failure> refusal =
+        CheckAddressIsFree(&client, request.changes.front(), *added);
+    if (refusal.has_value()) {
+      return ctl->Report(refusal->error, refusal->detail);
+    }
+  }
+  registry::CallResult result = client.Call(request, until - net::Now());
   if (wait && registry::ErrorOf(result) == registry::Error::kOk) {
     result = AskUntilSettled(&client, until);
   }

@@ -9,10 +9,10 @@
 #include "net/runtime/address.h"
 #include "net/tls/secrets.h"
 #include "raft/base/digest.h"
-#include "raft/base/limits.h"
 #include "raft/base/version.h"
 #include "registry/node/node.h"
 #include "registry/protocol/command.h"
+#include "tools/common/cluster_list.h"
 
 namespace raregistry::tools {
 namespace {
@@ -21,8 +21,7 @@ using raft::NodeId;
 using registry::MemberStatus;
 
 absl::Status SetAddress(std::string_view value, std::string* out) {
-  const absl::StatusOr<net::Address> address = net::ParseAddress(value);
-  if (!address.ok()) return address.status();
+  if (absl::Status valid = CheckAddress(value); !valid.ok()) return valid;
   *out = std::string(value);
   return absl::OkStatus();
 }
@@ -95,28 +94,6 @@ std::string_view Trimmed(std::string_view text) {
   return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
-absl::StatusOr<MemberStatus> ParseMember(std::string_view text) {
-  const size_t equals = text.find('=');
-  const size_t slash = text.find('/');
-  if (equals == std::string_view::npos || slash == std::string_view::npos ||
-      slash < equals) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("\"", std::string(text),
-                     "\" is not a member; wanted is "
-                     "N=PEER_ADDRESS/CLIENT_ADDRESS, as in "
-                     "1=127.0.0.1:7101/127.0.0.1:7201"));
-  }
-  const absl::StatusOr<NodeId> node = ParseNode(text.substr(0, equals));
-  if (!node.ok()) return node.status();
-  MemberStatus member{.node = *node};
-  absl::Status set = SetAddress(text.substr(equals + 1, slash - equals - 1),
-                                &member.peer_address);
-  if (set.ok())
-    set = SetAddress(text.substr(slash + 1), &member.client_address);
-  if (!set.ok()) return set;
-  return member;
-}
-
 absl::StatusOr<std::vector<NodeId>> ParseNodes(std::string_view text) {
   std::vector<NodeId> nodes;
   while (!text.empty()) {
@@ -141,6 +118,7 @@ absl::StatusOr<std::vector<std::string>> ParseHosts(std::string_view text) {
                        "\" is no host; wanted is a name without http:// and "
                        "port, as in registry.example.com"));
     }
+    if (absl::Status valid = CheckHost(host); !valid.ok()) return valid;
     hosts.push_back(host);
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
@@ -342,31 +320,6 @@ absl::Status Validate(const RegistrydConfig& config) {
 
 bool AllowsPlaintext(const RegistrydConfig& config, std::string_view word) {
   return std::ranges::count(config.plaintext, word) > 0;
-}
-
-absl::StatusOr<std::vector<MemberStatus>> ParseCluster(std::string_view text) {
-  std::vector<MemberStatus> members;
-  while (true) {
-    const size_t comma = text.find(',');
-    absl::StatusOr<MemberStatus> member =
-        ParseMember(Trimmed(text.substr(0, comma)));
-    if (!member.ok()) return member.status();
-    members.push_back(*std::move(member));
-    if (comma == std::string_view::npos) break;
-    text.remove_prefix(comma + 1);
-  }
-  std::ranges::sort(members, {}, &MemberStatus::node);
-  for (size_t i = 1; i < members.size(); ++i) {
-    if (members[i - 1].node.slot == members[i].node.slot) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "node ", static_cast<int>(members[i].node.slot), " stands twice"));
-    }
-  }
-  if (members.size() > raft::kVotersMax) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        members.size(), " nodes; at most ", raft::kVotersMax, " can vote"));
-  }
-  return members;
 }
 
 std::string FormatCluster(const std::vector<MemberStatus>& members) {

@@ -58,9 +58,7 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags);
 // Everything is there and fits together; also says which setting is missing.
 absl::Status Validate(const RegistrydConfig& config);
 
-// "1=127.0.0.1:7101/127.0.0.1:7201,2=...": peer address, then client address.
-absl::StatusOr<std::vector<registry::MemberStatus>> ParseCluster(
-    std::string_view text);
+// The text that ParseCluster (tools/common/cluster_list.h) reads.
 std::string FormatCluster(const std::vector<registry::MemberStatus>& members);
 
 // One of the words of `plaintext`.

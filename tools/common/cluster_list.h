@@ -1,0 +1,32 @@
+// Parses the nodes and addresses that an operator writes, for the configuration
+// of registryd and for `registryctl member`.
+#ifndef RAREGISTRY_TOOLS_COMMON_CLUSTER_LIST_H_
+#define RAREGISTRY_TOOLS_COMMON_CLUSTER_LIST_H_
+
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "registry/protocol/protocol.h"
+
+namespace raregistry::tools {
+
+// "1=127.0.0.1:7101/127.0.0.1:7201,2=...": peer address, then client address.
+// The result is sorted by node.
+absl::StatusOr<std::vector<registry::MemberStatus>> ParseCluster(
+    std::string_view text);
+
+// Refuses text that can be neither a host name nor an IP address. The name is
+// not looked up, because a container's name may only exist later.
+absl::Status CheckHost(std::string_view host);
+// The same for HOST:PORT.
+absl::Status CheckAddress(std::string_view address);
+
+// Whether two spellings stand for one address, as far as that is known without
+// a lookup. Port 0 is a different port each time.
+bool IsSameAddress(std::string_view a, std::string_view b);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_COMMON_CLUSTER_LIST_H_
