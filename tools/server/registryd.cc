@@ -11,9 +11,11 @@
 //   registryd save_recording --data_dir=DIR
 //                                   the last minutes of a node that was killed
 //
-// Exit codes: 0 stopped by a signal, 1 cannot start, or cannot print what was
-// asked for, 2 wrong usage or configuration, 3 the data directory is refused,
-// 4 the disk failed, 5 the state is another one than a majority's.
+// Exit codes: 0 done, or the node was stopped by a signal, 1 cannot start, or
+// cannot print what was asked for, 2 wrong usage or configuration, 3 the data
+// directory is refused, 4 the disk failed, 5 the state is another one than a
+// majority's, 128 + N signal N stopped a command other than serving before it
+// wrote.
 #include <unistd.h>
 
 #include <algorithm>
@@ -38,13 +40,12 @@
 #include "raft/base/check.h"
 #include "registry/text/secret_text.h"
 #include "spdlog/spdlog.h"
-#include "tools/common/args.h"
 #include "tools/common/output.h"
-#include "tools/server/config/config_file.h"
-#include "tools/server/config/own_node.h"
+#include "tools/server/command_line.h"
 #include "tools/server/config/registryd_config.h"
 #include "tools/server/disk/data_folder.h"
 #include "tools/server/disk/first_steps.h"
+#include "tools/server/disk/new_directory.h"
 #include "tools/server/disk/recover.h"
 #include "tools/server/disk/restore.h"
 #include "tools/server/process/heap.h"
@@ -66,22 +67,6 @@ enum ExitCode {
   kStateDiffers = 5,
 };
 
-struct CommandLine {
-  bool format = false;
-  bool save_recording = false;
-  bool recover = false;
-  std::optional<std::string> restore;  // the backup
-  BeginOptions begin;
-  bool help = false;
-  bool print_config = false;
-  bool check = false;
-  std::optional<std::string> config_file;
-  int64_t incarnation = 0;  // 0: as `node` says
-  bool join = false;
-  RegistrydConfig config;
-  bool development = false;  // nobody says which cluster this is
-};
-
 // For the hook of CHECK, which gets no context.
 net::Server* running_server = nullptr;
 
@@ -94,153 +79,31 @@ int Fail(ExitCode code, std::string_view text) {
 // The end of a run that is there to print something.
 int Printed() { return FinishOutput("registryd", kStopped, kCannotStart); }
 
-// ------------------------------------------------------------ command line
-
-void Declare(CommandLine* line, Flags* flags) {
-  DeclareKeys(&line->config, flags);
-  flags->Text("config", &line->config_file, "FILE",
-              "read the keys above from FILE; flags override it");
-  flags->Number("incarnation", &line->incarnation, 0, UINT32_MAX, "I",
-                "with format: a node whose disk was lost, as a new one that "
-                "joins");
-  flags->Switch("join", &line->join,
-                "with format: for a cluster that stands already; `registryctl "
-                "member add` lets it in");
-  flags->Switch("go", &line->begin.go,
-                "with recover: begin a new cluster with this disk");
-  flags->Switch("now", &line->begin.now,
-                "with recover and restore: do not wait until all leases are "
-                "over; the members have been down for longer");
-  flags->Switch("empty", &line->begin.empty,
-                "with restore, in place of a backup: no names, but revisions "
-                "and fencing tokens above all earlier ones");
-  flags->Switch("print-effective-config", &line->print_config,
-                "print every key with its value, and exit");
-  flags->Switch("check", &line->check,
-                "only say whether this configuration is right");
-  flags->Switch("help", &line->help, "print this, and exit");
-}
-
-void PrintHelp() {
-  CommandLine line;
-  Flags flags;
-  Declare(&line, &flags);
-  std::printf(
-      "registryd: one node of a registry cluster\n\n"
-      "  registryd            a development cluster of one node\n"
-      "  registryd --config=FILE | --KEY=VALUE ...\n"
-      "  registryd format --data_dir=DIR --node=N --cluster_token=TEXT\n"
-      "                   --cluster=LIST [--join] [--incarnation=I]\n"
-      "  registryd recover --data_dir=DIR [--go]\n"
-      "                       go on with one disk after a majority is lost; "
-      "only\n"
-      "                       says what is on it without --go\n"
-      "  registryd restore FILE --data_dir=DIR --node=N --cluster_token=TEXT\n"
-      "                   --cluster=LIST\n"
-      "                       begin a new cluster with a backup, or --empty\n"
-      "  registryd save_recording --data_dir=DIR\n"
-      "                       the last minutes of a node that was killed\n\n"
-      "Keys are flags, or `key = value` lines of a file, where # begins a\n"
-      "comment and quotes may stand around a value:\n\n%s",
-      flags.Help().c_str());
-}
-
-// Such a value would reach other nodes, a name server or the file system. The
-// token is any text, and only its hash is used.
-absl::Status RefuseSecrets(const RegistrydConfig& config) {
-  const std::vector<std::string> lines =
-      absl::StrSplit(EffectiveConfig(config), '\n');
-  for (const std::string& line : lines) {
-    const std::string key = line.substr(0, line.find(' '));
-    if (key != "cluster_token" && registry::ContainsSecret(line)) {
-      return absl::InvalidArgumentError(key +
-                                        " contains the secret of an account");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<CommandLine> ParseCommandLine(
-    const std::vector<std::string>& args) {
-  // First for the file alone: what it says gives way to the flags.
-  CommandLine first;
-  Flags first_flags;
-  Declare(&first, &first_flags);
-  first.config.data_dir = "not given";
-  const absl::StatusOr<std::vector<std::string>> words =
-      first_flags.Parse(args);
-  if (!words.ok()) return words.status();
-  // As in --data_dir=$DIR where DIR is not set.
-  if (first.config.data_dir.empty()) {
-    return absl::InvalidArgumentError("--data_dir names no folder");
-  }
-  CommandLine line;
-  TakenValues from_file;
-  if (first.config_file.has_value()) {
-    Flags keys;
-    DeclareKeys(&line.config, &keys);
-    absl::StatusOr<TakenValues> read = ReadConfigFile(*first.config_file, keys);
-    if (!read.ok()) return read.status();
-    from_file = *std::move(read);
-  }
-  Flags flags;
-  Declare(&line, &flags);
-  const absl::Status parsed = flags.Parse(args).status();
-  if (!parsed.ok()) return parsed;
-  absl::Status harmless = RefuseSecrets(line.config);
-  if (!harmless.ok()) return harmless;
-  KeepWhatWasFormatted(from_file, &line.config);
-  const std::string command = words->empty() ? "" : words->front();
-  line.format = command == "format";
-  line.save_recording = command == "save_recording";
-  line.recover = command == "recover";
-  const bool restore = command == "restore";
-  if (restore && (words->size() == 1) != line.begin.empty && !line.help) {
-    return absl::InvalidArgumentError(
-        "registryd restore needs either the file that `registryctl backup` has "
-        "written (- for standard input), or --empty");
-  }
-  if (restore) line.restore = words->size() > 1 ? (*words)[1] : "";
-  if (line.begin.empty && !restore) {
-    return absl::InvalidArgumentError("--empty belongs to `registryd restore`");
-  }
-  const bool known =
-      line.format || line.save_recording || line.recover || restore;
-  if (words->size() > (restore ? 2 : known ? 1 : 0)) {
-    return absl::InvalidArgumentError("unexpected argument \"" + words->back() +
-                                      "\"");
-  }
-  if (line.begin.go && !line.recover) {
-    return absl::InvalidArgumentError("--go belongs to `registryd recover`");
-  }
-  if (line.begin.now && !line.recover && !restore) {
-    return absl::InvalidArgumentError(
-        "--now belongs to `registryd recover` and `registryd restore`");
-  }
-  RegistrydConfig& config = line.config;
-  if (config.finds_node && !line.help) {
-    const absl::StatusOr<raft::NodeId> own =
-        FindOwnNode(config.cluster, OwnHosts());
-    if (!own.ok()) return own.status();
-    config.node = *own;
-  }
-  // Never with a file, whatever that says: who wrote one wants that cluster.
-  line.development = !known && !line.config_file.has_value() &&
-                     config.data_dir.empty() && !config.node.valid() &&
-                     config.cluster.empty();
-  return line;
-}
-
 // ----------------------------------------------------------------- format
 
 int RunFormat(const CommandLine& line) {
-  EndOnStopSignals(/*fails=*/true);
   RegistrydConfig config = line.config;
   if (line.incarnation != 0) {
     SetIncarnation(static_cast<uint32_t>(line.incarnation), &config);
   }
   const absl::Status valid = Validate(config);
   if (!valid.ok()) return Fail(kWrongUsage, std::string(valid.message()));
+  if (line.check) {
+    const absl::Status possible = CheckFormat(config);
+    if (!possible.ok()) {
+      return Fail(kDataRefused, std::string(possible.message()));
+    }
+    std::printf(
+        "this configuration is right, and %s is not formatted yet; nothing was "
+        "changed\n",
+        config.data_dir.c_str());
+    return Printed();
+  }
+  // Root can still run the node in a directory that its owner cannot reach.
+  if (const absl::Status owner = ActAsOwnerOf(config.data_dir); !owner.ok()) {
+    std::fprintf(stderr, "warning: %s; the new files belong to root\n",
+                 std::string(owner.message()).c_str());
+  }
   const bool joins = line.join || line.incarnation > 1;
   const absl::Status formatted = FormatDirectory(config, joins);
   if (!formatted.ok()) {
@@ -270,6 +133,7 @@ int RunSaveRecording(const RegistrydConfig& config) {
             "already, in ",
             config.data_dir, "/traces"));
   }
+  DeferStopSignals();
   const absl::StatusOr<net::RecordingFile> file = net::SaveRecordingFile(
       *left, config.data_dir, "killed",
       static_cast<uint64_t>(config.recorder_saved_mib) << 20);
@@ -296,24 +160,30 @@ ExitCode CodeOf(const absl::Status& status) {
   }
 }
 
-int RunOnce(const CommandLine& line) {
-  absl::Status status;
-  if (line.recover) {
-    status = RunRecover(line.config, line.begin);
-  } else if (status = Validate(line.config); !status.ok()) {
-    return Fail(kWrongUsage, std::string(status.message()));
-  } else {
-    status = RunRestore(line.config, *line.restore, line.begin);
-  }
+int Finished(const absl::Status& status) {
   return status.ok() ? Printed()
                      : Fail(CodeOf(status), std::string(status.message()));
+}
+
+int RunRestoreCommand(const CommandLine& line) {
+  // A backup can be verified on a machine that has no configuration.
+  if (!line.check || line.names_cluster || line.begin.empty) {
+    const absl::Status valid = Validate(line.config);
+    if (!valid.ok()) return Fail(kWrongUsage, std::string(valid.message()));
+  }
+  if (!line.check) {
+    return Finished(RunRestore(line.config, line.backup, line.begin));
+  }
+  if (!line.begin.empty) return Finished(VerifyBackup(line.backup));
+  std::printf("this configuration is right; nothing was changed\n");
+  return Printed();
 }
 
 // ------------------------------------------------------------------- check
 
 // A certificate that others refuse is only a warning: `systemctl reload` runs
 // this first, and a reload is the way back to plaintext when all have ended.
-int RunCheck(const RegistrydConfig& config) {
+int RunCheck(const RegistrydConfig& config, bool print_config) {
   const net::TlsSettings tls = TlsSettingsOf(config);
   const absl::Status usable = net::ServerGates::Check(tls);
   if (!usable.ok()) return Fail(kWrongUsage, std::string(usable.message()));
@@ -321,7 +191,9 @@ int RunCheck(const RegistrydConfig& config) {
     std::fprintf(stderr, "warning: %s\n", warning.c_str());
   }
   const std::string node = ToString(config.node);
-  if (net::ServerGates::CertificateFaults(tls).empty()) {
+  if (print_config) {
+    std::fputs(EffectiveConfig(config).c_str(), stdout);
+  } else if (net::ServerGates::CertificateFaults(tls).empty()) {
     std::printf("this configuration is right, and for %s\n", node.c_str());
   } else {
     std::printf(
@@ -509,10 +381,11 @@ std::function<void()> EverySecond() {
 
 int Serve(const CommandLine& line, const std::vector<std::string>& args) {
   RegistrydConfig config = line.config;
-  if (line.development ||
-      (config.format == "if_empty" && IsEmptyFolder(config.data_dir))) {
+  if (line.development || (config.format == "if_empty" &&
+                           IsVacant(config.data_dir, Creator::kFormat))) {
     const absl::Status made = MakeDirectory(config);
     if (!made.ok()) return Fail(kCannotStart, std::string(made.message()));
+    EndOnStopSignals(/*fails=*/false);  // Formatting has deferred them.
   }
   TakeIncarnation(&config);
   SetUpLog(config.node, config.log_level, config.log_format);
@@ -565,11 +438,20 @@ int Main(const std::vector<std::string>& args) {
     PrintHelp();
     return Printed();
   }
-  if (line->format) return RunFormat(*line);
-  if (line->save_recording) return RunSaveRecording(line->config);
-  if (line->recover || line->restore.has_value()) return RunOnce(*line);
+  switch (line->command) {
+    case Subcommand::kFormat:
+      return RunFormat(*line);
+    case Subcommand::kRecover:
+      return Finished(RunRecover(line->config, line->begin, line->check));
+    case Subcommand::kRestore:
+      return RunRestoreCommand(*line);
+    case Subcommand::kSaveRecording:
+      return RunSaveRecording(line->config);
+    case Subcommand::kServe:
+      break;
+  }
   if (line->development) SetUpDevelopment(&line->config);
-  if (line->print_config) {
+  if (line->print_config && !line->check) {
     std::fputs(EffectiveConfig(line->config).c_str(), stdout);
     return Printed();
   }
@@ -578,7 +460,8 @@ int Main(const std::vector<std::string>& args) {
     return Fail(kWrongUsage,
                 absl::StrCat(valid.message(), "; see registryd --help"));
   }
-  return line->check ? RunCheck(line->config) : Serve(*line, args);
+  return line->check ? RunCheck(line->config, line->print_config)
+                     : Serve(*line, args);
 }
 
 }  // namespace
@@ -586,8 +469,10 @@ int Main(const std::vector<std::string>& args) {
 
 int main(int argc, char** argv) {
   using namespace raregistry::tools;
-  EndOnStopSignals();
+  HoldStopSignals();
   OpenStandardFiles();
   SetUpHeap(argv);
-  return Main(std::vector<std::string>(argv + 1, argv + argc));
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  EndOnStopSignals(/*fails=*/!AsksToServe(args));
+  return Main(args);
 }

@@ -69,6 +69,36 @@ absl::Status MakeDurableFolder(const std::string& path) {
   return all_synced ? absl::OkStatus() : SyncFileSystem(path);
 }
 
+absl::Status ActAsOwnerOf(const std::string& path) {
+  if (geteuid() != 0) return absl::OkStatus();
+  fs::path nearest = path;
+  bool exists = true;
+  struct stat about {};
+  while (stat(nearest.c_str(), &about) != 0) {
+    // The caller's next step reports any other error.
+    if (errno != ENOENT) return absl::OkStatus();
+    std::error_code error;
+    nearest = fs::absolute(nearest, error).parent_path();
+    if (error) return absl::OkStatus();
+    exists = false;
+  }
+  const gid_t group = getegid();
+  // A root without these capabilities, as in some containers, stays as it is.
+  const bool changed = setegid(about.st_gid) == 0 && seteuid(about.st_uid) == 0;
+  if (!changed || about.st_uid == 0) return absl::OkStatus();
+  const int needed = exists ? R_OK | X_OK : W_OK | X_OK;
+  if (faccessat(AT_FDCWD, nearest.c_str(), needed, AT_EACCESS) == 0) {
+    return absl::OkStatus();
+  }
+  if (seteuid(0) != 0 || setegid(group) != 0) {
+    return Failed("become root again for", path, errno);
+  }
+  if (!exists) return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat(
+      path, " belongs to user ", about.st_uid,
+      ", who cannot open it: check its mode and the directories above it"));
+}
+
 std::string NameIfShared(int64_t type) {
   // In f_type of a 32-bit machine the numbers are negative.
   switch (static_cast<uint32_t>(type)) {

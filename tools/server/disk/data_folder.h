@@ -16,6 +16,13 @@ namespace raregistry::tools {
 // root's that only lets pass.
 absl::Status MakeDurableFolder(const std::string& path);
 
+// If the process is root's, it continues as the owner and group of `path`, so
+// that the node can open the files that it writes. For a missing `path` the
+// nearest directory above it counts, provided that its owner can write there.
+// PermissionDenied: the owner cannot reach `path`, and the process stays
+// root's.
+absl::Status ActAsOwnerOf(const std::string& path);
+
 // Also one that is missing, or a file system of its own with nothing in it.
 bool IsEmptyFolder(const std::string& path);
 

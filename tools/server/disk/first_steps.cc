@@ -15,6 +15,8 @@
 #include "raft/storage/storage.h"
 #include "spdlog/spdlog.h"
 #include "tools/server/disk/data_folder.h"
+#include "tools/server/disk/new_directory.h"
+#include "tools/server/process/stop_signals.h"
 
 namespace raregistry::tools {
 namespace {
@@ -112,6 +114,12 @@ std::string WaitsFor(const raft::Founding::Waits& waits) {
   return text;
 }
 
+std::string UnfinishedRestore(const std::string& data_dir) {
+  return absl::StrCat(data_dir,
+                      " holds a restore that did not finish: repeat `registryd "
+                      "restore`, or delete the files in it");
+}
+
 }  // namespace
 
 raft::DiskId AnyDisk() {
@@ -138,6 +146,19 @@ absl::Status MakeOwnFolder(const std::string& data_dir) {
       "a disk of this machine"));
 }
 
+absl::Status CheckFormat(const RegistrydConfig& config) {
+  if (HasUnfinishedRestore(config.data_dir)) {
+    return absl::FailedPreconditionError(UnfinishedRestore(config.data_dir));
+  }
+  net::PosixVfs vfs;
+  const absl::Status read =
+      raft::storage::ReadIdentity(&vfs, config.data_dir).status();
+  if (absl::IsNotFound(read)) return absl::OkStatus();
+  return read.ok() ? absl::FailedPreconditionError(config.data_dir +
+                                                   ": is formatted already")
+                   : read;
+}
+
 absl::Status FormatDirectory(const RegistrydConfig& config, bool joins) {
   absl::Status made = MakeOwnFolder(config.data_dir);
   if (!made.ok()) return made;
@@ -149,7 +170,23 @@ absl::Status FormatDirectory(const RegistrydConfig& config, bool joins) {
   } else if (identity.initial_voters.size() == 1) {
     disk = raft::FoundedBy({{identity.node, disk.disk}}, identity.node);
   }
-  return raft::storage::Format(&vfs, config.data_dir, identity, disk);
+  const std::string& path = config.data_dir;
+  const auto format = [&](raft::storage::Vfs* on) {
+    return raft::storage::Format(on, path, identity, disk);
+  };
+  auto lock = vfs.LockDir(path);
+  if (!lock.ok()) return lock.status();
+  if (IsVacant(path, Creator::kFormat)) {
+    return FillDirectory(path, Creator::kFormat, format);
+  }
+  if (HasUnfinishedRestore(path)) {
+    return absl::FailedPreconditionError(UnfinishedRestore(path));
+  }
+  // The directory has other files, so nothing in it may be deleted. Format
+  // takes the lock itself, and refuses a data directory.
+  lock->reset();
+  if (CheckFormat(config).ok()) DeferStopSignals();
+  return format(&vfs);
 }
 
 void SetIncarnation(uint32_t incarnation, RegistrydConfig* config) {
@@ -228,6 +265,9 @@ std::string JoinRecovered(const RegistrydConfig& config) {
 }
 
 std::string WithoutData(const RegistrydConfig& config) {
+  if (HasUnfinishedRestore(config.data_dir)) {
+    return "\n  Do not format: " + UnfinishedRestore(config.data_dir);
+  }
   std::string text = absl::StrCat(
       "\n  If this node has never run, make its data directory, and start it "
       "again:\n    ",

@@ -22,8 +22,12 @@ raft::DiskId AnyDisk();
 const registry::MemberStatus* OwnMember(const RegistrydConfig& config);
 
 // A node that joins knows nobody: were it to believe that it votes, it could
-// help to elect a second leader before the cluster has let it in.
+// help to elect a second leader before the cluster has let it in. The stop
+// signals are deferred from the first write on.
 absl::Status FormatDirectory(const RegistrydConfig& config, bool joins);
+// Only reads. An error if the directory is formatted already, cannot be read,
+// or holds an unfinished restore.
+absl::Status CheckFormat(const RegistrydConfig& config);
 
 // The node itself becomes `incarnation`, in the list of members too.
 void SetIncarnation(uint32_t incarnation, RegistrydConfig* config);

@@ -1,8 +1,5 @@
 #include "tools/server/disk/new_cluster.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -86,12 +83,6 @@ void WaitForLeases(const registry::StateMachine& state) {
                 "--now saves the wait\n",
                 seconds);
   std::this_thread::sleep_for(std::chrono::seconds(seconds));
-}
-
-void ActAsOwnerOf(const std::string& folder) {
-  struct stat status {};
-  if (geteuid() != 0 || stat(folder.c_str(), &status) != 0) return;
-  if (setegid(status.st_gid) != 0 || seteuid(status.st_uid) != 0) return;
 }
 
 registry::NewCluster NewClusterOf(const RegistrydConfig& config,

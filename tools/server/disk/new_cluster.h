@@ -28,9 +28,6 @@ absl::Status RefuseWhileMembersRun(const RegistrydConfig& config, bool own_too);
 // standard error is the reason.
 void WaitForLeases(const registry::StateMachine& state);
 
-// So that what root does here can be read by the node afterwards.
-void ActAsOwnerOf(const std::string& folder);
-
 // With a new disk id, the time, and this node's addresses in `config`. `last`:
 // of the state that it begins with.
 registry::NewCluster NewClusterOf(const RegistrydConfig& config,

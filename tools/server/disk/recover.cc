@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <cstdio>
 #include <ctime>
@@ -22,8 +23,10 @@
 #include "net/server/posix_vfs.h"
 #include "registry/protocol/members.h"
 #include "registry/recovery/survivor.h"
+#include "tools/server/disk/data_folder.h"
 #include "tools/server/disk/first_steps.h"
 #include "tools/server/disk/new_cluster.h"
+#include "tools/server/process/stop_signals.h"
 
 namespace raregistry::tools {
 namespace {
@@ -164,39 +167,81 @@ void KeepFiles(const std::filesystem::path& from,
          std::filesystem::directory_iterator(from / folder)) {
       const std::string name = file.path().filename();
       if (name == "spare" || name == "reserve") continue;  // zeros
+      if (name.ends_with(".tmp")) continue;                // never read
       KeepFile(file.path(), to / folder / name, folder == "snapshots");
     }
   }
 }
 
+// Throws, like the calls around it.
+void SyncCopy(const std::string& path) {
+  const int folder = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int error = folder >= 0 && syncfs(folder) == 0 ? 0 : errno;
+  if (folder >= 0) close(folder);
+  if (error == 0) return;
+  throw std::filesystem::filesystem_error(
+      "cannot sync", path, std::error_code(error, std::generic_category()));
+}
+
 // What there is now, in a folder of its own: who went on with the wrong disk
-// can come back to it.
-absl::StatusOr<std::string> KeepAside(const std::string& data_dir) {
-  const std::string to =
-      absl::StrCat(data_dir, "/before-recovery-", std::time(nullptr));
+// can come back to it. The copy gets its name only when it is complete.
+absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
+                                      uint64_t unix_seconds) {
+  const std::string partial = data_dir + "/before-recovery.tmp";
+  std::string to;
   try {
-    KeepFiles(data_dir, to);
+    do {
+      to = absl::StrCat(data_dir, "/before-recovery-", unix_seconds++);
+    } while (std::filesystem::exists(to));
+    std::filesystem::remove_all(partial);
+    KeepFiles(data_dir, partial);
+    SyncCopy(partial);
+    std::filesystem::rename(partial, to);
   } catch (const std::filesystem::filesystem_error& error) {
     std::error_code ignored;
-    std::filesystem::remove_all(to, ignored);
+    std::filesystem::remove_all(partial, ignored);
     return absl::ResourceExhaustedError(absl::StrCat(
         "what is in ", data_dir, " now cannot be kept aside: ", error.what()));
   }
-  const int folder = open(to.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool durable = folder >= 0 && syncfs(folder) == 0;
-  if (folder >= 0) close(folder);
-  if (!durable) return absl::ResourceExhaustedError("the disk is not written");
+  absl::Status synced = net::PosixVfs().SyncDir(data_dir);
+  if (!synced.ok()) return synced;
   return to;
+}
+
+// The part of `recover --go` that writes.
+absl::Status BeginWith(Survivor survivor, const RegistrydConfig& config) {
+  const registry::NewCluster next = NewClusterOf(config, survivor.last.index);
+  DeferStopSignals();
+  const absl::StatusOr<std::string> aside =
+      KeepAside(config.data_dir, next.unix_seconds);
+  if (!aside.ok()) return aside.status();
+  net::PosixVfs vfs;
+  const absl::Status status =
+      registry::BeginAnew(&vfs, config.data_dir, std::move(survivor), next);
+  if (!status.ok()) {
+    return absl::Status(
+        status.code(),
+        absl::StrCat(status.message(),
+                     ". The recovery is not complete: repeat this command "
+                     "before you start the node"));
+  }
+  absl::PrintF(
+      "\n%s is the only member of a new cluster now. What was here before is "
+      "in\n  %s\nStart the node as always. Then, for each other machine:%s\n",
+      ToString(config.node), *aside, JoinRecovered(config));
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how) {
+absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how,
+                        bool check) {
   if (config.data_dir.empty()) {
     return absl::InvalidArgumentError(
         "data_dir is missing: add --config=FILE, as for a start");
   }
-  ActAsOwnerOf(config.data_dir);
+  absl::Status status = ActAsOwnerOf(config.data_dir);
+  if (!status.ok()) return status;
   net::PosixVfs vfs;
   const absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> lock =
       vfs.LockDir(config.data_dir);
@@ -231,20 +276,15 @@ absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how) {
         " has no entry of its cluster: there is nothing to "
         "go on with");
   }
-  absl::Status status = RefuseWhileMembersRun(config, /*own_too=*/false);
+  status = RefuseWhileMembersRun(config, /*own_too=*/false);
   if (!status.ok()) return status;
+  if (check) {
+    absl::PrintF(
+        "\nA new cluster can begin with this disk. Nothing was changed.\n");
+    return absl::OkStatus();
+  }
   if (!how.now) WaitForLeases(survivor->state);
-  const absl::StatusOr<std::string> aside = KeepAside(config.data_dir);
-  if (!aside.ok()) return aside.status();
-  const registry::NewCluster next = NewClusterOf(config, survivor->last.index);
-  status =
-      registry::BeginAnew(&vfs, config.data_dir, *std::move(survivor), next);
-  if (!status.ok()) return status;
-  absl::PrintF(
-      "\n%s is the only member of a new cluster now. What was here before is "
-      "in\n  %s\nStart the node as always. Then, for each other machine:%s\n",
-      ToString(config.node), *aside, JoinRecovered(config));
-  return absl::OkStatus();
+  return BeginWith(*std::move(survivor), config);
 }
 
 }  // namespace raregistry::tools

@@ -12,8 +12,10 @@ namespace raregistry::tools {
 // Prints what `config.data_dir` knows of its cluster, so that an operator can
 // compare the disks that are left, and changes nothing. With `how.go` it begins
 // the new cluster, and prints how the other machines join. FailedPrecondition:
-// the directory is refused, or a member runs; nothing has changed then.
-absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how);
+// the directory is refused, or a member runs; nothing has changed then. With
+// `check` it makes the checks of `how.go`, and neither waits nor writes.
+absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how,
+                        bool check);
 
 }  // namespace raregistry::tools
 

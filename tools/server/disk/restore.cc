@@ -1,13 +1,13 @@
 #include "tools/server/disk/restore.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
-#include <cstdint>
+#include <cerrno>
 #include <ctime>
-#include <filesystem>
 #include <memory>
-#include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -15,36 +15,20 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/server/posix_vfs.h"
+#include "raft/storage/format/identity.h"
 #include "raft/storage/snapshot_reader.h"
 #include "registry/ports/snapshot_worker.h"
 #include "registry/recovery/survivor.h"
+#include "tools/server/disk/backup_input.h"
 #include "tools/server/disk/data_folder.h"
 #include "tools/server/disk/first_steps.h"
 #include "tools/server/disk/new_cluster.h"
+#include "tools/server/disk/new_directory.h"
 
 namespace raregistry::tools {
 namespace {
 
 using raft::storage::SnapshotReader;
-
-// A pipe is read once, and what is in it may be larger than the memory.
-absl::Status Spool(const std::string& path) {
-  net::PosixVfs vfs;
-  auto file = vfs.Open(path, raft::storage::OpenMode::kCreate);
-  if (!file.ok()) return file.status();
-  std::string bytes(1 << 20, '\0');
-  uint64_t size = 0;
-  while (true) {
-    const ssize_t got = read(STDIN_FILENO, bytes.data(), bytes.size());
-    if (got == 0) return absl::OkStatus();
-    if (got < 0) return absl::UnavailableError("standard input cannot be read");
-    const auto more = static_cast<size_t>(got);
-    const std::string_view piece(bytes.data(), more);
-    absl::Status written = (*file)->Write(size, piece);
-    if (!written.ok()) return written;
-    size += more;
-  }
-}
 
 struct Backup {
   raft::storage::SnapshotHeader header;
@@ -52,36 +36,47 @@ struct Backup {
 };
 
 absl::StatusOr<Backup> ReadBackup(const std::string& path) {
-  net::PosixVfs vfs;
-  std::optional<SnapshotReader::Damage> damage;
-  absl::StatusOr<std::unique_ptr<SnapshotReader>> reader =
-      SnapshotReader::Open(&vfs, path, &damage);
-  if (!reader.ok()) return reader.status();
+  auto input = OpenBackupInput(path);
+  if (!input.ok()) return input.status();
+  SnapshotReader reader(*std::move(input), path);
+  absl::Status header = reader.ReadHeader();
+  if (!header.ok()) return header;
   absl::StatusOr<registry::LoadedState> loaded = registry::LoadState(
-      reader->get(), registry::kLeasesPerCheckMax, raft::Time(), nullptr);
+      &reader, registry::kLeasesPerCheckMax, raft::Time(), nullptr);
   if (!loaded.ok()) return loaded.status();
-  return Backup{(*reader)->header(), std::move(loaded->state)};
+  return Backup{reader.header(), std::move(loaded->state)};
 }
 
-// It may be a data directory that has lost its identity file.
-absl::Status CheckEmpty(const std::string& data_dir) {
-  std::error_code error;
-  if (std::filesystem::is_empty(data_dir, error) || error) {
+// It may be a data directory that has lost its identity file. A directory that
+// cannot be listed passes here, and fails with its own error when it is locked.
+absl::Status CheckVacant(const std::string& data_dir) {
+  net::PosixVfs vfs;
+  if (IsVacant(data_dir, Creator::kRestore) || !vfs.List(data_dir).ok()) {
     return absl::OkStatus();
   }
+  const bool complete = raft::storage::ReadIdentity(&vfs, data_dir).ok();
   return absl::FailedPreconditionError(absl::StrCat(
-      data_dir,
-      " is not empty: restore into a new folder, or move this one away"));
+      data_dir, " is not empty",
+      complete ? ", but a complete data directory" : "",
+      ": restore into a new directory, or move the files in this one away"));
 }
 
-absl::StatusOr<Backup> ReadFrom(const std::string& backup,
-                                const std::string& data_dir) {
-  if (backup != "-") return ReadBackup(backup);
-  const std::string spooled = data_dir + "/restored.tmp";
-  const absl::Status status = Spool(spooled);
-  absl::StatusOr<Backup> read = status.ok() ? ReadBackup(spooled) : status;
-  unlink(spooled.c_str());
-  return read;
+// Creates and locks the directory, as its owner. The lock keeps a node with
+// `format = if_empty`, and a second restore, out of it during the wait.
+absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> ClaimDirectory(
+    const std::string& data_dir) {
+  absl::Status status = ActAsOwnerOf(data_dir);
+  if (status.ok()) status = MakeOwnFolder(data_dir);
+  if (!status.ok()) return status;
+  if (faccessat(AT_FDCWD, data_dir.c_str(), W_OK, AT_EACCESS) != 0) {
+    const std::string reason = std::generic_category().message(errno);
+    return absl::PermissionDeniedError(
+        absl::StrCat("cannot write to ", data_dir, ": ", reason));
+  }
+  auto lock = net::PosixVfs().LockDir(data_dir);
+  status = lock.ok() ? CheckVacant(data_dir) : lock.status();
+  if (!status.ok()) return status;
+  return lock;
 }
 
 // Why the backup cannot be used, and what is left to try.
@@ -117,8 +112,8 @@ void PrintAccounts(const registry::Accounts& accounts) {
 }
 
 absl::StatusOr<registry::StateMachine> StateToRestore(
-    const RegistrydConfig& config, const std::string& backup) {
-  absl::StatusOr<Backup> read = ReadFrom(backup, config.data_dir);
+    const std::string& backup) {
+  absl::StatusOr<Backup> read = ReadBackup(backup);
   if (!read.ok()) return Unreadable(backup, read.status());
   const raft::SnapshotName& id = read->header.id;
   absl::PrintF(
@@ -134,26 +129,34 @@ absl::StatusOr<registry::StateMachine> StateToRestore(
 
 }  // namespace
 
+absl::Status VerifyBackup(const std::string& backup) {
+  absl::Status status = StateToRestore(backup).status();
+  if (status.ok()) {
+    absl::PrintF("This backup can be restored. Nothing was changed.\n");
+  }
+  return status;
+}
+
 absl::Status RunRestore(const RegistrydConfig& config,
                         const std::string& backup, const BeginOptions& how) {
-  const bool existed = access(config.data_dir.c_str(), F_OK) == 0;
-  absl::Status status = MakeOwnFolder(config.data_dir);
-  if (status.ok()) status = CheckEmpty(config.data_dir);
+  absl::Status status = CheckVacant(config.data_dir);
   if (!status.ok()) return status;
-  ActAsOwnerOf(config.data_dir);
+  // The backup, and the credentials for asking the members, may be root's
+  // alone. So they are read before the process changes its user.
   absl::StatusOr<registry::StateMachine> state = registry::StateMachine();
-  if (!how.empty) state = StateToRestore(config, backup);
+  if (!how.empty) state = StateToRestore(backup);
   status = state.ok() ? RefuseWhileMembersRun(config, /*own_too=*/true)
                       : state.status();
-  if (!status.ok()) {
-    if (!existed) rmdir(config.data_dir.c_str());
-    return status;
-  }
+  if (!status.ok()) return status;
+  const auto lock = ClaimDirectory(config.data_dir);
+  if (!lock.ok()) return lock.status();
   if (!how.now) WaitForLeases(*state);
   const registry::NewCluster next = NewClusterOf(config, state->applied());
-  net::PosixVfs vfs;
-  status = registry::BeginElsewhere(&vfs, config.data_dir, IdentityOf(config),
-                                    *std::move(state), next);
+  status = FillDirectory(
+      config.data_dir, Creator::kRestore, [&](raft::storage::Vfs* vfs) {
+        return registry::BeginElsewhere(
+            vfs, config.data_dir, IdentityOf(config), *std::move(state), next);
+      });
   if (!status.ok()) return status;
   if (how.empty) {
     absl::PrintF(

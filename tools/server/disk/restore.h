@@ -15,6 +15,10 @@ namespace raregistry::tools {
 absl::Status RunRestore(const RegistrydConfig& config,
                         const std::string& backup, const BeginOptions& how);
 
+// Loads the backup as RunRestore does, and prints what it holds. It writes no
+// file and contacts no member, so it works next to a running cluster.
+absl::Status VerifyBackup(const std::string& backup);
+
 }  // namespace raregistry::tools
 
 #endif  // RAREGISTRY_TOOLS_SERVER_DISK_RESTORE_H_

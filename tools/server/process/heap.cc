@@ -8,8 +8,6 @@
 #include <filesystem>
 #include <system_error>
 
-#include "tools/server/process/stop_signals.h"
-
 namespace raregistry::tools {
 namespace {
 
@@ -53,9 +51,8 @@ void TakeHugePages(char** argv) {
   const std::filesystem::path program =
       std::filesystem::read_symlink("/proc/self/exe", error);
   if (error || setenv(kTunables, kWanted, 1) != 0) return;
-  HoldStopSignals();
+  // The caller holds the stop signals, which would find no handler after this.
   execv(program.c_str(), argv);
-  EndOnStopSignals();
 }
 
 }  // namespace

@@ -8,6 +8,8 @@ namespace raregistry::tools {
 namespace {
 
 volatile sig_atomic_t stop_fails = 0;
+volatile sig_atomic_t stop_is_deferred = 0;
+volatile sig_atomic_t deferred_signal = 0;
 
 sigset_t StopSignals() {
   sigset_t signals;
@@ -18,6 +20,10 @@ sigset_t StopSignals() {
 }
 
 void End(int number) {
+  if (stop_is_deferred != 0) {
+    deferred_signal = number;
+    return;
+  }
   if (stop_fails != 0) _exit(128 + number);
   constexpr char kText[] = "registryd: stopped before it was ready\n";
   // Who reads it may have stopped, too.
@@ -32,22 +38,24 @@ void End(int number) {
 
 void EndOnStopSignals(bool fails) {
   stop_fails = fails ? 1 : 0;
+  stop_is_deferred = 0;
+  if (deferred_signal != 0) End(deferred_signal);
   struct sigaction action = {};
+  action.sa_flags = SA_RESTART;
   action.sa_handler = End;
   action.sa_mask = StopSignals();
   sigaction(SIGTERM, &action, nullptr);
   sigaction(SIGINT, &action, nullptr);
   const sigset_t signals = StopSignals();
   sigprocmask(SIG_UNBLOCK, &signals, nullptr);
-  sigset_t hangup;
-  sigemptyset(&hangup);
-  sigaddset(&hangup, SIGHUP);
-  sigprocmask(SIG_BLOCK, &hangup, nullptr);
 }
 
 void HoldStopSignals() {
-  const sigset_t signals = StopSignals();
+  sigset_t signals = StopSignals();
+  sigaddset(&signals, SIGHUP);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
 }
+
+void DeferStopSignals() { stop_is_deferred = 1; }
 
 }  // namespace raregistry::tools

@@ -4,22 +4,27 @@
 
 namespace raregistry::tools {
 
+// Blocks SIGTERM, SIGINT and SIGHUP, also in a program that exec starts. main
+// calls this first, because the exit code of a stop depends on the command.
+// SIGHUP stays blocked until there is a server: logrotate may send it while a
+// node reads its log.
+void HoldStopSignals();
+
 // From now on SIGTERM and SIGINT end the process at once, whatever it waits
-// for: with exit code 0, or, if `fails`, with 128 and the signal's number. To
-// be called first of all in main, since a container's first process has no
-// default action to fall back on (pid_namespaces(7)):
+// for, and so does one that was held or deferred. The exit code is 0, or 128
+// plus the signal's number if `fails`. A handler is needed because the first
+// process of a container has no default action (pid_namespaces(7)):
 //   the node runs as PID 1 and reads a large log; `docker stop` sends SIGTERM,
 //   the kernel drops it for want of a handler, and ten seconds later SIGKILL
 //   comes
 // Nothing is lost: nobody was promised anything, and recovery may be cut
 // anywhere. net::Server::StopOnSignals takes over once there is a server.
-//
-// SIGHUP waits for that: logrotate may send it while a node reads its log.
-void EndOnStopSignals(bool fails = false);
+void EndOnStopSignals(bool fails);
 
-// They wait until EndOnStopSignals, also in the program that exec starts, where
-// they would else find no handler.
-void HoldStopSignals();
+// SIGTERM and SIGINT have no effect, in any thread, until the next
+// EndOnStopSignals. A command calls this before its first write and then runs
+// to its end, so that 128 + N always means that it wrote nothing.
+void DeferStopSignals();
 
 }  // namespace raregistry::tools
 

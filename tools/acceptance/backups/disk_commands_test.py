@@ -1,0 +1,216 @@
+"""`format`, `restore` and `recover`: flags, users, fresh mounts and pipes."""
+
+import concurrent.futures
+import os
+import shutil
+import signal
+import subprocess
+import unittest
+
+from disk_fixture import LISTEN, NAMES, REGISTRYD, DiskCase, contents, run, started
+
+SERVICE = 65534
+AS_SERVICE = {"user": SERVICE, "group": SERVICE, "extra_groups": []}
+
+# The commands that obey each action flag; "" is the node itself.
+OBEYED = {
+    "--incarnation=2": {"format"},
+    "--join": {"format"},
+    "--go": {"recover"},
+    "--now": {"recover", "restore"},
+    "--empty": {"restore"},
+    "--print-effective-config": {""},
+    "--check": {"", "format", "recover", "restore"},
+    "--help": {"", "format", "recover", "restore", "save_recording"},
+}
+
+
+def in_parallel(function, cases):
+    """`restore` and `recover --go` each sleep until the next full second."""
+    with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool:
+        list(pool.map(function, cases))
+
+
+class FlagsTest(DiskCase):
+    def test_the_table_has_every_action_flag(self):
+        flags = self.expect(0, [REGISTRYD, "--help"]).split("  --config=FILE  ")[1]
+        names = [line.split()[0].split("=")[0] for line in flags.splitlines()[1:]]
+        self.assertEqual(names, [flag.split("=")[0] for flag in OBEYED])
+
+    def test_a_flag_that_is_not_obeyed_is_refused(self):
+        for flag, commands in OBEYED.items():
+            for command in OBEYED["--help"] - commands:
+                with self.subTest(command=command, flag=flag):
+                    words = command.split() + ["backup"] * (command == "restore")
+                    said = self.expect(2, self.registryd(self.folder, *words, flag))
+                    self.assertIn(flag.split("=")[0] + " belongs to", said)
+                    self.assertEqual(contents(self.folder), {})
+
+    def test_check_never_writes(self):
+        old = self.restored(self.folder / "old")
+        new = self.folder / "above" / "new"
+        before = contents(self.folder)
+        for code, data, words, says in (
+            (0, new, ["--format=if_empty"], "is right"),
+            (0, new, ["--print-effective-config"], "node = 1"),
+            (2, new, ["--print-effective-config", "--node=9"], "9"),
+            (0, new, ["format", "--join", "--heartbeat_ms=40"], "not formatted yet"),
+            (3, old, ["format"], "formatted already"),
+            (0, new, ["restore", str(self.backup)], f"{NAMES} names"),
+            (0, old, ["restore", str(self.backup), "--now"], "can be restored"),
+            (0, new, ["restore", "--empty"], "is right"),
+            (0, old, ["recover"], "rank"),
+            (0, old, ["recover", "--go"], "can begin with this disk"),
+            (3, new, ["recover", "--go", "--now"], "No such file"),
+        ):
+            with self.subTest(words=words):
+                command = self.registryd(data, "--check")
+                if "--node=9" in words:
+                    command.remove("--node=1")
+                self.assertIn(says, self.expect(code, command + words))
+                self.assertEqual(contents(self.folder), before)
+
+    def test_check_verifies_a_backup_next_to_its_running_cluster(self):
+        check = [REGISTRYD, "restore", "--check"]
+        config = f"--config={self.cluster.folder}/n1.conf"
+        self.expect(0, check + [str(self.backup), config])
+        self.expect(0, check + [str(self.backup)])
+        self.expect(2, check + [str(self.backup), "--node=1"])
+        self.expect(3, check + [str(self.folder / "missing")])
+        good = self.backup.read_bytes()
+        flipped = good[:99_999] + bytes([good[99_999] ^ 1]) + good[100_000:]
+        for bad in (b"", good[:30], good[:99_999], good[:-1], good + b"\n", flipped):
+            (self.folder / "bad").write_bytes(bad)
+            self.assertIn("damaged", self.expect(3, check + [f"{self.folder}/bad"]))
+            piped = subprocess.run(check + ["-"], input=bad, capture_output=True)
+            self.assertEqual(piped.returncode, 3)
+
+
+class DirectoryTest(DiskCase):
+    def test_restore_reads_pipes(self):
+        def restore(case):
+            data = self.folder / f"n{case[0]}"
+            words = self.registryd(data, "--now")
+            environment = os.environ | {"B": str(self.backup), "F": f"{data}.fifo"}
+            self.expect(0, ["bash", "-c", case[1], "bash"] + words, env=environment)
+            self.assertEqual(self.inspect(data)[0], NAMES)
+
+        scripts = (
+            'cat "$B" | "$@" restore -',
+            'cat "$B" | "$@" restore /dev/stdin',
+            '"$@" restore /dev/stdin <"$B"',
+            '"$@" restore <(cat "$B")',
+            'mkfifo "$F"; cat "$B" >"$F" & "$@" restore "$F"',
+        )
+        in_parallel(restore, list(enumerate(scripts)))
+
+    def test_a_fresh_mount_is_empty(self):
+        (self.folder / "lost+found").mkdir()
+        (self.folder / "lost+found" / "#12").write_text("kept")
+        self.assertEqual(self.inspect(self.restored(self.folder))[0], NAMES)
+        self.assertEqual(contents(self.folder)["lost+found/#12"], b"kept")
+
+    def test_restore_deletes_nothing_that_it_did_not_write(self):
+        data = self.restored(self.folder / "data")
+
+        def refused():
+            before = contents(data)
+            restore = self.registryd(data, "restore", "--empty", "--now")
+            self.assertIn("is not empty", self.expect(3, restore))
+            self.assertEqual(contents(data), before)
+
+        refused()
+        (data / "restore.unfinished").touch()
+        refused()
+        (data / "identity").unlink()
+        (data / "notes").touch()
+        refused()
+        (data / "notes").unlink()
+        (data / "restore.unfinished").unlink()
+        refused()  # This is a data directory that has lost its identity file.
+
+    def test_no_empty_cluster_replaces_a_restore_that_is_not_finished(self):
+        serve = self.registryd(self.folder, "--format=if_empty", *LISTEN)
+        with started(self.registryd(self.folder, "restore", "--empty")) as waiting:
+            self.assertIn("waiting", waiting.stderr.readline())
+            waiting.send_signal(signal.SIGSTOP)
+            self.expect(3, serve)
+            self.expect(3, self.registryd(self.folder, "restore", "--empty", "--now"))
+        self.restored(self.folder)
+        (self.folder / "identity").rename(self.folder / "restore.unfinished")
+        for words in (["format"], ["format", "--check"]):
+            said = self.expect(3, self.registryd(self.folder, *words))
+            self.assertIn("repeat `registryd restore`", said)
+        self.assertIn("repeat `registryd restore`", self.expect(3, serve))
+        self.assertEqual(self.inspect(self.restored(self.folder))[0], NAMES)
+
+
+class UsersTest(DiskCase):
+    """The directories belong to a service's user, as with the Debian package."""
+
+    def setUp(self):
+        super().setUp()
+        self.folder.chmod(0o755)
+        self.program = shutil.copy(REGISTRYD, self.folder)
+        try:
+            run([self.program, "--help"], **AS_SERVICE)
+        except OSError as error:
+            self.skipTest(f"this user cannot run a program as another: {error}")
+
+    def mount(self, name):
+        data = self.folder / name
+        data.mkdir(0o750)
+        (data / "lost+found").mkdir(0o700)
+        os.chown(data, SERVICE, SERVICE)
+        return data
+
+    def assert_the_service_can_use(self, data):
+        for path in [data, *data.rglob("*")]:
+            if path.name != "lost+found":
+                owner = (path.stat().st_uid, path.stat().st_gid)
+                self.assertEqual(owner, (SERVICE, SERVICE), path)
+        with self.serving(data, **AS_SERVICE):
+            pass
+
+    def test_each_command_as_root_and_as_the_service(self):
+        self.assertEqual(self.backup.stat().st_mode & 0o777, 0o600)
+
+        def create_and_recover(case):
+            command, user, below = case
+            data = self.mount(f"{command}-{bool(user)}-{bool(below)}") / below
+            # The service cannot open root's backup, or root's pipe by its name.
+            source = "/dev/stdin" if user else str(self.backup)
+            words = [command] + [source, "--now"] * (command == "restore")
+            with subprocess.Popen(["cat", self.backup], stdout=subprocess.PIPE) as cat:
+                self.expect(0, self.registryd(data, *words), stdin=cat.stdout, **user)
+            self.assert_the_service_can_use(data)
+            if command == "restore":
+                self.expect(0, self.registryd(data, "recover", "--go", "--now"), **user)
+                self.assert_the_service_can_use(data)
+                self.assertEqual(self.inspect(data)[0], NAMES)
+
+        cases = [
+            (command, user, below)
+            for command in ("format", "restore")
+            for user in ({}, AS_SERVICE)
+            for below in ("", "new/n1")
+        ]
+        in_parallel(create_and_recover, cases)
+
+    def test_a_directory_that_cannot_be_written_is_reported_before_the_wait(self):
+        restore = self.registryd(self.folder / "roots", "restore", "--empty")
+        (self.folder / "roots").mkdir(0o755)
+        said = self.expect(1, restore, **AS_SERVICE)
+        self.assertIn("Permission denied", said)
+        self.assertNotIn("waiting", said)
+
+    def test_an_owner_who_cannot_reach_the_directory(self):
+        data = self.mount("data")
+        self.folder.chmod(0o700)
+        restore = self.registryd(data, "restore", "--empty")
+        self.assertIn("who cannot open it", self.expect(1, restore))
+        self.assertIn("belong to root", self.expect(0, self.registryd(data, "format")))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,131 @@
+#include "tools/server/disk/new_directory.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <memory>
+#include <system_error>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "net/server/posix_vfs.h"
+#include "tools/server/disk/data_folder.h"
+#include "tools/server/process/stop_signals.h"
+
+namespace raregistry::tools {
+namespace {
+
+// What `format` and `restore` write before the identity file.
+constexpr std::array kRemains = {"wal", "snapshots", "disk", "disk.tmp",
+                                 "identity.tmp"};
+
+const char* MarkerName(Creator creator) {
+  return creator == Creator::kFormat ? "format.unfinished"
+                                     : "restore.unfinished";
+}
+
+std::string MarkerPath(const std::string& path, Creator creator) {
+  return absl::StrCat(path, "/", MarkerName(creator));
+}
+
+bool HasMarker(const std::string& path, Creator creator) {
+  std::error_code ignored;
+  return std::filesystem::exists(MarkerPath(path, creator), ignored) &&
+         !std::filesystem::exists(path + "/identity", ignored);
+}
+
+// The disk, for a writer in a directory that is locked and marked.
+class MarkedVfs : public net::PosixVfs {
+ public:
+  MarkedVfs(const std::string& path, Creator creator)
+      : path_(path),
+        identity_(path + "/identity"),
+        marker_(MarkerPath(path, creator)) {}
+
+  absl::StatusOr<std::unique_ptr<Lock>> LockDir(
+      const std::string& /*path*/) override {
+    return std::make_unique<Lock>();
+  }
+
+  // The identity passes through the marker's name, so that one rename both
+  // removes the marker and completes the directory.
+  absl::Status Rename(const std::string& from, const std::string& to) override {
+    if (to != identity_) return PosixVfs::Rename(from, to);
+    absl::Status status = PosixVfs::Rename(from, marker_);
+    if (status.ok()) status = SyncDir(path_);
+    return status.ok() ? PosixVfs::Rename(marker_, identity_) : status;
+  }
+
+  // Removes the remains of an earlier command, and leaves this one's marker.
+  absl::Status Mark() {
+    for (const Creator earlier : {Creator::kFormat, Creator::kRestore}) {
+      if (!HasMarker(path_, earlier)) continue;
+      absl::Status status = Rename(MarkerPath(path_, earlier), marker_);
+      return status.ok() ? RemoveRemains() : status;
+    }
+    absl::Status status =
+        Open(marker_, raft::storage::OpenMode::kCreate).status();
+    return status.ok() ? SyncDir(path_) : status;
+  }
+
+  // If a step fails, the marker stays for the next command.
+  void Undo() {
+    // The identity exists if only the last sync has failed.
+    const absl::Status unmade = Rename(identity_, marker_);
+    if (!unmade.ok() && !absl::IsNotFound(unmade)) return;
+    if (RemoveRemains().ok()) Remove(marker_).IgnoreError();
+  }
+
+ private:
+  absl::Status RemoveRemains() {
+    for (const char* name : kRemains) {
+      const std::string file = absl::StrCat(path_, "/", name);
+      std::error_code error;
+      std::filesystem::remove_all(file, error);
+      if (error) {
+        return absl::UnknownError(
+            absl::StrCat("remove ", file, ": ", error.message()));
+      }
+    }
+    return SyncDir(path_);
+  }
+
+  const std::string path_;
+  const std::string identity_;
+  const std::string marker_;
+};
+
+bool HasOnlyRemains(const std::string& path, Creator of) {
+  if (!HasMarker(path, of)) return false;
+  const auto names = net::PosixVfs().List(path);
+  return names.ok() &&
+         std::ranges::all_of(*names, [of](const std::string& name) {
+           return name == "lost+found" || name == MarkerName(of) ||
+                  std::find(kRemains.begin(), kRemains.end(), name) !=
+                      kRemains.end();
+         });
+}
+
+}  // namespace
+
+bool IsVacant(const std::string& path, Creator creator) {
+  return IsEmptyFolder(path) || HasOnlyRemains(path, Creator::kFormat) ||
+         (creator == Creator::kRestore && HasOnlyRemains(path, creator));
+}
+
+bool HasUnfinishedRestore(const std::string& path) {
+  return HasMarker(path, Creator::kRestore);
+}
+
+absl::Status FillDirectory(
+    const std::string& path, Creator creator,
+    const std::function<absl::Status(raft::storage::Vfs*)>& write) {
+  DeferStopSignals();
+  MarkedVfs vfs(path, creator);
+  absl::Status status = vfs.Mark();
+  if (status.ok()) status = write(&vfs);
+  if (!status.ok()) vfs.Undo();
+  return status;
+}
+
+}  // namespace raregistry::tools
