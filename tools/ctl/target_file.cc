@@ -147,9 +147,12 @@ bool LockNewFile(int file) {
 }
 
 // Pipes, most devices and the directories of some file systems cannot be
-// synced.
+// synced. For a regular file, EROFS means that its file system has failed.
 bool SyncIfSupported(int file) {
-  return fsync(file) == 0 || errno == EINVAL || errno == EROFS;
+  if (fsync(file) == 0 || errno == EINVAL) return true;
+  struct stat status {};
+  return errno == EROFS && fstat(file, &status) == 0 &&
+         !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode);
 }
 
 }  // namespace

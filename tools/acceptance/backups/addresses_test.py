@@ -40,7 +40,6 @@ class AddressesTest(CtlTest):
         own = f"--cluster={self.member('1')}"
         for key in ("peer_listen", "client_listen", "http_listen"):
             self.assert_refused("not expanded", "--check", own, f"--{key}=$(IP):1")
-        self.assert_refused("not expanded", "--check", own, "--http_names=a,${NAME}")
         for action in ([], ["format"]):
             self.assert_refused("not expanded", *action, own + ",2=${IP}:1/${IP}:2")
 

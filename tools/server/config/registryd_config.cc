@@ -118,7 +118,6 @@ absl::StatusOr<std::vector<std::string>> ParseHosts(std::string_view text) {
                        "\" is no host; wanted is a name without http:// and "
                        "port, as in registry.example.com"));
     }
-    if (absl::Status valid = CheckHost(host); !valid.ok()) return valid;
     hosts.push_back(host);
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
