@@ -23,6 +23,7 @@
 #include "net/server/flight_recorder.h"
 #include "net/server/narrator.h"
 #include "net/server/posix_vfs.h"
+#include "net/server/rival_gate.h"
 #include "net/server/served_replica.h"
 #include "net/server/server_gates.h"
 #include "net/server/trace_file.h"
@@ -104,6 +105,7 @@ struct Server::Impl {
   PosixVfs vfs;
   EventLoop loop;
   ServedReplica served;
+  std::unique_ptr<RivalGate> rival_gate;  // only before the first service
   const size_t descriptors = RaiseDescriptorLimit();
   TcpTransport transport{&loop, MakeTcpOptions(descriptors, *gates)};
   Narrator narrator{&options, &transport.counters(), descriptors, &transport};
@@ -122,6 +124,10 @@ struct Server::Impl {
   absl::Status OpenFront();
   absl::Status OpenTrace();
   absl::Status Boot();
+  bool IsNode(registry::ConnectionId connection,
+              const std::string& address) const;
+  absl::Status Listen();
+  absl::Status CheckForRivals(const registry::RecoveryRecord& record);
   void Drain();
 };
 
@@ -258,7 +264,65 @@ absl::Status Server::Impl::Boot() {
     replica->SetAdminSecret(options.admin_secret_sha256);
   }
   served.SayAlive(options.on_alive);
-  return transport.Start(&served);
+  return absl::OkStatus();
+}
+
+// About a plaintext connection the TLS gate has decided already.
+bool Server::Impl::IsNode(registry::ConnectionId connection,
+                          const std::string& address) const {
+  if (!transport.WhoIs(connection).encrypted) return true;
+  const absl::StatusOr<Address> parsed = ParseAddress(address);
+  const PeerClaim claim{.host = parsed.ok() ? parsed->host : address,
+                        .certifies = [&](const std::string& name) {
+                          return transport.Certifies(connection, name);
+                        }};
+  const ClusterView view{.configured_hosts = options.tls.cluster_hosts,
+                         .peer_name = options.tls.peer_name};
+  return JudgeNewPeer(view, claim) == PeerVerdict::kAdmit;
+}
+
+absl::Status Server::Impl::Listen() {
+  const std::string& dir = options.replica.data_dir;
+  const auto unserved = registry::ReadUnservedRecovery(
+      &vfs, dir, replica->founding_id(), replica->node().raft().last_index());
+  absl::Status status = unserved.status();
+  if (status.ok() && !unserved->has_value()) return transport.Start(&served);
+  if (status.ok()) status = CheckForRivals(**unserved);
+  if (!status.ok() && recorder != nullptr) recorder->Stopped();
+  return status;
+}
+
+absl::Status Server::Impl::CheckForRivals(
+    const registry::RecoveryRecord& record) {
+  rival_gate = std::make_unique<RivalGate>(
+      registry::RivalCheck::Options{
+          .token = options.replica.cluster,
+          .self = options.self,
+          .members = options.replica.members,
+          .record = record,
+          .is_node = std::bind_front(&Impl::IsNode, this)},
+      &transport, &served);
+  absl::Status status = transport.Start(rival_gate.get());
+  if (!status.ok()) return status;
+  spdlog::info(
+      "first start after a restore or recovery: asks the other nodes whether "
+      "they run one too");
+  const registry::RivalCheck& check = rival_gate->check();
+  loop.RunUntil([&check] { return check.decided(); });
+  if (const std::optional<registry::Rival>& rival = check.rival()) {
+    status = registry::AbandonRecovery(&vfs, options.replica.data_dir, record);
+    if (!status.ok()) return status;
+    return absl::FailedPreconditionError(
+        options.explain_rival ? options.explain_rival(*rival)
+                              : rival->address + " runs another recovery");
+  }
+  for (const MemberStatus& member : check.unreachable()) {
+    spdlog::warn(
+        "{} at {} did not respond. If it was restored or recovered too, stop "
+        "it and delete its data directory: it would be a second cluster",
+        ToString(member.node), member.peer_address);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
@@ -269,8 +333,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto impl = std::make_unique<Impl>(*std::move(gates));
   impl->options = options;
   impl->options.replica.boot = RandomNumber();
-  for (const auto& step :
-       {&Impl::Bind, &Impl::OpenFront, &Impl::OpenTrace, &Impl::Boot}) {
+  for (const auto& step : {&Impl::Bind, &Impl::OpenFront, &Impl::OpenTrace,
+                           &Impl::Boot, &Impl::Listen}) {
     const absl::Status done = (impl.get()->*step)();
     if (!done.ok()) return done;
   }

@@ -14,6 +14,10 @@
 #include "raft/base/types.h"
 #include "registry/replica/replica.h"
 
+namespace raregistry::registry {
+struct Rival;
+}  // namespace raregistry::registry
+
 namespace raregistry::net {
 
 struct ServerOptions {
@@ -39,6 +43,8 @@ struct ServerOptions {
   // it refuses another node. May be null.
   std::function<std::string(const registry::FoundingTrouble&)> explain_trouble;
   std::function<std::string(const registry::RefusedPeer&)> explain_refused;
+  // The error of Start when a restored node yields to a rival. May be null.
+  std::function<std::string(const registry::Rival&)> explain_rival;
   // What SIGHUP does, after StopOnSignals. Null: it stops the node, unless the
   // process was started to ignore it (nohup).
   std::function<void()> on_hangup;
@@ -51,7 +57,9 @@ class Server {
   // Takes the ports, recovers the data directory (blocking), and opens the
   // listeners: nobody can connect to a node that cannot serve. Errors are those
   // of TcpTransport::Bind and Replica::Boot; FailedPrecondition also when the
-  // directory is of another node than `self`.
+  // directory is of another node than `self`. A restored or recovered node that
+  // has never served runs its registry::RivalCheck here, for a few seconds;
+  // FailedPrecondition if it yields.
   static absl::StatusOr<std::unique_ptr<Server>> Start(
       const ServerOptions& options);
   ~Server();

@@ -12,6 +12,7 @@
 #include "raft/storage/wal_recovery.h"
 #include "registry/ports/snapshot_worker.h"
 #include "registry/protocol/members.h"
+#include "registry/recovery/recovery_record.h"
 
 namespace raregistry::registry {
 namespace {
@@ -78,6 +79,20 @@ raft::DiskRecord RecordOf(raft::NodeId self, const NewCluster& next,
   raft::DiskRecord record = raft::FoundedBy({{self, next.disk}}, self);
   record.cluster = raft::RecoveredId(next.disk, next.unix_seconds, before);
   return record;
+}
+
+// The record comes before everything that makes the directory a new cluster, so
+// that no crash lets the node skip its RivalCheck.
+absl::Status NoteRecovery(Vfs* vfs, const std::string& dir, Index last,
+                          const NewCluster& next, raft::FoundingId before) {
+  const bool clock_is_right = ClockIsPast(last, next.unix_seconds);
+  return WriteRecoveryRecord(
+      vfs, dir,
+      {.cluster = raft::RecoveredId(next.disk, next.unix_seconds, before),
+       .disk = next.disk,
+       .first = FirstIndexAfter(last, next.unix_seconds),
+       .replaces_until =
+           clock_is_right ? last.value() / kIndexesPerSecond : 0});
 }
 
 }  // namespace
@@ -167,7 +182,10 @@ absl::Status BeginAnew(Vfs* vfs, const std::string& dir, Survivor survivor,
   absl::StatusOr<std::unique_ptr<SnapshotStore>> store =
       SnapshotStore::Open(vfs, dir, owner);
   if (!store.ok()) return store.status();
-  absl::Status status = raft::storage::WriteDiskRecord(
+  absl::Status status = NoteRecovery(vfs, dir, survivor.state.applied(), next,
+                                     survivor.disk.cluster);
+  if (!status.ok()) return status;
+  status = raft::storage::WriteDiskRecord(
       vfs, dir, RecordOf(self, next, survivor.disk.cluster));
   if (!status.ok()) return status;
   return Begin(store->get(), self, survivor.term, std::move(survivor.state),
@@ -182,7 +200,10 @@ absl::Status BeginElsewhere(Vfs* vfs, const std::string& dir,
   absl::StatusOr<std::unique_ptr<SnapshotStore>> store =
       SnapshotStore::Open(vfs, dir, owner);
   if (!store.ok()) return store.status();
-  absl::Status status =
+  absl::Status status = NoteRecovery(vfs, dir, state.applied(), next,
+                                     /*before=*/raft::FoundingId(0));
+  if (!status.ok()) return status;
+  status =
       Begin(store->get(), identity.node, raft::Term(1), std::move(state), next);
   if (!status.ok()) return status;
   return raft::storage::Format(vfs, dir, identity,

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace raregistry::sim {
 namespace {
@@ -14,6 +15,7 @@ enum DisasterPhase : uint64_t {
   kReturn,        // members that were only cut off come back
   kBackup,
   kCopy,
+  kStartRestored,  // one of several restored nodes starts, or starts again
 };
 
 // The longest lease, by the slowest clock that is allowed.
@@ -69,6 +71,8 @@ void Disaster::OnPhase(uint64_t phase) {
       return After(kLeaseUs, kRecoverAgain);
     case kReturn:
       return BringOthersBack();
+    case kStartRestored:
+      return StartRestored();
     case kCopy:
       copied_ = true;
       return members_->StartCopy(
@@ -77,7 +81,43 @@ void Disaster::OnPhase(uint64_t phase) {
   }
 }
 
+// The nodes start in any order: at once, during each other's checks, around the
+// end of the first check, or after it. Some are killed and started again.
+void Disaster::RestoreEverywhere(Draws* draws) {
+  members_->RestoreEverywhere(backup_);
+  began_ = true;
+  restored_everywhere_ = true;
+  const uint32_t nodes = world_.scenario->config.nodes;
+  for (uint32_t node = 0; node < nodes; ++node) {
+    starts_.push_back(node);
+    if (draws->Chance(300'000)) starts_.push_back(node);
+  }
+  for (size_t i = starts_.size(); i > 1; --i) {
+    std::swap(starts_[i - 1], starts_[draws->Below(i)]);
+  }
+  const int64_t check_us = registry::RivalCheck::kRetryFor.value();
+  const std::pair<int64_t, int64_t> delays_us[] = {
+      {1, 1'000},
+      {1, check_us},
+      {check_us, check_us + registry::RivalCheck::kRetryPause.value()},
+      {check_us, check_us * 3 / 2}};
+  const auto [least_us, most_us] = delays_us[draws->Below(4)];
+  After(1, kStartRestored);
+  for (size_t i = 1; i < starts_.size(); ++i) {
+    After(draws->Between(least_us, most_us), kStartRestored);
+  }
+}
+
+void Disaster::StartRestored() {
+  members_->Restart(starts_.back());
+  starts_.pop_back();
+}
+
 void Disaster::Recover(Draws* draws) {
+  if (world_.scenario->names.restore_everywhere &&
+      world_.scenario->names.way_back != WayBack::kRecover) {
+    return RestoreEverywhere(draws);
+  }
   // A backup of a restored cluster is restored twice.
   const bool twice =
       ++tries_ == 2 && world_.scenario->names.way_back == WayBack::kRestore;
@@ -126,6 +166,14 @@ void Disaster::BringOthersBack() {
 }
 
 Finding Disaster::Unfinished() const {
+  if (restored_everywhere_ &&
+      (members_->ServingNodes() != 1 ||
+       members_->yielded() + 1 != world_.scenario->config.nodes)) {
+    return {"one_restore", std::to_string(members_->ServingNodes()) +
+                               " restored nodes serve, and " +
+                               std::to_string(members_->yielded()) +
+                               " have yielded"};
+  }
   for (const uint32_t node : returned_) {
     if (members_->HasGivenUp(node)) continue;
     return {"gives_up",

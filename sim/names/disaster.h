@@ -3,6 +3,7 @@
 //   tokens_rise  a recovered cluster begins behind every index of those before
 //   gives_up     a member whose cluster was recovered without it
 //   copy_stops   a node on a copy of a member's disk, and never that member
+//   one_restore  of the nodes that restore one backup, exactly one serves
 #ifndef RAREGISTRY_SIM_NAMES_DISASTER_H_
 #define RAREGISTRY_SIM_NAMES_DISASTER_H_
 
@@ -56,11 +57,16 @@ class Disaster {
   void After(int64_t us, uint64_t phase);
   void Recover(Draws* draws);
   void BringOthersBack();
+  void RestoreEverywhere(Draws* draws);
+  void StartRestored();
 
   const World world_;
   std::unique_ptr<RecoveredMembers> members_;
   registry::StateMachine backup_;
   std::vector<uint32_t> returned_;
+  // The nodes that are yet to be started or restarted, from last to first.
+  std::vector<uint32_t> starts_;
+  bool restored_everywhere_ = false;
   int tries_ = 0;
   bool began_ = false;
   bool copied_ = false;

@@ -104,6 +104,10 @@ NameScenario DrawNameScenario(const SeedOptions& options) {
   names.small_programs = draws.Chance(400'000);
   DrawSmallMembers(&draws, &limits);
   names.way_back = DrawWayBack(&draws);
+  names.restore_everywhere =
+      (names.way_back == WayBack::kRestore ||
+       names.way_back == WayBack::kRestoreEmpty) &&
+      Draws(options.seed, Stream::kShape, 2).Chance(300'000);
   scenario.config.length_us =
       std::max(scenario.config.length_us,
                scenario.plan.heal_at_us + RecoveryUs(names.way_back));
@@ -125,6 +129,7 @@ NameScenario DrawHttpScenario(const SeedOptions& options) {
   NameScenario scenario = DrawNameScenario(options);
   Draws draws(options.seed, Stream::kShape, 1);
   scenario.names.way_back = WayBack::kNotNeeded;
+  scenario.names.restore_everywhere = false;
   scenario.names.programs = static_cast<uint32_t>(draws.Between(1, 2));
   scenario.names.http_clients = static_cast<uint32_t>(draws.Between(2, 4));
   uint64_t& sessions = scenario.config.bounds.node.sessions_per_account;

@@ -39,10 +39,12 @@ struct NameWorldOptions {
   bool small_programs = false;
   // With any, every node has an HTTP front. Not together with a disaster.
   uint32_t http_clients = 0;
+  // With kRestore or kRestoreEmpty, the operator restores on every node.
+  bool restore_everywhere = false;
 
   bool operator==(const NameWorldOptions&) const = default;
   RAREGISTRY_FIELDS(programs, race, operators, way_back, small_programs,
-                    http_clients)
+                    http_clients, restore_everywhere)
 };
 
 // The base describes the cluster and its faults. Its clients are bystanders:

@@ -373,6 +373,9 @@ SimulationResult NameWorld::Result() const {
   if (!http_.has_value()) {
     AddCounter("disasters", disaster_.members() != nullptr, effects);
   }
+  if (disaster_.members() != nullptr && disaster_.members()->yielded() > 0) {
+    AddCounter("restores_yielded", disaster_.members()->yielded(), effects);
+  }
   AddCounter("leaders_lost", result.leaders_lost(), effects);
   AddCounter("faults", injector_.happened(), &result.counts);
   AddCounters("", cluster_.effects(), &result.counts);

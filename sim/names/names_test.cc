@@ -112,6 +112,24 @@ TEST(NameWorldTest, OneOfTwoHundredServes) {
   EXPECT_GE(served, 3u);
 }
 
+TEST(NameWorldTest, OneNodeServesABackupThatIsRestoredEverywhere) {
+  uint64_t losers = 0;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 40 && !HasFailure(); ++seed) {
+    NameScenario scenario = DrawNameScenario(
+        {.seed = seed, .profile = Profile::kNet, .nodes = seed % 4 ? 3u : 5u});
+    scenario.config.accounts = false;
+    scenario.names.way_back =
+        seed % 3 ? WayBack::kRestore : WayBack::kRestoreEmpty;
+    scenario.names.restore_everywhere = true;
+    scenario.config.length_us =
+        scenario.plan.heal_at_us + RecoveryUs(scenario.names.way_back);
+    RunWell(scenario, &sums);
+    losers += scenario.config.nodes - 1;
+  }
+  EXPECT_EQ(sums["restores_yielded"], losers);
+}
+
 TEST(NameWorldTest, TheSameSeedIsTheSameRun) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     for (const auto draw : {DrawNameScenario, DrawHttpScenario}) {

@@ -93,6 +93,21 @@ void RecoveredMembers::Restore(uint32_t node, registry::StateMachine state) {
   GoOnWith(node);
 }
 
+// All restores happen in the same second, so they have the same first index.
+void RecoveredMembers::RestoreEverywhere(const registry::StateMachine& state) {
+  restored_everywhere_ = true;
+  for (uint32_t node = 0; node < nodes_; ++node) {
+    SimDisk& disk = members_.at(node)->disk;
+    disk = BlankDisk();
+    CHECK(registry::BeginElsewhere(&disk, kDirectory,
+                                   FirstIdentity(node, nodes_), state,
+                                   NewClusterAt(node))
+              .ok());
+  }
+  state_ = std::move(Read(members_.at(0)->disk)->state);
+  ledger_->Follow([this]() -> const registry::StateMachine& { return state_; });
+}
+
 void RecoveredMembers::FormatAll(raft::Duration founding_wait) {
   founding_wait_ = founding_wait;
   ledger_->NumbersBeginAgain();
@@ -170,6 +185,7 @@ bool RecoveredMembers::Boot(uint32_t node) {
   member.replica = *std::move(replica);
   member.turns.NewLife();
   network_->StartProcess(node);
+  if (restored_everywhere_) BeginRivalCheck(node);
   if (node == recovered_ || (founding_wait_.has_value() && node < nodes_)) {
     member.replica->SetObserver(
         [this, &member](const registry::Event&, const registry::Effects&) {
@@ -187,6 +203,8 @@ void RecoveredMembers::Stop(uint32_t node) {
   member.replica.reset();
   member.queue.Clear();
   member.inbox.clear();
+  member.check.reset();
+  member.check_inbox.clear();
   member.disk.Kill();
   member.turns.Die();
 }
@@ -208,6 +226,10 @@ void RecoveredMembers::Follow(const registry::Node& node) {
 void RecoveredMembers::OnNetworkInput(uint32_t node, NetworkInput input) {
   Member& member = *members_.at(node);
   if (member.replica == nullptr) return;
+  if (member.check != nullptr) {
+    member.check_inbox.push_back(std::move(input));
+    return member.turns.Request();
+  }
   member.inbox.push_back(
       [input = std::move(input)](registry::Replica* replica) {
         Dispatch(input, replica);
@@ -234,6 +256,7 @@ void RecoveredMembers::OnEvent(const SimEvent& event) {
 
 void RecoveredMembers::RunTurn(uint32_t node) {
   Member& member = *members_.at(node);
+  if (member.check != nullptr) return RunRivalCheckTurn(node);
   member.replica->OnTime(member.turns.Read());
   for (const auto& input : std::exchange(member.inbox, {})) {
     input(member.replica.get());

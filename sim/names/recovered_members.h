@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "registry/recovery/rival_check.h"
 #include "registry/recovery/survivor.h"
 #include "registry/replica/replica.h"
 #include "sim/disk/sim_disk.h"
@@ -38,6 +39,14 @@ class RecoveredMembers {
   void Recover(uint32_t node);
   // ... or with this state, on a new disk of the node.
   void Restore(uint32_t node, registry::StateMachine state);
+  // All nodes get new disks with this state. None is started, and each runs its
+  // RivalCheck when it is.
+  void RestoreEverywhere(const registry::StateMachine& state);
+  // Kills the node if it runs, and starts it unless its directory is refused.
+  void Restart(uint32_t node);
+  uint32_t ServingNodes() const;
+  // The number of nodes that have yielded to a rival.
+  uint32_t yielded() const { return yielded_; }
   // It ends.
   void Stop() { Stop(*recovered_); }
   // All nodes get new disks, and found a cluster under the old token.
@@ -70,6 +79,10 @@ class RecoveredMembers {
     Turns turns;
     std::unique_ptr<registry::Replica> replica;
     std::vector<std::function<void(registry::Replica*)>> inbox;
+    // While `check` exists, it gets the turns instead of the replica.
+    std::optional<registry::RecoveryRecord> unserved;
+    std::unique_ptr<registry::RivalCheck> check;
+    std::vector<NetworkInput> check_inbox;
     uint64_t boots = 0;
     bool was_recovered = false;
     bool halted = false;  // in any life
@@ -82,6 +95,8 @@ class RecoveredMembers {
   bool Boot(uint32_t node);
   void Stop(uint32_t node);
   void RunTurn(uint32_t node);
+  void BeginRivalCheck(uint32_t node);
+  void RunRivalCheckTurn(uint32_t node);
   void Follow(const registry::Node& node);
 
   const uint64_t seed_;
@@ -92,6 +107,8 @@ class RecoveredMembers {
   std::map<Process, std::unique_ptr<Member>> members_;  // and a copy
   std::optional<raft::Duration> founding_wait_;         // since FormatAll
   std::optional<uint32_t> recovered_;
+  bool restored_everywhere_ = false;
+  uint32_t yielded_ = 0;
   registry::StateMachine state_;
 };
 

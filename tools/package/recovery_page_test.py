@@ -58,6 +58,7 @@ BEFORE = {
     "One disk": "lose 3\n",
     "A majority": LOOK + "lose 2 3\nstop 1\n",
     "All disks": LOOK + "lose 1 2\n",
+    "Restored on several machines": "",
     "A copied disk": LOOK + EMPTY,
 }
 

@@ -81,6 +81,9 @@ net::ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.explain_trouble = [config](const registry::FoundingTrouble& trouble) {
     return Explain(config, trouble);
   };
+  options.explain_rival = [config](const registry::Rival& rival) {
+    return Explain(config, rival);
+  };
   options.explain_refused = [](const registry::RefusedPeer& refused) {
     return Explain(refused);
   };

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "net/server/posix_vfs.h"
 #include "raft/base/check.h"
@@ -357,7 +358,31 @@ std::string Explain(const RegistrydConfig& config,
   return "";
 }
 
+std::string Explain(const RegistrydConfig& config,
+                    const registry::Rival& rival) {
+  const uint32_t next = config.node.incarnation + 1;
+  return absl::StrCat(
+      ToString(rival.node), " at ", absl::CEscape(rival.address),
+      rival.has_served
+          ? " already runs a cluster that was restored or recovered"
+          : " was restored or recovered too, and has the lower number",
+      ". A second cluster would grant every lock twice, so this node does not "
+      "start. Restore on one machine only; this one joins as a new member:",
+      MoveAway(config), "\n    ",
+      FormatCommand(config, absl::StrCat(" --incarnation=", next)),
+      "\n  start it, and\n    ", Ctl(config), " member add ",
+      MemberWord(config, next),
+      "\n  To replace that cluster instead, stop all its nodes, and repeat the "
+      "restore or recovery here.");
+}
+
 std::string Explain(const registry::RefusedPeer& refused) {
+  // A client states no address of its own.
+  if (refused.wrong_port && !refused.node.valid() && !refused.address.empty()) {
+    return absl::StrCat("the node at ", absl::CEscape(refused.address),
+                        " was restored or recovered, and asks which cluster "
+                        "this node belongs to");
+  }
   if (refused.wrong_port && !refused.node.valid()) {
     return "a client came to the port where members talk with each other; "
            "clients use the second address of a member in `cluster`";

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "raft/base/disk.h"
+#include "registry/recovery/rival_check.h"
 #include "registry/replica/replica.h"
 #include "tools/server/config/registryd_config.h"
 
@@ -55,6 +56,9 @@ std::string JoinRecovered(const RegistrydConfig& config);
 // Why the node takes no part in its cluster, and what to do.
 std::string Explain(const RegistrydConfig& config,
                     const registry::FoundingTrouble& trouble);
+// Why a restored node does not start, and the commands with which it joins.
+std::string Explain(const RegistrydConfig& config,
+                    const registry::Rival& rival);
 // Of a node that this one does not let in.
 std::string Explain(const registry::RefusedPeer& refused);
 

@@ -1,0 +1,138 @@
+"""Several machines are restored or recovered: only one of them may serve."""
+
+import json
+import shlex
+import shutil
+import socket
+import subprocess
+import sys
+import unittest
+
+from authority import Authority
+from http_test_cluster import PATIENCE, Cluster, Node
+
+REGISTRYD, REGISTRYCTL, RELEASE_1_2 = sys.argv[1:4]
+
+
+class RestoredTwiceTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(REGISTRYD, REGISTRYCTL)
+        self.addCleanup(self.cluster.close)
+        self.write("kept")
+        self.backup = str(self.cluster.folder / "backup")
+        self.cluster.ctl("backup", self.backup)
+        self.end_all()
+
+    def write(self, key):
+        line = json.dumps({"registry": "s", "key": key, "value": 1})
+        self.cluster.ctl("import", "-", "--create=unique", text=line + "\n")
+
+    def end_all(self):
+        for node in tuple(self.cluster.nodes):
+            self.cluster.end(node)
+
+    def registryd(self, node, *words):
+        return subprocess.run(
+            [REGISTRYD, *words, f"--config={self.cluster.folder}/n{node}.conf"],
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+        )
+
+    def restore(self, nodes, source=None):
+        for node in nodes:
+            shutil.rmtree(self.cluster.folder / f"n{node}")
+            done = self.registryd(node, "restore", source or self.backup, "--now")
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+    def launch(self, node):
+        started = Node(REGISTRYD, self.cluster.folder / f"n{node}.conf")
+        self.cluster.nodes[node] = started
+        return started
+
+    def assert_yields(self, node, to):
+        done = self.registryd(node)
+        self.assertEqual((done.returncode, done.stdout), (3, ""), done.stderr)
+        self.assertRegex(done.stderr, f"registryd: {to} at .* already runs a cluster")
+        return done.stderr
+
+    def join(self, node, message):
+        """Runs the commands that the node has printed."""
+        move, form, add = (
+            shlex.split(line) for line in message.splitlines() if line[:4] == " " * 4
+        )
+        subprocess.run(move, check=True)
+        subprocess.run([REGISTRYD, *form[1:]], check=True, capture_output=True)
+        self.cluster.start(node, REGISTRYD)
+        subprocess.run([REGISTRYCTL, *add[1:], "--wait", "--timeout=60s"], check=True)
+
+    def test_one_of_three_simultaneous_starts_serves(self):
+        self.restore("123", "--empty")
+        nodes = [self.launch(node).process for node in "123"]
+        ready = [node.stdout.readline().startswith("ready ") for node in nodes]
+        self.assertEqual(ready.count(True), 1)
+        for node, serves in zip(nodes, ready):
+            if not serves:
+                self.assertEqual(node.wait(PATIENCE), 3)
+        self.write("only")
+
+    def test_a_node_that_has_served_wins_and_the_others_join_it(self):
+        # Node 2 is neither the lowest number nor the latest restore.
+        self.restore("231")
+        self.cluster.start("2", REGISTRYD)
+        self.cluster.nodes["2"].hears("did not respond")
+        self.cluster.ctl("lookup", "s", "kept")
+        self.join("3", self.assert_yields("3", to="n2"))
+
+        # A node that has only joined speaks for the restored cluster too.
+        self.cluster.end("2")
+        self.assert_yields("1", to=r"n3\.2")
+        self.cluster.start("2", REGISTRYD)
+        self.cluster.ctl("lookup", "s", "kept")
+        self.end_all()
+        self.assertEqual(self.registryd("1").returncode, 3)
+
+        # A deliberate second restore replaces that cluster.
+        self.restore("2")
+        self.cluster.start("2", REGISTRYD)
+        self.assertEqual(self.registryd("3").returncode, 3)
+        self.cluster.ctl("lookup", "s", "kept")
+
+    def test_a_node_that_is_killed_during_its_check_checks_again(self):
+        self.restore("13")
+        with socket.create_server(("127.0.0.1", self.cluster.peers["2"])) as silent:
+            silent.settimeout(PATIENCE)
+            self.launch("1")
+            with silent.accept()[0]:
+                self.cluster.end("1")
+        self.cluster.start("3", REGISTRYD)
+        self.assert_yields("1", to="n3")
+
+    def test_recover_on_two_machines_with_tls_between_nodes(self):
+        folder = Authority(self.cluster.folder, "ca").issue("node")
+        for node in "123":
+            self.cluster.configure(node, f"peer_tls = {folder}\n")
+        recovered = [
+            node
+            for node in "123"
+            if self.registryd(node, "recover", "--go", "--now").returncode == 0
+        ]
+        self.cluster.start(recovered[-1], REGISTRYD)
+        self.assert_yields(recovered[0], to=f"n{recovered[-1]}")
+
+    def test_release_1_2(self):
+        # It ignores the record of the restore, and serves without a check.
+        self.restore("21", "--empty")
+        self.cluster.configure("2", released=True)
+        self.cluster.start("2", RELEASE_1_2)
+        self.write("kept")
+        self.join("1", self.assert_yields("1", to="n2"))
+
+        # After its upgrade, the node does not take its own member for a rival.
+        self.cluster.end("2")
+        self.cluster.start("2", REGISTRYD)
+        self.cluster.ctl("lookup", "s", "kept")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
