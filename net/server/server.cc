@@ -316,6 +316,12 @@ absl::Status Server::Impl::CheckForRivals(
         options.explain_rival ? options.explain_rival(*rival)
                               : rival->address + " runs another recovery");
   }
+  for (const MemberStatus& member : check.replaced()) {
+    spdlog::warn(
+        "{} at {} still runs the cluster that this one replaces. Stop it and "
+        "delete its data directory: until then a name can have two holders",
+        ToString(member.node), member.peer_address);
+  }
   for (const MemberStatus& member : check.unreachable()) {
     spdlog::warn(
         "{} at {} did not respond. If it was restored or recovered too, stop "

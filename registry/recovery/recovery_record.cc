@@ -66,10 +66,8 @@ absl::Status WriteRecoveryRecord(storage::Vfs* vfs, const std::string& dir,
                               EncodeRecoveryRecord(record));
 }
 
-absl::StatusOr<std::optional<RecoveryRecord>> ReadUnservedRecovery(
-    storage::Vfs* vfs, const std::string& dir, raft::FoundingId cluster,
-    raft::Index last_index) {
-  if (!raft::IsRecovered(cluster)) return std::nullopt;
+absl::StatusOr<std::optional<RecoveryRecord>> ReadRecoveryRecord(
+    storage::Vfs* vfs, const std::string& dir) {
   const std::string path = absl::StrCat(dir, "/", std::string(kRecordFile));
   const absl::StatusOr<std::unique_ptr<storage::File>> file =
       vfs->Open(path, storage::OpenMode::kRead);
@@ -85,10 +83,22 @@ absl::StatusOr<std::optional<RecoveryRecord>> ReadUnservedRecovery(
         ". If this node has served since its restore or recovery, delete that "
         "file; otherwise repeat the restore or recovery"));
   }
-  if (record->cluster != cluster || last_index > record->first) {
+  return *record;
+}
+
+absl::StatusOr<std::optional<RecoveryRecord>> ReadUnservedRecovery(
+    storage::Vfs* vfs, const std::string& dir, raft::FoundingId cluster,
+    raft::Index last_index) {
+  if (!raft::IsRecovered(cluster)) return std::nullopt;
+  absl::StatusOr<std::optional<RecoveryRecord>> read =
+      ReadRecoveryRecord(vfs, dir);
+  if (!read.ok()) return read;
+  const std::optional<RecoveryRecord>& record = *read;
+  if (!record.has_value() || record->cluster != cluster ||
+      last_index > record->first) {
     return std::nullopt;
   }
-  return *record;
+  return record;
 }
 
 absl::Status AbandonRecovery(storage::Vfs* vfs, const std::string& dir,

@@ -38,6 +38,10 @@ absl::Status WriteRecoveryRecord(raft::storage::Vfs* vfs,
                                  const std::string& dir,
                                  const RecoveryRecord& record);
 
+// Returns nullopt if the directory has no record.
+absl::StatusOr<std::optional<RecoveryRecord>> ReadRecoveryRecord(
+    raft::storage::Vfs* vfs, const std::string& dir);
+
 // Returns the record if the node has never served the cluster that it
 // describes. `cluster` and `last_index` are those of the opened directory. A
 // leader writes an entry before its first response, so the log tells whether

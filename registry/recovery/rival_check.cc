@@ -59,7 +59,13 @@ void RivalCheck::OnResponse(Target* target, const raft::Hello& hello) {
     return Retry(target);
   }
   target->settled = true;
-  if (standing == Standing::kUnrelated) return;
+  if (standing == Standing::kUnrelated) {
+    if (hello.cluster == options_.token &&
+        hello.introduction.stage == raft::Stage::kMember) {
+      replaced_.push_back(target->member);
+    }
+    return;
+  }
   Yield({.node = hello.node,
          .address = target->member.peer_address,
          .has_served = standing == Standing::kServed});

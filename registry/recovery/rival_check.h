@@ -80,6 +80,8 @@ class RivalCheck : public TransportHandler {
   const std::optional<Rival>& rival() const { return rival_; }
   // The nodes that gave no response.
   const std::vector<MemberStatus>& unreachable() const { return unreachable_; }
+  // The nodes that still run in the cluster which this recovery replaces.
+  const std::vector<MemberStatus>& replaced() const { return replaced_; }
 
  private:
   struct Target {
@@ -113,6 +115,7 @@ class RivalCheck : public TransportHandler {
   raft::Time now_;
   std::optional<raft::Time> retry_until_;  // Set by the first turn.
   std::vector<MemberStatus> unreachable_;
+  std::vector<MemberStatus> replaced_;
   std::optional<Rival> rival_;
   bool decided_ = false;
 };

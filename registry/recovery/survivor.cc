@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -86,13 +87,22 @@ raft::DiskRecord RecordOf(raft::NodeId self, const NewCluster& next,
 absl::Status NoteRecovery(Vfs* vfs, const std::string& dir, Index last,
                           const NewCluster& next, raft::FoundingId before) {
   const bool clock_is_right = ClockIsPast(last, next.unix_seconds);
+  uint64_t replaces_until =
+      clock_is_right ? last.value() / kIndexesPerSecond : 0;
+  // A recovery that never served has advanced the index, but not the state:
+  //   n1 is recovered, and n2 twice; n2 would take n1 for the lost cluster
+  // A damaged record is replaced, as its error message promises.
+  const std::optional<RecoveryRecord> earlier =
+      ReadRecoveryRecord(vfs, dir).value_or(std::nullopt);
+  if (earlier.has_value() && last <= earlier->first) {
+    replaces_until = std::min(replaces_until, earlier->replaces_until);
+  }
   return WriteRecoveryRecord(
       vfs, dir,
       {.cluster = raft::RecoveredId(next.disk, next.unix_seconds, before),
        .disk = next.disk,
        .first = FirstIndexAfter(last, next.unix_seconds),
-       .replaces_until =
-           clock_is_right ? last.value() / kIndexesPerSecond : 0});
+       .replaces_until = replaces_until});
 }
 
 }  // namespace

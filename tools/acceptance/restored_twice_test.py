@@ -120,6 +120,22 @@ class RestoredTwiceTest(unittest.TestCase):
         self.cluster.start(recovered[-1], REGISTRYD)
         self.assert_yields(recovered[0], to=f"n{recovered[-1]}")
 
+    def test_a_repeated_recovery_still_yields(self):
+        self.restore("12")
+        again = self.registryd("2", "recover", "--go", "--now")
+        self.assertEqual(again.returncode, 0, again.stderr)
+        self.cluster.start("1", REGISTRYD)
+        self.assert_yields("2", to="n1")
+
+    def test_a_running_node_of_the_replaced_cluster_is_reported(self):
+        self.restore("1")
+        self.cluster.start("1", REGISTRYD)
+        self.cluster.ctl("backup", self.backup)
+        self.cluster.end("1")
+        self.restore("2")
+        self.cluster.start("1", REGISTRYD)
+        self.launch("2").hears("still runs the cluster that this one replaces")
+
     def test_release_1_2(self):
         # It ignores the record of the restore, and serves without a check.
         self.restore("21", "--empty")

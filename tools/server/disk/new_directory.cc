@@ -16,8 +16,9 @@ namespace raregistry::tools {
 namespace {
 
 // What `format` and `restore` write before the identity file.
-constexpr std::array kRemains = {"wal", "snapshots", "disk", "disk.tmp",
-                                 "identity.tmp"};
+constexpr std::array kRemains = {"wal",         "snapshots",    "disk",
+                                 "disk.tmp",    "identity.tmp", "recovery",
+                                 "recovery.tmp"};
 
 const char* MarkerName(Creator creator) {
   return creator == Creator::kFormat ? "format.unfinished"
