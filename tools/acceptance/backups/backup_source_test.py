@@ -59,6 +59,14 @@ class BackupSourceTest(CtlTest):
         self.endpoints = [self.hanging_proxy(node), node]
         self.assert_restores(self.ctl("backup", "-", "--timeout=3s").stdout)
 
+    def test_a_node_that_dies_during_its_snapshot_is_given_up(self):
+        (node,) = self.found(REGISTRYD)
+        self.fill(1)
+        # The node halts when it cannot create the file of its snapshot.
+        (node.data / "snapshots/local.tmp").mkdir(parents=True)
+        result = self.ctl("backup", "-", "--timeout=3s", code=3)
+        self.assertIn(b"its snapshot made no progress", result.stderr)
+
     def hanging_proxy(self, node):
         """Forwards until `node` has sent its status and its list of registries."""
         listener = socket.create_server(("127.0.0.1", 0))

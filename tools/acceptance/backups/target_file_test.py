@@ -1,15 +1,18 @@
 """Exit code 0 of registryctl means that the file it wrote is complete."""
 
+import contextlib
 import json
 import os
 import pathlib
 import resource
+import select
 import signal
+import socket
 import subprocess
 import tempfile
 import unittest
 
-from ctl_fixture import REGISTRYD, CtlTest
+from ctl_fixture import REGISTRYD, CtlTest, run
 from http_test_cluster import PATIENCE, until
 
 INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -18,6 +21,11 @@ INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 def default_signals():
     for number in INTERRUPTS:
         signal.signal(number, signal.SIG_DFL)
+
+
+def address_of(member):
+    host, port = member.client.split(":")
+    return host, int(port)
 
 
 class TargetFileTest(CtlTest):
@@ -67,6 +75,38 @@ class TargetFileTest(CtlTest):
                 self.assertEqual(process.wait(PATIENCE), 128 + number)
                 self.assertEqual(os.listdir(self.out), ["file"])
                 self.assertEqual(self.file.read_text(), "previous")
+
+    def test_a_signal_does_not_lose_the_secret_of_a_change_that_was_sent(self):
+        hashes = self.ctl("account", "secret", "--offline", "--output=json").stdout
+        admin = json.loads(hashes)
+        self.node.process.kill()
+        self.node.process.wait()
+        flag = f"--admin_secret_sha256={admin['admin_secret_sha256']}"
+        self.start(self.node, self.node.flags() + [flag])
+        env = os.environ | {"RAREGISTRY_SECRET": admin["secret"]}
+        until(lambda: run(*self.command("account"), env=env).returncode == 0)
+        proxy = self.member("1")
+        self.endpoints = [proxy]
+        with socket.create_server(address_of(proxy)) as listener:
+            words = ("account", "create", "marker", "--allow=read:*")
+            process = self.spawn_ctl(*words, f"--out={self.file}", env=env)
+            client = listener.accept()[0]
+        server = socket.create_connection(address_of(self.node))
+        with client, server, contextlib.suppress(ConnectionError):
+            # Forwards both ways, and sends the signal when the change passes.
+            signalled = False
+            while True:
+                source = select.select([client, server], [], [])[0][0]
+                if not (data := source.recv(1 << 16)):
+                    break
+                if source is client and b"marker" in data and not signalled:
+                    process.terminate()
+                    signalled = True
+                (server if source is client else client).sendall(data)
+        self.assertTrue(signalled)
+        self.assertEqual(process.wait(PATIENCE), 0)
+        self.endpoints = [self.node]
+        self.ctl("registries", env={"RAREGISTRY_SECRET_FILE": str(self.file)})
 
     def test_nohup_keeps_a_backup_running(self):
         process = self.begin(
