@@ -41,7 +41,8 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       now_(now),
       role_(raft_.role()),
       term_(raft_.term()),
-      history_(config.limits.history_changes, config.limits.history_drops) {
+      history_(config.limits.history_changes, config.limits.history_drops,
+               config.limits.history_bytes) {
   CHECK(config_.limits.valid());
   CHECK_EQ(state_.applied(), raft_.snapshot().index);
   leases_.Follow(state_.version());
@@ -152,6 +153,7 @@ void Node::Handle(raft::Output* output, Effects* effects) {
           },
           [&](raft::ReadSnapshot& read) { effects->emplace_back(read); },
           [&](raft::StoreSnapshot& store) {
+            FreeMemoryForSnapshot();
             effects->emplace_back(std::move(store));
           },
           [&](raft::SnapshotInstalled& installed) {

@@ -105,6 +105,7 @@ struct Limits {
   // Of each account (node_quotas.cc); 0: any number.
   uint64_t requests_per_second = 0;
   uint64_t sessions_per_account = 0;
+  uint64_t history_bytes = kHistoryBytes;
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -119,14 +120,15 @@ struct Limits {
            in(freed_per_turn, UINT64_MAX) && in(watchers, kWatchersMax) &&
            in(history_changes, kHistoryChanges) &&
            in(history_drops, kRegistriesMax) &&
-           in(changes_bytes, kLookupBytesMax);
+           in(changes_bytes, kLookupBytesMax) &&
+           in(history_bytes, kHistoryBytes);
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
                     snapshot_soonest_bytes, snapshot_slice_bytes,
                     snapshot_message_bytes, freed_per_turn, watchers,
                     history_changes, history_drops, changes_bytes,
-                    requests_per_second, sessions_per_account)
+                    requests_per_second, sessions_per_account, history_bytes)
 };
 
 struct NodeConfig {
@@ -428,6 +430,7 @@ class Node {
   void OnRoomTried(const RoomTried& tried, Effects* effects);
   void OnMemberMemory(const MemberMemory& told);
   bool ShortOfMemory() const;
+  void FreeMemoryForSnapshot();
   Failure RefusalForRoom(const Command& command) const;
   void ReleaseLogTo(raft::Index newest, Effects* effects);
   bool EarlySnapshotIsDue() const;

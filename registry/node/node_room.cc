@@ -73,6 +73,15 @@ bool Node::ShortOfMemory() const {
       });
 }
 
+// The history occupies memory that is reserved for the second copy. A node that
+// receives a snapshot needs that memory, and the snapshot would end its history
+// anyway. The received state can have half of the limit.
+void Node::FreeMemoryForSnapshot() {
+  const auto limit = memory_.find(config_.raft.self);
+  if (limit == memory_.end() || history_.bytes() == 0) return;
+  if (state_.memory() + history_.bytes() > limit->second / 2) FollowState();
+}
+
 void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {
   const Room before = std::exchange(room_, tried.room);
   if (room_ == Room::kEnough) {

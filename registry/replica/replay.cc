@@ -48,6 +48,9 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   }
   options->limits.requests_per_second = told.requests_per_second();
   options->limits.sessions_per_account = told.sessions_per_account();
+  if (told.history_bytes() > 0) {
+    options->limits.history_bytes = told.history_bytes();
+  }
   if (told.history_drops() > 0) {
     options->limits.history_drops = told.history_drops();
   }
@@ -78,6 +81,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.boot = header.boot();
   options.peer_queue_bytes_max = header.peer_queue_bytes_max();
   options.client_queue_bytes_max = header.client_queue_bytes_max();
+  options.all_client_queues_bytes_max = header.all_client_queues_bytes_max();
   options.dial_backoff_min = raft::Duration(header.dial_backoff_min());
   options.dial_backoff_max = raft::Duration(header.dial_backoff_max());
   options.handshake = raft::Duration(header.handshake());

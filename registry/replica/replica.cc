@@ -140,6 +140,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_freed_per_turn(options.limits.freed_per_turn);
   told->set_watchers(options.limits.watchers);
   told->set_history_changes(options.limits.history_changes);
+  told->set_history_bytes(options.limits.history_bytes);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);
@@ -176,6 +177,7 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_block_bytes(options.storage.block_bytes);
   header.set_peer_queue_bytes_max(options.peer_queue_bytes_max);
   header.set_client_queue_bytes_max(options.client_queue_bytes_max);
+  header.set_all_client_queues_bytes_max(options.all_client_queues_bytes_max);
   header.set_dial_backoff_min(options.dial_backoff_min.value());
   header.set_dial_backoff_max(options.dial_backoff_max.value());
   header.set_handshake(options.handshake.value());

@@ -110,7 +110,8 @@ class ReplicaConnections {
       }
     }
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
-      refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_);
+      refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
+      sent_to_clients_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -230,6 +231,7 @@ class ReplicaConnections {
   Connection* WayTo(const Peer* peer);
   void FrameQueued(ConnectionId id, Connection* connection);
   size_t Send(ConnectionId id, std::string bytes);
+  void LimitClientQueues();
 
   const ReplicaOptions* const options_;
   const raft::ClusterId cluster_;
@@ -245,6 +247,7 @@ class ReplicaConnections {
   std::vector<ConnectionId> sending_;      // its memory, between two turns
   // Connections without an accepted hello, or in the middle of a frame.
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
+  size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   std::array<raft::Refusal, 256> refused_why_ = {};  // by slot, the last one

@@ -3,6 +3,7 @@
 #include <initializer_list>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "raft/base/check.h"
 #include "registry/replica/replica_connections.h"
@@ -299,7 +300,32 @@ size_t ReplicaConnections::Send(ConnectionId id, std::string bytes) {
   return queued;
 }
 
+// Adding up the queues visits every connection, so it is done only when they
+// can have grown by a quarter of the limit. The replies of this turn do not
+// count, because no client could read them yet.
+void ReplicaConnections::LimitClientQueues() {
+  const size_t limit = options_->all_client_queues_bytes_max;
+  if (limit == 0 || sent_to_clients_ <= limit / 4) return;
+  sent_to_clients_ = 0;
+  size_t total = 0;
+  std::vector<std::pair<size_t, ConnectionId>> queues;
+  for (auto& [id, connection] : connections_) {
+    if (connection.door != Door::kClient || connection.queued == 0) continue;
+    connection.queued = Send(id, "");
+    total += connection.queued;
+    queues.emplace_back(connection.queued, id);
+  }
+  if (total <= limit) return;
+  std::ranges::sort(queues);
+  for (; total > limit; queues.pop_back()) {
+    total -= queues.back().first;
+    ++counters_.clients_overrun;
+    Drop(queues.back().second);
+  }
+}
+
 void ReplicaConnections::SendQueued() {
+  LimitClientQueues();
   sending_.swap(with_output_);
   for (const ConnectionId id : sending_) {
     const auto found = connections_.find(id);
@@ -307,6 +333,9 @@ void ReplicaConnections::SendQueued() {
     Connection* connection = &found->second;
     connection->has_output = false;
     if (!connection->overrun) {
+      if (connection->door == Door::kClient) {
+        sent_to_clients_ += connection->out.size();
+      }
       connection->queued =
           Send(id, std::exchange(connection->out, std::string()));
     }

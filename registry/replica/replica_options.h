@@ -59,6 +59,9 @@ struct ReplicaOptions {
   // tolerates loss); a client that does not read its replies is closed.
   size_t peer_queue_bytes_max = kPeerQueueBytesMax;
   size_t client_queue_bytes_max = kClientQueueBytesMax;
+  // The same for all clients together: those with the most unread replies are
+  // closed. 0: no limit.
+  size_t all_client_queues_bytes_max = 0;
 
   // Dialling: the first retry at once, then doubling with hash jitter. Neither
   // the back-off nor the wait for a dialled peer's hello is longer than two

@@ -66,7 +66,7 @@ bool History::Block::MayHave(Revision registry, std::string_view key) const {
 }
 
 void History::Begin(Revision at) {
-  *this = History(changes_max_, drops_max_);
+  *this = History(changes_max_, drops_max_, bytes_max_);
   begin_ = through_ = at;
 }
 
@@ -75,6 +75,8 @@ void History::Append(const ChangeView& change) {
   if (blocks_.empty() || blocks_.back().changes.count() == kBlockChanges) {
     const size_t usual = blocks_.empty() ? 0 : blocks_.back().changes.bytes();
     blocks_.emplace_back().changes.Reserve(usual);
+  } else if (blocks_.back().changes.bytes() + change.size() > kBlockBytes) {
+    blocks_.emplace_back().changes.Reserve(kBlockBytes);
   }
   Block& block = blocks_.back();
   block.changes.Add(change);
@@ -126,7 +128,7 @@ ChangeLog History::InOrder(Waiting waiting) {
 }
 
 void History::ForgetTooMany() {
-  while (size_ > changes_max_ || bytes_ > kHistoryBytes) ForgetFirst();
+  while (size_ > changes_max_ || bytes_ > bytes_max_) ForgetFirst();
 }
 
 // All changes of the first revision, or a watch that asks for it would get a

@@ -20,7 +20,8 @@
 
 namespace raregistry::registry {
 
-// So many changes are kept, and so many bytes of them at most (API.md).
+// So many changes are kept, and so many bytes of them at most (API.md). A node
+// with little memory keeps fewer bytes.
 inline constexpr uint64_t kHistoryChanges = 100'000;
 inline constexpr uint64_t kHistoryBytes = 256 << 20;
 inline constexpr uint64_t kHistoryOfCheckpoint = 64 << 10;
@@ -35,8 +36,11 @@ bool Matches(const Changes& asked, const ChangeView& change);
 // Copyable, deeply.
 class History {
  public:
-  explicit History(uint64_t changes_max, uint64_t drops_max = kRegistriesMax)
-      : changes_max_(changes_max), drops_max_(drops_max) {}
+  explicit History(uint64_t changes_max, uint64_t drops_max = kRegistriesMax,
+                   uint64_t bytes_max = kHistoryBytes)
+      : changes_max_(changes_max),
+        drops_max_(drops_max),
+        bytes_max_(bytes_max) {}
 
   // Forgets everything: nothing is known of the revisions up to `at`.
   void Begin(Revision at);
@@ -70,6 +74,7 @@ class History {
   Revision begin() const { return begin_; }
   Revision through() const { return through_; }
   uint64_t size() const { return size_; }
+  uint64_t bytes() const { return bytes_; }  // as ChangeView::size counts them
 
   // For checkpoints. Of a long history they have the beginning alone: who reads
   // them has the changes since the last snapshot, and takes it that there were
@@ -106,6 +111,9 @@ class History {
     std::array<uint64_t, kBits / 64> keys_{};
   };
   static constexpr uint64_t kBlockChanges = 256;
+  // A block is freed as a whole, so its size is the amount by which the memory
+  // can exceed bytes().
+  static constexpr size_t kBlockBytes = 512 << 10;
 
   // What one entry has changed, while more may come.
   struct Waiting {
@@ -138,6 +146,7 @@ class History {
 
   uint64_t changes_max_;
   uint64_t drops_max_;
+  uint64_t bytes_max_;
   Revision begin_;
   Revision through_;
   uint64_t size_ = 0;

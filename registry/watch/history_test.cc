@@ -136,6 +136,25 @@ TEST(HistoryOfDropsTest, WhatIsForgottenStaysForgotten) {
   EXPECT_EQ(history.begin(), Revision(20));
 }
 
+TEST(HistoryOfLargeValuesTest, KeepsTheNewestChangesThatFitItsBytes) {
+  const std::string value(60'000, 'v');
+  ChangeView change = Told(11, "a");
+  change.registration.value = std::string_view(value);
+  History history(kHistoryChanges, kRegistriesMax, 20 * change.size());
+  history.Begin(Revision(10));
+  for (; change.revision <= Revision(110); ++change.revision) {
+    ChangeLog log;
+    log.Add(change);
+    history.Follow(log, change.revision, [](const ChangeView&) {});
+  }
+  EXPECT_EQ(history.bytes(), 20 * change.size());
+  EXPECT_EQ(history.Read({.after = Revision(89)}, kRegistry, SIZE_MAX).error,
+            Error::kCompacted);
+  const ReadReply kept =
+      history.Read({.after = Revision(90)}, kRegistry, SIZE_MAX);
+  EXPECT_EQ(kept.changes.size(), 20u);
+}
+
 // One revision goes into one answer if it can, and else into parts.
 TEST_F(HistoryTest, AnswersAreOfWholeRevisions) {
   Add(Told(11, "a"));

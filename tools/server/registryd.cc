@@ -362,21 +362,26 @@ void AnnounceServer(const net::Server& server, const RegistrydConfig& config,
 }
 
 // A start reads the whole log into memory, and after a crash the recording too.
-// Once the log is applied, that memory lies free between the names.
+// Once the log is applied, that memory lies free between the names. So does a
+// history that was discarded for a snapshot, which another thread loads into a
+// heap of its own.
 std::function<void()> EverySecond() {
-  return
-      [sign = WatchdogSign(), read = raft::Index(), applied = false]() mutable {
-        if (sign) sign();
-        if (applied || running_server == nullptr) return;
-        const registry::StatusReply status = running_server->replica().Status();
-        // A leader may cut the log back.
-        if (read == raft::Index() || status.last_index < read) {
-          read = status.last_index;
-          return;
-        }
-        applied = status.applied >= read;
-        if (applied) GiveBackFreeHeap();
-      };
+  return [sign = WatchdogSign(), read = raft::Index(), applied = false,
+          history = uint64_t{0}]() mutable {
+    if (sign) sign();
+    if (running_server == nullptr) return;
+    const uint64_t kept = running_server->replica().node().history().bytes();
+    if (std::exchange(history, kept) / 2 > kept) GiveBackFreeHeap();
+    if (applied) return;
+    const registry::StatusReply status = running_server->replica().Status();
+    // A leader may cut the log back.
+    if (read == raft::Index() || status.last_index < read) {
+      read = status.last_index;
+      return;
+    }
+    applied = status.applied >= read;
+    if (applied) GiveBackFreeHeap();
+  };
 }
 
 int Serve(const CommandLine& line, const std::vector<std::string>& args) {

@@ -68,7 +68,7 @@ net::ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   TakeMemoryLimit(config.memory_mib > 0
                       ? static_cast<uint64_t>(config.memory_mib) << 20
                       : MemoryLimit(),
-                  &options.replica);
+                  options.recorder_bytes, &options.replica);
   if (config.cluster_version > 0) {
     options.replica.versions.allows =
         raft::Version(static_cast<uint32_t>(config.cluster_version));

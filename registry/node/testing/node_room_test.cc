@@ -64,6 +64,25 @@ TEST_F(LittleMemoryTest, TheSmallestVoterEndsGrowthOnly) {
   EXPECT_EQ(Add(), "");
 }
 
+TEST_F(LittleMemoryTest, TheHistoryMakesRoomForAReceivedSnapshot) {
+  const size_t follower = (leader + 1) % 3;
+  while (names < 20) Add();
+  const Node& node = world.node(follower);
+  const uint64_t used = node.state().memory() + node.history().bytes();
+  const auto offer_with_memory = [&](uint64_t bytes) {
+    world.Step(follower, MemberMemory{NodeHarness::Id(follower), bytes});
+    const raft::Term term = node.raft().term();
+    const raft::SnapshotRequest offer{
+        .term = term, .snapshot = {.last = {raft::Index(1'000), term}}};
+    world.Step(follower, raft::Receive{NodeHarness::Id(leader), offer});
+  };
+  offer_with_memory(2 * used);
+  EXPECT_GT(node.history().bytes(), 0u);
+  offer_with_memory(2 * used - 2);
+  EXPECT_EQ(node.history().bytes(), 0u);
+  EXPECT_EQ(node.history().begin(), node.state().applied());
+}
+
 // A node that is no voter may fall behind, or out.
 TEST_F(LittleMemoryTest, OthersDoNotCount) {
   world.Step(leader, MemberMemory{{.slot = 9, .incarnation = 1}, 1});

@@ -31,9 +31,7 @@ class ReplicaTest : public testing::Test {
     client = world.Client(leader);
   }
   size_t Other() const { return (leader + 1) % 3; }
-  raft::Hello PeerHello(size_t i) const {
-    return world.HelloOf(i, 1);
-  }
+  raft::Hello PeerHello(size_t i) const { return world.HelloOf(i, 1); }
   // Writes raw bytes on a new connection; whether the replica closed it.
   bool Refused(Listener door, const std::string& bytes,
                const std::string& reason) {
@@ -365,6 +363,37 @@ TEST_F(ReplicaTest, AClientThatDoesNotReadIsClosed) {
   EXPECT_TRUE(greedy->closed);
   EXPECT_EQ(world.Counter(leader, "clients_overrun"), 2u);
   EXPECT_TRUE(Unharmed());
+}
+
+TEST(ReplicaQueuesTest, TheClientsWithTheMostUnreadRepliesAreClosed) {
+  ReplicaHarness cluster(1);
+  ReplicaOptions options = cluster.Options(0);
+  options.all_client_queues_bytes_max = 1'000'000;
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Leader();
+  Outsider* reader = cluster.Client(0);
+  const SessionId session = cluster.Do(reader, OpenPermanent()).session;
+  cluster.Do(reader, In(session, 1, CreateRegistry{"r"}));
+  cluster.Do(reader,
+             In(session, 2, Register{"r", "k", std::string(60'000, 'v')}));
+  const auto look_up = [&](Outsider* client, uint64_t times) {
+    for (uint64_t i = 0; i < times; ++i) {
+      cluster.Write(client, ReplicaHarness::RequestFrame(
+                                i, ReadRequest{Lookup{"r", "k"}}));
+      cluster.Settle();
+    }
+  };
+  Outsider* much = cluster.Client(0);
+  Outsider* little = cluster.Client(0);
+  cluster.Clog(much->id, true);
+  cluster.Clog(little->id, true);
+  look_up(much, 14);
+  look_up(reader, 40);
+  EXPECT_FALSE(much->closed);
+  look_up(little, 9);
+  EXPECT_TRUE(much->closed);
+  EXPECT_FALSE(little->closed);
+  EXPECT_FALSE(reader->closed);
 }
 
 // -------------------------------------------------------------------- boot

@@ -43,6 +43,23 @@ uint64_t LimitOfGroups(const std::string& top, std::string path,
   return limit;
 }
 
+// The shares leave an eighth of `spare` and more for the overhead of the heap.
+// The minimums keep the largest messages flowing.
+void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
+  constexpr uint64_t kMib = 1 << 20;
+  const auto lower = [](auto* bound, uint64_t share, uint64_t minimum) {
+    *bound = std::min<uint64_t>(*bound, std::max(share, minimum));
+  };
+  lower(&options->limits.history_bytes, spare / 4, kMib);
+  lower(&options->raft_limits.uncommitted_bytes, spare / 8, 4 * kMib);
+  options->all_client_queues_bytes_max = std::max(spare / 8, 4 * kMib);
+  lower(&options->client_queue_bytes_max, spare / 8, 4 * kMib);
+  lower(&options->peer_queue_bytes_max, spare / 32, 4 * kMib);
+  // A full window must fit into the queue, or its end would be dropped.
+  lower(&options->raft_limits.inflight_bytes, options->peer_queue_bytes_max / 2,
+        kMib);
+}
+
 }  // namespace
 
 uint64_t MemoryLimit(const std::string& root) {
@@ -68,13 +85,18 @@ uint64_t MemoryLimit(const std::string& root) {
   return limit;
 }
 
-void TakeMemoryLimit(uint64_t limit, registry::ReplicaOptions* options) {
+void TakeMemoryLimit(uint64_t limit, uint64_t recorder_bytes,
+                     registry::ReplicaOptions* options) {
   uint64_t* const snapshot = &options->limits.snapshot_bytes;
   *snapshot = std::max(std::min(*snapshot, limit / 32), kSnapshotBytesMin);
   const uint64_t taken = kProcessBytes + kLogShare * *snapshot;
   // The heap takes a fifth more than what the state counts (500,000 names). At
   // least something: 0 would mean that there is no limit.
   options->memory = limit > taken ? (limit - taken) / 6 * 5 : 1;
+  // The state may fill one half of the rest. The other half is needed only
+  // while the node loads a snapshot of the leader, and is spare until then.
+  const uint64_t half = (limit - std::min(limit, taken)) / 2;
+  DivideSpareMemory(half - std::min(half, recorder_bytes), options);
 }
 
 }  // namespace raregistry::tools

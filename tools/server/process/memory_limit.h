@@ -14,9 +14,11 @@ namespace raregistry::tools {
 // with MemoryMax=. `root`: of the files that say so; for tests.
 uint64_t MemoryLimit(const std::string& root = "");
 
-// Divides `limit` bytes between the process, the log and the state: snapshots
-// come sooner if there is little, for the log between two of them is in memory.
-void TakeMemoryLimit(uint64_t limit, registry::ReplicaOptions* options);
+// Divides `limit` bytes between the process, the log, the state, the history of
+// changes and the buffers. `recorder_bytes` of them belong to the flight
+// recorder. No bound is raised.
+void TakeMemoryLimit(uint64_t limit, uint64_t recorder_bytes,
+                     registry::ReplicaOptions* options);
 
 }  // namespace raregistry::tools
 

@@ -46,19 +46,43 @@ TEST_F(MemoryLimitTest, AContainerSeesItsGroupAsTheTop) {
 TEST(TakeMemoryLimit, MuchChangesNothingElse) {
   registry::ReplicaOptions options;
   const registry::Limits before = options.limits;
-  TakeMemoryLimit(uint64_t{8} << 30, &options);
+  TakeMemoryLimit(uint64_t{8} << 30, 16 * kMib, &options);
   EXPECT_EQ(options.limits, before);
+  EXPECT_EQ(options.raft_limits, raft::Limits());
+  EXPECT_EQ(options.peer_queue_bytes_max, registry::kPeerQueueBytesMax);
+  EXPECT_EQ(options.client_queue_bytes_max, registry::kClientQueueBytesMax);
   EXPECT_GT(options.memory, uint64_t{6} << 30);
 }
 
 TEST(TakeMemoryLimit, LittleBringsSnapshotsSooner) {
   registry::ReplicaOptions options;
-  TakeMemoryLimit(64 * kMib, &options);
+  TakeMemoryLimit(64 * kMib, 16 * kMib, &options);
   EXPECT_EQ(options.limits.snapshot_bytes, 2 * kMib);
   EXPECT_EQ(options.memory, 40 * kMib / 6 * 5);
   EXPECT_TRUE(options.limits.valid());
-  TakeMemoryLimit(kMib, &options);
+  TakeMemoryLimit(kMib, 16 * kMib, &options);
   EXPECT_EQ(options.memory, 1u);
+  EXPECT_TRUE(options.limits.valid());
+  EXPECT_TRUE(options.raft_limits.valid());
+}
+
+TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
+  constexpr uint64_t kRecorder = 16 * kMib;
+  constexpr uint64_t kFollowers = 4;
+  for (uint64_t limit = 224 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
+    registry::ReplicaOptions options;
+    TakeMemoryLimit(limit, kRecorder, &options);
+    const registry::Limits& limits = options.limits;
+    const uint64_t process_and_log = 16 * kMib + 4 * limits.snapshot_bytes;
+    // The state has as much room as in release 1.2.
+    EXPECT_EQ(options.memory, (limit - process_and_log) / 6 * 5);
+    const uint64_t state = options.memory / 2 / 5 * 6;
+    EXPECT_LE(process_and_log + state + kRecorder + limits.history_bytes +
+                  options.raft_limits.uncommitted_bytes +
+                  options.all_client_queues_bytes_max +
+                  kFollowers * options.peer_queue_bytes_max,
+              limit);
+  }
 }
 
 }  // namespace
