@@ -318,6 +318,8 @@ registry::HttpResponse SelfView::Metrics(raft::Time now) const {
     out.Add("raregistry_disk_room", "gauge", 2 - static_cast<int>(status.room));
     out.Add("raregistry_anonymous_requests_total", "counter",
             CounterOf(status, "anonymous_requests"));
+    out.Add("raregistry_catch_ups_abandoned_total", "counter",
+            CounterOf(status, "catch_ups_abandoned"));
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);
     const auto binary = [&](const char* result, uint64_t count) {
       out.Add("raregistry_requests_total", "counter", count,

@@ -29,6 +29,7 @@ void Narrator::Look(registry::Replica* replica, raft::Time now) {
   audit_.Look(now);
   LookAtTrouble(*replica, now);
   LookAtConnections(now);
+  LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
 }
 
@@ -56,6 +57,19 @@ void Narrator::LookAtConnections(raft::Time now) {
       "connections are refused: there are too many; this process may have {} "
       "file descriptors (ulimit -n, LimitNOFILE=)",
       descriptors_);
+}
+
+void Narrator::LookAtCatchUps(const registry::Node& node) {
+  const registry::CatchUpLog& log = node.catch_up_log();
+  if (log.abandoned() == catch_ups_abandoned_) return;
+  catch_ups_abandoned_ = log.abandoned();
+  for (const raft::NodeId follower : log.last_abandoned()) {
+    spdlog::warn(
+        "{} cannot catch up and needs another snapshot: the log that it lacks "
+        "exceeds the {} MiB that this node keeps for it; give it a faster link "
+        "or disk, write less, or give this node more memory",
+        ToString(follower), node.limits().catch_up_bytes >> 20);
+  }
 }
 
 void Narrator::LookAtNode(const registry::Node& node) {

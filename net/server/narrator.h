@@ -48,6 +48,7 @@ class Narrator {
 
   void LookAtTrouble(const registry::Replica& replica, raft::Time now);
   void LookAtConnections(raft::Time now);
+  void LookAtCatchUps(const registry::Node& node);
   void LookAtNode(const registry::Node& node);
 
   const ServerOptions* const options_;
@@ -62,6 +63,7 @@ class Narrator {
   std::string told_;  // of it
   raft::Time tell_trouble_at_ = raft::Time::Never();
   bool disputed_ = false;
+  uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};
   uint64_t turned_away_ = 0;        // connections, as last told
   raft::Time tell_turned_away_at_;  // not before

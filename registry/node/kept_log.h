@@ -25,6 +25,7 @@ inline constexpr uint64_t kKeptLogPart = 8;
 // Else:
 //   n3 receives snapshot 1; the leader takes snapshot 2 and forgets the log
 //   between them; n3 has snapshot 1, and must begin again with the other
+// CatchUpLog keeps more for a transfer that takes longer.
 raft::Index ForgettableThrough(const raft::Raft& raft, raft::Index taken,
                                uint64_t snapshot_bytes);
 

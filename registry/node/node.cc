@@ -177,6 +177,7 @@ void Node::OnRoleMoved(Effects* effects) {
     FailKeepAlives(effects);
     leases_.StopLeading();
     links_.Clear();
+    catch_up_log_.Clear();
     acknowledged_.clear();
   }
   if (is_leader()) ++counters_.leaderships;
@@ -367,6 +368,11 @@ StatusReply Node::Status() const {
   // Only while it holds: traces of earlier releases have digests of the status.
   if (PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_)) {
     status.counters.emplace_back("permissions_pending", 1);
+    std::ranges::sort(status.counters);
+  }
+  if (catch_up_log_.abandoned() > 0) {
+    status.counters.emplace_back("catch_ups_abandoned",
+                                 catch_up_log_.abandoned());
     std::ranges::sort(status.counters);
   }
   return status;

@@ -27,6 +27,7 @@
 #include "raft/io/raft_io.h"
 #include "raft/raft.h"
 #include "registry/node/audit.h"
+#include "registry/node/catch_up_log.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/node_io.h"
@@ -106,6 +107,7 @@ struct Limits {
   uint64_t requests_per_second = 0;
   uint64_t sessions_per_account = 0;
   uint64_t history_bytes = kHistoryBytes;
+  uint64_t catch_up_bytes = kCatchUpBytesMax;  // see CatchUpLog
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -121,14 +123,16 @@ struct Limits {
            in(history_changes, kHistoryChanges) &&
            in(history_drops, kRegistriesMax) &&
            in(changes_bytes, kLookupBytesMax) &&
-           in(history_bytes, kHistoryBytes);
+           in(history_bytes, kHistoryBytes) &&
+           catch_up_bytes <= kCatchUpBytesMax;
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
                     snapshot_soonest_bytes, snapshot_slice_bytes,
                     snapshot_message_bytes, freed_per_turn, watchers,
                     history_changes, history_drops, changes_bytes,
-                    requests_per_second, sessions_per_account, history_bytes)
+                    requests_per_second, sessions_per_account, history_bytes,
+                    catch_up_bytes)
 };
 
 struct NodeConfig {
@@ -198,6 +202,7 @@ class Node {
   const StateMachine& state() const { return state_; }
   const Leases& leases() const { return leases_; }
   const History& history() const { return history_; }
+  const CatchUpLog& catch_up_log() const { return catch_up_log_; }
   size_t watchers() const { return watchers_.size(); }
   const Limits& limits() const { return config_.limits; }
   NodeLoad load() const {
@@ -243,7 +248,8 @@ class Node {
       last_snapshot_bytes_, snapshot_unreadable_, retake_at_, retake_pause_,
       backups_, backup_reads_, room_, memory_, least_memory_, early_,
       comparison_, states_disputed_, counters_, callers_, admin_secret_,
-      admin_secret_proposed_, mark_soon_, requests_, requests_until_);
+      admin_secret_proposed_, mark_soon_, requests_, requests_until_,
+      catch_up_log_);
   }
 
  private:
@@ -547,6 +553,7 @@ class Node {
   raft::Time retake_at_;                  // ... but not before this
   int64_t retake_pause_ = 0;              // election timeouts; 0: none
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it
+  CatchUpLog catch_up_log_{config_.limits.catch_up_bytes};
 
   std::vector<WaitingBackup> backups_;  // for a snapshot
   std::map<raft::NodeId, BackupReader> backup_reads_;

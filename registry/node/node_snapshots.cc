@@ -149,8 +149,10 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
   OnSnapshotForBackup(taken.last, effects);
   const raft::Index before = raft_.snapshot().index;
   if (before >= taken.last.index) return;  // one that was received covers more
-  const raft::Index forget = ForgettableThrough(raft_, taken.last.index,
-                                                config_.limits.snapshot_bytes);
+  const raft::Index forget =
+      std::min(ForgettableThrough(raft_, taken.last.index,
+                                  config_.limits.snapshot_bytes),
+               catch_up_log_.OnSnapshot(raft_, taken.last.index, now_));
   StepRaft(raft::SnapshotTaken{.snapshot = taken.last, .forget = forget},
            effects);
   // Up to the snapshot before: if this one is found damaged at a boot, that one
@@ -162,6 +164,7 @@ void Node::OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects) {
   if (!read.to.valid()) return OnBackupRead(read, effects);
   if (read.failed) SnapshotUnreadable();
   if (read.piece.end || read.piece.last) retake_pause_ = 0;
+  if (is_leader() && !read.failed) catch_up_log_.OnPiece(read.to, read.piece);
   StepRaft(read, effects);
 }
 

@@ -48,6 +48,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   }
   options->limits.requests_per_second = told.requests_per_second();
   options->limits.sessions_per_account = told.sessions_per_account();
+  options->limits.catch_up_bytes = told.catch_up_bytes();
   if (told.history_bytes() > 0) {
     options->limits.history_bytes = told.history_bytes();
   }

@@ -141,6 +141,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_watchers(options.limits.watchers);
   told->set_history_changes(options.limits.history_changes);
   told->set_history_bytes(options.limits.history_bytes);
+  told->set_catch_up_bytes(options.limits.catch_up_bytes);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);

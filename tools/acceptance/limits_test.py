@@ -1,17 +1,61 @@
-"""The bounds of a node's memory, on real processes.
+"""The bounds of a node's memory and of the log for a slow follower, on real processes.
 
 Arguments: the paths of registryd and registryctl.
 """
 
+import contextlib
 import pathlib
 import re
+import socket
 import sys
+import threading
 import unittest
 
-from http_test_cluster import Cluster
+from http_test_cluster import Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 VALUE_BYTES = 60_000
+LENGTH = slice(0, 4)  # in the header of a frame
+# A busy machine must not cause an election, which would restart the transfer.
+PATIENT = "election_ms = 1000\n"
+
+
+class HeldLink:
+    """A proxy that forwards 1 MB to its target, and the rest after `release`."""
+
+    def __init__(self, port, target):
+        self.listener = socket.create_server(("127.0.0.1", port))
+        self.holding = threading.Event()
+        self.release = threading.Event()
+        threading.Thread(target=self.accept, args=[target], daemon=True).start()
+
+    def close(self):
+        self.release.set()
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self, target):
+        with contextlib.suppress(OSError):
+            while True:
+                near = self.listener.accept()[0]
+                far = socket.create_connection(("127.0.0.1", target))
+                for ends in ((near, far), (far, near)):
+                    threading.Thread(target=self.copy, args=ends, daemon=True).start()
+
+    def copy(self, source, sink):
+        copied = 0
+        with source, contextlib.suppress(OSError):
+            # Whole frames, because a node gives up on a frame that stalls.
+            stream = source.makefile("rb")
+            while header := stream.read(16):
+                frame = header + stream.read(int.from_bytes(header[LENGTH], "little"))
+                copied += len(frame)
+                if copied > 1_000_000:
+                    self.holding.set()
+                    self.release.wait()
+                sink.sendall(frame)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
 
 
 class LimitsTest(unittest.TestCase):
@@ -43,6 +87,47 @@ class LimitsTest(unittest.TestCase):
                 self.skipTest("a sanitizer multiplies the memory")
             peak_kib = re.search(r"VmHWM:\s*(\d+)", (proc / "status").read_text())[1]
             self.assertLess(int(peak_kib) / 1024, limit_mib)
+
+    def counter(self, node, name):
+        self.cluster.endpoints = f"127.0.0.1:{self.cluster.clients[node]}"
+        status = self.cluster.ctl("status", "--output=json")
+        return int(re.search(f'"{name}":(\\d+)', status)[1])
+
+    def catch_up_slowly(self, settings):
+        """Writes 12 MB while a snapshot is sent; returns the receiving node."""
+        settings += "snapshot_mib = 1\n"
+        self.start(settings)
+        cluster = self.cluster
+        slow = cluster.roles()[-1]
+        cluster.end(slow)
+        for key in range(100):
+            self.write("PUT", key)
+        [port] = free_ports(1)
+        cluster.configure(slow, f"{settings}peer_listen = 127.0.0.1:{port}\n")
+        cluster.start(slow, REGISTRYD)
+        link = HeldLink(cluster.peers[slow], port)
+        self.addCleanup(link.close)
+        until(link.holding.is_set)
+        for _ in range(200):
+            self.write("POST", 0)
+        link.release.set()
+        committed = cluster.metrics(self.leader)["commit_index"]
+        until(lambda: cluster.metrics(slow).get("applied_index", 0) >= committed)
+        return slow
+
+    def test_a_slow_follower_needs_only_one_snapshot(self):
+        slow = self.catch_up_slowly(PATIENT)
+        self.assertEqual(self.counter(slow, "snapshots_installed"), 1)
+        metrics = self.cluster.metrics(self.leader)
+        self.assertEqual(metrics["catch_ups_abandoned_total"], 0)
+
+    def test_the_leader_reports_a_follower_beyond_the_bound(self):
+        slow = self.catch_up_slowly(PATIENT + "memory_mib = 84\n")
+        metrics = self.cluster.metrics(self.leader)
+        self.assertEqual(metrics["catch_ups_abandoned_total"], 1)
+        line = self.cluster.nodes[self.leader].hears("cannot catch up")
+        self.assertIn(f"n{slow} ", line)
+        self.assertIn("the 4 MiB", line)
 
 
 if __name__ == "__main__":

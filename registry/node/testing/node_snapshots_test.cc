@@ -2,6 +2,7 @@
 // snapshot_worker_test.cc.
 #include <algorithm>
 #include <variant>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "registry/node/testing/node_harness.h"
@@ -168,7 +169,8 @@ class KeptLogTest : public testing::Test {
   }
   const raft::Raft& RaftOf(size_t i) { return world.node(i).raft(); }
 
-  NodeHarness world{3, {.snapshot_bytes = kEvery}};
+  NodeHarness world{
+      3, {.snapshot_bytes = kEvery, .catch_up_bytes = 9 * kEvery / 2}};
   const size_t leader = world.Leader();
   const SessionId session = world.Open(leader, raft::Duration(0));
   Sequence sequence;
@@ -193,6 +195,74 @@ TEST_F(KeptLogTest, HasWhatAFollowerLacksBackToTheSnapshotBefore) {
   EXPECT_EQ(RaftOf(leader).base().index, RaftOf(away).last_index());
   NextSnapshot();
   EXPECT_EQ(RaftOf(leader).base().index, second);
+}
+
+// The leader has begun to send the snapshot `sent` to a follower.
+class CatchUpLogTest : public KeptLogTest {
+ protected:
+  CatchUpLogTest() {
+    world.CutOff((leader + 1) % 3);
+    sent = NextSnapshot();
+    Send(sent, kPiece);
+  }
+  void Send(raft::Index snapshot, raft::SnapshotPlace at) {
+    const raft::EntryId last{snapshot, RaftOf(leader).term()};
+    world.Step(leader, raft::SnapshotRead{
+                           .to = slow,
+                           .piece = {.snapshot = {.last = last}, .at = at}});
+  }
+  void Acknowledge(raft::Index match) {
+    world.Step(leader, raft::Receive{slow, raft::SnapshotReply{
+                                               .term = RaftOf(leader).term(),
+                                               .installed = true,
+                                               .match = match}});
+  }
+  raft::Index BaseAfterSnapshots(int count) {
+    for (int i = 0; i < count; ++i) NextSnapshot();
+    return RaftOf(leader).base().index;
+  }
+  const CatchUpLog& Log() { return world.node(leader).catch_up_log(); }
+
+  static constexpr raft::SnapshotPlace kPiece{.offset = 100};
+  const raft::NodeId slow = NodeHarness::Id((leader + 1) % 3);
+  raft::Index sent;
+};
+
+TEST_F(CatchUpLogTest, KeepsWhatTheFollowerLacksAfterItsSnapshot) {
+  EXPECT_EQ(BaseAfterSnapshots(4), sent);
+  Acknowledge(sent + 100);
+  EXPECT_EQ(BaseAfterSnapshots(1), sent + 100);
+  EXPECT_EQ(Log().abandoned(), 0u);
+}
+
+TEST_F(CatchUpLogTest, FollowsANewerSnapshotOnlyWhenTheFollowerTakesIt) {
+  const raft::Index newer = NextSnapshot();
+  Send(newer, raft::SnapshotPlace());
+  EXPECT_EQ(BaseAfterSnapshots(2), sent);
+  Send(newer, kPiece);
+  EXPECT_EQ(BaseAfterSnapshots(1), newer);
+}
+
+TEST_F(CatchUpLogTest, AbandonsATransferOnceBeyondTheBound) {
+  EXPECT_EQ(BaseAfterSnapshots(4), sent);
+  EXPECT_GT(BaseAfterSnapshots(1), sent);
+  EXPECT_EQ(Log().last_abandoned(), std::vector{slow});
+  Send(sent, kPiece);
+  NextSnapshot();
+  EXPECT_EQ(Log().abandoned(), 1u);
+  // The next transfer has the whole bound again.
+  const raft::Index next = RaftOf(leader).snapshot().index;
+  Send(next, raft::SnapshotPlace());
+  EXPECT_EQ(BaseAfterSnapshots(4), next);
+}
+
+TEST_F(CatchUpLogTest, KeepsNothingForAFollowerThatIsGone) {
+  world.Step(leader, raft::PeerClosed{slow});
+  EXPECT_EQ(BaseAfterSnapshots(2), sent);
+  world.Run(raft::Duration(kCatchUpPatience *
+                           RaftOf(leader).config().election.value()));
+  EXPECT_GT(BaseAfterSnapshots(1), sent);
+  EXPECT_EQ(Log().abandoned(), 0u);
 }
 
 }  // namespace

@@ -51,6 +51,7 @@ void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
     *bound = std::min<uint64_t>(*bound, std::max(share, minimum));
   };
   lower(&options->limits.history_bytes, spare / 4, kMib);
+  lower(&options->limits.catch_up_bytes, spare / 4, kMib);
   lower(&options->raft_limits.uncommitted_bytes, spare / 8, 4 * kMib);
   options->all_client_queues_bytes_max = std::max(spare / 8, 4 * kMib);
   lower(&options->client_queue_bytes_max, spare / 8, 4 * kMib);

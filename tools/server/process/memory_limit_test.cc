@@ -46,12 +46,12 @@ TEST_F(MemoryLimitTest, AContainerSeesItsGroupAsTheTop) {
 TEST(TakeMemoryLimit, MuchChangesNothingElse) {
   registry::ReplicaOptions options;
   const registry::Limits before = options.limits;
-  TakeMemoryLimit(uint64_t{8} << 30, 16 * kMib, &options);
+  TakeMemoryLimit(uint64_t{16} << 30, 16 * kMib, &options);
   EXPECT_EQ(options.limits, before);
   EXPECT_EQ(options.raft_limits, raft::Limits());
   EXPECT_EQ(options.peer_queue_bytes_max, registry::kPeerQueueBytesMax);
   EXPECT_EQ(options.client_queue_bytes_max, registry::kClientQueueBytesMax);
-  EXPECT_GT(options.memory, uint64_t{6} << 30);
+  EXPECT_GT(options.memory, uint64_t{12} << 30);
 }
 
 TEST(TakeMemoryLimit, LittleBringsSnapshotsSooner) {
@@ -78,6 +78,7 @@ TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
     EXPECT_EQ(options.memory, (limit - process_and_log) / 6 * 5);
     const uint64_t state = options.memory / 2 / 5 * 6;
     EXPECT_LE(process_and_log + state + kRecorder + limits.history_bytes +
+                  limits.catch_up_bytes +
                   options.raft_limits.uncommitted_bytes +
                   options.all_client_queues_bytes_max +
                   kFollowers * options.peer_queue_bytes_max,

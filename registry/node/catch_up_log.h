@@ -1,0 +1,75 @@
+// CatchUpLog: the log that a leader keeps for followers that catch up from a
+// snapshot. A transfer can outlast several of the leader's snapshots. Without
+// this log:
+//   n3 receives snapshot 1; the leader takes snapshots 2 and 3, and forgets the
+//   log before 2; n3 installs snapshot 1, and must begin again with 3
+#ifndef RAREGISTRY_REGISTRY_NODE_CATCH_UP_LOG_H_
+#define RAREGISTRY_REGISTRY_NODE_CATCH_UP_LOG_H_
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "raft/io/message.h"
+#include "raft/raft.h"
+
+namespace raregistry::registry {
+
+// The most log that is kept for this, as raft::EntryBytes counts it.
+inline constexpr uint64_t kCatchUpBytesMax = 1 << 30;
+// A follower that has been disconnected for so many election timeouts has
+// nothing kept for it.
+inline constexpr int64_t kCatchUpPatience = 10;
+
+class CatchUpLog {
+ public:
+  // With `bytes_max` 0, nothing is kept or counted, as before release 1.3.
+  explicit CatchUpLog(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+
+  // The leader sends an offer or a piece of a snapshot.
+  void OnPiece(raft::NodeId to, const raft::SnapshotRequest& piece);
+  // The node's role or term has changed.
+  void Clear() { followers_.clear(); }
+
+  // The snapshot of index `taken` has become durable, and `raft` does not know
+  // it yet. Returns the index after which the log must stay, at most `taken`.
+  // Abandons each follower that needs more than the bound.
+  raft::Index OnSnapshot(const raft::Raft& raft, raft::Index taken,
+                         raft::Time now);
+
+  // How often a follower was abandoned since the boot. It then needs another
+  // snapshot.
+  uint64_t abandoned() const { return abandoned_; }
+  // Those that the last OnSnapshot abandoned.
+  const std::vector<raft::NodeId>& last_abandoned() const {
+    return last_abandoned_;
+  }
+
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(followers_, abandoned_, last_abandoned_);
+  }
+
+ private:
+  struct Follower {
+    raft::Index snapshot;  // that it receives, or has received
+    bool abandoned = false;
+    // The entries in (after, through] have so many bytes.
+    raft::Index after;
+    raft::Index through;
+    uint64_t bytes = 0;
+  };
+
+  static uint64_t CountBytes(const raft::Raft& raft, raft::Index after,
+                             raft::Index through, Follower* follower);
+
+  uint64_t bytes_max_;
+  std::map<raft::NodeId, Follower> followers_;
+  uint64_t abandoned_ = 0;
+  std::vector<raft::NodeId> last_abandoned_;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_NODE_CATCH_UP_LOG_H_
