@@ -45,7 +45,8 @@ enum Phase : uint64_t {
   kProgressDue,
   kEnd,
   kSilent,
-  kStill
+  kStill,
+  kCaughtUp
 };
 
 class World : public NetworkSink {
@@ -81,6 +82,7 @@ class World : public NetworkSink {
   void OnPhase(uint64_t phase);
   void OnSilent();
   void CheckStill();
+  void CheckCaughtUp();
   void OnLeaderDue();
   void SeeLeader();
   bool SickLeaderHasLeft();
@@ -123,6 +125,7 @@ class World : public NetworkSink {
   bool leader_clock_stood_ = false;   // of that leader, at some time
   raft::Index committed_when_due_;    // at kLeaderDue
   std::optional<raft::Index> logged_when_still_;  // at kStill
+  std::optional<raft::Index> catch_up_goal_;      // committed at kCaughtUp
   std::string last_view_;
 };
 
@@ -154,6 +157,10 @@ SimulationResult World::Run() {
   if (scenario_.config.still_from_us > 0) {
     scheduler_.At(Instant(scenario_.config.still_from_us),
                   {SimEvent::Kind::kPhase, 0, kStill});
+  }
+  if (scenario_.config.caught_up_us > 0) {
+    scheduler_.At(Instant(scenario_.config.caught_up_us),
+                  {SimEvent::Kind::kPhase, 0, kCaughtUp});
   }
   scheduler_.At(Instant(scenario_.EndUs()), {SimEvent::Kind::kPhase, 0, kEnd});
   const uint64_t events_max =
@@ -241,8 +248,12 @@ void World::OnPhase(uint64_t phase) {
     case kStill:
       logged_when_still_ = cluster_.logged();
       return;
+    case kCaughtUp:
+      catch_up_goal_ = checker_.committed();
+      return;
     case kHeal:
       CheckStill();
+      CheckCaughtUp();
       for (uint32_t i = 0; i < cluster_.size(); ++i) {
         points_passed_.push_back(cluster_.points_passed(i));
       }
@@ -338,6 +349,18 @@ void World::CheckStill() {
          "clients only live, and " + std::to_string(logged.value()) +
              " entries are logged, not " +
              std::to_string(logged_when_still_->value()));
+}
+
+// A follower that receives one snapshot after another stays behind by at least
+// the duration of a transfer.
+void World::CheckCaughtUp() {
+  if (!catch_up_goal_.has_value()) return;
+  for (uint32_t node = 0; node < cluster_.size(); ++node) {
+    Demand(cluster_.HasApplied(node, *catch_up_goal_), "slow_link_catch_up",
+           "node " + std::to_string(node) + " is still behind " +
+               std::to_string(catch_up_goal_->value()) + ": " +
+               cluster_.Describe());
+  }
 }
 
 void World::OnLeaderDue() {

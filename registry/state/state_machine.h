@@ -186,6 +186,8 @@ class StateMachine : private StateTables {
   uint64_t session_count() const { return sessions_.size(); }
   uint64_t registration_count() const { return registrations_; }
   uint64_t registry_count() const { return registry_of_name_.size(); }
+  // The revisions that created the dropped registries that are still in memory.
+  const std::vector<Revision>& dropped_registries() const { return dropped_; }
   uint64_t queued_count() const { return queued_; }
   // About so many bytes of memory. Not part of the state: what ended sessions
   // held counts until it is freed.

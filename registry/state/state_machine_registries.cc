@@ -92,10 +92,20 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   return Reply(at.index);
 }
 
+// A snapshot needs only the registries that existed when it began, so it keeps
+// at most kRegistriesMax dropped ones in memory, however long it takes. Only a
+// session that ended before the drop can have left records in a registry.
 void StateMachine::ForgetDropped() {
-  if (dropped_.empty() || !freeing_.empty() || cut_) return;
-  for (const Revision created : dropped_) registries_.erase(created);
-  dropped_.clear();
+  std::erase_if(dropped_, [this](Revision created) {
+    if (cut_ && created <= cut_->index) return false;
+    const auto registry = registries_.find(created);
+    if (!freeing_.empty() &&
+        ended_.at(freeing_.front()).at <= registry->second.dropped()) {
+      return false;
+    }
+    registries_.erase(registry);
+    return true;
+  });
 }
 
 ReadReply StateMachine::Answer(const Metadata& operation) const {

@@ -103,6 +103,7 @@ bool StateMachine::TakeSlice(size_t bytes_max, std::string* out) {
   }
   if (cut.waiting() > 0 || cut.table != Table::kOver) return true;
   cut_.reset();
+  ForgetDropped();
   return false;
 }
 

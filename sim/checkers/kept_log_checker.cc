@@ -7,6 +7,27 @@
 #include "raft/raft.h"
 
 namespace raregistry::sim {
+namespace {
+
+// Without the first entry, which may have any size.
+uint64_t CoveredBytes(const raft::Raft& raft) {
+  uint64_t covered = 0;
+  for (raft::Index i = raft.base().index + 2; i <= raft.snapshot().index; ++i) {
+    covered += raft::EntryBytes(raft.entry(i));
+  }
+  return covered;
+}
+
+// Whether the leader sends a snapshot whose following log it has forgotten.
+bool SendsInVain(const raft::Raft& raft) {
+  return std::ranges::any_of(raft.peers(), [&raft](const raft::Peer& peer) {
+    const raft::SnapshotSending& sending = peer.follower.sending;
+    return peer.follower.needs_snapshot() && !sending.offering() &&
+           sending.snapshot().index < raft.base().index;
+  });
+}
+
+}  // namespace
 
 std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
   const raft::Raft& raft = node.raft();
@@ -23,15 +44,20 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
     return begins + ", but a follower has only " +
            std::to_string(all_have.value());
   }
+  const bool leads = raft.role() == raft::Role::kLeader;
+  if (leads && SendsInVain(raft) && node.catch_up_log().abandoned() == 0) {
+    return begins + ", after a snapshot that it sends, and it reports nothing";
+  }
   // The first entry is needed.
-  if (base >= std::min(all_have, raft.stable_index())) return "";
-  uint64_t covered = 0;  // without the first entry, which may have any size
-  for (raft::Index i = base + 2; i <= raft.snapshot().index; ++i) {
-    covered += raft::EntryBytes(raft.entry(i));
+  if (base >= raft.stable_index()) return "";
+  const uint64_t covered = CoveredBytes(raft);
+  if (base >= all_have &&
+      (base >= before || covered <= node.limits().catch_up_bytes)) {
+    return "";
   }
   if (covered <= node.limits().snapshot_bytes / 4) return "";
   return begins + ", with " + std::to_string(covered) +
-         " bytes that its snapshot covers and nobody needs";
+         " bytes that its snapshot covers, beyond its bound or for nobody";
 }
 
 }  // namespace raregistry::sim

@@ -1,5 +1,6 @@
 // What a node keeps in memory of the log that its newest snapshot covers:
-// little, but on a leader all that a follower lacks behind the snapshot before.
+// little, but on a leader all that a follower lacks behind the snapshot before,
+// and up to Limits::catch_up_bytes that follow a snapshot that it sends.
 #ifndef RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 #define RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 

@@ -76,6 +76,15 @@ void RequireOfSessions(const Load& load, Requirements* requirements) {
   requirements->Require(sizes.links_waiting, sizes.links, "links that ended");
 }
 
+uint64_t DroppedRegistriesNeeded(const registry::StateMachine& state) {
+  const auto needed = [&state](registry::Revision created) {
+    return state.freeing() ||
+           (state.snapshotting() && created <= state.snapshot_index());
+  };
+  return static_cast<uint64_t>(
+      std::ranges::count_if(state.dropped_registries(), needed));
+}
+
 }  // namespace
 
 Load LoadOf(const registry::Node& node) {
@@ -89,6 +98,9 @@ Load LoadOf(const registry::Node& node) {
             .leases = node.leases().size(),
             .watchers = node.watchers(),
             .history = node.history().size(),
+            .history_bytes = node.history().bytes(),
+            .dropped = node.state().dropped_registries().size(),
+            .dropped_needed = DroppedRegistriesNeeded(node.state()),
             .memory = 2 * node.state().memory(),
             .least_memory = node.least_memory(),
             .applied = node.state().applied(),
@@ -136,6 +148,10 @@ std::string WhyTooMuch(const Load& load) {
   requirements.Require(load.watchers, load.limits.watchers, "watchers");
   requirements.Require(load.history, load.limits.history_changes,
                        "changes are kept");
+  requirements.Require(load.history_bytes, load.limits.history_bytes,
+                       "bytes of changes are kept");
+  requirements.Require(load.dropped, load.dropped_needed,
+                       "dropped registries are in memory");
   if (load.least_memory < UINT64_MAX - kMemorySlack) {
     requirements.Require(load.memory, load.least_memory + kMemorySlack,
                          "bytes of memory for the state and its copy");

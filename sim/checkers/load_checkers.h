@@ -24,7 +24,12 @@ struct Load {
   size_t leases = 0;
   size_t watchers = 0;
   uint64_t history = 0;  // changes
-  uint64_t memory = 0;   // of the state, and a copy of it
+  uint64_t history_bytes = 0;
+  // Dropped registries that are in memory, and how many of them a snapshot or
+  // the records of an ended session can need.
+  uint64_t dropped = 0;
+  uint64_t dropped_needed = 0;
+  uint64_t memory = 0;  // of the state, and a copy of it
   uint64_t least_memory = UINT64_MAX;
   raft::Index applied;
   bool leads = false;

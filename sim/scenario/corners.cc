@@ -104,6 +104,13 @@ void DrawDrops(Scenario* scenario, Draws* draws) {
   }
   // Or the member has forgotten the changes themselves.
   if (draws->Chance(400'000)) config.bounds.node.history_changes = 2;
+  registry::Limits& limits = config.bounds.node;
+  if (draws->Chance(300'000)) limits.history_bytes = 200 + draws->Below(2'000);
+  // Or registries come and go during snapshots, which take many turns.
+  if (draws->Chance(500'000)) {
+    limits.snapshot_bytes = 1'000;
+    limits.snapshot_slice_bytes = 40;
+  }
 }
 
 // Clients do something for a while; then all of them only live on. Nothing is
@@ -191,7 +198,8 @@ Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual) {
                                               DrawIdle,
                                               DrawRollingUpgrade,
                                               DrawDiskLostInChange,
-                                              DrawLittleMemory};
+                                              DrawLittleMemory,
+                                              DrawSlowFollower};
   kDraw[draws.Below(std::size(kDraw))](&scenario, &draws);
   const auto by_time = [](const auto& a, const auto& b) {
     return a.at_us < b.at_us;

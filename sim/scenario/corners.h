@@ -12,6 +12,8 @@ namespace raregistry::sim {
 // operations yet.
 void DrawRollingUpgrade(Scenario* scenario, Draws* draws);
 void DrawDiskLostInChange(Scenario* scenario, Draws* draws);
+// corners_snapshots.cc, likewise.
+void DrawSlowFollower(Scenario* scenario, Draws* draws);
 
 }  // namespace raregistry::sim
 

@@ -95,6 +95,8 @@ void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
   limits->snapshot_slice_bytes = slices[draws.Below(4)];
   const uint64_t messages[] = {1, 100, 500, raft::kSnapshotPieceBytesMax};
   limits->snapshot_message_bytes = messages[draws.Below(4)];
+  const uint64_t kept[] = {1, 2'000, 20'000, registry::kCatchUpBytesMax};
+  limits->catch_up_bytes = kept[draws.Below(4)];
 }
 
 WorldConfig DrawConfig(const SeedOptions& options) {

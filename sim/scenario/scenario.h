@@ -53,6 +53,9 @@ struct WorldConfig {
   // From then to the heal clients do nothing but live, and nothing is logged
   // (corners.cc); 0: never.
   int64_t still_from_us = 0;
+  // At the heal, every node has applied what was committed at this time,
+  // although its link is still slow (corners_snapshots.cc); 0: not demanded.
+  int64_t caught_up_us = 0;
   Bounds bounds;
   CutPoint cut;
   // Clients watch the registries all the time. Not in quiet worlds, which they
@@ -72,8 +75,8 @@ struct WorldConfig {
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, unfounded, clients,
                     length_us, heartbeat_us, election_us, segment_bytes, disk,
                     links, call_deadline_us, answer_us, lease_us, watch_us,
-                    still_from_us, bounds, cut, watches, accounts, lying_disks,
-                    beyond_minority)
+                    still_from_us, caught_up_us, bounds, cut, watches, accounts,
+                    lying_disks, beyond_minority)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.

@@ -1,0 +1,75 @@
+// The corner (corners.h) of a follower that needs a snapshot over a slow link.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "sim/faults/fault_plan.h"
+#include "sim/scenario/corners.h"
+#include "sim/world/durations.h"
+
+namespace raregistry::sim {
+
+// A node returns over a link that carries three to four times as much as the
+// clients write. Its snapshot takes a second, in which the leader takes several
+// more. The node must catch up while the writes and the slow link last.
+void DrawSlowFollower(Scenario* scenario, Draws* draws) {
+  constexpr int64_t kNames = 60;
+  constexpr size_t kNameBytes = 1'500;
+  constexpr size_t kWriteBytes = 400;
+  constexpr int64_t kWriteUs = 20 * kMillisecond;
+  constexpr int64_t kCrashUs = 200 * kMillisecond;  // after the first boot
+  constexpr int64_t kHealUs = 6 * kSecond;
+  WorldConfig& config = scenario->config;
+  config.length_us = std::max(config.length_us, kHealUs);
+  scenario->plan.heal_at_us = kHealUs;
+  registry::Limits& limits = config.bounds.node;
+  limits.snapshot_bytes = static_cast<uint64_t>(draws->Between(1'500, 3'000));
+  limits.snapshot_slice_bytes = limits.snapshot_message_bytes = 2'000;
+  // A heartbeat must not wait behind a window for an election timeout.
+  config.bounds.raft.append_bytes = 2'000;
+  config.bounds.raft.inflight_bytes = 8'000;
+  // In some worlds the log exceeds its bound, and only the heal helps.
+  if (draws->Chance(250'000)) {
+    limits.catch_up_bytes = static_cast<uint64_t>(draws->Between(1, 20'000));
+  } else {
+    config.caught_up_us = kHealUs - 300 * kMillisecond;
+  }
+
+  const Victim slow{static_cast<uint32_t>(draws->Below(config.nodes))};
+  const int64_t back_us = draws->Between(2'000, 2'400) * kMillisecond;
+  scenario->plan.faults.push_back(
+      {kCrashUs, Crash{.victim = slow, .down_us = back_us - kCrashUs}});
+  scenario->plan.faults.push_back(
+      {back_us, NodeWeather{.victim = slow,
+                            .profile = {.bytes_per_second =
+                                            draws->Between(80'000, 100'000)},
+                            .length_us = kHealUs - back_us}});
+
+  const auto ask = [&](int64_t at_us, int64_t name, registry::Operation what) {
+    scenario->operations.push_back(
+        {.at_us = at_us,
+         .client = static_cast<uint32_t>(name % config.clients),
+         .body = std::move(what)});
+  };
+  const auto key = [](int64_t name) { return "large-" + std::to_string(name); };
+  for (int64_t name = 0; name < kNames; ++name) {
+    ask(kSecond + name * 5 * kMillisecond, name,
+        registry::Register{.registry = kUniqueRegistry,
+                           .key = key(name),
+                           .value = std::string(kNameBytes, 'v')});
+  }
+  // Only the first few names change, so the state keeps its size.
+  for (int64_t at_us = 3 * kSecond / 2; at_us < kHealUs; at_us += kWriteUs) {
+    const auto name = static_cast<int64_t>(draws->Below(config.clients));
+    const std::string value =
+        std::to_string(at_us) + std::string(kWriteBytes, 'w');
+    ask(at_us, name,
+        registry::UpdateValue{.registry = kUniqueRegistry,
+                              .key = key(name),
+                              .change = registry::SetValue{value}});
+  }
+}
+
+}  // namespace raregistry::sim
