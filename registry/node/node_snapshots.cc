@@ -161,9 +161,10 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
 }
 
 void Node::OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects) {
-  if (!read.to.valid()) return OnBackupRead(read, effects);
+  // Also for a backup: an idle node would offer the damaged file every time.
   if (read.failed) SnapshotUnreadable();
   if (read.piece.end || read.piece.last) retake_pause_ = 0;
+  if (!read.to.valid()) return OnBackupRead(read, effects);
   if (is_leader() && !read.failed) catch_up_log_.OnPiece(read.to, read.piece);
   StepRaft(read, effects);
 }

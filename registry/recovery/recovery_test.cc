@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -166,6 +167,43 @@ TEST_F(RecoveryTest, MembersOfAnEarlierRecoveryGiveUp) {
   EXPECT_FALSE(world.replica(0).halted());
   for (const size_t i : {1, 2}) EXPECT_TRUE(world.replica(i).disk_refused());
   ExpectServes(0);
+}
+
+// Nothing is written meanwhile, so the node has no other reason for a snapshot.
+TEST_F(RecoveryTest, ADamagedSnapshotFailsOnlyOneBackup) {
+  Outsider* client = world.Client(leader);
+  uint64_t requests = 0;
+  const auto ask = [&](const Backup& request) {
+    world.Write(client,
+                ReplicaHarness::RequestFrame(++requests, ReadRequest{request}));
+    world.Settle();
+    const ClientResponse response = world.TakeResponses(client).at(0);
+    const auto* reply = std::get_if<ReadReply>(&response.body);
+    return reply != nullptr ? *reply : ReadReply();
+  };
+  const auto backup_finishes = [&] {
+    ReadReply reply = ask(Backup{});
+    if (!reply.backup.has_value()) return false;
+    BackupFile file(*reply.backup, kNow, [](auto) { return absl::OkStatus(); });
+    while (!file.whole()) {
+      reply = ask(file.next());
+      if (!reply.backup.has_value() || !file.Add(*reply.backup).ok()) {
+        return false;
+      }
+    }
+    return true;
+  };
+  ASSERT_TRUE(backup_finishes());
+
+  const auto names = world.vfs(leader).List("data/snapshots");
+  ASSERT_TRUE(names.ok() && names->size() == 1);
+  const auto file = world.vfs(leader).Open("data/snapshots/" + names->front(),
+                                           raft::storage::OpenMode::kReadWrite);
+  ASSERT_TRUE(file.ok());
+  ASSERT_TRUE((*file)->Write(*(*file)->Size() / 2, "damage").ok());
+  EXPECT_FALSE(backup_finishes());
+  world.Run(raft::Millis(100));
+  EXPECT_TRUE(backup_finishes());
 }
 
 TEST_F(RecoveryTest, ABackupBeginsACluster) {
