@@ -1,6 +1,5 @@
 #include "tools/server/disk/new_cluster.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -13,6 +12,7 @@
 #include "net/client.h"
 #include "net/tls/probe.h"
 #include "registry/protocol/members.h"
+#include "registry/recovery/lease_wait.h"
 #include "tools/server/disk/first_steps.h"
 
 namespace raregistry::tools {
@@ -71,11 +71,8 @@ absl::Status RefuseWhileMembersRun(const RegistrydConfig& config,
 }
 
 void WaitForLeases(const registry::StateMachine& state) {
-  const raft::Duration lease =
-      std::max(registry::LongestLease(state), kUsualLease);
-  // The clock of a program may be slower by the declared error, and the last
-  // keep-alive may have been answered just now.
-  const int64_t seconds = lease.value() * 9 / 8 / 1'000'000 + 1;
+  const int64_t seconds =
+      registry::LeaseWait(state, kUsualLease).value() / 1'000'000 + 1;
   std::fflush(stdout);
   absl::FPrintF(stderr,
                 "waiting %d s: for so long a program may believe that it still "
