@@ -1,8 +1,13 @@
 #include "sim/names/disaster.h"
 
+#include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+
+#include "raft/base/check.h"
+#include "registry/recovery/lease_wait.h"
 
 namespace raregistry::sim {
 namespace {
@@ -13,13 +18,28 @@ enum DisasterPhase : uint64_t {
   kWrong,         // that was the wrong one, which is stopped
   kRecoverAgain,  // ... and the right one
   kReturn,        // members that were only cut off come back
-  kBackup,
   kCopy,
   kStartRestored,  // one of several restored nodes starts, or starts again
 };
 
-// The longest lease, by the slowest clock that is allowed.
-constexpr int64_t kLeaseUs = 900'000 * 9 / 8;
+constexpr int64_t kBackupPollUs = 100'000;
+constexpr int kBackupPollsMax = 20;
+
+// The lease to assume for sessions that `known` lacks. It is the usual one, but
+// docs/recovery.md tells the operator to wait for a longer lease that began
+// after the disk or the backup was written.
+raft::Duration UnknownLease(const registry::StateMachine& known,
+                            const registry::StateMachine& committed) {
+  std::set<registry::SessionId> sessions;
+  known.ForEachLeasedSession([&](registry::SessionId id, raft::Duration,
+                                 uint32_t) { sessions.insert(id); });
+  raft::Duration longest = raft::Millis(kUsualLeaseMs);
+  committed.ForEachLeasedSession(
+      [&](registry::SessionId id, raft::Duration lease, uint32_t) {
+        if (!sessions.contains(id)) longest = std::max(longest, lease);
+      });
+  return longest;
+}
 
 }  // namespace
 
@@ -40,35 +60,32 @@ void Disaster::Start() {
                                ? SimNetwork::kDuplicateLateUs
                                : 0;
   After(scenario.plan.heal_at_us + quiet_us + later_us, kDisaster);
-  if (scenario.names.way_back == WayBack::kRestore) {
-    After(draws.Between(1, scenario.plan.heal_at_us), kBackup);
-  }
 }
 
 void Disaster::OnPhase(uint64_t phase) {
   const NameScenario& scenario = *world_.scenario;
   Draws draws(scenario.seed, Stream::kFaults, phase);
   switch (static_cast<DisasterPhase>(phase)) {
-    case kBackup:
-      backup_ = state();
-      return;
     case kDisaster:
       members_ = std::make_unique<RecoveredMembers>(
           scenario.seed, world_.cluster->End(), world_.scheduler,
           world_.network, world_.ledger);
       if (scenario.names.way_back != WayBack::kFormat) {
-        return After(kLeaseUs, kRecover);
+        return Prepare(kRecover);
       }
       // Here the members wait for the leases, not the operator.
-      members_->FormatAll(raft::Duration(kLeaseUs));
+      members_->FormatAll(registry::LeaseWait(
+          registry::StateMachine(),
+          raft::Millis(std::max(kUsualLeaseMs, scenario.names.long_lease_ms))));
       began_ = true;
       return After(draws.Between(2'500'000, 4'000'000), kCopy);
     case kRecover:
     case kRecoverAgain:
       return Recover(&draws);
     case kWrong:
+      if (AwaitsBackup()) return After(kBackupPollUs, kWrong);
       members_->Stop();
-      return After(kLeaseUs, kRecoverAgain);
+      return Prepare(kRecoverAgain);
     case kReturn:
       return BringOthersBack();
     case kStartRestored:
@@ -113,29 +130,73 @@ void Disaster::StartRestored() {
   starts_.pop_back();
 }
 
+void Disaster::Prepare(uint64_t phase) {
+  const WayBack way = world_.scenario->names.way_back;
+  Draws draws(world_.scenario->seed, Stream::kFaults, phase, 1);
+  // A backup of a restored cluster is restored twice.
+  const bool twice = ++tries_ == 2 && way == WayBack::kRestore;
+  wrong_ = twice || (tries_ == 1 && draws.Chance(300'000));
+  registry::StateMachine known;
+  if (way == WayBack::kRecover) {
+    const std::optional<uint32_t> disk = members_->Choose(!wrong_);
+    hopeless_ = !disk.has_value();
+    if (hopeless_) return;
+    disk_ = *disk;
+    known = members_->StateOn(disk_);
+  } else if (way == WayBack::kRestore) {
+    if (tries_ <= 2) ChooseBackup(&draws);
+    known = backup_;
+  }
+  const raft::Duration unknown = UnknownLease(known, state());
+  const raft::Duration wait = registry::LeaseWait(known, unknown);
+  counts_.with_a_long_lease +=
+      wait > registry::LeaseWait(registry::StateMachine(), unknown);
+  waited_us_ += wait.value();
+  waits_ = true;
+  After(wait.value(), phase);
+}
+
+// Mostly the last file. Without any, the operator restores an empty state.
+void Disaster::ChooseBackup(Draws* draws) {
+  const std::vector<BackupRules::File>& files = world_.backups->files();
+  if (files.empty()) return;
+  const BackupRules::File& file = tries_ == 1 && draws->Chance(300'000)
+                                      ? files[draws->Below(files.size())]
+                                      : files.back();
+  absl::StatusOr<registry::StateMachine> loaded = LoadBackup(file.bytes);
+  CHECK(loaded.ok());
+  backup_ = *std::move(loaded);
+  ++counts_.from_a_file;
+  counts_.from_a_restored += began_ && file.revision >= first_index_;
+}
+
+bool Disaster::AwaitsBackup() {
+  if (world_.scenario->names.way_back != WayBack::kRestore || tries_ != 1) {
+    return false;
+  }
+  const std::vector<BackupRules::File>& files = world_.backups->files();
+  return (files.empty() || files.back().revision < first_index_) &&
+         ++backup_polls_ <= kBackupPollsMax;
+}
+
 void Disaster::Recover(Draws* draws) {
+  waits_ = false;
   if (world_.scenario->names.restore_everywhere &&
       world_.scenario->names.way_back != WayBack::kRecover) {
+    wrong_ = false;
     return RestoreEverywhere(draws);
   }
-  // A backup of a restored cluster is restored twice.
-  const bool twice =
-      ++tries_ == 2 && world_.scenario->names.way_back == WayBack::kRestore;
-  if (twice) backup_ = state();
-  const bool wrong = twice || (tries_ == 1 && draws->Chance(300'000));
   // Sessions and tokens are indexes: none may come again.
   const raft::Index given_out = state().applied();
   if (world_.scenario->names.way_back == WayBack::kRecover) {
-    const std::optional<uint32_t> disk = members_->Choose(!wrong);
-    hopeless_ = !disk.has_value();
-    if (hopeless_) return;
-    members_->Recover(*disk);
+    members_->Recover(disk_);
   } else {
     members_->Restore(
         static_cast<uint32_t>(draws->Below(world_.scenario->config.nodes)),
         backup_);
   }
   began_ = true;
+  first_index_ = state().applied();
   if (state().applied() <= given_out) {
     world_.violations->Add(Violation::Kind::kSafety, "tokens_rise",
                            "a recovered cluster begins at index " +
@@ -143,7 +204,7 @@ void Disaster::Recover(Draws* draws) {
                                ", and the one before has given out " +
                                std::to_string(given_out.value()));
   }
-  if (wrong) {
+  if (wrong_) {
     After(draws->Between(1, 500'000), kWrong);
   } else if (draws->Chance(500'000)) {
     After(draws->Between(1, 500'000), kReturn);
@@ -174,6 +235,7 @@ Finding Disaster::Unfinished() const {
                                std::to_string(members_->yielded()) +
                                " have yielded"};
   }
+  if (waits_ || wrong_) return {"recovers", "the recovery is not finished"};
   for (const uint32_t node : returned_) {
     if (members_->HasGivenUp(node)) continue;
     return {"gives_up",

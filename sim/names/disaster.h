@@ -1,6 +1,7 @@
 // Disaster: all members of a world are lost at once, and an operator goes on in
 // one of the ways of docs/recovery.md. Its rules:
 //   tokens_rise  a recovered cluster begins behind every index of those before
+//   recovers     the operator finishes the recovery
 //   gives_up     a member whose cluster was recovered without it
 //   copy_stops   a node on a copy of a member's disk, and never that member
 //   one_restore  of the nodes that restore one backup, exactly one serves
@@ -11,14 +12,24 @@
 #include <memory>
 #include <vector>
 
+#include "raft/base/fields.h"
 #include "sim/actors/actor.h"
 #include "sim/checkers/cluster_checker.h"
 #include "sim/cluster/cluster.h"
+#include "sim/names/backup_rules.h"
 #include "sim/names/ledger.h"
 #include "sim/names/name_scenario.h"
 #include "sim/names/recovered_members.h"
 
 namespace raregistry::sim {
+
+struct RecoveryCounts {
+  uint64_t from_a_file = 0;        // A backup was restored.
+  uint64_t from_a_restored = 0;    // It was a backup of a restored cluster.
+  uint64_t with_a_long_lease = 0;  // The product's rule made the wait longer.
+
+  RAREGISTRY_FIELDS(from_a_file, from_a_restored, with_a_long_lease)
+};
 
 class Disaster {
  public:
@@ -35,6 +46,7 @@ class Disaster {
     const ClusterChecker* checker;
     Ledger* ledger;
     Violations* violations;
+    const BackupRules* backups;
   };
   explicit Disaster(const World& world) : world_(world) {}
 
@@ -52,9 +64,17 @@ class Disaster {
   bool hopeless() const { return hopeless_; }
   // The checker and the text of what has yet to happen; or empty.
   Finding Unfinished() const;
+  // The sum of all waits for leases, including the current one.
+  int64_t waited_us() const { return waited_us_; }
+  const RecoveryCounts& counts() const { return counts_; }
 
  private:
   void After(int64_t us, uint64_t phase);
+  // Chooses the disk or the backup, and waits for the leases before `phase`.
+  void Prepare(uint64_t phase);
+  void ChooseBackup(Draws* draws);
+  // Whether the operator still waits for a backup of the restored cluster.
+  bool AwaitsBackup();
   void Recover(Draws* draws);
   void BringOthersBack();
   void RestoreEverywhere(Draws* draws);
@@ -63,6 +83,13 @@ class Disaster {
   const World world_;
   std::unique_ptr<RecoveredMembers> members_;
   registry::StateMachine backup_;
+  uint32_t disk_ = 0;        // For WayBack::kRecover.
+  raft::Index first_index_;  // Of the newest cluster.
+  int backup_polls_ = 0;
+  RecoveryCounts counts_;
+  int64_t waited_us_ = 0;
+  bool waits_ = false;
+  bool wrong_ = false;  // The operator will abandon this try.
   std::vector<uint32_t> returned_;
   // The nodes that are yet to be started or restarted, from last to first.
   std::vector<uint32_t> starts_;

@@ -32,12 +32,13 @@ void Ledger::Follow(StateOf state) {
     name.tokens = std::move(tokens);
   }
   SeeKinds();
+  SeeState();
 }
 
 bool Ledger::CanJudge(std::string_view checker) const {
   constexpr std::string_view kByNumbers[] = {
-      "free_when_released", "gone_is_gone", "newest_begins",
-      "one_step",           "tokens_rise",  "view_goes_on"};
+      "backup_complete", "free_when_released", "gone_is_gone", "newest_begins",
+      "one_step",        "tokens_rise",        "view_goes_on"};
   return !numbers_repeat_ || std::ranges::count(kByNumbers, checker) == 0;
 }
 
@@ -55,6 +56,7 @@ void Ledger::OnApply(const raft::Entry& entry,
                      const std::optional<registry::Command>& command,
                      const registry::CommandReply& reply) {
   if (next_ != nullptr) next_->OnApply(entry, command, reply);
+  SeeState();
   if (!command.has_value()) return;
   const auto* open = std::get_if<registry::OpenSession>(&command->operation);
   if (open != nullptr && open->nonce.starts_with(kAdministrator)) {
@@ -81,6 +83,11 @@ void Ledger::OnApply(const raft::Entry& entry,
     }
     name.tokens = std::move(tokens);
   }
+}
+
+void Ledger::SeeState() {
+  const registry::StateMachine& state = state_();
+  states_.emplace(state.applied(), state.digest().high, state.digest().low);
 }
 
 void Ledger::SeeKinds() {

@@ -62,6 +62,10 @@ class Ledger : public ApplyWitness {
               registry::Revision token) const {
     return names_.at({registry, key}).tokens.contains(token);
   }
+  // Whether any cluster of this run had committed this state at this index.
+  bool WasState(raft::Index index, const registry::StateDigest& digest) const {
+    return states_.contains({index, digest.high, digest.low});
+  }
   uint64_t renewed() const { return renewed_; }
 
  private:
@@ -72,6 +76,7 @@ class Ledger : public ApplyWitness {
   };
 
   void SeeKinds();
+  void SeeState();
   std::set<registry::Revision> TokensOf(const std::string& registry,
                                         const std::string& key) const;
 
@@ -84,6 +89,7 @@ class Ledger : public ApplyWitness {
   std::map<std::string, registry::RegistryKind> kinds_;  // that stand
   // When the last registry of that name and kind was dropped.
   std::map<std::pair<std::string, registry::RegistryKind>, Instant> dropped_;
+  std::set<std::tuple<raft::Index, uint64_t, uint64_t>> states_;
   bool numbers_repeat_ = false;
   uint64_t renewed_ = 0;  // registries that stood with the other kind before
 };

@@ -6,6 +6,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "sim/names/name_scenario.h"
 #include "sim/names/program_steps.h"
 
 namespace raregistry::sim {
@@ -65,7 +66,8 @@ void NameClient::Begin() {
   options.nonce =
       "names-" + std::to_string(process_) + "-" + std::to_string(life_);
   options.life = std::to_string(process_) + "." + std::to_string(life_);
-  options.session_ttl = raft::Millis(draws.Between(400, 900));
+  options.session_ttl = std::max(
+      raft::Millis(draws.Between(400, kUsualLeaseMs)), options_.least_lease);
   options.attempt_timeout = raft::Millis(draws.Between(150, 500));
   options.dial_timeout = raft::Millis(draws.Between(150, 500));
   options.backoff_max = raft::Millis(draws.Between(50, 300));

@@ -73,6 +73,7 @@ struct NameClientOptions {
   bool race = false;       // see NameWorldOptions
   bool operators = false;  // likewise
   bool small = false;      // the bounds of its calls
+  raft::Duration least_lease;
   // What the machine of this program knows of a life.
   std::function<bool(std::string_view life)> is_gone;
 };

@@ -95,7 +95,33 @@ int64_t RecoveryUs(WayBack way) {
          (way == WayBack::kFormat ? SimNetwork::kDuplicateLateUs : 0);
 }
 
-NameScenario DrawNameScenario(const SeedOptions& options) {
+namespace {
+
+// Backups of several pieces, and recoveries with unequal leases.
+void DrawBackupsAndLeases(NameScenario* scenario) {
+  NameWorldOptions& names = scenario->names;
+  Draws draws(scenario->seed, Stream::kShape, 2);
+  const bool restores = names.way_back == WayBack::kRestore;
+  if (draws.Chance(400'000) || restores) {
+    names.backup_clients = static_cast<uint32_t>(draws.Between(1, 2));
+    registry::Limits& limits = scenario->config.bounds.node;
+    const uint64_t slices[] = {100, 300, limits.snapshot_slice_bytes};
+    limits.snapshot_slice_bytes = slices[draws.Below(3)];
+    const uint64_t messages[] = {1, 500, limits.snapshot_message_bytes};
+    limits.snapshot_message_bytes = messages[draws.Below(3)];
+  }
+  if (names.way_back == WayBack::kNotNeeded) return;
+  if (draws.Chance(500'000)) {
+    names.long_lease_ms =
+        static_cast<uint32_t>(draws.Between(1'500, kLongLeaseMsMax));
+  }
+  // The wait also covers the leases of the bystander and the administrator,
+  // which are the longest. The programs should still act after it.
+  scenario->config.length_us += names.operators ? 4'000'000 : 2'000'000;
+}
+
+// What the worlds of names and of HTTP have in common.
+NameScenario DrawPrograms(const SeedOptions& options) {
   NameScenario scenario = DrawCluster(options, /*usual_nodes=*/3);
   NameWorldOptions& names = scenario.names;
   registry::Limits& limits = scenario.config.bounds.node;
@@ -125,8 +151,16 @@ NameScenario DrawNameScenario(const SeedOptions& options) {
   return scenario;
 }
 
+}  // namespace
+
+NameScenario DrawNameScenario(const SeedOptions& options) {
+  NameScenario scenario = DrawPrograms(options);
+  DrawBackupsAndLeases(&scenario);
+  return scenario;
+}
+
 NameScenario DrawHttpScenario(const SeedOptions& options) {
-  NameScenario scenario = DrawNameScenario(options);
+  NameScenario scenario = DrawPrograms(options);
   Draws draws(options.seed, Stream::kShape, 1);
   scenario.names.way_back = WayBack::kNotNeeded;
   scenario.names.restore_everywhere = false;

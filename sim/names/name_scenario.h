@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_SIM_NAMES_NAME_SCENARIO_H_
 #define RAREGISTRY_SIM_NAMES_NAME_SCENARIO_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -24,6 +25,11 @@ inline constexpr WayBack kWaysBack[] = {
     WayBack::kRestoreEmpty, WayBack::kFormat};
 std::string_view ToString(WayBack way);
 
+// The longest lease that a program draws by itself, and the most that
+// `long_lease_ms` may be.
+inline constexpr uint32_t kUsualLeaseMs = 900;
+inline constexpr uint32_t kLongLeaseMsMax = 2'500;
+
 // Each field that RAREGISTRY_FIELDS lists is written, read and shrunk without
 // further code. The shrinker tries the default of a flag or an enum, and
 // smaller values of a number.
@@ -41,10 +47,15 @@ struct NameWorldOptions {
   uint32_t http_clients = 0;
   // With kRestore or kRestoreEmpty, the operator restores on every node.
   bool restore_everywhere = false;
+  // Clients that take backups. WayBack::kRestore has at least one.
+  uint32_t backup_clients = 0;
+  // The least lease of the first program. The others have usual leases.
+  uint32_t long_lease_ms = 0;
 
   bool operator==(const NameWorldOptions&) const = default;
   RAREGISTRY_FIELDS(programs, race, operators, way_back, small_programs,
-                    http_clients, restore_everywhere)
+                    http_clients, backup_clients, long_lease_ms,
+                    restore_everywhere)
 };
 
 // The base describes the cluster and its faults. Its clients are bystanders:
@@ -62,6 +73,11 @@ inline uint32_t HttpFronts(const NameScenario& scenario) {
   return scenario.names.http_clients == 0 ? 0 : scenario.config.nodes;
 }
 
+inline uint32_t BackupClients(const NameWorldOptions& names) {
+  return std::max<uint32_t>(names.backup_clients,
+                            names.way_back == WayBack::kRestore ? 1 : 0);
+}
+
 // The numbers of the processes that follow the nodes and the bystanders.
 struct ProcessLayout {
   explicit ProcessLayout(const NameScenario& scenario)
@@ -69,7 +85,8 @@ struct ProcessLayout {
         administrator(first_actor + scenario.names.programs),
         first_front(administrator + 1),
         first_http_client(first_front + HttpFronts(scenario)),
-        spare(first_http_client + scenario.names.http_clients) {}
+        first_backup_client(first_http_client + scenario.names.http_clients),
+        spare(first_backup_client + BackupClients(scenario.names)) {}
   bool IsActor(Process process) const {
     return first_actor <= process && process < spare;
   }
@@ -78,6 +95,7 @@ struct ProcessLayout {
   Process administrator;
   Process first_front;
   Process first_http_client;
+  Process first_backup_client;
   Process spare;  // Follows the last actor, and runs the clone of a member.
 };
 

@@ -46,6 +46,8 @@ TEST(NameScenarioTest, ErrorsSayWhatIsWrong) {
       {"steps 4 action 3..2", "a range does not end before it begins"},
       {"steps 3 action 1", "process 3 is not an actor"},
       {"names way_back=pray", "line 4: field \"way_back\""},
+      {"names backup_clients=17", "at most 16 backup clients"},
+      {"names long_lease_ms=2501", "long_lease_ms is at most 2500"},
       {"at 1 Meteor", "line 4: no fault"},
       {"config watches=yes", "a world of names has no"},
       {"config length_us=4", "before length_us"},

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "registry/protocol/backup.h"
 #include "sim/scenario/field_text.h"
 
 namespace raregistry::sim {
@@ -86,6 +87,13 @@ std::string WhyInvalid(const NameScenario& scenario) {
   }
   if (scenario.names.http_clients > kProgramsMax) {
     return absl::StrCat("there are at most ", kProgramsMax, " HTTP clients");
+  }
+  if (scenario.names.backup_clients > registry::kBackupsMax) {
+    return absl::StrCat("there are at most ", registry::kBackupsMax,
+                        " backup clients");
+  }
+  if (scenario.names.long_lease_ms > kLongLeaseMsMax) {
+    return absl::StrCat("long_lease_ms is at most ", kLongLeaseMsMax);
   }
   if (scenario.names.http_clients > 0 &&
       scenario.names.way_back != WayBack::kNotNeeded) {

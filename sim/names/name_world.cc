@@ -20,6 +20,8 @@
 #include "sim/http/http_context.h"
 #include "sim/http/simulated_front.h"
 #include "sim/names/administrator.h"
+#include "sim/names/backup_client.h"
+#include "sim/names/backup_rules.h"
 #include "sim/names/call_rules.h"
 #include "sim/names/contended.h"
 #include "sim/names/disaster.h"
@@ -82,7 +84,7 @@ class NameWorld : public NetworkSink, public ApplyWitness {
         injector_(scenario.plan, scenario.config.links, &scheduler_, &network_,
                   &cluster_, &bystanders_),
         disaster_({&scenario, layout_, &scheduler_, &network_, &cluster_,
-                   &checker_, &ledger_, &violations_}) {
+                   &checker_, &ledger_, &violations_, &backup_rules_}) {
     if (observers.narrator) {
       context_.narrator = [this](const std::string& line) { Say(line); };
     }
@@ -128,6 +130,7 @@ class NameWorld : public NetworkSink, public ApplyWitness {
   ClusterChecker checker_;
   Cluster cluster_;
   FaultInjector injector_;
+  BackupRules backup_rules_{&ledger_, &violations_};
   Disaster disaster_;
   CallRules call_rules_{&scheduler_, &ledger_, &violations_};
   std::optional<HttpContext> http_;
@@ -148,12 +151,14 @@ void NameWorld::AddActors() {
     const Process process = layout_.first_actor + i;
     auto program = std::make_unique<NameClient>(
         &context_, process, &call_rules_, &ledger_,
-        NameClientOptions{.race = options.race,
-                          .operators = options.operators,
-                          .small = options.small_programs,
-                          .is_gone = [this, i](std::string_view life) {
-                            return IsGone(i, life);
-                          }});
+        NameClientOptions{
+            .race = options.race,
+            .operators = options.operators,
+            .small = options.small_programs,
+            .least_lease = raft::Millis(i == 0 ? options.long_lease_ms : 0),
+            .is_gone = [this, i](std::string_view life) {
+              return IsGone(i, life);
+            }});
     programs_.push_back(program.get());
     actor_faults_.Add(process, program.get());
     actors_[process] = std::move(program);
@@ -163,6 +168,13 @@ void NameWorld::AddActors() {
         &context_, layout_.administrator, scenario_.config.accounts);
   }
   if (options.http_clients > 0) AddHttpActors();
+  for (uint32_t i = 0; i < BackupClients(options); ++i) {
+    const Process process = layout_.first_backup_client + i;
+    auto client = std::make_unique<BackupClient>(
+        &context_, process, &backup_rules_, scenario_.config.accounts);
+    actor_faults_.Add(process, client.get());
+    actors_[process] = std::move(client);
+  }
 }
 
 void NameWorld::AddHttpActors() {
@@ -180,8 +192,8 @@ void NameWorld::AddHttpActors() {
                   .kind = KindOf(registry != kDuplicateNames),
                   .kind_changes = registry == kRenewed});
   }
-  for (Process process = layout_.first_front; process < layout_.spare;
-       ++process) {
+  for (Process process = layout_.first_front;
+       process < layout_.first_backup_client; ++process) {
     std::unique_ptr<FaultyActor> actor;
     if (process < layout_.first_http_client) {
       actor = std::make_unique<SimulatedFront>(&http, process,
@@ -296,7 +308,8 @@ void NameWorld::OnPhase(uint64_t phase) {
   over_ = finding.checker.empty() ||
           (disaster_.members() == nullptr && !cluster_.Recoverable());
   if (over_) return;
-  if (scheduler_.now() < Instant(scenario_.rest_at_us() + kPatienceUs)) {
+  const int64_t patience_us = kPatienceUs + disaster_.waited_us();
+  if (scheduler_.now() < Instant(scenario_.rest_at_us() + patience_us)) {
     return scheduler_.After(kPollUs, {SimEvent::Kind::kPhase, 0, kPoll});
   }
   violations_.Add(Violation::Kind::kSafety, finding.checker,
@@ -372,6 +385,7 @@ SimulationResult NameWorld::Result() const {
   AddCounter("registries_renewed", ledger_.renewed(), effects);
   if (!http_.has_value()) {
     AddCounter("disasters", disaster_.members() != nullptr, effects);
+    AddCounters("recoveries_", disaster_.counts(), effects);
   }
   if (disaster_.members() != nullptr && disaster_.members()->yielded() > 0) {
     AddCounter("restores_yielded", disaster_.members()->yielded(), effects);

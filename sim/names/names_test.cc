@@ -58,6 +58,10 @@ TEST_P(NamesTest, ClusterAndClientsAgree) {
                           {"names_gone_found", 0},
                           {"names_other_kind", kSeeds / 4},
                           {"registries_renewed", kSeeds / 4},
+                          {"backups_finished", kSeeds * 2},
+                          {"backups_overtaken", kSeeds / 4},
+                          {"backups_refused", kSeeds / 4},
+                          {"recoveries_with_a_long_lease", 0},
                           {"calls_replied", kSeeds * 20},
                           {"calls_refused", kSeeds / 4},
                           {"calls_not_found", kSeeds / 4},
@@ -122,12 +126,23 @@ TEST(NameWorldTest, OneNodeServesABackupThatIsRestoredEverywhere) {
     scenario.names.way_back =
         seed % 3 ? WayBack::kRestore : WayBack::kRestoreEmpty;
     scenario.names.restore_everywhere = true;
+    scenario.names.backup_clients = 1;
     scenario.config.length_us =
         scenario.plan.heal_at_us + RecoveryUs(scenario.names.way_back);
     RunWell(scenario, &sums);
     losers += scenario.config.nodes - 1;
   }
   EXPECT_EQ(sums["restores_yielded"], losers);
+}
+
+TEST(NameWorldTest, ARestoredClusterIsBackedUpAndRestoredAgain) {
+  Sums sums;
+  for (uint64_t seed = 1; sums["recoveries_from_a_restored"] == 0; ++seed) {
+    ASSERT_LT(seed, 1'000u);
+    const NameScenario scenario = DrawNameScenario({.seed = seed});
+    if (scenario.names.way_back == WayBack::kRestore) RunWell(scenario, &sums);
+  }
+  EXPECT_GT(sums["recoveries_from_a_file"], sums["recoveries_from_a_restored"]);
 }
 
 TEST(NameWorldTest, TheSameSeedIsTheSameRun) {

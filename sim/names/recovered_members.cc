@@ -73,6 +73,12 @@ std::optional<uint32_t> RecoveredMembers::Choose(bool highest) const {
   return chosen;
 }
 
+registry::StateMachine RecoveredMembers::StateOn(uint32_t node) const {
+  absl::StatusOr<registry::Survivor> survivor = Read(members_.at(node)->disk);
+  CHECK(survivor.ok());
+  return std::move(survivor->state);
+}
+
 void RecoveredMembers::Recover(uint32_t node) {
   Member& member = *members_.at(node);
   absl::StatusOr<registry::Survivor> survivor =

@@ -35,6 +35,8 @@ class RecoveredMembers {
   // The readable disk of the highest rank, or of the lowest; nullopt: none can
   // be read.
   std::optional<uint32_t> Choose(bool highest) const;
+  // The state on a readable disk.
+  registry::StateMachine StateOn(uint32_t node) const;
   // A new cluster begins with this disk.
   void Recover(uint32_t node);
   // ... or with this state, on a new disk of the node.
