@@ -99,6 +99,7 @@ def plant(patches, checkers = {}):
             srcs = [":%s_unit" % library],
             alwayslink = True,
             tags = ["manual"],
+            visibility = ["//tools/mutants:__subpackages__"],
             **with_precompiled(
                 PRECOMPILED.get(package),
                 {"deps": [package, "//tools/mutants:planted"]},
