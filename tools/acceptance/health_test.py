@@ -146,6 +146,12 @@ class HealthTest(unittest.TestCase):
         self.assertEqual(self.join("4"), ("voter", "voter"))
         self.assertEqual(self.join("5", "--learner"), ("learner", "learner"))
 
+    def test_a_removed_node_is_not_healthy(self):
+        self.start()
+        self.cluster.ctl("member", "remove", "3", "--wait")
+        until(lambda: "not_a_member" in self.readiness("3"))
+        self.assertEqual(self.health("3", "5s"), 1)
+
     def test_a_hung_voter_lowers_the_quorum_margin(self):
         self.start()
         cluster = self.cluster

@@ -58,6 +58,12 @@ std::optional<registry::Failure> AwaitCatchUp(
         client.Call(registry::CallBody(registry::StatusRequest{}));
     const auto* status = std::get_if<registry::StatusReply>(&result);
     if (status == nullptr) return std::get<registry::Failure>(result);
+    if (!status->members.empty() &&
+        std::ranges::count(status->members, status->node,
+                           &registry::MemberStatus::node) == 0) {
+      return registry::Failure{.detail = raft::ToString(status->node) +
+                                         " is not a member of the cluster"};
+    }
     const bool behind = std::ranges::any_of(
         status->counters,
         [](const auto& counter) { return counter.first == "behind"; });

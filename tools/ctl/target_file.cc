@@ -94,7 +94,7 @@ std::string DirectoryOf(const std::string& path) {
   return slash == std::string::npos ? "./" : path.substr(0, slash + 1);
 }
 
-// Follows symbolic links to the name of an existing file. Returns nothing if
+// Follows symbolic links to the name of a file. Returns nothing if
 // one of them stands for an open descriptor, as /dev/fd/3 does.
 std::optional<std::string> ReplaceableName(std::string path) {
   constexpr int kLinksMax = 40;  // The limit of Linux.
@@ -175,7 +175,9 @@ TargetFile::TargetFile(const std::string& path) : path_(path) {
       return;
     }
     path_ = *name;  // A link stays, and the file behind it is replaced.
-  } else if (errno != ENOENT) {
+  } else if (errno == ENOENT) {
+    path_ = ReplaceableName(path).value_or(path);  // A link may dangle.
+  } else {
     trouble_ = WriteError();
     return;
   }

@@ -145,6 +145,13 @@ class TargetFileTest(CtlTest):
         self.assertEqual(summary["bytes"], file.stat().st_size)
         self.assertEqual(file.stat().st_mode & 0o777, 0o600)
 
+    def test_a_dangling_link_stays_a_link(self):
+        link, file = self.out / "link", self.out / "behind"
+        link.symlink_to(file.name)
+        self.ctl("backup", link)
+        self.assertTrue(link.is_symlink())
+        self.assert_restores(file.read_bytes())
+
     def test_every_name_of_standard_output_gets_only_the_backup(self):
         # The link stands in for /dev/stdout, which a faulty program could replace.
         link = self.out / "stdout"
