@@ -56,12 +56,17 @@ class RestoredTwiceTest(unittest.TestCase):
         self.assertRegex(done.stderr, f"registryd: {to} at .* already runs a cluster")
         return done.stderr
 
+    def commands(self, message):
+        return [line for line in message.splitlines() if line[:4] == " " * 4]
+
     def join(self, node, message):
         """Runs the commands that the node has printed."""
-        move, form, add = (
-            shlex.split(line) for line in message.splitlines() if line[:4] == " " * 4
-        )
-        subprocess.run(move, check=True)
+        move, form, add = self.commands(message)
+        subprocess.run(move, shell=True, check=True)
+        self.format_and_add(node, form, add)
+
+    def format_and_add(self, node, form, add):
+        form, add = shlex.split(form), shlex.split(add)
         subprocess.run([REGISTRYD, *form[1:]], check=True, capture_output=True)
         self.cluster.start(node, REGISTRYD)
         subprocess.run([REGISTRYCTL, *add[1:], "--wait", "--timeout=60s"], check=True)
@@ -135,6 +140,54 @@ class RestoredTwiceTest(unittest.TestCase):
         self.restore("2")
         self.cluster.start("1", REGISTRYD)
         self.launch("2").hears("still runs the cluster that this one replaces")
+
+    def address(self, node):
+        peer, client = self.cluster.peers[node], self.cluster.clients[node]
+        return f"127.0.0.1:{peer}/127.0.0.1:{client}"
+
+    def start_and_remove_node_2(self):
+        """The log and the backups name the members once they have changed."""
+        for node in "123":
+            self.cluster.start(node, REGISTRYD)
+        self.cluster.ctl("member", "remove", "2", "--wait")
+        self.write("later")
+
+    def test_recover_asks_the_members_that_only_the_disk_knows(self):
+        self.start_and_remove_node_2()
+        for node in "32":
+            self.cluster.end(node)
+        alone = f"--cluster=3={self.address('3')}"
+        recover = ["recover", "--go", "--now"]
+        for check in (["--check"], []):
+            done = self.registryd("3", *recover, alone, *check)
+            self.assertEqual(done.returncode, 3, done.stdout)
+            self.assertIn("n1 at", done.stderr)
+        moved = f"{alone},1={self.address('2')}"
+        done = self.registryd("3", *recover, moved, "--check")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+        self.cluster.end("1")
+        done = self.registryd("3", *recover, alone)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f"members of the disk: 1={self.address('1')}.", done.stderr)
+        self.assertIn(f"member add 1.2={self.address('1')}", done.stdout)
+
+    def test_restore_names_the_members_that_only_the_backup_knows(self):
+        self.start_and_remove_node_2()
+        self.cluster.ctl("backup", self.backup)
+        self.end_all()
+        shutil.rmtree(self.cluster.folder / "n1")
+        listed = f"--cluster=1={self.address('1')}"
+        with socket.create_server(("127.0.0.1", self.cluster.peers["3"])) as third:
+            done = self.registryd("1", "restore", self.backup, "--now", listed)
+            third.setblocking(False)
+            self.assertRaises(BlockingIOError, third.accept)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f"members of the backup: 3={self.address('3')}.", done.stderr)
+        self.cluster.start("1", REGISTRYD)
+        shutil.rmtree(self.cluster.folder / "n3")
+        form, add = self.commands(done.stdout)
+        self.format_and_add("3", form.replace("/n1 ", "/n3 "), add)
 
     def test_release_1_2(self):
         # It ignores the record of the restore, and serves without a check.

@@ -89,6 +89,26 @@ std::string MemberWord(const RegistrydConfig& config, uint32_t incarnation) {
   return Word(FormatCluster({member}));
 }
 
+// `member` joins as a new incarnation, because the old one may still run
+// somewhere. `cluster` is the list with which it is formatted.
+std::string JoinCommands(const RegistrydConfig& config,
+                         const MemberStatus& member,
+                         const std::vector<MemberStatus>& cluster) {
+  RegistrydConfig other = config;
+  other.node = member.node;
+  other.cluster = cluster;
+  if (other.cluster_token.empty()) other.cluster_token = "TOKEN";
+  SetIncarnation(1, &other);
+  const uint32_t next = member.node.incarnation + 1;
+  return absl::StrCat(
+      "\n  on the machine of node ", static_cast<int>(member.node.slot),
+      ", with its own data_dir, which must be empty:\n    ",
+      FormatCommand(other, absl::StrCat(" --incarnation=", next)),
+      "\n  and start it; then\n    registryctl --endpoints=",
+      Word(OwnMember(config)->client_address), " member add ",
+      MemberWord(other, next));
+}
+
 std::string WaitsFor(const raft::Founding::Waits& waits) {
   std::string text;
   if (!waits.silent.empty()) {
@@ -244,25 +264,23 @@ std::string LostDisk(const RegistrydConfig& config, bool moves) {
       "\n  and is started as before. The others must have a leader for that.");
 }
 
-// As new incarnations: the old ones may still run somewhere.
-std::string JoinRecovered(const RegistrydConfig& config) {
+std::string JoinRecovered(const RegistrydConfig& config,
+                          const std::vector<MemberStatus>& unlisted) {
   std::string text;
   for (const MemberStatus& member : config.cluster) {
     if (member.node.slot == config.node.slot) continue;
-    RegistrydConfig other = config;
-    other.node = member.node;
-    if (other.cluster_token.empty()) other.cluster_token = "TOKEN";
-    SetIncarnation(1, &other);
-    const uint32_t next = member.node.incarnation + 1;
-    absl::StrAppend(&text, "\n  on the machine of node ",
-                    static_cast<int>(member.node.slot),
-                    ", with its own data_dir, which must be empty:\n    ",
-                    FormatCommand(other, absl::StrCat(" --incarnation=", next)),
-                    "\n  and start it; then\n    registryctl --endpoints=",
-                    Word(OwnMember(config)->client_address), " member add ",
-                    MemberWord(other, next));
+    text += JoinCommands(config, member, config.cluster);
   }
-  return text;
+  for (const MemberStatus& member : unlisted) {
+    // During a replacement, two members have the same number.
+    const bool replaced =
+        std::ranges::any_of(unlisted, [&](const MemberStatus& other) {
+          return other.node.slot == member.node.slot &&
+                 other.node.incarnation > member.node.incarnation;
+        });
+    if (!replaced) text += JoinCommands(config, member, {member});
+  }
+  return text.empty() ? "" : " Then, for each other machine:" + text;
 }
 
 std::string WithoutData(const RegistrydConfig& config) {

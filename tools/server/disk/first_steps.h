@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "raft/base/disk.h"
@@ -50,8 +51,10 @@ std::string WithoutData(const RegistrydConfig& config);
 std::string LostDisk(const RegistrydConfig& config, bool moves);
 
 // The commands that bring the other machines into a cluster that was recovered,
-// and has no member but this node.
-std::string JoinRecovered(const RegistrydConfig& config);
+// and has no member but this node, with a sentence that introduces them. Empty
+// if there is no other machine. `unlisted`: see UnlistedMembers.
+std::string JoinRecovered(const RegistrydConfig& config,
+                          const std::vector<registry::MemberStatus>& unlisted);
 
 // Why the node takes no part in its cluster, and what to do.
 std::string Explain(const RegistrydConfig& config,

@@ -1,5 +1,6 @@
 #include "tools/server/disk/new_cluster.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -7,6 +8,7 @@
 #include <thread>
 #include <variant>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/client.h"
@@ -26,6 +28,31 @@ constexpr raft::Duration kUsualLease = raft::Millis(10'000);
 constexpr raft::Duration kAnswerWait = raft::Millis(1'500);
 
 }  // namespace
+
+std::vector<MemberStatus> UnlistedMembers(const RegistrydConfig& config,
+                                          const raft::Membership& members) {
+  std::vector<MemberStatus> unlisted = registry::StatusOf(members);
+  std::erase_if(unlisted, [&](const MemberStatus& member) {
+    return member.peer_address.empty() ||
+           std::ranges::any_of(config.cluster, [&](const MemberStatus& listed) {
+             return listed.node.slot == member.node.slot;
+           });
+  });
+  return unlisted;
+}
+
+void WarnOfUnlisted(const std::vector<MemberStatus>& unlisted,
+                    const char* source) {
+  if (unlisted.empty()) return;
+  std::fflush(stdout);
+  absl::FPrintF(
+      stderr,
+      "warning: `cluster` lacks these members of the %s: %s. The first start "
+      "cannot ask them whether they were restored or recovered too, and two "
+      "clusters would grant every lock twice. If those machines belong to this "
+      "cluster, add them to `cluster` before you start the node\n",
+      source, absl::CEscape(FormatCluster(unlisted)));
+}
 
 absl::Status RefuseWhileMembersRun(const RegistrydConfig& config,
                                    bool own_too) {
@@ -51,7 +78,8 @@ absl::Status RefuseWhileMembersRun(const RegistrydConfig& config,
                        " takes connections, so it seems to run; RAREGISTRY_TLS "
                        "and RAREGISTRY_SECRET_FILE may be needed to ask it. "
                        "Stop it first. If it is something else that listens "
-                       "there, leave this member out of --cluster"));
+                       "there, give this member another address in --cluster: "
+                       "it is asked only at that address"));
     }
     if (status->node.slot != member.node.slot) continue;
     const std::string who = absl::StrCat(ToString(status->node), " at ",

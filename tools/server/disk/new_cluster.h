@@ -5,8 +5,10 @@
 
 #include <ctime>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "raft/io/membership.h"
 #include "registry/recovery/survivor.h"
 #include "registry/state/state_machine.h"
 #include "tools/server/config/registryd_config.h"
@@ -18,6 +20,16 @@ struct BeginOptions {
   bool now = false;    // no lease can run any more
   bool empty = false;  // restore without a backup
 };
+
+// Those of `members` whose numbers `config.cluster` lacks. A node that joined
+// later lists only itself, so only its disk or a backup knows the others.
+std::vector<registry::MemberStatus> UnlistedMembers(
+    const RegistrydConfig& config, const raft::Membership& members);
+
+// Says on standard error that the first start cannot ask these members whether
+// they have begun a cluster too. `source` is "disk" or "backup".
+void WarnOfUnlisted(const std::vector<registry::MemberStatus>& unlisted,
+                    const char* source);
 
 // FailedPrecondition if a member runs: it may know more than what is at hand,
 // and two clusters would answer the same programs. `own_too`: also where this

@@ -209,7 +209,8 @@ absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
 }
 
 // The part of `recover --go` that writes.
-absl::Status BeginWith(Survivor survivor, const RegistrydConfig& config) {
+absl::Status BeginWith(Survivor survivor, const RegistrydConfig& config,
+                       const std::vector<MemberStatus>& unlisted) {
   const registry::NewCluster next = NewClusterOf(config, survivor.last.index);
   DeferStopSignals();
   const absl::StatusOr<std::string> aside =
@@ -227,8 +228,8 @@ absl::Status BeginWith(Survivor survivor, const RegistrydConfig& config) {
   }
   absl::PrintF(
       "\n%s is the only member of a new cluster now. What was here before is "
-      "in\n  %s\nStart the node as always. Then, for each other machine:%s\n",
-      ToString(config.node), *aside, JoinRecovered(config));
+      "in\n  %s\nStart the node as always.%s\n",
+      ToString(config.node), *aside, JoinRecovered(config, unlisted));
   return absl::OkStatus();
 }
 
@@ -257,7 +258,12 @@ absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how,
   if (!addressed.ok() && (how.go || !absl::IsInvalidArgument(addressed))) {
     return addressed;
   }
-  PrintReport(*survivor, config);
+  const std::vector<MemberStatus> unlisted =
+      UnlistedMembers(config, survivor->members);
+  RegistrydConfig with_all = config;
+  with_all.cluster.insert(with_all.cluster.end(), unlisted.begin(),
+                          unlisted.end());
+  PrintReport(*survivor, with_all);
   if (!how.go) {
     absl::PrintF(
         "\nNothing was changed. If a majority of the members is lost for good, "
@@ -276,15 +282,16 @@ absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how,
         " has no entry of its cluster: there is nothing to "
         "go on with");
   }
-  status = RefuseWhileMembersRun(config, /*own_too=*/false);
+  status = RefuseWhileMembersRun(with_all, /*own_too=*/false);
   if (!status.ok()) return status;
+  WarnOfUnlisted(unlisted, "disk");
   if (check) {
     absl::PrintF(
         "\nA new cluster can begin with this disk. Nothing was changed.\n");
     return absl::OkStatus();
   }
   if (!how.now) WaitForLeases(survivor->state);
-  return BeginWith(*std::move(survivor), config);
+  return BeginWith(*std::move(survivor), config, unlisted);
 }
 
 }  // namespace raregistry::tools

@@ -9,12 +9,14 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/server/posix_vfs.h"
+#include "raft/io/membership.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/snapshot_reader.h"
 #include "registry/ports/snapshot_worker.h"
@@ -111,8 +113,7 @@ void PrintAccounts(const registry::Accounts& accounts) {
   }
 }
 
-absl::StatusOr<registry::StateMachine> StateToRestore(
-    const std::string& backup) {
+absl::StatusOr<Backup> ReadAndDescribe(const std::string& backup) {
   absl::StatusOr<Backup> read = ReadBackup(backup);
   if (!read.ok()) return Unreadable(backup, read.status());
   const raft::SnapshotName& id = read->header.id;
@@ -124,13 +125,13 @@ absl::StatusOr<registry::StateMachine> StateToRestore(
           : " of " + TimeText(static_cast<std::time_t>(read->header.taken)),
       read->state.registration_count(), id.digest.high, id.digest.low);
   PrintAccounts(read->state.accounts());
-  return std::move(read->state);
+  return read;
 }
 
 }  // namespace
 
 absl::Status VerifyBackup(const std::string& backup) {
-  absl::Status status = StateToRestore(backup).status();
+  absl::Status status = ReadAndDescribe(backup).status();
   if (status.ok()) {
     absl::PrintF("This backup can be restored. Nothing was changed.\n");
   }
@@ -143,19 +144,26 @@ absl::Status RunRestore(const RegistrydConfig& config,
   if (!status.ok()) return status;
   // The backup, and the credentials for asking the members, may be root's
   // alone. So they are read before the process changes its user.
-  absl::StatusOr<registry::StateMachine> state = registry::StateMachine();
-  if (!how.empty) state = StateToRestore(backup);
-  status = state.ok() ? RefuseWhileMembersRun(config, /*own_too=*/true)
-                      : state.status();
+  absl::StatusOr<Backup> read = Backup();
+  if (!how.empty) read = ReadAndDescribe(backup);
+  status = read.ok() ? RefuseWhileMembersRun(config, /*own_too=*/true)
+                     : read.status();
   if (!status.ok()) return status;
+  // These members are never contacted: the backup may be restored for a test,
+  // while its cluster runs.
+  const std::vector<registry::MemberStatus> unlisted =
+      UnlistedMembers(config, raft::DecodeMembership(read->header.configuration)
+                                  .value_or(raft::Membership()));
+  WarnOfUnlisted(unlisted, "backup");
   const auto lock = ClaimDirectory(config.data_dir);
   if (!lock.ok()) return lock.status();
-  if (!how.now) WaitForLeases(*state);
-  const registry::NewCluster next = NewClusterOf(config, state->applied());
+  if (!how.now) WaitForLeases(read->state);
+  const registry::NewCluster next = NewClusterOf(config, read->state.applied());
   status = FillDirectory(
       config.data_dir, Creator::kRestore, [&](raft::storage::Vfs* vfs) {
-        return registry::BeginElsewhere(
-            vfs, config.data_dir, IdentityOf(config), *std::move(state), next);
+        return registry::BeginElsewhere(vfs, config.data_dir,
+                                        IdentityOf(config),
+                                        std::move(read->state), next);
       });
   if (!status.ok()) return status;
   if (how.empty) {
@@ -163,10 +171,8 @@ absl::Status RunRestore(const RegistrydConfig& config,
         "No names, and no accounts: everybody may do everything until "
         "`registryctl account allow anonymous` says otherwise.\n");
   }
-  absl::PrintF(
-      "\n%s is the only member of a new cluster now. Start it. Then, for each "
-      "other machine:%s\n",
-      ToString(config.node), JoinRecovered(config));
+  absl::PrintF("\n%s is the only member of a new cluster now. Start it.%s\n",
+               ToString(config.node), JoinRecovered(config, unlisted));
   return absl::OkStatus();
 }
 
