@@ -62,7 +62,15 @@ class RestoredTwiceTest(unittest.TestCase):
     def join(self, node, message):
         """Runs the commands that the node has printed."""
         move, form, add = self.commands(message)
+        data = self.cluster.folder / f"n{node}"
+        (data / "lost+found").mkdir()
+        directory, identity = data.stat().st_ino, (data / "identity").read_bytes()
         subprocess.run(move, shell=True, check=True)
+        # The directory may be a mount point, and its owner must stay.
+        self.assertEqual(data.stat().st_ino, directory)
+        left = {path.name for path in data.iterdir()}
+        self.assertEqual(left, {"lost+found", "set-aside"})
+        self.assertEqual((data / "set-aside" / "identity").read_bytes(), identity)
         self.format_and_add(node, form, add)
 
     def format_and_add(self, node, form, add):

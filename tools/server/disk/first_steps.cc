@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/escaping.h"
@@ -73,13 +74,21 @@ std::string FormatCommand(const RegistrydConfig& config,
                       " --cluster=", Word(FormatCluster(config.cluster)));
 }
 
-// To a name that is free: into a folder that is there, mv would put it.
+// Moves the files into a new subdirectory. The data directory itself stays,
+// because it may be a mount point, and `format` takes the owner from it. If the
+// command is repeated, mkdir fails and nothing is moved.
 std::string MoveAway(const RegistrydConfig& config) {
-  std::string to = config.data_dir + ".old";
-  for (int i = 2; std::filesystem::exists(to); ++i) {
-    to = absl::StrCat(config.data_dir, ".old", i);
+  const std::string from =
+      config.data_dir + (config.data_dir.ends_with('/') ? "" : "/");
+  std::string to = from + "set-aside";
+  std::error_code ignored;
+  for (int i = 2; std::filesystem::exists(to, ignored); ++i) {
+    to = absl::StrCat(from, "set-aside-", i);
   }
-  return absl::StrCat("\n    mv ", Word(config.data_dir), " ", Word(to));
+  return absl::StrCat("\n    mkdir ", Word(to), " && find ", Word(from),
+                      " -mindepth 1 -maxdepth 1 ! -name lost+found"
+                      " ! -name 'set-aside*' -exec mv -t ",
+                      Word(to), " {} +");
 }
 
 // "2.3=PEER/CLIENT": this node, as member commands take it.
