@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -79,6 +80,17 @@ int Fail(ExitCode code, std::string_view text) {
 // The end of a run that is there to print something.
 int Printed() { return FinishOutput("registryd", kStopped, kCannotStart); }
 
+// The end of a command that has completed a data directory. Without this
+// message, an operator would take lost output for a failure of the command.
+int Completed(const std::string& data_dir) {
+  const absl::Status flushed = FlushOutput();
+  if (flushed.ok()) return kStopped;
+  return Fail(
+      kCannotStart,
+      absl::StrCat(flushed.message(), ". Only the output is lost: ", data_dir,
+                   " is complete, and the node can be started"));
+}
+
 // ----------------------------------------------------------------- format
 
 int RunFormat(const CommandLine& line) {
@@ -111,7 +123,7 @@ int RunFormat(const CommandLine& line) {
   }
   std::printf("formatted %s for node %s\n", config.data_dir.c_str(),
               ToString(config.node).c_str());
-  return Printed();
+  return Completed(config.data_dir);
 }
 
 // ---------------------------------------------------------- save_recording
@@ -165,6 +177,12 @@ int Finished(const absl::Status& status) {
                      : Fail(CodeOf(status), std::string(status.message()));
 }
 
+int RunRecoverCommand(const CommandLine& line) {
+  const absl::Status status = RunRecover(line.config, line.begin, line.check);
+  const bool wrote = status.ok() && line.begin.go && !line.check;
+  return wrote ? Completed(line.config.data_dir) : Finished(status);
+}
+
 int RunRestoreCommand(const CommandLine& line) {
   // A backup can be verified on a machine that has no configuration.
   if (!line.check || line.names_cluster || line.begin.empty) {
@@ -172,7 +190,9 @@ int RunRestoreCommand(const CommandLine& line) {
     if (!valid.ok()) return Fail(kWrongUsage, std::string(valid.message()));
   }
   if (!line.check) {
-    return Finished(RunRestore(line.config, line.backup, line.begin));
+    const absl::Status status =
+        RunRestore(line.config, line.backup, line.begin);
+    return status.ok() ? Completed(line.config.data_dir) : Finished(status);
   }
   if (!line.begin.empty) return Finished(VerifyBackup(line.backup));
   std::printf("this configuration is right; nothing was changed\n");
@@ -447,7 +467,7 @@ int Main(const std::vector<std::string>& args) {
     case Subcommand::kFormat:
       return RunFormat(*line);
     case Subcommand::kRecover:
-      return Finished(RunRecover(line->config, line->begin, line->check));
+      return RunRecoverCommand(*line);
     case Subcommand::kRestore:
       return RunRestoreCommand(*line);
     case Subcommand::kSaveRecording:
@@ -476,6 +496,8 @@ int main(int argc, char** argv) {
   using namespace raregistry::tools;
   HoldStopSignals();
   OpenStandardFiles();
+  // A write beyond `ulimit -f` then fails like any other write.
+  std::signal(SIGXFSZ, SIG_IGN);
   SetUpHeap(argv);
   const std::vector<std::string> args(argv + 1, argv + argc);
   EndOnStopSignals(/*fails=*/!AsksToServe(args));

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -103,6 +104,36 @@ class DirectoryTest(DiskCase):
             'mkfifo "$F"; cat "$B" >"$F" & "$@" restore "$F"',
         )
         in_parallel(restore, list(enumerate(scripts)))
+
+    def test_lost_output_is_told_from_a_failed_command(self):
+        for name, words in (
+            ("a", ["format"]),
+            ("b", ["restore", str(self.backup), "--now"]),
+            ("b", ["recover", "--go", "--now"]),
+        ):
+            data = self.folder / name
+            full = ["sh", "-c", '"$@" >/dev/full', "sh"] + self.registryd(data, *words)
+            self.assertNotIn("is complete", self.expect(1, full + ["--check"]))
+            self.assertIn(f"{data} is complete", self.expect(1, full))
+            self.inspect(data)
+
+    def test_a_file_size_limit_is_a_failed_write(self):
+        def limit():
+            resource.setrlimit(resource.RLIMIT_FSIZE, (50_000, 50_000))
+
+        restore = self.registryd(self.folder, "restore", str(self.backup), "--now")
+        self.assertIn("too large", self.expect(1, restore, preexec_fn=limit))
+        self.assertEqual(contents(self.folder), {})
+
+    def test_format_and_its_check_refuse_what_is_no_directory(self):
+        (self.folder / "file").touch()
+        (self.folder / "link").symlink_to("missing")
+        for name in ("file", "link", "file/below", "link/below"):
+            words = self.registryd(self.folder / name, "format")
+            self.assertIn("not a directory", self.expect(3, words + ["--check"]))
+            self.expect(3, words)
+        (self.folder / "missing").mkdir()
+        self.expect(0, self.registryd(self.folder / "link", "format", "--check"))
 
     def test_a_fresh_mount_is_empty(self):
         (self.folder / "lost+found").mkdir()

@@ -69,6 +69,16 @@ absl::Status MakeDurableFolder(const std::string& path) {
   return all_synced ? absl::OkStatus() : SyncFileSystem(path);
 }
 
+std::string NearestExisting(const std::string& path) {
+  std::error_code ignored;
+  fs::path at = fs::absolute(path, ignored);
+  while (at.has_relative_path() &&
+         fs::symlink_status(at, ignored).type() == fs::file_type::not_found) {
+    at = at.parent_path();
+  }
+  return at.string();
+}
+
 absl::Status ActAsOwnerOf(const std::string& path) {
   if (geteuid() != 0) return absl::OkStatus();
   fs::path nearest = path;

@@ -16,6 +16,10 @@ namespace raregistry::tools {
 // root's that only lets pass.
 absl::Status MakeDurableFolder(const std::string& path);
 
+// `path` if it exists, or else the nearest name above it that does. A dangling
+// link exists.
+std::string NearestExisting(const std::string& path);
+
 // If the process is root's, it continues as the owner and group of `path`, so
 // that the node can open the files that it writes. For a missing `path` the
 // nearest directory above it counts, provided that its owner can write there.

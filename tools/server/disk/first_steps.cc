@@ -177,6 +177,12 @@ absl::Status MakeOwnFolder(const std::string& data_dir) {
 }
 
 absl::Status CheckFormat(const RegistrydConfig& config) {
+  const std::string nearest = NearestExisting(config.data_dir);
+  if (std::error_code error; !std::filesystem::is_directory(nearest, error)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(nearest, " is not a directory or a link to one",
+                     error ? ": " + error.message() : ""));
+  }
   if (HasUnfinishedRestore(config.data_dir)) {
     return absl::FailedPreconditionError(UnfinishedRestore(config.data_dir));
   }

@@ -28,7 +28,8 @@ const registry::MemberStatus* OwnMember(const RegistrydConfig& config);
 // signals are deferred from the first write on.
 absl::Status FormatDirectory(const RegistrydConfig& config, bool joins);
 // Only reads. An error if the directory is formatted already, cannot be read,
-// or holds an unfinished restore.
+// cannot be created because a file or a dangling link is in the way, or holds
+// an unfinished restore.
 absl::Status CheckFormat(const RegistrydConfig& config);
 
 // The node itself becomes `incarnation`, in the list of members too.
