@@ -116,6 +116,7 @@ int RunFormat(const CommandLine& line) {
     std::fprintf(stderr, "warning: %s; the new files belong to root\n",
                  std::string(owner.message()).c_str());
   }
+  WarnIfGroupCannotWrite(config.data_dir);
   const bool joins = line.join || line.incarnation > 1;
   const absl::Status formatted = FormatDirectory(config, joins);
   if (!formatted.ok()) {

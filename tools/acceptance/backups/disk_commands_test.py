@@ -135,6 +135,15 @@ class DirectoryTest(DiskCase):
         (self.folder / "missing").mkdir()
         self.expect(0, self.registryd(self.folder / "link", "format", "--check"))
 
+    def test_restore_ignores_sighup(self):
+        words = self.registryd(self.folder, "restore", "-", "--now")
+        with started(words, stdin=subprocess.PIPE) as restore:
+            # The write returns once the command reads, and it waits for the end.
+            restore.stdin.buffer.write(self.backup.read_bytes())
+            restore.send_signal(signal.SIGHUP)
+            restore.communicate()
+        self.assertEqual(restore.returncode, 0)
+
     def test_a_fresh_mount_is_empty(self):
         (self.folder / "lost+found").mkdir()
         (self.folder / "lost+found" / "#12").write_text("kept")
@@ -234,6 +243,24 @@ class UsersTest(DiskCase):
         said = self.expect(1, restore, **AS_SERVICE)
         self.assertIn("Permission denied", said)
         self.assertNotIn("waiting", said)
+
+    def test_root_in_a_directory_that_the_service_writes_through_its_group(self):
+        restore = ["restore", "--empty", "--now"]
+        for name, below, commands in (
+            ("a", "", [["format"]]),
+            ("b", "n1", [restore, ["recover", "--go", "--now"]]),
+        ):
+            mount = self.mount(name)
+            os.chown(mount, 0, SERVICE)
+            mount.chmod(0o2770)
+            for words in commands:
+                said = self.expect(0, self.registryd(mount / below, *words))
+                self.assertIn(f"group {SERVICE} can only read", said)
+                self.expect(0, ["sh", "-c", said.split("run `")[1].split("`")[0]])
+            with self.serving(mount / below, **AS_SERVICE):
+                pass
+        said = self.expect(0, self.registryd(self.mount("own"), "format"))
+        self.assertNotIn("warning", said)
 
     def test_an_owner_who_cannot_reach_the_directory(self):
         data = self.mount("data")

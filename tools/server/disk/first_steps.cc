@@ -1,8 +1,11 @@
 #include "tools/server/disk/first_steps.h"
 
 #include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
@@ -174,6 +177,21 @@ absl::Status MakeOwnFolder(const std::string& data_dir) {
       data_dir, " is on ", shared,
       ", where a second machine could start this node on the same data; take "
       "a disk of this machine"));
+}
+
+void WarnIfGroupCannotWrite(const std::string& data_dir) {
+  const std::string nearest = NearestExisting(data_dir);
+  struct stat about {};
+  if (geteuid() != 0 || stat(nearest.c_str(), &about) != 0) return;
+  const bool for_group = (about.st_mode & S_IWGRP) != 0 &&
+                         (about.st_gid != 0 || (about.st_mode & S_ISGID) != 0);
+  if (about.st_uid != 0 || !for_group) return;
+  const std::string warning = absl::StrCat(
+      "warning: ", nearest,
+      " belongs to root, so the new files do too, and group ", about.st_gid,
+      " can only read them. Unless the node runs as root, run `chmod -R g+w ",
+      Word(data_dir), "` before you start it\n");
+  std::fputs(warning.c_str(), stderr);
 }
 
 absl::Status CheckFormat(const RegistrydConfig& config) {

@@ -18,6 +18,10 @@ namespace raregistry::tools {
 
 // Makes the folder, on a disk that only this machine can start a node from.
 absl::Status MakeOwnFolder(const std::string& data_dir);
+// Call this after ActAsOwnerOf. It warns on standard error if root is about to
+// write into a directory of its own that is meant for a group, as Kubernetes'
+// fsGroup makes it: that group could only read the new files.
+void WarnIfGroupCannotWrite(const std::string& data_dir);
 // The id of a disk that is formatted now.
 raft::DiskId AnyDisk();
 // This node among the members; nullptr: it is none of them.

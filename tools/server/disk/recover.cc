@@ -290,6 +290,7 @@ absl::Status RunRecover(RegistrydConfig config, const BeginOptions& how,
         "\nA new cluster can begin with this disk. Nothing was changed.\n");
     return absl::OkStatus();
   }
+  WarnIfGroupCannotWrite(config.data_dir);
   if (!how.now) WaitForLeases(survivor->state);
   return BeginWith(*std::move(survivor), config, unlisted);
 }

@@ -68,7 +68,9 @@ absl::Status CheckVacant(const std::string& data_dir) {
 absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> ClaimDirectory(
     const std::string& data_dir) {
   absl::Status status = ActAsOwnerOf(data_dir);
-  if (status.ok()) status = MakeOwnFolder(data_dir);
+  if (!status.ok()) return status;
+  WarnIfGroupCannotWrite(data_dir);
+  status = MakeOwnFolder(data_dir);
   if (!status.ok()) return status;
   if (faccessat(AT_FDCWD, data_dir.c_str(), W_OK, AT_EACCESS) != 0) {
     const std::string reason = std::generic_category().message(errno);
