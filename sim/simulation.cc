@@ -76,6 +76,7 @@ class World : public NetworkSink {
   }
 
  private:
+  void SchedulePhases();
   void OnMembers();
   void DigestState(bool disks);
   void Dispatch(const SimEvent& event);
@@ -129,19 +130,7 @@ class World : public NetworkSink {
   std::string last_view_;
 };
 
-SimulationResult World::Run() {
-  checker_.SetLeaderClocks(
-      [this](raft::Term term) { return cluster_.LeaderClockBeyond(term); });
-  workload_.SetLeaseClocks(
-      [this](registry::SessionId session, raft::Term term) {
-        return checker_.LeaseBeyond(session, term);
-      });
-  if (scenario_.config.lease_us > 0 && LeadersCommit(scenario_)) {
-    checker_.JudgeLeaseBound();
-  }
-  cluster_.Start();
-  workload_.Start();
-  injector_.Start();
+void World::SchedulePhases() {
   scheduler_.At(Instant(scenario_.plan.heal_at_us),
                 {SimEvent::Kind::kPhase, 0, kHeal});
   scheduler_.At(Instant(scenario_.LeaderDueUs()),
@@ -163,6 +152,22 @@ SimulationResult World::Run() {
                   {SimEvent::Kind::kPhase, 0, kCaughtUp});
   }
   scheduler_.At(Instant(scenario_.EndUs()), {SimEvent::Kind::kPhase, 0, kEnd});
+}
+
+SimulationResult World::Run() {
+  checker_.SetLeaderClocks(
+      [this](raft::Term term) { return cluster_.LeaderClockBeyond(term); });
+  workload_.SetLeaseClocks(
+      [this](registry::SessionId session, raft::Term term) {
+        return checker_.LeaseBeyond(session, term);
+      });
+  if (scenario_.config.lease_us > 0 && LeadersCommit(scenario_)) {
+    checker_.JudgeLeaseBound();
+  }
+  cluster_.Start();
+  workload_.Start();
+  injector_.Start();
+  SchedulePhases();
   const uint64_t events_max =
       kEventsPerSecondMax *
       static_cast<uint64_t>(scenario_.EndUs() / kSecond + 1);
