@@ -267,7 +267,7 @@ class TlsTest(unittest.TestCase):
         # A certificate of the same CA, with another name.
         with contextlib.suppress(OSError), self.shake(self.ports[0], "program") as link:
             link.recv(1)
-        self.assertIn("example.org/program", self.nodes[0].hears("refuses"))
+        self.assertIn("refuses", self.nodes[0].hears("example.org/program"))
 
     def shake(self, port, tls, newest=ssl.TLSVersion.TLSv1_3):
         own = self.folder / tls

@@ -179,7 +179,8 @@ class PermissionsTest(unittest.TestCase):
         for account in found[1]["accounts"]:
             account.pop("sessions", None)
         status = self.ask(self.admin, {"status": {}})
-        recorder = [status["recorder"].get(one) for one in ("saved", "saving")]
+        # The recording of the previous case may finish at any moment.
+        recorder = sum(status["recorder"].get(one, 0) for one in ("saved", "saving"))
         return found, status["leader"], status["members"], recorder
 
     def test_every_route_has_an_expectation(self):
