@@ -139,7 +139,7 @@ TEST(HistoryOfDropsTest, WhatIsForgottenStaysForgotten) {
 TEST(HistoryOfLargeValuesTest, KeepsTheNewestChangesThatFitItsBytes) {
   const std::string value(60'000, 'v');
   ChangeView change = Told(11, "a");
-  change.registration.value = std::string_view(value);
+  change.registration.value = std::string_view{value};
   History history(kHistoryChanges, kRegistriesMax, 20 * change.size());
   history.Begin(Revision(10));
   for (; change.revision <= Revision(110); ++change.revision) {

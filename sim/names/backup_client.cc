@@ -125,7 +125,7 @@ bool BackupClient::OnResponse(const registry::CallResult& response) {
                          });
   } else if (const absl::Status added = attempt.file->Add(*reply->backup);
              !added.ok()) {
-    Fail(std::string(added.message()));
+    Fail(std::string{added.message()});
     return false;
   }
   if (!attempt.file->whole()) {

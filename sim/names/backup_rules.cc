@@ -31,7 +31,7 @@ void BackupRules::OnFinished(raft::Index committed, std::string bytes) {
   if (!state.ok()) {
     return violations_->Add(Violation::Kind::kSafety, "backup_loads",
                             "a finished backup does not load: " +
-                                std::string(state.status().message()));
+                                std::string{state.status().message()});
   }
   const raft::Index revision = state->applied();
   const std::string what =

@@ -135,7 +135,10 @@ void Disaster::Prepare(uint64_t phase) {
   Draws draws(world_.scenario->seed, Stream::kFaults, phase, 1);
   // A backup of a restored cluster is restored twice.
   const bool twice = ++tries_ == 2 && way == WayBack::kRestore;
-  wrong_ = twice || (tries_ == 1 && draws.Chance(300'000));
+  // Restores are rare, and only a repeated one can give out a token again.
+  const bool repeats =
+      draws.Chance(way == WayBack::kRestore ? 700'000 : 300'000);
+  wrong_ = twice || (tries_ == 1 && repeats);
   registry::StateMachine known;
   if (way == WayBack::kRecover) {
     const std::optional<uint32_t> disk = members_->Choose(!wrong_);

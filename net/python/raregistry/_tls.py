@@ -43,7 +43,8 @@ class Trust:
         chain = [_certificate(one) for one in _chain_of(link)]
         # The chain ends at the first trusted CA, which one above it may have revoked.
         for _ in self.authorities:
-            issuers = [one for one in self.authorities if one.subject == chain[-1].issuer]
+            top = chain[-1].issuer
+            issuers = [one for one in self.authorities if one.subject == top]
             # A CA may have been issued again under the name of a revoked one.
             chain += sorted(issuers, key=self._is_listed)[:1]
         # Nothing revokes a root, or a trusted CA whose issuer is unknown.

@@ -100,8 +100,9 @@ class LogSink : public spdlog::sinks::base_sink<std::mutex> {
 
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (as_json)
+    if (as_json) {
       return Errors().Write(registry::HideSecrets(JsonOf(node_, message)));
+    }
     spdlog::memory_buf_t text;
     formatter_->format(message, text);
     std::string line(text.data(), text.size());
