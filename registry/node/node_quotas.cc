@@ -27,7 +27,7 @@ constexpr uint64_t kRelaysPerMember = 2;
 
 // The sessions of an `anonymous` that may not write anywhere, with or without a
 // quota. They can hold nothing, but a client with `open_session` asks for one
-// even if it only reads. It goes on reading when it gets none.
+// even if it only reads. Its reads still work if it gets no session.
 constexpr uint64_t kSessionsWithoutWriteMax = 256;
 
 // The nonce of the session that the operation opens if none has it; or nullptr.
@@ -103,7 +103,7 @@ bool OpensSession(const StateMachine& state, const Command& command) {
          !state.HasReply(command.session, command.sequence);
 }
 
-// `relays_max` is 0 for a node that stands in for an older release.
+// `relays_max` is 0 for a node that emulates an older release.
 bool ExceedsSessions(const StateMachine& state, AccountId id,
                      const Command& command, uint64_t most,
                      uint64_t relays_max) {
@@ -111,7 +111,7 @@ bool ExceedsSessions(const StateMachine& state, AccountId id,
     const uint64_t sessions = SessionsOfAccount(state, id);
     if (sessions < most) return false;
     if (!OpensRelaySession(command.operation)) return true;
-    // A stranger who may only read must not make the leader search.
+    // An anonymous reader must not make the leader scan all sessions.
     if (id == AccountId() && !AnonymousMayWrite(state)) {
       return sessions - most >= relays_max;
     }

@@ -190,7 +190,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(
     if (!own.ok()) return own.status();
     config.node = *own;
   }
-  // Never with a file, whatever that says: who wrote one wants that cluster.
+  // A configuration file always selects a cluster, whatever its content.
   line.names_cluster = line.config_file.has_value() ||
                        !config.data_dir.empty() || config.node.valid() ||
                        !config.cluster.empty();
