@@ -1,4 +1,4 @@
-# Every repository is made from packages that Debian 12 has installed (see
+# Every repository is made from packages that Debian has installed (see
 # third_party/debian/README.md): a build downloads nothing.
 workspace(name = "raregistry")
 
