@@ -260,6 +260,12 @@ absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
   made->files = std::move(files);
   made->context = {SSL_CTX_new(TLS_method()), &SSL_CTX_free};
   SSL_CTX* context = made->context.get();
+  if (context == nullptr) {
+    ERR_clear_error();
+    return absl::FailedPreconditionError(
+        "OpenSSL cannot create a TLS context; check the providers and "
+        "algorithms in its configuration file (openssl.cnf or OPENSSL_CONF)");
+  }
   // A session that is taken up again would skip the list of who is revoked.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
