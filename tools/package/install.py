@@ -17,8 +17,6 @@ import tempfile
 
 # Names in BUILD.bazel -> where they go. {lib} is the folder of libraries.
 PLACES: dict[str, str] = {
-    "registryd": "bin/registryd",
-    "registryctl": "bin/registryctl",
     "static_library.a": "{lib}/libraregistry.a",
     "libraregistry.so": "{lib}/libraregistry.so.{version}",
     "raregistry.pc.in": "{lib}/pkgconfig/raregistry.pc",
@@ -69,6 +67,11 @@ def manual(files: list[pathlib.Path]) -> dict[str, str]:
     }
 
 
+def programs(files: list[pathlib.Path]) -> dict[str, str]:
+    """Maps each program of programs.bzl, which Bazel puts in tools/, to its place."""
+    return {f.name: f"bin/{f.name}" for f in files if f.parent.name == "tools"}
+
+
 def install(
     files: list[pathlib.Path],
     prefix: str,
@@ -97,7 +100,7 @@ def install(
         for name in sorted(given)
         if name.endswith(".h")
     }
-    for name, pattern in (PLACES | headers | manual(files)).items():
+    for name, pattern in (programs(files) | PLACES | headers | manual(files)).items():
         place = pattern.format(lib=lib, version=version)
         data = given[name].read_bytes()
         if name.endswith(".in"):
@@ -114,7 +117,7 @@ def install(
 def parse(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./bazelw run //:install --",
-        description="Installs registryd, registryctl, the library and the manual.",
+        description="Installs the programs, the library and the manual.",
     )
     parser.add_argument("--prefix", default="/usr/local", help="default: /usr/local")
     parser.add_argument(

@@ -1,0 +1,166 @@
+"""The release archive is complete, needs only the C library, and runs a cluster.
+
+Arguments: the archive, its checksum file, the runtime probe, the programs' names.
+"""
+
+import os
+import pathlib
+import platform
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import pack
+
+C_LIBRARY = re.compile(r"lib[cm]\.so\.6|ld-linux[\w-]*\.so\.\d")
+# OpenSSL cannot create a TLS context under this configuration.
+UNUSABLE_OPENSSL = """openssl_conf = init
+[init]
+providers = providers
+[providers]
+base = base
+[base]
+activate = 1
+"""
+
+
+def run(*command, **options):
+    return subprocess.check_output(command, text=True, **options)
+
+
+def numbers(version):
+    return tuple(int(part) for part in version.split("."))
+
+
+def free_addresses(count):
+    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    addresses = [f"127.0.0.1:{held.getsockname()[1]}" for held in sockets]
+    for held in sockets:
+        held.close()
+    return addresses
+
+
+class ArchiveTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(directory.cleanup)
+        cls.work = pathlib.Path(directory.name)
+        run("tar", "-xf", ARCHIVE, "-C", cls.work)
+        cls.top = cls.work / ARCHIVE.name.removesuffix(".tar.gz")
+        cls.bin = cls.top / "bin"
+        cls.files = {
+            str(file.relative_to(cls.top)): file.read_bytes()
+            for file in cls.top.rglob("*")
+            if file.is_file()
+        }
+        cls.tls = cls.work / "tls"
+        cls.tls.mkdir()
+        request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+        for rest in (
+            "-subj /CN=ca -keyout ca.key -out ca.crt",
+            "-subj /CN=node -keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key"
+            " -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE",
+        ):
+            run(*f"{request} {rest}".split(), cwd=cls.tls, stderr=subprocess.STDOUT)
+
+    def test_the_checksums_cover_every_file(self):
+        run("sha256sum", "--check", CHECKSUM.name, cwd=CHECKSUM.parent)
+        checked = run("sha256sum", "--check", "SHA256SUMS", cwd=self.top)
+        self.assertEqual(
+            {line.rpartition(":")[0] for line in checked.splitlines()},
+            self.files.keys() - {"SHA256SUMS"},
+        )
+
+    def test_the_same_files_give_the_same_archive(self):
+        reordered = dict(sorted(self.files.items(), reverse=True))
+        self.assertTrue(pack.pack(self.top.name, reordered) == ARCHIVE.read_bytes())
+
+    def test_every_library_has_its_license(self):
+        versions = self.files["licenses/VERSIONS"].decode().splitlines()
+        packages = [line.split()[0] for line in versions]
+        expected = "absl asio boost fmt gcc json protobuf spdlog ssl stdc++"
+        for library in expected.split():
+            self.assertTrue(any(library in name for name in packages), library)
+        for package in packages:
+            self.assertIn(b"opyright", self.files[f"licenses/{package}.txt"])
+        for name in ("LICENSE", "licenses/common-licenses/Apache-2.0"):
+            self.assertIn(b"Apache License", self.files[name])
+
+    def test_the_programs_need_only_the_c_library(self):
+        self.assertEqual(sorted(os.listdir(self.bin)), sorted(PROGRAMS))
+        for name in PROGRAMS:
+            headers = run("objdump", "-p", self.bin / name)
+            needed = re.findall(r"NEEDED\s+(\S+)", headers)
+            self.assertIn("libc.so.6", needed)
+            self.assertEqual([n for n in needed if not C_LIBRARY.fullmatch(n)], [])
+            self.assertNotRegex(headers, "RPATH|RUNPATH|GLIBC_PRIVATE")
+            self.assertIn(name, run(self.bin / name, "--help"))
+
+    def test_the_manual_states_the_oldest_glibc(self):
+        if platform.freedesktop_os_release().get("VERSION_ID") != "12":
+            self.skipTest("the manual's promise is for archives built on Debian 12")
+        page = self.files["docs/installing.md"].decode()
+        stated = re.search(r"glibc (\S+) or newer", page).group(1)
+        headers = run("objdump", "-p", *(self.bin / name for name in PROGRAMS))
+        needed = re.findall(r"GLIBC_(\S+)", headers)
+        self.assertEqual(max(needed, key=numbers), stated)
+
+    def test_exceptions_and_random_numbers_work(self):
+        self.assertNotRegex(run("objdump", "-T", PROBE), "_dl_find_object|arc4random")
+        run(PROBE)
+
+    def node_command(self, number, cluster):
+        return [
+            self.bin / "registryd",
+            f"--data_dir={self.work}/n{number}",
+            "--format=if_empty",
+            f"--node={number}",
+            "--cluster_token=archive",
+            f"--cluster={cluster}",
+            f"--peer_tls={self.tls}",
+            f"--client_tls={self.tls}",
+            "--recorder_mib=0",
+        ]
+
+    def test_openssl_reads_a_configuration_only_on_request(self):
+        (self.work / "openssl.cnf").write_text(UNUSABLE_OPENSSL)
+        check = self.node_command(1, "1=127.0.0.1:1/127.0.0.1:2") + ["--check"]
+        script = 'mount --bind "$0" /usr/lib/ssl && exec "$@"'
+        run("unshare", "-Urm", "sh", "-c", script, self.work, *check)
+        asked = {"OPENSSL_CONF": str(self.work / "openssl.cnf")}
+        refused = subprocess.run(check, env=asked, stderr=subprocess.PIPE, text=True)
+        self.assertEqual(refused.returncode, 2)
+        self.assertIn("OpenSSL cannot create a TLS context", refused.stderr)
+
+    def test_a_tls_cluster_survives_the_loss_of_a_node(self):
+        addresses = free_addresses(6)
+        peers, clients = addresses[:3], addresses[3:]
+        cluster = ",".join(f"{i + 1}={peers[i]}/{clients[i]}" for i in range(3))
+        nodes = []
+        for number in (1, 2, 3):
+            command = self.node_command(number, cluster)
+            node = subprocess.Popen(command, env={}, stdout=subprocess.PIPE, text=True)
+            self.enterContext(node)
+            self.addCleanup(node.kill)
+            self.assertTrue(any(line.startswith("ready") for line in node.stdout))
+            nodes.append(node)
+        ctl = [
+            self.bin / "registryctl",
+            f"--endpoints={','.join(clients)}",
+            f"--tls={self.tls}",
+            "--timeout=60s",
+        ]
+        run(*ctl, "create", "services", "--kind=unique")
+        run(*ctl, "register", "services", "orders", "10.0.0.5:8080", "--ttl=1h")
+        nodes[0].kill()
+        self.assertIn("10.0.0.5:8080", run(*ctl, "lookup", "services", "orders"))
+
+
+if __name__ == "__main__":
+    ARCHIVE, CHECKSUM, PROBE = (pathlib.Path(p).absolute() for p in sys.argv[1:4])
+    PROGRAMS = sys.argv[4:]
+    unittest.main(argv=sys.argv[:1])

@@ -1,0 +1,110 @@
+"""Writes the release archive and its checksum file.
+
+The archive depends only on the contents of its files: the order, owners, modes and
+times of its entries are fixed.
+"""
+
+import argparse
+import gzip
+import hashlib
+import io
+import os
+import pathlib
+import re
+import subprocess
+import tarfile
+
+# One header of each library that is compiled into the programs from its headers. The
+# link maps name all other libraries.
+HEADERS = [
+    "/usr/include/asio.hpp",
+    "/usr/include/boost/version.hpp",
+    "/usr/include/fmt/format.h",
+    "/usr/include/nlohmann/json.hpp",
+    "/usr/include/spdlog/spdlog.h",
+]
+COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
+# 2020-01-01. GNU tar warns about the time 0.
+ENTRY_TIME = 1577836800
+
+
+def query(*arguments: str) -> list[str]:
+    command = ["dpkg-query", *arguments]
+    return subprocess.check_output(command, text=True).splitlines()
+
+
+def linked_packages(maps: list[pathlib.Path]) -> list[str]:
+    """Returns the Debian packages whose code is in the programs."""
+    files = set(HEADERS)
+    for link_map in maps:
+        text = link_map.read_text(encoding="utf-8")
+        archives = set(re.findall(r"^(/\S+\.a)\(", text, re.M))
+        files |= {os.path.realpath(archive) for archive in archives}
+    return sorted({line.split(":")[0] for line in query("-S", *sorted(files))})
+
+
+def licenses(packages: list[str]) -> dict[str, bytes]:
+    """Returns each package's copyright file, and the license texts that it cites."""
+    files: dict[str, bytes] = {}
+    for package in packages:
+        notice = pathlib.Path("/usr/share/doc", package, "copyright").read_bytes()
+        files[f"licenses/{package}.txt"] = notice
+        for cited in re.findall(rb"common-licenses/([\w.+-]*\w)", notice):
+            text = COMMON_LICENSES / cited.decode()
+            if text.exists():
+                files[f"licenses/common-licenses/{text.name}"] = text.read_bytes()
+    versions = query("-W", "-f=${Package} ${Version}\n", *packages)
+    files["licenses/VERSIONS"] = "".join(f"{v}\n" for v in versions).encode()
+    return files
+
+
+def checksums(files: dict[str, bytes]) -> bytes:
+    """Returns the input for `sha256sum --check`."""
+    return "".join(
+        f"{hashlib.sha256(data).hexdigest()}  {name}\n"
+        for name, data in sorted(files.items())
+    ).encode()
+
+
+def pack(top: str, files: dict[str, bytes]) -> bytes:
+    """Returns a compressed tar file that has `files` in the directory `top`."""
+    paths = {pathlib.PurePath(top, name): data for name, data in files.items()}
+    directories = {parent for path in paths for parent in path.parents if parent.name}
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w", format=tarfile.USTAR_FORMAT) as tar:
+        for path in sorted(directories | paths.keys()):
+            entry = tarfile.TarInfo(str(path))
+            entry.mtime = ENTRY_TIME
+            entry.mode = 0o755
+            if path in directories:
+                entry.type = tarfile.DIRTYPE
+                tar.addfile(entry)
+                continue
+            if path.parent.name != "bin":
+                entry.mode = 0o644
+            entry.size = len(paths[path])
+            tar.addfile(entry, io.BytesIO(paths[path]))
+    return gzip.compress(packed.getvalue(), compresslevel=6, mtime=0)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("archive", type=pathlib.Path)
+    for flag in ("--programs", "--maps", "--documents", "--service"):
+        parser.add_argument(flag, nargs="+", type=pathlib.Path, required=True)
+    args = parser.parse_args()
+    files = licenses(linked_packages(args.maps))
+    files |= {f"bin/{file.name}": file.read_bytes() for file in args.programs}
+    files |= {str(file): file.read_bytes() for file in args.documents}
+    for file in args.service:
+        text = file.read_bytes().replace(b"=/usr/bin/", b"=/usr/local/bin/")
+        files[f"service/{file.name}"] = text
+    files["SHA256SUMS"] = checksums(files)
+    name = args.archive.name
+    packed = pack(name.removesuffix(".tar.gz"), files)
+    args.archive.write_bytes(packed)
+    args.archive.with_name(f"{name}.sha256").write_bytes(checksums({name: packed}))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,8 @@
+"""The programs that users get."""
+
+# Each name is a cc_binary in //tools that has `deps` but no `srcs`, and that accepts --help.
+# //:install, the Debian package and the release archive all contain exactly these programs.
+PROGRAMS = [
+    "registryctl",
+    "registryd",
+]
