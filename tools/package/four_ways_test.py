@@ -141,7 +141,11 @@ class FourWaysTest(unittest.TestCase):
         root = self.folder / "root"
         self.run_in(self.folder, "dpkg-deb", "-x", DEB, str(root))
         needs = self.run_in(self.folder, "dpkg-deb", "-f", DEB, "Depends").split(", ")
-        self.run_in(self.folder, "dpkg-query", "-W", *[n.strip() for n in needs])
+        needs = [need.split()[0] for need in needs]
+        self.assertIn("procps", needs)  # The unit's ExecReload calls kill.
+        libraries = [need for need in needs if need.startswith("lib")]
+        self.assertIn("libc6", libraries)
+        self.run_in(self.folder, "dpkg-query", "-W", *libraries)
         lib = next(root.glob("usr/lib/*-linux-gnu"))
         program = self.compile_as_shown(lib / "pkgconfig")
         self.works(program, LD_LIBRARY_PATH=str(lib))

@@ -7,11 +7,12 @@ compile, so no build system is needed.
 import argparse
 import base64
 import hashlib
-import os
 import pathlib
-import subprocess
 import tempfile
 import zipfile
+
+import deb_builder
+import install
 
 SUMMARY = "names that running programs hold in a cluster"
 
@@ -41,24 +42,19 @@ def wheel(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None
 
 def deb(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None:
     with tempfile.TemporaryDirectory() as folder:
-        os.chmod(folder, 0o755)
-        place = pathlib.Path(folder, "usr/lib/python3/dist-packages/raregistry")
-        place.mkdir(parents=True)
+        root = pathlib.Path(folder)
+        place = root / "usr/lib/python3/dist-packages/raregistry"
         for file in files:
-            (place / file.name).write_bytes(file.read_bytes())
-        control = pathlib.Path(folder, "DEBIAN")
-        control.mkdir()
-        (control / "control").write_text(
-            f"Package: python3-raregistry\nVersion: {version}\nArchitecture: all\n"
-            "Maintainer: RaRegistry\nDepends: python3 (>= 3.9)\nSection: python\n"
-            f"Priority: optional\nDescription: {SUMMARY}\n The client for Python.\n",
-            encoding="utf-8",
-        )
-        subprocess.run(
-            ["dpkg-deb", "--root-owner-group", "-Zxz", "--build", folder, str(target)],
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
+            install.put(file.read_bytes(), place / file.name, 0o644)
+        fields = {
+            "Package": "python3-raregistry",
+            "Version": version,
+            "Architecture": "all",
+            "Depends": "python3:any (>= 3.9)",
+            "Section": "python",
+            "Description": f"{SUMMARY}\n This package contains the Python client.",
+        }
+        deb_builder.build(root, target, fields)
 
 
 def main() -> None:
