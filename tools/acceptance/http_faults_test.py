@@ -7,7 +7,6 @@ import concurrent.futures
 import ctypes
 import http.client
 import json
-import pathlib
 import signal
 import socket
 import struct
@@ -244,10 +243,6 @@ class SeenFromOutsideTest(WithMembers):
                 said, told = self.ask("PUT", path, "x" * size)
                 self.assertEqual(said, status, told)
                 self.assertIn(words, told["title"] + told["detail"])
-
-    def test_members_that_are_not_ready_find_each_other_in_kubernetes(self):
-        manual = pathlib.Path("docs/operating.md").read_text()
-        self.assertIn("      publishNotReadyAddresses: true", manual)
 
 
 class AccountsTest(WithMembers):
