@@ -46,6 +46,7 @@ MetricDescriptions ExportedMetrics() {
   std::string name;
   for (const std::string& line :
        SplitAtAny(PageOfFullyConfiguredNode(), "\n")) {
+    if (line.starts_with("# HELP ")) continue;
     const std::vector<std::string> words = SplitAtAny(line, " {},");
     if (line.starts_with("# TYPE ")) {
       name = words[2];
@@ -89,6 +90,15 @@ std::set<std::string> WordsAfter(const std::string& prefix, const char* path) {
 
 TEST(MetricsPageTest, ListsExactlyTheExportedMetricsWithTypesAndLabels) {
   EXPECT_THAT(DocumentedMetrics(), testing::ContainerEq(ExportedMetrics()));
+}
+
+TEST(MetricsPageTest, EveryMetricHasAHelpText) {
+  const std::string page = PageOfFullyConfiguredNode();
+  for (const auto& metric : ExportedMetrics()) {
+    EXPECT_THAT(page,
+                testing::ContainsRegex("# HELP " + metric.first + " [A-Z]"))
+        << "add the metric to metric_help.cc";
+  }
 }
 
 TEST(MetricsPageTest, ListsExactlyTheShippedAlerts) {

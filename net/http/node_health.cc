@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/http/metric_help.h"
 #include "net/tls/secrets.h"
 #include "raft/parts/quorum.h"
 #include "registry/text/members.h"
@@ -59,20 +60,14 @@ class Exposition {
   template <typename T>
   void Add(std::string_view name, std::string_view type, T value,
            std::string_view labels = "") {
-    if (name != last_) {
-      absl::StrAppend(&text_, "# TYPE ", std::string(name), " ",
-                      std::string(type), "\n");
-      last_ = name;
-    }
+    Describe(name, type);
     absl::StrAppend(&text_, std::string(name));
     if (!labels.empty()) absl::StrAppend(&text_, "{", std::string(labels), "}");
     absl::StrAppend(&text_, " ", value, "\n");
   }
   void AddTimes(const std::string& name, const DurationHistogram& times,
                 const std::string& label = "") {
-    if (std::exchange(last_, name) != name) {
-      absl::StrAppend(&text_, "# TYPE ", name, " histogram\n");
-    }
+    Describe(name, "histogram");
     const std::string bucket = absl::StrCat(name, "_bucket{", label,
                                             label.empty() ? "" : ",", "le=\"");
     const std::string labels = label.empty() ? " " : "{" + label + "} ";
@@ -92,6 +87,15 @@ class Exposition {
   std::string Take() { return std::move(text_); }
 
  private:
+  // Writes the comments that precede the first series of a metric.
+  void Describe(std::string_view name, std::string_view type) {
+    if (name == last_) return;
+    last_ = name;
+    absl::StrAppend(&text_, "# HELP ", last_, " ",
+                    std::string(MetricHelp(name)), "\n# TYPE ", last_, " ",
+                    std::string(type), "\n");
+  }
+
   std::string text_;
   std::string last_;
 };

@@ -195,6 +195,7 @@ TEST_F(SelfViewTest, PrometheusCanReadAll) {
   std::map<std::string, int> types, series;
   std::string type;
   for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("# HELP ")) continue;
     if (line.starts_with("# TYPE ")) {
       type = line.substr(7, line.find(' ', 7) - 7);
       EXPECT_EQ(++types[type], 1) << type;
