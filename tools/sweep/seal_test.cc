@@ -3,7 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/prctl.h>
-#include <sys/random.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #if defined(__x86_64__)
@@ -47,7 +47,9 @@ sim::SimulationResult Offend(const sim::SeedOptions& options) {
   char buffer[8];
   switch (options.seed) {
     case kGetrandom:
-      result.digest += static_cast<uint64_t>(getrandom(buffer, 8, 0));
+      // From glibc 2.41 on, getrandom() goes through the vDSO.
+      result.digest +=
+          static_cast<uint64_t>(syscall(SYS_getrandom, buffer, 8, 0));
       break;
     case kClock: {
       timespec now;
