@@ -55,10 +55,18 @@ def block_of(page, word):
     raise AssertionError(f"the page shows no {word}")
 
 
+PORTS_GIVEN = set()
+
+
 def free_port():
-    with socket.socket() as held:
-        held.bind(("127.0.0.1", 0))
-        return held.getsockname()[1]
+    """The kernel may offer a port again, because no server has bound it yet."""
+    while True:
+        with socket.socket() as held:
+            held.bind(("127.0.0.1", 0))
+            port = held.getsockname()[1]
+        if port not in PORTS_GIVEN:
+            PORTS_GIVEN.add(port)
+            return port
 
 
 class FourWaysTest(unittest.TestCase):
