@@ -11,7 +11,6 @@
 #include "raft/raft.h"
 
 namespace raregistry::raft {
-namespace {}  // namespace
 
 // ------------------------------------------------------ what is in force
 
@@ -170,8 +169,9 @@ void Raft::On(const ChangeMembers& change) {
   // One at a time, also if an earlier leader began it; and not before this
   // leader knows what is committed.
   if (changing() || !CommittedInTerm()) return refuse(RefusalReason::kChanging);
-  const Changed next = ApplyChanges(members(), change.changes);
+  Changed next = ApplyChanges(members(), change.changes);
   if (next.refused) return refuse(*next.refused);
+  if (change.assignment.node.valid()) next.membership.Assign(change.assignment);
   if (next.membership == members()) return Emit(ChangeBegun{members_index()});
   if (const auto reason = ReasonAgainst(next.membership)) {
     return refuse(*reason);

@@ -190,6 +190,54 @@ void DeclareListeners(RegistrydConfig* config, Flags* flags) {
              "connections must use TLS");
 }
 
+void DeclareMembership(RegistrydConfig* config, Flags* flags) {
+  flags->Add("absent", Parsed(ParseNodes, &config->absent), "N,N",
+             "start a new cluster without waiting for these initial members; "
+             "they must be fewer than half of the members, and can join later");
+  flags->Add(
+      "joiners", Parsed(ParseNodes, &config->joiners), "N,N",
+      "nodes in --cluster that are not initial members; each formats its own "
+      "data directory, and joins after `registryctl member add`");
+  flags->Choice("rejoin", &config->rejoin, {"manual", "auto"},
+                "with `auto`, a node whose data directory is empty replaces "
+                "its earlier incarnation without an operator command");
+  flags->Number("rejoin_after_ms", &config->rejoin_after_ms, 0, 1 << 30, "MS",
+                "how long the earlier incarnation must have been silent before "
+                "the leader replaces it; at least two election timeouts apply");
+}
+
+// Returns what is wrong with `joiners` and `rejoin`, or an empty text.
+std::string EnrollmentError(const RegistrydConfig& config) {
+  if (!UsesEnrollment(config)) return "";
+  const std::string setting =
+      config.rejoin == "auto" ? "`rejoin = auto`" : "`joiners`";
+  if (!config.absent.empty()) {
+    return setting +
+           " cannot be combined with `absent`, because nodes that lose their "
+           "disks could start a second cluster; remove `absent` once the "
+           "cluster exists";
+  }
+  if (config.cluster.size() == 1) {
+    return setting +
+           " requires a `cluster` setting that lists the other nodes too";
+  }
+  for (const MemberStatus& member : config.cluster) {
+    if (member.node.incarnation == 1) continue;
+    return absl::StrCat("with ", setting,
+                        ", the leader assigns incarnations; write ",
+                        int{member.node.slot}, " instead of ",
+                        FormatNodes({member.node}), " in `cluster` and `node`");
+  }
+  for (const NodeId node : config.joiners) {
+    if (std::ranges::count(config.cluster, node, &MemberStatus::node) == 0) {
+      return absl::StrCat("the `joiners` setting lists ", ToString(node),
+                          ", which is not in the `cluster` setting");
+    }
+  }
+  // A file may list only joiners, once all initial members have been removed.
+  return "";
+}
+
 }  // namespace
 
 void DeclareKeys(RegistrydConfig* config, Flags* flags) {
@@ -234,9 +282,7 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags) {
                 "delay before a new cluster's first election; if the cluster "
                 "replaces an older one at the same addresses, the delay lets "
                 "the old clients notice that they have lost their names");
-  flags->Add("absent", Parsed(ParseNodes, &config->absent), "N,N",
-             "start a new cluster without waiting for these initial members; "
-             "they must be fewer than half of the members, and can join later");
+  DeclareMembership(config, flags);
   flags->Number("cluster_version", &config->cluster_version, 0,
                 raft::kNewestVersion.value(), "V",
                 "highest cluster version to allow; set it before an upgrade so "
@@ -260,7 +306,8 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags) {
   flags->Choice(
       "format", &config->format, {"if_empty", "never"},
       "`if_empty` formats a missing or empty data directory at startup; with "
-      "`never` (the default), you must run `registryd format`");
+      "`never`, you must run `registryd format` (default: `never`, except with "
+      "--rejoin=auto and on --joiners)");
 }
 
 std::string VariableOf(std::string_view key) {
@@ -351,7 +398,18 @@ absl::Status Validate(const RegistrydConfig& config) {
         "election_ms = ", config.election_ms,
         " must be at least three times heartbeat_ms = ", config.heartbeat_ms));
   }
-  return absl::OkStatus();
+  const std::string error = EnrollmentError(config);
+  return error.empty() ? absl::OkStatus() : wrong(error);
+}
+
+bool UsesEnrollment(const RegistrydConfig& config) {
+  return config.rejoin == "auto" || !config.joiners.empty();
+}
+
+bool FormatsAtStartup(const RegistrydConfig& config) {
+  if (!config.format.empty()) return config.format == "if_empty";
+  return config.rejoin == "auto" ||
+         std::ranges::count(config.joiners, config.node) > 0;
 }
 
 bool AllowsPlaintext(const RegistrydConfig& config, std::string_view word) {

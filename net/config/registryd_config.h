@@ -34,15 +34,18 @@ struct RegistrydConfig {
   int64_t heartbeat_ms = 50;
   int64_t election_ms = 300;
   int64_t session_ttl_ms = 24 * 3600 * 1000;
-  int64_t snapshot_mib = 64;         // see registry::kSnapshotEveryBytes
-  int64_t memory_mib = 0;            // 0: see memory_limit.h
-  int64_t requests_per_second = 0;   // 0: any number
-  int64_t sessions_per_account = 0;  // likewise
-  int64_t founding_wait_ms = 1500;   // longer than a client's back-off
-  int64_t cluster_version = 0;       // the newest that it allows; 0: every one
-  std::vector<raft::NodeId> absent;  // first members to begin without
-  std::string record;                // empty: no trace
-  int64_t recorder_mib = 16;         // 0: no flight recorder
+  int64_t snapshot_mib = 64;          // see registry::kSnapshotEveryBytes
+  int64_t memory_mib = 0;             // 0: see memory_limit.h
+  int64_t requests_per_second = 0;    // 0: any number
+  int64_t sessions_per_account = 0;   // likewise
+  int64_t founding_wait_ms = 1500;    // longer than a client's back-off
+  int64_t cluster_version = 0;        // the newest that it allows; 0: every one
+  std::vector<raft::NodeId> absent;   // first members to begin without
+  std::vector<raft::NodeId> joiners;  // listed, but not initial members
+  std::string rejoin = "manual";      // or "auto"
+  int64_t rejoin_after_ms = 5000;
+  std::string record;         // empty: no trace
+  int64_t recorder_mib = 16;  // 0: no flight recorder
   int64_t recorder_saved_mib = 256;
   std::string log_level = "info";
   std::string log_format = "text";
@@ -68,6 +71,12 @@ absl::Status Validate(const RegistrydConfig& config);
 
 // The text that ParseCluster (net/config/cluster_list.h) reads.
 std::string FormatCluster(const std::vector<registry::MemberStatus>& members);
+
+// Whether a new data directory gets its identity by enrollment
+// (registry/enrollment).
+bool UsesEnrollment(const RegistrydConfig& config);
+// Whether registryd formats a missing or empty data directory at startup.
+bool FormatsAtStartup(const RegistrydConfig& config);
 
 // One of the words of `plaintext`.
 bool AllowsPlaintext(const RegistrydConfig& config, std::string_view word);

@@ -18,6 +18,7 @@
 #include "net/server/posix_vfs.h"
 #include "net/server/server.h"
 #include "net/setup/data_directory.h"
+#include "net/setup/enrollment.h"
 #include "net/setup/first_steps.h"
 #include "net/setup/new_directory.h"
 #include "net/setup/server_options.h"
@@ -243,14 +244,14 @@ absl::Status EmbeddedNode::Format(const MemberPlan& plan) {
   seen_formatted_ = true;
   const std::string text = absl::StrCat("Formatted ", config.data_dir,
                                         " for node ", ToString(config.node));
-  if (plan.development) {
+  if (plan.development || UsesEnrollment(config)) {
     log_.Info(text, ".");
   } else {
     log_.Warn(text,
               " of a new cluster. This is expected only the first time that "
               "the node starts.");
   }
-  if (plan.endpoints_elsewhere) {
+  if (plan.endpoints_elsewhere && !UsesEnrollment(config)) {
     log_.Warn(
         "RAREGISTRY_ENDPOINTS does not list any node of this new cluster. "
         "Unless it points to a load balancer, this program's clients are using "
@@ -261,25 +262,18 @@ absl::Status EmbeddedNode::Format(const MemberPlan& plan) {
 }
 
 absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
-  RegistrydConfig config = plan.config;
   const auto lock = AwaitLock(plan);
   if (!lock.ok() || *lock == nullptr) return lock.status();
   absl::Status usable = CheckDirectory(plan);  // again, under the lock
   if (usable.ok() && directory_ == DirectoryKind::kBlank &&
-      IsVacant(config.data_dir, Creator::kFormat)) {
+      IsVacant(plan.config.data_dir, Creator::kFormat)) {
     usable = Format(plan);
   }
   if (!usable.ok()) return usable;
-  TakeIncarnation(&config);
-  auto server = StartServer(config, lock->get());
-  if (!server.ok()) {
-    return {server.status().code(),
-            ExplainFailedStart(config, server.status())};
+  for (absl::StatusOr<bool> again = true; *again;) {
+    again = StartAndServe(plan, lock->get());
+    if (!again.ok()) return again.status();
   }
-  if (plan.default_directory) RecordHostName(config.data_dir, facts_.host_name);
-  Serve(server->get(), config);
-  (*lock)->SetReady(false);
-  server->reset();
   if (!final_refusal_.empty()) {
     Fail(final_refusal_);
     return absl::OkStatus();
@@ -291,6 +285,28 @@ absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> EmbeddedNode::StartAndServe(const MemberPlan& plan,
+                                                 const DirectoryLock* lock) {
+  RegistrydConfig config = plan.config;
+  absl::Status status = FinishLabel(config.data_dir, /*locked=*/true);
+  if (!status.ok()) return status;
+  TakeIncarnation(&config);
+  auto server = StartServer(config, lock);
+  if (!server.ok()) {
+    return absl::Status(server.status().code(),
+                        ExplainFailedStart(config, server.status()));
+  }
+  if (plan.default_directory) RecordHostName(config.data_dir, facts_.host_name);
+  Serve(server->get(), config);
+  lock->SetReady(false);
+  const std::optional<registry::DirectoryLabel> label = (*server)->next_label();
+  server->reset();
+  if (!label.has_value()) return false;
+  status = ApplyLabel(config.data_dir, /*locked=*/true, *label, log_);
+  if (!status.ok()) return status;
+  return true;
+}
+
 absl::StatusOr<std::unique_ptr<Server>> EmbeddedNode::StartServer(
     const RegistrydConfig& config, const DirectoryLock* lock) {
   ServerOptions options = ServerOptionsOf(config);
@@ -299,6 +315,11 @@ absl::StatusOr<std::unique_ptr<Server>> EmbeddedNode::StartServer(
   options.on_ready = [this, lock](bool ready) {
     lock->SetReady(ready);
     Set({.kind = Kind::kRuns, .ready = ready});
+  };
+  options.explain_wait = [this, config](const registry::EnrollmentWait& wait) {
+    std::string text = Explain(config, wait);
+    Set({.kind = Kind::kRuns, .message = "The node has not joined: " + text});
+    return text;
   };
   options.explain_trouble = [this,
                              config](const registry::FoundingTrouble& trouble) {

@@ -74,6 +74,9 @@ class EmbeddedNode {
   // Returns an error if the node did not start, and otherwise OK after Stop or
   // after a final refusal.
   absl::Status LockAndServe(const MemberPlan& plan);
+  // Returns true if the node has enrolled, and must be started again.
+  absl::StatusOr<bool> StartAndServe(const MemberPlan& plan,
+                                     const DirectoryLock* lock);
   absl::StatusOr<std::unique_ptr<Server>> StartServer(
       const RegistrydConfig& config, const DirectoryLock* lock);
   void Serve(Server* server, const RegistrydConfig& config);

@@ -115,7 +115,9 @@ std::vector<registry::ConnectionId> PeerGuard::TakeRefused(
 
 void PeerGuard::Report(const Admitted& peer) {
   const std::string host = EscapeForLog(HostOfPeer(view_, peer.claim));
-  const std::string who = absl::StrCat(ToString(peer.claim.node), " at ", host);
+  const std::string who = absl::StrCat(
+      peer.claim.node.valid() ? ToString(peer.claim.node) : "a node", " at ",
+      host);
   std::string text;
   switch (peer.verdict) {
     case PeerVerdict::kAdmit:

@@ -19,9 +19,11 @@
 #include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/server/applicant_host.h"
 #include "net/server/cluster_logger.h"
 #include "net/server/disk_thread.h"
 #include "net/server/flight_recorder.h"
+#include "net/server/host_vfs.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/rival_gate.h"
 #include "net/server/served_replica.h"
@@ -62,21 +64,6 @@ size_t DescriptorLimit() {
   CHECK_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
   return limit.rlim_cur;
 }
-
-// The disk of a node whose host may hold the lock of the data directory.
-class HostVfs : public PosixVfs {
- public:
-  explicit HostVfs(bool locked) : locked_(locked) {}
-
-  absl::StatusOr<std::unique_ptr<Lock>> LockDir(
-      const std::string& path) override {
-    if (locked_) return std::make_unique<Lock>();
-    return PosixVfs::LockDir(path);
-  }
-
- private:
-  const bool locked_;
-};
 
 // Clients get what the log and the dialled connections do not need.
 TcpOptions MakeTcpOptions(size_t descriptors, const ServerGates& gates) {
@@ -136,7 +123,8 @@ struct Server::Impl {
   std::unique_ptr<TraceFile> trace;
   std::unique_ptr<FlightRecorder> recorder;
   std::unique_ptr<Replica> replica;
-  DurationHistogram syncs;  // of the log, for `front`
+  std::unique_ptr<ApplicantHost> enrollment;  // null: it has an identity
+  DurationHistogram syncs;                    // of the log, for `front`
   std::unique_ptr<DiskThread> disk;
   std::unique_ptr<HttpFront> front;
 
@@ -151,6 +139,7 @@ struct Server::Impl {
   bool IsNode(registry::ConnectionId connection,
               const std::string& address) const;
   absl::Status Listen();
+  absl::Status Enroll();
   absl::Status CheckForRivals(const registry::RecoveryRecord& record);
   void Drain();
 };
@@ -265,8 +254,11 @@ absl::Status Server::Impl::Boot() {
     served.AddHealthTo(status);
     if (recorder != nullptr) recorder->AddTo(status);
   };
+  registry::ReplicaOptions initial = options.replica;
+  initial.members =
+      registry::InitialMembers(initial.members, options.enrollment.joiners);
   absl::StatusOr<std::unique_ptr<Replica>> booted =
-      Replica::Boot(options.replica, ports, Now());
+      Replica::Boot(initial, ports, Now());
   if (!booted.ok()) {
     if (recorder != nullptr) recorder->NotStarted();
     return booted.status();
@@ -318,6 +310,32 @@ absl::Status Server::Impl::Listen() {
   return status;
 }
 
+absl::Status Server::Impl::Enroll() {
+  registry::Applicant::Options applicant{.token = options.replica.cluster,
+                                         .self = options.self,
+                                         .listed = options.replica.members,
+                                         .settings = options.enrollment,
+                                         .boot = options.replica.boot};
+  if (!registry::Applicant::IsNeeded(applicant, replica->introduction(),
+                                     replica->node().raft().term())) {
+    return absl::OkStatus();
+  }
+  enrollment = std::make_unique<ApplicantHost>(
+      std::move(applicant), &loop, gates->gates(), replica.get(),
+      [this](const registry::EnrollmentWait& wait) {
+        if (options.explain_wait) options.log.Warn(options.explain_wait(wait));
+      });
+  // The manual steps after a refusal do not apply while the node enrolls.
+  options.explain_trouble = [this, explain = options.explain_trouble](
+                                const registry::FoundingTrouble& trouble) {
+    const bool handled =
+        !enrollment->applicant().finished() &&
+        (trouble.joins || trouble.refusal != raft::Refusal::kNone);
+    return handled || !explain ? std::string() : explain(trouble);
+  };
+  return enrollment->Start();
+}
+
 absl::Status Server::Impl::CheckForRivals(
     const registry::RecoveryRecord& record) {
   rival_gate = std::make_unique<RivalGate>(
@@ -366,7 +384,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto impl = std::make_unique<Impl>(*std::move(gates), options);
   impl->options.replica.boot = RandomNumber();
   for (const auto& step : {&Impl::Bind, &Impl::OpenFront, &Impl::OpenTrace,
-                           &Impl::Boot, &Impl::Listen}) {
+                           &Impl::Boot, &Impl::Listen, &Impl::Enroll}) {
     const absl::Status done = (impl.get()->*step)();
     if (!done.ok()) return done;
   }
@@ -388,7 +406,8 @@ const Replica& Server::replica() const { return *impl_->replica; }
 absl::Status Server::Run() {
   const Replica& replica = *impl_->replica;
   impl_->loop.RunUntil([this, &replica] {
-    return replica.halted() || (impl_->stopping && !replica.HandingOver());
+    return replica.halted() || next_label().has_value() ||
+           (impl_->stopping && !replica.HandingOver());
   });
   impl_->served.ShowTo(nullptr, nullptr);
   impl_->front.reset();
@@ -433,6 +452,14 @@ void Server::Impl::Drain() {
   }
 }
 
+bool Server::enrolling() const { return impl_->enrollment != nullptr; }
+
+std::optional<registry::DirectoryLabel> Server::next_label() const {
+  if (!enrolling() || impl_->stopping || impl_->replica->halted())
+    return std::nullopt;
+  return impl_->enrollment->applicant().outcome();
+}
+
 bool Server::disk_busy() const { return impl_->disk->outstanding() > 0; }
 
 void Server::SetHttpNames(std::vector<std::string> names) {
@@ -451,6 +478,7 @@ absl::Status Server::SetTls(const TlsSettings& settings) {
     if (!gates.ok()) return gates.status();
     impl_->gates = *std::move(gates);
     impl_->transport.SetGates(impl_->gates->gates());
+    if (enrolling()) impl_->enrollment->SetGates(impl_->gates->gates());
   }
   for (const std::string& text : lost) {
     impl_->options.log.Warn("TLS: this reload weakens security: ", text);

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "net/server/log.h"
 #include "net/server/server_gates.h"
 #include "raft/base/types.h"
+#include "registry/enrollment/applicant.h"
 #include "registry/replica/replica.h"
 
 namespace raregistry::registry {
@@ -26,6 +28,7 @@ struct ServerOptions {
   // is replaced by the port that was taken.
   registry::ReplicaOptions replica;
   raft::NodeId self;  // one of replica.members
+  registry::EnrollmentSettings enrollment;
   // Where to listen; empty: what the member's own address means here (BindAll
   // in net/runtime/listening.h).
   std::string peer_listen;
@@ -44,6 +47,8 @@ struct ServerOptions {
   // it refuses another node. May be null.
   std::function<std::string(const registry::FoundingTrouble&)> explain_trouble;
   std::function<std::string(const registry::RefusedPeer&)> explain_refused;
+  // The text for the log: why the node has not enrolled yet. May be null.
+  std::function<std::string(const registry::EnrollmentWait&)> explain_wait;
   // The error of Start when a restored node yields to a rival. May be null.
   std::function<std::string(const registry::Rival&)> explain_rival;
   // What SIGHUP does, after StopOnSignals. Null: it stops the node, unless the
@@ -85,6 +90,12 @@ class Server {
   // reason when the node halted: Aborted if its state is not the others',
   // FailedPrecondition if it must not run on its disk, else what the disk did.
   absl::Status Run();
+
+  // Whether Run may return because the node has enrolled.
+  bool enrolling() const;
+  // After Run: the label that the host must give the data directory, after it
+  // has destroyed this server and before it starts the next one.
+  std::optional<registry::DirectoryLabel> next_label() const;
 
   // After Run: the disk has not finished what it was given, so that the
   // destructor will wait for it, however long it hangs.

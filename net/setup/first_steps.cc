@@ -14,12 +14,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "net/server/posix_vfs.h"
+#include "net/setup/command_text.h"
 #include "net/setup/data_directory.h"
 #include "net/setup/new_directory.h"
 #include "raft/base/check.h"
 #include "raft/parts/quorum.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/storage.h"
+#include "registry/enrollment/applicant.h"
 
 namespace raregistry::net {
 namespace {
@@ -28,51 +30,13 @@ using raft::NodeId;
 using raft::Refusal;
 using registry::MemberStatus;
 
-// As one word of a shell command, whatever it holds.
-std::string Word(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-      "_./:=,@%+-";
-  if (!text.empty() && text.find_first_not_of(kPlain) == text.npos) {
-    return std::string(text);
-  }
-  std::string word = "'";
-  for (const char c : text) {
-    c == '\'' ? word.append("'\\''") : word.append(1, c);
-  }
-  return word + "'";
-}
-
-// "n1, n2 and n3".
-std::string Names(const std::vector<NodeId>& nodes) {
-  std::string names;
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    if (i > 0) names += i + 1 < nodes.size() ? ", " : " and ";
-    names += ToString(nodes[i]);
-  }
-  return names;
-}
-
-// "registryctl --endpoints=..." with the other members'.
-std::string Ctl(const RegistrydConfig& config) {
-  std::string endpoints;
-  for (const MemberStatus& member : config.cluster) {
-    if (member.node.slot == config.node.slot) continue;
-    absl::StrAppend(&endpoints, endpoints.empty() ? "" : ",",
-                    member.client_address);
-  }
-  // A node that joins may know no other member: the operator does.
-  if (endpoints.empty()) return "registryctl --endpoints=...";
-  return "registryctl --endpoints=" + Word(endpoints);
-}
-
 std::string FormatCommand(const RegistrydConfig& config,
                           std::string_view more = "") {
-  return absl::StrCat("registryd format --data_dir=", Word(config.data_dir),
-                      " --node=", static_cast<int>(config.node.slot),
-                      std::string(more),
-                      " --cluster_token=", Word(config.cluster_token),
-                      " --cluster=", Word(FormatCluster(config.cluster)));
+  return absl::StrCat(
+      "registryd format --data_dir=", ShellWord(config.data_dir),
+      " --node=", static_cast<int>(config.node.slot), std::string(more),
+      " --cluster_token=", ShellWord(config.cluster_token),
+      " --cluster=", ShellWord(FormatCluster(config.cluster)));
 }
 
 // Moves the files into a new subdirectory. The data directory itself stays,
@@ -86,17 +50,18 @@ std::string MoveAway(const RegistrydConfig& config) {
   for (int i = 2; std::filesystem::exists(to, ignored); ++i) {
     to = absl::StrCat(from, "set-aside-", i);
   }
-  return absl::StrCat("\n    mkdir ", Word(to), " && find ", Word(from),
+  return absl::StrCat("\n    mkdir ", ShellWord(to), " && find ",
+                      ShellWord(from),
                       " -mindepth 1 -maxdepth 1 ! -name lost+found"
                       " ! -name 'set-aside*' -exec mv -t ",
-                      Word(to), " {} +");
+                      ShellWord(to), " {} +");
 }
 
 // "2.3=PEER/CLIENT": this node, as member commands take it.
 std::string MemberWord(const RegistrydConfig& config, uint32_t incarnation) {
   MemberStatus member = *OwnMember(config);
   member.node.incarnation = incarnation;
-  return Word(FormatCluster({member}));
+  return ShellWord(FormatCluster({member}));
 }
 
 // `member` joins as a new incarnation, because the old one may still run
@@ -116,7 +81,7 @@ std::string JoinCommands(const RegistrydConfig& config,
       FormatCommand(other, absl::StrCat(" --incarnation=", next)),
       "\n  Start that node, then add it to the cluster:\n    registryctl "
       "--endpoints=",
-      Word(OwnMember(config)->client_address), " member add ",
+      ShellWord(OwnMember(config)->client_address), " member add ",
       MemberWord(other, next));
 }
 
@@ -127,19 +92,20 @@ std::string WaitsFor(const raft::Founding::Waits& waits) {
         &text,
         "a new cluster starts only when all initial members are running; still "
         "waiting for ",
-        Names(waits.silent),
+        NodeNames(waits.silent),
         ". If no cluster exists yet, you can start without the missing members "
         "by listing them in --absent=N, and add them later. Fewer than half of "
         "the members may be absent");
   }
   if (!waits.unanswered.empty()) {
     absl::StrAppend(
-        &text, text.empty() ? "" : ". ", Names(waits.unanswered),
+        &text, text.empty() ? "" : ". ", NodeNames(waits.unanswered),
         " can reach this node, but did not respond to this node's requests; "
         "check that every node has the correct addresses in `cluster`");
   }
   if (!waits.other_list.empty()) {
-    absl::StrAppend(&text, text.empty() ? "" : ". ", Names(waits.other_list),
+    absl::StrAppend(&text, text.empty() ? "" : ". ",
+                    NodeNames(waits.other_list),
                     waits.other_list.size() == 1 ? " was" : " were",
                     " formatted with a different member list than this node: "
                     "use the same `cluster` setting on every node, then format "
@@ -157,6 +123,12 @@ std::string UnfinishedRestore(const std::string& data_dir) {
 
 absl::Status WriteFirstFiles(raft::storage::Vfs* vfs,
                              const RegistrydConfig& config, bool joins) {
+  if (!joins && UsesEnrollment(config)) {
+    const registry::DirectoryLabel label = registry::UnenrolledLabel(
+        ClusterIdOf(config.cluster_token), config.node.slot, AnyDisk());
+    return raft::storage::Format(vfs, config.data_dir, label.identity,
+                                 label.disk);
+  }
   raft::storage::Identity identity = IdentityOf(config);
   raft::DiskRecord disk{.disk = AnyDisk()};
   if (joins) {
@@ -205,7 +177,7 @@ void WarnIfGroupCannotWrite(const std::string& data_dir) {
       " belongs to root, so root will own the new files, and group ",
       about.st_gid,
       " can only read them. Unless the node runs as root, run `chmod -R g+w ",
-      Word(data_dir), "` before you start it\n");
+      ShellWord(data_dir), "` before you start it\n");
   std::fputs(warning.c_str(), stderr);
 }
 
@@ -290,7 +262,8 @@ void WarnOfVersion(const RegistrydConfig& config, const Log& log) {
   PosixVfs vfs;
   const absl::StatusOr<raft::storage::Identity> identity =
       raft::storage::ReadIdentity(&vfs, config.data_dir);
-  if (!identity.ok() || config.cluster_version == 0 ||
+  if (!identity.ok() || IsUnenrolled(identity->node) ||
+      config.cluster_version == 0 ||
       config.cluster_version >= int64_t{identity->version.value()}) {
     return;
   }
@@ -305,8 +278,8 @@ std::string LostDisk(const RegistrydConfig& config, bool moves) {
   return absl::StrCat(
       moves ? MoveAway(config) : "", "\n    ",
       FormatCommand(config, absl::StrCat(" --incarnation=", next)), "\n    ",
-      Ctl(config), " member replace ", ToString(config.node), " ",
-      MemberWord(config, next),
+      RegistryctlCommand(config), " member replace ", ToString(config.node),
+      " ", MemberWord(config, next),
       "\n  Then start the node as usual. These steps require the remaining "
       "members to have a leader.");
 }
@@ -374,7 +347,7 @@ std::string Explain(const RegistrydConfig& config,
       return absl::StrCat(
           "this node is waiting to be added to its cluster. If you have not "
           "added it yet, run:\n    ",
-          Ctl(config), " member add ",
+          RegistryctlCommand(config), " member add ",
           MemberWord(config, config.node.incarnation),
           "\n  If this node replaces an earlier member, use `member replace` "
           "instead");
@@ -384,7 +357,7 @@ std::string Explain(const RegistrydConfig& config,
       if (left < raft::MajorityOf(config.cluster.size())) {
         return absl::StrCat(
             by, " has a different disk on record for this node, and ",
-            Names(trouble.waits.blank),
+            NodeNames(trouble.waits.blank),
             " lost its disk as well, so a majority of the cluster's disks is "
             "missing. Reattach one of the lost disks, or stop all nodes and "
             "run `registryd recover` on a surviving disk");
@@ -403,7 +376,7 @@ std::string Explain(const RegistrydConfig& config,
           " belongs to an existing cluster, and this node is not a member of "
           "it. To join that cluster, stop this node, then run:",
           MoveAway(config), "\n    ", FormatCommand(config, " --join"),
-          "\n    ", Ctl(config), " member add ",
+          "\n    ", RegistryctlCommand(config), " member add ",
           MemberWord(config, config.node.incarnation),
           "\n  Then start the node as usual");
     case Refusal::kOtherCluster:
@@ -416,7 +389,8 @@ std::string Explain(const RegistrydConfig& config,
             MoveAway(config), "\n    ",
             FormatCommand(config, absl::StrCat(" --incarnation=", next)),
             "\n  Start the node, then add it to the cluster:\n    ",
-            Ctl(config), " member add ", MemberWord(config, next));
+            RegistryctlCommand(config), " member add ",
+            MemberWord(config, next));
       }
       return absl::StrCat(
           by,
@@ -449,8 +423,8 @@ std::string Explain(const RegistrydConfig& config,
       "member, run:",
       MoveAway(config), "\n    ",
       FormatCommand(config, absl::StrCat(" --incarnation=", next)),
-      "\n  Start the node, then add it to the cluster:\n    ", Ctl(config),
-      " member add ", MemberWord(config, next),
+      "\n  Start the node, then add it to the cluster:\n    ",
+      RegistryctlCommand(config), " member add ", MemberWord(config, next),
       "\n  To replace that cluster instead, stop all its nodes, and repeat the "
       "restore or recovery here.");
 }

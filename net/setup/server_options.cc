@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "net/runtime/address.h"
+#include "net/setup/enrollment.h"
 #include "net/setup/first_steps.h"
 #include "net/setup/memory_limit.h"
 
@@ -78,6 +79,10 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   }
   options.explain_trouble = [config](const registry::FoundingTrouble& trouble) {
     return Explain(config, trouble);
+  };
+  options.enrollment = EnrollmentSettingsOf(config);
+  options.explain_wait = [config](const registry::EnrollmentWait& wait) {
+    return Explain(config, wait);
   };
   options.explain_rival = [config](const registry::Rival& rival) {
     return Explain(config, rival);

@@ -30,7 +30,8 @@ using Version = StrongNumber<struct VersionTag, uint32_t>;
 //   1  release 1.0, which stores no version
 //   2  entries of kind kVersion, and the operations whose kSince is 2
 //   3  ActFor, sessions held by a connection, and accounts
-//   4  ActFor with the expected kind, and with fenced processes
+//   4  ActFor with the expected kind, and with fenced processes; memberships
+//      with assigned incarnations
 inline constexpr Version kFirstVersion{1};
 inline constexpr Version kNewestVersion{4};
 

@@ -1,6 +1,7 @@
 #include "raft/io/membership.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "raft/base/check.h"
 
@@ -10,6 +11,8 @@ namespace {
 // FORMAT
 constexpr uint8_t kVersion = 1;
 constexpr size_t kMemberBytes = 15;  // without the contact
+constexpr uint8_t kVersionWithAssignments = 2;
+constexpr size_t kAssignmentBytes = 13;
 
 void PutLittle(uint64_t value, size_t bytes, std::string* out) {
   for (size_t i = 0; i < bytes; ++i) {
@@ -58,6 +61,36 @@ std::optional<RefusalReason> ApplyOne(const MemberChange& change,
   at->replaces = at->promote ? change.replaces : kNobody;
   if (!change.contact.empty()) at->contact = change.contact;
   return std::nullopt;
+}
+
+// The operator's change of a voter also applies to the learner that a leader
+// has assigned to replace it. Otherwise:
+//   n3 loses its disk, and n3.2 begins to catch up
+//   the operator removes n3; n3.2 is promoted, so the number votes again
+void FollowReplacedVoters(Membership* next) {
+  for (Member& member : next->members) {
+    const Assignment* assigned = next->FindAssignment(member.node.slot);
+    const Member* replaced = next->Find(member.replaces);
+    if (assigned == nullptr || assigned->node != member.node ||
+        replaced == nullptr || replaced->node.slot != member.node.slot ||
+        replaced->after == Standing::kVoter) {
+      continue;
+    }
+    member.after = replaced->after;
+    member.promote = false;
+    member.replaces = kNobody;
+  }
+}
+
+bool TakeAssignments(std::string_view* rest, std::vector<Assignment>* out) {
+  const size_t count = rest->empty() ? 0 : TakeLittle(1, rest);
+  if (count == 0 || rest->size() < count * kAssignmentBytes) return false;
+  for (uint8_t previous = 0; out->size() < count;) {
+    const NodeId node = TakeNode(rest);
+    if (std::exchange(previous, node.slot) >= node.slot) return false;
+    out->push_back({node, DiskId(TakeLittle(8, rest))});
+  }
+  return true;
 }
 
 bool SameVoters(const Membership& membership) {
@@ -133,6 +166,31 @@ const Member* Membership::Find(NodeId node) const {
   return nullptr;
 }
 
+const Assignment* Membership::FindAssignment(uint8_t slot) const {
+  for (const Assignment& assignment : assignments) {
+    if (assignment.node.slot == slot) return &assignment;
+  }
+  return nullptr;
+}
+
+void Membership::Assign(const Assignment& assignment) {
+  std::erase_if(assignments, [&assignment](const Assignment& earlier) {
+    return earlier.node.slot == assignment.node.slot;
+  });
+  assignments.insert(std::ranges::lower_bound(assignments, assignment.node, {},
+                                              &Assignment::node),
+                     assignment);
+}
+
+NodeId Membership::Resolve(NodeId node) const {
+  if (node.incarnation != 1 || FindAssignment(node.slot) == nullptr)
+    return node;
+  for (const Member& member : members) {
+    if (member.node.slot == node.slot) return member.node;
+  }
+  return node;
+}
+
 bool Membership::joint() const {
   return std::any_of(members.begin(), members.end(), [](const Member& member) {
     return member.before != member.after;
@@ -165,10 +223,13 @@ Changed ApplyChanges(const Membership& from,
   if (from.joint()) return {.refused = RefusalReason::kChanging};
   Changed changed{.membership = from};
   Membership& next = changed.membership;
-  for (const MemberChange& change : changes) {
+  for (MemberChange change : changes) {
+    change.node = from.Resolve(change.node);
+    change.replaces = from.Resolve(change.replaces);
     changed.refused = ApplyOne(change, &next.members);
     if (changed.refused) return changed;
   }
+  FollowReplacedVoters(&next);
   if (next.Count(Half::kAfter, Standing::kVoter) == 0) {
     changed.refused = RefusalReason::kNoVoter;
   } else if (!WithinBounds(next, Half::kAfter) ||
@@ -207,7 +268,8 @@ bool MayFollow(const Membership& previous, const Membership& next) {
 std::string EncodeMembership(const Membership& membership) {
   CHECK_LE(membership.members.size(), size_t{kMembersMax});
   std::string out;
-  PutLittle(kVersion, 1, &out);
+  const bool assigns = !membership.assignments.empty();
+  PutLittle(assigns ? kVersionWithAssignments : kVersion, 1, &out);
   PutLittle(membership.members.size(), 1, &out);
   for (const Member& member : membership.members) {
     PutLittle(member.node.slot, 1, &out);
@@ -220,12 +282,21 @@ std::string EncodeMembership(const Membership& membership) {
     PutLittle(member.contact.size(), 2, &out);
     out += member.contact;
   }
+  if (assigns) PutLittle(membership.assignments.size(), 1, &out);
+  for (const Assignment& assignment : membership.assignments) {
+    PutLittle(assignment.node.slot, 1, &out);
+    PutLittle(assignment.node.incarnation, 4, &out);
+    PutLittle(assignment.disk.value(), 8, &out);
+  }
   return out;
 }
 
 std::optional<Membership> DecodeMembership(std::string_view bytes) {
   std::string_view rest = bytes;
-  if (rest.size() < 2 || TakeLittle(1, &rest) != kVersion) return std::nullopt;
+  const uint64_t version = rest.size() < 2 ? 0 : TakeLittle(1, &rest);
+  if (version != kVersion && version != kVersionWithAssignments) {
+    return std::nullopt;
+  }
   Membership membership;
   for (uint64_t left = TakeLittle(1, &rest); left > 0; --left) {
     if (rest.size() < kMemberBytes) return std::nullopt;
@@ -249,6 +320,10 @@ std::optional<Membership> DecodeMembership(std::string_view bytes) {
                        membership.members.back().node < member.node;
     if (!rises) return std::nullopt;
     membership.members.push_back(std::move(member));
+  }
+  if (version == kVersionWithAssignments &&
+      !TakeAssignments(&rest, &membership.assignments)) {
+    return std::nullopt;
   }
   const bool votes = membership.Count(Half::kBefore, Standing::kVoter) > 0 &&
                      membership.Count(Half::kAfter, Standing::kVoter) > 0;

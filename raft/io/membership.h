@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "raft/base/disk.h"
 #include "raft/base/fields.h"
 #include "raft/base/limits.h"
 #include "raft/base/types.h"
@@ -90,18 +91,39 @@ enum class RefusalReason : uint8_t {
 };
 std::string_view ToString(RefusalReason reason);
 
+// An incarnation that a leader has given to a disk (registry/enrollment).
+struct Assignment {
+  NodeId node;
+  DiskId disk;
+
+  bool operator==(const Assignment&) const = default;
+  RAREGISTRY_FIELDS(node, disk)
+};
+
 struct Membership {
   std::vector<Member> members;  // by node, each once
+  // The newest assignment of each slot, in order. It outlives its member, so
+  // that no leader assigns the incarnation again.
+  std::vector<Assignment> assignments;
 
   // These vote; nothing else is known of them.
   static Membership OfVoters(const std::vector<NodeId>& voters);
 
   const Member* Find(NodeId node) const;
+  const Assignment* FindAssignment(uint8_t slot) const;
+  void Assign(const Assignment& assignment);
+  // An operator cannot foresee an assigned incarnation. In a slot with an
+  // assignment, the plain number therefore stands for the slot's oldest member.
+  NodeId Resolve(NodeId node) const;
   bool joint() const;
   size_t Count(Half half, Standing standing) const;
 
   bool operator==(const Membership&) const = default;
-  RAREGISTRY_FIELDS(members)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("members", members);
+    if (!assignments.empty()) f("assignments", assignments);
+  }
 };
 
 // "{n1 n2 n4? n5?!}": n4 learns, n5 as well and will vote. In a joint phase the
@@ -124,7 +146,9 @@ bool MayFollow(const Membership& previous, const Membership& next);
 // FORMAT: the payload of an entry of kind kConfig, and a snapshot's
 // configuration. u8 version (1), u8 members, then of each: slot u8,
 // incarnation u32, before u8, after u8, promote u8, replaces (u8, u32), u16
-// length and bytes of the contact. Little-endian.
+// length and bytes of the contact. Little-endian. With assignments, the version
+// is 2, and they follow: u8 count, then of each: slot u8, incarnation u32, disk
+// u64.
 std::string EncodeMembership(const Membership& membership);
 // nullopt unless EncodeMembership could have written it.
 std::optional<Membership> DecodeMembership(std::string_view bytes);

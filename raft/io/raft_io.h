@@ -88,8 +88,13 @@ struct TransferLeadership {
 struct ChangeMembers {
   static constexpr std::string_view kName = "ChangeMembers";
   std::vector<MemberChange> changes;
+  Assignment assignment;  // Recorded in the same entry, if its node is valid.
   bool operator==(const ChangeMembers&) const = default;
-  RAREGISTRY_FIELDS(changes)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("changes", changes);
+    if (assignment.node.valid()) f("assignment", assignment);
+  }
 };
 
 // The state up to `snapshot`, which is applied, is durable as a snapshot that
@@ -189,11 +194,10 @@ struct Flush {
   RAREGISTRY_FIELDS()
 };
 
-using Input =
-    std::variant<Tick, Receive, PersistDone, Propose, ReadIndex, PeerClosed,
-                 Flush, TransferLeadership, SnapshotTaken, SnapshotRead,
-                 SnapshotStored, SnapshotReceived, ChangeMembers, Founded,
-                 PeerOpened>;
+using Input = std::variant<Tick, Receive, PersistDone, Propose, ReadIndex,
+                           PeerClosed, Flush, TransferLeadership, SnapshotTaken,
+                           SnapshotRead, SnapshotStored, SnapshotReceived,
+                           ChangeMembers, Founded, PeerOpened>;
 
 // --------------------------------------------------------------- outputs
 

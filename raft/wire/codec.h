@@ -13,6 +13,7 @@
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
+#include "raft/founding/enrollment.h"
 #include "raft/founding/founding.h"
 #include "raft/io/message.h"
 #include "raft/wire/frame.h"
@@ -45,10 +46,13 @@ struct Hello {
   std::string secret;
   std::string secret_sha256;
   std::vector<std::string> certificates;  // the names in its own
+  EnrollmentRequest enrollment;           // slot 0: none
+  EnrollmentResponse enrollment_response;
   bool operator==(const Hello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, node, boot, address,
                     versions, introduction, for_members, memory, secret,
-                    secret_sha256, certificates)
+                    secret_sha256, certificates, enrollment,
+                    enrollment_response)
 };
 
 // Appends the payload of a kHello frame.

@@ -101,6 +101,9 @@ void Node::Step(const Event& event, Effects* effects) {
             admin_secret_ = told.secret_sha256;
             admin_secret_proposed_ = raft::Term();
           },
+          [&](const raft::ChangeMembers& change) {
+            OnEnrollment(change, effects);
+          },
           [&](const raft::Founded& founded) { StepRaft(founded, effects); },
           [&](const StateMarksReceived& received) {
             OnStateMarks(received, effects);

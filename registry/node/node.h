@@ -452,6 +452,7 @@ class Node {
   void AnswerTransfers(Effects* effects);
 
   // node_members.cc: members that come and go.
+  void OnEnrollment(const raft::ChangeMembers& change, Effects* effects);
   void OnChangeMembers(ConnectionId connection, uint64_t request,
                        const ChangeMembersRequest& body, Effects* effects);
   void OnChangeBegun(const raft::ChangeBegun& begun);

@@ -124,7 +124,7 @@ using Event =
                  raft::TransferLeadership, SnapshotWritten, raft::SnapshotRead,
                  raft::SnapshotStored, StateReceived, RoomTried,
                  StateMarksReceived, raft::Founded, raft::PeerOpened,
-                 MemberMemory, ClientKnown, AdminSecret>;
+                 MemberMemory, ClientKnown, AdminSecret, raft::ChangeMembers>;
 
 struct Reply {
   static constexpr std::string_view kName = "Reply";

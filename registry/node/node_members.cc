@@ -83,16 +83,29 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
   }
 }
 
+// The enrolling node repeats its request, so no response is due here.
+void Node::OnEnrollment(const raft::ChangeMembers& change, Effects* effects) {
+  change_asked_ = {.connection = kSelf};
+  StepRaft(change, effects);
+  if (change_asked_.index == raft::Index(0)) return;
+  Audit(kSelf, {.account = "configuration",
+                .action = RulesOf(ChangeMembersRequest()).audit.action,
+                .subject = raft::ToString(change.assignment.node),
+                .detail = "enroll: " + KindOf(change.changes.back()),
+                .revision = change_asked_.index});
+}
+
 void Node::OnChangeBegun(const raft::ChangeBegun& begun) {
   change_asked_.term = term_;
   change_asked_.index = begun.index;
   change_asked_.until =
       now_ + raft::Duration(kChangePatience * config_.raft.election.value());
-  changes_.push_back(change_asked_);
+  if (change_asked_.connection != kSelf) changes_.push_back(change_asked_);
 }
 
 void Node::OnChangeRefused(const raft::ChangeRefused& refused,
                            Effects* effects) {
+  if (change_asked_.connection == kSelf) return;
   Answer(change_asked_.connection, change_asked_.request,
          FailureOf(refused.reason), effects);
 }

@@ -22,14 +22,14 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
     return refuse(std::move(denied));
   }
   // Whoever asks again was answered before, perhaps without hearing it.
-  if (body.to == config_.raft.self) {
-    return Answer(connection, request, TransferReply{.leader = body.to},
-                  effects);
+  const raft::NodeId to = raft_.members().Resolve(body.to);
+  if (to == config_.raft.self) {
+    return Answer(connection, request, TransferReply{.leader = to}, effects);
   }
   // Raft would take the new target, with new time for it: two who do not agree
   // could keep writes away for as long as they like.
   const raft::NodeId under_way = raft_.transfer_to();
-  if (under_way.valid() && body.to.valid() && body.to != under_way) {
+  if (under_way.valid() && to.valid() && to != under_way) {
     return refuse({.error = Error::kUnavailable,
                    .detail = "leadership is being transferred to " +
                              raft::ToString(under_way)});
@@ -38,7 +38,7 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
     return refuse(
         {.error = Error::kUnavailable, .detail = std::string(kOverloaded)});
   }
-  RequestTransfer({connection, request, body.to}, effects);
+  RequestTransfer({connection, request, to}, effects);
   const Failure result = FailureAmong(*effects, connection, request);
   Audit(connection, {.action = rules.audit.action,
                      .subject = rules.audit.subject,

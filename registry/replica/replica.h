@@ -125,6 +125,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   raft::FoundingId founding_id() const {
     return founding_.introduction().cluster;
   }
+  raft::Introduction introduction() const { return founding_.introduction(); }
   ReplicaSizes sizes() const {
     return {.connections = connections_.sizes(),
             .persists = disk_.persists(),
@@ -151,6 +152,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   const raft::Membership& members() const override {
     return node_.raft().members();
   }
+  const raft::Raft& consensus() const override { return node_.raft(); }
   raft::Version version() const override { return node_.state().version(); }
   void Remembered() override;
   void Found();

@@ -79,19 +79,6 @@ void ReplicaConnections::AddCounters(StatusReply* status) const {
   }
 }
 
-ConnectionsSizes ReplicaConnections::sizes() const {
-  ConnectionsSizes sizes{.connections = connections_.size(),
-                         .deadlines = deadlines_.size(),
-                         .of_turn = with_output_.size(),
-                         .peers = peers_.size()};
-  for (const auto& [id, connection] : connections_) {
-    size_t& most = connection.kind == Kind::kClient ? sizes.queued_to_client
-                                                    : sizes.queued_to_peer;
-    most = std::max(most, connection.queued);
-  }
-  return sizes;
-}
-
 // ---------------------------------------------------------------- dialling
 
 void ReplicaConnections::DialDue() {
@@ -254,8 +241,9 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
 
 // ------------------------------------------------------------------- hello
 
-void ReplicaConnections::QueueHello(ConnectionId id, Connection* connection,
-                                    raft::Refusal refusal) {
+void ReplicaConnections::QueueHello(
+    ConnectionId id, Connection* connection, raft::Refusal refusal,
+    const raft::EnrollmentResponse& enrollment) {
   // A simulated member of release 1.0 says no more than that did.
   raft::Introduction introduction;
   if (options_->versions.understands > raft::kFirstVersion) {
@@ -271,7 +259,8 @@ void ReplicaConnections::QueueHello(ConnectionId id, Connection* connection,
                           .for_members = connection->kind != Kind::kClient &&
                                          connection->refused &&
                                          refusal == raft::Refusal::kNone,
-                          .memory = options_->memory};
+                          .memory = options_->memory,
+                          .enrollment_response = enrollment};
   const size_t begin = raft::BeginFrame(&connection->out);
   raft::EncodeHello(hello, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kHello, &connection->out);
@@ -282,6 +271,10 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
                                  std::string_view payload) {
   raft::Hello hello;
   raft::FrameError error = raft::DecodeHello(payload, &hello);
+  if (error == raft::FrameError::kNone &&
+      HandleEnrollment(id, connection, hello)) {
+    return;
+  }
   if (error == raft::FrameError::kNone) error = CheckHello(*connection, hello);
   const bool from_client = !hello.node.valid();
   if (error != raft::FrameError::kNone &&
@@ -376,6 +369,7 @@ raft::Refusal ReplicaConnections::Judge(const raft::Hello& hello) {
   if (hello.versions.understands < replica_->version()) {
     return raft::Refusal::kTooOld;
   }
+  if (IsAssignedToOtherDisk(hello)) return raft::Refusal::kOtherDisk;
   return founding_->Judge(hello.node, hello.introduction, replica_->members());
 }
 

@@ -11,8 +11,8 @@
 // oversized or unexpected frame. The reason is counted in the status
 // ("frames_refused.<reason>"), and nothing else is affected.
 //
-// The methods are in replica_connections.cc (opening and closing connections)
-// and replica_frames.cc (reading and writing).
+// The methods are in replica_connections.cc (opening and closing connections),
+// replica_frames.cc (reading and writing) and replica_enrollment.cc.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_REPLICA_CONNECTIONS_H_
 #define RAREGISTRY_REGISTRY_REPLICA_REPLICA_CONNECTIONS_H_
 
@@ -165,9 +165,11 @@ class ReplicaConnections {
     uint64_t dialled_knowing = 0;  // accepted_boot when it was dialled last
     uint64_t copy_boot = 0;        // a clone's boot id, if it sends once more
     uint64_t refused_boot = 0;     // the boot id of a confirmed clone
-    uint32_t failures = 0;         // dials since one that reached the peer
-    uint32_t short_lives = 0;      // connections since one that lasted
-    raft::Time dial_at;            // when to dial, if nothing is dialled
+    // The boot id of the unenrolled node that last responded at its address.
+    uint64_t unenrolled_boot = 0;
+    uint32_t failures = 0;     // dials since one that reached the peer
+    uint32_t short_lives = 0;  // connections since one that lasted
+    raft::Time dial_at;        // when to dial, if nothing is dialled
   };
   // The status reports these counters by name.
   struct Counters {
@@ -214,10 +216,18 @@ class ReplicaConnections {
   void RefusePeer(ConnectionId id, Connection* connection,
                   const raft::Hello& hello, raft::Refusal refusal);
   void QueueHello(ConnectionId id, Connection* connection,
-                  raft::Refusal refusal = raft::Refusal::kNone);
+                  raft::Refusal refusal = raft::Refusal::kNone,
+                  const raft::EnrollmentResponse& enrollment = {});
   void Drop(ConnectionId id);
   void Lost(ConnectionId id, bool ended = false);
   Peer* FindPeer(raft::NodeId node);
+
+  // replica_enrollment.cc: hellos from and to nodes without an incarnation.
+  bool HandleEnrollment(ConnectionId id, Connection* connection,
+                        const raft::Hello& hello);
+  void OnEnrollmentRequest(ConnectionId id, Connection* connection,
+                           const raft::Hello& hello);
+  bool IsAssignedToOtherDisk(const raft::Hello& hello) const;
 
   // replica_frames.cc: bytes in, bytes out.
   void WaitForRest(ConnectionId id, Connection* connection, bool anew);

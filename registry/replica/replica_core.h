@@ -9,6 +9,7 @@
 #include "raft/base/version.h"
 #include "raft/io/membership.h"
 #include "raft/io/message.h"
+#include "raft/raft.h"
 #include "registry/node/node_io.h"
 
 namespace raregistry::registry {
@@ -29,6 +30,7 @@ class ReplicaCore {
                         raft::Versions versions) const = 0;
   // Raft's current membership.
   virtual const raft::Membership& members() const = 0;
+  virtual const raft::Raft& consensus() const = 0;
   // The cluster version that is applied.
   virtual raft::Version version() const = 0;
   // The record that was passed to ReplicaDisk::Remember is durable.

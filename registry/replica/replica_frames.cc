@@ -349,4 +349,17 @@ void ReplicaConnections::SendQueued() {
   sending_.clear();
 }
 
+ConnectionsSizes ReplicaConnections::sizes() const {
+  ConnectionsSizes sizes{.connections = connections_.size(),
+                         .deadlines = deadlines_.size(),
+                         .of_turn = with_output_.size(),
+                         .peers = peers_.size()};
+  for (const auto& [id, connection] : connections_) {
+    size_t& most = connection.kind == Kind::kClient ? sizes.queued_to_client
+                                                    : sizes.queued_to_peer;
+    most = std::max(most, connection.queued);
+  }
+  return sizes;
+}
+
 }  // namespace raregistry::registry

@@ -42,6 +42,7 @@
 #include "net/server/server.h"
 #include "net/server/shared_memory.h"
 #include "net/setup/data_directory.h"
+#include "net/setup/enrollment.h"
 #include "net/setup/first_steps.h"
 #include "net/setup/memory_limit.h"
 #include "net/setup/new_directory.h"
@@ -56,6 +57,7 @@
 #include "tools/server/process/heap.h"
 #include "tools/server/process/node_log.h"
 #include "tools/server/process/service_manager.h"
+#include "tools/server/process/signal_relay.h"
 #include "tools/server/process/stop_signals.h"
 
 namespace raregistry::tools {
@@ -387,22 +389,41 @@ std::function<void()> EverySecond() {
   };
 }
 
-int Serve(const CommandLine& line, const std::vector<std::string>& args) {
-  net::RegistrydConfig config = line.config;
-  if (line.development ||
-      (config.format == "if_empty" &&
-       net::IsVacant(config.data_dir, net::Creator::kFormat))) {
-    const absl::Status made = MakeDirectory(config);
-    if (!made.ok()) return Fail(kCannotStart, std::string(made.message()));
-    EndOnStopSignals(/*fails=*/false);  // Formatting has deferred them.
+int Finish(const net::Server& server, const absl::Status& ran) {
+  TellServiceManager("STOPPING=1");
+  ExitCode code = kStopped;
+  std::string last;
+  if (!ran.ok()) {
+    code = absl::IsAborted(ran)              ? kStateDiffers
+           : absl::IsFailedPrecondition(ran) ? kDataRefused
+                                             : kDiskFailed;
+    last = absl::StrCat("registryd: halted: ", ran.message());
   }
+  const bool heard = EndLog(last);
+  // Nobody is served any more, and all that was promised is durable. A disk
+  // that hangs would keep the process, and with it the ports, for as long; so
+  // would a reader of the log.
+  if (server.disk_busy() || !heard) std::_Exit(code);
+  return code;
+}
+
+// Returns the exit code, or nullopt if the node has enrolled and must be
+// started again under its new identity.
+std::optional<int> ServeOnce(const CommandLine& line,
+                             const std::vector<std::string>& args,
+                             std::optional<SignalRelay>* relay) {
+  net::RegistrydConfig config = line.config;
+  absl::Status status = net::FinishLabel(config.data_dir, /*locked=*/false);
+  if (!status.ok()) return StartFailed(config, status);
   net::TakeIncarnation(&config);
   SetUpLog(config.node, config.log_level, config.log_format);
   raft::SetCheckFailureHook(OnWrongProgram);
-  net::WarnOfVersion(config, NodeLog());
-  net::WarnOfFolder(config, NodeLog());
-  net::WarnOfStrangers(config, NodeLog());
-  net::WarnOfTlsSettings(config, NodeLog());
+  if (!relay->has_value()) {
+    net::WarnOfVersion(config, NodeLog());
+    net::WarnOfFolder(config, NodeLog());
+    net::WarnOfStrangers(config, NodeLog());
+    net::WarnOfTlsSettings(config, NodeLog());
+  }
   net::ServerOptions options = net::ServerOptionsOf(config);
   options.log = NodeLog();
   // A development cluster ends with the terminal that it was started in.
@@ -416,27 +437,41 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
       StartServer(std::move(options), line.development);
   if (!server.ok()) return StartFailed(config, server.status());
   (*server)->StopOnSignals();
+  if (relay->has_value()) {
+    const SignalRelay::Received received = (*relay)->Poll();
+    if (received.stop) (*server)->Stop();
+    if (received.hangup) std::raise(SIGHUP);  // The reload applies again.
+  } else if ((*server)->enrolling()) {
+    relay->emplace();
+  }
   AnnounceServer(**server, config, line.development);
   running_server = server->get();
   // Not when there is a leader: the first of three nodes would never start.
   TellServiceManager("READY=1\nSTATUS=running");
-  const absl::Status ran = (*server)->Run();
-  TellServiceManager("STOPPING=1");
+  status = (*server)->Run();
   running_server = nullptr;
-  ExitCode code = kStopped;
-  std::string last;
-  if (!ran.ok()) {
-    code = absl::IsAborted(ran)              ? kStateDiffers
-           : absl::IsFailedPrecondition(ran) ? kDataRefused
-                                             : kDiskFailed;
-    last = absl::StrCat("registryd: halted: ", ran.message());
+  const std::optional<registry::DirectoryLabel> label = (*server)->next_label();
+  if (!label.has_value()) return Finish(**server, status);
+  server->reset();
+  status =
+      net::ApplyLabel(config.data_dir, /*locked=*/false, *label, NodeLog());
+  if (!status.ok()) return StartFailed(config, status);
+  return std::nullopt;
+}
+
+int Serve(const CommandLine& line, const std::vector<std::string>& args) {
+  const net::RegistrydConfig& config = line.config;
+  if (line.development ||
+      (net::FormatsAtStartup(config) &&
+       net::IsVacant(config.data_dir, net::Creator::kFormat))) {
+    const absl::Status made = MakeDirectory(config);
+    if (!made.ok()) return Fail(kCannotStart, std::string(made.message()));
+    EndOnStopSignals(/*fails=*/false);  // Formatting has deferred them.
   }
-  const bool heard = EndLog(last);
-  // Nobody is served any more, and all that was promised is durable. A disk
-  // that hangs would keep the process, and with it the ports, for as long; so
-  // would a reader of the log.
-  if ((*server)->disk_busy() || !heard) std::_Exit(code);
-  return code;
+  std::optional<SignalRelay> relay;
+  while (true) {
+    if (const auto code = ServeOnce(line, args, &relay)) return *code;
+  }
 }
 
 int Main(const std::vector<std::string>& args) {

@@ -23,12 +23,18 @@ absl::StatusOr<AnyScenarioFile> AsAnyFile(absl::StatusOr<File> file) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, kNamesWorld, kHttpWorld, kUpdatesWorld, kRaceWorld};
+  return {kClusterWorld, kNamesWorld, kHttpWorld,
+          kUpdatesWorld, kRaceWorld,  kRejoinWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world,
                         const sim::SeedOptions& options) {
   if (world == kClusterWorld) return "";
+  if (world == kRejoinWorld &&
+      (options.nodes.has_value() || options.profile != sim::Profile::kAll ||
+       options.seconds != sim::SeedOptions().seconds)) {
+    return "--world=rejoin does not take --nodes, --profile or --seconds";
+  }
   if (options.operations_per_second.has_value() || options.standard ||
       options.crash_points.has_value() || options.disk_life.has_value()) {
     return "--operations, --standard, --crash_points and --disk_life need "

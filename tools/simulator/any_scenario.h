@@ -25,6 +25,9 @@ struct AnyScenarioFile {
 
 // The values of --world.
 inline constexpr char kClusterWorld[] = "cluster";
+// This world has no scenarios, because its faults depend on the course of a
+// run.
+inline constexpr char kRejoinWorld[] = "rejoin";
 std::vector<std::string> Worlds();
 // Returns why the world cannot be drawn with these options, or an empty text.
 std::string WhyNotDrawn(std::string_view world,

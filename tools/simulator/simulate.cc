@@ -29,6 +29,7 @@
 #include "registry/checker/history/history.h"
 #include "sim/crash_points.h"
 #include "sim/disk_life.h"
+#include "sim/enrollment/rejoin_world.h"
 #include "sim/simulation.h"
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
@@ -276,6 +277,18 @@ int ShowRun(const Options& options) {
   return result.failures.empty() ? *shown : ExitCode(result.failures);
 }
 
+absl::Status LookAtRun(const Options& options) {
+  if (options.world == kRejoinWorld) {
+    // Only nodes take steps in its trail.
+    return LookClosely(
+        std::bind_front(sim::SimulateRejoin, options.sweep.first_seed),
+        UINT32_MAX, options.look);
+  }
+  const AnyScenario scenario = ScenarioOf(options);
+  return LookClosely(std::bind_front(SimulateAny, scenario),
+                     BaseOf(scenario).config.nodes, options.look);
+}
+
 int Run(Options options) {
   if (options.merge) return RunMerge(options);
   const std::vector<NumberRange> part =
@@ -288,7 +301,7 @@ int Run(Options options) {
   }
   if (options.show.wanted() || !options.html.empty()) return ShowRun(options);
   if (options.look.wanted()) {
-    const absl::Status status = LookClosely(ScenarioOf(options), options.look);
+    const absl::Status status = LookAtRun(options);
     if (!status.ok()) return Usage(status);
   }
   const absl::StatusOr<SweepRecord> record = RunSweep(options);
@@ -330,8 +343,9 @@ void DeclareSeeds(Flags* flags, Options* options) {
       "A..B", "a run for each of these");
   flags->Choice("world", &options->world, Worlds(),
                 "the clients: single requests, programs that hold names, HTTP "
-                "clients, programs that wait for updates, or "
-                "200 programs that want one name");
+                "clients, programs that wait for updates, "
+                "200 programs that want one name, or one writer while nodes "
+                "lose their disks and rejoin");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Number("seconds", &each->seconds, 1, 3600, "S",
                 "simulated length of a run");
@@ -458,7 +472,8 @@ void ChooseWorld(Options* options) {
     options->sweep.world = options->world;
     options->sweep.simulate =
         [world = options->world](const sim::SeedOptions& one) {
-          return SimulateAny(Draw(world, one));
+          return world == kRejoinWorld ? sim::SimulateRejoin(one.seed)
+                                       : SimulateAny(Draw(world, one));
         };
   }
 }
@@ -476,6 +491,12 @@ std::string Check(const absl::StatusOr<std::vector<std::string>>& words,
   // Of many runs, the first is found in which a condition holds.
   if (one && !options.one() && options.show.breaks.empty()) {
     return "what is said of one run needs one seed (--seed=N) or a --scenario";
+  }
+  if (options.world == kRejoinWorld &&
+      (options.show.wanted() || !options.html.empty() || options.shrink ||
+       !options.scenario_out.empty())) {
+    return "--world=rejoin has no scenarios to show or shrink; inspect a run "
+           "with --verbose or --steps";
   }
   const bool drawn_names = options.world != kClusterWorld;
   if (drawn_names && options.scenario.has_value()) {

@@ -43,11 +43,11 @@ void AppendDigest(std::ofstream* out, uint64_t step, uint64_t digest) {
 
 }  // namespace
 
-absl::Status LookClosely(const AnyScenario& scenario,
-                         const LookOptions& options) {
+absl::Status LookClosely(
+    const std::function<sim::SimulationResult(const sim::Observers&)>& run,
+    uint32_t nodes, const LookOptions& options) {
   sim::Observers observers;
   if (options.narrative) observers.narrator = PrintLine;
-  const uint32_t nodes = BaseOf(scenario).config.nodes;
   if (options.steps.has_value() || options.steps_us.has_value()) {
     observers.trail.on_step = [nodes](const sim::Step& step) {
       PrintStep(step, nodes);
@@ -69,7 +69,7 @@ absl::Status LookClosely(const AnyScenario& scenario,
       AppendDigest(&trail, step, digest);
     };
   }
-  const sim::SimulationResult result = SimulateAny(scenario, observers);
+  const sim::SimulationResult result = run(observers);
   std::fflush(stdout);
   if (options.trail_out.empty()) return absl::OkStatus();
   if (result.steps % kStepsPerDigest != 0) {

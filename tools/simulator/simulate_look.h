@@ -4,6 +4,7 @@
 #define RAREGISTRY_TOOLS_SIMULATOR_SIMULATE_LOOK_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -28,12 +29,13 @@ struct LookOptions {
   }
 };
 
-// Runs the scenario in this process and tells stdout what is wanted, as it
+// Calls `run` in this process and tells stdout what is wanted, as it
 // happens: what it says last is what it was at. The trail's file has a line
 // "STEP DIGEST" every 64 steps and one for the last. Fails if it cannot be
 // written.
-absl::Status LookClosely(const AnyScenario& scenario,
-                         const LookOptions& options);
+absl::Status LookClosely(
+    const std::function<sim::SimulationResult(const sim::Observers&)>& run,
+    uint32_t nodes, const LookOptions& options);
 
 }  // namespace raregistry::tools
 

@@ -1,0 +1,31 @@
+// The host's part of enrollment (registry/enrollment): it changes the identity
+// of the data directory, and explains why a node is still waiting.
+#ifndef RAREGISTRY_NET_SETUP_ENROLLMENT_H_
+#define RAREGISTRY_NET_SETUP_ENROLLMENT_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "net/config/registryd_config.h"
+#include "net/server/log.h"
+#include "registry/enrollment/applicant.h"
+
+namespace raregistry::net {
+
+registry::EnrollmentSettings EnrollmentSettingsOf(
+    const RegistrydConfig& config);
+
+// Stores the outcome of an enrollment, and logs it. With `locked`, the caller
+// holds the lock of the data directory.
+absl::Status ApplyLabel(const std::string& data_dir, bool locked,
+                        const registry::DirectoryLabel& label, const Log& log);
+// Completes an ApplyLabel that a crash has interrupted. Call it before
+// TakeIncarnation.
+absl::Status FinishLabel(const std::string& data_dir, bool locked);
+
+std::string Explain(const RegistrydConfig& config,
+                    const registry::EnrollmentWait& wait);
+
+}  // namespace raregistry::net
+
+#endif  // RAREGISTRY_NET_SETUP_ENROLLMENT_H_

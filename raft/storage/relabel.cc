@@ -1,0 +1,101 @@
+#include "raft/storage/relabel.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "raft/storage/format/disk_record.h"
+#include "raft/storage/wal.h"
+#include "raft/storage/wal_recovery.h"
+
+namespace raregistry::raft::storage {
+namespace {
+
+// FORMAT.
+constexpr char kNextIdentity[] = "identity.next";
+constexpr char kNextDisk[] = "disk.next";
+
+absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
+  const absl::StatusOr<Identity> identity = ReadIdentity(vfs, dir);
+  if (!identity.ok()) return identity.status();
+  const absl::StatusOr<RecoveredWal> wal =
+      RecoverWal(vfs, dir + "/wal",
+                 {.cluster = identity->cluster, .node = identity->node}, dir);
+  if (!wal.ok()) return wal.status();
+  const auto snapshots = vfs->List(dir + "/snapshots");
+  if (!snapshots.ok() && !absl::IsNotFound(snapshots.status()))
+    return snapshots.status();
+  return wal->log.state.term > Term(0) ||
+         wal->log.state.last_index > Index(0) ||
+         (snapshots.ok() && !snapshots->empty());
+}
+
+// The segments are empty, but their headers name the previous identity.
+absl::Status ReplaceEmptyLog(Vfs* vfs, const std::string& wal,
+                             const Identity& identity) {
+  const auto names = vfs->List(wal);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    absl::Status removed = vfs->Remove(absl::StrCat(wal, "/", name));
+    if (!removed.ok()) return removed;
+  }
+  absl::Status status = vfs->SyncDir(wal);
+  if (!status.ok()) return status;
+  return CreateFirstSegment(
+      vfs, wal, {.cluster = identity.cluster, .node = identity.node});
+}
+
+// Every step can be repeated. The caller holds the lock.
+absl::Status InstallNextIdentity(Vfs* vfs, const std::string& dir) {
+  const std::string next = absl::StrCat(dir, "/", kNextIdentity);
+  const auto file = vfs->Open(next, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  std::string bytes;
+  absl::Status status = ReadWhole(file->get(), &bytes);
+  if (!status.ok()) return status;
+  const absl::StatusOr<Identity> identity = DecodeIdentity(bytes);
+  if (!identity.ok()) return identity.status();
+  status = vfs->SyncDir(dir);  // A killed process may not have synced `next`.
+  if (status.ok()) status = ReplaceEmptyLog(vfs, dir + "/wal", *identity);
+  if (!status.ok()) return status;
+  status = vfs->Rename(absl::StrCat(dir, "/", kNextDisk), dir + "/disk");
+  if (status.ok() || absl::IsNotFound(status)) status = vfs->SyncDir(dir);
+  if (status.ok()) status = vfs->Rename(next, dir + "/identity");
+  return status.ok() ? vfs->SyncDir(dir) : status;
+}
+
+}  // namespace
+
+absl::Status Relabel(Vfs* vfs, const std::string& dir, const Identity& identity,
+                     const DiskRecord& disk) {
+  const auto lock = vfs->LockDir(dir);
+  if (!lock.ok()) return lock.status();
+  const absl::StatusOr<bool> has_data = HasData(vfs, dir);
+  if (!has_data.ok()) return has_data.status();
+  if (*has_data) {
+    return absl::FailedPreconditionError(
+        dir + " contains data, so it cannot get a new identity");
+  }
+  absl::Status status =
+      ReplaceFile(vfs, dir, kNextDisk, EncodeDiskRecord(disk));
+  if (status.ok())
+    status = ReplaceFile(vfs, dir, kNextIdentity, EncodeIdentity(identity));
+  return status.ok() ? InstallNextIdentity(vfs, dir) : status;
+}
+
+absl::Status FinishRelabel(Vfs* vfs, const std::string& dir) {
+  // Open explains why a directory cannot be read.
+  const auto names = vfs->List(dir);
+  if (!names.ok() ||
+      std::ranges::count(*names, std::string(kNextIdentity)) == 0)
+    return absl::OkStatus();
+  const auto lock = vfs->LockDir(dir);
+  if (!lock.ok()) return lock.status();
+  // An older release ignores the file, and may have used the directory since.
+  // An error is expected if the log was already being replaced.
+  if (HasData(vfs, dir).value_or(false)) {
+    return vfs->Remove(absl::StrCat(dir, "/", kNextIdentity));
+  }
+  return InstallNextIdentity(vfs, dir);
+}
+
+}  // namespace raregistry::raft::storage

@@ -1,0 +1,75 @@
+// The part of ReplicaConnections that handles enrollment (registry/enrollment).
+#include <algorithm>
+
+#include "registry/enrollment/assignment.h"
+#include "registry/replica/replica_connections.h"
+
+namespace raregistry::registry {
+
+// Returns false if the hello has nothing to do with enrollment.
+bool ReplicaConnections::HandleEnrollment(ConnectionId id,
+                                          Connection* connection,
+                                          const raft::Hello& hello) {
+  if (connection->kind == Kind::kClient) return false;
+  if (connection->kind == Kind::kAcceptedPeer && hello.enrollment.slot != 0) {
+    OnEnrollmentRequest(id, connection, hello);
+    return true;
+  }
+  if (hello.cluster != cluster_) return false;
+  if (connection->kind == Kind::kDialled) {
+    const bool unenrolled = IsUnenrolled(hello.node);
+    connection->peer->unenrolled_boot = unenrolled ? hello.boot : 0;
+    if (unenrolled) Drop(id);
+    return unenrolled;
+  }
+  if (!IsUnenrolled(self_) || !hello.node.valid()) return false;
+  // This node only shows the caller which process has the address. If the
+  // caller is a member, this node stores that a cluster exists.
+  founding_->Greeted(hello.node, hello.introduction);
+  connection->refused = true;
+  QueueHello(id, connection);
+  return true;
+}
+
+void ReplicaConnections::OnEnrollmentRequest(ConnectionId id,
+                                             Connection* connection,
+                                             const raft::Hello& hello) {
+  const raft::Introduction own = founding_->introduction();
+  EnrollmentDecision decision;
+  if (hello.cluster != cluster_) {
+    const raft::Hello named{.node = {hello.enrollment.slot, 1},
+                            .address = hello.address};
+    Misdirected(*connection, named, raft::FrameError::kCluster);
+  } else if (own.stage == raft::Stage::kMember) {
+    const bool reached = std::ranges::any_of(peers_, [&hello](const auto& one) {
+      return hello.boot != 0 && one.second.unenrolled_boot == hello.boot &&
+             one.second.address == hello.address;
+    });
+    decision =
+        DecideEnrollment(EnrollmentViewOf(replica_->consensus(),
+                                          replica_->version(), replica_->now()),
+                         {.request = hello.enrollment,
+                          .address = hello.address,
+                          .reached = reached});
+  } else {
+    // An initial member's cluster id is only a proposal until it has an entry.
+    const bool blank = own.stage == raft::Stage::kFounder ||
+                       own.cluster == raft::FoundingId(0);
+    decision.response.verdict = blank ? raft::EnrollmentVerdict::kBlank
+                                      : raft::EnrollmentVerdict::kLostData;
+  }
+  connection->refused = true;  // The applicant closes the connection.
+  QueueHello(id, connection, raft::Refusal::kNone, decision.response);
+  if (decision.change.has_value()) replica_->Step(*decision.change);
+}
+
+// Only a committed assignment counts. Another leader may have replaced an
+// uncommitted one, and the rightful owner of the incarnation may lead by now.
+bool ReplicaConnections::IsAssignedToOtherDisk(const raft::Hello& hello) const {
+  const raft::Assignment* assigned =
+      replica_->consensus().committed_members().FindAssignment(hello.node.slot);
+  return assigned != nullptr && assigned->node == hello.node &&
+         assigned->disk != hello.introduction.disk;
+}
+
+}  // namespace raregistry::registry
