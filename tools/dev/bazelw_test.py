@@ -28,18 +28,20 @@ FAKES = {
 class Run:
     """Runs bazelw with fake programs, and records what it asked of them."""
 
-    def __init__(self, os_release, *arguments, **variables):
+    def __init__(self, os_release, *arguments, fallback=None, **variables):
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             for program, text in FAKES.items():
                 (folder / program).write_text(f"#!/bin/sh\n{text}\n")
                 (folder / program).chmod(0o755)
-            if os_release is not None:
-                (folder / "os-release").write_text(os_release)
+            for place, text in (("etc", os_release), ("usr/lib", fallback)):
+                if text is not None:
+                    (folder / place).mkdir(parents=True)
+                    (folder / place / "os-release").write_text(text)
             environment = {
                 "PATH": f"{folder}:{os.environ['PATH']}",
                 "RECORDS": name,
-                "RAREGISTRY_OS_RELEASE": str(folder / "os-release"),
+                "RAREGISTRY_OS_ROOT": name,
                 **variables,
             }
             result = subprocess.run(
@@ -74,6 +76,10 @@ class BazelwTest(unittest.TestCase):
         self.assert_tolerates_warnings(run)
         self.assertIn("libboost-dev", run.packages)
         self.assertNotIn("libboost1.81-dev", run.packages)
+
+    def test_usr_lib_identifies_the_system_only_if_etc_does_not(self):
+        self.assert_tolerates_warnings(Run(None, "build", fallback=DEBIAN_13))
+        self.assertEqual(Run(UBUNTU, "build", fallback=DEBIAN_13).code, 1)
 
     def test_optional_packages_depend_on_the_release(self):
         for system, expected in (
