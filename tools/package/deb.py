@@ -12,6 +12,7 @@ import tempfile
 
 import deb_builder
 import install
+import man_page
 
 DESCRIPTION = """process registry for service discovery and distributed locks
  This package contains registryd (a node of the cluster), registryctl (the
@@ -48,8 +49,6 @@ def needed_packages(binaries: list[pathlib.Path]) -> str:
 CONTROL = "debian/control"
 # postinst calls useradd, and the unit calls kill.
 SERVICE_DEPENDS = "passwd, procps"
-# The manual section and the summary of each program that is not a general tool.
-PAGES = {"registryd": (8, "node"), "registryctl": (1, "client")}
 # Of debian/ -> where they go.
 SERVICE = {
     "raregistry.service": "usr/lib/systemd/system/raregistry.service",
@@ -57,27 +56,6 @@ SERVICE = {
     "alerts.yml": "usr/share/raregistry/alerts.yml",
 }
 SCRIPTS = ["preinst", "postinst", "prerm", "postrm"]
-
-
-def manual(program: pathlib.Path, section: int, role: str, version: str) -> bytes:
-    """The page of a program: what its --help says, as it stands there."""
-    name = program.name
-    said = output(str(program), "--help").strip("\n")
-    text = said.replace("\\", "\\e").replace("-", "\\-")
-    lines = [
-        f"\\&{line}" if line[:1] in ("'", ".") else line for line in text.split("\n")
-    ]
-    page = [
-        f'.TH {name.upper()} {section} "" "RaRegistry {version}"',
-        ".SH NAME",
-        f"{name} \\- {role} of a RaRegistry cluster",
-        ".SH DESCRIPTION",
-        ".nf",
-        *lines,
-        ".fi",
-        "",
-    ]
-    return deb_builder.compressed("\n".join(page))
 
 
 def add_service(root: pathlib.Path, version: str, soversion: str) -> None:
@@ -92,10 +70,8 @@ def add_service(root: pathlib.Path, version: str, soversion: str) -> None:
     (control / "shlibs").write_text(library, encoding="utf-8")
     share = root / "usr/share"
     for program in (root / "usr/bin").iterdir():
-        section, role = PAGES.get(program.name, (1, "tool"))
-        page = manual(program, section, role, version)
-        place = share / f"man/man{section}/{program.name}.{section}.gz"
-        install.put(page, place, 0o644)
+        place, page = man_page.render(program, version)
+        install.put(page, share / place, 0o644)
     completion = output(str(root / "usr/bin/registryctl"), "completion", "bash")
     install.put(
         completion.encode(), share / "bash-completion/completions/registryctl", 0o644

@@ -79,6 +79,17 @@ class ArchiveTest(unittest.TestCase):
         reordered = dict(sorted(self.files.items(), reverse=True))
         self.assertTrue(pack.pack(self.top.name, reordered) == ARCHIVE.read_bytes())
 
+    def test_every_program_has_a_man_page(self):
+        for name in PROGRAMS:
+            (page,) = self.top.glob(f"man/man?/{name}.?.gz")
+            self.assertIn(f".TH {name.upper()} ", run("zcat", page))
+
+    def test_the_manual_has_no_dead_link(self):
+        self.assertIn(b"](docs/operating.md)", self.files["README.md"])
+        for page in self.top.rglob("*.md"):
+            for target in re.findall(r"\]\(([^\s:#)]+)[#)]", page.read_text()):
+                self.assertTrue((page.parent / target).exists(), f"{page}: {target}")
+
     def test_every_library_has_its_license(self):
         versions = self.files["licenses/VERSIONS"].decode().splitlines()
         packages = [line.split()[0] for line in versions]

@@ -78,8 +78,8 @@ def _release_archive_impl(ctx):
         "--documents": ctx.files.documents,
         "--service": ctx.files.service,
     }
-    arguments = [ctx.file._pack.path, outputs[0].path]
-    inputs = [ctx.file._pack]
+    arguments = [ctx.file._pack.path, outputs[0].path, "--version=" + ctx.attr.version]
+    inputs = [ctx.file._pack, ctx.file._man_page]
     for flag, files in groups.items():
         arguments += [flag] + [file.path for file in files]
         inputs += files
@@ -87,7 +87,7 @@ def _release_archive_impl(ctx):
         inputs = inputs,
         outputs = outputs,
         arguments = arguments,
-        command = 'exec python3 "$@"',
+        command = 'PYTHONPATH=%s exec python3 -B "$@"' % ctx.file._man_page.dirname,
         mnemonic = "PackArchive",
         use_default_shell_env = True,
     )
@@ -100,6 +100,7 @@ release_archive = rule(
         "programs": attr.label_list(providers = [_LinkedInfo]),
         "service": attr.label_list(allow_files = True),
         "version": attr.string(mandatory = True),
+        "_man_page": attr.label(default = "//tools/package:man_page.py", allow_single_file = True),
         "_pack": attr.label(default = "//tools/package/portable:pack.py", allow_single_file = True),
     },
 )
