@@ -15,7 +15,8 @@ metadata:
 data:
   registryd.conf: |
     data_dir = /var/lib/raregistry
-    format = if_empty
+    # Formats an empty volume. A pod that has lost its volume rejoins by itself.
+    rejoin = auto
     # Selects the entry of `cluster` that begins with the pod's name.
     node = auto
     cluster_token = kubernetes

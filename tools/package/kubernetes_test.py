@@ -11,6 +11,7 @@ import itertools
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -207,6 +208,13 @@ class ClusterTest(unittest.TestCase):
             pod.start()
             self.publish()
             self.wait_until_ready()
+
+        self.assertEqual(first.stop(), 0)
+        shutil.rmtree(first.claims)  # The pod loses its volume.
+        first.start()
+        self.publish()
+        self.wait_until_ready()
+        self.assertRegex(self.ctl("member", "--wait"), r"n1\.2 .*voter")
 
         self.assertIn("10.0.0.5:8080", self.ctl("lookup", "services", "orders"))
         self.assertEqual(get(SERVICE, PORTS["http"], "/v1/names/services/orders"), 200)

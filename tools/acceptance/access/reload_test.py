@@ -57,6 +57,9 @@ RESTARTED = {
     "sessions_per_account": "1000",
     "founding_wait_ms": "1",
     "absent": "3",
+    "joiners": "3",
+    "rejoin": "auto",
+    "rejoin_after_ms": "1",
     "cluster_version": "3",
     "record": "{folder}/recording",
     "recorder_mib": "8",
@@ -178,11 +181,14 @@ class ReloadTest(unittest.TestCase):
         self.assertCountEqual(keys, [*RELOADED, *RESTARTED])
 
     def test_the_other_keys_need_a_restart(self):
-        with self.new_node({}):
-            line = self.reload(RESTARTED)
-        self.assertIn("restart required to apply: ", line)
-        named = line.partition("restart required to apply: ")[2].strip().split(", ")
-        self.assertCountEqual(named, RESTARTED)
+        # No valid configuration combines these two groups.
+        for omitted in ({"absent"}, {"joiners", "rejoin"}):
+            changed = {k: v for k, v in RESTARTED.items() if k not in omitted}
+            with self.new_node({}):
+                line = self.reload(changed)
+            self.assertIn("restart required to apply: ", line)
+            named = line.partition("restart required to apply: ")[2]
+            self.assertCountEqual(named.strip().split(", "), changed)
 
     def test_at_start_up(self):
         for key, (value, others) in RELOADED.items():
