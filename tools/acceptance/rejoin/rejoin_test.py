@@ -73,7 +73,7 @@ class RegistrydTest(BothHosts, Machines):
         self.await_voters("n1", "n2")
         self.lose_disks(3)
         self.start(3)
-        self.await_output(3, "it was never added, or it was removed")
+        self.await_output(3, "this node's number is not a member")
         self.assertTrue(self.has_voters(1, "n1", "n2"))
         self.ctl("member", "add", self.entry(3), "--wait")
         self.await_voters("n1", "n2", "n3.2")
