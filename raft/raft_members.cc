@@ -8,9 +8,33 @@
 #include <utility>
 
 #include "raft/base/check.h"
+#include "raft/founding/enrollment.h"
 #include "raft/raft.h"
 
 namespace raregistry::raft {
+namespace {
+
+// Records a departing incarnation that an operator chose as an assignment to no
+// disk. Otherwise:
+//   n2 is cut off; n3.2 is removed and wiped, and the number is added again
+//   the leader assigns n3.2, and n2 counts the new disk as its old voter
+Membership WithDepartures(const Membership& previous, Membership next) {
+  for (const Member& member : previous.members) {
+    const NodeId node = member.node;
+    const Assignment* assigned = next.FindAssignment(node.slot);
+    const bool remembered =
+        node.incarnation == 1 ||
+        (assigned != nullptr && assigned->node >= node) ||
+        std::ranges::any_of(next.members, [node](const Member& other) {
+          return other.node.slot == node.slot && other.node >= node &&
+                 other.after != Standing::kNone;
+        });
+    if (!remembered) next.Assign({.node = node});
+  }
+  return next;
+}
+
+}  // namespace
 
 // ------------------------------------------------------ what is in force
 
@@ -212,7 +236,10 @@ std::optional<RefusalReason> Raft::ReasonAgainst(const Membership& next) const {
 }
 
 void Raft::AppendMembers(const Membership& next) {
-  AppendOwn(EntryKind::kConfig, Bytes(EncodeMembership(next)));
+  const bool records = !joint_ && needs() >= kEnrollmentVersion;
+  AppendOwn(EntryKind::kConfig,
+            Bytes(EncodeMembership(records ? WithDepartures(members(), next)
+                                           : next)));
   // A smaller majority may have agreed already, to entries and to reads.
   AdvanceCommit();
   ConfirmReads();

@@ -47,7 +47,7 @@ std::string WithoutLeader(const RegistrydConfig& config,
   return absl::StrCat(
       "this node has no data, and has not found a cluster. A new cluster "
       "starts only when all nodes in `cluster` are running and have no data.",
-      OtherNodes(wait), " If the cluster exists, start its members.", recovery);
+      OtherNodes(wait), " If the cluster exists, start its members");
 }
 
 }  // namespace
@@ -113,7 +113,8 @@ std::string Explain(const RegistrydConfig& config,
              "docs/operating.md";
     case kNotMember:
       return "this node's number is not a member of the cluster: it was never "
-             "added, or it was removed. To add it, run:" +
+             "added, it was removed, or another node is replacing it. To add "
+             "it once no replacement is pending, run:" +
              add;
     case kWrongAddress:
       return absl::StrCat(

@@ -63,17 +63,20 @@ std::optional<RefusalReason> ApplyOne(const MemberChange& change,
   return std::nullopt;
 }
 
-// The operator's change of a voter also applies to the learner that a leader
+// The demotion or removal of a member also applies to the learner that a leader
 // has assigned to replace it. Otherwise:
 //   n3 loses its disk, and n3.2 begins to catch up
 //   the operator removes n3; n3.2 is promoted, so the number votes again
-void FollowReplacedVoters(Membership* next) {
+void FollowReplacedMembers(Membership* next) {
   for (Member& member : next->members) {
     const Assignment* assigned = next->FindAssignment(member.node.slot);
-    const Member* replaced = next->Find(member.replaces);
     if (assigned == nullptr || assigned->node != member.node ||
-        replaced == nullptr || replaced->node.slot != member.node.slot ||
-        replaced->after == Standing::kVoter) {
+        member.after != Standing::kLearner) {
+      continue;
+    }
+    const Member* replaced = next->Find(next->Resolve({member.node.slot, 1}));
+    if (replaced == nullptr || replaced == &member ||
+        replaced->after >= replaced->before) {
       continue;
     }
     member.after = replaced->after;
@@ -182,13 +185,19 @@ void Membership::Assign(const Assignment& assignment) {
                      assignment);
 }
 
+// A higher incarnation is the operator's own, and must be named exactly, so
+// that a repeated removal cannot affect it.
 NodeId Membership::Resolve(NodeId node) const {
-  if (node.incarnation != 1 || FindAssignment(node.slot) == nullptr)
+  const Assignment* assigned = FindAssignment(node.slot);
+  if (node.incarnation != 1 || assigned == nullptr ||
+      assigned->disk == DiskId(0)) {
     return node;
-  for (const Member& member : members) {
-    if (member.node.slot == node.slot) return member.node;
   }
-  return node;
+  for (const Member& member : members) {
+    if (member.node.slot == node.slot)
+      return std::min(member.node, assigned->node);
+  }
+  return assigned->node;
 }
 
 bool Membership::joint() const {
@@ -223,13 +232,11 @@ Changed ApplyChanges(const Membership& from,
   if (from.joint()) return {.refused = RefusalReason::kChanging};
   Changed changed{.membership = from};
   Membership& next = changed.membership;
-  for (MemberChange change : changes) {
-    change.node = from.Resolve(change.node);
-    change.replaces = from.Resolve(change.replaces);
+  for (const MemberChange& change : changes) {
     changed.refused = ApplyOne(change, &next.members);
     if (changed.refused) return changed;
   }
-  FollowReplacedVoters(&next);
+  FollowReplacedMembers(&next);
   if (next.Count(Half::kAfter, Standing::kVoter) == 0) {
     changed.refused = RefusalReason::kNoVoter;
   } else if (!WithinBounds(next, Half::kAfter) ||

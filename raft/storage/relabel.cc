@@ -13,6 +13,7 @@ namespace {
 // FORMAT.
 constexpr char kNextIdentity[] = "identity.next";
 constexpr char kNextDisk[] = "disk.next";
+constexpr Version kRelabelVersion{4};
 
 absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
   const absl::StatusOr<Identity> identity = ReadIdentity(vfs, dir);
@@ -27,6 +28,16 @@ absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
   return wal->log.state.term > Term(0) ||
          wal->log.state.last_index > Index(0) ||
          (snapshots.ok() && !snapshots->empty());
+}
+
+// An older release would ignore an interrupted Relabel, and could store data
+// that FinishRelabel would then delete.
+absl::Status ExcludeOlderReleases(Vfs* vfs, const std::string& dir) {
+  absl::StatusOr<Identity> identity = ReadIdentity(vfs, dir);
+  if (!identity.ok() || identity->version >= kRelabelVersion)
+    return identity.status();
+  identity->version = kRelabelVersion;
+  return WriteIdentity(vfs, dir, *identity);
 }
 
 // The segments are empty, but their headers name the previous identity.
@@ -75,8 +86,9 @@ absl::Status Relabel(Vfs* vfs, const std::string& dir, const Identity& identity,
     return absl::FailedPreconditionError(
         dir + " contains data, so it cannot get a new identity");
   }
-  absl::Status status =
-      ReplaceFile(vfs, dir, kNextDisk, EncodeDiskRecord(disk));
+  absl::Status status = ExcludeOlderReleases(vfs, dir);
+  if (status.ok())
+    status = ReplaceFile(vfs, dir, kNextDisk, EncodeDiskRecord(disk));
   if (status.ok())
     status = ReplaceFile(vfs, dir, kNextIdentity, EncodeIdentity(identity));
   return status.ok() ? InstallNextIdentity(vfs, dir) : status;
@@ -90,10 +102,12 @@ absl::Status FinishRelabel(Vfs* vfs, const std::string& dir) {
     return absl::OkStatus();
   const auto lock = vfs->LockDir(dir);
   if (!lock.ok()) return lock.status();
-  // An older release ignores the file, and may have used the directory since.
-  // An error is expected if the log was already being replaced.
+  // No node has run since Relabel checked the log, so an error only means that
+  // the log is half replaced. Data means that the file was copied here.
   if (HasData(vfs, dir).value_or(false)) {
-    return vfs->Remove(absl::StrCat(dir, "/", kNextIdentity));
+    return absl::FailedPreconditionError(
+        absl::StrCat(dir, " contains data and a stray file ", kNextIdentity,
+                     "; delete that file"));
   }
   return InstallNextIdentity(vfs, dir);
 }

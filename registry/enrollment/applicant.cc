@@ -36,10 +36,18 @@ Applicant::Applicant(Options options, Transport* transport)
       transport_(transport),
       disk_(
           std::max<uint64_t>(raft::Mix(options_.boot, options_.self.slot), 1)) {
+  // Several initial members dial each other before they found a cluster. A sole
+  // initial member dials itself. Otherwise:
+  //   n1 has founded a cluster, and the joiners are still blank
+  //   a machine with a copy of n1's configuration founds a second cluster
+  const auto initial =
+      InitialMembers(options_.listed, options_.settings.joiners);
+  const bool founds_alone =
+      initial.size() == 1 && initial[0].node.slot == options_.self.slot;
   for (const MemberStatus& member : options_.listed) {
-    if (member.node.slot == options_.self.slot) {
-      own_address_ = member.peer_address;
-    } else {
+    const bool own = member.node.slot == options_.self.slot;
+    if (own) own_address_ = member.peer_address;
+    if (!own || founds_alone) {
       targets_.push_back({.node = member.node, .address = member.peer_address});
     }
   }
@@ -52,8 +60,10 @@ void Applicant::OnResponse(Target* target, const raft::Hello& hello) {
   const raft::EnrollmentResponse& response = hello.enrollment_response;
   if (hello.cluster != options_.token || assigned_ != 0) return;
   // A wrong address must not let one blank node respond for two.
-  if (response.verdict == kBlank && hello.node.slot != target->node.slot)
-    return;
+  const bool expected =
+      hello.node.slot == target->node.slot &&
+      (hello.node.slot != options_.self.slot || hello.boot == options_.boot);
+  if (response.verdict == kBlank && !expected) return;
   target->response = response;
   if (response.verdict == kLostData) cluster_exists_ = true;
   if (hello.introduction.stage != raft::Stage::kMember) return;
@@ -71,7 +81,7 @@ bool Applicant::MayFound() const {
     return target.response.has_value() && now_ < target.fresh_until &&
            target.response->verdict == raft::EnrollmentVerdict::kBlank;
   };
-  return !cluster_exists_ && !targets_.empty() &&
+  return !cluster_exists_ && options_.listed.size() > 1 &&
          std::ranges::count(options_.settings.joiners, options_.self.slot) ==
              0 &&
          std::ranges::all_of(targets_, is_blank);
@@ -116,7 +126,9 @@ EnrollmentWait Applicant::wait() const {
     raft::EnrollmentResponse response = *target.response;
     if (response.verdict == kNone) response.verdict = kOldVersion;
     if (response.verdict <= kLostData) {
-      if (target.node.valid()) wait.without_data.push_back(target.node);
+      if (target.node.valid() && target.node.slot != options_.self.slot) {
+        wait.without_data.push_back(target.node);
+      }
     } else if (response.verdict > wait.response.verdict) {
       wait.response = std::move(response);
     }

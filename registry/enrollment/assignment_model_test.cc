@@ -133,15 +133,16 @@ class Search {
       Propose(state, changes);
     }
     if (++state.commands > 3) return;
+    const raft::NodeId third = state.committed.Resolve(kThird);
     state.removed = false;
     Propose(state,
-            {{.node = kThird, .to = Standing::kLearner, .contact = "third"}});
-    Propose(state, {{.node = kThird,
+            {{.node = third, .to = Standing::kLearner, .contact = "third"}});
+    Propose(state, {{.node = third,
                      .to = Standing::kLearner,
                      .promote = true,
                      .contact = "third"}});
     state.removing = true;
-    Propose(state, {{.node = kThird}});
+    Propose(state, {{.node = third}});
   }
 
   void Propose(Model state, const std::vector<raft::MemberChange>& changes) {

@@ -78,6 +78,42 @@ TEST_F(AssignmentTest, ANumberThatAnotherNumberReplacesStaysOut) {
   EXPECT_EQ(Refusal(), Verdict::kNotMember);
 }
 
+TEST_F(AssignmentTest, APlainNumberNeverMeansTheOperatorsOwnIncarnation) {
+  third().node = {3, 3};
+  EXPECT_EQ(view_.members.Resolve({3, 1}).incarnation, 1U);
+  view_.members.Assign({{3, 2}, raft::DiskId(7)});
+  EXPECT_EQ(view_.members.Resolve({3, 1}).incarnation, 2U);
+}
+
+TEST_F(AssignmentTest, ARemovedManualIncarnationIsNotAssignedAgain) {
+  raft::Raft leader({.self = {1, 1},
+                     .members = raft::Membership::OfVoters({{1, 1}}),
+                     .versions = raft::kNewestVersions},
+                    {}, raft::Time());
+  const auto commit = [&leader](const raft::Input& input) {
+    raft::Outputs outputs;
+    leader.Step(input, &outputs);
+    for (int turn = 0; turn < 8; ++turn) {
+      leader.Step(raft::Flush{}, &outputs);
+      for (const raft::Output& output : std::exchange(outputs, {})) {
+        const auto* persist = std::get_if<raft::Persist>(&output);
+        if (persist != nullptr)
+          leader.Step(raft::PersistDone{persist->token}, &outputs);
+      }
+    }
+  };
+  commit(raft::Tick{raft::Time(1'000'000)});
+  commit(
+      raft::ChangeMembers{{{.node = {3, 2}, .to = raft::Standing::kLearner}}});
+  commit(raft::ChangeMembers{{{.node = {3, 2}}}});
+  commit(raft::ChangeMembers{
+      {{.node = {3, 1}, .to = raft::Standing::kLearner, .contact = "peer"}}});
+  view_.members = leader.members();
+  const auto change = DecideEnrollment(view_, claim_).change;
+  ASSERT_TRUE(change.has_value());
+  EXPECT_EQ(change->assignment.node.incarnation, 3U);
+}
+
 TEST_F(AssignmentTest, ATruncatedMembershipIsRefused) {
   view_.members.Assign({{3, 2}, raft::DiskId(7)});
   const std::string bytes = EncodeMembership(view_.members);

@@ -69,10 +69,15 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
                   effects);
   }
   change_asked_ = {.connection = connection, .request = request};
-  StepRaft(raft::ChangeMembers{body.changes}, effects);
+  raft::ChangeMembers resolved{body.changes};
+  for (raft::MemberChange& change : resolved.changes) {
+    change.node = raft_.members().Resolve(change.node);
+    change.replaces = raft_.members().Resolve(change.replaces);
+  }
+  StepRaft(resolved, effects);
   const Failure result = FailureAmong(*effects, connection, request);
   // To change nothing is to ask.
-  for (const raft::MemberChange& change : body.changes) {
+  for (const raft::MemberChange& change : resolved.changes) {
     Audit(connection,
           {.action = rules.audit.action,
            .subject = raft::ToString(change.node),

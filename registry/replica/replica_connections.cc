@@ -250,6 +250,8 @@ void ReplicaConnections::QueueHello(
     introduction = founding_->introduction();
     introduction.refusal = refusal;
   }
+  // The cluster that an unenrolled node has seen may have been recovered since.
+  if (IsUnenrolled(self_)) introduction.cluster = raft::FoundingId(0);
   const raft::Hello hello{.cluster = cluster_,
                           .node = self_,
                           .boot = options_->boot,

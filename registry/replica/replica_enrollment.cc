@@ -69,6 +69,7 @@ bool ReplicaConnections::IsAssignedToOtherDisk(const raft::Hello& hello) const {
   const raft::Assignment* assigned =
       replica_->consensus().committed_members().FindAssignment(hello.node.slot);
   return assigned != nullptr && assigned->node == hello.node &&
+         assigned->disk != raft::DiskId(0) &&
          assigned->disk != hello.introduction.disk;
 }
 

@@ -28,6 +28,12 @@ TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
   EXPECT_GT(counts["enrollments"], 100U);
 }
 
+TEST(RejoinWorldTest, ACloneOfTheOnlyInitialMemberFoundsNoCluster) {
+  for (const uint64_t seed : {305, 344, 585}) {
+    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
+  }
+}
+
 TEST(RejoinWorldTest, IsDeterministic) {
   EXPECT_EQ(SimulateRejoin(7).digest, SimulateRejoin(7).digest);
 }

@@ -70,6 +70,18 @@ absl::StatusOr<std::vector<MemberChange>> ChangesOf(
   return std::vector<MemberChange>{change};
 }
 
+// The member that `node` names. The leader accepts a plain number for an
+// incarnation that it has assigned.
+const MemberStatus* NamedMember(raft::NodeId node,
+                                const std::vector<MemberStatus>& members) {
+  const auto found =
+      std::ranges::find_if(members, [node](const MemberStatus& member) {
+        return member.node == node ||
+               (node.incarnation == 1 && member.node.slot == node.slot);
+      });
+  return found == members.end() ? nullptr : &*found;
+}
+
 // The member that keeps `change` from using its peer address, or null. Another
 // incarnation of the node may have the address, and so may the node that it
 // replaces.
@@ -81,7 +93,7 @@ const MemberStatus* AddressHolder(const MemberChange& change,
     if (!net::IsSameAddress(member.peer_address, address)) continue;
     if (member.node == change.node) return nullptr;  // The change is repeated.
     if (member.node.slot != change.node.slot &&
-        member.node != change.replaces) {
+        &member != NamedMember(change.replaces, members)) {
       holder = &member;
     }
   }
@@ -148,14 +160,10 @@ bool Settled(const registry::ChangeMembersReply& reply) {
 // Whether N was a member before `replace OLD N`: then nothing replaces OLD.
 bool NothingReplaces(const MemberChange& change,
                      const registry::ChangeMembersReply& reply) {
-  const auto standing = [&reply](raft::NodeId node) {
-    const auto found =
-        std::ranges::find(reply.members, node, &MemberStatus::node);
-    return found == reply.members.end() ? nullptr : &*found;
-  };
-  const MemberStatus* added = standing(change.node);
-  return change.replaces.valid() && standing(change.replaces) != nullptr &&
-         added != nullptr && !added->promote && added->before == added->after;
+  const MemberStatus* added = NamedMember(change.node, reply.members);
+  const MemberStatus* old = NamedMember(change.replaces, reply.members);
+  return old != nullptr && old != added && added != nullptr &&
+         !added->promote && added->before == added->after;
 }
 
 // Why `--wait` has given up. The usual slip is a number without its

@@ -103,6 +103,10 @@ int RunFormat(const CommandLine& line) {
   if (line.incarnation != 0) {
     net::SetIncarnation(static_cast<uint32_t>(line.incarnation), &config);
   }
+  if (line.incarnation > 1) {  // The operator's choice replaces enrollment.
+    config.rejoin = "manual";
+    config.joiners.clear();
+  }
   const absl::Status valid = net::Validate(config);
   if (!valid.ok()) return Fail(kWrongUsage, std::string(valid.message()));
   if (line.check) {
@@ -408,11 +412,12 @@ int Finish(const net::Server& server, const absl::Status& ran) {
 }
 
 // Returns the exit code, or nullopt if the node has enrolled and must be
-// started again under its new identity.
+// started again under its new identity. A reload changes `current`.
 std::optional<int> ServeOnce(const CommandLine& line,
                              const std::vector<std::string>& args,
+                             net::RegistrydConfig* current,
                              std::optional<SignalRelay>* relay) {
-  net::RegistrydConfig config = line.config;
+  net::RegistrydConfig config = *current;
   absl::Status status = net::FinishLabel(config.data_dir, /*locked=*/false);
   if (!status.ok()) return StartFailed(config, status);
   net::TakeIncarnation(&config);
@@ -428,9 +433,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
   options.log = NodeLog();
   // A development cluster ends with the terminal that it was started in.
   if (!line.development) {
-    options.on_hangup = [&args, before = line.config]() mutable {
-      Reload(args, &before);
-    };
+    options.on_hangup = [&args, current] { Reload(args, current); };
   }
   options.on_alive = EverySecond();
   absl::StatusOr<std::unique_ptr<net::Server>> server =
@@ -440,7 +443,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
   if (relay->has_value()) {
     const SignalRelay::Received received = (*relay)->Poll();
     if (received.stop) (*server)->Stop();
-    if (received.hangup) std::raise(SIGHUP);  // The reload applies again.
+    if (received.hangup) std::raise(SIGHUP);
   } else if ((*server)->enrolling()) {
     relay->emplace();
   }
@@ -460,7 +463,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
 }
 
 int Serve(const CommandLine& line, const std::vector<std::string>& args) {
-  const net::RegistrydConfig& config = line.config;
+  net::RegistrydConfig config = line.config;
   if (line.development ||
       (net::FormatsAtStartup(config) &&
        net::IsVacant(config.data_dir, net::Creator::kFormat))) {
@@ -470,7 +473,7 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
   }
   std::optional<SignalRelay> relay;
   while (true) {
-    if (const auto code = ServeOnce(line, args, &relay)) return *code;
+    if (const auto code = ServeOnce(line, args, &config, &relay)) return *code;
   }
 }
 
