@@ -206,6 +206,25 @@ void DeclareMembership(RegistrydConfig* config, Flags* flags) {
                 "the leader replaces it; at least two election timeouts apply");
 }
 
+// Returns what is wrong with `absent`, or an empty text.
+std::string AbsentError(const RegistrydConfig& config) {
+  // Two halves that name each other absent would found two clusters.
+  if (2 * config.absent.size() >= config.cluster.size() &&
+      !config.absent.empty()) {
+    return absl::StrCat("the `absent` setting lists ", config.absent.size(),
+                        " of ", config.cluster.size(),
+                        " nodes; it must list fewer than half of them");
+  }
+  for (const NodeId node : config.absent) {
+    if (node == config.node ||
+        !std::ranges::count(config.cluster, node, &MemberStatus::node)) {
+      return absl::StrCat("the `absent` setting lists ", ToString(node),
+                          ", which is not one of the other initial members");
+    }
+  }
+  return "";
+}
+
 // Returns what is wrong with `joiners` and `rejoin`, or an empty text.
 std::string EnrollmentError(const RegistrydConfig& config) {
   if (!UsesEnrollment(config)) return "";
@@ -349,20 +368,9 @@ absl::Status Validate(const RegistrydConfig& config) {
                               " is not listed in the `cluster` setting: ",
                               FormatCluster(config.cluster)));
   }
-  // Two halves that name each other absent would found two clusters.
-  if (2 * config.absent.size() >= config.cluster.size() &&
-      !config.absent.empty()) {
-    return wrong(absl::StrCat(
-        "the `absent` setting lists ", config.absent.size(), " of ",
-        config.cluster.size(), " nodes; it must list fewer than half of them"));
-  }
-  for (const NodeId node : config.absent) {
-    if (node == config.node ||
-        !std::ranges::count(config.cluster, node, &MemberStatus::node)) {
-      return wrong(
-          absl::StrCat("the `absent` setting lists ", ToString(node),
-                       ", which is not one of the other initial members"));
-    }
+  for (const std::string& error :
+       {AbsentError(config), EnrollmentError(config)}) {
+    if (!error.empty()) return wrong(error);
   }
   const absl::StatusOr<Address> http = ParseAddress(config.http_listen);
   if (!config.http_listen.empty() && http.ok() && !IsLoopback(http->host) &&
@@ -398,8 +406,7 @@ absl::Status Validate(const RegistrydConfig& config) {
         "election_ms = ", config.election_ms,
         " must be at least three times heartbeat_ms = ", config.heartbeat_ms));
   }
-  const std::string error = EnrollmentError(config);
-  return error.empty() ? absl::OkStatus() : wrong(error);
+  return absl::OkStatus();
 }
 
 bool UsesEnrollment(const RegistrydConfig& config) {

@@ -266,7 +266,7 @@ absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
   if (!lock.ok() || *lock == nullptr) return lock.status();
   absl::Status usable = CheckDirectory(plan);  // again, under the lock
   if (usable.ok() && directory_ == DirectoryKind::kBlank &&
-      IsVacant(plan.config.data_dir, Creator::kFormat)) {
+      CountsAsEmpty(plan.config)) {
     usable = Format(plan);
   }
   if (!usable.ok()) return usable;
@@ -288,7 +288,7 @@ absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
 absl::StatusOr<bool> EmbeddedNode::StartAndServe(const MemberPlan& plan,
                                                  const DirectoryLock* lock) {
   RegistrydConfig config = plan.config;
-  absl::Status status = FinishLabel(config.data_dir, /*locked=*/true);
+  absl::Status status = FinishLabel(config, /*locked=*/true);
   if (!status.ok()) return status;
   TakeIncarnation(&config);
   auto server = StartServer(config, lock);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "net/config/development.h"
+#include "raft/founding/enrollment.h"
 
 namespace raregistry::net {
 namespace {
@@ -20,6 +21,9 @@ constexpr raft::Duration kPortsLinger = raft::Millis(1'000);
 
 absl::Status JudgeIdentity(const RegistrydConfig& config,
                            const Identity& identity) {
+  if (IsUnenrolled(identity.node) && UsesEnrollment(config)) {
+    return absl::OkStatus();  // It has no data, and follows the settings.
+  }
   const std::string& path = config.data_dir;
   if (identity.cluster != ClusterIdOf(config.cluster_token)) {
     RegistrydConfig development;

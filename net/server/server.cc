@@ -255,8 +255,14 @@ absl::Status Server::Impl::Boot() {
     if (recorder != nullptr) recorder->AddTo(status);
   };
   registry::ReplicaOptions initial = options.replica;
-  initial.members =
-      registry::InitialMembers(initial.members, options.enrollment.joiners);
+  // An initial member may be listed as a joiner once the cluster exists.
+  std::vector<uint8_t> joiners = options.enrollment.joiners;
+  const auto identity = raft::storage::ReadIdentity(&vfs, initial.data_dir);
+  if (identity.ok()) {
+    for (const raft::NodeId node : identity->initial_voters)
+      std::erase(joiners, node.slot);
+  }
+  initial.members = registry::InitialMembers(initial.members, joiners);
   absl::StatusOr<std::unique_ptr<Replica>> booted =
       Replica::Boot(initial, ports, Now());
   if (!booted.ok()) {

@@ -7,6 +7,8 @@
 #include "net/server/host_vfs.h"
 #include "net/setup/command_text.h"
 #include "net/setup/first_steps.h"
+#include "net/setup/new_directory.h"
+#include "raft/storage/format/disk_record.h"
 #include "raft/storage/relabel.h"
 
 namespace raregistry::net {
@@ -43,6 +45,13 @@ std::string WithoutLeader(const RegistrydConfig& config,
         none_left ? ". To create an empty cluster instead, stop all nodes, and "
                     "empty all their data directories"
                   : "");
+  }
+  if (registry::InitialMembers(config.cluster,
+                               EnrollmentSettingsOf(config).joiners)
+          .empty()) {
+    return "this node has no data, and has not found a cluster. No new cluster "
+           "will start, because `joiners` lists every node." +
+           OtherNodes(wait);
   }
   return absl::StrCat(
       "this node has no data, and has not found a cluster. A new cluster "
@@ -81,9 +90,28 @@ absl::Status ApplyLabel(const std::string& data_dir, bool locked,
   return status;
 }
 
-absl::Status FinishLabel(const std::string& data_dir, bool locked) {
+absl::Status FinishLabel(const RegistrydConfig& config, bool locked) {
   HostVfs vfs(locked);
-  return raft::storage::FinishRelabel(&vfs, data_dir);
+  const std::string& dir = config.data_dir;
+  absl::Status status = raft::storage::FinishRelabel(&vfs, dir);
+  if (!status.ok() || !UsesEnrollment(config)) return status;
+  const auto identity = raft::storage::ReadIdentity(&vfs, dir);
+  if (!identity.ok() || !IsUnenrolled(identity->node)) return status;
+  const auto disk = raft::storage::ReadDiskRecord(&vfs, dir);
+  if (!disk.ok()) return status;  // The boot explains the error.
+  const registry::DirectoryLabel label = registry::UnenrolledLabel(
+      ClusterIdOf(config.cluster_token), config.node.slot, disk->disk);
+  if (label.identity == *identity) return status;
+  return raft::storage::Relabel(&vfs, dir, label.identity, *disk);
+}
+
+bool CountsAsEmpty(const RegistrydConfig& config) {
+  if (IsVacant(config.data_dir, Creator::kFormat)) return true;
+  const auto names = PosixVfs().List(config.data_dir);
+  return config.rejoin == "auto" && names.ok() &&
+         std::ranges::all_of(*names, [](const std::string& name) {
+           return name == "lost+found" || name.starts_with("set-aside");
+         });
 }
 
 std::string Explain(const RegistrydConfig& config,
@@ -106,6 +134,10 @@ std::string Explain(const RegistrydConfig& config,
           "this node has no data, and cannot reach the leader at ", address,
           "; check the network and the TLS settings");
     case kOldVersion:
+      if (!wait.cluster_exists) {
+        return "a new cluster with `rejoin = auto` or `joiners` needs release "
+               "1.3 or later on every node; upgrade the other nodes";
+      }
       return "this node cannot join automatically, because the cluster has not "
              "reached cluster version 4 (release 1.3). Stop the node, empty "
              "its data directory, and follow the manual steps for one lost "

@@ -19,9 +19,14 @@ registry::EnrollmentSettings EnrollmentSettingsOf(
 // holds the lock of the data directory.
 absl::Status ApplyLabel(const std::string& data_dir, bool locked,
                         const registry::DirectoryLabel& label, const Log& log);
-// Completes an ApplyLabel that a crash has interrupted. Call it before
+// Completes an ApplyLabel that a crash has interrupted, and lets an unenrolled
+// directory follow a corrected `node` or `cluster_token`. Call it before
 // TakeIncarnation.
-absl::Status FinishLabel(const std::string& data_dir, bool locked);
+absl::Status FinishLabel(const RegistrydConfig& config, bool locked);
+
+// Whether the data directory counts as empty at startup. With `rejoin = auto`,
+// it may contain files that the operator has set aside.
+bool CountsAsEmpty(const RegistrydConfig& config);
 
 std::string Explain(const RegistrydConfig& config,
                     const registry::EnrollmentWait& wait);

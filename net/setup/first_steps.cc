@@ -69,6 +69,14 @@ std::string MemberWord(const RegistrydConfig& config, uint32_t incarnation) {
 std::string JoinCommands(const RegistrydConfig& config,
                          const MemberStatus& member,
                          const std::vector<MemberStatus>& cluster) {
+  if (config.rejoin == "auto" && FormatsAtStartup(config) &&
+      cluster.size() > 1) {
+    return absl::StrCat("\n  Start node ", int{member.node.slot},
+                        " with an empty data directory, then add it to the "
+                        "cluster:\n    registryctl --endpoints=",
+                        ShellWord(OwnMember(config)->client_address),
+                        " member add ", ShellWord(FormatCluster({member})));
+  }
   RegistrydConfig other = config;
   other.node = member.node;
   other.cluster = cluster;
@@ -137,6 +145,36 @@ absl::Status WriteFirstFiles(raft::storage::Vfs* vfs,
     disk = raft::FoundedBy({{identity.node, disk.disk}}, identity.node);
   }
   return raft::storage::Format(vfs, config.data_dir, identity, disk);
+}
+
+std::string ExplainOtherDisk(const RegistrydConfig& config,
+                             const registry::FoundingTrouble& trouble) {
+  const std::string by = ToString(trouble.by);
+  if (config.rejoin == "auto") {
+    return absl::StrCat(
+        by,
+        " has a different disk on record for this node: the node has "
+        "rejoined on another disk, so this data directory is obsolete. "
+        "Stop the node, then reattach the newer disk or run:",
+        LostDisk(config, /*moves=*/true));
+  }
+  const size_t lost = trouble.waits.blank.size() + 1;
+  const size_t left = config.cluster.size() - lost;
+  if (left < raft::MajorityOf(config.cluster.size())) {
+    return absl::StrCat(
+        by, " has a different disk on record for this node, and ",
+        NodeNames(trouble.waits.blank),
+        " lost its disk as well, so a majority of the cluster's disks is "
+        "missing. Reattach one of the lost disks, or stop all nodes and "
+        "run `registryd recover` on a surviving disk");
+  }
+  return absl::StrCat(
+      by,
+      " has a different disk on record for this node: this data directory "
+      "is newly formatted or belongs to another node, so this node cannot "
+      "take part in the cluster. If the original disk is lost, the node "
+      "must rejoin as a new member. Stop the node, then run:",
+      LostDisk(config, /*moves=*/true));
 }
 
 }  // namespace
@@ -259,6 +297,13 @@ void WarnOfFolder(const RegistrydConfig& config, const Log& log) {
 }
 
 void WarnOfVersion(const RegistrydConfig& config, const Log& log) {
+  if (UsesEnrollment(config) && config.cluster_version != 0 &&
+      config.cluster_version < raft::kEnrollmentVersion.value()) {
+    log.Warn(
+        "`rejoin = auto` and `joiners` need cluster version 4, which "
+        "cluster_version = ",
+        config.cluster_version, " does not allow");
+  }
   PosixVfs vfs;
   const absl::StatusOr<raft::storage::Identity> identity =
       raft::storage::ReadIdentity(&vfs, config.data_dir);
@@ -274,6 +319,11 @@ void WarnOfVersion(const RegistrydConfig& config, const Log& log) {
 }
 
 std::string LostDisk(const RegistrydConfig& config, bool moves) {
+  if (moves && config.rejoin == "auto" && FormatsAtStartup(config)) {
+    return MoveAway(config) +
+           "\n  Then start the node as usual. With `rejoin = auto`, it needs "
+           "no other command.";
+  }
   const uint32_t next = config.node.incarnation + 1;
   return absl::StrCat(
       moves ? MoveAway(config) : "", "\n    ",
@@ -351,25 +401,8 @@ std::string Explain(const RegistrydConfig& config,
           MemberWord(config, config.node.incarnation),
           "\n  If this node replaces an earlier member, use `member replace` "
           "instead");
-    case Refusal::kOtherDisk: {
-      const size_t lost = trouble.waits.blank.size() + 1;
-      const size_t left = config.cluster.size() - lost;
-      if (left < raft::MajorityOf(config.cluster.size())) {
-        return absl::StrCat(
-            by, " has a different disk on record for this node, and ",
-            NodeNames(trouble.waits.blank),
-            " lost its disk as well, so a majority of the cluster's disks is "
-            "missing. Reattach one of the lost disks, or stop all nodes and "
-            "run `registryd recover` on a surviving disk");
-      }
-      return absl::StrCat(
-          by,
-          " has a different disk on record for this node: this data directory "
-          "is newly formatted or belongs to another node, so this node cannot "
-          "take part in the cluster. If the original disk is lost, the node "
-          "must rejoin as a new member. Stop the node, then run:",
-          LostDisk(config, /*moves=*/true));
-    }
+    case Refusal::kOtherDisk:
+      return ExplainOtherDisk(config, trouble);
     case Refusal::kStranger:
       return absl::StrCat(
           by,

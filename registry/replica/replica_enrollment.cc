@@ -22,6 +22,16 @@ bool ReplicaConnections::HandleEnrollment(ConnectionId id,
     if (unenrolled) Drop(id);
     return unenrolled;
   }
+  // A disk that returns after its replacement must learn why it is refused.
+  const raft::Membership& members = replica_->consensus().committed_members();
+  const raft::Assignment* assigned = members.FindAssignment(hello.node.slot);
+  if (assigned != nullptr && hello.node < assigned->node &&
+      members.Find(assigned->node) != nullptr &&
+      replica_->members().Find(hello.node) == nullptr &&
+      members.Find(hello.node) == nullptr) {
+    RefusePeer(id, connection, hello, raft::Refusal::kOtherDisk);
+    return true;
+  }
   if (!IsUnenrolled(self_) || !hello.node.valid()) return false;
   // This node only shows the caller which process has the address. If the
   // caller is a member, this node stores that a cluster exists.

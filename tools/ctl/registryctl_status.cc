@@ -148,11 +148,21 @@ void PrintWithoutRoom(const std::vector<Answer>& answers) {
   }
 }
 
+void PrintWaitingToJoin(const std::vector<Answer>& answers) {
+  for (const Answer& answer : answers) {
+    const StatusReply* status = answer.status();
+    if (status == nullptr || !status->members.empty()) continue;
+    std::printf("%s is waiting to join the cluster; see its diagnostic log\n",
+                raft::ToString(status->node).c_str());
+  }
+}
+
 // Then every other command waits, and fails.
 void PrintNobodyLeads(const std::vector<Answer>& answers) {
   const StatusReply* one = nullptr;
   for (const Answer& answer : answers) {
-    if (answer.status() == nullptr) continue;
+    if (answer.status() == nullptr || answer.status()->members.empty())
+      continue;
     one = answer.status();
     if (one->leader.valid()) return;
   }
@@ -213,6 +223,7 @@ void PrintAsTable(const std::vector<Answer>& answers,
          registry::DigestText(*status).substr(0, 12)});
   }
   PrintTable(rows);
+  PrintWaitingToJoin(answers);
   PrintNobodyLeads(answers);
   for (const Answer& answer : answers) {
     const StatusReply* status = answer.status();

@@ -418,7 +418,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
                              net::RegistrydConfig* current,
                              std::optional<SignalRelay>* relay) {
   net::RegistrydConfig config = *current;
-  absl::Status status = net::FinishLabel(config.data_dir, /*locked=*/false);
+  absl::Status status = net::FinishLabel(config, /*locked=*/false);
   if (!status.ok()) return StartFailed(config, status);
   net::TakeIncarnation(&config);
   SetUpLog(config.node, config.log_level, config.log_format);
@@ -465,8 +465,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
 int Serve(const CommandLine& line, const std::vector<std::string>& args) {
   net::RegistrydConfig config = line.config;
   if (line.development ||
-      (net::FormatsAtStartup(config) &&
-       net::IsVacant(config.data_dir, net::Creator::kFormat))) {
+      (net::FormatsAtStartup(config) && net::CountsAsEmpty(config))) {
     const absl::Status made = MakeDirectory(config);
     if (!made.ok()) return Fail(kCannotStart, std::string(made.message()));
     EndOnStopSignals(/*fails=*/false);  // Formatting has deferred them.

@@ -90,6 +90,37 @@ class RegistrydTest(BothHosts, Machines):
         self.await_voters("n1", "n2", "n3.2")
         self.assert_writes_survive(3)
 
+    def test_an_obsolete_disk_is_told_so_and_can_be_set_aside(self):
+        self.create_cluster()
+        self.kill(3)
+        (self.root / "n3").rename(self.root / "old")
+        self.start(3)
+        self.await_voters("n1", "n2", "n3.2")
+        self.lose_disks(3)
+        (self.root / "old").rename(self.root / "n3")
+        self.start(3)
+        self.await_output(3, "this data directory is obsolete")
+        self.kill(3)
+        subprocess.run(re.search("mkdir .*", self.output(3))[0], shell=True, check=True)
+        self.start(3)
+        self.await_voters("n1", "n2", "n3.3")
+
+    def test_a_mistyped_token_can_be_corrected(self):
+        self.start(1, cluster_token="typo")
+        self.await_output(1, "ready node=n1.0")
+        self.kill(1)
+        self.create_cluster()
+
+    def test_no_cluster_is_created_once_every_node_is_a_joiner(self):
+        self.create_cluster()
+        self.configure(joiners="1,2,3")
+        self.kill(1)
+        self.start(1)
+        self.await_voters("n1", "n2", "n3")
+        self.lose_disks(1, 2, 3)
+        self.start(1, 2, 3)
+        self.await_output(1, "No new cluster will start")
+
     def test_the_manual_replacement_still_works(self):
         self.create_cluster()
         self.lose_disks(3)
