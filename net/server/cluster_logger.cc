@@ -13,7 +13,11 @@ constexpr raft::Duration kSilence = raft::Millis(60'000);
 
 }  // namespace
 
-void ClusterLogger::Look(registry::Replica* replica, raft::Time now) {
+void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
+                         bool catching_up) {
+  registry::LostSessions lost = replica->TakeLostSessions();
+  if (catching_up) lost = {};
+  sessions_.Write(lost, now, options_->log);
   for (registry::RefusedPeer& refused : replica->TakeRefused()) {
     if (options_->explain_refused == nullptr) continue;
     refused.address = EscapeForLog(refused.address);  // it is from a hello
@@ -104,7 +108,9 @@ void ClusterLogger::LookAtNode(const registry::Node& node) {
 }
 
 raft::Time ClusterLogger::NextDeadline() const {
-  return trouble_.has_value() ? tell_trouble_at_ : raft::Time::Never();
+  return std::min(sessions_.NextDeadline(), trouble_.has_value()
+                                                ? tell_trouble_at_
+                                                : raft::Time::Never());
 }
 
 void ClusterLogger::Hear(const registry::Event& event) {

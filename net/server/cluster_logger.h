@@ -12,6 +12,7 @@
 #include "net/runtime/tcp_transport.h"
 #include "net/server/audit_log.h"
 #include "net/server/server.h"
+#include "net/server/session_log.h"
 #include "net/tls/log_text.h"
 #include "raft/base/types.h"
 #include "registry/replica/replica.h"
@@ -31,7 +32,8 @@ class ClusterLogger {
 
   // Call this once per event-loop iteration. A problem is logged once, and only
   // if it lasts for a while, because scripts start nodes one after another.
-  void Look(registry::Replica* replica, raft::Time now);
+  // Sessions that end while the node is `catching_up` ended in the past.
+  void Look(registry::Replica* replica, raft::Time now, bool catching_up);
   raft::Time NextDeadline() const;
 
   // Call this with each event of the node. A peer is up once it sends a
@@ -58,6 +60,7 @@ class ClusterLogger {
   AuditLog audit_{
       [this](const std::string& line) { options_->log.Info(line); }};
 
+  SessionLog sessions_;
   Seen seen_;
   std::optional<registry::FoundingTrouble> trouble_;
   LogLimiter refusal_log_;

@@ -1,6 +1,7 @@
 #include "net/server/health_monitor.h"
 
 #include <algorithm>
+#include <chrono>
 #include <variant>
 
 namespace raregistry::net {
@@ -36,7 +37,8 @@ bool ExpectsMessages(const raft::Raft& raft, const raft::Peer& peer) {
 HealthMonitor::HealthMonitor(const registry::Node* node)
     : node_(node),
       catch_up_(LongestNormalSilence(node->raft().config())),
-      silence_(LongestNormalSilence(node->raft().config())) {}
+      silence_(LongestNormalSilence(node->raft().config())),
+      recent_(std::max(raft::Millis(1'000), node->raft().config().election)) {}
 
 void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
   const auto* received = std::get_if<raft::Receive>(&event);
@@ -44,7 +46,10 @@ void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
   const raft::Raft& raft = node_->raft();
   const bool from_leader = received->from == raft.leader() &&
                            raft::TermOf(received->message) == raft.term();
-  if (from_leader) catch_up_.OnLeaderMessage(received->message, now);
+  if (from_leader) {
+    catch_up_.OnLeaderMessage(received->message, now);
+    recent_.OnLeaderMessage(received->message, now);
+  }
   // Other requests do not count: their sender may be unable to receive.
   if (from_leader || raft::IsAnswer(received->message)) {
     silence_.OnResponse(received->from, now);
@@ -54,11 +59,34 @@ void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
 void HealthMonitor::OnTurnEnd(raft::Time now) {
   const raft::Raft& raft = node_->raft();
   const raft::Index applied = node_->state().applied();
-  catch_up_.OnTurnEnd({.leads = raft.role() == raft::Role::kLeader,
-                       .applied = applied,
-                       .applied_in_term = raft.KnowsTermAt(applied) &&
-                                          raft.TermAt(applied) == raft.term()},
-                      now);
+  const CatchUpTracker::NodeState state{
+      .leads = raft.role() == raft::Role::kLeader,
+      .applied = applied,
+      .applied_in_term =
+          raft.KnowsTermAt(applied) && raft.TermAt(applied) == raft.term()};
+  NoteApplied();
+  was_catching_up_ = !recent_.caught_up();
+  catch_up_.OnTurnEnd(state, now);
+  recent_.OnTurnEnd(state, now);
+}
+
+void HealthMonitor::NoteApplied() {
+  const raft::Index applied = node_->state().applied();
+  if (applied == times_.applied()) return;
+  const int64_t unix_ms = std::chrono::system_clock::now().time_since_epoch() /
+                          std::chrono::milliseconds(1);
+  const registry::History& history = node_->history();
+  times_.OnApplied(applied, recent_.caught_up() ? unix_ms : 0,
+                   {history.begin(), history.through(), history.newest()});
+}
+
+void HealthMonitor::AddTimes(registry::ReadReply* reply) {
+  NoteApplied();  // The page may have changes of this turn.
+  registry::HistoryPage& page = *reply->history;
+  page.begin_unix_ms = times_.TimeOf(node_->history().oldest());
+  for (size_t i = 0; i < page.notes.size(); ++i) {
+    page.notes[i].unix_ms = times_.TimeOf(reply->changes[i].revision);
+  }
 }
 
 bool HealthMonitor::Behind() const {

@@ -63,6 +63,7 @@ class ServedReplica : public TurnHandler {
   void AddHealthTo(registry::StatusReply* status) const {
     health_->AddTo(status);
   }
+  void AddTimesTo(registry::ReadReply* reply) { health_->AddTimes(reply); }
   void Hear(const registry::Event& event, const registry::Effects& effects) {
     health_->OnEvent(event, turn_begun_);
     if (front_ != nullptr) meter_.Hear(effects);
@@ -123,7 +124,7 @@ class ServedReplica : public TurnHandler {
     // Flush now, because the last iterations matter most if the node is killed.
     if (trace_ != nullptr) trace_->Flush();
     const raft::Time now = Now();
-    logger_->Look(replica_, now);
+    logger_->Look(replica_, now, health_->was_catching_up());
     if (front_ != nullptr) {
       meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
     }

@@ -250,6 +250,7 @@ absl::Status Server::Impl::Boot() {
                         .disk = disk.get(),
                         .trace = trace.get()};
   if (recorder != nullptr) ports.trace = recorder->sink();
+  ports.add_times = std::bind_front(&ServedReplica::AddTimesTo, &served);
   ports.describe_host = [this](registry::StatusReply* status) {
     served.AddHealthTo(status);
     if (recorder != nullptr) recorder->AddTo(status);

@@ -30,6 +30,7 @@
 #include "registry/node/catch_up_log.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
+#include "registry/node/lost_sessions.h"
 #include "registry/node/node_io.h"
 #include "registry/node/state_comparison.h"
 #include "registry/protocol/members.h"
@@ -228,6 +229,7 @@ class Node {
 
   // What an operator may want to know, since the last call.
   std::vector<Audited> TakeAudited() { return std::exchange(audited_, {}); }
+  LostSessions TakeLostSessions() { return std::exchange(lost_sessions_, {}); }
 
   // For checkpoints (registry/replica/checkpoint.cc), between two turns. False
   // while a snapshot is taken, or while what an ended session held is freed.
@@ -425,6 +427,7 @@ class Node {
   // node_watches.cc: requests for changes.
   void OnChanges(ConnectionId connection, uint64_t request,
                  const Changes& asked, bool identities, Effects* effects);
+  void AnswerHistory(const Watcher& watcher, Effects* effects);
   void AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
   void FollowState();
   void FollowChanges();
@@ -513,6 +516,7 @@ class Node {
   std::string admin_secret_;                // SHA-256; empty: none
   raft::Term admin_secret_proposed_;        // in this term
   std::vector<Audited> audited_;            // kAuditedMax at most
+  LostSessions lost_sessions_;
   std::map<AccountId, uint64_t> requests_;  // in the second that ends ...
   raft::Time requests_until_;               // ... then
 

@@ -59,6 +59,7 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
                             .revision = state_.applied()},
                   effects);
   }
+  if (asked.newest != 0) return AnswerHistory(watcher, effects);
   const std::optional<Revision> registry = state_.CreatedOf(asked.registry);
   ReadReply reply;
   // Of what is forgotten, a drop of this registry may be a part:
@@ -103,10 +104,36 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
   watchers_.Add(std::move(watcher));
 }
 
+void Node::AnswerHistory(const Watcher& watcher, Effects* effects) {
+  const Changes& asked = watcher.asked;
+  // The previous page came from a member that is further ahead.
+  if (asked.through > history_.through()) {
+    return Answer(watcher.connection, watcher.request,
+                  Failure{.error = Error::kUnavailable}, effects);
+  }
+  ReadReply reply{.error = Error::kNotFound,
+                  .detail = "registry",
+                  .revision = state_.applied()};
+  if (const auto registry = state_.CreatedOf(asked.registry)) {
+    reply = history_.ReadNewest(
+        asked, *registry, config_.limits.changes_bytes,
+        [this](SessionId id) { return state_.FindIdentity(id); });
+    reply.history->node = config_.raft.self;
+  }
+  Answer(watcher.connection, watcher.request, std::move(reply), effects);
+}
+
 void Node::FollowChanges() {
   const Revision shown = history_.through();
   for (const EndedIdentity& ended : state_.ended_identities()) {
     history_.AddEnded(ended);
+  }
+  for (const SessionDeparture& departure : state_.departures()) {
+    if (departure.cause == RemovalCause::kEvicted) {
+      history_.AddEviction(departure.revision);
+    } else if (departure.cause != RemovalCause::kExited) {
+      lost_sessions_.Add(departure);
+    }
   }
   history_.Follow(
       state_.changes(), state_.told_through(),

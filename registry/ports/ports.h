@@ -64,6 +64,8 @@ struct Ports {
   TraceSink* trace = nullptr;  // optional
   // What the host adds to the status that a client asks for. May be null.
   std::function<void(StatusReply*)> describe_host;
+  // Adds wall-clock times to a response with a history page. May be null.
+  std::function<void(ReadReply*)> add_times;
 };
 
 // Only a full trace needs the bytes of loaded states.

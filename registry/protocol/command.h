@@ -19,6 +19,7 @@
 #include "registry/protocol/accounts.h"
 #include "registry/protocol/backup.h"
 #include "registry/protocol/error.h"
+#include "registry/protocol/history_page.h"
 #include "registry/protocol/identity.h"
 #include "registry/protocol/key_range.h"
 #include "registry/protocol/reply_parts.h"
@@ -459,8 +460,17 @@ struct Changes {
   Revision after;
   uint64_t skip = 0;
   raft::Duration wait;
+  // If not 0, the member responds at once with so many of its changes up to
+  // `through` (0: the newest), newest first. `skip` then counts from `through`.
+  uint32_t newest = 0;
+  Revision through = {};
   bool operator==(const Changes&) const = default;
-  RAREGISTRY_FIELDS(registry, range, process, after, skip, wait)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("registry", registry), f("range", range), f("process", process),
+        f("after", after), f("skip", skip), f("wait", wait);
+    if (newest != 0) f("newest", newest), f("through", through);
+  }
 };
 
 // Who waits for a name, in order: the next `limit` (0: kKeysPageMax) places
@@ -550,6 +560,7 @@ struct ReadReply {
   // Of the sessions in `registrations`, `changes` and `sessions`, if the
   // request asks for them.
   SessionIdentities identities = {};
+  std::optional<HistoryPage> history = {};  // Changes with `newest`
   bool operator==(const ReadReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -563,6 +574,7 @@ struct ReadReply {
     if (age.has_value()) f("age", age);
     if (backup.has_value()) f("backup", backup);
     if (!accounts.empty()) f("accounts", accounts);
+    if (history.has_value()) f("history", history);
     if (!identities.empty()) f("identities", identities);
   }
 };

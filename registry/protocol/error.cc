@@ -3,6 +3,7 @@
 #include <array>
 
 #include "registry/protocol/command.h"
+#include "registry/protocol/history_page.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
@@ -77,6 +78,26 @@ std::string_view ToString(Reason reason) {
     case Reason::kConnectionClosed:
       return "connection_closed";
     case Reason::kUnknown:
+      break;
+  }
+  return "unknown";
+}
+
+std::string_view ToString(RemovalCause cause) {
+  switch (cause) {
+    case RemovalCause::kNone:
+      return "none";
+    case RemovalCause::kReleased:
+      return "released";
+    case RemovalCause::kExited:
+      return "exited";
+    case RemovalCause::kDisconnected:
+      return "disconnected";
+    case RemovalCause::kExpired:
+      return "expired";
+    case RemovalCause::kEvicted:
+      return "evicted";
+    case RemovalCause::kUnknown:
       break;
   }
   return "unknown";

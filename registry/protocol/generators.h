@@ -285,6 +285,8 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
       changes.process = DrawMaybe<Pid>();
       changes.after = DrawStrong<Revision>();
       changes.skip = DrawNumber();
+      changes.newest = static_cast<uint32_t>(changes.skip % 3);
+      if (changes.newest != 0) changes.through = changes.after + 1;
       changes.wait = raft::Micros(*rc::gen::inRange<int64_t>(0, 100'000'000));
       return changes;
     }

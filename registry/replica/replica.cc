@@ -319,6 +319,7 @@ Replica::Replica(const ReplicaOptions& options, const Ports& ports,
                  BootState boot, raft::Time now)
     : options_(options),
       describe_host_(ports.describe_host),
+      add_times_(ports.add_times),
       now_(now),
       trace_(BeginTrace(options, ports, boot, now)),
       founding_(&options_, boot.opened.recovered),
@@ -468,6 +469,9 @@ void Replica::Perform(Effect* effect) {
               AddCounters(status);
               if (describe_host_) describe_host_(status);
             }
+            auto* read = std::get_if<ReadReply>(&reply.response.body);
+            if (read != nullptr && read->history && add_times_)
+              add_times_(read);
             connections_.QueueToClient(&reply);
           },
           [](raft::Probe&) {},  // for observers

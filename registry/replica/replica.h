@@ -119,6 +119,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   // The nodes that were refused since the last call, once for each reason.
   std::vector<RefusedPeer> TakeRefused() { return connections_.TakeRefused(); }
   std::vector<Audited> TakeAudited() { return node_.TakeAudited(); }
+  LostSessions TakeLostSessions() { return node_.TakeLostSessions(); }
   // Why this node is not taking part in its cluster; nullopt if it is.
   std::optional<FoundingTrouble> trouble() const { return founding_.trouble(); }
   // The id of this node's cluster; 0 if it is not known yet.
@@ -170,6 +171,7 @@ class Replica : public TransportHandler, private ReplicaCore {
 
   const ReplicaOptions options_;
   const std::function<void(StatusReply*)> describe_host_;
+  const std::function<void(ReadReply*)> add_times_;
   raft::Time now_;  // the time of this turn; the parts need it from the start
   TraceWriter trace_;
   ReplicaFounding founding_;

@@ -10,6 +10,7 @@
 
 #include "registry/requests/accept.h"
 #include "registry/requests/event_stream.h"
+#include "registry/requests/history_read.h"
 #include "registry/requests/listings.h"
 #include "registry/requests/long_poll.h"
 #include "registry/requests/lookup.h"
@@ -62,6 +63,7 @@ class ReadRouter {
     if (resource == "names") return has_key ? RouteName(now) : RouteNames();
     if (resource == "keys" && !has_key) return RouteKeys();
     if (resource == "changes") return RouteChanges();
+    if (resource == "history") return RouteHistory();
     if (resource != "metadata") return nullptr;
     Allow({"registry", "key"});
     return NewMetadataRead(query_);
@@ -103,6 +105,18 @@ class ReadRouter {
       }
     }
     return NewKeysRead(query_, process);
+  }
+
+  std::unique_ptr<HttpExchange> RouteHistory() {
+    Allow({"registry", "key", "prefix", "limit", "from"});
+    const auto from = ChangeCursor::Parse(TextOr("from", "0"));
+    if (!from.has_value()) {
+      parameters_.Refuse(
+          "the `from` parameter is invalid; pass a revision, or the "
+          "`next_from` field of the previous response");
+    }
+    return std::make_unique<HistoryExchange>(
+        query_, from.value_or(ChangeCursor()), ParseLimit());
   }
 
   std::unique_ptr<HttpExchange> RouteChanges() {

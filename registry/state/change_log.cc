@@ -136,4 +136,25 @@ void ChangeLog::Clear() {
   in_order_ = true;
 }
 
+RemovalCause RemovalCauseOf(Reason reason, bool by_holder) {
+  switch (reason) {
+    case Reason::kNone:
+      return RemovalCause::kNone;
+    case Reason::kUnregistered:
+    case Reason::kProcessEnded:
+      return RemovalCause::kReleased;
+    case Reason::kSessionEnded:
+      return by_holder ? RemovalCause::kExited : RemovalCause::kEvicted;
+    case Reason::kLeaseRanOut:
+      return RemovalCause::kExpired;
+    case Reason::kTakenAway:
+      return RemovalCause::kEvicted;
+    case Reason::kConnectionClosed:
+      return RemovalCause::kDisconnected;
+    case Reason::kUnknown:
+      break;
+  }
+  return RemovalCause::kUnknown;
+}
+
 }  // namespace raregistry::registry

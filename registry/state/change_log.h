@@ -40,6 +40,18 @@ struct EndedIdentity {
   ProgramIdentity identity;
 };
 
+// The end of a session that held names.
+struct SessionDeparture {
+  SessionId session;
+  Revision revision;
+  RemovalCause cause = RemovalCause::kNone;
+  uint64_t names = 0;
+  ProgramIdentity identity;
+};
+
+// `by_holder` tells whether a session was ended by its own client.
+RemovalCause RemovalCauseOf(Reason reason, bool by_holder);
+
 // A copy is independent of the original.
 class ChangeLog {
  public:

@@ -215,7 +215,8 @@ CommandReply StateMachine::Decide(const Context& at, EndSession&& operation) {
   if (!HasSession(target)) {
     return Reply(at.index, Error::kNotFound, "session");
   }
-  return Removed(at.index, RemoveSession(target, Reason::kSessionEnded));
+  return Removed(at.index, RemoveSession(target, Reason::kSessionEnded,
+                                         target == at.session));
 }
 
 CommandReply StateMachine::Decide(const Context& at,

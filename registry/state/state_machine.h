@@ -178,7 +178,11 @@ class StateMachine : private StateTables {
   const std::vector<EndedIdentity>& ended_identities() const {
     return ended_identities_;
   }
+  const std::vector<SessionDeparture>& departures() const {
+    return departures_;
+  }
   void ClearChanges() {
+    departures_.clear();
     changes_.Clear();
     ended_identities_.clear();
   }
@@ -347,7 +351,7 @@ class StateMachine : private StateTables {
 
   // state_machine_ends.cc
   // Ends an open session and all it holds; returns how many registrations.
-  uint64_t RemoveSession(SessionId id, Reason reason);
+  uint64_t RemoveSession(SessionId id, Reason reason, bool by_holder = false);
   void Free(Record* record, bool early);
   // The holder of a key in a unique registry; nullptr: the key is free, and
   // what an ended session left there is gone.
@@ -407,6 +411,7 @@ class StateMachine : private StateTables {
   bool telling_ = false;
   ChangeLog changes_;
   std::vector<EndedIdentity> ended_identities_;
+  std::vector<SessionDeparture> departures_;
   std::vector<std::pair<std::string, Revision>> drops_;
   Revision registries_changed_;
   Accounts accounts_;

@@ -12,7 +12,8 @@ namespace raregistry::registry {
 // Costs what the session has in registries and nothing for what it holds: it
 // knows the sums. Its registrations stay where they are, as those of an ended
 // session, and whoever meets one passes it by.
-uint64_t StateMachine::RemoveSession(SessionId id, Reason reason) {
+uint64_t StateMachine::RemoveSession(SessionId id, Reason reason,
+                                     bool by_holder) {
   const auto found = sessions_.find(id);
   CHECK(found != sessions_.end());
   Session& session = found->second;
@@ -37,6 +38,12 @@ uint64_t StateMachine::RemoveSession(SessionId id, Reason reason) {
     accounts_.RemoveSession(session.account(), id);
   }
   if (!session.host().empty()) --hosts_;
+  if (telling_ && removed > 0) {
+    const ProgramIdentity* identity = session.identity();
+    departures_.push_back({id, applied_, RemovalCauseOf(reason, by_holder),
+                           removed,
+                           identity != nullptr ? *identity : kNoIdentity});
+  }
   RemoveIdentity(id, session);
   digest_ -= LowWaterDigest(id, session.low_water());
   digest_ -= DigestOf(id, session);

@@ -35,6 +35,12 @@ std::string_view EventOf(const RegistrationChange& change) {
 void Write(const RegistrationChange& change, JsonWriter* json,
            const SessionIdentities& identities) {
   json->BeginObject();
+  WriteChangeFields(change, identities, json);
+  json->EndObject();
+}
+
+void WriteChangeFields(const RegistrationChange& change,
+                       const SessionIdentities& identities, JsonWriter* json) {
   json->Key("revision").Unsigned(change.revision.value());
   json->Key("event").Text(EventOf(change));
   json->Key("key").Text(change.key);
@@ -43,7 +49,6 @@ void Write(const RegistrationChange& change, JsonWriter* json,
   if (change.gone != Reason::kNone) {
     json->Key("reason").Text(ToString(change.gone));
   }
-  json->EndObject();
 }
 
 void WriteListComplete(Revision revision, JsonWriter* json) {

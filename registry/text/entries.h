@@ -39,6 +39,10 @@ void WriteAccounts(Revision revision, const std::vector<AccountInfo>& accounts,
 absl::StatusOr<std::vector<Grant>> ReadGrants(
     const std::vector<std::string>& texts);
 
+// The fields of a change, for an object that has further fields.
+void WriteChangeFields(const RegistrationChange& change,
+                       const SessionIdentities& identities, JsonWriter* json);
+
 }  // namespace raregistry::registry
 
 #endif  // RAREGISTRY_REGISTRY_TEXT_ENTRIES_H_

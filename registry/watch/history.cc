@@ -271,4 +271,57 @@ ReadReply History::Read(const Changes& asked, Revision registry,
   return reply;
 }
 
+void History::AddEviction(Revision at) {
+  while (!evictions_.empty() && evictions_.front() <= begin_)
+    evictions_.pop_front();
+  if (evictions_.empty() || evictions_.back() < at) evictions_.push_back(at);
+}
+
+ReadReply History::ReadNewest(const Changes& asked, Revision registry,
+                              size_t bytes_max,
+                              const FindIdentity& of_open) const {
+  constexpr size_t kNoteBytes = 16;
+  ReadReply reply{.revision = through_,
+                  .history = HistoryPage{.begin = begin_}};
+  const Revision through =
+      asked.through == Revision() ? through_ : asked.through;
+  const size_t limit = std::min(asked.newest, kHistoryPageMax);
+  uint64_t skip = asked.skip;
+  size_t bytes = 0;
+  std::vector<ChangeView> matching;
+  for (auto block = blocks_.rbegin(); block != blocks_.rend(); ++block) {
+    if (block->changes.first().revision > through ||
+        (asked.range.one() && !block->MayHave(registry, asked.range.from))) {
+      continue;
+    }
+    block->changes.ForEach([&](const ChangeView& change) {
+      if (change.revision > begin_ && change.revision <= through &&
+          change.registry == registry && Matches(asked, change)) {
+        matching.push_back(change);
+      }
+      return true;
+    });
+    const uint64_t skipped = std::min<uint64_t>(skip, matching.size());
+    skip -= skipped;
+    for (matching.resize(matching.size() - skipped); !matching.empty();
+         matching.pop_back()) {
+      const ChangeView& change = matching.back();
+      const SessionId session = change.registration.pid.session;
+      const ProgramIdentity* const identity = IdentityFor(session, of_open);
+      bytes += change.size() + kNoteBytes +
+               (identity != nullptr ? identity->bytes() : 0);
+      reply.more = reply.changes.size() == limit ||
+                   (bytes > bytes_max && !reply.changes.empty());
+      if (reply.more) return reply;
+      reply.changes.push_back(change.ToChange());
+      const bool evicted =
+          std::ranges::binary_search(evictions_, change.revision);
+      reply.history->notes.push_back({RemovalCauseOf(change.gone, !evicted)});
+      if (identity != nullptr)
+        AddIdentity(session, *identity, &reply.identities);
+    }
+  }
+  return reply;
+}
+
 }  // namespace raregistry::registry

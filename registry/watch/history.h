@@ -76,6 +76,17 @@ class History {
   // nullptr: the session is open, or no kept change needs its identity.
   const ProgramIdentity* FindEnded(SessionId session) const;
 
+  // Records that another client ended a session at this revision.
+  void AddEviction(Revision at);
+
+  // The revisions of the oldest and the newest visible change, or 0.
+  Revision oldest() const {
+    return blocks_.empty() ? Revision()
+                           : blocks_.front().changes.first().revision;
+  }
+  Revision newest() const {
+    return blocks_.empty() ? Revision() : blocks_.back().changes.last();
+  }
   // Revisions above this one are known.
   Revision begin() const { return begin_; }
   Revision through() const { return through_; }
@@ -91,7 +102,7 @@ class History {
     bool whole = bytes() <= kHistoryOfCheckpoint;
     f(whole, begin_, dropped_);
     if (whole) f(through_, size_, bytes_, blocks_, waiting_);
-    if (whole) f(identities_, ends_, identity_bytes_);
+    if (whole) f(identities_, ends_, identity_bytes_, evictions_);
   }
 
   // The response to `asked` for the registry that was created at revision
@@ -102,6 +113,10 @@ class History {
   using FindIdentity = std::function<const ProgramIdentity*(SessionId)>;
   ReadReply Read(const Changes& asked, Revision registry, size_t bytes_max,
                  const FindIdentity& of_open = nullptr) const;
+  // Likewise, for a request with `newest`. The response has identities, and
+  // `more` if older changes are kept.
+  ReadReply ReadNewest(const Changes& asked, Revision registry,
+                       size_t bytes_max, const FindIdentity& of_open) const;
 
  private:
   // A run of complete changes, with a filter of their keys. The filter lets
@@ -172,6 +187,7 @@ class History {
   absl::btree_map<SessionId, ProgramIdentity> identities_;  // of ended sessions
   std::deque<std::pair<Revision, SessionId>> ends_;  // of the same, in order
   uint64_t identity_bytes_ = 0;
+  std::deque<Revision> evictions_;  // In order; each has at least one change.
 };
 
 }  // namespace raregistry::registry

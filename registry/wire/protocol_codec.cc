@@ -7,6 +7,7 @@
 #include "registry/protocol/members.h"
 #include "registry/wire/wire_accounts.h"
 #include "registry/wire/wire_backup.h"
+#include "registry/wire/wire_changes.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
@@ -57,6 +58,8 @@ void ToWire(const Changes& in, wire::Read* out) {
   if (in.process) registry::ToWire(*in.process, changes->mutable_process());
   changes->set_after(in.after.value());
   changes->set_skip(in.skip);
+  changes->set_newest(in.newest);
+  changes->set_through(in.through.value());
   changes->set_wait_us(static_cast<uint64_t>(in.wait.value()));
 }
 
@@ -191,6 +194,8 @@ bool FromWire(wire::Changes* in, Changes* out) {
   if (in->has_process()) out->process = registry::FromWire(in->process());
   out->after = Revision(in->after());
   out->skip = in->skip();
+  out->newest = in->newest();
+  out->through = Revision(in->through());
   return FromWire(in->wait_us(), &out->wait);
 }
 
@@ -274,26 +279,6 @@ bool FromWire(wire::Read* in, ReadRequest* out) {
 
 // --------------------------------------------------------------- responses
 
-void ToWire(const RegistrationChange& in, wire::RegistrationChange* out) {
-  out->set_revision(in.revision.value());
-  out->set_key(in.key);
-  registry::ToWire(in.registration, out->mutable_registration());
-  if (in.before) registry::ToWire(*in.before, out->mutable_before());
-  out->set_gone(static_cast<uint32_t>(in.gone));
-}
-bool FromWire(wire::RegistrationChange* in, RegistrationChange* out) {
-  out->revision = Revision(in->revision());
-  out->key = std::move(*in->mutable_key());
-  if (in->has_before() &&
-      !registry::FromWire(in->mutable_before(), &out->before.emplace())) {
-    return false;
-  }
-  out->gone = in->gone() <= static_cast<uint32_t>(Reason::kConnectionClosed)
-                  ? static_cast<Reason>(in->gone())
-                  : Reason::kUnknown;
-  return registry::FromWire(in->mutable_registration(), &out->registration);
-}
-
 void ToWire(const MemberStatus& in, wire::Member* out) {
   ToWire(in.node, out);
   out->set_peer_address(in.peer_address);
@@ -360,6 +345,7 @@ void ToWire(const ReadReply& in, wire::ClientResponse* out) {
     registry::ToWire(in.identities, reply->mutable_identities());
   }
   if (in.age) reply->set_age_us(static_cast<uint64_t>(in.age->value()));
+  if (in.history) ToWire(*in.history, reply->mutable_history());
   if (in.backup) ToWire(*in.backup, reply->mutable_backup());
   for (const AccountInfo& info : in.accounts) {
     registry::ToWire(info, reply->add_accounts());
@@ -472,6 +458,7 @@ bool FromWire(wire::ReadReply* in, ReadReply* out) {
   for (wire::AccountInfo& info : *in->mutable_accounts()) {
     if (!registry::FromWire(&info, &out->accounts.emplace_back())) return false;
   }
+  if (in->has_history() && !FromWire(in->history(), out)) return false;
   if (in->has_backup() &&
       !FromWire(in->mutable_backup(), &out->backup.emplace())) {
     return false;

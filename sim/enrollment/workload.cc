@@ -58,16 +58,47 @@ void EnrollmentWorkload::StartCalls() {
     }
     link_.Call(write_, std::move(operation));
   }
+  if (history_ == registry::CallId() && acknowledged_.size() % 8 == 1) {
+    history_ = ++last_call_;
+    link_.Call(history_, registry::ReadOperation(registry::Changes{
+                             .registry = kRegistry, .newest = 20}));
+  }
   if (change_ == registry::CallId() && has_changes()) {
     change_ = ++last_call_;
     link_.Call(change_, registry::ChangeMembersRequest{{changes_.front()}});
   }
 }
 
+// A page has every acknowledged write in the range that it claims to cover.
+void EnrollmentWorkload::CheckHistory(const registry::ReadReply& reply) {
+  const registry::Revision after =
+      reply.more ? reply.changes.back().revision : reply.history->begin;
+  bool correct = std::ranges::is_sorted(
+      reply.changes, std::greater(), &registry::RegistrationChange::revision);
+  for (auto write = keys_.upper_bound(after);
+       write != keys_.end() && write->first <= reply.revision; ++write) {
+    correct &=
+        std::ranges::count_if(reply.changes, [&write](const auto& change) {
+          return change.revision == write->first && change.key == write->second;
+        }) == 1;
+  }
+  if (correct) return;
+  rules_->Add(Violation::Kind::kSafety, "history_is_complete",
+              raft::Describe(reply));
+}
+
 void EnrollmentWorkload::OnDone(registry::CallId call,
                                 const registry::CallResult& result) {
   const bool ok = registry::ErrorOf(result) == registry::Error::kOk;
+  if (call == history_) {
+    history_ = {};
+    if (ok) CheckHistory(std::get<registry::ReadReply>(result));
+    return;
+  }
   if (call == write_) {
+    if (ok && created_)
+      keys_[std::get<registry::CommandReply>(result).revision] =
+          std::to_string(call.value());
     write_ = {};
     if (ok && std::exchange(created_, true))
       acknowledged_.push_back(std::to_string(call.value()));

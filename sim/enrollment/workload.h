@@ -1,9 +1,10 @@
-// The client of the rejoin world. It registers names continuously, and sends
-// the operator's membership changes.
+// The client of the rejoin world. It registers names continuously, reads their
+// history, and sends the operator's membership changes.
 #ifndef RAREGISTRY_SIM_ENROLLMENT_WORKLOAD_H_
 #define RAREGISTRY_SIM_ENROLLMENT_WORKLOAD_H_
 
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ class EnrollmentWorkload {
 
  private:
   void StartCalls();
+  void CheckHistory(const registry::ReadReply& reply);
   void OnDone(registry::CallId call, const registry::CallResult& result);
 
   EnrollmentRules* const rules_;
@@ -36,10 +38,11 @@ class EnrollmentWorkload {
   std::vector<NetworkInput> inbox_;
   std::deque<raft::MemberChange> changes_;
   registry::CallId last_call_;
-  registry::CallId write_, change_;  // In flight, or 0.
+  registry::CallId write_, change_, history_;  // In flight, or 0.
   raft::Time next_call_;
   bool created_ = false;
   std::vector<std::string> acknowledged_;
+  std::map<registry::Revision, std::string> keys_;  // Of acknowledged writes.
 };
 
 }  // namespace raregistry::sim

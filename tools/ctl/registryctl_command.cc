@@ -326,7 +326,7 @@ registry::ClientOptions Invocation::ReadOptions() const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
   options.open_session = false;
-  options.read_identities = json();
+  options.read_identities = json() || holders_;
   options.deadline = timeout();
   return options;
 }

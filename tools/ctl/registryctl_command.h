@@ -84,6 +84,12 @@ class Invocation {
   const std::string& word(size_t i) const { return words_[i]; }
   size_t words() const { return words_.size(); }
   bool json() const { return settings_.output == "json"; }
+  // Declares --holders. Call it before Parse.
+  void OfferHolders() {
+    flags_.Switch("holders", &holders_,
+                  "add the columns PROGRAM and MACHINE to the table");
+  }
+  bool shows_holders() const { return holders_; }
   // The bytes of each value, or key, and a newline.
   bool bare() const { return settings_.output == "value"; }
   const std::vector<std::string>& endpoints() const {
@@ -151,6 +157,7 @@ class Invocation {
   Flags flags_;
   std::vector<std::string> words_;
   const bool* asks_nobody_ = nullptr;
+  bool holders_ = false;
 };
 
 // ----------------------------------------------------------------- output
@@ -174,6 +181,11 @@ void PrintRegistrations(const Invocation& ctl, registry::Revision revision,
                         const std::vector<registry::Host>& hosts,
                         const registry::SessionIdentities& identities);
 
+// Appends the cells of the columns PROGRAM and MACHINE.
+void AddHolderCells(const registry::Registration& registration,
+                    const registry::SessionIdentities& identities,
+                    std::vector<std::string>* row);
+
 // Left-aligned columns, two blanks apart; the first row is the heading.
 void PrintTable(const std::vector<std::vector<std::string>>& rows);
 
@@ -191,6 +203,7 @@ int RunCount(Invocation* ctl);
 int RunKeys(Invocation* ctl);
 int RunList(Invocation* ctl);
 int RunWatch(Invocation* ctl);
+int RunHistory(Invocation* ctl);
 int RunImport(Invocation* ctl);
 int RunTransfer(Invocation* ctl);
 int RunMember(Invocation* ctl);

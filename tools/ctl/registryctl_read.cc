@@ -46,6 +46,15 @@ int RunRegistries(Invocation* ctl) {
   return kDone;
 }
 
+void AddHolderCells(const registry::Registration& registration,
+                    const registry::SessionIdentities& identities,
+                    std::vector<std::string>* row) {
+  const registry::ProgramIdentity& holder =
+      IdentityOf(identities, registration.pid.session);
+  row->push_back(holder.program.empty() ? "-" : Shown(holder.program));
+  row->push_back(holder.machine.empty() ? "-" : Shown(holder.machine));
+}
+
 void PrintRegistrations(const Invocation& ctl, registry::Revision revision,
                         const std::vector<registry::Registration>& all,
                         const std::vector<registry::Host>& hosts,
@@ -67,17 +76,22 @@ void PrintRegistrations(const Invocation& ctl, registry::Revision revision,
   std::vector<std::vector<std::string>> rows = {
       {"PROCESS", "REVISION", "MODIFIED", "VALUE"}};
   if (!hosts.empty()) rows[0].push_back("HOST");
+  if (ctl.shows_holders())
+    rows[0].insert(rows[0].end(), {"PROGRAM", "MACHINE"});
   for (const auto& registration : all) {
     rows.push_back({ShownPid(registration.pid),
                     std::to_string(registration.revision.value()),
                     std::to_string(registration.modified.value()),
                     ShownValue(registration.value)});
     if (!hosts.empty()) rows.back().push_back(Shown(host_of(registration)));
+    if (ctl.shows_holders())
+      AddHolderCells(registration, identities, &rows.back());
   }
   PrintTable(rows);
 }
 
 int RunLookup(Invocation* ctl) {
+  ctl->OfferHolders();
   if (auto code = ctl->Parse(2, 2)) return *code;
   const ReadReply reply =
       Ask(*ctl, registry::Lookup{ctl->word(0), ctl->word(1)});

@@ -1,4 +1,5 @@
 // registryctl: list, watch.
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -7,6 +8,7 @@
 
 #include "net/client.h"
 #include "registry/client/view.h"
+#include "registry/requests/change_cursor.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
 #include "tools/ctl/change_runner.h"
@@ -54,9 +56,51 @@ void PrintComplete(registry::Revision revision, bool json) {
   PrintJson(&out);
 }
 
+// Prints every change after a revision, and fails if the node no longer has
+// them all.
+int WatchAfter(const Invocation& ctl, const KeyRange& range,
+               registry::Revision after) {
+  net::BlockingClient client({.client = ctl.ReadOptions()});
+  const ReadReply current = ctl.Read(
+      &client,
+      registry::List{.registry = ctl.word(0), .range = range, .limit = 1});
+  if (current.error != Error::kOk) return ctl.Report(current);
+  if (after > current.revision) {
+    return ctl.Refuse("--after is beyond the cluster's current revision, " +
+                      std::to_string(current.revision.value()));
+  }
+  const raft::Duration wait =
+      std::min(kWatchWait, raft::Duration(ctl.timeout().value() / 2));
+  registry::ChangeCursor cursor{.after = after};
+  while (!ReaderHasGone() && OutputGoesOn()) {
+    const ReadReply reply =
+        client.Read(registry::Changes{.registry = ctl.word(0),
+                                      .range = range,
+                                      .after = cursor.after,
+                                      .skip = cursor.skip,
+                                      .wait = wait});
+    if (reply.error == Error::kUnavailable) continue;
+    if (reply.error == Error::kCompacted) {
+      return ctl.Report(
+          reply.error,
+          "the node no longer has all changes after revision " +
+              std::to_string(cursor.after.value()) +
+              "; `registryctl history` shows how far back it reaches");
+    }
+    if (reply.error != Error::kOk) return ctl.Report(reply);
+    if (reply.changes.empty()) cursor.PassEmpty(reply);
+    for (size_t i = 0; i < reply.changes.size(); ++i) {
+      Print(reply.changes[i], reply.identities, ctl.json());
+      cursor.Pass(reply, i);
+    }
+  }
+  return kNotPrinted;
+}
+
 }  // namespace
 
 int RunList(Invocation* ctl) {
+  ctl->OfferHolders();
   std::string prefix;
   ctl->flags().Text("prefix", &prefix, "PREFIX",
                     "include only keys that start with PREFIX");
@@ -90,12 +134,16 @@ int RunList(Invocation* ctl) {
   }
   std::vector<std::vector<std::string>> rows = {
       {"KEY", "VALUE", "PROCESS", "REVISION", "MODIFIED"}};
+  if (ctl->shows_holders())
+    rows[0].insert(rows[0].end(), {"PROGRAM", "MACHINE"});
   for (size_t i = 0; i < all.size(); ++i) {
     const registry::Registration& registration = all[i];
     rows.push_back({Shown(keys[i]), ShownValue(registration.value),
                     ShownPid(registration.pid),
                     std::to_string(registration.revision.value()),
                     std::to_string(registration.modified.value())});
+    if (ctl->shows_holders())
+      AddHolderCells(registration, identities, &rows.back());
   }
   PrintTable(rows);
   return kDone;
@@ -112,7 +160,12 @@ int RunWatch(Invocation* ctl) {
   ctl->flags().Time(
       "spread", &spread, "TIME",
       "wait a random time, at most TIME, before each --run command");
+  std::optional<int64_t> after;
+  ctl->flags().Number(
+      "after", &after, 0, INT64_MAX, "REVISION",
+      "start with the changes after REVISION instead of a list");
   if (auto code = ctl->Parse(1, 2)) return *code;
+  if (after && command) return ctl->Usage("use either --after or --run");
   if (command.has_value() && command->empty()) {
     return ctl->Usage("--run must not be empty; pass a shell command");
   }
@@ -122,6 +175,7 @@ int RunWatch(Invocation* ctl) {
   const KeyRange range = ctl->words() == 2
                              ? KeyRange::OfKey(ctl->word(1))
                              : KeyRange::OfPrefix(prefix.value_or(""));
+  if (after) return WatchAfter(*ctl, range, registry::Revision(*after));
   FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<ChangeRunner> runner;
   if (command.has_value()) runner.emplace(*command, spread);
