@@ -207,6 +207,8 @@ absl::Status SettleVersion(Vfs* vfs, const std::string& dir,
     needed = std::clamp(result.snapshots->VersionNeeded(), needed,
                         identity->version);
   }
+  // An older release would let a node vote that has not enrolled yet.
+  if (identity->node.incarnation == 0) return absl::OkStatus();
   if (needed == identity->version) return absl::OkStatus();
   Identity settled = *identity;
   settled.version = needed;

@@ -42,6 +42,7 @@ class RelabelTest : public testing::Test {
  protected:
   RelabelTest() {
     after_.identity.node.incarnation = 2;
+    after_.identity.version = raft::kFirstVersion;
     after_.disk = {.disk = raft::DiskId(8), .cluster = raft::FoundingId(9)};
     EXPECT_TRUE(Format(&disk_, "d", before_.identity, before_.disk).ok());
     EXPECT_TRUE(OpenDirectory(&disk_).ok());
