@@ -33,11 +33,17 @@ bool HasEntries(const raft::storage::Recovered& recovered) {
   return recovered.snapshot.has_value() || !recovered.log.empty();
 }
 
-Stage StageOf(const raft::storage::Recovered& recovered) {
+Stage StageOf(const raft::storage::Recovered& recovered,
+              raft::Version release) {
   // A term without an entry and without founders is a vote in a cluster of
-  // release 1.0.
-  const bool voted =
-      recovered.term > raft::Term(0) && recovered.disk.cluster == FoundingId(0);
+  // release 1.0, unless the disk has an id. Otherwise:
+  //   n3 votes, gives up its set because n1's disk is replaced, and restarts
+  //   n3 claims to be a member, so no cluster is ever founded
+  // Traces of earlier releases lack this exception.
+  const bool started_over =
+      !Nameless(recovered.disk) && release >= raft::Version(4);
+  const bool voted = !started_over && recovered.term > raft::Term(0) &&
+                     recovered.disk.cluster == FoundingId(0);
   const bool first = !recovered.identity.initial_voters.empty();
   if (HasEntries(recovered) || (first && voted)) return Stage::kMember;
   return first ? Stage::kFounder : Stage::kJoiner;
@@ -60,7 +66,7 @@ ReplicaFounding::ReplicaFounding(const ReplicaOptions* options,
                                  const raft::storage::Recovered& recovered)
     : options_(options),
       old_(options->versions.understands == raft::kFirstVersion),
-      stage_(StageOf(recovered)),
+      stage_(StageOf(recovered, options->versions.understands)),
       record_(recovered.disk),
       waits_(options->founding_wait > raft::Duration(0)) {
   // A simulated member of release 1.0 knows nothing of this, nor does a trace

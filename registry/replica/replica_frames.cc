@@ -17,6 +17,8 @@ constexpr uint32_t kStateMarksVersion = 2;
 constexpr uint32_t kFounderVersion = 3;
 // A node that stands in for an older release refuses a long hello, as that did.
 constexpr raft::Version kLongHelloVersion{4};
+// Traces of older releases keep a connection whose hello is outdated.
+constexpr raft::Version kFreshHelloVersion{4};
 
 // SecretHider limits what a client sends, but then adds the names of its
 // certificate. It passes the result on in one piece, so nothing is buffered.
@@ -161,6 +163,14 @@ void ReplicaConnections::OnPeerMessage(ConnectionId id, Connection* connection,
   }
   if (founding_->MayTalk(peer.node, peer.introduction)) {
     replica_->Step(std::move(receive));
+  } else if (peer.introduction.stage == raft::Stage::kFounder &&
+             founding_->introduction().stage == raft::Stage::kMember &&
+             options_->versions.understands >= kFreshHelloVersion) {
+    // The sender votes, so its introduction is outdated, and only a new
+    // connection renews it. Otherwise:
+    //   n1, blank, responds to n2's dial; that hello arrives after the founding
+    //   n2 ignores n1 for ever, and the two cannot elect a leader without n3
+    Drop(id);
   } else {
     founding_->HeldBack(peer.node, peer.introduction, receive.message);
   }

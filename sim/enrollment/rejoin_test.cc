@@ -34,6 +34,13 @@ TEST(RejoinWorldTest, ACloneOfTheOnlyInitialMemberFoundsNoCluster) {
   }
 }
 
+// A founder starts over after a vote and restarts; a founder's hello is late.
+TEST(RejoinWorldTest, AnInterruptedFoundingCompletes) {
+  for (const uint64_t seed : {108824, 110804}) {
+    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
+  }
+}
+
 TEST(RejoinWorldTest, IsDeterministic) {
   EXPECT_EQ(SimulateRejoin(7).digest, SimulateRejoin(7).digest);
 }
