@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <ctime>
 #include <filesystem>
@@ -28,6 +29,9 @@ namespace fs = std::filesystem;
 constexpr uint64_t kRoomForTheLog = 4 * raft::kWalSegmentBytes;
 // The directory may change while it is read.
 constexpr int kTries = 3;
+// These limits keep a response well within one frame.
+constexpr size_t kRecordingPieceBytes = 128 << 10;
+constexpr size_t kListedRecordingsMax = 4096;
 
 std::vector<fs::path> Recordings(const std::string& data_dir) {
   std::vector<fs::path> found;
@@ -106,6 +110,51 @@ absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
   return RecordingFile{.path = path,
                        .bytes = fs::file_size(path, error),
                        .length = saved->end - saved->begin};
+}
+
+registry::FetchReply ListRecordings(const std::string& data_dir) {
+  registry::FetchReply list;
+  for (const fs::path& path : Recordings(data_dir)) {
+    const std::string id = path.stem();
+    if (registry::IsRecordingId(id)) list.ids.push_back(id);
+  }
+  if (list.ids.size() > kListedRecordingsMax) {
+    list.ids.erase(list.ids.begin(), list.ids.end() - kListedRecordingsMax);
+  }
+  return list;
+}
+
+registry::FetchReply ReadRecording(const std::string& data_dir,
+                                   const std::string& id, uint64_t offset) {
+  if (!registry::IsRecordingId(id)) return {.error = "invalid recording ID"};
+  const std::string path = absl::StrCat(data_dir, "/traces/", id, ".trace");
+  const auto failure = [&id](const std::string& why) {
+    return registry::FetchReply{
+        .error = absl::StrCat("cannot read recording ", id, ": ", why)};
+  };
+  // A link could expose another file, and a pipe would block this thread.
+  const int file =
+      open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  if (file < 0) return failure(std::generic_category().message(errno));
+  registry::FetchReply piece;
+  struct stat status {};
+  if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) {
+    piece = failure("it is not a regular file");
+  } else if (offset > static_cast<uint64_t>(status.st_size)) {
+    piece = failure("the offset is beyond its end");
+  } else {
+    piece.file_bytes = static_cast<uint64_t>(status.st_size);
+    piece.data.resize(kRecordingPieceBytes);
+    const ssize_t bytes = pread(file, piece.data.data(), piece.data.size(),
+                                static_cast<off_t>(offset));
+    if (bytes < 0) {
+      piece = failure(std::generic_category().message(errno));
+    } else {
+      piece.data.resize(static_cast<size_t>(bytes));
+    }
+  }
+  close(file);
+  return piece;
 }
 
 uint64_t CountRecordings(const std::string& data_dir) {

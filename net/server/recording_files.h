@@ -1,4 +1,4 @@
-// Saves and counts the flight recorder's files, which are named
+// Saves, lists and reads the flight recorder's files, which are named
 // DATA_DIR/traces/TIME-REASON.trace.
 #ifndef RAREGISTRY_NET_SERVER_RECORDING_FILES_H_
 #define RAREGISTRY_NET_SERVER_RECORDING_FILES_H_
@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "raft/base/types.h"
+#include "registry/protocol/protocol.h"
 
 namespace raregistry::net {
 
@@ -26,6 +27,12 @@ absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
                                                 const std::string& data_dir,
                                                 std::string_view reason,
                                                 uint64_t saved_bytes);
+
+// Lists the IDs (TIME-REASON) of the newest recordings.
+registry::FetchReply ListRecordings(const std::string& data_dir);
+// Reads one piece of a recording.
+registry::FetchReply ReadRecording(const std::string& data_dir,
+                                   const std::string& id, uint64_t offset);
 
 // The number of recordings, and the age in seconds of the newest one with that
 // reason (INT64_MAX if there is none).

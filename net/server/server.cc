@@ -25,6 +25,7 @@
 #include "net/server/flight_recorder.h"
 #include "net/server/host_vfs.h"
 #include "net/server/posix_vfs.h"
+#include "net/server/recording_reader.h"
 #include "net/server/rival_gate.h"
 #include "net/server/served_replica.h"
 #include "net/server/server_gates.h"
@@ -76,7 +77,7 @@ TcpOptions MakeTcpOptions(size_t descriptors, const ServerGates& gates) {
   return options;
 }
 
-// A request to save a recording needs a permission, which the node checks.
+// A request for a recording needs a permission, which the node checks.
 bool IsRefusedRequest(const registry::Event& event,
                       const registry::Effects& effects) {
   if (effects.empty() ||
@@ -122,6 +123,7 @@ struct Server::Impl {
                          &transport};
   std::unique_ptr<TraceFile> trace;
   std::unique_ptr<FlightRecorder> recorder;
+  RecordingReader recordings{options.replica.data_dir};
   std::unique_ptr<Replica> replica;
   std::unique_ptr<ApplicantHost> enrollment;  // null: it has an identity
   DurationHistogram syncs;                    // of the log, for `front`
@@ -254,6 +256,7 @@ absl::Status Server::Impl::Boot() {
   ports.describe_host = [this](registry::StatusReply* status) {
     served.AddHealthTo(status);
     if (recorder != nullptr) recorder->AddTo(status);
+    recordings.AddTo(status);
   };
   registry::ReplicaOptions initial = options.replica;
   // An initial member may be listed as a joiner once the cluster exists.
@@ -275,9 +278,9 @@ absl::Status Server::Impl::Boot() {
       [this](const registry::Event& event, const registry::Effects& effects) {
         served.Hear(event, effects);
         narrator.Hear(event);
-        if (recorder != nullptr && !IsRefusedRequest(event, effects)) {
-          recorder->Hear(event, replica->node());
-        }
+        if (IsRefusedRequest(event, effects)) return;
+        if (recorder != nullptr) recorder->Hear(event, replica->node());
+        recordings.Hear(event, effects);
       });
   if (recorder != nullptr) recorder->Started();
   served.Serve(replica.get(), &narrator, trace.get());

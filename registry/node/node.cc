@@ -218,7 +218,8 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
               return Answer(connection, id, std::move(refusal), effects);
             }
             if (!rules.audit.action.empty()) {
-              Audit(connection, {.action = rules.audit.action});
+              Audit(connection, {.action = rules.audit.action,
+                                 .subject = rules.audit.subject});
             }
             Answer(connection, id, Status(), effects);
           },

@@ -3,7 +3,9 @@
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_PROTOCOL_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_PROTOCOL_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -64,17 +66,38 @@ struct KeepAliveRequest {
     if (grace.has_value()) f("grace", grace);
   }
 };
+// A saved recording has an ID such as 20260131-120300-killed. An ID cannot
+// leave a directory, and is safe to print.
+inline bool IsRecordingId(std::string_view id) {
+  constexpr size_t kBytesMax = 64;
+  return !id.empty() && id.size() <= kBytesMax &&
+         std::ranges::all_of(id, [](char c) {
+           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c == '-';
+         });
+}
+// One step of a download of saved recordings. A connection can read only what
+// it has opened, so no download escapes the audit log.
+struct FetchRequest {
+  static constexpr std::string_view kName = "FetchRequest";
+  bool open = false;
+  std::string id;  // what to open; empty: the list of recordings
+  uint64_t offset = 0;
+  bool operator==(const FetchRequest&) const = default;
+  RAREGISTRY_FIELDS(open, id, offset)
+};
 // The member's own view, answered at once; not linearizable.
 // `save_recording`: the member saves a recording of its last turns, beside
 // answering.
 struct StatusRequest {
   static constexpr std::string_view kName = "StatusRequest";
   bool save_recording = false;
+  std::optional<FetchRequest> fetch = std::nullopt;  // not with save_recording
   bool operator==(const StatusRequest&) const = default;
   template <typename F>
   void Fields(F&& f) const {
     // Unknown to release 1.0: traces hold digests of this.
     if (save_recording) f("save_recording", save_recording);
+    if (fetch.has_value()) f("fetch", fetch);
   }
 };
 
@@ -198,6 +221,17 @@ struct RecorderStatus {
   RAREGISTRY_FIELDS(bytes, seconds, saved, saving, file, file_bytes,
                     file_seconds, error)
 };
+// The host's response to a FetchRequest.
+struct FetchReply {
+  static constexpr std::string_view kName = "FetchReply";
+  bool pending = false;  // the disk is being read; request this offset again
+  std::string error;
+  std::vector<std::string> ids;  // the list, oldest first
+  uint64_t file_bytes = 0;
+  std::string data;  // begins at the requested offset
+  bool operator==(const FetchReply&) const = default;
+  RAREGISTRY_FIELDS(pending, error, ids, file_bytes, data)
+};
 struct StatusReply {
   static constexpr std::string_view kName = "StatusReply";
   raft::ClusterId cluster;
@@ -224,6 +258,7 @@ struct StatusReply {
   // "read_rounds", "syncs", "wal_records", ...
   std::vector<std::pair<std::string, uint64_t>> counters;
   std::optional<RecorderStatus> recorder;  // absent: it has none
+  std::optional<FetchReply> fetched = std::nullopt;
   bool operator==(const StatusReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -239,6 +274,7 @@ struct StatusReply {
     if (!version_held.empty()) f("version_held", version_held);
     if (short_of_memory) f("short_of_memory", short_of_memory);
     if (recorder.has_value()) f("recorder", recorder);
+    if (fetched.has_value()) f("fetched", fetched);
   }
 };
 

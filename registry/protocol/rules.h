@@ -284,6 +284,15 @@ inline Rules RulesOf(const ReadOperation& operation) {
 
 // A recording contains the requests of every client.
 inline Rules RulesOf(const StatusRequest& request) {
+  if (request.fetch.has_value()) {
+    const FetchRequest& fetch = *request.fetch;
+    if (!fetch.open) {
+      return {Permission::Cluster(), OnFullDisk::kAccept, NotAudited()};
+    }
+    return {Permission::Cluster(),
+            OnFullDisk::kAccept,
+            {.action = "fetch", .subject = fetch.id}};
+  }
   if (!request.save_recording) {
     return {Permission::Any(), OnFullDisk::kAccept, NotAudited()};
   }

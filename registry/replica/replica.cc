@@ -467,11 +467,16 @@ void Replica::Perform(Effect* effect) {
           [this](Reply& reply) {
             if (auto* status = std::get_if<StatusReply>(&reply.response.body)) {
               AddCounters(status);
-              if (describe_host_) describe_host_(status);
+              if (describe_host_) {
+                return connections_.QueueToClient(
+                    &reply, [&] { describe_host_(status); });
+              }
             }
             auto* read = std::get_if<ReadReply>(&reply.response.body);
-            if (read != nullptr && read->history && add_times_)
-              add_times_(read);
+            if (read != nullptr && read->history && add_times_) {
+              return connections_.QueueToClient(&reply,
+                                                [&] { add_times_(read); });
+            }
             connections_.QueueToClient(&reply);
           },
           [](raft::Probe&) {},  // for observers

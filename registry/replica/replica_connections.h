@@ -19,6 +19,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -87,6 +88,9 @@ class ReplicaConnections {
   // Sends to all connected peers.
   void QueueToFounders(const raft::FounderSays& says);
   void QueueToClient(Reply* reply);
+  // For a reply that the host extends. A replay has no host, so what `extend`
+  // adds must not influence when the clients' queues are added up.
+  void QueueToClient(Reply* reply, const std::function<void()>& extend);
 
   std::vector<RefusedPeer> TakeRefused() { return std::exchange(refused_, {}); }
 
@@ -262,6 +266,7 @@ class ReplicaConnections {
   // Connections without an accepted hello, or in the middle of a frame.
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
   size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
+  std::map<ConnectionId, size_t> host_bytes_;  // empty between turns
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   std::array<raft::Refusal, 256> refused_why_ = {};  // by slot, the last one

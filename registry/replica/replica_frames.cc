@@ -297,6 +297,15 @@ void ReplicaConnections::QueueToClient(Reply* reply) {
       connection->out.size() > options_->client_queue_bytes_max;
 }
 
+void ReplicaConnections::QueueToClient(Reply* reply,
+                                       const std::function<void()>& extend) {
+  const size_t before = EncodeClientResponse(reply->response).size();
+  extend();
+  QueueToClient(reply);
+  const size_t after = EncodeClientResponse(reply->response).size();
+  if (after > before) host_bytes_[reply->connection] += after - before;
+}
+
 void ReplicaConnections::FrameQueued(ConnectionId id, Connection* connection) {
   ++counters_.frames_out;
   if (connection->has_output) return;
@@ -345,6 +354,8 @@ void ReplicaConnections::SendQueued() {
     if (!connection->overrun) {
       if (connection->kind == Kind::kClient) {
         sent_to_clients_ += connection->out.size();
+        const auto added = host_bytes_.find(id);
+        if (added != host_bytes_.end()) sent_to_clients_ -= added->second;
       }
       connection->queued =
           Send(id, std::exchange(connection->out, std::string()));
@@ -357,6 +368,7 @@ void ReplicaConnections::SendQueued() {
     }
   }
   sending_.clear();
+  host_bytes_.clear();
 }
 
 ConnectionsSizes ReplicaConnections::sizes() const {

@@ -108,6 +108,7 @@ void ToWire(const KeepAliveRequest& in, wire::ClientRequest* out) {
 }
 void ToWire(const StatusRequest& in, wire::ClientRequest* out) {
   out->mutable_status()->set_save_recording(in.save_recording);
+  if (in.fetch) ToWire(*in.fetch, out->mutable_status()->mutable_fetch());
 }
 
 void ToWire(raft::NodeId in, wire::Member* out) {
@@ -387,6 +388,7 @@ void ToWire(const StatusReply& in, wire::ClientResponse* out) {
     counter->set_name(name);
     counter->set_value(value);
   }
+  if (in.fetched) ToWire(*in.fetched, status->mutable_fetched());
   if (in.recorder.has_value()) {
     ToWire(*in.recorder, status->mutable_recorder());
   }
@@ -471,6 +473,7 @@ bool FromWire(wire::StatusReply* in, StatusReply* out) {
   out->room = static_cast<Room>(in->room());
   out->short_of_memory = in->short_of_memory();
   if (in->has_recorder()) out->recorder = registry::FromWire(in->recorder());
+  if (in->has_fetched()) out->fetched = registry::FromWire(in->fetched());
   out->cluster = raft::ClusterId(in->cluster());
   out->role = static_cast<raft::Role>(in->role());
   out->term = raft::Term(in->term());
@@ -535,10 +538,14 @@ bool DecodeClientRequest(std::string_view bytes, ClientRequest* request) {
     case wire::ClientRequest::kKeepAlive:
       return FromWire(in.keep_alive(),
                       &request->body.emplace<KeepAliveRequest>());
-    case wire::ClientRequest::kStatus:
-      request->body =
-          StatusRequest{.save_recording = in.status().save_recording()};
-      return true;
+    case wire::ClientRequest::kStatus: {
+      auto& status = request->body.emplace<StatusRequest>();
+      status.save_recording = in.status().save_recording();
+      if (!in.status().has_fetch()) return true;
+      // The audit log has only one action for each request.
+      return !status.save_recording &&
+             FromWire(in.status().fetch(), &status.fetch.emplace());
+    }
     case wire::ClientRequest::kTransfer:
       return FromWire(in.transfer().to(),
                       &request->body.emplace<TransferRequest>().to);

@@ -138,4 +138,31 @@ RecorderStatus FromWire(const wire::RecorderStatus& in) {
           .error = in.error()};
 }
 
+void ToWire(const FetchRequest& request, wire::FetchRequest* out) {
+  out->set_open(request.open);
+  out->set_id(request.id);
+  out->set_offset(request.offset);
+}
+
+bool FromWire(const wire::FetchRequest& in, FetchRequest* request) {
+  *request = {.open = in.open(), .id = in.id(), .offset = in.offset()};
+  return in.id().empty() || IsRecordingId(in.id());
+}
+
+void ToWire(const FetchReply& reply, wire::FetchReply* out) {
+  out->set_pending(reply.pending);
+  out->set_error(reply.error);
+  for (const std::string& id : reply.ids) out->add_ids(id);
+  out->set_file_bytes(reply.file_bytes);
+  out->set_data(reply.data);
+}
+
+FetchReply FromWire(const wire::FetchReply& in) {
+  return {.pending = in.pending(),
+          .error = in.error(),
+          .ids = {in.ids().begin(), in.ids().end()},
+          .file_bytes = in.file_bytes(),
+          .data = in.data()};
+}
+
 }  // namespace raregistry::registry

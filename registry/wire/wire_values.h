@@ -14,6 +14,8 @@ void ToWire(const Value& value, wire::Value* out);
 void ToWire(const Registration& registration, wire::Registration* out);
 void ToWire(const CommandReply& reply, wire::CommandReply* out);
 void ToWire(const RecorderStatus& status, wire::RecorderStatus* out);
+void ToWire(const FetchRequest& request, wire::FetchRequest* out);
+void ToWire(const FetchReply& reply, wire::FetchReply* out);
 
 using WireIdentities =
     google::protobuf::RepeatedPtrField<wire::SessionIdentity>;
@@ -34,6 +36,8 @@ ProgramIdentity IdentityFromWire(const Wire& in) {
 // part or holds a number that the value cannot hold.
 Pid FromWire(const wire::Pid& in);
 RecorderStatus FromWire(const wire::RecorderStatus& in);
+FetchReply FromWire(const wire::FetchReply& in);
+bool FromWire(const wire::FetchRequest& in, FetchRequest* request);
 bool FromWire(wire::Value* in, Value* value);
 bool FromWire(wire::Registration* in, Registration* registration);
 bool FromWire(wire::CommandReply* in, CommandReply* reply);

@@ -323,18 +323,21 @@ For a liveness probe, pass --member and a single endpoint. The exit code is
 then 0 if that node responds, even if the cluster has no leader.)",
      .run = RunHealth},
     {.name = "debug",
-     .words = "dump",
-     .summary = "debug dump: make every member save its flight recording",
-     .example = "registryctl debug dump",
+     .words = "dump|fetch [DIR]",
+     .summary = "save or download the flight recordings of all members",
+     .example = "registryctl debug fetch incident/",
      .notes = R"(
-The flight recorder keeps a node's recent activity in memory. Each member
-saves its recording under traces/ in its own data directory, where you can
-examine it with the `replay` program. A second dump within 10 seconds lists
-the same files instead of saving new ones. Recordings contain names, values and
-addresses.
+The flight recorder keeps a node's recent activity in memory. Recordings contain
+names, values and addresses. Both subcommands need the `cluster` permission, and
+work without a leader.
 
-The exit code is 0 if all members saved a recording, 1 if some did not, and 3
-if no member responded.)",
+  dump       Each member saves its recording under traces/ in its data directory.
+             A second dump within 10 seconds lists the same files.
+  fetch DIR  Each member saves a new recording, which is downloaded into DIR.
+             Examine the recordings with `raregistry-replay --story DIR`.
+
+The exit code is 0 if all members succeeded, 1 if some did not or no recording
+was found, and 3 if no member responded.)",
      .run = RunDebug,
      .patience = "30s"},
     {.name = "completion",

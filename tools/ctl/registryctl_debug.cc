@@ -1,7 +1,12 @@
-// registryctl debug dump: every member saves a recording of its last turns.
+// registryctl debug dump and fetch: save and download flight recordings.
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
+#include <cstring>
 #include <map>
 #include <string>
 #include <thread>
@@ -12,6 +17,7 @@
 #include "net/runtime/event_loop.h"
 #include "registry/text/plain_detail.h"
 #include "tools/ctl/ask_members.h"
+#include "tools/ctl/recording_download.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -109,26 +115,9 @@ void Print(const Invocation& ctl, const std::vector<DumpResult>& all) {
   PrintTable(rows);
 }
 
-}  // namespace
-
-int RunDebug(Invocation* ctl) {
-  if (auto code = ctl->Parse(1, 1)) return *code;
-  if (ctl->word(0) != "dump") {
-    return ctl->Usage("unknown subcommand " + Shown(ctl->word(0)) +
-                      "; expected dump");
-  }
-  const raft::Time until = net::Now() + ctl->timeout(kDumpPatience);
-  const std::vector<Answer> statuses =
-      AskMembers(ctl->endpoints(), {}, ctl->timeout());
-  const std::map<std::string, std::string> members = MembersOf(statuses);
-  if (members.empty()) {
-    for (const Answer& answer : statuses) {
-      if (const registry::Failure* denial = DenialIn(answer)) {
-        return ctl->Report(denial->error, denial->detail);
-      }
-    }
-    return ctl->Report(registry::Error::kUnavailable, "no member answers");
-  }
+int DumpAll(const Invocation* ctl,
+            const std::map<std::string, std::string>& members,
+            raft::Time until) {
   std::vector<std::string> nodes;
   std::vector<std::string> endpoints;
   for (const auto& [node, endpoint] : members) {
@@ -154,6 +143,94 @@ int RunDebug(Invocation* ctl) {
   const bool complete = std::ranges::all_of(
       all, [](const DumpResult& one) { return one.recorder.error.empty(); });
   return complete ? kDone : kRefused;
+}
+
+void PrintDownloads(const Invocation& ctl, const std::vector<Download>& all) {
+  if (ctl.json()) {
+    JsonWriter json;
+    json.BeginObject().Key("recordings").BeginArray();
+    for (const Download& one : all) {
+      json.BeginObject();
+      json.Key("node").Text(one.node);
+      json.Key("id").Text(one.id);
+      json.Key("bytes").Unsigned(one.bytes);
+      json.Key("file").Text(one.file);
+      json.Key("error").Text(one.error);
+      json.EndObject();
+    }
+    json.EndArray().EndObject();
+    return PrintJson(&json);
+  }
+  std::vector<std::vector<std::string>> rows = {{"NODE", "SIZE", "FILE"}};
+  for (const Download& one : all) {
+    if (one.error.empty()) {
+      rows.push_back({one.node, absl::StrCat((one.bytes + 1023) / 1024, " KiB"),
+                      Shown(one.file)});
+    } else {
+      rows.push_back({one.node, "-", Shown(one.error)});
+    }
+  }
+  PrintTable(rows);
+}
+
+int FetchAll(const Invocation& ctl,
+             const std::map<std::string, std::string>& members,
+             const DownloadOptions& options) {
+  const std::string& directory = options.directory;
+  if ((mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) ||
+      access((directory + "/.").c_str(), W_OK) != 0) {
+    const std::string why = std::strerror(errno);
+    return ctl.Refuse("cannot write to the directory " + Shown(directory) +
+                      ": " + why);
+  }
+  const std::vector<Download> all = DownloadRecordings(members, options);
+  if (all.empty()) {
+    return ctl.Report(registry::Error::kNotFound,
+                      "no member has such a saved recording");
+  }
+  PrintDownloads(ctl, all);
+  const bool complete = std::ranges::all_of(
+      all, [](const Download& one) { return one.error.empty(); });
+  return complete ? kDone : kRefused;
+}
+
+}  // namespace
+
+int RunDebug(Invocation* ctl) {
+  DownloadOptions options;
+  ctl->flags().Switch("saved", &options.saved,
+                      "fetch: download the recordings that were saved earlier");
+  ctl->flags().Text("match", &options.match, "TEXT",
+                    "with --saved: only IDs that contain TEXT, such as killed");
+  if (auto code = ctl->Parse(1, 2)) return *code;
+  const bool fetch = ctl->word(0) == "fetch";
+  if (!fetch && ctl->word(0) != "dump") {
+    return ctl->Usage("unknown subcommand " + Shown(ctl->word(0)) +
+                      "; expected dump or fetch");
+  }
+  if (fetch && ctl->words() < 2) return ctl->Usage("fetch needs a directory");
+  if (!fetch && (ctl->words() > 1 || options.saved)) {
+    return ctl->Usage("only fetch accepts a directory or --saved");
+  }
+  if (!options.match.empty() && !options.saved)
+    return ctl->Usage("--match needs --saved");
+  const raft::Time until = net::Now() + ctl->timeout(kDumpPatience);
+  const std::vector<Answer> statuses =
+      AskMembers(ctl->endpoints(), {}, ctl->timeout());
+  const std::map<std::string, std::string> members = MembersOf(statuses);
+  if (members.empty()) {
+    for (const Answer& answer : statuses) {
+      if (const registry::Failure* denial = DenialIn(answer)) {
+        return ctl->Report(denial->error, denial->detail);
+      }
+    }
+    return ctl->Report(registry::Error::kUnavailable, "no member answers");
+  }
+  if (!fetch) return DumpAll(ctl, members, until);
+  options.directory = ctl->word(1);
+  options.response_timeout = ctl->timeout();
+  options.disk_timeout = ctl->timeout(kDumpPatience);
+  return FetchAll(*ctl, members, options);
 }
 
 }  // namespace raregistry::tools::registryctl

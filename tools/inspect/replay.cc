@@ -30,6 +30,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr char kReplayName[] = "raregistry-replay";
 constexpr int kMismatch = 1;
 constexpr int kUnusable = 2;
 
@@ -170,7 +171,7 @@ int ShowTraces(const std::vector<std::string>& paths,
     shown = Show(recording, options);
   }
   if (!shown.ok()) {
-    return Unusable("replay", std::string(shown.status().message()));
+    return Unusable(kReplayName, std::string(shown.status().message()));
   }
   code = std::max(code, *shown);
   std::fflush(stdout);
@@ -190,17 +191,24 @@ int ShowTraces(const std::vector<std::string>& paths,
 
 int PrintHelp(const Flags& flags) {
   std::printf(
-      "replay: a debugger for recorded members\n\n"
-      "  replay [FLAGS] FILE|FOLDER...\n\n"
-      "registryd --record=DIR records a member. Without flags, each trace is\n"
-      "run again and compared step by step. With flags, the members of one\n"
-      "cluster are shown together, in the order of cause:\n\n"
-      "  replay --story traces/\n"
-      "  replay --break='key=services/db gone' --why traces/\n\n"
-      "Flags:\n%s\nConditions, which all hold if joined by blanks:\n%s\n"
-      "Exit codes: 0 every step went as recorded; 1 one did not; 2 wrong "
-      "usage,\n"
-      "or a file that cannot be used; 3 no condition ever held\n",
+      R"(raregistry-replay: a debugger for the recordings of a cluster's nodes
+
+  raregistry-replay [FLAGS] FILE|DIRECTORY...
+
+Recordings come from `registryctl debug fetch DIR` or `registryd --record=DIR`.
+Without flags, each recording is run again and compared step by step. With
+flags, the members of one cluster are shown together, in causal order:
+
+  raregistry-replay --story incident/
+  raregistry-replay --break='key=services/db gone' --why incident/
+
+Flags:
+%s
+Conditions, which all hold if joined by blanks:
+%s
+Exit codes: 0 every step went as recorded; 1 one did not; 2 wrong usage,
+or a file that cannot be used; 3 no condition ever held
+)",
       flags.Help().c_str(), Condition::Help().c_str());
   return 0;
 }
@@ -217,7 +225,7 @@ int Main(const std::vector<std::string>& args) {
   flags.Text("against", &outputs.against, "PROGRAM",
              "another build's replay: the first turn that differs");
   flags.Text("scenario_out", &outputs.scenario, "FILE",
-             "a scenario for simulate, which goes like it");
+             "a scenario for the simulator in the source tree");
   flags.Switch("redact", &redact,
                "other text of the same length in place of all values, also in "
                "FILE");
@@ -225,7 +233,7 @@ int Main(const std::vector<std::string>& args) {
   flags.Switch("help", &help, "this text");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (!words.ok()) {
-    return Unusable("replay", std::string(words.status().message()));
+    return Unusable(kReplayName, std::string(words.status().message()));
   }
   if (help) return PrintHelp(flags);
   if (redact) RedactValues();
@@ -236,7 +244,8 @@ int Main(const std::vector<std::string>& args) {
     paths.insert(paths.end(), traces.begin(), traces.end());
   }
   if (paths.empty()) {
-    return Unusable("replay", "a trace is wanted; replay --help");
+    return Unusable(kReplayName,
+                    "no recording was given; see raregistry-replay --help");
   }
   if (options.wanted() || outputs.wanted()) {
     return ShowTraces(paths, options, outputs);
@@ -254,5 +263,5 @@ int main(int argc, char** argv) {
   OpenStandardFiles();
   const int code =
       Main(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
-  return FinishOutput("replay", code, kUnusable);
+  return FinishOutput(kReplayName, code, kUnusable);
 }

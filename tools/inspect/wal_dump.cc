@@ -488,15 +488,16 @@ void PrintJson(const WalReport& report, bool entries, bool verify) {
 // -------------------------------------------------------------------- main
 
 int Fail(int code, const std::string& problem) {
-  absl::FPrintF(stderr, "wal_dump: %s\n", problem);
-  if (code == kWrongUsage) absl::FPrintF(stderr, "          wal_dump --help\n");
+  absl::FPrintF(stderr, "raregistry-wal-dump: %s\n", problem);
+  if (code == kWrongUsage)
+    absl::FPrintF(stderr, "See raregistry-wal-dump --help\n");
   return code;
 }
 
 int PrintHelp(const Flags& flags) {
   absl::PrintF(
-      "wal_dump: shows and verifies a node's data directory\n\n"
-      "  wal_dump [FLAGS] DIRECTORY\n\n"
+      "raregistry-wal-dump: shows and verifies a node's data directory\n\n"
+      "  raregistry-wal-dump [FLAGS] DIRECTORY\n\n"
       "It only reads, takes no lock, and says what registryd would say at its\n"
       "next start. Of a directory that a node is using, make a copy, and do\n"
       "not believe in damage before a second one has it too: files of a copy\n"
@@ -557,5 +558,5 @@ int main(int argc, char** argv) {
   OpenStandardFiles();
   const int code =
       Main(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
-  return FinishOutput("wal_dump", code, kNotPrinted);
+  return FinishOutput("raregistry-wal-dump", code, kNotPrinted);
 }

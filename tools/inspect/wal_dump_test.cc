@@ -435,7 +435,7 @@ TEST_F(WalDumpTest, RefusesWhatIsNoDataDirectory) {
   ran = Run({dir_});
   EXPECT_EQ(ran.code, 3);
   EXPECT_EQ(ran.out, "");
-  EXPECT_EQ(ran.err, "wal_dump: " + dir_ +
+  EXPECT_EQ(ran.err, "raregistry-wal-dump: " + dir_ +
                          ": is not formatted: it has no identity file\n");
   EXPECT_TRUE(std::filesystem::is_empty(dir_));
 }

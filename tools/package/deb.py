@@ -16,7 +16,8 @@ import man_page
 
 DESCRIPTION = """process registry for service discovery and distributed locks
  This package contains registryd (a node of the cluster), registryctl (the
- command-line client), the C++ client library and the manual."""
+ command-line client), the diagnostic programs raregistry-replay and
+ raregistry-wal-dump, the C++ client library and the manual."""
 
 
 def output(*command: str) -> str:

@@ -158,6 +158,8 @@ class FourWaysTest(unittest.TestCase):
         program = self.compile_as_shown(lib / "pkgconfig")
         self.works(program, LD_LIBRARY_PATH=str(lib))
         self.run_in(root, "usr/bin/registryctl", "--help")
+        self.run_in(root, "usr/bin/raregistry-replay", "--help")
+        self.run_in(root, "usr/bin/raregistry-wal-dump", "--help")
         for page in ["README.md", "docs/tutorial.md", "docs/simulated-run.svg"]:
             self.assertTrue((root / "usr/share/doc/raregistry" / page).is_file(), page)
 

@@ -5,7 +5,12 @@ import pathlib
 import subprocess
 
 # The manual section and the summary of each program that is not a general tool.
-PAGES = {"registryd": (8, "node"), "registryctl": (1, "client")}
+PAGES = {
+    "registryd": (8, "node"),
+    "registryctl": (1, "client"),
+    "raregistry-replay": (1, "debugger for the recordings"),
+    "raregistry-wal-dump": (1, "inspector for the data directories"),
+}
 
 
 def render(program: pathlib.Path, version: str) -> tuple[str, bytes]:

@@ -3,6 +3,8 @@
 # Each name is a cc_binary in //tools that has `deps` but no `srcs`, and that accepts --help.
 # //:install, the Debian package and the release archive all contain exactly these programs.
 PROGRAMS = [
+    "raregistry-replay",
+    "raregistry-wal-dump",
     "registryctl",
     "registryd",
 ]

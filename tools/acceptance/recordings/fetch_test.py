@@ -1,0 +1,158 @@
+"""`registryctl debug fetch` on real clusters."""
+
+import json
+import os
+import pathlib
+import signal
+import socket
+import struct
+import subprocess
+import unittest
+from unittest import mock
+
+from http_test_cluster import PATIENCE, until
+from machines import REGISTRYCTL, Machines
+
+RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
+OLD = "20200101-000000-halted"
+
+
+def frame(kind, payload):
+    length, rest = struct.pack("<I", len(payload)), struct.pack("<HHI", kind, 0, 0)
+    crc = 0xFFFFFFFF
+    for byte in length + rest + payload:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return length + struct.pack("<I", crc ^ 0xFFFFFFFF) + rest + payload
+
+
+def field(number, data):
+    return bytes([number << 3 | 2, len(data)]) + data
+
+
+def open_request(recording):
+    return b"\x08\x01" + field(2, recording.encode())
+
+
+class FetchTest(Machines):
+    def run_ctl(self, *words, code=0):
+        command = [REGISTRYCTL, f"--endpoints={self.client[1]}", *words]
+        run = subprocess.run(command, capture_output=True, text=True, umask=0)
+        self.assertEqual(run.returncode, code, run.stdout + run.stderr)
+        return run.stdout
+
+    def fetch(self, *flags, into="out", code=0):
+        """Checks each downloaded file, and returns the rows of the result."""
+        words = ["debug", "fetch", self.root / into, "--output=json", *flags]
+        rows = json.loads(self.run_ctl(*words, code=code)).get("recordings", [])
+        for row in (row for row in rows if not row["error"]):
+            file = pathlib.Path(row["file"])
+            source = self.root / row["node"] / "traces" / f"{row['id']}.trace"
+            self.assertEqual(file, self.root / into / f"{row['node']}-{source.name}")
+            self.assertEqual(file.read_bytes(), source.read_bytes())
+            self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+        self.assertEqual(list((self.root / into).glob("*.part")), [])
+        return rows
+
+    def replay(self, directory, *flags):
+        command = ["tools/raregistry-replay", *flags, self.root / directory]
+        return subprocess.check_output(command, text=True)
+
+    def start_alone(self, content, **settings):
+        """Starts one node that has the saved recording OLD."""
+        self.configure(size=1)
+        self.start(1, **settings)
+        self.await_voters("n1")
+        traces = self.root / "n1/traces"
+        traces.mkdir(exist_ok=True)
+        (traces / f"{OLD}.trace").write_bytes(content)
+        return traces
+
+    def connect(self):
+        """Returns a function that sends a FetchRequest and returns the response."""
+        host, port = self.client[1].split(":")
+        link = self.enterContext(socket.create_connection((host, port), PATIENCE))
+        stream = self.enterContext(link.makefile("rb"))
+
+        def exchange(kind, payload):
+            link.sendall(frame(kind, payload))
+            return stream.read(int.from_bytes(stream.read(16)[:4], "little"))
+
+        exchange(1, b"\x0dRARG\x10\x01\x18\x03")
+        return lambda fetch: exchange(3, b"\x08\x01" + field(5, field(2, fetch)))
+
+    def test_an_incident(self):
+        self.create_cluster(recorder_mib=4)
+        self.ctl("register", "r", "job", "v", "--ttl=1s")
+        self.ctl("wait", "r", "job", "--gone")
+        first = self.fetch()
+        self.assertEqual([row["node"] for row in first], ["n1", "n2", "n3"])
+        self.assertIn("lease", self.replay("out", "--break=key=r/job gone", "--why"))
+
+        self.kill(3)
+        self.start(3, recorder_mib=4)
+        self.await_output(3, "-killed.trace")
+        killed = self.fetch("--saved", "--match=killed", into="killed")
+        self.assertEqual([row["node"] for row in killed], ["n3"])
+        self.assertIn("steps as recorded", self.replay("killed"))
+
+        self.kill(3)
+        self.running[2].send_signal(signal.SIGSTOP)
+        until(lambda: self.request(1, "GET", "/readyz") is None)
+        alone, frozen, stopped = self.fetch(into="alone", code=1)
+        self.assertEqual(alone["error"], "")
+        self.assertGreater(alone["id"], first[0]["id"])
+        self.assertIn("no response", frozen["error"])
+        self.assertIn("no response", stopped["error"])
+        self.assertIn("steps as recorded", self.replay("alone"))
+
+    def test_only_recordings_are_sent(self):
+        traces = self.start_alone(os.urandom(1_500_001))
+        (traces / "link.trace").symlink_to(self.root / "shared.conf")
+        os.mkfifo(traces / "pipe.trace")
+        rows = self.fetch("--saved", code=1)
+        failed = {row["id"]: bool(row["error"]) for row in rows}
+        self.assertEqual(failed, {OLD: False, "link": True, "pipe": True})
+        self.assertEqual(self.fetch("--saved", "--match=none", code=1), [])
+        self.assertIn("no flight recorder", self.fetch(code=1)[0]["error"])
+        for invalid in (f"../traces/{OLD}", "a\nb", "a" * 65):
+            self.assertEqual(self.connect()(open_request(invalid)), b"")
+        for words in ([], [self.root / "shared.conf"], [self.root, "--match=x"]):
+            self.run_ctl("debug", "fetch", *words, code=2)
+
+    def test_permission_and_audit(self):
+        secret = self.root / "secret"
+        line = self.run_ctl("account", "secret", "--offline", f"--out={secret}")
+        digest = line.split("admin_secret_sha256 = ")[1].split()[0]
+        self.start_alone(b"recorded" * 50_000, admin_secret_sha256=digest)
+        send = self.connect()
+        send(open_request(OLD))
+        until(lambda: b"recorded" * 2 in send(b""))
+        unaudited = field(2, OLD.encode())
+        self.assertIn(b"no recording is open", self.connect()(unaudited))
+
+        with mock.patch.dict(os.environ, RAREGISTRY_SECRET_FILE=str(secret)):
+            self.ctl("account", "allow", "anonymous", "--allow=admin:*")
+            self.fetch("--saved")
+        self.assertIn("permission_denied", self.fetch("--saved", code=1)[0]["error"])
+        self.assertRegex(send(b""), b"anonymous.*cluster")
+        self.await_output(1, "result=permission_denied")
+        self.assertRegex(self.output(1), f"account=admin .* action=fetch of={OLD}")
+        self.assertEqual(self.output(1).count(f"action=fetch of={OLD}"), 2)
+
+    def test_a_node_of_release_1_2(self):
+        flags = [f"--data_dir={self.root}/n1", f"--cluster={self.entry(1)}"]
+        flags += ["--node=1", "--cluster_token=t"]
+        subprocess.run([RELEASE_1_2, "format", *flags], check=True)
+        node = self.enterContext(
+            subprocess.Popen([RELEASE_1_2, *flags], stdout=subprocess.PIPE)
+        )
+        self.addCleanup(node.terminate)
+        self.assertIn(b"ready", node.stdout.readline())
+        self.assertIn("cannot send recordings", self.fetch(code=1)[0]["error"])
+        self.assertEqual(os.listdir(self.root / "out"), [])
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)

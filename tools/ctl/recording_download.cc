@@ -1,0 +1,236 @@
+#include "tools/ctl/recording_download.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <system_error>
+#include <thread>
+#include <utility>
+#include <variant>
+
+#include "net/client.h"
+#include "net/runtime/event_loop.h"
+#include "registry/protocol/protocol.h"
+#include "registry/text/plain_detail.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+// This pause also leaves most of the node's time to other clients.
+constexpr std::chrono::milliseconds kPiecePause{2};
+constexpr std::chrono::milliseconds kSavingPause{50};
+// A node ignores requests to save for a while after it has honored a request.
+constexpr raft::Duration kSaveIgnoredFor = raft::Millis(10'000);
+constexpr std::chrono::seconds kSaveRetryPause{2};
+
+// The downloads from one member. A step that fails sets error_.
+class MemberDownloader {
+ public:
+  MemberDownloader(std::string node, const std::string& endpoint,
+                   const DownloadOptions& options)
+      : node_(std::move(node)),
+        endpoint_(endpoint),
+        options_(options),
+        client_(&loop_, net::OneMember(endpoint)) {}
+
+  std::vector<Download> Run() {
+    const std::vector<std::string> ids = options_.saved ? List() : Save();
+    if (!error_.empty()) return {{.node = node_, .error = error_}};
+    std::vector<Download> downloads;
+    for (const std::string& id : ids) {
+      if (id.find(options_.match) == std::string::npos) continue;
+      downloads.push_back(Store(id));
+      if (unresponsive_) break;
+    }
+    return downloads;
+  }
+
+ private:
+  std::optional<registry::StatusReply> Call(
+      const registry::StatusRequest& request) {
+    std::optional<registry::CallResult> result;
+    client_.Start(
+        request, [&result](const registry::CallResult& got) { result = got; },
+        options_.response_timeout);
+    loop_.RunUntil([&result] { return result.has_value(); });
+    if (auto* status = std::get_if<registry::StatusReply>(&*result))
+      return std::move(*status);
+    const auto* failure = std::get_if<registry::Failure>(&*result);
+    error_ = failure != nullptr &&
+                     failure->error == registry::Error::kPermissionDenied
+                 ? "permission_denied: " + failure->detail
+                 : "no response from " + endpoint_ +
+                       "; the node is stopped, frozen or unreachable";
+    unresponsive_ = true;
+    return std::nullopt;
+  }
+
+  registry::FetchReply Fetch(registry::FetchRequest request) {
+    const raft::Time until = net::Now() + options_.disk_timeout;
+    while (auto status = Call({.fetch = request})) {
+      if (!status->fetched.has_value()) {
+        error_ =
+            "this node's release cannot send recordings; copy them from "
+            "traces/ in its data directory";
+        break;
+      }
+      if (!status->fetched->pending) {
+        error_ = status->fetched->error;
+        return *std::move(status->fetched);
+      }
+      if (net::Now() >= until) {
+        error_ = "the node did not read its disk in time; raise --timeout";
+        unresponsive_ = true;
+        break;
+      }
+      request = {.offset = request.offset};
+      std::this_thread::sleep_for(kPiecePause);
+    }
+    return {};
+  }
+
+  std::vector<std::string> List() { return Fetch({.open = true}).ids; }
+
+  // Returns the recorder's status once it is not saving.
+  registry::RecorderStatus AwaitRecorder(bool save) {
+    const raft::Time until = net::Now() + options_.disk_timeout;
+    while (const auto status =
+               Call({.save_recording = std::exchange(save, false)})) {
+      if (!status->recorder.has_value()) {
+        error_ =
+            "the node has no flight recorder: recorder_mib is 0, `record` is "
+            "set, or its release is too old";
+        break;
+      }
+      if (!status->recorder->saving) return *status->recorder;
+      if (net::Now() >= until) {
+        error_ = "the node did not save its recording in time; raise --timeout";
+        break;
+      }
+      std::this_thread::sleep_for(kSavingPause);
+    }
+    return {};
+  }
+
+  // Returns the ID of a recording that did not exist before this call.
+  std::vector<std::string> Save() {
+    const std::string previous = AwaitRecorder(false).file;
+    const raft::Time until = net::Now() + kSaveIgnoredFor;
+    while (error_.empty()) {
+      const bool last_try = net::Now() > until;
+      const registry::RecorderStatus recorder = AwaitRecorder(true);
+      if (!error_.empty()) break;
+      if (!recorder.error.empty()) {
+        error_ = registry::PlainDetail(registry::Error::kOk, recorder.error);
+      } else if (recorder.file != previous) {
+        return {std::filesystem::path(recorder.file).stem().string()};
+      } else if (last_try) {
+        error_ = "the node did not save a new recording; try --saved";
+      } else {
+        std::this_thread::sleep_for(kSaveRetryPause);
+      }
+    }
+    return {};
+  }
+
+  void NoteWriteError() {
+    const std::string why = std::generic_category().message(errno);
+    error_ = "cannot write to " + options_.directory + ": " + why;
+  }
+
+  void Append(int file, std::string_view bytes) {
+    while (error_.empty() && !bytes.empty()) {
+      const ssize_t written = write(file, bytes.data(), bytes.size());
+      if (written >= 0) {
+        bytes.remove_prefix(static_cast<size_t>(written));
+      } else if (errno != EINTR) {
+        NoteWriteError();
+      }
+    }
+  }
+
+  // Returns the number of bytes.
+  uint64_t CopyTo(int file, const std::string& id) {
+    registry::FetchReply piece = Fetch({.open = true, .id = id});
+    const uint64_t size = piece.file_bytes;
+    uint64_t offset = 0;
+    while (error_.empty() && offset < size) {
+      if (piece.file_bytes != size || piece.data.empty()) {
+        error_ = "recording " + id + " changed during the download; try again";
+      }
+      Append(file, piece.data);
+      offset += piece.data.size();
+      if (!error_.empty() || offset >= size) break;
+      std::this_thread::sleep_for(kPiecePause);
+      piece = Fetch({.offset = offset});
+    }
+    return offset;
+  }
+
+  Download Store(const std::string& id) {
+    // A node must not be able to choose where this process writes.
+    if (!registry::IsRecordingId(id)) {
+      return {.node = node_, .error = "the node sent an invalid recording ID"};
+    }
+    constexpr std::string_view kSuffix = ".part";
+    const std::string path = std::filesystem::path(options_.directory) /
+                             (node_ + "-" + id + ".trace");
+    std::string part = path + ".XXXXXX" + std::string(kSuffix);
+    const int file = mkostemps(part.data(), kSuffix.size(), O_CLOEXEC);  // 0600
+    if (file < 0) {
+      NoteWriteError();
+      return {.node = node_, .id = id, .error = error_};
+    }
+    const uint64_t bytes = CopyTo(file, id);
+    if (error_.empty() &&
+        (fsync(file) != 0 || std::rename(part.c_str(), path.c_str()) != 0)) {
+      NoteWriteError();
+    }
+    close(file);
+    if (error_.empty())
+      return {.node = node_, .id = id, .file = path, .bytes = bytes};
+    unlink(part.c_str());
+    return {.node = node_, .id = id, .error = error_};
+  }
+
+  const std::string node_;
+  const std::string endpoint_;
+  const DownloadOptions& options_;
+  net::EventLoop loop_;
+  net::AsyncClient client_;
+  std::string error_;
+  bool unresponsive_ = false;
+};
+
+}  // namespace
+
+std::vector<Download> DownloadRecordings(
+    const std::map<std::string, std::string>& members,
+    const DownloadOptions& options) {
+  // A write beyond `ulimit -f` then fails like a write to a full disk.
+  signal(SIGXFSZ, SIG_IGN);
+  std::map<std::string, std::vector<Download>> by_member;
+  std::vector<std::thread> threads;
+  threads.reserve(members.size());
+  for (const auto& member : members) {
+    threads.emplace_back([&member, &options, out = &by_member[member.first]] {
+      *out = MemberDownloader(member.first, member.second, options).Run();
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  std::vector<Download> all;
+  for (const auto& [node, downloads] : by_member) {
+    all.insert(all.end(), downloads.begin(), downloads.end());
+  }
+  return all;
+}
+
+}  // namespace raregistry::tools::registryctl
