@@ -7,7 +7,9 @@ namespace raregistry::net {
 
 void CatchUpTracker::OnLeaderMessage(const raft::Message& message,
                                      raft::Time now) {
-  if (contact_at_.has_value() && now - *contact_at_ >= absence_) {
+  const bool lags =
+      !tolerates_lag_ && applied_ < owed_ && now - owed_since_ >= absence_;
+  if (lags || (contact_at_.has_value() && now - *contact_at_ >= absence_)) {
     // If the connection survived, its first messages are as old as the absence.
     Restart();
     settled_at_ = now + kSettleTime;
@@ -15,6 +17,10 @@ void CatchUpTracker::OnLeaderMessage(const raft::Message& message,
   contact_at_ = now;
   if (const auto* append = std::get_if<raft::AppendRequest>(&message)) {
     idle_since_.reset();
+    if (applied_ >= owed_) {
+      owed_ = append->commit;
+      owed_since_ = now;
+    }
     if (!goal_known_ || now < settled_at_) {
       goal_ = std::max(goal_, append->commit);
       goal_known_ = true;

@@ -30,8 +30,10 @@ class CatchUpTracker {
     bool applied_in_term = false;
   };
 
-  // A node without a leader for `absence` has been out of contact.
-  explicit CatchUpTracker(raft::Duration absence) : absence_(absence) {}
+  // A node without a leader for `absence` has been out of contact. Without
+  // `tolerates_lag`, so has a node that takes that long to apply an entry.
+  explicit CatchUpTracker(raft::Duration absence, bool tolerates_lag = true)
+      : absence_(absence), tolerates_lag_(tolerates_lag) {}
 
   // `message` is from the node's current leader.
   void OnLeaderMessage(const raft::Message& message, raft::Time now);
@@ -44,6 +46,9 @@ class CatchUpTracker {
   void Restart();
 
   raft::Duration absence_;
+  bool tolerates_lag_;
+  raft::Index owed_;  // A commit index that the leader sent at `owed_since_`.
+  raft::Time owed_since_;
   bool caught_up_ = false;
   raft::Index applied_;
   raft::Index goal_;

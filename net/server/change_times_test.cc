@@ -4,6 +4,7 @@
 #include <map>
 
 #include "gtest/gtest.h"
+#include "net/server/catch_up_tracker.h"
 #include "raft/base/digest.h"
 
 namespace raregistry::net {
@@ -30,6 +31,18 @@ TEST(ChangeTimesTest, KnowsEveryKeptChangeInBoundedMemory) {
         ASSERT_EQ(times.TimeOf(revision), time) << turn;
       ASSERT_LE(times.size(), 5U * 21);
     }
+  }
+}
+
+TEST(ChangeTimesTest, AFollowerThatLagsForASecondIsCatchingUp) {
+  CatchUpTracker tracker(raft::Millis(1'000), /*tolerates_lag=*/false);
+  for (int64_t ms = 0; ms <= 1'500; ms += 100) {
+    const raft::Time now(ms * 1'000);
+    tracker.OnLeaderMessage(raft::AppendRequest{.commit = raft::Index(5 + ms)},
+                            now);
+    tracker.OnTurnEnd({.applied = raft::Index(5), .applied_in_term = true},
+                      now);
+    EXPECT_EQ(tracker.caught_up(), ms <= 1'000) << ms;
   }
 }
 

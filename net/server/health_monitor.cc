@@ -38,7 +38,8 @@ HealthMonitor::HealthMonitor(const registry::Node* node)
     : node_(node),
       catch_up_(LongestNormalSilence(node->raft().config())),
       silence_(LongestNormalSilence(node->raft().config())),
-      recent_(std::max(raft::Millis(1'000), node->raft().config().election)) {}
+      recent_(std::max(raft::Millis(1'000), node->raft().config().election),
+              /*tolerates_lag=*/false) {}
 
 void HealthMonitor::OnEvent(const registry::Event& event, raft::Time now) {
   const auto* received = std::get_if<raft::Receive>(&event);
@@ -83,7 +84,8 @@ void HealthMonitor::NoteApplied() {
 void HealthMonitor::AddTimes(registry::ReadReply* reply) {
   NoteApplied();  // The page may have changes of this turn.
   registry::HistoryPage& page = *reply->history;
-  page.begin_unix_ms = times_.TimeOf(node_->history().oldest());
+  const raft::Index oldest = node_->history().oldest();
+  if (oldest > page.begin) page.begin_unix_ms = times_.TimeOf(oldest);
   for (size_t i = 0; i < page.notes.size(); ++i) {
     page.notes[i].unix_ms = times_.TimeOf(reply->changes[i].revision);
   }

@@ -11,6 +11,8 @@ namespace {
 
 // See Watcher::ready_at.
 constexpr raft::Duration kGather = raft::Millis(10);
+// Shorter than a client's timeout for one attempt.
+constexpr raft::Duration kHistoryPatience = raft::Millis(500);
 // Answers of a turn: a write of the next turn must not wait for a hundred.
 constexpr size_t kAnswersOfATurn = 4;
 
@@ -106,8 +108,14 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
 
 void Node::AnswerHistory(const Watcher& watcher, Effects* effects) {
   const Changes& asked = watcher.asked;
-  // The previous page came from a member that is further ahead.
+  // This member lags, or is still freeing the names of an ended session.
   if (asked.through > history_.through()) {
+    if (now_ < watcher.ready_at + kHistoryPatience) {
+      Watcher later = watcher;
+      later.gathers = true;
+      later.until = now_ + kGather;
+      return watchers_.Add(std::move(later));
+    }
     return Answer(watcher.connection, watcher.request,
                   Failure{.error = Error::kUnavailable}, effects);
   }
@@ -129,9 +137,9 @@ void Node::FollowChanges() {
     history_.AddEnded(ended);
   }
   for (const SessionDeparture& departure : state_.departures()) {
-    if (departure.cause == RemovalCause::kEvicted) {
-      history_.AddEviction(departure.revision);
-    } else if (departure.cause != RemovalCause::kExited) {
+    if (departure.cause == RemovalCause::kExited) continue;
+    history_.AddCause(departure.revision, departure.cause);
+    if (departure.cause != RemovalCause::kEvicted) {
       lost_sessions_.Add(departure);
     }
   }

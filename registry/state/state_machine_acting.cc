@@ -73,6 +73,11 @@ CommandReply StateMachine::ActIn(const Context& at, ActFor&& operation) {
         return DecideFor(at, std::forward<decltype(what)>(what));
       },
       std::move(operation.what));
+  // A node ends a held session when the client's HTTP connection closes.
+  if (operation.held != Revision(0) && !departures_.empty() &&
+      departures_.back().revision == index) {
+    departures_.back().cause = RemovalCause::kDisconnected;
+  }
   // Also if there was nothing to remove: the registration may still be on its
   // way.
   if (releases && !session.IsActive(process)) {

@@ -271,10 +271,9 @@ ReadReply History::Read(const Changes& asked, Revision registry,
   return reply;
 }
 
-void History::AddEviction(Revision at) {
-  while (!evictions_.empty() && evictions_.front() <= begin_)
-    evictions_.pop_front();
-  if (evictions_.empty() || evictions_.back() < at) evictions_.push_back(at);
+void History::AddCause(Revision at, RemovalCause cause) {
+  causes_.erase(causes_.begin(), causes_.upper_bound(begin_));
+  causes_[at] = cause;
 }
 
 ReadReply History::ReadNewest(const Changes& asked, Revision registry,
@@ -283,6 +282,9 @@ ReadReply History::ReadNewest(const Changes& asked, Revision registry,
   constexpr size_t kNoteBytes = 16;
   ReadReply reply{.revision = through_,
                   .history = HistoryPage{.begin = begin_}};
+  if (DroppedSince(asked.registry, begin_)) {
+    reply.history->begin = dropped_.at(asked.registry);
+  }
   const Revision through =
       asked.through == Revision() ? through_ : asked.through;
   const size_t limit = std::min(asked.newest, kHistoryPageMax);
@@ -314,9 +316,13 @@ ReadReply History::ReadNewest(const Changes& asked, Revision registry,
                    (bytes > bytes_max && !reply.changes.empty());
       if (reply.more) return reply;
       reply.changes.push_back(change.ToChange());
-      const bool evicted =
-          std::ranges::binary_search(evictions_, change.revision);
-      reply.history->notes.push_back({RemovalCauseOf(change.gone, !evicted)});
+      const auto noted = change.gone == Reason::kSessionEnded
+                             ? causes_.find(change.revision)
+                             : causes_.end();
+      reply.history->notes.push_back(
+          {noted != causes_.end()
+               ? noted->second
+               : RemovalCauseOf(change.gone, /*by_holder=*/true)});
       if (identity != nullptr)
         AddIdentity(session, *identity, &reply.identities);
     }

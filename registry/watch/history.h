@@ -76,8 +76,8 @@ class History {
   // nullptr: the session is open, or no kept change needs its identity.
   const ProgramIdentity* FindEnded(SessionId session) const;
 
-  // Records that another client ended a session at this revision.
-  void AddEviction(Revision at);
+  // Records why sessions ended at this revision, unless their programs exited.
+  void AddCause(Revision at, RemovalCause cause);
 
   // The revisions of the oldest and the newest visible change, or 0.
   Revision oldest() const {
@@ -102,7 +102,7 @@ class History {
     bool whole = bytes() <= kHistoryOfCheckpoint;
     f(whole, begin_, dropped_);
     if (whole) f(through_, size_, bytes_, blocks_, waiting_);
-    if (whole) f(identities_, ends_, identity_bytes_, evictions_);
+    if (whole) f(identities_, ends_, identity_bytes_, causes_);
   }
 
   // The response to `asked` for the registry that was created at revision
@@ -187,7 +187,7 @@ class History {
   absl::btree_map<SessionId, ProgramIdentity> identities_;  // of ended sessions
   std::deque<std::pair<Revision, SessionId>> ends_;  // of the same, in order
   uint64_t identity_bytes_ = 0;
-  std::deque<Revision> evictions_;  // In order; each has at least one change.
+  absl::btree_map<Revision, RemovalCause> causes_;  // Each has a change.
 };
 
 }  // namespace raregistry::registry
