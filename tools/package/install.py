@@ -63,7 +63,7 @@ def manual(files: list[pathlib.Path]) -> dict[str, str]:
         + ("docs/" if file.parent.name == "docs" else "")
         + file.name
         for file in files
-        if file.suffix in (".md", ".svg")
+        if file.suffix in (".md", ".png", ".svg")
     }
 
 

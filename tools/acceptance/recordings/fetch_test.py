@@ -61,7 +61,7 @@ class FetchTest(Machines):
 
     def start_alone(self, content, **settings):
         """Starts one node that has the saved recording OLD."""
-        self.configure(size=1)
+        self.configure(size=1, rejoin="manual", format="if_empty")
         self.start(1, **settings)
         self.await_voters("n1")
         traces = self.root / "n1/traces"
@@ -83,7 +83,8 @@ class FetchTest(Machines):
         return lambda fetch: exchange(3, b"\x08\x01" + field(5, field(2, fetch)))
 
     def test_an_incident(self):
-        self.create_cluster(recorder_mib=4)
+        self.configure(recorder_mib=4)
+        self.create_cluster()
         self.ctl("register", "r", "job", "v", "--ttl=1s")
         self.ctl("wait", "r", "job", "--gone")
         first = self.fetch()
@@ -91,7 +92,7 @@ class FetchTest(Machines):
         self.assertIn("lease", self.replay("out", "--break=key=r/job gone", "--why"))
 
         self.kill(3)
-        self.start(3, recorder_mib=4)
+        self.start(3)
         self.await_output(3, "-killed.trace")
         killed = self.fetch("--saved", "--match=killed", into="killed")
         self.assertEqual([row["node"] for row in killed], ["n3"])
@@ -136,7 +137,7 @@ class FetchTest(Machines):
             self.ctl("account", "allow", "anonymous", "--allow=admin:*")
             self.fetch("--saved")
         self.assertIn("permission_denied", self.fetch("--saved", code=1)[0]["error"])
-        self.assertRegex(send(b""), b"anonymous.*cluster")
+        self.assertIn(b"needs cluster", send(b""))
         self.await_output(1, "result=permission_denied")
         self.assertRegex(self.output(1), f"account=admin .* action=fetch of={OLD}")
         self.assertEqual(self.output(1).count(f"action=fetch of={OLD}"), 2)
@@ -150,7 +151,9 @@ class FetchTest(Machines):
         )
         self.addCleanup(node.terminate)
         self.assertIn(b"ready", node.stdout.readline())
-        self.assertIn("cannot send recordings", self.fetch(code=1)[0]["error"])
+        self.run_ctl("create", "r", "--kind=unique")
+        # A node that has just started may have nothing to save yet.
+        until(lambda: "cannot send recordings" in self.fetch(code=1)[0]["error"])
         self.assertEqual(os.listdir(self.root / "out"), [])
 
 
