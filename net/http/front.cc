@@ -16,6 +16,7 @@
 #include "net/http/dispatcher_host.h"
 #include "net/http/header_checks.h"
 #include "net/http/local_routes.h"
+#include "net/http/member_survey.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 
@@ -72,6 +73,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
                  options.access.folder, &admission_.checks()),
         calls_(&clients_),
         self_(options.data_dir, options.release, options.syncs, Now()),
+        survey_(&loop_, &self_, options.access.to_members),
         connections_(&transport_, this, options.node, options.connections_max),
         dispatcher_(&connections_, &clients_, &self_,
                     [this] { transport_.Wake(); }) {}
@@ -87,6 +89,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     thread_ = std::thread([this] {
       loop_.RunUntil([this] {
         clients_.Sweep();
+        survey_.Sweep();
         return false;
       });
     });
@@ -122,6 +125,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       });
       transport_.Wake();
       admission_.SetGate(access.to_members);
+      survey_.SetGate(access.to_members);
       clients_.SetTls(access.to_members, access.folder);
     });
   }
@@ -144,7 +148,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void OnTurnEnd() override { connections_.OnTurnEnd(); }
   raft::Time NextDeadline() const override {
     return std::min({connections_.NextDeadline(), admission_.NextDeadline(),
-                     dispatcher_.NextDeadline(), clients_.NextDeadline()});
+                     dispatcher_.NextDeadline(), clients_.NextDeadline(),
+                     survey_.NextDeadline()});
   }
 
  private:
@@ -175,6 +180,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     if (const auto refusal = RefuseUnauthenticated(options_.access, who)) {
       return connections_.Respond(id, *refusal);
+    }
+    if (const auto page = ServeStatusPage(request, *target)) {
+      return connections_.Respond(id, *page);
     }
     const SecretStatus secret = admission_.StatusOf(request.secret);
     if (NeedsConfirmation(request, who, secret)) {
@@ -215,6 +223,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (path.size() > 1 && path[0] == "v1" && path[1] == "calls") {
       return CallServer(id, request, target);
     }
+    if (path.size() == 2 && path[0] == "v1" && path[1] == "cluster") {
+      return SurveyMembers(id, request);
+    }
     dispatcher_.OnRequest(id, request, target);
   }
 
@@ -243,6 +254,16 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     connections_.Respond(id, refusal);
   }
 
+  void SurveyMembers(HttpRequestId id, const HttpRequest& request) {
+    if (const auto refusal = RefuseUnlessRead(request)) {
+      return connections_.Respond(id, *refusal);
+    }
+    survey_.Ask(request.secret, [this, id](const HttpResponse& response) {
+      connections_.Respond(id, response);
+      transport_.Wake();  // The survey has a new deadline.
+    });
+  }
+
   void CallServer(HttpRequestId id, const HttpRequest& request,
                   const HttpTarget& target) {
     const auto called = ServerOf(request, target);
@@ -263,6 +284,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   HttpClients clients_;
   HttpCalls calls_;
   NodeHealth self_;
+  MemberSurvey survey_;
   HttpConnections connections_;
   DispatcherHost dispatcher_;
   std::string address_;

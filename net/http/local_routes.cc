@@ -3,6 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "net/http/ui/assets.h"
+
 namespace raregistry::net {
 namespace {
 
@@ -10,6 +12,13 @@ namespace {
 constexpr char kOpenApiDocument[] =
 #include "net/http/openapi.inc"
     ;  // NOLINT(whitespace/semicolon)
+
+// With Trusted Types, the browser refuses to parse any string as markup.
+constexpr char kStatusPagePolicy[] =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; "
+    "frame-ancestors 'none'; require-trusted-types-for 'script'; "
+    "trusted-types 'none'";
 
 bool IsRead(const registry::HttpRequest& request) {
   return request.method == "GET" || request.method == "HEAD";
@@ -27,6 +36,12 @@ registry::HttpResponse MethodNotAllowed(std::string_view allowed) {
 registry::HttpResponse ServerOptionsResponse() {
   return {.type = std::string(registry::kTextType),
           .headers = {{"Allow", "GET, HEAD, PUT, POST, DELETE, OPTIONS"}}};
+}
+
+std::optional<registry::HttpResponse> RefuseUnlessRead(
+    const registry::HttpRequest& request) {
+  if (IsRead(request)) return std::nullopt;
+  return MethodNotAllowed("GET, HEAD");
 }
 
 std::optional<registry::HttpResponse> ServeHealth(
@@ -52,6 +67,26 @@ std::optional<registry::HttpResponse> ServeErrorPage(
   }
   if (!IsRead(request)) return MethodNotAllowed("GET, HEAD");
   return registry::ExplainError(target.path[1]);
+}
+
+std::optional<registry::HttpResponse> ServeStatusPage(
+    const registry::HttpRequest& request, const registry::HttpTarget& target) {
+  const auto& path = target.path;
+  if (path[0] != "ui" || path.size() > 2) return std::nullopt;
+  if (!IsRead(request)) return MethodNotAllowed("GET, HEAD");
+  const std::string file =
+      path.size() == 1 || path[1].empty() ? "index.html" : path[1];
+  for (const UiAsset& asset : UiAssets()) {
+    if (asset.name != file) continue;
+    return registry::HttpResponse{
+        .type = std::string(asset.type),
+        .body = std::string(asset.body),
+        .headers = {{"Content-Security-Policy", kStatusPagePolicy},
+                    {"X-Content-Type-Options", "nosniff"},
+                    {"Cross-Origin-Opener-Policy", "same-origin"},
+                    {"Referrer-Policy", "same-origin"}}};
+  }
+  return registry::Refusal(404, "unknown path; the status page is at /ui");
 }
 
 std::optional<registry::HttpResponse> ServeDescription(

@@ -14,6 +14,10 @@ namespace raregistry::net {
 // The response to OPTIONS *.
 registry::HttpResponse ServerOptionsResponse();
 
+// The 405 response of a read-only route, or nullopt for GET and HEAD.
+std::optional<registry::HttpResponse> RefuseUnlessRead(
+    const registry::HttpRequest& request);
+
 // The following return nullopt if the target is none of their routes.
 
 // /livez, /readyz and /metrics, which a node serves even when it is full.
@@ -22,6 +26,10 @@ std::optional<registry::HttpResponse> ServeHealth(
     const NodeHealth& self, raft::Time now);
 // /errors/NAME, which every client may read.
 std::optional<registry::HttpResponse> ServeErrorPage(
+    const registry::HttpRequest& request, const registry::HttpTarget& target);
+// /ui and its files. They contain no data, so a link from any site may open
+// them.
+std::optional<registry::HttpResponse> ServeStatusPage(
     const registry::HttpRequest& request, const registry::HttpTarget& target);
 // /v1/status and /v1/openapi.json, for clients that have been admitted.
 std::optional<registry::HttpResponse> ServeDescription(

@@ -269,7 +269,8 @@ registry::HttpResponse NodeHealth::Ready(raft::Time now) const {
   return why.empty() ? Text(200, "ok\n") : Text(503, why);
 }
 
-registry::HttpResponse NodeHealth::Status(const std::string& secret) const {
+std::optional<registry::HttpResponse> NodeHealth::RefuseStatus(
+    const std::string& secret) const {
   if (!figures_.has_value()) {
     return registry::ErrorResponse(registry::Error::kUnavailable,
                                    "starting: the member reads its log");
@@ -299,6 +300,11 @@ registry::HttpResponse NodeHealth::Status(const std::string& secret) const {
                        WhyDenied(grants, need)));
     }
   }
+  return std::nullopt;
+}
+
+registry::HttpResponse NodeHealth::Status(const std::string& secret) const {
+  if (const auto refusal = RefuseStatus(secret)) return *refusal;
   registry::JsonWriter json;
   json.BeginObject();
   WriteFields(figures_->status, &json);

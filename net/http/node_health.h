@@ -74,6 +74,11 @@ class NodeHealth {
   // The status of this node, in the format of `registryctl status
   // --output=json`, if `secret` permits reading it.
   registry::HttpResponse Status(const std::string& secret) const;
+  // nullopt: the node has a status, and `secret` permits reading it.
+  std::optional<registry::HttpResponse> RefuseStatus(
+      const std::string& secret) const;
+  // Requires that RefuseStatus has returned nullopt.
+  const registry::StatusReply& status() const { return figures_->status; }
 
  private:
   bool Stuck(raft::Time now) const;

@@ -21,11 +21,15 @@ constexpr raft::Duration kStartMax = raft::Millis(20'000);
 
 LocalCluster::LocalCluster(const LocalClusterOptions& options)
     : options_(options), nodes_(options.nodes + options.joiners) {
-  const std::vector<uint16_t> ports = FreePorts(2 * nodes_.size());
+  const std::vector<uint16_t> ports =
+      FreePorts((options.http ? 3 : 2) * nodes_.size());
   for (size_t i = 0; i < nodes_.size(); ++i) {
     nodes_[i].registryd = options.registryd;
     nodes_[i].peer_address = absl::StrCat("127.0.0.1:", ports[2 * i]);
     nodes_[i].client_address = absl::StrCat("127.0.0.1:", ports[2 * i + 1]);
+    if (!options.http) continue;
+    nodes_[i].http_address =
+        absl::StrCat("127.0.0.1:", ports[2 * nodes_.size() + i]);
   }
 }
 
@@ -88,6 +92,7 @@ std::vector<std::string> LocalCluster::Command(size_t node) const {
   for (std::string& flag : IdentityFlags(node)) argv.push_back(std::move(flag));
   // No earlier cluster had its token.
   if (!options_.released) argv.emplace_back("--founding_wait_ms=0");
+  if (options_.http) argv.push_back("--http_listen=" + http_address(node));
   argv.insert(argv.end(), options_.flags.begin(), options_.flags.end());
   return argv;
 }

@@ -23,6 +23,7 @@ struct LocalClusterOptions {
   std::vector<std::string> flags;  // further ones, for every node
   bool dies_with_parent = true;
   bool released = false;  // `registryd` may be of an earlier release
+  bool http = false;      // whether the nodes serve HTTP
 };
 
 // Nodes are counted from 0 here; node 0 is n1.
@@ -56,6 +57,10 @@ class LocalCluster {
   const std::string& client_address(size_t node) const {
     return nodes_[node].client_address;
   }
+  // Empty without the option `http`.
+  const std::string& http_address(size_t node) const {
+    return nodes_[node].http_address;
+  }
   // As `registryctl member add` wants it.
   std::string member(size_t node) const;
   std::string data_dir(size_t node) const;
@@ -71,6 +76,7 @@ class LocalCluster {
     std::string registryd;
     std::string peer_address;
     std::string client_address;
+    std::string http_address;
     std::unique_ptr<ChildProcess> process;
   };
   explicit LocalCluster(const LocalClusterOptions& options);

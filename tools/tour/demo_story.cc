@@ -256,7 +256,8 @@ absl::Status Story::StartThree() {
       LocalCluster::Create({.registryd = options_.registryd,
                             .folder = folder_.path(),
                             .flags = RecordFlags(options_),
-                            .dies_with_parent = !options_.keep});
+                            .dies_with_parent = !options_.keep,
+                            .http = options_.keep});
   if (!cluster.ok()) return cluster.status();
   cluster_ = *std::move(cluster);
   for (size_t node = 0; node < cluster_->size(); ++node) {
@@ -480,6 +481,9 @@ void Story::Keep() {
         "register services my-name 4711 --hold"}) {
     std::printf("  %s %s\n", ctl.c_str(), command);
   }
+  // The next hint kills the first node, and the page should survive that.
+  std::printf("\n  Its status page:\n\n  http://%s/ui\n",
+              cluster_->http_address(1).c_str());
   std::printf("\n  To kill a node, and to start it again:\n\n");
   std::printf("  kill -9 %d\n ", cluster_->pid(0));
   for (const std::string& word : cluster_->Command(0)) {

@@ -177,7 +177,7 @@ class OpenApiTest(HttpCase):
 
     def check_reads(self, since):
         paths = "registries sessions names/r names/r/k queue/r/k keys/r metadata/r"
-        for path in paths.split() + ["metadata/r/k"]:
+        for path in paths.split() + ["metadata/r/k", "history/r", "history/r/k"]:
             self.check("GET", f"/v1/{path}")
             self.check("GET", f"/v1/{path}?at_least={since + 1}")
         for path in ("registries?", "names/r?prefix=k&", "names/r/k?"):
@@ -200,6 +200,7 @@ class OpenApiTest(HttpCase):
         self.check("DELETE", "/v1/metadata/r/k")
         self.check("DELETE", "/v1/sessions/my-session?process=1")
         self.check("DELETE", "/v1/sessions/my-session")
+        self.assertIn("next_from", self.check("GET", "/v1/history/r?limit=1"))
         self.check("DELETE", "/v1/registries/first")
 
     def check_calls(self):
@@ -213,9 +214,9 @@ class OpenApiTest(HttpCase):
                 server.kill()
 
     def check_administration(self):
-        for path in ("status", "openapi.json", "members"):
+        for path in ("status", "cluster", "openapi.json", "members"):
             self.check("GET", f"/v1/{path}")
-        for path in ("livez", "readyz", "metrics", "errors/not_found"):
+        for path in ("livez", "readyz", "metrics", "ui", "errors/not_found"):
             self.check("GET", f"/{path}")
         peer, client = (f"127.0.0.1:{port}" for port in free_ports(2))
         self.check("PUT", f"/v1/members/n4?learner&peer={peer}&client={client}")

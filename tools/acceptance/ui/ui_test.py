@@ -1,0 +1,205 @@
+"""Uses the status page of a real cluster. Arguments: registryd and registryctl."""
+
+import re
+import signal
+import subprocess
+import sys
+import unittest
+import urllib.parse
+import urllib.request
+
+from browser import Browser, needs_chromium
+from http_test_cluster import Cluster, until
+
+MARKUP = "</td><img src=x onerror=document.title=1>//../&a=#%+"
+
+
+class ClusterCase(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(sys.argv[1], sys.argv[2])
+        self.addCleanup(self.cluster.close)
+        self.cluster.ctl("create", "r", "--kind=unique")
+        metrics = self.cluster.metrics
+        until(lambda: all(metrics(n).get("cluster_version", 0) >= 4 for n in "123"))
+        self.leader, self.other, self.node = self.cluster.roles()
+        self.origin = f"http://localhost:{self.cluster.http[self.node]}"
+
+
+class RoutesTest(ClusterCase):
+    def test_a_link_from_another_site_opens_the_page_under_a_strict_policy(self):
+        for path in ("/ui", "/ui/", "/ui/main.js"):
+            request = urllib.request.Request(self.origin + path)
+            request.add_header("Sec-Fetch-Site", "cross-site")
+            with urllib.request.urlopen(request) as response:
+                policy = response.headers["Content-Security-Policy"]
+            self.assertIn("default-src 'none'", policy)
+            self.assertNotRegex(policy, r"unsafe|[*:]")
+
+    def test_a_follower_reports_a_frozen_member_and_its_return(self):
+        def report():
+            cluster = self.cluster.get("/v1/cluster", self.node)
+            member = cluster["members"][int(self.other) - 1]
+            return cluster["quorum_margin"], member["problems"], member.get("lag")
+
+        process = self.cluster.nodes[self.other].process
+        process.send_signal(signal.SIGSTOP)
+        until(lambda: report() == (0, ["unreachable"], None))
+        process.send_signal(signal.SIGCONT)
+        until(lambda: report() == (1, [], 0))
+
+
+@needs_chromium
+class PageTest(ClusterCase):
+    browser: Browser
+
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser()
+        cls.addClassCleanup(cls.browser.close)
+
+    def tearDown(self):
+        self.browser.open("about:blank")
+        requests, self.browser.requests = self.browser.requests, []
+        errors, self.browser.errors = self.browser.errors, []
+        self.assertEqual(errors, [])
+        for method, url in requests:
+            self.assertEqual(method, "GET")
+            self.assertTrue(url.startswith(self.origin + "/"), url)
+
+    def open(self, fragment=""):
+        self.browser.open(f"{self.origin}/ui#{fragment}")
+
+    def see(self, selector, text):
+        self.browser.wait_for_text(selector, text)
+
+    def register(self, key, value="v", **more):
+        fields = {"registry": "r", "key": key, "session": "a-session", "ttl": "10m"}
+        path = "names?" + urllib.parse.urlencode(fields | more)
+        until(lambda: self.cluster.ask("PUT", path, value, node=self.node)[0] == 200)
+
+    def test_paging_search_and_a_live_change(self):
+        for index in range(60):
+            self.register(f"key-{index:02}")
+        self.open()
+        self.browser.click("#view a")
+        self.see("#view", "key-49")
+        self.assertNotIn("key-50", self.browser.text("#view"))
+        self.browser.click("[rel=next]")
+        self.see("#view td", "key-50")
+        self.browser.click("[rel=prev]")
+        self.see("#view td", "key-00")
+        self.browser.type("#search", "key-57")
+        self.see("#view td", "key-57")
+        self.register("key-570", "new-value")
+        self.see("#view", "new-value")
+
+    def test_markup_and_binary_keys_stay_text(self):
+        self.register(MARKUP, MARKUP, program=MARKUP, machine=MARKUP)
+        self.register(b"\xff\x00", str(2**62 + 1), integer="")
+        self.open("registry=r")
+        self.browser.click("#view a")
+        for part in ("#title", "#holders td", "#holders code", "#timeline"):
+            self.see(part, MARKUP)
+        self.assertFalse(self.browser.evaluate("!!document.querySelector('main img')"))
+        self.browser.resize(360, 700)
+        self.addCleanup(self.browser.resize, 1200, 800)
+        self.assertLessEqual(self.browser.evaluate("document.body.scrollWidth"), 360)
+        self.open("registry=r")
+        self.browser.click("#view tr:nth-child(2) a")
+        self.see("#title", r"\xff\x00")
+        self.see("#holders", str(2**62 + 1))
+
+    def test_sessions_are_grouped_by_program(self):
+        for n in "12":
+            self.register(n, session=n + "-session", program=f"web[{n}]", machine=n)
+        self.open("sessions")
+        self.see("#view", "web")
+        self.assertRegex(self.browser.text("#view"), r"web\s+2\s+2\s+1, 2")
+        self.browser.click("#view a[href$=web]")
+        self.see("#view", "web[2]")
+
+    def test_a_killed_leader_a_lost_majority_and_a_lost_node(self):
+        self.open("registry=r")
+        self.see("#leader", f"n{self.leader}")
+        self.cluster.end(self.leader)
+        self.see(f"#cluster tbody tr:nth-child({self.leader})", "Unreachable")
+        self.register("after-the-election")
+        self.see("#leader", f"n{self.cluster.roles()[0]}")
+        self.see("#margin", "0")
+        self.see("#view:not(.stale)", "after-the-election")
+
+        self.cluster.end(self.other)
+        self.see("#margin", "-1")
+        self.see("#alerts", "cluster has no leader")
+        self.assertIn("Not current", self.browser.text("#view-alert"))
+        self.see("#alerts", f"n{self.node} is not ready")
+
+        self.cluster.start(self.other, sys.argv[1])
+        self.see("#state", "Live")
+        self.cluster.end(self.node)
+        self.see("#alerts", "the node does not respond")
+        self.see("#view.stale", "after-the-election")
+
+    def contend(self, machine, command):
+        process = subprocess.Popen(
+            [sys.argv[2], f"--endpoints={self.cluster.endpoints}", *command.split()],
+            env={"RAREGISTRY_MACHINE": machine, "RAREGISTRY_PROGRAM": "backup"},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+        )
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_the_timeline_explains_why_a_frozen_holder_lost_its_lock(self):
+        self.open("registry=locks&key=job")
+        self.cluster.ctl("create", "locks", "--kind=unique")
+        first = self.contend("host-a", "register locks job v --hold --ttl=3s")
+        self.see("#holders", "backup on host-a")
+        self.contend("host-b", "lock job -- /bin/cat")
+        self.see("#queue", "backup on host-b")
+        first.send_signal(signal.SIGSTOP)
+        self.see("#holders", "backup on host-b")
+        self.see("#queue", "Nobody is waiting")
+        self.see(".timeline", "host-b")
+        self.assertEqual(
+            re.findall(r"(.+)\n[\d-]{10} [\d:]{8}", self.browser.text(".timeline")),
+            [
+                "backup on host-b acquired the name",
+                "backup on host-a lost the name: its lease expired",
+                "backup on host-a acquired the name",
+            ],
+        )
+
+    def sign_in(self, secret):
+        self.browser.type("#secret", secret)
+        self.browser.click("#sign-in button")
+
+    def test_accounts(self):
+        self.register("team/key", "private-value")
+        admin, ask = self.cluster.administrator(), self.cluster.ask
+        ask("PUT", "accounts/team?allow=read:r:team/", secret=admin)
+        secret = ask("POST", "accounts/team", secret=admin)[1]["secret"]
+        ask("PUT", "accounts/anonymous?allow=none", secret=admin)
+        until(lambda: ask("GET", "cluster", node=self.node)[0] == 401)
+
+        self.open("registry=r")
+        self.sign_in("wrong")
+        self.see("#sign-in", "does not accept this secret")
+        self.sign_in(secret)
+        self.see("#view-alert", "search for their prefix")
+        self.browser.type("#search", "team/")
+        self.see("#view", "private-value")
+        self.see("#state", "Live")
+        kept = "JSON.stringify([location, localStorage, sessionStorage])"
+        self.assertNotIn(secret, self.browser.evaluate(kept + " + document.cookie"))
+        self.assertNotIn(secret, str(self.browser.requests))
+
+        self.browser.click("#sign-out")
+        self.see("#sign-in", "Enter the secret")
+        self.assertNotIn("private", self.browser.evaluate("document.body.textContent"))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)
