@@ -477,9 +477,7 @@ void World::Say(const std::string& text) {
 
 void World::Note(std::string_view kind, const std::string& text,
                  const Fault* fault) {
-  if (observers_.notes) {
-    observers_.notes({scheduler_.now(), kind, text, fault});
-  }
+  observers_.Tell({scheduler_.now(), kind, text, fault}, injector_);
   Say((kind == "fault" ? "fault: " : "") + text);
 }
 
@@ -580,6 +578,16 @@ void World::CountFaults(SimulationResult* result) const {
 SimulationResult Simulate(const Scenario& scenario,
                           const Observers& observers) {
   return World(scenario, observers).Run();
+}
+
+void Observers::Tell(Note note, const FaultInjector& injector) const {
+  if (!notes) return;
+  note.leader = injector.leader_at_fault();
+  notes(note);
+  if (note.kind != "heal") return;
+  for (const Fault& fault : injector.lingering()) {
+    notes({note.at, "fault", raft::Describe(fault), &fault, note.leader});
+  }
 }
 
 }  // namespace raregistry::sim

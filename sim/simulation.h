@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +25,8 @@
 #include "sim/scenario/scenario.h"
 
 namespace raregistry::sim {
+
+class FaultInjector;
 
 // Who watches a run; nobody changes it.
 struct Observers {
@@ -38,8 +41,13 @@ struct Observers {
     std::string_view kind;  // "fault", "heal" or "violation"
     std::string text;
     const Fault* fault = nullptr;
+    std::optional<uint32_t> leader = {};  // just before `fault` began
+    int64_t length_us = 0;  // of an actor's fault, which has only a text
   };
   std::function<void(const Note& note)> notes;
+  // Passes a note on, if anyone listens. The faults that linger follow the
+  // heal.
+  void Tell(Note note, const FaultInjector& injector) const;
 };
 
 // A number with its name.

@@ -72,15 +72,18 @@ void ActorFaults::Inject(Target* target, uint64_t what, int64_t length_us,
   if (what < kCutsInHundred) {
     ++counts_.cut_off;
     context_->Narrate(process, "is cut off" + length);
+    Report(process, "is cut off from all nodes", length_us);
     Cut(target, true);
   } else if (what < 70) {
     ++counts_.paused;
     context_->Narrate(process, "is paused" + length);
+    Report(process, "is frozen", length_us);
     target->actor->Pause(length_us);
   } else if (what < 78) {
     ++counts_.crashed;
     const bool power = what < 74;
     context_->Narrate(process, (power ? "loses power" : "is killed") + length);
+    Report(process, power ? "loses power" : "crashes and is down", length_us);
     target->actor->Crash(power, length_us);
   } else if (what < 90) {
     Separate(process, length_us, draws);
@@ -89,6 +92,7 @@ void ActorFaults::Inject(Target* target, uint64_t what, int64_t length_us,
     const auto node = static_cast<Process>(draws->Below(nodes()));
     context_->Narrate(process,
                       "loses its connections to n" + std::to_string(node + 1));
+    Report(process, "loses its connections to n" + std::to_string(node + 1));
     context_->network->ResetConnections(process, node, SimNetwork::Reset::kBoth,
                                         what < 95);
   }
@@ -102,27 +106,37 @@ void ActorFaults::Separate(Process process, int64_t length_us, Draws* draws) {
   ++counts_.separated;
   context_->Narrate(process,
                     "has a faulty link to client " + std::to_string(other));
+  const std::string peer = "client " + std::to_string(other);
   SimNetwork* const network = context_->network;
   // A stall often lasts until the caller has given up the connection. What the
   // caller sent then arrives after it has opened the next one.
   if (draws->Chance(400'000)) {
     stalls_.push_back(network->StallConnections(process, other));
-    context_->scheduler->After(draws->Between(500'000, 5'000'000),
-                               {SimEvent::Kind::kFaultStep, process,
-                                kFirstStall + stalls_.size() - 1});
+    const int64_t stall_us = draws->Between(500'000, 5'000'000);
+    Report(process, "has stalled connections to " + peer, stall_us);
+    context_->scheduler->After(stall_us, {SimEvent::Kind::kFaultStep, process,
+                                          kFirstStall + stalls_.size() - 1});
     return;
   }
   if (draws->Chance(500'000)) {
     const SimNetwork::Reset reset = draws->Chance(500'000)
                                         ? SimNetwork::Reset::kBoth
                                         : SimNetwork::Reset::kFirstOnly;
+    Report(process, "loses its connections to " + peer);
     network->ResetConnections(process, other, reset, draws->Chance(500'000));
     return;
   }
   if (!apart_.emplace(process, other).second) return;
+  Report(process, "cannot exchange messages with " + peer, length_us);
   Block(process, other, true);
   context_->scheduler->After(length_us,
                              {SimEvent::Kind::kFaultStep, process, other + 1});
+}
+
+void ActorFaults::Report(Process process, const std::string& text,
+                         int64_t length_us) const {
+  if (!observer_) return;
+  observer_("client " + std::to_string(process) + " " + text, length_us);
 }
 
 void ActorFaults::Join(Process a, Process b) {

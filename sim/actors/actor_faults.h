@@ -5,7 +5,9 @@
 #define RAREGISTRY_SIM_ACTORS_ACTOR_FAULTS_H_
 
 #include <cstdint>
+#include <functional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -38,6 +40,11 @@ class ActorFaults {
 
   const ActorFaultCounts& counts() const { return counts_; }
 
+  // The observer is told of each fault as it begins. An instant has length 0.
+  using Observer =
+      std::function<void(const std::string& text, int64_t length_us)>;
+  void Observe(Observer observer) { observer_ = std::move(observer); }
+
  private:
   struct Target {
     Process process = 0;
@@ -51,6 +58,8 @@ class ActorFaults {
   void Step(Target* target);
   void Inject(Target* target, uint64_t what, int64_t length_us, Draws* draws);
   void Separate(Process process, int64_t length_us, Draws* draws);
+  void Report(Process process, const std::string& text,
+              int64_t length_us = 0) const;
   void Join(Process a, Process b);
   void Cut(Target* target, bool cut);
   void Block(Process a, Process b, bool block);
@@ -63,6 +72,7 @@ class ActorFaults {
   std::set<std::pair<Process, Process>> apart_;
   std::vector<std::vector<uint32_t>> stalls_;  // The connections of each.
   ActorFaultCounts counts_;
+  Observer observer_;
   bool rests_ = false;
 };
 

@@ -56,6 +56,7 @@ void FaultInjector::OnEvent(const SimEvent& event) {
   }
   CHECK(event.kind == SimEvent::Kind::kFault);
   ++happened_;
+  leader_at_fault_ = cluster_->leader();
   doing_ = &plan_.faults.at(event.arg).fault;
   std::visit([this](const auto& fault) { Do(fault); }, *doing_);
 }
@@ -68,6 +69,7 @@ void FaultInjector::Heal() {
   upsets_ = 1;
   // Whoever leads when the first of them begins may not when the second does.
   lingering_ = plan_.lingering;
+  leader_at_fault_ = cluster_->leader();
   for (Fault& fault : lingering_) {
     sick_ |= std::visit([this](auto& one) { return Pin(&one); }, fault);
   }
@@ -87,10 +89,7 @@ void FaultInjector::Heal() {
 }
 
 uint32_t FaultInjector::Resolve(const Victim& victim) const {
-  const uint32_t leader = cluster_->leader().value_or(0);
-  if (victim.node == Victim::kLeader) return leader;
-  if (victim.node == Victim::kFollower) return (leader + 1) % cluster_->size();
-  return victim.node % cluster_->size();
+  return victim.Resolve(cluster_->leader(), cluster_->size());
 }
 
 // Names the victim by its number. Gives a bit for each node that the fault

@@ -4,6 +4,7 @@
 #define RAREGISTRY_SIM_CLUSTER_FAULT_INJECTOR_H_
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,10 @@ class FaultInjector {
   bool restless() const { return restless_; }
   // How often since Heal something began or ended that may cost a leader.
   uint64_t upsets() const { return upsets_; }
+  // The node that led just before the latest fault began.
+  std::optional<uint32_t> leader_at_fault() const { return leader_at_fault_; }
+  // The faults that Heal began.
+  const std::vector<Fault>& lingering() const { return lingering_; }
 
  private:
   // Something that lasts, and is to be taken back.
@@ -120,6 +125,7 @@ class FaultInjector {
   std::vector<Active> active_;    // also those that are over
   std::vector<Fault> lingering_;  // the plan's, victims by number
   const Fault* doing_ = nullptr;
+  std::optional<uint32_t> leader_at_fault_;
   uint64_t happened_ = 0;
   bool healed_ = false;
   uint32_t sick_ = 0;

@@ -3,6 +3,7 @@
 #define RAREGISTRY_SIM_FAULTS_VICTIM_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "raft/base/fields.h"
 
@@ -14,6 +15,11 @@ struct Victim {
   static constexpr uint32_t kLeader = 1000;
   static constexpr uint32_t kFollower = 1001;
   uint32_t node = 0;
+  // The node's number in a cluster of `nodes` that `leader` leads.
+  uint32_t Resolve(std::optional<uint32_t> leader, uint32_t nodes) const {
+    if (node == kLeader) return leader.value_or(0);
+    return (node == kFollower ? leader.value_or(0) + 1 : node) % nodes;
+  }
   bool operator==(const Victim&) const = default;
   RAREGISTRY_FIELDS(node)
 };

@@ -275,6 +275,14 @@ SimulationResult NameWorld::Run() {
 }
 
 void NameWorld::Start() {
+  if (observers_.notes) {
+    actor_faults_.Observe([this](const std::string& text, int64_t length_us) {
+      observers_.notes({.at = scheduler_.now(),
+                        .kind = "fault",
+                        .text = text,
+                        .length_us = length_us});
+    });
+  }
   cluster_.Start();
   bystanders_.Start();
   injector_.Start();
@@ -387,7 +395,7 @@ void NameWorld::Narrate(const SimEvent& event) {
 
 void NameWorld::Note(std::string_view kind, const std::string& text,
                      const Fault* fault) {
-  if (observers_.notes) observers_.notes({scheduler_.now(), kind, text, fault});
+  observers_.Tell({scheduler_.now(), kind, text, fault}, injector_);
   Say((kind == "fault" ? "fault: " : "") + text);
 }
 

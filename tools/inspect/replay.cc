@@ -19,6 +19,7 @@
 #include "tools/common/output.h"
 #include "tools/inspect/compare_builds.h"
 #include "tools/story/condition.h"
+#include "tools/story/name_history.h"
 #include "tools/story/page/page.h"
 #include "tools/story/reconstruction.h"
 #include "tools/story/recording.h"
@@ -107,8 +108,10 @@ struct Outputs {
   std::string html;
   std::string scenario;
   std::string against;  // no file, but the other build
+  std::string history;  // no file, but a name
   bool wanted() const {
-    return !html.empty() || !scenario.empty() || !against.empty();
+    return !html.empty() || !scenario.empty() || !against.empty() ||
+           !history.empty();
   }
 };
 
@@ -143,6 +146,18 @@ absl::Status Write(const Run& run, const ShowOptions& options,
   return status;
 }
 
+int PrintHistory(const Recording& recording, const std::string& name,
+                 const ShowOptions& options) {
+  if (!options.json) std::printf("%s\n", recording.Headline().c_str());
+  const std::string lines = NameHistory(recording, name, options);
+  std::fputs(lines.c_str(), stdout);
+  if (!lines.empty()) return 0;
+  std::fprintf(stderr,
+               "no change of %s was found; --state=names lists the names\n",
+               name.c_str());
+  return kNeverHeld;
+}
+
 int ShowTraces(const std::vector<std::string>& paths,
                const ShowOptions& options, const Outputs& outputs) {
   int code = 0;
@@ -165,6 +180,9 @@ int ShowTraces(const std::vector<std::string>& paths,
     if (alike.ok() && !*alike) shown = kMismatch;
   } else if (any && outputs.wanted()) {
     const absl::Status status = Write(recording, options, outputs);
+    if (!outputs.history.empty()) {
+      shown = PrintHistory(recording, outputs.history, options);
+    }
     if (!status.ok()) shown = status;
   } else if (any) {
     if (!options.json) std::printf("%s\n", recording.Headline().c_str());
@@ -200,6 +218,7 @@ Without flags, each recording is run again and compared step by step. With
 flags, the members of one cluster are shown together, in causal order:
 
   raregistry-replay --story incident/
+  raregistry-replay --history=services/db incident/
   raregistry-replay --break='key=services/db gone' --why incident/
 
 Flags:
@@ -207,7 +226,7 @@ Flags:
 Conditions, which all hold if joined by blanks:
 %s
 Exit codes: 0 every step went as recorded; 1 one did not; 2 wrong usage,
-or a file that cannot be used; 3 no condition ever held
+or a file that cannot be used; 3 no condition ever held, or the name never changed
 )",
       flags.Help().c_str(), Condition::Help().c_str());
   return 0;
@@ -220,6 +239,8 @@ int Main(const std::vector<std::string>& args) {
   bool redact = false;
   Flags flags;
   DeclareShow(&flags, &options);
+  flags.Text("history", &outputs.history, "REGISTRY/KEY",
+             "when a name moved, from whom, to whom and why");
   flags.Text("html", &outputs.html, "FILE",
              "a page to look at, for any browser");
   flags.Text("against", &outputs.against, "PROGRAM",

@@ -90,7 +90,7 @@ TEST_F(ReplayTest, WhyANameWasLost) {
       Shell(Replay("--break='key=services/db gone' --why " + *traces_));
   EXPECT_THAT(why,
               ContainsRegex("n[1-3]:[0-9]+ +[0-9.]+s  services/db loses "
-                            "its owner ([0-9]+):0: entry [0-9]+ ends "
+                            "its owner ([0-9]+):0.*: entry [0-9]+ ends "
                             "session [0-9]+\n  n[1-3]:[0-9]+ .*the leader "
                             "n[1-3] ends session [0-9]+: silent for longer "
                             "than its lease\n  n[1-3]:[0-9]+ .*silence: "

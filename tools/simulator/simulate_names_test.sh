@@ -47,6 +47,12 @@ names
 END
 expect 10 "4 runs, 4 failed" --scenario=lying --seeds=1..4
 
+# The advice after a failure names only flags that the run's world accepts.
+"$simulate" --scenario=lying --seed=1 --json >failed.json 2>/dev/null || true
+sed 's/"options":"[^"]*"/"options":"--world=rejoin"/' failed.json >rejoin.json
+expect 10 "html=FILE: the run as a page" --merge failed.json
+expect 10 "verbose: what happened in the run" --merge rejoin.json
+
 expect 2 "is not one of cluster|names|http|updates|race" --world=moon
 expect 2 "need --world=cluster" --world=names --crash_points=1
 expect 2 "--profile=quiet needs --world=cluster" --world=race --profile=quiet

@@ -2,6 +2,8 @@
 
 #include <cstdio>
 
+#include "tools/simulator/any_scenario.h"
+
 namespace raregistry::tools {
 
 void PrintSummary(const SweepResult& result, bool details) {
@@ -42,13 +44,16 @@ void PrintFailure(const SweepFailure& failure, const std::string& options,
           ? ReproduceLine(failure.seed, options)
           : "reproduce: ./bazelw run //tools:simulate -- --scenario=" +
                 scenario + " --seed=" + std::to_string(failure.seed);
-  std::fprintf(stderr,
-               "seed %llu: %s, %s: %s\n%s\n"
-               "(--html=FILE: the run as a page to look at; --shrink: the "
-               "smallest scenario that fails like it)\n",
+  const char* const advice =
+      options.starts_with(std::string("--world=") + kRejoinWorld)
+          ? "--verbose: what happened in the run; --steps=A..B: those steps in "
+            "detail"
+          : "--html=FILE: the run as a page to look at; --shrink: the smallest "
+            "scenario that fails like it";
+  std::fprintf(stderr, "seed %llu: %s, %s: %s\n%s\n(%s)\n",
                static_cast<unsigned long long>(failure.seed),
                failure.kind.c_str(), failure.checker.c_str(),
-               failure.text.c_str(), command.c_str());
+               failure.text.c_str(), command.c_str(), advice);
 }
 
 }  // namespace raregistry::tools

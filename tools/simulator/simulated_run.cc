@@ -6,11 +6,9 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "sim/scenario/scenario_text.h"
 #include "sim/simulation.h"
+#include "tools/simulator/fault_words.h"
 #include "tools/story/message_matcher.h"
 #include "tools/story/turn.h"
 
@@ -22,31 +20,6 @@ using NodeStep = sim::NodeObserver::Step;
 // A member comes back as the same one, or as its next incarnation.
 raft::NodeId MemberOf(const NodeStep& step) {
   return step.state.raft().config().self;
-}
-
-// As scenarios name it, with the member that leads, and how long it lasts.
-std::string WordsOf(const sim::Fault& fault, raft::NodeId leader,
-                    raft::Duration* lasts) {
-  std::string text;
-  int64_t lasts_us = 0;
-  const std::vector<std::string> fields =
-      absl::StrSplit(sim::ToText(fault), ' ');
-  for (const std::string& field : fields) {
-    const size_t value = field.find("_us=") + 4;
-    if (field.starts_with("length_us=") || field.starts_with("down_us=")) {
-      (void)absl::SimpleAtoi(field.substr(value), &lasts_us);
-      continue;
-    }
-    absl::StrAppend(&text, text.empty() ? "" : " ", field);
-    if (field.ends_with("=leader") && leader.valid()) {
-      absl::StrAppend(&text, " (", ToString(leader), ")");
-    }
-  }
-  *lasts = raft::Duration(lasts_us);
-  if (lasts_us > 0) {
-    absl::StrAppend(&text, " for ", Milliseconds(raft::Duration(lasts_us)));
-  }
-  return text;
 }
 
 }  // namespace
@@ -79,8 +52,6 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
   std::map<uint32_t, Told> builders;
   std::map<raft::NodeId, Counts> counts;
   bool wanted = true;
-  raft::NodeId leader;
-  raft::Term term;  // that it leads
   raft::Time now;
   sim::Observers observers;
   observers.nodes.on_step = [&](const NodeStep& step) {
@@ -101,11 +72,6 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
     builder->SkipTo(step.number);
     builder->OnStep(at, step.event, step.effects, step.state);
     counts[member] = builder->counts();
-    if (step.state.raft().role() == raft::Role::kLeader &&
-        step.state.raft().term() > term) {
-      leader = member;
-      term = step.state.raft().term();
-    }
     if (!std::holds_alternative<raft::Flush>(step.event)) return;
     const std::optional<Turn> turn = builder->Take(step.state, step.clock - at);
     wanted = !turn.has_value() || observer.on_turn(*turn, step.state);
@@ -129,13 +95,7 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
   observers.notes = [&](const sim::Observers::Note& note) {
     if (!wanted || !observer.on_note) return;
     if (note.kind == "violation") end_turns();
-    RunObserver::Note told{.at = raft::Time(note.at.value()),
-                           .kind = note.kind,
-                           .text = note.text};
-    if (note.fault != nullptr) {
-      told.text = WordsOf(*note.fault, leader, &told.lasts);
-    }
-    observer.on_note(told);
+    observer.on_note(NoteInWords(note, BaseOf(scenario_)));
   };
   SimulateAny(scenario_, observers);
 }

@@ -139,6 +139,15 @@ std::string Name(std::string_view registry, std::string_view key) {
   return absl::StrCat(Escaped(registry), "/", Escaped(key));
 }
 
+std::string HolderWords(const NameChange& name) {
+  const auto& [machine, program] = name.holder;
+  std::string text = Words(name.change.registration.pid);
+  if (name.holder.empty()) return text;
+  return absl::StrCat(text, " (",
+                      program.empty() ? "a program" : Escaped(program),
+                      machine.empty() ? "" : " on ", Escaped(machine), ")");
+}
+
 std::string Words(const registry::Value& value) {
   if (const auto* number = std::get_if<int64_t>(&value)) {
     return std::to_string(*number);

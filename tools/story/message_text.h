@@ -8,6 +8,7 @@
 #include "raft/io/message.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
+#include "tools/story/turn.h"
 
 namespace raregistry::tools {
 
@@ -21,6 +22,8 @@ std::string Words(const registry::ClientRequest& request);
 std::string Words(const registry::ClientResponse& response);
 std::string Words(const raft::Entry& entry);  // "30, no-op of the new leader"
 std::string Words(const raft::Message& message);
+// "17:0 (billing on host-a)", or "17:0" if the session has no identity.
+std::string HolderWords(const NameChange& name);
 
 // The name that an operation is about, as REGISTRY/KEY; empty: about none.
 std::string NameOf(const registry::Operation& operation);

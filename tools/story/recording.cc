@@ -11,6 +11,31 @@ namespace raregistry::tools {
 
 using registry::TraceRun;
 
+namespace {
+
+// A node names a recording after the second in which it saves the file. Only a
+// dump is known to end at that time: after a crash, for example, the file is
+// saved at the next start.
+std::optional<absl::Time> DumpTime(std::string_view path) {
+  constexpr std::string_view kSuffix = "-asked.trace";
+  constexpr size_t kStampSize = std::string_view("20260301-120307").size();
+  if (!path.ends_with(kSuffix)) return std::nullopt;
+  path.remove_suffix(kSuffix.size());
+  if (path.size() < kStampSize) return std::nullopt;
+  const std::string stamp(path.substr(path.size() - kStampSize));
+  absl::Time time;
+  if (!absl::ParseTime("%E4Y%m%d-%H%M%S", stamp, &time, nullptr)) {
+    return std::nullopt;
+  }
+  return time + absl::Milliseconds(500);
+}
+
+}  // namespace
+
+std::string UtcText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
+}
+
 Recording::Recording(std::vector<MemberTrace> lives)
     : lives_(std::move(lives)) {
   // Whose they are, and when they begin.
@@ -103,6 +128,18 @@ bool Recording::as_recorded() const {
   });
 }
 
+std::optional<absl::Time> Recording::WallClock(raft::Time at) const {
+  for (const MemberTrace& life : lives_) {
+    const std::optional<absl::Time> saved = DumpTime(life.path);
+    const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
+                       !life.report.mismatch.has_value();
+    if (!saved.has_value() || !whole) continue;
+    return *saved + absl::Microseconds(
+                        (at - Shared(life.report.node, life.end)).value());
+  }
+  return std::nullopt;
+}
+
 std::string Recording::Headline() const {
   std::string text;
   for (const raft::NodeId member : members()) {
@@ -119,6 +156,9 @@ std::string Recording::Headline() const {
         &text,
         absl::StrFormat("; clocks agree to %.1f ms",
                         static_cast<double>(clocks_.error.value()) / 1e3));
+  }
+  if (const std::optional<absl::Time> time = WallClock(begin_)) {
+    absl::StrAppend(&text, "; begins at about ", UtcText(*time));
   }
   return text;
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "raft/base/types.h"
 #include "registry/replica/replay.h"
 #include "tools/story/message_matcher.h"
@@ -33,6 +34,9 @@ struct MemberTrace {
   bool usable = false;   // there is a member to show
 };
 
+// "2026-03-01 12:03:07 UTC".
+std::string UtcText(absl::Time time);
+
 class Recording : public Run {
  public:
   // Runs all traces once. A trace that cannot be used says why in `problem`.
@@ -43,6 +47,9 @@ class Recording : public Run {
   std::vector<raft::NodeId> members() const;
   uint64_t steps() const;
   bool as_recorded() const;
+  // Accurate to about a second. A trace holds only monotonic times, so this is
+  // unknown unless a file's name tells when its trace ended.
+  std::optional<absl::Time> WallClock(raft::Time at) const;
 
   void Play(const TurnBuilderOptions& options,
             const RunObserver& observer) const override;

@@ -82,6 +82,7 @@ std::vector<RunEvent> Timeline::Add(const Turn& turn) {
   AddRoles(turn, &story);
   AddMembers(turn, &story);
   AddNames(turn, &story);
+  AddSuccessors(turn, &story);
   AddAnswers(turn, &story);
   if (!turn.differs.empty()) {
     Note("differs", "not as recorded: " + turn.differs, &story);
@@ -257,6 +258,7 @@ void Timeline::AddNames(const Turn& turn, Story* story) {
   }
   for (const auto& [of, loss] : losses) {
     const auto& [name, count] = loss;
+    vacant_[Name(name->registry, name->change.key)] = *name;
     Note("name",
          absl::StrCat(Name(name->registry, name->change.key),
                       count > 1 ? absl::StrCat(" and ", Grouped(count - 1),
@@ -266,6 +268,24 @@ void Timeline::AddNames(const Turn& turn, Story* story) {
          story);
   }
   names_told_ = told;
+}
+
+void Timeline::AddSuccessors(const Turn& turn, Story* story) {
+  if (vacant_.empty()) return;
+  for (const NameChange& name : turn.names) {
+    if (name.gone() || name.change.before.has_value()) continue;
+    const auto lost = vacant_.find(Name(name.registry, name.change.key));
+    // A member that lags applies registrations from before the loss.
+    if (lost == vacant_.end() ||
+        name.change.revision < lost->second.change.revision) {
+      continue;
+    }
+    Note("holder",
+         absl::StrCat(lost->first, " moves from ", HolderWords(lost->second),
+                      " to ", HolderWords(name)),
+         story);
+    vacant_.erase(lost);
+  }
 }
 
 std::string Timeline::EndOf(const std::vector<raft::NodeId>& lost) const {
@@ -340,7 +360,7 @@ void Timeline::WhyNameGone(const NameChange& name, Story* causes) const {
                        : absl::StrCat(", ", WhyGone(change)));
   Note("name",
        absl::StrCat(Name(name.registry, change.key), " loses its owner ",
-                    Words(change.registration.pid), ": ", entry),
+                    HolderWords(name), ": ", entry),
        causes);
   if (ended == session_ends_.end()) return;
   const auto& [end, seen] = ended->second;

@@ -74,6 +74,7 @@ class Timeline {
   void AddMembers(const Turn& turn, Story* story);
   void AddDelays(const Turn& turn, Story* story);
   void AddNames(const Turn& turn, Story* story);
+  void AddSuccessors(const Turn& turn, Story* story);
   void AddConnections(const Turn& turn, Story* story);
   std::string EndOf(const std::vector<raft::NodeId>& lost) const;
   void AddAnswers(const Turn& turn, Story* story);
@@ -99,6 +100,8 @@ class Timeline {
   std::string members_;      // the last reported membership
   std::optional<raft::Time> without_majority_since_;
   registry::Revision names_told_;  // of lost names, up to here
+  // The last loss of each reported name that has no new holder yet.
+  std::map<std::string, NameChange> vacant_;
   // Initially true, because no response is expected before the first leader.
   bool unanswered_told_ = true;
 };

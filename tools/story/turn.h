@@ -78,6 +78,7 @@ struct MemberView {
 struct NameChange {
   std::string registry;
   registry::RegistrationChange change;
+  registry::ProgramIdentity holder = {};
   bool gone() const { return change.gone != registry::Reason::kNone; }
 };
 

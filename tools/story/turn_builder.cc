@@ -295,10 +295,15 @@ void TurnBuilder::CollectNames(const registry::Node& node) {
   for (const auto& [created, name] : name_of_) {
     registry::Changes asked{.registry = name, .after = *told_};
     while (turn_->names.size() < kNamesOfTurnMax) {
-      registry::ReadReply reply = history.Read(asked, created, kChangesBytes);
+      registry::ReadReply reply = history.Read(
+          asked, created, kChangesBytes, [&](registry::SessionId session) {
+            return node.state().FindIdentity(session);
+          });
       if (reply.changes.empty()) break;
       for (registry::RegistrationChange& change : reply.changes) {
-        turn_->names.push_back({name, std::move(change)});
+        const registry::SessionId session = change.registration.pid.session;
+        turn_->names.push_back(
+            {name, std::move(change), IdentityOf(reply.identities, session)});
       }
       if (reply.more) {
         asked.skip += reply.changes.size();

@@ -26,7 +26,6 @@ namespace {
 using registry::JsonWriter;
 
 constexpr size_t kNamesShown = 40;
-constexpr size_t kFaultRows = 5;
 constexpr raft::Duration kLongPause = raft::Millis(100);
 constexpr int64_t kNowhere = -1;
 constexpr int64_t kOutside = 4;  // behind the roles of Raft
@@ -56,6 +55,7 @@ struct Row {  // a name, and who held it
   struct Held {
     int64_t begin = 0;
     int64_t end = kNowhere;
+    registry::Pid pid;
     int64_t owner = 0;
     int64_t how = kNowhere;  // it ended; nothing, if it was given back
   };
@@ -67,7 +67,6 @@ struct Row {  // a name, and who held it
 struct Fault {
   int64_t at = 0;
   int64_t lasted = 0;
-  int64_t row = 0;
   std::string text;
 };
 
@@ -170,13 +169,15 @@ void Page::AddNames(const Turn& turn) {
     const std::string text = Name(name.registry, change.key);
     Row& row = rows_[text];
     row.name = texts_.Number(text);
-    const int64_t owner = texts_.Number(Words(change.registration.pid));
+    const int64_t owner = texts_.Number(HolderWords(name));
     if (!name.gone()) {
-      row.held.push_back({.begin = Since(turn.at), .owner = owner});
+      row.held.push_back({.begin = Since(turn.at),
+                          .pid = change.registration.pid,
+                          .owner = owner});
       continue;
     }
     const auto held = std::ranges::find_if(row.held, [&](const Row::Held& one) {
-      return one.end == kNowhere && one.owner == owner;
+      return one.end == kNowhere && one.pid == change.registration.pid;
     });
     if (held == row.held.end()) continue;
     held->end = Since(turn.at);
@@ -189,30 +190,13 @@ void Page::AddNames(const Turn& turn) {
   names_told_ = told;
 }
 
-// Each in the first row that is free.
-void Page::AddFault(const RunEvent& happened) {
-  Fault fault{.at = Since(happened.at),
-              .lasted = happened.lasted.value(),
-              .text = happened.text};
-  const auto busy = [&](int64_t row) {
-    return std::ranges::any_of(faults_, [&](const Fault& other) {
-      return other.row == row && other.at + other.lasted > fault.at;
-    });
-  };
-  while (fault.row + 1 < static_cast<int64_t>(kFaultRows) && busy(fault.row)) {
-    ++fault.row;
-  }
-  faults_.push_back(std::move(fault));
+void Page::AddFault(const RunEvent& fault) {
+  faults_.push_back({Since(fault.at), fault.lasted.value(), fault.text});
 }
 
 void Page::AddStory(const Stop& stop) {
   for (const RunEvent& turned : stop.story) {
     if (turned.kind == "fault") AddFault(turned);
-    if (turned.kind == "heal") {
-      for (Fault& fault : faults_) {
-        fault.lasted = std::min(fault.lasted, Since(turned.at) - fault.at);
-      }
-    }
     Point point{.place = turned.place,
                 .at = Since(turned.at),
                 .text = texts_.Number(turned.text),
@@ -279,6 +263,7 @@ void Page::Collect(const ShowOptions& options) {
       },
       [&](raft::NodeId member, raft::Time at) { ended_[member] = Since(at); });
   for (const RunEvent& note : rest) {
+    if (note.kind == "fault") AddFault(note);
     end_ = std::max(end_, Since(note.at));
     story_.push_back({.place = {},
                       .at = Since(note.at),
@@ -429,6 +414,14 @@ constexpr std::array<std::string_view, 8> kWorst = {
     "majority",  "answer",  "pause", "fault"};
 
 void Page::WriteStory(const std::string& rule, JsonWriter* json) {
+  // Some rules are checked only after the run, or break after --until.
+  if (!rule.empty() &&
+      std::ranges::count(story_, "violation", &Point::kind) == 0) {
+    story_.push_back(
+        {.at = end_,
+         .text = texts_.Number("after the last turn shown: " + rule),
+         .kind = "violation"});
+  }
   const auto rank = [](const Point& point) {
     return std::ranges::find(kWorst, point.kind) - kWorst.begin();
   };
@@ -459,14 +452,14 @@ void Page::WriteStory(const std::string& rule, JsonWriter* json) {
   json->EndObject();
   json->Key("rule");
   const auto broken = std::ranges::find(story_, "violation", &Point::kind);
-  if (rule.empty() && broken == story_.end()) {
+  if (broken == story_.end()) {
     json->Null();
     return;
   }
   const std::string full =
       rule.empty() ? texts_.all()[static_cast<size_t>(broken->text)] : rule;
   json->BeginObject();
-  json->Key("t").Number(broken == story_.end() ? end_ : broken->at);
+  json->Key("t").Number(broken->at);
   json->Key("text").Text(full.substr(0, full.find(':')));
   json->Key("full").Text(full);
   json->EndObject();
@@ -505,7 +498,6 @@ std::string Page::Data(const std::string& rule) {
     json.BeginObject();
     json.Key("t").Number(fault.at);
     json.Key("for").Number(fault.lasted);
-    json.Key("row").Number(fault.row);
     json.Key("text").Text(fault.text);
     json.EndObject();
   }

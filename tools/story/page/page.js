@@ -65,6 +65,16 @@ for (const member of MEMBERS) {
   }
 }
 
+// The same spans without the parts that a later span covers.
+for (const member of MEMBERS) {
+  member.bars = member.spans.filter(span => span.role >= 0);
+  for (const gap of member.spans.filter(span => span.role < 0)) {
+    member.bars = member.bars
+        .flatMap(span => [{...span, to: Math.min(span.to, gap.from)}, {...span, from: Math.max(span.from, gap.to)}])
+        .filter(span => span.from < span.to).concat(gap);
+  }
+}
+
 // Who leads: of two that believe so, the one of the later term.
 const REIGNS = [];
 {
@@ -84,9 +94,9 @@ const REIGNS = [];
 // ---- the view
 
 const picture = $('picture'), ink = picture.getContext('2d');
-const LEFT = 92;
+const LEFT = innerWidth > 800 ? 120 : 72, TOP = 50, LINE = 13, LANE = 20, LANES_MAX = 8;
 let width = 0, height = 0, from = 0, to = END, selected = -1, beats = false;
-let rows = [], scroll = 0, found = '';
+let rows = [], labels = [], tips = [], scroll = 0, found = '';
 const x = time => LEFT + (time - from) / (to - from) * (width - LEFT);
 const timeAt = pixel => from + (pixel - LEFT) / (width - LEFT) * (to - from);
 const seconds = time => (time / 1e6).toFixed(3) + ' s';
@@ -105,41 +115,81 @@ function hatch(colour, wide) {
 }
 const HATCHED = {bad: hatch(COLOURS.bad), down: hatch('#9aa5b1', true), still: hatch('#6d7883'), dark: hatch('#6b4b00')};
 
-// A bar with its text, if there is room for it; hatched bars can be told apart
-// without colour.
-function bar(left, right, y, h, colour, text, pattern, light) {
+const widthOf = text => ink.measureText(text).width;
+
+// Places the first of `texts` that fits whole between two pixels and touches no
+// other label. Labels are painted last, so that no line crosses them.
+function label(texts, left, right, baseline, colour = COLOURS.text, ground = '#fff') {
+  if (right - left < 6 || baseline + 3 > height) return;
+  for (const text of texts) {
+    const end = left + widthOf(text);
+    if (end > Math.min(right, width)) continue;
+    if (labels.some(other => Math.abs(other.baseline - baseline) < LINE && other.left < end + 4 && left < other.end + 4)) continue;
+    labels.push({text, left, end, baseline, colour, ground});
+    return;
+  }
+}
+
+// Splits a text into lines of at most `room` pixels, at spaces if possible.
+function wrap(text, room) {
+  if (widthOf(text) <= room) return [text];
+  const lines = [''];
+  for (const part of text.split(/(?<= )/).flatMap(word => widthOf(word) > room ? [...word] : [word])) {
+    if (widthOf(lines.at(-1) + part) > room) lines.push('');
+    lines[lines.length - 1] += part;
+  }
+  return lines;
+}
+
+// A bar with the longest of its texts that fits; the first is also its tooltip.
+// Hatched bars can be told apart without colour.
+function bar(left, right, y, h, colour, texts, pattern, light) {
   const a = Math.max(LEFT, x(left)), b = Math.min(width, x(right));
   if (b < LEFT || a > width) return;
   const w = Math.max(1, b - a);
   ink.fillStyle = colour;
   ink.fillRect(a, y, w, h);
   if (pattern) { ink.fillStyle = pattern; ink.fillRect(a, y, w, h); }
-  if (!text || w < 26) return;
-  ink.save();
-  ink.beginPath();
-  ink.rect(a, y - 3, w - 2, h + 6);
-  ink.clip();
-  if (pattern) {
-    ink.fillStyle = '#ffffffd0';
-    ink.fillRect(a + 2, y + 1, ink.measureText(text).width + 4, h - 2);
-  }
-  ink.fillStyle = light ? '#fff' : COLOURS.text;
-  ink.fillText(text, a + 4, y + h - 3);
-  ink.restore();
+  if (!texts.length) return;
+  tips.push({a, b, y, h, text: texts[0]});
+  label(texts, a + 4, b - 2, y + Math.floor(h / 2) + 4, light ? '#fff' : COLOURS.text, colour);
 }
 
+const faultLines = fault => wrap(fault.text, width - LEFT - 8);
+
 const paint = {
-  faults(y) {
-    for (const fault of D.faults) {
-      bar(fault.t, fault.t + Math.max(fault.for, 1), y + fault.row * 15, 12, '#fff4ec', fault.text, HATCHED.bad);
+  // A fault takes the first lanes with room for its text and its bar. Those
+  // nearest to the selected turn choose first, and the rest share a last lane.
+  faults(y, lanes) {
+    const focus = selected < 0 ? from : T[selected], taken = [];
+    const visible = D.faults.filter(fault => fault.t <= to && fault.t + fault.for >= from)
+        .sort((a, b) => Math.abs(a.t - focus) - Math.abs(b.t - focus));
+    for (const fault of visible) {
+      const lines = faultLines(fault), wide = Math.max(...lines.map(widthOf));
+      const left = Math.max(LEFT, Math.min(x(fault.t), width - wide - 6));
+      const right = Math.max(left + wide, x(fault.t + fault.for)) + 10;
+      const needs = Math.ceil((lines.length * LINE + 7) / LANE);
+      let lane = 0;
+      while (taken.some(other => other.lane < lane + needs && lane < other.lane + other.needs && other.left < right && left < other.right)) ++lane;
+      const fits = lane + needs <= lanes, top = y + (fits ? lane : lanes) * LANE;
+      if (fits) {
+        taken.push({lane, needs, left, right});
+        lines.forEach((line, i) => label([line], left, width, top + 10 + i * LINE));
+      }
+      const a = Math.max(LEFT, Math.min(width - 6, x(fault.t))), b = Math.max(a + 3, x(fault.t + fault.for));
+      ink.fillStyle = COLOURS.bad + (fits ? '' : '60');
+      ink.fillRect(a, top + (fits ? lines.length : 1) * LINE + 1, b - a, 3);
+      tips.push({a, b, y: top, h: LANE, text: fault.text});
     }
+    const more = visible.length - taken.length;
+    if (more) label([`${more} more: zoom in, or see "What happened"`, `${more} more`], LEFT, width, y + lanes * LANE + 10, COLOURS.dim);
   },
   leader(y) {
     for (const reign of REIGNS) {
       if (reign.name) {
-        bar(reign.from, reign.to, y, 14, '#cfe4f2', `${reign.name} leads term ${reign.term}`);
+        bar(reign.from, reign.to, y, 14, '#cfe4f2', [`${reign.name} leads term ${reign.term}`, reign.name]);
       } else {
-        bar(reign.from, reign.to, y, 14, '#fff', `nobody leads, ${milliseconds(reign.to - reign.from)}`, HATCHED.bad);
+        bar(reign.from, reign.to, y, 14, '#fff', [`nobody leads, ${milliseconds(reign.to - reign.from)}`, 'nobody'], HATCHED.bad);
       }
     }
   },
@@ -151,25 +201,21 @@ const paint = {
       const next = number + 1 < D.log.length ? x(D.log[number + 1][1]) : width;
       ink.fillStyle = COLOURS.good;
       ink.fillRect(at, y + 2, 1.5, 9);
-      for (const words of [D.texts[text], String(index)]) {
-        if (next - at < ink.measureText(words).width + 8) continue;
-        ink.fillText(words, at + 4, y + 11);
-        break;
-      }
+      label([D.texts[text], String(index)], at + 4, next - 4, y + 11, COLOURS.good);
     });
   },
   role(y, member) {
-    for (const span of member.spans) {
+    for (const span of member.bars) {
       if (span.role < 0) {
-        bar(span.from, span.to, y, 14, '#fff', span.role === -1 ? 'down' : `does not run, ${milliseconds(span.to - span.from)}`, span.role === -1 ? HATCHED.down : HATCHED.still);
+        bar(span.from, span.to, y, 14, '#fff', span.role === -1 ? ['down'] : [`does not run, ${milliseconds(span.to - span.from)}`, 'paused'], span.role === -1 ? HATCHED.down : HATCHED.still);
       } else if (span.role === 3) {
-        bar(span.from, span.to, y, 14, COLOURS.leader, `leader of ${span.term}`, null, true);
+        bar(span.from, span.to, y, 14, COLOURS.leader, [`leader of ${span.term}`, 'leader'], null, true);
       } else if (span.role === 4) {
-        bar(span.from, span.to, y + 2, 11, '#fff', ROLES[4]);
+        bar(span.from, span.to, y + 2, 11, '#fff', [ROLES[4]]);
       } else if (span.role === 0) {
-        bar(span.from, span.to, y + 2, 11, COLOURS.follower, `follower of ${span.term}`);
+        bar(span.from, span.to, y + 1, 12, COLOURS.follower, [`follower of ${span.term}`, 'follower']);
       } else {
-        bar(span.from, span.to, y, 14, span.role === 1 ? COLOURS.pre : COLOURS.candidate, `${ROLES[span.role]} of ${span.term}`, HATCHED.dark);
+        bar(span.from, span.to, y, 14, span.role === 1 ? COLOURS.pre : COLOURS.candidate, [`${ROLES[span.role]} of ${span.term}`, ROLES[span.role]], HATCHED.dark);
       }
     }
   },
@@ -192,7 +238,7 @@ const paint = {
       const slow = end - begin >= 100000;
       if (!slow && x(begin) - last < 1) continue;
       last = x(begin);
-      bar(begin, end, y + 1, slow ? 11 : 6, slow ? COLOURS.slow : '#aab4be', slow ? `disk ${milliseconds(end - begin)}` : '');
+      bar(begin, end, y + 1, slow ? 12 : 6, slow ? COLOURS.slow : '#aab4be', slow ? [`disk ${milliseconds(end - begin)}`] : []);
     }
   },
   commit(y, member) {
@@ -212,24 +258,25 @@ const paint = {
     ink.stroke();
   },
   calls(y, member) {
-    let last = -9, free = LEFT;
+    let last = -9;
     for (const [index, begin, end, text, failed] of D.calls) {
       if (index !== member.index || end < from || begin > to) continue;
       if (!failed && x(begin) - last < 1) continue;
       last = x(begin);
-      const words = failed && last >= free ? D.texts[text] : '';
-      if (words) free = x(end);
-      bar(begin, end, y + 1, 9, failed ? '#fff' : '#bfe3d6', words, failed ? HATCHED.bad : null);
+      bar(begin, end, y + 1, 9, failed ? '#fff' : '#bfe3d6', failed ? [D.texts[text]] : [], failed ? HATCHED.bad : null);
     }
   },
   name(y, name) {
-    for (const [begin, end, owner, how] of name.held) {
-      bar(begin, end < 0 ? END : end, y + 1, 12, '#f3e3c3', D.texts[owner]);
-      if (how >= 0 && x(end) >= LEFT) {
-        ink.fillStyle = COLOURS.bad;
-        ink.fillRect(x(end) - 1, y, 2, 14);
-        ink.fillText(D.texts[how], x(end) + 4, y + 11);
-      }
+    for (const [begin, end, owner] of name.held) {
+      bar(begin, end < 0 ? END : end, y + 1, 12, '#f3e3c3', [D.texts[owner], D.texts[owner].split(' ')[0]]);
+    }
+    for (const [, end, , how] of name.held) {
+      if (how < 0 || end < from || end > to) continue;
+      const text = D.texts[how], at = x(end);
+      ink.fillStyle = COLOURS.bad;
+      ink.fillRect(at - 1, y, 2, 14 + LINE);
+      tips.push({a: at, b: at, y, h: 14 + LINE, text});
+      label([text], at + 4 + widthOf(text) > width ? at - 4 - widthOf(text) : at + 4, width, y + 11 + LINE, COLOURS.bad);
     }
   },
 };
@@ -237,8 +284,8 @@ const paint = {
 function layout() {
   rows = [];
   const add = (label, height, draw, what, of) => rows.push({label, height, draw, what, of});
-  const lanes = D.faults.reduce((most, fault) => Math.max(most, fault.row + 1), 0);
-  if (lanes) add('faults', lanes * 15 + 4, paint.faults);
+  const lanes = Math.min(LANES_MAX, D.faults.slice(0, LANES_MAX).flatMap(faultLines).length);
+  if (lanes) add('faults', (lanes + (lanes === LANES_MAX)) * LANE + 4, paint.faults, lanes);
   add('leader', 19, paint.leader);
   add('log', 19, paint.log);
   for (const member of MEMBERS) {
@@ -248,8 +295,14 @@ function layout() {
     add('  commit', 17, paint.commit, member, member);
     add('  calls', 16, paint.calls, member, member);
   }
-  for (const name of D.names) add(D.texts[name.name], 16, paint.name, name);
+  for (const name of D.names) {
+    // A long name gets lines of its own, above its bars.
+    const text = D.texts[name.name], long = widthOf(text) > LEFT - 10;
+    if (long) for (const line of wrap(text, width - 12)) add(line, LINE + 1, () => {});
+    add(long ? '' : text, 16 + (name.held.some(([, , , how]) => how >= 0) ? LINE : 0), paint.name, name);
+  }
 }
+const rowsHeight = () => rows.reduce((sum, row) => sum + row.height, TOP + 10);
 
 // Messages between what is drawn. Routine ones only where each has some pixels.
 function messages() {
@@ -300,26 +353,18 @@ function overview() {
   });
   ink.strokeStyle = COLOURS.text;
   ink.strokeRect(scale(from), 2, Math.max(3, scale(to) - scale(from)), 30);
-  ink.fillStyle = COLOURS.dim;
-  ink.fillText('whole run', 6, 20);
+  label(['whole run'], 6, LEFT, 20, COLOURS.dim);
 }
 
-function ruler() {
+// The times on the ruler, with their texts.
+function ticks() {
+  const all = [];
   const step = 10 ** Math.floor(Math.log10((to - from) / 4));
   const each = [1, 2, 5, 10].map(n => n * step).find(n => (to - from) / n < 9);
   for (let time = Math.ceil(from / each) * each; time < to; time += each) {
-    ink.fillStyle = '#eceff2';
-    ink.fillRect(x(time), 50, 1, height);
-    ink.fillStyle = COLOURS.dim;
-    ink.fillText((time / 1e6).toFixed(Math.max(1, 6 - Math.floor(Math.log10(each)))) + ' s', x(time) + 3, 46);
+    all.push([time, (time / 1e6).toFixed(Math.max(1, 6 - Math.floor(Math.log10(each)))) + ' s']);
   }
-}
-
-// Long names differ at their end.
-function fit(label) {
-  let shown = label;
-  while (shown.length > 3 && ink.measureText(shown).width > LEFT - 12) shown = '…' + shown.slice(shown[0] === '…' ? 2 : 1);
-  return shown;
+  return all;
 }
 
 function draw() {
@@ -332,30 +377,42 @@ function draw() {
   ink.font = '11px system-ui, sans-serif';
   ink.fillStyle = '#fff';
   ink.fillRect(0, 0, width, height);
-  ruler();
-  let y = 54 - scroll;
+  layout();
+  labels = [];
+  tips = [];
+  scroll = Math.max(0, Math.min(scroll, rowsHeight() - height));
+  ink.fillStyle = '#eceff2';
+  for (const [time] of ticks()) ink.fillRect(x(time), TOP, 1, height);
+  let y = TOP + 4 - scroll;
   for (const row of rows) {
-    if (y + row.height > 50 && y < height) {
+    if (y + row.height > TOP && y < height) {
       row.draw(y, row.what);
-      ink.fillStyle = '#fff';
-      ink.fillRect(0, y - 1, LEFT - 2, row.height);
-      ink.fillStyle = row.of && row.draw === paint.role ? COLOURS.text : COLOURS.dim;
-      ink.fillText(fit(row.label), 6, y + 11);
+      if (row.label) label([row.label], 6, width, y + 11, row.draw === paint.role ? COLOURS.text : COLOURS.dim);
     } else if (row.of) {
       row.of.y = row.draw === paint.turns ? y + 5 : row.of.y;
     }
     y += row.height;
   }
   const hidden = messages();
-  ink.fillStyle = '#fff';
-  ink.fillRect(0, 0, width, 34);
-  overview();
   if (selected >= 0) {
     ink.fillStyle = COLOURS.leader;
-    ink.fillRect(x(T[selected]), 36, 1.5, height);
+    if (T[selected] >= from) ink.fillRect(Math.min(width - 2, x(T[selected])), TOP, 1.5, height);
     chain();
   }
-  $('info').textContent = `${seconds(to - from)} of ${seconds(END)}, ${COUNT.toLocaleString('en')} turns` + (hidden ? `; ${hidden.toLocaleString('en')} messages hidden: zoom in` : '');
+  // The overview and the ruler cover the rows that have scrolled away.
+  labels = labels.filter(one => one.baseline - 10 >= TOP);
+  ink.fillStyle = '#fff';
+  ink.fillRect(0, 0, width, TOP);
+  overview();
+  for (const [time, text] of ticks()) label([text], x(time) + 3, width, 46, COLOURS.dim);
+  for (const one of labels) {
+    ink.fillStyle = one.ground;
+    ink.fillRect(one.left - 1, one.baseline - 10, one.end - one.left + 2, 12);
+    ink.fillStyle = one.colour;
+    ink.fillText(one.text, one.left, one.baseline);
+  }
+  $('info').textContent = `${seconds(to - from)} of ${seconds(END)}, ${COUNT.toLocaleString('en')} turns` + (hidden ? `; ${hidden.toLocaleString('en')} messages hidden: zoom in` : '') +
+      (rowsHeight() > height ? '; more rows: Shift + wheel' : '');
 }
 
 // ---- causes
@@ -431,6 +488,23 @@ function link(list, turn, time, text, bad) {
   return line;
 }
 
+// What led up to the broken rule. A checker does not know which event is to
+// blame, so each line says only how it relates to that moment.
+function ruleCauses() {
+  const time = D.rule.t;
+  const begun = D.faults.filter(fault => fault.t <= time).reverse();
+  const active = begun.filter(fault => fault.t + fault.for >= time);
+  const ended = begun.filter(fault => !active.includes(fault)).sort((a, b) => b.t + b.for - a.t - a.for);
+  const line = prefix => fault => ({turn: -1, time: fault.t, text: prefix + fault.text});
+  const events = D.story.filter(([turn, at]) => turn >= 0 && at < time).slice(-3).reverse();
+  return [
+    ...active.map(line('Active fault: ')),
+    ...ended.slice(0, 3).map(line('Earlier fault: ')),
+    ...events.map(([turn, at, text]) => ({turn, time: at, text: 'Earlier event: ' + D.texts[text]})),
+    ...begun.length ? [] : [{turn: -1, time, text: 'No fault on this page precedes the broken rule.'}],
+  ];
+}
+
 function show() {
   const time = selected < 0 ? from : T[selected];
   $('state_title').textContent = `State at ${seconds(time)}`;
@@ -458,10 +532,14 @@ function show() {
     }
     for (const cause of causes(selected)) link($('why'), cause.turn, cause.time, cause.text);
   }
+  if (D.rule && selected === D.open_turn) {
+    for (const cause of ruleCauses()) link($('why'), cause.turn, cause.time, cause.text);
+  }
+  if (!$('why').children.length) element('li', selected < 0 ? 'Select a turn.' : 'No cause is known besides the inputs and timers of this turn.', $('why'));
   for (const line of $('story').children) {
     const here = +line.dataset.turn === selected && selected >= 0;
     line.classList.toggle('at', here);
-    if (here) line.scrollIntoView({block: 'nearest'});
+    if (here) $('story_part').scrollTop = line.offsetTop - $('story_part').clientHeight / 2;
   }
 }
 
@@ -555,6 +633,10 @@ $('find').onkeydown = event => {
 };
 $('help').onclick = () => $('keys').showModal();
 
+picture.onmousemove = ({offsetX, offsetY}) => {
+  const here = tips.filter(tip => tip.a - 2 <= offsetX && offsetX <= tip.b + 2 && Math.max(TOP, tip.y) <= offsetY && offsetY < tip.y + tip.h);
+  picture.title = here.slice(0, 10).map(tip => tip.text).join('\n');
+};
 picture.onmousedown = down => {
   const box = picture.getBoundingClientRect(), pixel = down.clientX - box.left, y = down.clientY - box.top;
   if (y < 34) {
@@ -584,13 +666,12 @@ picture.onmousedown = down => {
 picture.addEventListener('wheel', event => {
   event.preventDefault();
   if (event.shiftKey) {
-    const most = rows.reduce((sum, row) => sum + row.height, 60) - height;
-    scroll = Math.max(0, Math.min(Math.max(0, most), scroll + event.deltaY));
+    scroll += event.deltaY || event.deltaX;
     return draw();
   }
   zoom(event.deltaY > 0 ? 1.25 : 0.8, timeAt(event.clientX - picture.getBoundingClientRect().left));
 }, {passive: false});
-addEventListener('resize', draw);
+new ResizeObserver(() => { if (picture.clientWidth !== width || picture.clientHeight !== height) draw(); }).observe(picture);
 
 // ---- how it opens
 
@@ -608,7 +689,6 @@ for (const [keys, what] of KEYS) {
   element('td', what, row);
 }
 for (const [turn, time, text, bad] of D.story) link($('story'), turn, time, D.texts[text], bad).dataset.turn = turn;
-layout();
 const wanted = decodeURIComponent(location.hash.slice(1));
 const asked = wanted ? turnOf(wanted) : -1;
 if (D.open >= 0 && asked < 0) look(D.open - 600000, D.open + 400000);

@@ -30,7 +30,7 @@ expect ok
     for i, at in enumerate(range(700_000, END_US, 50_000))
 )
 LEADER = 3  # the number of this role in the page's data
-FAULTS = {"Crash": "{} crashes", "Partition": "{} is cut off"}
+FAULTS = {"crashes": "{} crashes", "cannot": "{} is cut off"}
 WIDTH, HEIGHT, LEFT, RIGHT, BAR = 760, 232, 96, 740, 24
 # The picture has its own background, so it is legible in light and dark themes.
 INK, BLUE, GRAY, RED = "#1f2328", "#0b62a4", "#d5dbe1", "#b3360b"
@@ -90,7 +90,7 @@ def shapes(run: Any) -> Iterator[str]:
     yield f'<rect width="{WIDTH}" height="{HEIGHT}" rx="8" fill="#fff"/>'
     yield text(LEFT - 10, 33, "faults", anchor="end")
     for fault in run["faults"]:
-        ((kind, node),) = re.findall(r"^(\w+).*\(n(\d)\)", fault["text"])
+        ((node, kind),) = re.findall(r"^n(\d) (\w+)", fault["text"])
         end = fault["t"] + fault["for"]
         yield bar(fault["t"], end, 16, RED, FAULTS[kind].format(f"node {node}"), "#fff")
     for node in range(len(run["members"])):

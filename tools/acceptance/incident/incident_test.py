@@ -1,0 +1,84 @@
+"""A flight recording shows when a name moved, from whom, to whom and why."""
+
+import datetime
+import json
+import os
+import signal
+import subprocess
+import unittest
+
+from http_test_cluster import until
+from machines import REGISTRYCTL, Machines
+
+
+def replay(*words):
+    return subprocess.check_output(["tools/replay", *words], text=True)
+
+
+def history(*words):
+    lines = replay("--history=r/job", "--json", *words).splitlines()
+    return [json.loads(line) for line in lines]
+
+
+class IncidentTest(Machines):
+    def stop_nodes(self):
+        """A killed node would leave its recording in shared memory."""
+        for node in self.running.values():
+            node.terminate()
+            node.wait()
+
+    def hold(self, program, machine, ttl):
+        holder = subprocess.Popen(
+            [REGISTRYCTL, f"--endpoints={self.client[1]}", "register", "r", "job"]
+            + ["private", "--hold", f"--ttl={ttl}"],
+            env=dict(
+                os.environ, RAREGISTRY_PROGRAM=program, RAREGISTRY_MACHINE=machine
+            ),
+            stdout=subprocess.PIPE,
+        )
+        self.enterContext(holder)
+        self.addCleanup(holder.kill)
+        holder.stdout.readline()
+        return holder
+
+    def test_a_frozen_holder(self):
+        self.configure(recorder_mib=16)
+        self.addCleanup(self.stop_nodes)
+        self.create_cluster()
+        self.hold("old", "host-a", "2s").send_signal(signal.SIGSTOP)
+        until(lambda: "expired" in self.ctl("history", "r", "job"))
+        self.hold("new", "host-b", "60s")
+        live = json.loads(self.ctl("history", "r", "job", "--output=json"))["changes"]
+        self.ctl("debug", "dump")
+        traces = sorted(self.root.rglob("*-asked.trace"))
+
+        recorded = history(*traces)
+        self.assertEqual([c.get("cause") for c in recorded], [None, "expired", None])
+        for change, expected in zip(recorded, reversed(live), strict=True):
+            del expected["time_ms"]
+            self.assertEqual({key: change[key] for key in expected}, expected)
+        self.assertRegex(
+            replay("--history=r/job", *traces),
+            r"UTC .*\(old on host-a\) loses the name: expired \(lease_ran_out\)\n"
+            r".*UTC .*\(new on host-b\) gets the name",
+        )
+        self.assertRegex(
+            replay("--story", *traces),
+            r"r/job moves from \S+ \(old on host-a\) to \S+ \(new on host-b\)",
+        )
+        self.assertNotIn("private", str(history("--redact", *traces)))
+        self.assertEqual(subprocess.call(["tools/replay", "--history=r/x", *traces]), 3)
+
+        # A dump's last turn is in the middle of the second that its name gives.
+        trace = traces[0].rename(self.root / "n1-20260301-120307-asked.trace")
+        end = datetime.datetime.fromisoformat("2026-03-01T12:03:07.5Z").timestamp()
+        last = json.loads(replay("--turns", "--json", trace).splitlines()[-1])
+        loss = history(trace)[1]
+        earlier = (last["t_us"] - loss["t_us"]) / 1e6
+        self.assertAlmostEqual(loss["time_ms"] / 1e3, end - earlier, delta=0.5)
+        trace = trace.rename(self.root / "20260301-120307-killed.trace")
+        self.assertIsNone(history(trace)[1]["time_ms"])
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
