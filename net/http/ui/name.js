@@ -61,6 +61,12 @@ function waiters(route, queue) {
     ([index, one]) => [index + 1, identify(one), value(one.value)], "Nobody is waiting.");
 }
 
+// A denial or an outage concerns the whole page. Any other error replaces only its own section.
+function showInPlace(error) {
+  if ([401, 403, 503].includes(error.status)) throw error;
+  return error;
+}
+
 export const nameView = {
   title: ({ registry, key }) =>
     [link({}, "Registries"), " / ", link({ registry }, text(registry)), " / ", text(key)],
@@ -69,10 +75,10 @@ export const nameView = {
       // A lookup would return every holder of a duplicate name. A list has a limit, and begins
       // with the key that equals its prefix.
       get("names", { registry, prefix: key, limit: PAGE_SIZE }, signal),
-      get("queue", { registry, key }, signal).catch((error) => error),
-      get("history", { registry, key, from, limit: PAGE_SIZE }, signal).catch((error) => error),
+      get("queue", { registry, key }, signal).catch(showInPlace),
+      get("history", { registry, key, from, limit: PAGE_SIZE }, signal).catch(showInPlace),
     ]);
-    return { page, queue, history };
+    return { page, queue, history, extraPauseMs: (queue.waiting?.length ?? 0) / 2 };
   },
   draw: (route, { page, queue, history }) =>
     element("div", { class: "columns" },

@@ -1,5 +1,6 @@
 """The history of names on a real cluster, through registryctl and HTTP."""
 
+import http.client
 import json
 import signal
 import socket
@@ -24,12 +25,15 @@ class HistoryTest(Machines):
         holder.stdout.readline()
         return holder
 
-    def get(self, path, node=1):
-        return json.loads(until(lambda: self.request(node, "GET", path)))
+    def get(self, path):
+        return json.loads(until(lambda: self.request(1, "GET", path)))
 
     def removal(self, key, node=1):
         def removals():
-            changes = self.get(f"/v1/history/r/{key}", node)["changes"]
+            flags = [f"--endpoints={self.client[node]}", "--output=json"]
+            command = [REGISTRYCTL, *flags, "history", "r", key]
+            page = json.loads(subprocess.run(command, capture_output=True).stdout)
+            changes = page["changes"] if page.get("node") == f"n{node}" else []
             return [change for change in changes if "cause" in change]
 
         return until(removals)[0]
@@ -55,7 +59,6 @@ class HistoryTest(Machines):
         self.kill(3)
         subprocess.run(["tools/replay", *traces.glob("n3-*")], check=True)
         self.start(3)
-        until(lambda: self.get("/v1/history/r", 3)["node"] == "n3")
         self.assertEqual(self.removal("job", 3), change | {"time_ms": None})
         self.assertNotIn("lease expired", self.output(3))
 
@@ -71,11 +74,18 @@ class HistoryTest(Machines):
         self.request(1, "DELETE", "/v1/names/r/release?session=session-of-the-release")
         self.request(1, "DELETE", "/v1/names/r/force?force=true")
         self.request(1, "DELETE", "/v1/sessions/session-of-the-close")
+        held = "/v1/names/r/hold?session=session-of-the-hold&ttl=60s&hold"
+        link = http.client.HTTPConnection(self.http[1])
+        link.request("PUT", held)
+        with link.getresponse() as response:
+            response.read1()
+        link.close()
         registration = self.get("/v1/history/r/end")["changes"][0]["registration"]
         self.ctl("end-session", str(registration["session"]))
         for key, expected in {
             "exit": ("exited", "session_ended"),
             "close": ("exited", "session_ended"),
+            "hold": ("disconnected", "session_ended"),
             "release": ("released", "unregistered"),
             "force": ("evicted", "taken_away"),
             "end": ("evicted", "session_ended"),
