@@ -267,7 +267,12 @@ Client::Lane Client::LaneFor(const Body& body) const {
 // are upgraded one by one, another one may know it.
 bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
   const auto* read = std::get_if<ReadRequest>(&calls_.at(id).body);
-  return read != nullptr && VersionOf(read->operation) > lane.version;
+  if (read == nullptr) return false;
+  // An older member would treat a history request as a watch.
+  constexpr raft::Version kHistorySince{4};
+  const auto* changes = std::get_if<Changes>(&read->operation);
+  const bool history = changes != nullptr && changes->newest != 0;
+  return (history ? kHistorySince : VersionOf(read->operation)) > lane.version;
 }
 
 // There it goes from member to member without taking others along:
