@@ -14,11 +14,11 @@ _libraries = aspect(implementation = _libraries_impl)
 _COMPILED_HERE = ["-lspdlog", "-lfmt"]
 
 # The libraries that a static libcrypto needs differ between Debian releases. The C library
-# stays dynamic, because it loads the host's modules to resolve names.
+# stays dynamic, because it loads the host's modules to resolve names. Protobuf needs zlib.
 _LINK = """
 set -e
 crypto=$(pkg-config --static --libs-only-l libcrypto | sed -E 's/-l(dl|m|pthread)\\b//g')
-exec /usr/bin/g++ "$@" $crypto -Wl,--end-group,-Bdynamic
+exec /usr/bin/g++ "$@" $crypto -lz -Wl,--end-group,-Bdynamic
 """
 
 def _static_program_impl(ctx):
