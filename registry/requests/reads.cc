@@ -109,6 +109,10 @@ class ReadRouter {
 
   std::unique_ptr<HttpExchange> RouteHistory() {
     Allow({"registry", "key", "prefix", "limit", "from"});
+    if (query_.key.has_value() && !query_.prefix.empty()) {
+      parameters_.Refuse(
+          "a key cannot be combined with the `prefix` parameter");
+    }
     const auto from = ChangeCursor::Parse(TextOr("from", "0"));
     if (!from.has_value()) {
       parameters_.Refuse(

@@ -160,7 +160,8 @@ registry may change between pages.)",
      .example = "registryctl history locks nightly-report",
      .run = RunHistory},
     {.name = "watch",
-     .words = "REGISTRY [KEY] [--prefix=PREFIX] [--run=COMMAND]",
+     .words =
+         "REGISTRY [KEY] [--prefix=PREFIX] [--after=REVISION] [--run=COMMAND]",
      .summary = "print the current names, then each change as it happens",
      .example = "registryctl watch services --prefix=web/ --output=json",
      .notes = R"(
@@ -399,7 +400,7 @@ struct Group {
 };
 
 constexpr Group kGroups[] = {
-    {"Read names", "lookup list keys count wait watch call"},
+    {"Read names", "lookup list keys count wait watch history call"},
     {"Hold and change names", "run lock register update unregister"},
     {"Manage registries and sessions",
      "create registries drop sessions end-session"},

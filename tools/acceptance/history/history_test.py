@@ -117,6 +117,8 @@ class HistoryTest(Machines):
         self.assertEqual(watched, paged[-2::-1])
         self.assertEqual(self.spawn("watch", "r", "--after=999999").wait(), 2)
         self.assertEqual(self.spawn("history", "missing").wait(), 1)
+        self.assertIsNone(self.request(1, "GET", "/v1/history/r/k1?prefix=k"))
+        self.assertIn("history", self.ctl("--help"))
 
 
 if __name__ == "__main__":
