@@ -13,15 +13,16 @@ class ClusterReportTest : public testing::Test {
   ClusterReportTest() : reports_(3) {
     for (uint32_t i = 0; i < 3; ++i) {
       registry::StatusReply& status = reports_[i].status.emplace();
-      reports_[i].member.node = status.node = raft::NodeId(i + 1);
-      status.leader = raft::NodeId(1);
+      reports_[i].member.node = status.node =
+          raft::NodeId{static_cast<uint8_t>(i + 1), 1};
+      status.leader = raft::NodeId{1, 1};
       status.term = raft::Term(1);
       status.commit = status.applied = raft::Index(10);
     }
     reports_[0].status->role = raft::Role::kLeader;
   }
   void Expect(const std::string& part) const {
-    const std::string body = ClusterReport(raft::NodeId(2), reports_).body;
+    const std::string body = ClusterReport(raft::NodeId{2, 1}, reports_).body;
     EXPECT_NE(body.find(part), std::string::npos) << part << " in " << body;
   }
 
