@@ -20,15 +20,17 @@ TEST(ChangeTimesTest, KnowsEveryKeptChangeInBoundedMemory) {
       const raft::Index applied(2 * turn);
       const auto unix_ms = static_cast<int64_t>(turn % 100 < 10 ? 0 : turn / 2);
       if (raft::Mix(turn) % one_in == 0) changes[applied - turn % 2] = unix_ms;
-      if (changes.size() > 20)
+      if (changes.size() > 20) {
         kept.begin = changes.extract(changes.begin()).key();
+      }
       if (turn % 4 == 0) {
         kept.through = applied;
         if (!changes.empty()) kept.newest = changes.rbegin()->first;
       }
       times.OnApplied(applied, unix_ms, kept);
-      for (const auto& [revision, time] : changes)
+      for (const auto& [revision, time] : changes) {
         ASSERT_EQ(times.TimeOf(revision), time) << turn;
+      }
       ASSERT_LE(times.size(), 5U * 21);
     }
   }

@@ -16,10 +16,11 @@ namespace {
 
 std::string OtherNodes(const registry::EnrollmentWait& wait) {
   std::string text;
-  if (!wait.without_data.empty())
+  if (!wait.without_data.empty()) {
     absl::StrAppend(&text,
                     " Other nodes without data: ", NodeNames(wait.without_data),
                     ".");
+  }
   if (!wait.unreachable.empty()) {
     absl::StrAppend(&text,
                     " Nodes that are unreachable, or have other cluster_token "
@@ -66,8 +67,9 @@ registry::EnrollmentSettings EnrollmentSettingsOf(
   registry::EnrollmentSettings settings{
       .rejoin = config.rejoin == "auto",
       .silence = raft::Millis(config.rejoin_after_ms)};
-  for (const raft::NodeId node : config.joiners)
+  for (const raft::NodeId node : config.joiners) {
     settings.joiners.push_back(node.slot);
+  }
   return settings;
 }
 

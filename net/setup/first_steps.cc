@@ -26,7 +26,6 @@
 namespace raregistry::net {
 namespace {
 
-using raft::NodeId;
 using raft::Refusal;
 using registry::MemberStatus;
 

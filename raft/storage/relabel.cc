@@ -23,8 +23,9 @@ absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
                  {.cluster = identity->cluster, .node = identity->node}, dir);
   if (!wal.ok()) return wal.status();
   const auto snapshots = vfs->List(dir + "/snapshots");
-  if (!snapshots.ok() && !absl::IsNotFound(snapshots.status()))
+  if (!snapshots.ok() && !absl::IsNotFound(snapshots.status())) {
     return snapshots.status();
+  }
   return wal->log.state.term > Term(0) ||
          wal->log.state.last_index > Index(0) ||
          (snapshots.ok() && !snapshots->empty());
@@ -34,8 +35,9 @@ absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
 // that FinishRelabel would then delete.
 absl::Status ExcludeOlderReleases(Vfs* vfs, const std::string& dir) {
   absl::StatusOr<Identity> identity = ReadIdentity(vfs, dir);
-  if (!identity.ok() || identity->version >= kRelabelVersion)
+  if (!identity.ok() || identity->version >= kRelabelVersion) {
     return identity.status();
+  }
   identity->version = kRelabelVersion;
   return WriteIdentity(vfs, dir, *identity);
 }
@@ -87,10 +89,12 @@ absl::Status Relabel(Vfs* vfs, const std::string& dir, const Identity& identity,
         dir + " contains data, so it cannot get a new identity");
   }
   absl::Status status = ExcludeOlderReleases(vfs, dir);
-  if (status.ok())
+  if (status.ok()) {
     status = ReplaceFile(vfs, dir, kNextDisk, EncodeDiskRecord(disk));
-  if (status.ok())
+  }
+  if (status.ok()) {
     status = ReplaceFile(vfs, dir, kNextIdentity, EncodeIdentity(identity));
+  }
   return status.ok() ? InstallNextIdentity(vfs, dir) : status;
 }
 
@@ -98,8 +102,9 @@ absl::Status FinishRelabel(Vfs* vfs, const std::string& dir) {
   // Open explains why a directory cannot be read.
   const auto names = vfs->List(dir);
   if (!names.ok() ||
-      std::ranges::count(*names, std::string(kNextIdentity)) == 0)
+      std::ranges::count(*names, std::string(kNextIdentity)) == 0) {
     return absl::OkStatus();
+  }
   const auto lock = vfs->LockDir(dir);
   if (!lock.ok()) return lock.status();
   // No node has run since Relabel checked the log, so an error only means that

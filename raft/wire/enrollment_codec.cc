@@ -26,8 +26,9 @@ bool EnrollmentFromWire(const wire::Hello& w, Hello* hello) {
   if (w.has_enrollment()) {
     const wire::EnrollmentRequest& in = w.enrollment();
     if (w.has_node() || in.slot() == 0 || in.slot() > UINT8_MAX ||
-        in.disk() == 0)
+        in.disk() == 0) {
       return false;
+    }
     hello->enrollment = {.slot = static_cast<uint8_t>(in.slot()),
                          .disk = DiskId(in.disk()),
                          .may_replace_voter = in.may_replace_voter(),

@@ -110,8 +110,9 @@ std::optional<DirectoryLabel> Applicant::Decide(
        InitialMembers(options_.listed, options_.settings.joiners)) {
     label.identity.initial_voters.push_back({member.node.slot, 1});
   }
-  if (label.identity.initial_voters.size() == 1)
+  if (label.identity.initial_voters.size() == 1) {
     label.disk = raft::FoundedBy({{self, disk_}}, self);
+  }
   return label;
 }
 
@@ -166,8 +167,9 @@ raft::Time Applicant::NextDeadline() const {
 // At most one target is not listed, and it is the last.
 void Applicant::FollowLeader(const std::string& address) {
   if (address == own_address_ ||
-      std::ranges::count(targets_, address, &Target::address) > 0)
+      std::ranges::count(targets_, address, &Target::address) > 0) {
     return;
+  }
   if (targets_.back().node.valid()) targets_.emplace_back();
   EndRequest(&targets_.back());
   targets_.back().address = address;
@@ -224,8 +226,9 @@ void Applicant::OnClosed(ConnectionId connection) {
 }
 
 void Applicant::EndRequest(Target* target) {
-  if (target->connection != ConnectionId())
+  if (target->connection != ConnectionId()) {
     transport_->Close(std::exchange(target->connection, ConnectionId()));
+  }
   target->response.reset();
   target->due = now_ + kPollPause;
 }

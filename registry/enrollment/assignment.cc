@@ -92,13 +92,15 @@ EnrollmentView EnrollmentViewOf(const raft::Raft& raft, raft::Version version,
   const raft::Member* self = view.members.Find(raft.config().self);
   size_t responding = self != nullptr && IsVoter(*self) ? 1 : 0;
   for (const raft::Peer& peer : raft.peers()) {
-    if (peer.id == raft.leader())
+    if (peer.id == raft.leader()) {
       view.leader_address = MemberOf(peer.id, peer.contact).peer_address;
+    }
     const raft::Duration silence = now - peer.follower.heard_at;
     view.silence[peer.id] = silence;
     if (peer.after == raft::Standing::kVoter && peer.follower.answered &&
-        silence < view.election)
+        silence < view.election) {
       ++responding;
+    }
   }
   view.majority_responds =
       view.leads &&
@@ -115,8 +117,9 @@ EnrollmentDecision DecideEnrollment(const EnrollmentView& view,
              .address = view.leader_address}};
   }
   if (!view.majority_responds) return {{EnrollmentVerdict::kNoMajority}};
-  if (view.version < raft::kEnrollmentVersion)
+  if (view.version < raft::kEnrollmentVersion) {
     return {{EnrollmentVerdict::kOldVersion}};
+  }
   // An uncommitted assignment must not be disclosed:
   //   n1 assigns n3.2 to disk a, and dies before the entry is replicated
   //   n2 assigns n3.2 to disk b
@@ -132,12 +135,15 @@ EnrollmentDecision DecideEnrollment(const EnrollmentView& view,
   }
   const std::string address =
       MemberOf(newest.node, newest.contact).peer_address;
-  if (claim.address != address)
+  if (claim.address != address) {
     return {{.verdict = EnrollmentVerdict::kWrongAddress, .address = address}};
-  if (IsVoter(newest) && !request.may_replace_voter)
+  }
+  if (IsVoter(newest) && !request.may_replace_voter) {
     return {{EnrollmentVerdict::kNeedsRejoin}};
-  if (!AreSilent(view, earlier, request))
+  }
+  if (!AreSilent(view, earlier, request)) {
     return {{EnrollmentVerdict::kNotSilent}};
+  }
   if (!claim.reached) return {{EnrollmentVerdict::kNotAtAddress}};
   auto change = Replacement(view.members, earlier, request.disk);
   if (!change.has_value()) return {{EnrollmentVerdict::kLimitReached}};

@@ -43,8 +43,9 @@ class Search {
     for (; !queue_.empty() && violation_.empty(); queue_.pop_front()) {
       const Model& state = queue_.front();
       // A request of an earlier process may still be in the network.
-      for (raft::DiskId disk(1); disk <= state.disk; ++disk)
+      for (raft::DiskId disk(1); disk <= state.disk; ++disk) {
         Request(state, disk);
+      }
       LoseDisk(state);
       state.appended.has_value() ? Settle(state) : Append(state);
     }
@@ -59,13 +60,16 @@ class Search {
     if (!seen_.insert(digest.value()).second) return;
     queue_.push_back(state);
     const raft::Membership& members = state.committed;
-    if (raft::DecodeMembership(EncodeMembership(members)) != members)
+    if (raft::DecodeMembership(EncodeMembership(members)) != members) {
       violation_ = "the encoding loses something";
+    }
     const size_t voters = members.Count(raft::Half::kAfter, Standing::kVoter);
-    if (voters > 3 || (voters < 3 && state.commands == 0))
+    if (voters > 3 || (voters < 3 && state.commands == 0)) {
       violation_ = "the number of voters changes: " + ToText(members);
-    if (state.removed && EndJoint(members).members.size() > 2)
+    }
+    if (state.removed && EndJoint(members).members.size() > 2) {
       violation_ = "a removed number returns: " + ToText(members);
+    }
   }
 
   void Request(Model state, raft::DiskId disk) {
@@ -76,8 +80,9 @@ class Search {
         .changing = changing && broken_ != BrokenRule::kDisclosesUncommitted,
         .version = raft::kEnrollmentVersion,
         .members = state.appended.value_or(state.committed)};
-    for (const raft::Member& member : view.members.members)
+    for (const raft::Member& member : view.members.members) {
       view.silence[member.node] = {};
+    }
     const EnrollmentDecision decision = DecideEnrollment(
         view, {.request = {.slot = 3, .disk = disk, .may_replace_voter = true},
                .address = "third",
@@ -113,8 +118,9 @@ class Search {
     if (!MayFollow(state.committed, appended)) violation_ = "an illegal change";
     state.committed = appended;
     state.removed |= removing;
-    if (broken_ == BrokenRule::kForgetsAssignments && removing)
+    if (broken_ == BrokenRule::kForgetsAssignments && removing) {
       state.committed.assignments.clear();
+    }
     Visit(state);
   }
 
@@ -125,8 +131,9 @@ class Search {
     }
     for (const raft::Member& member : state.committed.members) {
       if (!member.promote || std::ranges::count(state.disclosed, member.node,
-                                                &raft::Assignment::node) == 0)
+                                                &raft::Assignment::node) == 0) {
         continue;
+      }
       std::vector<raft::MemberChange> changes = {
           {member.node, Standing::kVoter}};
       if (member.replaces.valid()) changes.push_back({member.replaces});

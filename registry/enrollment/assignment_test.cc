@@ -97,8 +97,9 @@ TEST_F(AssignmentTest, ARemovedManualIncarnationIsNotAssignedAgain) {
       leader.Step(raft::Flush{}, &outputs);
       for (const raft::Output& output : std::exchange(outputs, {})) {
         const auto* persist = std::get_if<raft::Persist>(&output);
-        if (persist != nullptr)
+        if (persist != nullptr) {
           leader.Step(raft::PersistDone{persist->token}, &outputs);
+        }
       }
     }
   };
@@ -117,9 +118,10 @@ TEST_F(AssignmentTest, ARemovedManualIncarnationIsNotAssignedAgain) {
 TEST_F(AssignmentTest, ATruncatedMembershipIsRefused) {
   view_.members.Assign({{3, 2}, raft::DiskId(7)});
   const std::string bytes = EncodeMembership(view_.members);
-  for (size_t size = 0; size < bytes.size(); ++size)
+  for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_FALSE(raft::DecodeMembership(bytes.substr(0, size)).has_value())
         << size;
+  }
 }
 
 }  // namespace

@@ -35,8 +35,9 @@ void WriteHistoryFields(std::string_view registry, const ReadReply& reply,
     json->BeginObject();
     WriteUnixMillis("time_ms", page.notes[i].unix_ms, json);
     WriteChangeFields(reply.changes[i], reply.identities, json);
-    if (page.notes[i].cause != RemovalCause::kNone)
+    if (page.notes[i].cause != RemovalCause::kNone) {
       json->Key("cause").Text(ToString(page.notes[i].cause));
+    }
     json->EndObject();
   }
   json->EndArray();

@@ -323,8 +323,9 @@ ReadReply History::ReadNewest(const Changes& asked, Revision registry,
           {noted != causes_.end()
                ? noted->second
                : RemovalCauseOf(change.gone, /*by_holder=*/true)});
-      if (identity != nullptr)
+      if (identity != nullptr) {
         AddIdentity(session, *identity, &reply.identities);
+      }
     }
   }
   return reply;

@@ -27,8 +27,9 @@ TEST(HistoryPagesTest, PagesAreTheChangesOfAWatchInReverse) {
                  .registration = {.pid = {SessionId(1), left}, .value = "v"},
                  .gone = Reason::kSessionEnded});
       }
-      if (revision.value() % 3 == 0)
+      if (revision.value() % 3 == 0) {
         history.AddCause(revision, RemovalCause::kEvicted);
+      }
       history.Follow(log, revision, [](const ChangeView&) {});
     }
     Changes asked{

@@ -105,8 +105,9 @@ void EnrollingMachine::Boot() {
   auto replica = registry::Replica::Boot(
       options, {.vfs = &disk_, .transport = transport, .disk = &queue_},
       turns_.Read());
-  if (!replica.ok())
+  if (!replica.ok()) {
     return context_->rules->OnFailure(id_, replica.status().ToString());
+  }
   replica_ = *std::move(replica);
   replica_->SetObserver(
       [this](const registry::Event& event, const registry::Effects& effects) {

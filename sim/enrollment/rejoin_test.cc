@@ -14,8 +14,9 @@ TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
   std::map<std::string, uint64_t> counts;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     const SimulationResult result = SimulateRejoin(seed);
-    for (const Violation& violation : result.violations)
+    for (const Violation& violation : result.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
     for (const auto& [name, count] : result.faults) counts[name] += count;
     for (const auto& [name, count] : result.counts) counts[name] += count;
   }

@@ -86,8 +86,9 @@ RejoinWorld::RejoinWorld(uint64_t seed, const Observers& observers)
       draws_.Chance(500'000) ? nodes_ : draws_.Between(1, 3);
   for (uint32_t i = 0; i < nodes_; ++i) {
     context_.listed.push_back(MemberAt(i));
-    if (i >= initial)
+    if (i >= initial) {
       context_.settings.joiners.push_back(MemberAt(i).node.slot);
+    }
   }
   // Frames are not duplicated. A late duplicate would be moved to a connection
   // with the next incarnation, which TCP cannot do.
@@ -146,8 +147,10 @@ void RejoinWorld::Note(const std::string& fault, uint32_t node) {
 
 void RejoinWorld::InjectFault() {
   for (uint32_t i = 0; i < nodes_; ++i) {
-    if (machines_[i]->replica() != nullptr && IsUnenrolled(machines_[i]->id()))
+    if (machines_[i]->replica() != nullptr &&
+        IsUnenrolled(machines_[i]->id())) {
       blank_images_[i] = machines_[i]->disk();
+    }
   }
   const auto node = static_cast<uint32_t>(draws_.Below(nodes_));
   const int64_t length = draws_.Between(0, kLongestFault);
@@ -256,8 +259,9 @@ void RejoinWorld::Partition(uint32_t node, int64_t length) {
 void RejoinWorld::RemoveNumber(uint32_t node) {
   if (!removes_ || removed_.has_value() ||
       rules_.members().Count(raft::Half::kBefore, raft::Standing::kVoter) <
-          nodes_)
+          nodes_) {
     return;
+  }
   Note("number_removed", node);
   removed_ = node;
   workload_->Change({.node = MemberAt(node).node});
@@ -287,8 +291,9 @@ std::string RejoinWorld::WhyNotHealed(size_t writes) const {
     const bool votes = member != nullptr &&
                        member->before == raft::Standing::kVoter &&
                        member->after == raft::Standing::kVoter;
-    if (votes == (i == removed_))
+    if (votes == (i == removed_)) {
       return ToString(machines_[i]->id()) + " has the wrong role";
+    }
     const registry::Replica* replica = machines_[i]->replica();
     if (votes && (replica == nullptr || replica->node().state().applied() + 10 <
                                             rules_.committed())) {
@@ -310,9 +315,10 @@ void RejoinWorld::CheckWrites() {
                           registry::Lookup{EnrollmentWorkload::kRegistry, key})
                       .registrations.empty();
         });
-    if (!exists)
+    if (!exists) {
       return rules_.Add(Violation::Kind::kSafety, "writes_survive",
                         "the acknowledged name " + key + " is lost");
+    }
   }
 }
 
@@ -323,8 +329,9 @@ void RejoinWorld::CheckLostMajority() {
   bool wrong = rules_.committed() != committed;
   for (uint32_t i = 0; i < nodes_; ++i) {
     if (!IsUnenrolled(machines_[i]->id()) ||
-        machines_[i]->applicant() == nullptr)
+        machines_[i]->applicant() == nullptr) {
       continue;
+    }
     wrong |= machines_[i]->applicant()->wait().response.verdict !=
              raft::EnrollmentVerdict::kNoMajority;
   }
@@ -344,8 +351,9 @@ void RejoinWorld::CheckEnd() {
     for (uint32_t i = 0; i < nodes_; ++i) {
       const raft::NodeId id = machines_[i]->id();
       if (!lost_.contains(id) || IsUnenrolled(id) || !id.valid() ||
-          rules_.members().Find(id) != nullptr)
+          rules_.members().Find(id) != nullptr) {
         continue;
+      }
       Note("replaced_disk_emptied", i);
       machines_[i]->Install(SimDisk(), i);
       machines_[i]->StartAfter(0);
@@ -356,13 +364,15 @@ void RejoinWorld::CheckEnd() {
   if (why.empty()) return CheckWrites();
   // The version cannot rise without the lost member, so an operator must act.
   if (lost_before_version_4_ && rules_.leaders() > 0 &&
-      rules_.version() < raft::kEnrollmentVersion)
+      rules_.version() < raft::kEnrollmentVersion) {
     return;
+  }
   const std::vector<raft::Membership> possible = rules_.PossibleMemberships();
   if (reckless_ &&
       !std::ranges::all_of(possible,
-                           std::bind_front(&RejoinWorld::HasMajority, this)))
+                           std::bind_front(&RejoinWorld::HasMajority, this))) {
     return CheckLostMajority();
+  }
   rules_.Add(Violation::Kind::kLiveness, "heals",
              why + "; the members are " + ToText(rules_.members()));
 }

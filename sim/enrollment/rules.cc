@@ -37,21 +37,24 @@ void EnrollmentRules::OnStep(Process process, const registry::Replica& replica,
   if (raft.role() != raft::Role::kLeader) return;
   const auto [leader, elected] =
       leaders_.try_emplace({replica.founding_id(), raft.term()}, self);
-  if (elected)
+  if (elected) {
     Narrate(absl::StrCat(ToString(self), " leads term ", raft.term().value()));
+  }
   if (leader->second != self) {
     Add(Violation::Kind::kSafety, "election_safety",
         ToString(self) + " leads the same term as " + ToString(leader->second));
   }
-  if (raft.members_index() > committed_)
+  if (raft.members_index() > committed_) {
     proposed_.try_emplace({raft.members_index(), raft.term()}, raft.members());
+  }
   if (receive != nullptr &&
       std::holds_alternative<raft::HeartbeatReply>(receive->message) &&
       TermOf(receive->message) == raft.term()) {
     heard_[{raft.term(), receive->from}] = scheduler_->now();
   }
-  if (const auto* change = std::get_if<raft::ChangeMembers>(&event))
+  if (const auto* change = std::get_if<raft::ChangeMembers>(&event)) {
     CheckSilence(raft, *change);
+  }
 }
 
 void EnrollmentRules::CheckSilence(const raft::Raft& raft,
@@ -59,8 +62,9 @@ void EnrollmentRules::CheckSilence(const raft::Raft& raft,
   const raft::NodeId replaced = change.changes.back().replaces;
   const auto heard = heard_.find({raft.term(), replaced});
   if (heard == heard_.end() ||
-      scheduler_->now() - heard->second >= silence_.value())
+      scheduler_->now() - heard->second >= silence_.value()) {
     return;
+  }
   Add(Violation::Kind::kSafety, "replaced_was_silent",
       ToString(replaced) + " is replaced although it responded recently");
 }
@@ -83,15 +87,17 @@ void EnrollmentRules::CheckCommitted(const registry::Replica& replica) {
   version_ = std::max(version_, state.version());
   if (raft.commit() <= committed_) return;
   committed_ = raft.commit();
-  if (raft.KnowsCommittedMembers() && raft.committed_members() != members_)
+  if (raft.KnowsCommittedMembers() && raft.committed_members() != members_) {
     CheckMembers(raft);
+  }
 }
 
 void EnrollmentRules::CheckMembers(const raft::Raft& raft) {
   members_ = raft.committed_members();
   Narrate("committed " + ToText(members_));
-  for (const raft::Assignment& assignment : members_.assignments)
+  for (const raft::Assignment& assignment : members_.assignments) {
     assigned_.try_emplace(assignment.node, assignment.disk);
+  }
   for (const raft::Member& member : members_.members) {
     if (!removed_.contains(member.node.slot)) continue;
     Add(Violation::Kind::kSafety, "removed_stays_out",

@@ -11,8 +11,9 @@ registry::ClientOptions ClientOptionsOf(
                                   .session_ttl = raft::Duration(0),
                                   .reopen = true,
                                   .seed = context.seed};
-  for (const registry::MemberStatus& member : context.listed)
+  for (const registry::MemberStatus& member : context.listed) {
     options.endpoints.push_back(member.client_address);
+  }
   return options;
 }
 
@@ -39,8 +40,9 @@ void EnrollmentWorkload::OnNetworkInput(NetworkInput input) {
 void EnrollmentWorkload::OnEvent(const SimEvent& event) {
   if (!turns_.OnEvent(event)) return;
   link_.OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {}))
+  for (const NetworkInput& input : std::exchange(inbox_, {})) {
     Dispatch(input, &link_);
+  }
   if (turns_.Read() >= next_call_) StartCalls();
   link_.OnTurnEnd();
   turns_.SetDeadline(std::min(next_call_, link_.NextDeadline()));
@@ -96,18 +98,21 @@ void EnrollmentWorkload::OnDone(registry::CallId call,
     return;
   }
   if (call == write_) {
-    if (ok && created_)
+    if (ok && created_) {
       keys_[std::get<registry::CommandReply>(result).revision] =
           std::to_string(call.value());
+    }
     write_ = {};
-    if (ok && std::exchange(created_, true))
+    if (ok && std::exchange(created_, true)) {
       acknowledged_.push_back(std::to_string(call.value()));
+    }
     return;
   }
   change_ = {};
   if (!ok) return;
-  if (changes_.front().to == raft::Standing::kNone)
+  if (changes_.front().to == raft::Standing::kNone) {
     rules_->OnRemoved(changes_.front().node.slot);
+  }
   changes_.pop_front();
 }
 

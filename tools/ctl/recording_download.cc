@@ -61,8 +61,9 @@ class MemberDownloader {
         request, [&result](const registry::CallResult& got) { result = got; },
         options_.response_timeout);
     loop_.RunUntil([&result] { return result.has_value(); });
-    if (auto* status = std::get_if<registry::StatusReply>(&*result))
+    if (auto* status = std::get_if<registry::StatusReply>(&*result)) {
       return std::move(*status);
+    }
     const auto* failure = std::get_if<registry::Failure>(&*result);
     error_ = failure != nullptr &&
                      failure->error == registry::Error::kPermissionDenied
@@ -195,8 +196,9 @@ class MemberDownloader {
       NoteWriteError();
     }
     close(file);
-    if (error_.empty())
+    if (error_.empty()) {
       return {.node = node_, .id = id, .file = path, .bytes = bytes};
+    }
     unlink(part.c_str());
     return {.node = node_, .id = id, .error = error_};
   }

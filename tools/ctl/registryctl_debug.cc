@@ -212,8 +212,9 @@ int RunDebug(Invocation* ctl) {
   if (!fetch && (ctl->words() > 1 || options.saved)) {
     return ctl->Usage("only fetch accepts a directory or --saved");
   }
-  if (!options.match.empty() && !options.saved)
+  if (!options.match.empty() && !options.saved) {
     return ctl->Usage("--match needs --saved");
+  }
   const raft::Time until = net::Now() + ctl->timeout(kDumpPatience);
   const std::vector<Answer> statuses =
       AskMembers(ctl->endpoints(), {}, ctl->timeout());

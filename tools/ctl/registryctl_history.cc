@@ -74,8 +74,9 @@ void PrintHistory(const registry::ReadReply& reply) {
   std::string text =
       absl::StrCat(ToString(page.node), " has the changes after revision ",
                    page.begin.value());
-  if (page.begin_unix_ms != 0)
+  if (page.begin_unix_ms != 0) {
     absl::StrAppend(&text, ", since ", LocalTimeText(page.begin_unix_ms));
+  }
   text += reply.more ? ". Raise --limit to see older changes.\n" : ".\n";
   if (std::ranges::count(page.notes, 0, &registry::HistoryNote::unix_ms) > 0) {
     text +=
@@ -95,17 +96,19 @@ int RunHistory(Invocation* ctl) {
   ctl->flags().Number("limit", &limit, 1, 100'000, "N",
                       "print at most the newest N changes");
   if (auto code = ctl->Parse(1, 2)) return *code;
-  if (ctl->words() == 2 && prefix.has_value())
+  if (ctl->words() == 2 && prefix.has_value()) {
     return ctl->Usage("KEY and --prefix cannot be used together");
+  }
   const registry::Changes asked{
       .registry = ctl->word(0),
       .range = ctl->words() == 2
                    ? registry::KeyRange::OfKey(ctl->word(1))
                    : registry::KeyRange::OfPrefix(prefix.value_or(""))};
   const registry::ReadReply reply = ReadHistory(*ctl, asked, limit);
-  if (LacksHistory(reply))
+  if (LacksHistory(reply)) {
     return ctl->Report(registry::Error::kInvalid,
                        registry::kHistoryNeedsUpgrade);
+  }
   if (reply.error != registry::Error::kOk) return ctl->Report(reply);
   if (ctl->json()) {
     PrintJsonObject(registry::WriteHistoryFields, asked.registry, reply);

@@ -134,16 +134,18 @@ int RunList(Invocation* ctl) {
   }
   std::vector<std::vector<std::string>> rows = {
       {"KEY", "VALUE", "PROCESS", "REVISION", "MODIFIED"}};
-  if (ctl->shows_holders())
+  if (ctl->shows_holders()) {
     rows[0].insert(rows[0].end(), {"PROGRAM", "MACHINE"});
+  }
   for (size_t i = 0; i < all.size(); ++i) {
     const registry::Registration& registration = all[i];
     rows.push_back({Shown(keys[i]), ShownValue(registration.value),
                     ShownPid(registration.pid),
                     std::to_string(registration.revision.value()),
                     std::to_string(registration.modified.value())});
-    if (ctl->shows_holders())
+    if (ctl->shows_holders()) {
       AddHolderCells(registration, identities, &rows.back());
+    }
   }
   PrintTable(rows);
   return kDone;

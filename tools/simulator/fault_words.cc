@@ -234,9 +234,8 @@ class FaultWords {
   }
   std::string operator()(const sim::ResetLink& f) const {
     using Reset = sim::SimNetwork::Reset;
-    const std::string text =
-        Connections(f.first, f.second) +
-        (f.cut ? " break in the middle of a message" : " break");
+    std::string text = Connections(f.first, f.second) +
+                       (f.cut ? " break in the middle of a message" : " break");
     if (f.reset == Reset::kBoth) return text;
     return text + ", and only " +
            Who(f.reset == Reset::kFirstOnly ? f.first : f.second) + " notices";
