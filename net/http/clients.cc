@@ -61,7 +61,7 @@ void HttpClients::Ask(Entry* entry, Waiting call) {
   // that only reads needs none.
   if (call.in_session && !std::exchange(entry->has_session, true)) {
     // The leader recognizes a relay session by this life, and opens it even if
-    // the account is at its quota (registry/node/node_quotas.cc).
+    // the account is at its quota (registry/node/quotas.cc).
     entry->client->link().Want(
         {.nonce = registry::WithLife(WithEntropy({}).nonce, "http-relay"),
          .grace = raft::Duration(0)});

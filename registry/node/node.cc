@@ -42,14 +42,14 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       role_(raft_.role()),
       term_(raft_.term()),
       history_(config.limits.history_changes, config.limits.history_drops,
-               config.limits.history_bytes) {
+               config.limits.history_bytes),
+      snapshots_(loaded.bytes) {
   CHECK(config_.limits.valid());
   CHECK_EQ(state_.applied(), raft_.snapshot().index);
   leases_.Follow(state_.version());
   FollowState();
   NoteLeader();
   accounts_seen_ = FindAccountChange(raft_, state_.applied(), Revision());
-  last_snapshot_bytes_ = loaded.bytes;
   OnMemberMemory({.node = config.raft.self, .bytes = config.memory});
 }
 
@@ -71,9 +71,9 @@ void Node::Step(const Event& event, Effects* effects) {
           // What the connection asked for is on its way; the answers will find
           // nobody, which is allowed (node_io.h).
           [&](const ClientClosed& closed) {
-            callers_.erase(closed.connection);
+            access_.Drop(closed.connection);
             watchers_.Drop(closed.connection);
-            DropBackups(closed.connection);
+            backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
           },
           [&](const raft::Flush&) { OnFlush(effects); },
@@ -95,11 +95,10 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const RoomTried& tried) { OnRoomTried(tried, effects); },
           [&](const MemberMemory& told) { OnMemberMemory(told); },
           [&](const ClientKnown& known) {
-            callers_[known.connection] = known.caller;
+            access_.SetCaller(known.connection, known.caller);
           },
           [&](const AdminSecret& told) {
-            admin_secret_ = told.secret_sha256;
-            admin_secret_proposed_ = raft::Term();
+            access_.SetAdminSecret(told.secret_sha256);
           },
           [&](const raft::ChangeMembers& change) {
             OnEnrollment(change, effects);
@@ -145,7 +144,9 @@ void Node::Handle(raft::Output* output, Effects* effects) {
             OnCommitted(committed.through, effects);
           },
           [&](raft::ReadReady& ready) { OnReadReady(ready, effects); },
-          [&](raft::ReadFailed& failed) { OnReadFailed(failed, effects); },
+          [&](raft::ReadFailed& failed) {
+            FailReads(reads_.TakeRound(failed.id).reads, effects);
+          },
           [](raft::RoleChanged&) {},  // seen by StepRaft already
           [&](raft::MembersChanged& changed) {
             effects->emplace_back(changed);
@@ -177,7 +178,8 @@ void Node::OnRoleMoved(Effects* effects) {
   term_ = raft_.term();
   if (led) {
     AbandonPending(effects);
-    FailKeepAlives(effects);
+    // A keep-alive may wait for an entry of ours that is never committed.
+    FailReads(reads_.TakeKeepAlives(), effects);
     leases_.StopLeading();
     links_.Clear();
     catch_up_log_.Clear();
@@ -190,47 +192,53 @@ void Node::OnRoleMoved(Effects* effects) {
 void Node::OnClient(const ClientReceived& event, Effects* effects) {
   const ConnectionId connection = event.connection;
   const uint64_t id = event.request.id;
-  counters_.anonymous += SignatureOf(connection) == Revision();
-  std::visit(
-      Overloaded{
-          [&](const CommandRequest& request) {
-            OnCommand(connection, id, request, effects);
-          },
-          [&](const ReadRequest& request) {
-            const auto is_free = [&] {
-              return IsLeaseRead(config_.raft, state_, request) &&
-                     Refusal(connection, request.operation).error == Error::kOk;
-            };
-            if (HasQuotas() && !is_free() && !WithinRate(connection)) {
-              ++counters_.reads;
-              ++counters_.reads_failed;
-              return Answer(connection, id, TooManyRequests(), effects);
-            }
-            OnRead(connection, id, request, effects);
-          },
-          [&](const KeepAliveRequest& request) {
-            OnKeepAlive(connection, id, request, effects);
-          },
-          [&](const StatusRequest& request) {
-            const Rules rules = RulesOf(request);
-            Failure refusal = Refusal(connection, rules.permission.need());
-            if (refusal.error != Error::kOk) {
-              return Answer(connection, id, std::move(refusal), effects);
-            }
-            if (!rules.audit.action.empty()) {
-              Audit(connection, {.action = rules.audit.action,
-                                 .subject = rules.audit.subject});
-            }
-            Answer(connection, id, Status(), effects);
-          },
-          [&](const TransferRequest& request) {
-            OnTransfer(connection, id, request, effects);
-          },
-          [&](const ChangeMembersRequest& request) {
-            OnChangeMembers(connection, id, request, effects);
-          },
-      },
-      event.request.body);
+  const std::optional<Revision> by = access_.SignatureOf(state_, connection);
+  counters_.anonymous += by == Revision();
+  std::visit(Overloaded{
+                 [&](const CommandRequest& request) {
+                   OnCommand(connection, id, request, effects);
+                 },
+                 [&](const ReadRequest& request) {
+                   const auto is_free = [&] {
+                     return IsLeaseRead(config_.raft, state_, request) &&
+                            access_.Refusal(permissions(), connection,
+                                            request.operation)
+                                    .error == Error::kOk;
+                   };
+                   if (quotas_.enabled() && !is_free() &&
+                       !quotas_.WithinRate(state_, by, now_)) {
+                     ++counters_.reads;
+                     ++counters_.reads_failed;
+                     return Answer(connection, id, quotas_.TooManyRequests(),
+                                   effects);
+                   }
+                   OnRead(connection, id, request, effects);
+                 },
+                 [&](const KeepAliveRequest& request) {
+                   OnKeepAlive(connection, id, request, effects);
+                 },
+                 [&](const StatusRequest& request) {
+                   const Rules rules = RulesOf(request);
+                   Failure refusal = access_.Refusal(permissions(), connection,
+                                                     rules.permission.need());
+                   if (refusal.error != Error::kOk) {
+                     return Answer(connection, id, std::move(refusal), effects);
+                   }
+                   if (!rules.audit.action.empty()) {
+                     access_.Audit(state_, connection,
+                                   {.action = rules.audit.action,
+                                    .subject = rules.audit.subject});
+                   }
+                   Answer(connection, id, Status(), effects);
+                 },
+                 [&](const TransferRequest& request) {
+                   OnTransfer(connection, id, request, effects);
+                 },
+                 [&](const ChangeMembersRequest& request) {
+                   OnChangeMembers(connection, id, request, effects);
+                 },
+             },
+             event.request.body);
 }
 
 // The turn's end. Silent sessions are looked for here and not at the Tick:
@@ -259,19 +267,20 @@ raft::Time Node::NextDeadline() const {
       {raft_.NextDeadline(), leases_.NextDeadline(), WatchersDeadline(),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
-      {deadline, slice_at_,
+      {deadline, snapshots_.NextDeadline(),
        transfers_.empty() ? raft::Time::Never() : transfers_until_,
        changes_.empty() ? raft::Time::Never() : changes_.front().until});
 }
 
 void Node::Answer(ConnectionId connection, uint64_t request,
                   decltype(ClientResponse::body) body, Effects* effects) {
-  if (!state_.accounts().open() || !callers_.empty()) {
+  if (!state_.accounts().open() || access_.has_callers()) {
     const auto look = [&](const auto& reply) {
       if constexpr (requires { reply.detail; }) {
         if (reply.error != Error::kPermissionDenied) return;
         ++counters_.denied;
-        Audit(connection, {.error = reply.error, .detail = reply.detail});
+        access_.Audit(state_, connection,
+                      {.error = reply.error, .detail = reply.detail});
       }
     };
     std::visit(look, body);
@@ -295,25 +304,19 @@ Failure Node::NotLeader() const {
 }
 
 NodeSizes Node::sizes() const {
-  NodeSizes sizes{.of_turn = batch_.size() + batch_payloads_.size() +
-                             acknowledged_.size() + turn_reads_.size(),
-                  .asked_reads = asked_reads_.size(),
-                  .complete_soon = complete_soon_.size(),
-                  .lease_checks = leases_.checks(),
-                  .leases_returning = leases_.coming_back(),
-                  .leases_early = leases_.early(),
-                  .links = links_.size(),
-                  .link_connections = links_.connections(),
-                  .links_waiting = links_.waiting()};
-  sizes.counted_reads = turn_reads_.size();
-  for (const auto& [id, asked] : asked_reads_) {
-    sizes.counted_reads += asked.reads.size();
-  }
-  for (const auto& [index, reads] : ready_reads_) {
-    sizes.counted_reads += reads.size();
-  }
-  if (!complete_soon_.empty()) sizes.complete_at = complete_soon_.back().first;
-  return sizes;
+  const PendingReads::Sizes reads = reads_.sizes();
+  return {.of_turn = batch_.size() + batch_payloads_.size() +
+                     acknowledged_.size() + reads.of_turn,
+          .counted_reads = reads.counted,
+          .asked_reads = reads.rounds,
+          .complete_soon = reads.unapplied_indexes,
+          .complete_at = reads.last_unapplied,
+          .lease_checks = leases_.checks(),
+          .leases_returning = leases_.coming_back(),
+          .leases_early = leases_.early(),
+          .links = links_.size(),
+          .link_connections = links_.connections(),
+          .links_waiting = links_.waiting()};
 }
 
 StatusReply Node::Status() const {

@@ -23,15 +23,20 @@
 #include <variant>
 #include <vector>
 
-#include "raft/base/fields.h"
 #include "raft/io/raft_io.h"
 #include "raft/raft.h"
+#include "registry/node/access_control.h"
 #include "registry/node/audit.h"
+#include "registry/node/backups.h"
 #include "registry/node/catch_up_log.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/lost_sessions.h"
+#include "registry/node/node_config.h"
 #include "registry/node/node_io.h"
+#include "registry/node/pending_reads.h"
+#include "registry/node/quotas.h"
+#include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
 #include "registry/protocol/members.h"
 #include "registry/protocol/protocol.h"
@@ -47,104 +52,6 @@ inline constexpr size_t kWaitingTransfersMax = 64;
 // timeouts: two entries are replicated, or a leader is lost.
 inline constexpr size_t kWaitingChangesMax = 64;
 inline constexpr int64_t kChangePatience = 10;
-// Requests that may wait for a read index at once; above it, `unavailable`.
-inline constexpr size_t kWaitingReadsMax = 1 << 16;
-// The same of those that wait for a change.
-inline constexpr size_t kWatchersMax = 1 << 16;
-
-// Bytes of log, as raft::EntryBytes counts, that are applied between two
-// snapshots: as many as the last snapshot had, but from kSnapshotSoonestBytes
-// to twice kSnapshotEveryBytes. So a node that is restarted has little to apply
-// before it can lead, and the disk writes no more for snapshots than for the
-// log. The disk keeps the log between the last two, for a snapshot that is
-// found damaged; the memory keeps less (kept_log.h).
-//
-// A cluster that fills up would take a snapshot after each doubling of its
-// state; of those below 32 MiB each is out of date before it has saved a start
-// more than a fraction of a second.
-inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
-inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
-// What of a snapshot is taken at once: a fifth of a millisecond, which whoever
-// wants something in the meantime has to wait.
-inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
-// A snapshot that falls behind the log takes slices of up to so many times that
-// size: see Node::SliceBytes.
-inline constexpr uint64_t kSliceGrowthMax = 12;
-static_assert(kSliceGrowthMax * kSnapshotSliceBytes +
-                  raft::kSnapshotSliceOverheadBytes <=
-              raft::kSnapshotPieceBytesMax);
-// After each slice a pause of so many times as long as it took, to begin with:
-// see Node::SlicePause.
-inline constexpr int64_t kSlicePauseMax = 8;
-
-// A snapshot that cannot be read makes a node take another one at once. If that
-// does not help, the next one waits so many election timeouts, then twice as
-// long each time, up to the other.
-inline constexpr int64_t kRetakePauseMin = 10;
-inline constexpr int64_t kRetakePauseMax = 2'000;  // ten minutes, as it ships
-
-// What ended sessions held is freed in each turn: so many registrations, and
-// one more for each entry that the turn has applied, so that it never grows
-// without end. A fifth of a millisecond.
-inline constexpr uint64_t kFreedPerTurn = 256;
-
-// How much of a node's bounds is used; see raft::Limits, which are beside
-// these.
-struct Limits {
-  static constexpr std::string_view kName = "Limits";
-  uint64_t waiting_reads = kWaitingReadsMax;
-  uint64_t leases_per_check = kLeasesPerCheckMax;
-  uint64_t snapshot_bytes = kSnapshotEveryBytes;
-  uint64_t snapshot_soonest_bytes = kSnapshotSoonestBytes;
-  uint64_t snapshot_slice_bytes = kSnapshotSliceBytes;
-  // Of slices that go to a follower together; one goes always.
-  uint64_t snapshot_message_bytes = raft::kSnapshotPieceBytesMax;
-  uint64_t freed_per_turn = kFreedPerTurn;
-  uint64_t watchers = kWatchersMax;
-  uint64_t history_changes = kHistoryChanges;
-  uint64_t history_drops = kRegistriesMax;
-  uint64_t changes_bytes = kLookupBytesMax;  // of an answer; one goes always
-  // Of each account (node_quotas.cc); 0: any number.
-  uint64_t requests_per_second = 0;
-  uint64_t sessions_per_account = 0;
-  uint64_t history_bytes = kHistoryBytes;
-  uint64_t catch_up_bytes = kCatchUpBytesMax;  // see CatchUpLog
-
-  constexpr bool valid() const {
-    const auto in = [](uint64_t limit, uint64_t most) {
-      return limit >= 1 && limit <= most;
-    };
-    return in(waiting_reads, kWaitingReadsMax) &&
-           in(leases_per_check, kLeasesPerCheckMax) &&
-           in(snapshot_bytes, kSnapshotEveryBytes) &&
-           in(snapshot_soonest_bytes, kSnapshotEveryBytes) &&
-           in(snapshot_slice_bytes, kSnapshotSliceBytes) &&
-           in(snapshot_message_bytes, raft::kSnapshotPieceBytesMax) &&
-           in(freed_per_turn, UINT64_MAX) && in(watchers, kWatchersMax) &&
-           in(history_changes, kHistoryChanges) &&
-           in(history_drops, kRegistriesMax) &&
-           in(changes_bytes, kLookupBytesMax) &&
-           in(history_bytes, kHistoryBytes) &&
-           catch_up_bytes <= kCatchUpBytesMax;
-  }
-  bool operator==(const Limits&) const = default;
-  RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
-                    snapshot_soonest_bytes, snapshot_slice_bytes,
-                    snapshot_message_bytes, freed_per_turn, watchers,
-                    history_changes, history_drops, changes_bytes,
-                    requests_per_second, sessions_per_account, history_bytes,
-                    catch_up_bytes)
-};
-
-struct NodeConfig {
-  raft::Config raft;  // self, first members, timers, seed, boot
-  raft::ClusterId cluster;
-  // The longest lease that this node, as leader, lets a client ask for. Not
-  // part of what an entry means: members may differ in it.
-  raft::Duration session_ttl_max = kTtlMax;
-  uint64_t memory = 0;  // as MemberMemory has it, of this node
-  Limits limits;
-};
 
 // The state of a snapshot, and the leases of its sessions.
 struct LoadedState {
@@ -208,9 +115,8 @@ class Node {
   const Limits& limits() const { return config_.limits; }
   NodeLoad load() const {
     return {.commands = batch_.size() + pending_.size(),
-            .reads = waiting_reads_,
-            .reads_due = !ready_reads_.empty() &&
-                         ready_reads_.begin()->first <= state_.applied(),
+            .reads = reads_.size(),
+            .reads_due = reads_.HasDue(state_.applied()),
             .transfers = transfers_.size(),
             .changes = changes_.size()};
   }
@@ -228,13 +134,14 @@ class Node {
   StatusReply Status() const;
 
   // What an operator may want to know, since the last call.
-  std::vector<Audited> TakeAudited() { return std::exchange(audited_, {}); }
+  std::vector<Audited> TakeAudited() { return access_.TakeAudited(); }
   LostSessions TakeLostSessions() { return std::exchange(lost_sessions_, {}); }
 
   // For checkpoints (registry/replica/checkpoint.cc), between two turns. False
   // while a snapshot is taken, or while what an ended session held is freed.
   bool CanBeSaved() const {
-    return !taking_.has_value() && !state_.snapshotting() && !state_.freeing();
+    return !snapshots_.taking().has_value() && !state_.snapshotting() &&
+           !state_.freeing();
   }
   // Applies the log up to `through`, for a node that is to go on from there.
   void CatchUp(raft::Index through);
@@ -242,16 +149,11 @@ class Node {
   template <typename F>
   void EachField(F& f) {
     f(raft_, leases_, links_, now_, role_, term_, batch_, batch_payloads_,
-      batch_news_, pending_, pending_first_, acknowledged_, turn_reads_,
-      last_read_id_, asked_reads_, ready_reads_, waiting_reads_, complete_soon_,
-      complete_at_, history_, watchers_, leader_lost_at_, transfer_asked_,
-      transfers_, transfers_until_, change_asked_, changes_, applied_in_turn_,
-      bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_,
-      last_snapshot_bytes_, snapshot_unreadable_, retake_at_, retake_pause_,
-      backups_, backup_reads_, room_, memory_, least_memory_, early_,
-      comparison_, states_disputed_, counters_, callers_, admin_secret_,
-      admin_secret_proposed_, mark_soon_, requests_, requests_until_,
-      catch_up_log_, opens_wait_until_);
+      batch_news_, pending_, pending_first_, acknowledged_, reads_, history_,
+      watchers_, leader_lost_at_, transfer_asked_, transfers_, transfers_until_,
+      change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
+      memory_, least_memory_, early_, comparison_, states_disputed_, counters_,
+      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_);
   }
 
  private:
@@ -265,22 +167,8 @@ class Node {
     uint64_t request = 0;
     Command command;  // what the entry holds, decoded
   };
-  struct KeepAlive {
-    SessionId session;
-    raft::Term term;  // led when it arrived
-  };
-  struct WaitingRead {
-    ConnectionId connection;
-    uint64_t request = 0;
-    std::variant<ReadOperation, KeepAlive> what;
-    Freshness freshness;  // if it cannot be linearizable
-    bool identities = false;
-  };
-  // Reads that share a read index, and when it was asked for.
-  struct AskedReads {
-    raft::Time at;
-    std::vector<WaitingRead> reads;
-  };
+  using KeepAlive = PendingReads::KeepAlive;
+  using WaitingRead = PendingReads::Read;
   struct WaitingTransfer {
     ConnectionId connection;  // kSelf: nobody waits for an answer
     uint64_t request = 0;
@@ -292,15 +180,6 @@ class Node {
     raft::Term term;  // of the leader that began it
     raft::Index index;
     raft::Time until;
-  };
-  struct WaitingBackup {
-    ConnectionId connection;
-    uint64_t request = 0;
-    raft::Index at_least;
-  };
-  struct BackupReader {
-    ConnectionId connection;
-    uint64_t request = 0;
   };
   struct Counters {
     uint64_t commands = 0;          // received from clients
@@ -355,10 +234,14 @@ class Node {
   void Answer(ConnectionId connection, uint64_t request,
               decltype(ClientResponse::body) body, Effects* effects);
   Failure NotLeader() const;
+  AccessControl::View permissions() const {
+    return {raft_, state_, accounts_seen_};
+  }
 
   // node_commands.cc: commands, from request to reply; expiry.
   void OnCommand(ConnectionId connection, uint64_t request,
                  const CommandRequest& body, Effects* effects);
+  Failure RefusalForQuota(ConnectionId connection, const Command& command);
   bool DelaysForIdentity(Operation* operation);
   void ProposeBatch(Effects* effects);
   void OnProposed(const raft::Proposed& proposed);
@@ -371,31 +254,6 @@ class Node {
   void AbandonPending(Effects* effects);
   void TellLeases();
 
-  // node_access.cc: who asks, and what the answer may be.
-  std::optional<Revision> SignatureOf(ConnectionId connection) const;
-  bool Sign(ConnectionId connection, Command* command, raft::Bytes* payload,
-            Failure* failure) const;
-  ReadReply ReadFor(const WaitingRead& read) const;
-  // Why it may not; kOk: it may.
-  Failure Refusal(ConnectionId connection, const Need& need) const;
-  Failure Refusal(ConnectionId connection,
-                  const ReadOperation& operation) const;
-  void ProposeAdminSecret();
-  std::string AccountOf(ConnectionId connection) const;
-  void Audit(ConnectionId connection, Audited what);
-  // What is to be told of a command when it is applied; nullopt: nothing.
-  static std::optional<Audited> ToAudit(const Command& command);
-
-  // node_quotas.cc: how much one account may ask for.
-  bool HasQuotas() const {
-    return config_.limits.requests_per_second > 0 ||
-           config_.limits.sessions_per_account > 0;
-  }
-  AccountId QuotaOwner(ConnectionId connection) const;
-  bool WithinRate(ConnectionId connection);  // counts the request
-  Failure TooManyRequests() const;
-  Failure RefusalForQuota(ConnectionId connection, const Command& command);
-
   // node_leases.cc: what the leader itself logs, and keep-alives.
   void ProposeNews();
   void ProposeOwn(Operation operation);
@@ -407,8 +265,6 @@ class Node {
                    const KeepAliveRequest& body, Effects* effects);
   void AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,
                        Effects* effects);
-  void FailKeepAlives(Effects* effects);
-  void FailKeepAlivesOf(std::vector<WaitingRead>* reads, Effects* effects);
 
   // node_reads.cc: reads; keep-alives wait among them.
   void OnRead(ConnectionId connection, uint64_t request,
@@ -416,10 +272,11 @@ class Node {
   void Wait(WaitingRead read, Effects* effects);
   void RequestReadIndex(Effects* effects);
   void OnReadReady(const raft::ReadReady& ready, Effects* effects);
-  void OnReadFailed(const raft::ReadFailed& failed, Effects* effects);
   void AnswerAppliedReads(Effects* effects);
   void FailRead(const WaitingRead& read, Effects* effects);
-  raft::Duration Age() const;
+  void FailReads(const std::vector<WaitingRead>& reads, Effects* effects);
+  void BeginBackup(const WaitingRead& read, Effects* effects);
+  ReadReply ReadFor(const WaitingRead& read) const;
   bool IsFresh(const Freshness& asked, raft::Duration age_max) const;
   bool AnswerAtOnce(const WaitingRead& read, Effects* effects);
   void AnswerOld(const WaitingRead& read, Effects* effects);
@@ -465,25 +322,12 @@ class Node {
   // node_snapshots.cc: taking snapshots, and going on from one.
   void GoOnWithSnapshot(Effects* effects);
   void BeginSnapshotIfDue(Effects* effects);
-  void WriteSlice(Effects* effects);
-  uint64_t SliceBytes() const;
-  raft::Duration SlicePause() const;
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);
   void SnapshotUnreadable();
   void OnStateReceived(const StateReceived& received, Effects* effects);
   void OnSnapshotInstalled(const raft::SnapshotInstalled& installed,
                            Effects* effects);
-  uint64_t SnapshotDueAt() const;
-
-  // node_backup.cc: a snapshot for a client.
-  void BeginBackup(ConnectionId connection, uint64_t request, Effects* effects);
-  void ReadBackup(ConnectionId connection, uint64_t request,
-                  const Backup& asked, Effects* effects);
-  void OnBackupRead(const raft::SnapshotRead& read, Effects* effects);
-  void OnSnapshotForBackup(std::optional<raft::EntryId> taken,
-                           Effects* effects);
-  void DropBackups(ConnectionId connection);
 
   // node_comparison.cc: whether the others have the same state.
   void MarkState();
@@ -512,24 +356,10 @@ class Node {
   // By keep-alives of this turn, and there is something to forget.
   std::vector<Acknowledgement> acknowledged_;
 
-  std::map<ConnectionId, Caller> callers_;  // that have shown who they are
-  std::string admin_secret_;                // SHA-256; empty: none
-  raft::Term admin_secret_proposed_;        // in this term
-  std::vector<Audited> audited_;            // kAuditedMax at most
+  AccessControl access_;
+  Quotas quotas_{config_};
   LostSessions lost_sessions_;
-  std::map<AccountId, uint64_t> requests_;  // in the second that ends ...
-  raft::Time requests_until_;               // ... then
-
-  std::vector<WaitingRead> turn_reads_;  // of this turn; asked for at Flush
-  raft::ReadId last_read_id_;
-  std::map<raft::ReadId, AskedReads> asked_reads_;
-  // By the index that must be applied first.
-  std::multimap<raft::Index, std::vector<WaitingRead>> ready_reads_;
-  size_t waiting_reads_ = 0;  // in all three
-  // Of read indexes that are not applied yet, when they were asked for; and of
-  // the last one that is: all that was committed then is in the state.
-  std::deque<std::pair<raft::Index, raft::Time>> complete_soon_;
-  std::optional<raft::Time> complete_at_;
+  PendingReads reads_;
 
   History history_;
   Watchers watchers_;
@@ -548,22 +378,10 @@ class Node {
   std::vector<WaitingChange> changes_;
 
   uint64_t applied_in_turn_ = 0;  // entries
-  uint64_t bytes_applied_ = 0;    // of log, since the last snapshot was begun
-  std::optional<raft::SnapshotName> taking_;
-  raft::Time slice_begun_at_;                  // of that one, the last slice
-  raft::Time slice_at_ = raft::Time::Never();  // the next; or: it is written
-  raft::Bytes taking_members_;                 // ... its first slice names them
-  raft::Version taking_version_ = raft::kFirstVersion;  // and this
-  uint64_t bytes_taken_ = 0;                            // of that one
-  uint64_t last_snapshot_bytes_ = 0;                    // taken, or loaded
-  bool snapshot_unreadable_ = false;      // another one is needed ...
-  raft::Time retake_at_;                  // ... but not before this
-  int64_t retake_pause_ = 0;              // election timeouts; 0: none
+  SnapshotTaker snapshots_;
+  Backups backups_;
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it
   CatchUpLog catch_up_log_{config_.limits.catch_up_bytes};
-
-  std::vector<WaitingBackup> backups_;  // for a snapshot
-  std::map<raft::NodeId, BackupReader> backup_reads_;
 
   Room room_ = Room::kEnough;
   // Of members, and others that came, with a limit; and the least of these.

@@ -118,12 +118,12 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   }
   if (failure.error == Error::kOk && !state_.accounts().anonymous_may_all() &&
       leases_.leading() && HasAccessRulesOfVersion4(config_.raft) &&
-      SignatureOf(connection) == Revision()) {
+      access_.SignatureOf(state_, connection) == Revision()) {
     failure.detail = WhyAnonymousIsDenied(state_, command);
     if (!failure.detail.empty()) failure.error = Error::kPermissionDenied;
   }
   if (failure.error == Error::kOk &&
-      (HasQuotas() || !state_.accounts().anonymous_may_all())) {
+      (quotas_.enabled() || !state_.accounts().anonymous_may_all())) {
     failure = RefusalForQuota(connection, command);
   }
   if (failure.error != Error::kOk) {
@@ -132,7 +132,9 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     return;
   }
   raft::Bytes payload = body.command;
-  if (!callers_.empty() && !Sign(connection, &command, &payload, &failure)) {
+  if (access_.has_callers() &&
+      !access_.Sign(state_, connection, leases_.leading(), &command, &payload,
+                    &failure)) {
     ++counters_.commands_refused;
     Answer(connection, request, std::move(failure), effects);
     return;
@@ -143,6 +145,25 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   }
   batch_.push_back(PendingEntry{connection, request, std::move(command)});
   batch_payloads_.push_back(std::move(payload));
+}
+
+Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
+  const auto count_opening = [this] {
+    const auto opens = [this](const PendingEntry& entry) {
+      return Quotas::OpensAnonymousSession(state_, entry.command);
+    };
+    return static_cast<uint64_t>(std::ranges::count_if(batch_, opens) +
+                                 std::ranges::count_if(pending_, opens));
+  };
+  const bool leading = leases_.leading();
+  return quotas_.Refusal(
+      state_, command,
+      {.by = access_.SignatureOf(state_, connection),
+       .leading = leading,
+       .unverified = !leading && access_.IsCaller(connection),
+       .members = raft_.members().members.size(),
+       .now = now_,
+       .count_opening = count_opening});
 }
 
 // A new cluster begins at version 1, and its first leader raises the version as
@@ -258,16 +279,17 @@ void Node::TellLeases() {
 void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   ++counters_.applied;
   ++applied_in_turn_;
-  bytes_applied_ += raft::EntryBytes(entry);
+  snapshots_.OnApplied(raft::EntryBytes(entry));
   std::optional<PendingEntry> pending = TakePending(entry);
   std::optional<Audited> audited;
   std::string account;
   if (pending.has_value()) {
-    audited = ToAudit(pending->command);
+    audited = AccessControl::ToAudit(pending->command);
     // It may be gone afterwards.
     if (audited.has_value()) {
-      account = audited->account.empty() ? AccountOf(pending->connection)
-                                         : audited->account;
+      account = audited->account.empty()
+                    ? access_.AccountOf(state_, pending->connection)
+                    : audited->account;
     }
   }
   CommandReply reply =
@@ -297,7 +319,7 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
     audited->error = reply.error;
     if (reply.error != Error::kOk) audited->detail = reply.detail;
     audited->revision = reply.revision;
-    Audit(pending->connection, *std::move(audited));
+    access_.Audit(state_, pending->connection, *std::move(audited));
   }
   if (pending->connection == kSelf) return;
   if (state_.has_identities()) state_.IdentifyHolder(&reply);

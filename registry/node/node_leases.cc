@@ -61,7 +61,11 @@ void Node::ProposeNews() {
   InParts(news.closed, [this](std::vector<SessionId> part) {
     ProposeOwn(CloseSessions{std::move(part)});
   });
-  ProposeAdminSecret();
+  if (leases_.leading()) {
+    if (auto secret = access_.TakeProposal(state_, term_)) {
+      ProposeOwn(*std::move(secret));
+    }
+  }
   batch_news_ = std::move(news);
   InParts(std::exchange(acknowledged_, {}),
           [this](std::vector<Acknowledgement> part) {
@@ -76,6 +80,11 @@ void Node::ProposeOwn(Operation operation) {
   batch_.push_back(PendingEntry{kSelf, 0, std::move(command)});
 }
 
+// Before the leader has applied its first entry it cannot tell.
+bool Node::MayRenew(ConnectionId connection, SessionId session) const {
+  return !leases_.leading() || access_.MayRenew(state_, connection, session);
+}
+
 // The arrival renews the lease, not the answer: see Leases::Heard.
 void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
                        const KeepAliveRequest& body, Effects* effects) {
@@ -86,7 +95,8 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
   }
   if (!MayRenew(connection, body.session)) {
     return Answer(connection, request,
-                  NotYours(SignatureOf(connection).has_value()), effects);
+                  NotYours(access_.SignatureOf(state_, connection).has_value()),
+                  effects);
   }
   leases_.Heard(body.session, now_);
   // A session that has ended gets no link, which nothing would ever remove: its
@@ -130,43 +140,23 @@ void Node::AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,
       effects->emplace_back(
           raft::Probe{raft::ProbeId::kKeepAliveWaitedForExpiry});
     }
-    ready_reads_.emplace(until, std::vector<WaitingRead>{read});
+    reads_.Defer(until, read);
     return;
   }
   if (leases_.marked(session)) {  // the log did not take it: ask again
     FailRead(read, effects);
     return;
   }
-  --waiting_reads_;
   if (!MayRenew(read.connection, session)) {  // now it can tell
-    return Answer(read.connection, read.request,
-                  NotYours(SignatureOf(read.connection).has_value()), effects);
+    return Answer(
+        read.connection, read.request,
+        NotYours(access_.SignatureOf(state_, read.connection).has_value()),
+        effects);
   }
   const bool open = state_.HasSession(session);
   if (!open) links_.Remove(session);
   Answer(read.connection, read.request,
          KeepAliveReply{open ? Error::kOk : Error::kSessionExpired}, effects);
-}
-
-// Leadership is lost: what waits for an entry of ours would wait for an index
-// that may never come.
-void Node::FailKeepAlives(Effects* effects) {
-  for (auto group = ready_reads_.begin(); group != ready_reads_.end();) {
-    FailKeepAlivesOf(&group->second, effects);
-    group = group->second.empty() ? ready_reads_.erase(group) : ++group;
-  }
-}
-
-void Node::FailKeepAlivesOf(std::vector<WaitingRead>* reads, Effects* effects) {
-  std::vector<WaitingRead> kept;
-  for (WaitingRead& read : *reads) {
-    if (std::holds_alternative<KeepAlive>(read.what)) {
-      FailRead(read, effects);
-    } else {
-      kept.push_back(std::move(read));
-    }
-  }
-  *reads = std::move(kept);
 }
 
 }  // namespace raregistry::registry

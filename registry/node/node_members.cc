@@ -58,7 +58,8 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
                            const ChangeMembersRequest& body, Effects* effects) {
   if (!is_leader()) return Answer(connection, request, NotLeader(), effects);
   const Rules rules = RulesOf(body);
-  if (Failure denied = Refusal(connection, rules.permission.need());
+  if (Failure denied =
+          access_.Refusal(permissions(), connection, rules.permission.need());
       denied.error != Error::kOk) {
     return Answer(connection, request, std::move(denied), effects);
   }
@@ -78,13 +79,14 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
   const Failure result = FailureAmong(*effects, connection, request);
   // To change nothing is to ask.
   for (const raft::MemberChange& change : resolved.changes) {
-    Audit(connection,
-          {.action = rules.audit.action,
-           .subject = raft::ToString(change.node),
-           .error = result.error,
-           .detail = KindOf(change) +
-                     (result.detail.empty() ? "" : ": " + result.detail),
-           .revision = change_asked_.index});
+    access_.Audit(
+        state_, connection,
+        {.action = rules.audit.action,
+         .subject = raft::ToString(change.node),
+         .error = result.error,
+         .detail = KindOf(change) +
+                   (result.detail.empty() ? "" : ": " + result.detail),
+         .revision = change_asked_.index});
   }
 }
 
@@ -93,11 +95,12 @@ void Node::OnEnrollment(const raft::ChangeMembers& change, Effects* effects) {
   change_asked_ = {.connection = kSelf};
   StepRaft(change, effects);
   if (change_asked_.index == raft::Index(0)) return;
-  Audit(kSelf, {.account = "configuration",
-                .action = RulesOf(ChangeMembersRequest()).audit.action,
-                .subject = raft::ToString(change.assignment.node),
-                .detail = "enroll: " + KindOf(change.changes.back()),
-                .revision = change_asked_.index});
+  access_.Audit(state_, kSelf,
+                {.account = "configuration",
+                 .action = RulesOf(ChangeMembersRequest()).audit.action,
+                 .subject = raft::ToString(change.assignment.node),
+                 .detail = "enroll: " + KindOf(change.changes.back()),
+                 .revision = change_asked_.index});
 }
 
 void Node::OnChangeBegun(const raft::ChangeBegun& begun) {
@@ -124,11 +127,11 @@ void Node::AnswerChanges(Effects* effects) {
     if (raft_.changing() && !over) return false;
     if (over) {
       // The line of the request names the account; it may have hung up since.
-      Audit(waiting.connection,
-            {.account = "-",
-             .action = RulesOf(ChangeMembersRequest()).audit.action,
-             .error = Error::kOutcomeUnknown,
-             .revision = waiting.index});
+      access_.Audit(state_, waiting.connection,
+                    {.account = "-",
+                     .action = RulesOf(ChangeMembersRequest()).audit.action,
+                     .error = Error::kOutcomeUnknown,
+                     .revision = waiting.index});
       Answer(waiting.connection, waiting.request,
              Failure{.error = Error::kOutcomeUnknown,
                      .detail = "the change of members was begun"},

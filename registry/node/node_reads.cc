@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/base/check.h"
 #include "registry/node/node.h"
 #include "registry/node/pending_permissions.h"
+#include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -24,23 +24,15 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
   }
   if (const auto* backup = std::get_if<Backup>(&body.operation);
       backup != nullptr && backup->snapshot != raft::EntryId()) {
-    failure = Refusal(connection, body.operation);
+    failure = access_.Refusal(permissions(), connection, body.operation);
     if (failure.error != Error::kOk) {
       return Answer(connection, request, std::move(failure), effects);
     }
-    return ReadBackup(connection, request, *backup, effects);
+    return backups_.Read(connection, request, *backup, effects);
   }
   WaitingRead read{connection, request, body.operation, body.freshness,
                    body.identities};
   if (!AnswerAtOnce(read, effects)) Wait(std::move(read), effects);
-}
-
-// How long ago all that was committed was in this state, at most. Not by what a
-// leader's heartbeat says, which may have been on its way for long:
-//   n1 is cut off; n2 leads, and commits a name; n1's heartbeat of before comes
-//   n3 would call its state new, and does not have the name
-raft::Duration Node::Age() const {
-  return complete_at_ ? now_ - *complete_at_ : kAgeUnknown;
 }
 
 bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {
@@ -50,7 +42,8 @@ bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {
   if (accounts_seen_ > state_.applied()) return false;
   return !asked.linearizable() &&
          (!asked.at_least || state_.applied() >= *asked.at_least) &&
-         (!asked.max_age || Age() <= std::min(*asked.max_age, age_max));
+         (!asked.max_age ||
+          reads_.Age(now_) <= std::min(*asked.max_age, age_max));
 }
 
 bool Node::AnswerAtOnce(const WaitingRead& read, Effects* effects) {
@@ -62,14 +55,19 @@ bool Node::AnswerAtOnce(const WaitingRead& read, Effects* effects) {
   return true;
 }
 
+ReadReply Node::ReadFor(const WaitingRead& read) const {
+  return access_.Read(state_, read.connection,
+                      std::get<ReadOperation>(read.what), read.identities);
+}
+
 void Node::AnswerOld(const WaitingRead& read, Effects* effects) {
   ReadReply reply = ReadFor(read);
-  reply.age = Age();
+  reply.age = reads_.Age(now_);
   Answer(read.connection, read.request, std::move(reply), effects);
 }
 
 void Node::Wait(WaitingRead read, Effects* effects) {
-  if (waiting_reads_ >= config_.limits.waiting_reads) {
+  if (reads_.size() >= config_.limits.waiting_reads) {
     ++counters_.reads_failed;
     Answer(read.connection, read.request,
            Failure{.error = Error::kUnavailable,
@@ -77,87 +75,68 @@ void Node::Wait(WaitingRead read, Effects* effects) {
            effects);
     return;
   }
-  ++waiting_reads_;
-  turn_reads_.push_back(std::move(read));
+  reads_.Add(std::move(read));
 }
 
 // All reads of the turn share one read index, begun after they arrived.
 void Node::RequestReadIndex(Effects* effects) {
-  if (turn_reads_.empty()) return;
+  const std::optional<raft::ReadId> id = reads_.BeginRound(now_);
+  if (!id.has_value()) return;
   ++counters_.read_rounds;
-  ++last_read_id_;
-  asked_reads_.emplace(last_read_id_, AskedReads{now_, std::move(turn_reads_)});
-  turn_reads_.clear();
-  StepRaft(raft::ReadIndex{last_read_id_}, effects);
+  StepRaft(raft::ReadIndex{*id}, effects);
 }
 
 void Node::OnReadReady(const raft::ReadReady& ready, Effects* effects) {
-  const auto asked = asked_reads_.find(ready.id);
-  CHECK(asked != asked_reads_.end());
+  PendingReads::Round round = reads_.TakeRound(ready.id);
   // Another leader gave the index, and may be far ahead of us:
   //   n1 hears a keep-alive and, in the same turn, of n2, which leads
   //   n2 gives the index 900; the disk of n1 hangs, and it never gets there
   // What is refused in any case must not wait for that.
-  std::vector<WaitingRead>& reads = asked->second.reads;
-  if (!is_leader()) FailKeepAlivesOf(&reads, effects);
-  if (!reads.empty()) ready_reads_.emplace(ready.index, std::move(reads));
-  // One for each index: a disk that hangs may keep this node from applying any
-  // more, and its clients go on to ask.
-  if (complete_soon_.empty() || complete_soon_.back().first < ready.index) {
-    complete_soon_.emplace_back(ready.index, asked->second.at);
-  } else {
-    complete_soon_.back().second =
-        std::max(complete_soon_.back().second, asked->second.at);
+  if (!is_leader()) {
+    FailReads(PendingReads::ExtractKeepAlives(&round.reads), effects);
   }
-  asked_reads_.erase(asked);
+  reads_.AwaitIndex(ready.index, std::move(round));
   AnswerAppliedReads(effects);
 }
 
-void Node::OnReadFailed(const raft::ReadFailed& failed, Effects* effects) {
-  const auto asked = asked_reads_.find(failed.id);
-  CHECK(asked != asked_reads_.end());
-  const std::vector<WaitingRead> reads = std::move(asked->second.reads);
-  asked_reads_.erase(asked);
+void Node::FailReads(const std::vector<WaitingRead>& reads, Effects* effects) {
   for (const WaitingRead& read : reads) FailRead(read, effects);
 }
 
 void Node::AnswerAppliedReads(Effects* effects) {
-  while (!complete_soon_.empty() &&
-         complete_soon_.front().first <= state_.applied()) {
-    complete_at_ =
-        std::max(complete_at_, std::optional(complete_soon_.front().second));
-    complete_soon_.pop_front();
-  }
-  while (!ready_reads_.empty() &&
-         ready_reads_.begin()->first <= state_.applied()) {
-    const std::vector<WaitingRead> reads =
-        std::move(ready_reads_.begin()->second);
-    ready_reads_.erase(ready_reads_.begin());
-    for (const WaitingRead& read : reads) {
+  reads_.OnApplied(state_.applied());
+  while (reads_.HasDue(state_.applied())) {
+    for (const WaitingRead& read : reads_.TakeDue()) {
       if (const auto* keep_alive = std::get_if<KeepAlive>(&read.what)) {
         AnswerKeepAlive(read, *keep_alive, effects);
       } else if (std::holds_alternative<Backup>(
                      std::get<ReadOperation>(read.what))) {
-        --waiting_reads_;
-        Failure refusal =
-            Refusal(read.connection, std::get<ReadOperation>(read.what));
-        if (refusal.error != Error::kOk) {
-          Answer(read.connection, read.request, std::move(refusal), effects);
-          continue;
-        }
-        BeginBackup(read.connection, read.request, effects);
+        BeginBackup(read, effects);
       } else {
-        --waiting_reads_;
         Answer(read.connection, read.request, ReadFor(read), effects);
       }
     }
   }
 }
 
+// Everything that was committed when the request arrived is applied.
+void Node::BeginBackup(const WaitingRead& read, Effects* effects) {
+  Failure refusal = access_.Refusal(permissions(), read.connection,
+                                    std::get<ReadOperation>(read.what));
+  if (refusal.error != Error::kOk) {
+    return Answer(read.connection, read.request, std::move(refusal), effects);
+  }
+  if (backups_.Begin(read.connection, read.request, state_.applied(),
+                     raft_.snapshot(), effects)) {
+    access_.Audit(state_, read.connection,
+                  {.action = RulesOf(Backup()).audit.action,
+                   .revision = state_.applied()});
+  }
+}
+
 // `unavailable`, never an empty result: a caller that took the name for free
 // would start a second holder.
 void Node::FailRead(const WaitingRead& read, Effects* effects) {
-  --waiting_reads_;
   if (IsFresh(read.freshness, kAgeUnknown)) return AnswerOld(read, effects);
   ++counters_.reads_failed;
   Failure failure{.error = Error::kUnavailable,

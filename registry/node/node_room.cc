@@ -121,8 +121,8 @@ void Node::ReleaseLogTo(raft::Index newest, Effects* effects) {
 
 // The first comes at once, and so does one that the log waits for.
 bool Node::EarlySnapshotIsDue() const {
-  return early_.due &&
-         bytes_applied_ > (room_ == Room::kNone ? 0 : early_.beyond);
+  return early_.due && snapshots_.Progress(limits()).bytes_applied >
+                           (room_ == Room::kNone ? 0 : early_.beyond);
 }
 
 // Further ones while the disk stays full: seldom enough that the disk writes no
@@ -133,8 +133,9 @@ void Node::OnSnapshotTried(bool failed) {
     early_.patience = std::min(2 * early_.patience, kEarlyWaitMax);
   } else {
     early_.patience = 1;
-    early_.beyond = std::max(config_.limits.snapshot_bytes / kEarlyPart,
-                             bytes_taken_ / kEarlyWritesMax);
+    early_.beyond =
+        std::max(config_.limits.snapshot_bytes / kEarlyPart,
+                 snapshots_.Progress(limits()).bytes_taken / kEarlyWritesMax);
   }
 }
 

@@ -17,7 +17,8 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
   };
   if (!is_leader()) return refuse(NotLeader());
   const Rules rules = RulesOf(body);
-  if (Failure denied = Refusal(connection, rules.permission.need());
+  if (Failure denied =
+          access_.Refusal(permissions(), connection, rules.permission.need());
       denied.error != Error::kOk) {
     return refuse(std::move(denied));
   }
@@ -40,10 +41,11 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
   }
   RequestTransfer({connection, request, to}, effects);
   const Failure result = FailureAmong(*effects, connection, request);
-  Audit(connection, {.action = rules.audit.action,
-                     .subject = rules.audit.subject,
-                     .error = result.error,
-                     .detail = result.detail});
+  access_.Audit(state_, connection,
+                {.action = rules.audit.action,
+                 .subject = rules.audit.subject,
+                 .error = result.error,
+                 .detail = result.detail});
 }
 
 void Node::RequestTransfer(const WaitingTransfer& asked, Effects* effects) {
@@ -104,11 +106,12 @@ void Node::AnswerTransfers(Effects* effects) {
     }
     // The line of the request names the account; it may have hung up since.
     const AuditRule line = RulesOf(TransferRequest{waiting.to}).audit;
-    Audit(waiting.connection, {.account = "-",
-                               .action = line.action,
-                               .subject = line.subject,
-                               .error = failure.error,
-                               .detail = failure.detail});
+    access_.Audit(state_, waiting.connection,
+                  {.account = "-",
+                   .action = line.action,
+                   .subject = line.subject,
+                   .error = failure.error,
+                   .detail = failure.detail});
     Answer(waiting.connection, waiting.request, std::move(failure), effects);
   }
 }

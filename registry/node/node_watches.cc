@@ -50,7 +50,8 @@ void Node::OnChanges(ConnectionId connection, uint64_t request,
 void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
   const Changes& asked = watcher.asked;
   // Each time anew: a right may have ended since the question.
-  if (const Failure refusal = Refusal(watcher.connection, asked);
+  if (const Failure refusal =
+          access_.Refusal(permissions(), watcher.connection, asked);
       refusal.error != Error::kOk) {
     if (refusal.error == Error::kUnavailable) {
       return Answer(watcher.connection, watcher.request, refusal, effects);

@@ -1,20 +1,17 @@
-// How much one account may ask for, so that a program that runs wild does not
-// take the cluster from the others. Each member judges by its own limits,
-// before the log. Renewals are never refused: no name is lost for a quota. An
-// account with the permission `cluster` has no quota, because it must be able
-// to repair what a quota blocks.
+#include "registry/node/quotas.h"
+
 #include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 
-#include "registry/node/node.h"
 #include "registry/node/pending_permissions.h"
 #include "registry/protocol/life.h"
 #include "registry/protocol/rules.h"
 
 namespace raregistry::registry {
+
 namespace {
 
 // A node sends the commands of an account's HTTP clients in a relay session,
@@ -163,59 +160,62 @@ bool IsFreeOfQuotas(const StateMachine& state, AccountId id) {
   return id != AccountId() && state.accounts().at(id).MayAll();
 }
 
+// A wrong secret counts as none.
+AccountId QuotaOwner(const StateMachine& state, std::optional<Revision> by) {
+  return state.accounts()
+      .OwnerOf(by.value_or(Revision()))
+      .value_or(AccountId());
+}
+
 }  // namespace
 
-// A wrong secret counts as none.
-AccountId Node::QuotaOwner(ConnectionId connection) const {
-  const Revision by = SignatureOf(connection).value_or(Revision());
-  return state_.accounts().OwnerOf(by).value_or(AccountId());
+Quotas::Quotas(const NodeConfig& config)
+    : requests_per_second_(config.limits.requests_per_second),
+      sessions_per_account_(config.limits.sessions_per_account),
+      current_rules_(HasAccessRulesOfVersion4(config.raft)) {}
+
+bool Quotas::OpensAnonymousSession(const StateMachine& state,
+                                   const Command& command) {
+  return command.by == Revision() && OpensSession(state, command);
 }
 
-bool Node::WithinRate(ConnectionId connection) {
-  const uint64_t most = config_.limits.requests_per_second;
+bool Quotas::WithinRate(const StateMachine& state, std::optional<Revision> by,
+                        raft::Time now) {
+  const uint64_t most = requests_per_second_;
   if (most == 0) return true;
-  if (HasAccessRulesOfVersion4(config_.raft) &&
-      IsFreeOfQuotas(state_, QuotaOwner(connection))) {
+  if (current_rules_ && IsFreeOfQuotas(state, QuotaOwner(state, by))) {
     return true;
   }
-  if (now_ >= requests_until_) {
+  if (now >= requests_until_) {
     requests_.clear();
-    requests_until_ = now_ + raft::Millis(1'000);
+    requests_until_ = now + raft::Millis(1'000);
   }
-  return ++requests_[QuotaOwner(connection)] <= most;
+  return ++requests_[QuotaOwner(state, by)] <= most;
 }
 
-Failure Node::TooManyRequests() const {
+Failure Quotas::TooManyRequests() const {
   return {.error = Error::kUnavailable,
           .detail = std::string(kTooManyRequests) +
-                    std::to_string(config_.limits.requests_per_second)};
+                    std::to_string(requests_per_second_)};
 }
 
 // A repeated request for a session that is open is not refused:
 //   the last session that is allowed opens; the answer is lost
 //   its client would be refused for the session that it has itself
-Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
-  const bool current_rules = HasAccessRulesOfVersion4(config_.raft);
-  if (current_rules) {
+Failure Quotas::Refusal(const StateMachine& state, const Command& command,
+                        const Context& context) {
+  const std::optional<Revision> by = context.by;
+  if (current_rules_) {
     // A new leader may not know the caller's account yet; Sign refuses it.
-    const bool unknown = !leases_.leading() && callers_.contains(connection);
-    if (unknown || IsFreeOfQuotas(state_, QuotaOwner(connection)) ||
-        RenewsOrReleases(state_, command.operation)) {
+    if (context.unverified || IsFreeOfQuotas(state, QuotaOwner(state, by)) ||
+        RenewsOrReleases(state, command.operation)) {
       return {.error = Error::kOk};
     }
   }
-  if (current_rules && leases_.leading() &&
-      SignatureOf(connection) == Revision() && !AnonymousMayWrite(state_) &&
-      OpensSession(state_, command)) {
+  if (current_rules_ && context.leading && by == Revision() &&
+      !AnonymousMayWrite(state) && OpensSession(state, command)) {
     // Those that are not applied yet count, or a burst would pass together.
-    const auto opens = [this](const PendingEntry& entry) {
-      return entry.command.by == Revision() &&
-             OpensSession(state_, entry.command);
-    };
-    const auto opening = std::ranges::count_if(batch_, opens) +
-                         std::ranges::count_if(pending_, opens);
-    if (SessionsOfAccount(state_, AccountId()) +
-            static_cast<uint64_t>(opening) >=
+    if (SessionsOfAccount(state, AccountId()) + context.count_opening() >=
         kSessionsWithoutWriteMax) {
       return {.error = Error::kPermissionDenied,
               .detail = std::string(kWithoutSecret) +
@@ -223,20 +223,21 @@ Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
                         std::to_string(kSessionsWithoutWriteMax) + " sessions"};
     }
   }
-  const uint64_t most = config_.limits.sessions_per_account;
+  const uint64_t most = sessions_per_account_;
   const uint64_t relays_max =
-      current_rules ? kRelaysPerMember * raft_.members().members.size() : 0;
-  if (most > 0 && ExceedsSessions(state_, QuotaOwner(connection), command, most,
+      current_rules_ ? kRelaysPerMember * context.members : 0;
+  if (most > 0 && ExceedsSessions(state, QuotaOwner(state, by), command, most,
                                   relays_max)) {
     return {.error = Error::kNoSpace,
             .detail = std::string(kTooManySessions) + std::to_string(most)};
   }
   const bool counts = !std::holds_alternative<OpenSession>(command.operation) &&
                       !std::holds_alternative<EndSession>(command.operation);
-  if (!counts || WithinRate(connection)) return {.error = Error::kOk};
-  const std::optional<Revision> by = SignatureOf(connection);
-  if (current_rules && by.has_value() &&
-      RepeatsRegistration(state_, *by, command.operation)) {
+  if (!counts || WithinRate(state, by, context.now)) {
+    return {.error = Error::kOk};
+  }
+  if (current_rules_ && by.has_value() &&
+      RepeatsRegistration(state, *by, command.operation)) {
     return {.error = Error::kOk};
   }
   return TooManyRequests();

@@ -1,0 +1,105 @@
+// The configuration of a node, and the bounds of its limits.
+#ifndef RAREGISTRY_REGISTRY_NODE_NODE_CONFIG_H_
+#define RAREGISTRY_REGISTRY_NODE_NODE_CONFIG_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "raft/base/fields.h"
+#include "raft/io/raft_io.h"
+#include "raft/raft.h"
+#include "registry/node/catch_up_log.h"
+#include "registry/node/leases.h"
+#include "registry/protocol/protocol.h"
+#include "registry/watch/history.h"
+
+namespace raregistry::registry {
+
+// Requests that may wait for a read index at once; above it, `unavailable`.
+inline constexpr size_t kWaitingReadsMax = 1 << 16;
+// The same of those that wait for a change.
+inline constexpr size_t kWatchersMax = 1 << 16;
+
+// Bytes of log, as raft::EntryBytes counts, that are applied between two
+// snapshots: as many as the last snapshot had, but from kSnapshotSoonestBytes
+// to twice kSnapshotEveryBytes. So a node that is restarted has little to apply
+// before it can lead, and the disk writes no more for snapshots than for the
+// log. The disk keeps the log between the last two, for a snapshot that is
+// found damaged; the memory keeps less (kept_log.h).
+//
+// A cluster that fills up would take a snapshot after each doubling of its
+// state; of those below 32 MiB each is out of date before it has saved a start
+// more than a fraction of a second.
+inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
+inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
+// What of a snapshot is taken at once: a fifth of a millisecond, which whoever
+// wants something in the meantime has to wait.
+inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
+
+// What ended sessions held is freed in each turn: so many registrations, and
+// one more for each entry that the turn has applied, so that it never grows
+// without end. A fifth of a millisecond.
+inline constexpr uint64_t kFreedPerTurn = 256;
+
+// How much of a node's bounds is used; see raft::Limits, which are beside
+// these.
+struct Limits {
+  static constexpr std::string_view kName = "Limits";
+  uint64_t waiting_reads = kWaitingReadsMax;
+  uint64_t leases_per_check = kLeasesPerCheckMax;
+  uint64_t snapshot_bytes = kSnapshotEveryBytes;
+  uint64_t snapshot_soonest_bytes = kSnapshotSoonestBytes;
+  uint64_t snapshot_slice_bytes = kSnapshotSliceBytes;
+  // Of slices that go to a follower together; one goes always.
+  uint64_t snapshot_message_bytes = raft::kSnapshotPieceBytesMax;
+  uint64_t freed_per_turn = kFreedPerTurn;
+  uint64_t watchers = kWatchersMax;
+  uint64_t history_changes = kHistoryChanges;
+  uint64_t history_drops = kRegistriesMax;
+  uint64_t changes_bytes = kLookupBytesMax;  // of an answer; one goes always
+  // Of each account (quotas.h); 0: any number.
+  uint64_t requests_per_second = 0;
+  uint64_t sessions_per_account = 0;
+  uint64_t history_bytes = kHistoryBytes;
+  uint64_t catch_up_bytes = kCatchUpBytesMax;  // see CatchUpLog
+
+  constexpr bool valid() const {
+    const auto in = [](uint64_t limit, uint64_t most) {
+      return limit >= 1 && limit <= most;
+    };
+    return in(waiting_reads, kWaitingReadsMax) &&
+           in(leases_per_check, kLeasesPerCheckMax) &&
+           in(snapshot_bytes, kSnapshotEveryBytes) &&
+           in(snapshot_soonest_bytes, kSnapshotEveryBytes) &&
+           in(snapshot_slice_bytes, kSnapshotSliceBytes) &&
+           in(snapshot_message_bytes, raft::kSnapshotPieceBytesMax) &&
+           in(freed_per_turn, UINT64_MAX) && in(watchers, kWatchersMax) &&
+           in(history_changes, kHistoryChanges) &&
+           in(history_drops, kRegistriesMax) &&
+           in(changes_bytes, kLookupBytesMax) &&
+           in(history_bytes, kHistoryBytes) &&
+           catch_up_bytes <= kCatchUpBytesMax;
+  }
+  bool operator==(const Limits&) const = default;
+  RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
+                    snapshot_soonest_bytes, snapshot_slice_bytes,
+                    snapshot_message_bytes, freed_per_turn, watchers,
+                    history_changes, history_drops, changes_bytes,
+                    requests_per_second, sessions_per_account, history_bytes,
+                    catch_up_bytes)
+};
+
+struct NodeConfig {
+  raft::Config raft;  // self, first members, timers, seed, boot
+  raft::ClusterId cluster;
+  // The longest lease that this node, as leader, lets a client ask for. Not
+  // part of what an entry means: members may differ in it.
+  raft::Duration session_ttl_max = kTtlMax;
+  uint64_t memory = 0;  // as MemberMemory has it, of this node
+  Limits limits;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_NODE_NODE_CONFIG_H_

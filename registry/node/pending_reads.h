@@ -1,0 +1,99 @@
+// PendingReads holds linearizable reads and keep-alives until they can be
+// answered. A read waits for the end of its turn, then for a read index, and
+// then until that index is applied. The applied read indexes also bound the age
+// of the node's state.
+#ifndef RAREGISTRY_REGISTRY_NODE_PENDING_READS_H_
+#define RAREGISTRY_REGISTRY_NODE_PENDING_READS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "raft/io/raft_io.h"
+#include "registry/protocol/protocol.h"
+#include "registry/protocol/transport.h"
+
+namespace raregistry::registry {
+
+class PendingReads {
+ public:
+  struct KeepAlive {
+    SessionId session;
+    raft::Term term;  // that the node led when the keep-alive arrived
+  };
+  struct Read {
+    ConnectionId connection;
+    uint64_t request = 0;
+    std::variant<ReadOperation, KeepAlive> what;
+    Freshness freshness;  // if it cannot be linearizable
+    bool identities = false;
+  };
+  // Reads that share a read index.
+  struct Round {
+    raft::Time begun_at;
+    std::vector<Read> reads;
+  };
+  // For checkers; see NodeSizes.
+  struct Sizes {
+    size_t of_turn = 0;
+    size_t counted = 0;  // size(), recounted from the containers
+    size_t rounds = 0;
+    size_t unapplied_indexes = 0;
+    raft::Index last_unapplied;
+  };
+
+  void Add(Read&& read) {
+    ++size_;
+    of_turn_.push_back(std::move(read));
+  }
+  // Groups the reads of this turn into a round. nullopt: there are none.
+  std::optional<raft::ReadId> BeginRound(raft::Time now);
+  // Removes a round whose read index has arrived or failed.
+  Round TakeRound(raft::ReadId id);
+  // Holds a round until its read index is applied.
+  void AwaitIndex(raft::Index index, Round round);
+  // Holds one read until `index` is applied, without an effect on Age.
+  void Defer(raft::Index index, const Read& read);
+
+  // Updates the age of the state.
+  void OnApplied(raft::Index applied);
+  bool HasDue(raft::Index applied) const {
+    return !ready_.empty() && ready_.begin()->first <= applied;
+  }
+  // Removes the group of reads with the lowest index. Requires HasDue.
+  std::vector<Read> TakeDue();
+  // Removes the keep-alives that wait for an index to be applied.
+  std::vector<Read> TakeKeepAlives();
+  static std::vector<Read> ExtractKeepAlives(std::vector<Read>* reads);
+
+  // An upper bound on the time since the state held all committed entries.
+  raft::Duration Age(raft::Time now) const;
+  size_t size() const { return size_; }
+  Sizes sizes() const;
+
+  template <typename F>
+  void EachField(F& f) {
+    f(of_turn_, last_id_, rounds_, ready_, size_, complete_soon_, complete_at_);
+  }
+
+ private:
+  std::vector<Read> of_turn_;
+  raft::ReadId last_id_;
+  std::map<raft::ReadId, Round> rounds_;
+  // By the index that must be applied first.
+  std::multimap<raft::Index, std::vector<Read>> ready_;
+  size_t size_ = 0;  // reads in the three containers above
+  // The unapplied read indexes, and when each was requested.
+  std::deque<std::pair<raft::Index, raft::Time>> complete_soon_;
+  // The state holds everything that was committed at this time.
+  std::optional<raft::Time> complete_at_;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_NODE_PENDING_READS_H_

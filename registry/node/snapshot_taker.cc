@@ -1,0 +1,101 @@
+#include "registry/node/snapshot_taker.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace raregistry::registry {
+
+uint64_t SnapshotTaker::DueAt(const Limits& limits) const {
+  const uint64_t usual = limits.snapshot_bytes;
+  const uint64_t soonest = std::min(limits.snapshot_soonest_bytes, usual);
+  return std::clamp(last_bytes_, soonest, 2 * usual);
+}
+
+SnapshotProgress SnapshotTaker::Progress(const Limits& limits) const {
+  return {.bytes_applied = bytes_applied_,
+          .bytes_taken = bytes_taken_,
+          .next_due_at = DueAt(limits)};
+}
+
+bool SnapshotTaker::CanBegin(const raft::Raft& raft,
+                             const StateMachine& state) const {
+  // Skipping the registrations of ended sessions would take long.
+  if (state.freeing() || taking_.has_value()) return false;
+  // A snapshot names the members, which a joining node may not know yet.
+  return !raft.members().members.empty() && raft.KnowsCommittedMembers();
+}
+
+bool SnapshotTaker::IsDue(const Limits& limits, raft::Time now) const {
+  return bytes_applied_ >= DueAt(limits) || RetakeIsDue(now);
+}
+
+WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
+                                   const raft::Raft& raft, raft::Time now,
+                                   StateMachine* state) {
+  if (RetakeIsDue(now)) {
+    // A disk that can read nothing must not be written to all day.
+    retake_pause_ =
+        std::clamp(2 * retake_pause_, kRetakePauseMin, kRetakePauseMax);
+    retake_at_ =
+        now + raft::Duration(retake_pause_ * config.raft.election.value());
+  }
+  bytes_applied_ = 0;
+  bytes_taken_ = 0;
+  state->BeginSnapshot();
+  const raft::Index index = state->snapshot_index();
+  taking_ = raft::SnapshotName{.last = {index, raft.TermAt(index)},
+                               .digest = state->snapshot_digest(),
+                               .origin = config.raft.self};
+  WriteSnapshot first = TakeSlice(config.limits, now, state);
+  // Every node has the initial members in its configuration.
+  const raft::Membership& members = raft.committed_members();
+  if (members != config.raft.members) {
+    first.configuration = raft::Bytes(raft::EncodeMembership(members));
+  }
+  first.version = state->version();
+  return first;
+}
+
+// One slice at a time: its size bounds the share of a turn that a snapshot
+// takes, and the pauses bound its share of the processor and the disk.
+WriteSnapshot SnapshotTaker::TakeSlice(const Limits& limits, raft::Time now,
+                                       StateMachine* state) {
+  slice_begun_at_ = now;
+  slice_at_ = raft::Time::Never();
+  std::string slice;
+  const bool more =
+      state->TakeSlice(SliceBytes(limits, Progress(limits)), &slice);
+  bytes_taken_ += slice.size();
+  return {.snapshot = *taking_,
+          .slice = raft::Bytes(std::move(slice)),
+          .end = !more};
+}
+
+void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
+                                  bool urgent) {
+  slice_at_ = now + SlicePause(config, Progress(config.limits),
+                               now - slice_begun_at_, urgent);
+}
+
+void SnapshotTaker::OnFinished() {
+  taking_.reset();
+  unreadable_ = false;  // the unreadable snapshot was an older one
+  last_bytes_ = bytes_taken_;
+}
+
+// The disk is full. The next attempt follows after half of the usual interval.
+void SnapshotTaker::OnFailed(const Limits& limits, StateMachine* state) {
+  taking_.reset();
+  if (state->snapshotting()) state->AbandonSnapshot();
+  bytes_applied_ = std::max(bytes_applied_, DueAt(limits) / 2);
+}
+
+void SnapshotTaker::OnInstalled(uint64_t snapshot_bytes) {
+  taking_.reset();
+  slice_at_ = raft::Time::Never();
+  last_bytes_ = snapshot_bytes;
+  bytes_applied_ = 0;
+}
+
+}  // namespace raregistry::registry

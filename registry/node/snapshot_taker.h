@@ -1,0 +1,83 @@
+// SnapshotTaker decides when a snapshot is due, and takes it slice by slice
+// while the node continues to apply commands. SnapshotWorker writes the slices.
+#ifndef RAREGISTRY_REGISTRY_NODE_SNAPSHOT_TAKER_H_
+#define RAREGISTRY_REGISTRY_NODE_SNAPSHOT_TAKER_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "raft/io/raft_io.h"
+#include "raft/raft.h"
+#include "registry/node/node_config.h"
+#include "registry/node/node_io.h"
+#include "registry/node/snapshot_pacing.h"
+#include "registry/state/state_machine.h"
+
+namespace raregistry::registry {
+
+// A snapshot that cannot be read makes a node take another one at once. If that
+// does not help, the next one waits so many election timeouts, then twice as
+// long each time, up to the other.
+inline constexpr int64_t kRetakePauseMin = 10;
+inline constexpr int64_t kRetakePauseMax = 2'000;  // ten minutes, as it ships
+
+class SnapshotTaker {
+ public:
+  // `loaded_bytes` is the size of the snapshot from which the node starts.
+  explicit SnapshotTaker(uint64_t loaded_bytes) : last_bytes_(loaded_bytes) {}
+
+  void OnApplied(uint64_t entry_bytes) { bytes_applied_ += entry_bytes; }
+  bool CanBegin(const raft::Raft& raft, const StateMachine& state) const;
+  // Whether the Raft log has grown enough, or an unreadable snapshot is to be
+  // replaced.
+  bool IsDue(const Limits& limits, raft::Time now) const;
+
+  // Begins a snapshot and returns its first slice. Requires CanBegin.
+  WriteSnapshot Begin(const NodeConfig& config, const raft::Raft& raft,
+                      raft::Time now, StateMachine* state);
+  WriteSnapshot TakeSlice(const Limits& limits, raft::Time now,
+                          StateMachine* state);
+  // Sets NextDeadline after a slice has been written.
+  void ScheduleSlice(const NodeConfig& config, raft::Time now, bool urgent);
+  // When TakeSlice is due. Never while a slice is being written.
+  raft::Time NextDeadline() const { return slice_at_; }
+
+  // Each of these ends the snapshot in progress.
+  void OnFinished();
+  void OnFailed(const Limits& limits, StateMachine* state);
+  void OnInstalled(uint64_t snapshot_bytes);  // another node's snapshot
+
+  // The outcomes of reading a stored snapshot.
+  void OnUnreadable() { unreadable_ = true; }
+  void OnReadToEnd() { retake_pause_ = 0; }
+
+  const std::optional<raft::SnapshotName>& taking() const { return taking_; }
+  SnapshotProgress Progress(const Limits& limits) const;
+
+  // No checkpoint is saved during a snapshot, so taking_ is omitted.
+  template <typename F>
+  void EachField(F& f) {
+    f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
+      unreadable_, retake_at_, retake_pause_);
+  }
+
+ private:
+  uint64_t DueAt(const Limits& limits) const;
+  bool RetakeIsDue(raft::Time now) const {
+    return unreadable_ && now >= retake_at_;
+  }
+
+  std::optional<raft::SnapshotName> taking_;
+  uint64_t bytes_applied_ = 0;  // since the last snapshot began
+  raft::Time slice_begun_at_;
+  raft::Time slice_at_ = raft::Time::Never();
+  uint64_t bytes_taken_ = 0;
+  uint64_t last_bytes_;  // of the last snapshot that was taken or loaded
+  bool unreadable_ = false;
+  raft::Time retake_at_;  // the earliest time to replace an unreadable snapshot
+  int64_t retake_pause_ = 0;  // in election timeouts
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_NODE_SNAPSHOT_TAKER_H_

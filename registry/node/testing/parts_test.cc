@@ -1,0 +1,90 @@
+// Tests of the parts of a node, each without a Node.
+#include <optional>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "registry/node/access_control.h"
+#include "registry/node/backups.h"
+#include "registry/node/pending_reads.h"
+#include "registry/node/quotas.h"
+#include "registry/node/snapshot_taker.h"
+
+namespace raregistry::registry {
+namespace {
+
+TEST(PendingReads, AgeCountsFromTheRequestOfAnAppliedIndex) {
+  PendingReads reads;
+  EXPECT_FALSE(reads.BeginRound(raft::Time(0)).has_value());
+  reads.Add({.request = 1});
+  const raft::ReadId id = reads.BeginRound(raft::Time(10)).value();
+  reads.AwaitIndex(raft::Index(5), reads.TakeRound(id));
+  reads.OnApplied(raft::Index(4));
+  EXPECT_FALSE(reads.HasDue(raft::Index(4)));
+  EXPECT_EQ(reads.Age(raft::Time(30)), kAgeUnknown);
+  reads.OnApplied(raft::Index(5));
+  EXPECT_EQ(reads.Age(raft::Time(30)), raft::Duration(20));
+  ASSERT_TRUE(reads.HasDue(raft::Index(5)));
+  EXPECT_EQ(reads.TakeDue().size(), 1U);
+  EXPECT_EQ(reads.size(), 0U);
+}
+
+TEST(PendingReads, TakingKeepAlivesLeavesOtherReads) {
+  PendingReads reads;
+  reads.Defer(raft::Index(1),
+              {.request = 1, .what = PendingReads::KeepAlive()});
+  reads.Defer(raft::Index(2), {.request = 2});
+  EXPECT_EQ(reads.TakeKeepAlives().at(0).request, 1U);
+  EXPECT_FALSE(reads.HasDue(raft::Index(1)));
+  EXPECT_EQ(reads.size(), 1U);
+  EXPECT_EQ(reads.sizes().counted, 1U);
+}
+
+TEST(SnapshotTaker, IsDueWhenTheLogReachesTheSizeOfTheLastSnapshot) {
+  SnapshotTaker taker(kSnapshotEveryBytes);
+  taker.OnApplied(kSnapshotEveryBytes - 1);
+  EXPECT_FALSE(taker.IsDue(Limits(), raft::Time(0)));
+  taker.OnApplied(1);
+  EXPECT_TRUE(taker.IsDue(Limits(), raft::Time(0)));
+  taker.OnInstalled(1);
+  EXPECT_FALSE(taker.IsDue(Limits(), raft::Time(0)));
+  taker.OnUnreadable();
+  EXPECT_TRUE(taker.IsDue(Limits(), raft::Time(0)));
+}
+
+TEST(BackupQueue, SkipsASnapshotThatIsOlderThanTheRequest) {
+  Backups backups;
+  Effects effects;
+  ASSERT_TRUE(backups.Begin(ConnectionId(1), 1, raft::Index(5), {}, &effects));
+  backups.OnSnapshot(raft::EntryId{raft::Index(4), raft::Term(1)}, &effects);
+  EXPECT_TRUE(effects.empty());
+  EXPECT_TRUE(backups.NeedSnapshot());
+  backups.OnSnapshot(raft::EntryId{raft::Index(5), raft::Term(1)}, &effects);
+  EXPECT_FALSE(backups.NeedSnapshot());
+  ASSERT_EQ(effects.size(), 1U);
+  EXPECT_TRUE(std::holds_alternative<raft::ReadSnapshot>(effects[0]));
+}
+
+TEST(AccessControl, BoundsTheAuditEventsOfATurn) {
+  const StateMachine state;
+  AccessControl access;
+  for (size_t i = 0; i <= kAuditedMax; ++i) {
+    access.Audit(state, ConnectionId(1), {.action = "drop"});
+  }
+  const auto events = access.TakeAudited();
+  ASSERT_EQ(events.size(), kAuditedMax);
+  EXPECT_EQ(events[0].account, "anonymous");
+  EXPECT_TRUE(access.TakeAudited().empty());
+}
+
+TEST(QuotaWindow, AWrongSecretSharesTheRateOfAnonymous) {
+  const StateMachine state;
+  NodeConfig config;
+  config.limits.requests_per_second = 1;
+  Quotas quotas(config);
+  EXPECT_TRUE(quotas.WithinRate(state, Revision(), raft::Time(0)));
+  EXPECT_FALSE(quotas.WithinRate(state, std::nullopt, raft::Time(999'999)));
+  EXPECT_TRUE(quotas.WithinRate(state, Revision(), raft::Time(1'000'000)));
+}
+
+}  // namespace
+}  // namespace raregistry::registry
