@@ -67,6 +67,7 @@ Time Raft::NextDeadline() const {
 
 void Raft::On(const Tick& tick) {
   now_ = std::max(now_, tick.now);
+  log_.FreeCompacted();
   CommitTo(committable_);
   if (role_ == Role::kLeader) {
     TickLeader();

@@ -124,6 +124,8 @@ class Raft {
   Index last_index() const { return log_.last_index(); }
   // The log begins behind it.
   EntryId base() const { return log_.base(); }
+  // The number of entries up to base() that later ticks will free.
+  size_t compacted_in_memory() const { return log_.compacted_in_memory(); }
   // The newest snapshot that is durable here.
   EntryId snapshot() const { return snapshot_; }
   // Requires base().index < index <= last_index(). Valid until the next Step.

@@ -18,23 +18,28 @@ class Bytes {
  public:
   Bytes() = default;
 
-  // Takes ownership of `text`. A short one is copied: the log keeps a million
-  // commands in memory, and a string of its own for each would take 64 bytes
-  // more and another block.
+  // Takes ownership of `text`. A short one is copied, because a string of its
+  // own would take 64 bytes more and another block.
   explicit Bytes(std::string text) {
     if (text.empty()) return;
     if (text.size() <= kCopiedMax) {
-      auto block = std::make_shared_for_overwrite<char[]>(text.size());
-      std::copy(text.begin(), text.end(), block.get());
-      view_ = {block.get(), text.size()};
-      owner_ = std::move(block);
+      *this = Copy(text);
     } else {
       auto whole = std::make_shared<const std::string>(std::move(text));
       view_ = *whole;
       owner_ = std::move(whole);
     }
   }
-  static Bytes Copy(std::string_view text) { return Bytes(std::string(text)); }
+  // `owner` keeps `view` alive, and nobody may change those bytes.
+  Bytes(std::shared_ptr<const void> owner, std::string_view view)
+      : owner_(std::move(owner)), view_(view) {}
+  static Bytes Copy(std::string_view text) {
+    if (text.empty()) return {};
+    auto block = std::make_shared_for_overwrite<char[]>(text.size());
+    std::copy(text.begin(), text.end(), block.get());
+    const std::string_view view(block.get(), text.size());
+    return {std::move(block), view};
+  }
 
   // The bytes [offset, offset + size) of this buffer, sharing it.
   // Requires offset + size <= this->size().

@@ -9,8 +9,8 @@
 namespace raregistry::raft {
 namespace {
 
-// More than one, so that all are gone before there are as many again.
-constexpr size_t kFreedPerAppend = 4;
+// This takes about a tenth of a millisecond.
+constexpr size_t kFreedPerTick = 8192;
 
 }  // namespace
 
@@ -50,8 +50,10 @@ Index Log::LastAtMost(Index bound, Term term) const {
 std::vector<Entry> Log::Copy(Index first, size_t count) const {
   CHECK_GT(first, base_.index);
   CHECK_LE(first - 1 + count, last_index());
-  const auto begin = Behind(first - 1);
-  return std::vector<Entry>(begin, begin + static_cast<ptrdiff_t>(count));
+  std::vector<Entry> copies;
+  copies.reserve(count);
+  for (size_t i = 0; i < count; ++i) copies.push_back(at(first + i));
+  return copies;
 }
 
 void Log::Append(Entry entry) {
@@ -59,18 +61,25 @@ void Log::Append(Entry entry) {
   CHECK_GE(entry.term, last_term());
   if (entry.term != last_term()) runs_.push_back({entry.index, entry.term});
   last_ = entry.index;
-  entries_.push_back(std::move(entry));
-  for (size_t i = 0; i < kFreedPerAppend && forgotten_ > 0; ++i) {
-    entries_.pop_front();
+  entries_.PushBack(std::move(entry));
+  // One tick may append more entries than it frees.
+  if (forgotten_ > 0) {
+    entries_.PopFront(1);
     --forgotten_;
   }
+}
+
+void Log::FreeCompacted() {
+  const size_t count = std::min(forgotten_, kFreedPerTick);
+  entries_.PopFront(count);
+  forgotten_ -= count;
 }
 
 void Log::TruncateFrom(Index from) {
   CHECK_GT(from, base_.index);
   CHECK_LE(from, last_index());
   const Index kept = from - 1;
-  entries_.resize(forgotten_ + (kept - base_.index));
+  entries_.PopBack(last_ - kept);
   last_ = kept;
   while (!runs_.empty() && runs_.back().first > kept) runs_.pop_back();
   if (handed_ > kept) {
@@ -121,7 +130,7 @@ void Log::HandOut(PersistToken token, Persist* persist) {
   if (!outstanding_.empty()) CHECK_GT(token, outstanding_.back().token);
   persist->truncate_from = truncate_from_;
   if (reset_) persist->base = base_;
-  persist->entries.assign(Behind(handed_), entries_.cend());
+  persist->entries = Copy(handed_ + 1, last_ - handed_);
   truncate_from_ = Index(0);
   reset_ = false;
   handed_ = last_index();

@@ -2,13 +2,13 @@
 #ifndef RAREGISTRY_RAFT_PARTS_LOG_H_
 #define RAREGISTRY_RAFT_PARTS_LOG_H_
 
-#include <deque>
 #include <vector>
 
 #include "raft/base/check.h"
 #include "raft/base/types.h"
 #include "raft/io/message.h"
 #include "raft/io/raft_io.h"
+#include "raft/parts/entry_store.h"
 
 namespace raregistry::raft {
 
@@ -69,8 +69,11 @@ class Log {
   void TruncateFrom(Index from);
 
   // Forgets entries up to `through`, which a durable snapshot covers; at most
-  // what is durable here. Their memory comes back with what is appended later.
+  // what is durable here. FreeCompacted frees their memory.
   void Compact(Index through);
+  // Frees a bounded number of compacted entries. Call it on every tick.
+  void FreeCompacted();
+  size_t compacted_in_memory() const { return forgotten_; }
   // A durable snapshot takes the place of the whole log.
   void Reset(EntryId base);
 
@@ -111,18 +114,12 @@ class Log {
     Index stable_after;
   };
 
-  // Of the entry behind `index`; requires base().index <= index.
-  std::deque<Entry>::const_iterator Behind(Index index) const {
-    return entries_.begin() +
-           static_cast<ptrdiff_t>(forgotten_ + (index - base_.index));
-  }
   Term OlderTermAt(Index index) const;
 
   EntryId base_;
-  std::deque<Entry> entries_;  // a deque: no pause to move them when it grows
-  // So many at its front are of no use any more. To free the million that two
-  // snapshots lie apart takes a tenth of a second, in which nobody is served:
-  // each new entry frees a few.
+  EntryStore entries_;
+  // The number of compacted entries at its front. Freeing a million at once
+  // would delay requests, so FreeCompacted does it in steps.
   size_t forgotten_ = 0;
   Index last_;             // base_.index plus the number of the others
   std::vector<Run> runs_;  // rising in both

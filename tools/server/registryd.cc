@@ -59,6 +59,7 @@
 #include "tools/server/process/service_manager.h"
 #include "tools/server/process/signal_relay.h"
 #include "tools/server/process/stop_signals.h"
+#include "tools/server/process/trim_policy.h"
 
 namespace raregistry::tools {
 namespace {
@@ -370,15 +371,25 @@ void AnnounceServer(const net::Server& server,
                         " data_dir=", config.data_dir, "\n"));
 }
 
+void TrimIfIdle(const registry::Node& node, TrimPolicy* policy) {
+  const TrimPolicy::Action action =
+      policy->OnSample({.applied = node.state().applied().value(),
+                        .log_base = node.raft().base().index.value(),
+                        .freeing = node.raft().compacted_in_memory() > 0});
+  if (action == TrimPolicy::Action::kTrim) TrimIdleHeap();
+  if (action == TrimPolicy::Action::kResume) ResumeHugePages();
+}
+
 // A start reads the whole log into memory, and after a crash the recording too.
 // Once the log is applied, that memory lies free between the names. So does a
 // history that was discarded for a snapshot, which another thread loads into a
 // heap of its own.
 std::function<void()> EverySecond() {
   return [sign = WatchdogSign(), read = raft::Index(), applied = false,
-          history = uint64_t{0}]() mutable {
+          history = uint64_t{0}, trim = TrimPolicy()]() mutable {
     if (sign) sign();
     if (running_server == nullptr) return;
+    TrimIfIdle(running_server->replica().node(), &trim);
     const uint64_t kept = running_server->replica().node().history().bytes();
     if (std::exchange(history, kept) / 2 > kept) GiveBackFreeHeap();
     if (applied) return;

@@ -2,9 +2,12 @@
 
 #include <malloc.h>
 #include <sys/auxv.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <system_error>
 
@@ -55,15 +58,37 @@ void TakeHugePages(char** argv) {
   execv(program.c_str(), argv);
 }
 
+uintptr_t huge_heap_begin = 0;  // 0: the heap does not ask for huge pages
+
+void AdviseHeap(int advice) {
+  const auto page = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
+  auto* const end = static_cast<char*>(sbrk(0));
+  const uintptr_t begin = (huge_heap_begin + page - 1) / page * page;
+  if (begin == 0 || begin >= reinterpret_cast<uintptr_t>(end)) return;
+  const uintptr_t size = reinterpret_cast<uintptr_t>(end) - begin;
+  madvise(end - size, size, advice);
+}
+
 }  // namespace
 
 void SetUpHeap(char** argv) {
   TakeHugePages(argv);
   KeepHeap();
+  const char* const tunables = std::getenv("GLIBC_TUNABLES");
+  if (tunables != nullptr && std::strstr(tunables, "hugetlb=1") != nullptr) {
+    huge_heap_begin = reinterpret_cast<uintptr_t>(sbrk(0));
+  }
 }
 
 void GiveBackFreeHeap() {
   if (mallinfo2().fordblks >= kFreeBytesKept) malloc_trim(0);
 }
+
+void TrimIdleHeap() {
+  AdviseHeap(MADV_NOHUGEPAGE);
+  malloc_trim(0);
+}
+
+void ResumeHugePages() { AdviseHeap(MADV_HUGEPAGE); }
 
 }  // namespace raregistry::tools

@@ -12,6 +12,11 @@ void SetUpHeap(char** argv);
 // never does. It skips amounts below 64 MiB, because it splits huge pages.
 void GiveBackFreeHeap();
 
+// Returns all free pages, and stops the kernel from filling the gaps again to
+// form huge pages, until ResumeHugePages.
+void TrimIdleHeap();
+void ResumeHugePages();
+
 }  // namespace raregistry::tools
 
 #endif  // RAREGISTRY_TOOLS_SERVER_PROCESS_HEAP_H_

@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <fstream>
+#include <random>
 #include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "tools/server/process/trim_policy.h"
 
 namespace raregistry::tools {
 namespace {
@@ -35,6 +37,32 @@ TEST(HeapTest, FreePagesBetweenUsedOnesGoBackToTheSystem) {
   GiveBackFreeHeap();
   EXPECT_GT(before - ResidentMib(), 80);
   EXPECT_EQ(names.back(), std::string(1'000, 'n'));
+}
+
+TEST(TrimPolicyTest, TrimsOncePerCompactionAndOnlyWhenIdle) {
+  using Action = TrimPolicy::Action;
+  std::mt19937 random(1);
+  TrimPolicy policy;
+  TrimPolicy::Sample sample;
+  bool was_busy = true;
+  bool trim_owed = false;
+  bool resume_owed = false;
+  for (int second = 0; second < 10'000; ++second) {
+    const bool busy = random() % 3 == 0;
+    sample.applied += busy ? 10'000 : random() % 100;
+    sample.freeing = random() % 4 == 0;
+    if (random() % 10 == 0) {
+      ++sample.log_base;
+      trim_owed = true;
+    }
+    const Action action = policy.OnSample(sample);
+    ASSERT_EQ(action == Action::kTrim,
+              trim_owed && !busy && !was_busy && !sample.freeing);
+    ASSERT_EQ(action == Action::kResume, resume_owed && busy);
+    if (action == Action::kTrim) trim_owed = false;
+    if (action != Action::kNone) resume_owed = action == Action::kTrim;
+    was_busy = busy;
+  }
 }
 
 }  // namespace
