@@ -138,9 +138,11 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
     }
   } else if (connection->kind == Kind::kClient &&
              frame.type == raft::FrameType::kClientRequest) {
-    ClientReceived received{.connection = id};
+    Event event(std::in_place_type<ClientReceived>);
+    auto& received = std::get<ClientReceived>(event);
+    received.connection = id;
     if (DecodeClientRequest(frame.payload, &received.request)) {
-      replica_->Step(std::move(received));
+      replica_->Step(event);
     } else {
       Refuse(id, raft::FrameError::kUndecodable);
     }
@@ -283,14 +285,17 @@ void ReplicaConnections::QueueToClient(Reply* reply) {
   const auto found = connections_.find(reply->connection);
   if (found == connections_.end() || found->second.overrun) return;
   Connection* connection = &found->second;
-  std::string payload = EncodeClientResponse(reply->response);
-  if (payload.size() > raft::kFramePayloadBytesMax) {
+  std::string* out = &connection->out;
+  const size_t begin = raft::BeginFrame(out);
+  const size_t payload_begin = out->size();
+  AppendClientResponse(reply->response, out);
+  if (out->size() - payload_begin > raft::kFramePayloadBytesMax) {
     reply->response.body = Failure{.error = Error::kTooLarge,
                                    .detail = "the answer exceeds a frame"};
-    payload = EncodeClientResponse(reply->response);
+    out->resize(payload_begin);
+    AppendClientResponse(reply->response, out);
   }
-  raft::AppendFrame(raft::FrameType::kClientResponse, payload,
-                    &connection->out);
+  raft::EndFrame(begin, raft::FrameType::kClientResponse, out);
   FrameQueued(reply->connection, connection);
   // Many small requests can ask for large answers within one turn.
   connection->overrun =

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "raft/base/limits.h"
+#include "registry/wire/generated_codec.h"
 #include "registry/wire/wire_accounts.h"
 #include "registry/wire/wire_values.h"
 
@@ -358,7 +359,7 @@ bool OperationFromWire(wire::Command* in, Operation* out) {
 
 }  // namespace
 
-std::string EncodeCommand(const Command& command) {
+void GeneratedEncode(const Command& command, std::string* bytes) {
   wire::Command out;
   out.set_session(command.session.value());
   out.set_sequence(command.sequence.value());
@@ -366,7 +367,7 @@ std::string EncodeCommand(const Command& command) {
   std::visit([&](const auto& operation) { ToWire(operation, &out); },
              command.operation);
   if (command.by != Revision()) out.set_by(command.by.value());
-  return out.SerializeAsString();
+  out.AppendToString(bytes);
 }
 
 // Fields may follow each other in any order, so nothing is encoded again.
@@ -378,7 +379,7 @@ std::string SignedBy(Revision by, std::string_view payload) {
   return signed_payload;
 }
 
-std::optional<Command> DecodeCommand(std::string_view payload) {
+bool GeneratedDecode(std::string_view payload, Command* command) {
   // Small commands decode without an allocation for their messages.
   alignas(8) char block[1024];
   google::protobuf::ArenaOptions options;
@@ -388,15 +389,13 @@ std::optional<Command> DecodeCommand(std::string_view payload) {
   auto* in = google::protobuf::Arena::CreateMessage<wire::Command>(&arena);
   if (payload.size() > INT32_MAX ||
       !in->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
-    return std::nullopt;
+    return false;
   }
-  std::optional<Command> command(std::in_place);
   command->session = SessionId(in->session());
   command->sequence = Sequence(in->sequence());
   command->acknowledged = Sequence(in->acknowledged());
   command->by = Revision(in->by());
-  if (!OperationFromWire(in, &command->operation)) return std::nullopt;
-  return command;
+  return OperationFromWire(in, &command->operation);
 }
 
 Error ParseClientCommand(std::string_view payload, Command* command,

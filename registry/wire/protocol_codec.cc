@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "registry/protocol/members.h"
+#include "registry/wire/generated_codec.h"
 #include "registry/wire/wire_accounts.h"
 #include "registry/wire/wire_backup.h"
 #include "registry/wire/wire_changes.h"
@@ -510,21 +511,21 @@ bool Parse(std::string_view bytes, Message* message) {
 
 }  // namespace
 
-std::string EncodeClientRequest(const ClientRequest& request) {
+void GeneratedEncode(const ClientRequest& request, std::string* bytes) {
   wire::ClientRequest out;
   out.set_id(request.id);
   std::visit([&](const auto& body) { ToWire(body, &out); }, request.body);
-  return out.SerializeAsString();
+  out.AppendToString(bytes);
 }
 
-std::string EncodeClientResponse(const ClientResponse& response) {
+void GeneratedEncode(const ClientResponse& response, std::string* bytes) {
   wire::ClientResponse out;
   out.set_id(response.id);
   std::visit([&](const auto& body) { ToWire(body, &out); }, response.body);
-  return out.SerializeAsString();
+  out.AppendToString(bytes);
 }
 
-bool DecodeClientRequest(std::string_view bytes, ClientRequest* request) {
+bool GeneratedDecode(std::string_view bytes, ClientRequest* request) {
   wire::ClientRequest in;
   if (!Parse(bytes, &in)) return false;
   request->id = in.id();
@@ -558,7 +559,7 @@ bool DecodeClientRequest(std::string_view bytes, ClientRequest* request) {
   return false;
 }
 
-bool DecodeClientResponse(std::string_view bytes, ClientResponse* response) {
+bool GeneratedDecode(std::string_view bytes, ClientResponse* response) {
   wire::ClientResponse in;
   if (!Parse(bytes, &in)) return false;
   response->id = in.id();

@@ -14,6 +14,9 @@ namespace raregistry::registry {
 
 std::string EncodeClientRequest(const ClientRequest& request);
 std::string EncodeClientResponse(const ClientResponse& response);
+// These two append the same bytes to *out.
+void AppendClientRequest(const ClientRequest& request, std::string* out);
+void AppendClientResponse(const ClientResponse& response, std::string* out);
 
 // False if the bytes are no such message, lack a body that this version knows,
 // or hold a number that its field cannot hold; then the output is unspecified
