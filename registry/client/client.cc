@@ -103,7 +103,11 @@ Client::Client(ClientOptions options, raft::Time now)
 }
 
 void Client::Step(const ClientEvent& event, ClientEffects* effects) {
-  std::visit([&](const auto& e) { OnEvent(e, effects); }, event);
+  Step(ClientEvent(event), effects);
+}
+
+void Client::Step(ClientEvent&& event, ClientEffects* effects) {
+  std::visit([&](auto& e) { OnEvent(std::move(e), effects); }, event);
   Pump(effects);
 }
 
@@ -167,7 +171,7 @@ void Client::NarrowWindow(LaneState* lane) const {
   lane->window = std::max<uint32_t>(outstanding / 2, 1);
 }
 
-void Client::OnEvent(const ResponseReceived& event, ClientEffects* effects) {
+void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
   const auto it = lane->outstanding.find(event.response.id);
@@ -186,12 +190,11 @@ void Client::OnEvent(const ResponseReceived& event, ClientEffects* effects) {
                         .detail = std::string(kWrongSecret)};
     return OnResponse(lane, attempt, {event.response.id, again}, effects);
   }
-  OnResponse(lane, attempt, event.response, effects);
+  OnResponse(lane, attempt, std::move(event.response), effects);
 }
 
 void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
-                        const ClientResponse& response,
-                        ClientEffects* effects) {
+                        ClientResponse&& response, ClientEffects* effects) {
   const auto* failure = std::get_if<Failure>(&response.body);
   if (IsTooEarly(*lane, attempt, response)) {
     lane->route.OnAnswered();
@@ -210,7 +213,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
   }
   if (failure == nullptr) cluster_heard_ = now_;
   if (const auto* call = std::get_if<CallId>(&attempt.asker)) {
-    OnCallResponse(lane, *call, response, effects);
+    OnCallResponse(lane, *call, std::move(response), effects);
   } else if (const auto* alive =
                  std::get_if<KeepAliveAttempt>(&attempt.asker)) {
     OnKeepAliveResponse(*alive, attempt.sent, response, effects);
@@ -267,25 +270,22 @@ void Client::UnparkDue(ClientEffects* effects) {
   }
 }
 
-void Client::OnEvent(const StartCall& event, ClientEffects* effects) {
-  CHECK(!calls_.contains(event.call));
-  Call call;
-  if (const auto* operation = std::get_if<Operation>(&event.body)) {
-    call.body = Command{.operation = *operation};
-  } else if (const auto* read = std::get_if<ReadOperation>(&event.body)) {
-    call.body = ReadRequest{*read};
-  } else if (const auto* request = std::get_if<ReadRequest>(&event.body)) {
-    call.body = *request;
-  } else if (const auto* transfer = std::get_if<TransferRequest>(&event.body)) {
-    call.body = *transfer;
-  } else if (const auto* change =
-                 std::get_if<ChangeMembersRequest>(&event.body)) {
-    call.body = *change;
-  } else if (const auto* alive = std::get_if<KeepAliveRequest>(&event.body)) {
-    call.body = *alive;
-  } else {
-    call.body = std::get<StatusRequest>(event.body);
-  }
+void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
+  const size_t unfinished = calls_.size();
+  const auto added = calls_.try_emplace(calls_.end(), event.call);
+  CHECK_EQ(calls_.size(), unfinished + 1);
+  Call& call = added->second;
+  std::visit(
+      [&call]<typename Kind>(Kind& body) {
+        if constexpr (std::is_same_v<Kind, Operation>) {
+          std::get<Command>(call.body).operation = std::move(body);
+        } else if constexpr (std::is_same_v<Kind, ReadOperation>) {
+          call.body.emplace<ReadRequest>().operation = std::move(body);
+        } else {
+          call.body = std::move(body);
+        }
+      },
+      event.body);
   if (options_.read_identities) {
     if (auto* read = std::get_if<ReadRequest>(&call.body)) {
       read->identities = true;
@@ -304,13 +304,13 @@ void Client::OnEvent(const StartCall& event, ClientEffects* effects) {
        session.refusal.detail.find(kTooManySessions) != std::string::npos)) {
     session.phase = SessionPhase::kWanted;
   }
-  if (Failure refusal = RefusalOf(call); refusal.error != Error::kOk) {
+  if (Failure refusal = RefusalOf(&call); refusal.error != Error::kOk) {
+    calls_.erase(added);
     effects->push_back(CallDone{event.call, std::move(refusal)});
     return;
   }
-  deadlines_.emplace(call.deadline, event.call);
+  deadlines_.insert(deadlines_.end(), {call.deadline, event.call});
   Enqueue(event.call, call);
-  calls_.emplace(event.call, std::move(call));
 }
 
 void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
@@ -332,17 +332,17 @@ void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
 
 // ----------------------------------------------------------------- calls
 
-Failure Client::RefusalOf(const Call& call) const {
+Failure Client::RefusalOf(Call* call) const {
   if (closed_) return {Error::kUnavailable, "the client was closed"};
-  if (call.deadline <= now_) {
+  if (call->deadline <= now_) {
     return {Error::kUnavailable, "the deadline had passed at the start"};
   }
-  if (const auto* command = std::get_if<Command>(&call.body)) {
-    if (Failure refusal = CommandRefusalOf(*command, sessions_[call.session]);
+  if (auto* command = std::get_if<Command>(&call->body)) {
+    if (Failure refusal = CommandRefusalOf(command, sessions_[call->session]);
         refusal.error != Error::kOk) {
       return refusal;
     }
-  } else if (const auto* read = std::get_if<ReadRequest>(&call.body)) {
+  } else if (const auto* read = std::get_if<ReadRequest>(&call->body)) {
     std::string detail;
     const Error error = ValidateRead(read->operation, &detail);
     if (error != Error::kOk) return {error, detail};
@@ -353,17 +353,19 @@ Failure Client::RefusalOf(const Call& call) const {
   return {Error::kOk};
 }
 
-Failure Client::CommandRefusalOf(const Command& command,
+Failure Client::CommandRefusalOf(Command* command,
                                  const SessionState& session) const {
-  if (IsSessionless(command.operation)) {
+  if (IsSessionless(command->operation)) {
     return {Error::kInvalid, "not a client's operation"};
   }
   if (session.phase == SessionPhase::kNone) return session.refusal;
-  Command complete = command;  // as it will be sent
-  complete.session = SessionId(1);
-  complete.sequence = complete.acknowledged = Sequence(1);
+  // Placeholders stand for the numbers that the command gets when it is sent.
+  command->session = SessionId(1);
+  command->sequence = Sequence(1);
   std::string detail;
-  const Error error = ValidateCommand(complete, &detail);
+  const Error error = ValidateCommand(*command, &detail);
+  command->session = SessionId();
+  command->sequence = Sequence();
   return {error, detail};
 }
 
@@ -388,8 +390,7 @@ bool Client::Fits(const Body& body, const CallResult& result) {
 }
 
 void Client::OnCallResponse(LaneState* lane, CallId id,
-                            const ClientResponse& response,
-                            ClientEffects* effects) {
+                            ClientResponse&& response, ClientEffects* effects) {
   const auto it = calls_.find(id);
   // A call that gave up, and perhaps another one under its id.
   if (it == calls_.end() || it->second.request != response.id) return;
@@ -413,7 +414,7 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
   }
   lane->silences = 0;
   if (command == nullptr) {
-    Finish(id, response.body, effects);
+    Finish(id, std::move(response.body), effects);
     return;
   }
   const SessionId session = command->session;
@@ -424,7 +425,7 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
   } else if (IsEndOfOwnSession(call) &&
              (error == Error::kOk || error == Error::kSessionExpired)) {
     // Expired: what it was for has happened, by an earlier attempt or without.
-    Finish(id, response.body, effects);
+    Finish(id, std::move(response.body), effects);
     OnSessionEnded(session, effects);
   } else if (const auto* failure = std::get_if<Failure>(&response.body);
              failure != nullptr && call.maybe_done) {
@@ -435,7 +436,7 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
                : failure->detail,
            effects);
   } else if (error != Error::kSessionExpired) {
-    Finish(id, response.body, effects);
+    Finish(id, std::move(response.body), effects);
   } else {
     // An earlier attempt may have been applied while the session lived.
     GiveUp(id, error, "the session is no more", effects);
@@ -477,7 +478,7 @@ void Client::Dequeue(CallId id, const Call& call) {
   }
 }
 
-void Client::Finish(CallId id, CallResult result, ClientEffects* effects) {
+void Client::Finish(CallId id, CallResult&& result, ClientEffects* effects) {
   const auto it = calls_.find(id);
   CHECK(it != calls_.end());
   if (!std::holds_alternative<Failure>(result)) refusal_.clear();
@@ -495,7 +496,10 @@ void Client::Finish(CallId id, CallResult result, ClientEffects* effects) {
   deadlines_.erase({call.deadline, id});
   parked_.erase({call.parked_until, id});
   calls_.erase(it);
-  effects->push_back(CallDone{id, std::move(result)});
+  auto& done =
+      std::get<CallDone>(effects->emplace_back(std::in_place_type<CallDone>));
+  done.call = id;
+  done.result = std::move(result);
 }
 
 void Client::GiveUp(CallId id, Error error, std::string detail,

@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -263,7 +264,8 @@ class Client {
 
   // Applies one event and appends what must happen next, in order. The only
   // mutator.
-  void Step(const ClientEvent& event, ClientEffects* effects);
+  void Step(ClientEvent&& event, ClientEffects* effects);
+  void Step(const ClientEvent& event, ClientEffects* effects);  // copies it
 
   // When the host must Step(Tick) next at the latest.
   raft::Time NextDeadline() const;
@@ -424,21 +426,20 @@ class Client {
   void OnEvent(const raft::Tick& event, ClientEffects* effects);
   void OnEvent(const LinkOpened& event, ClientEffects* effects);
   void OnEvent(const LinkClosed& event, ClientEffects* effects);
-  void OnEvent(const ResponseReceived& event, ClientEffects* effects);
-  void OnEvent(const StartCall& event, ClientEffects* effects);
+  void OnEvent(ResponseReceived&& event, ClientEffects* effects);
+  void OnEvent(StartCall&& event, ClientEffects* effects);
   void OnEvent(const CloseClient& event, ClientEffects* effects);
   void OnEvent(const WantSession& event, ClientEffects* effects);
   // A reply of the kind that the call asks for, or a failure.
   static bool Fits(const Body& body, const CallResult& result);
   // Why the call cannot even wait; kOk if it can.
-  Failure RefusalOf(const Call& call) const;
-  Failure CommandRefusalOf(const Command& command,
-                           const SessionState& session) const;
-  void OnCallResponse(LaneState* lane, CallId id,
-                      const ClientResponse& response, ClientEffects* effects);
+  Failure RefusalOf(Call* call) const;
+  Failure CommandRefusalOf(Command* command, const SessionState& session) const;
+  void OnCallResponse(LaneState* lane, CallId id, ClientResponse&& response,
+                      ClientEffects* effects);
   void OnRefusal(LaneState* lane, const Failure& failure);
   void OnResponse(LaneState* lane, const Outstanding& attempt,
-                  const ClientResponse& response, ClientEffects* effects);
+                  ClientResponse&& response, ClientEffects* effects);
   // Whether a member that knew the secret of this link does not any more.
   static bool ForgotSecret(LaneState* lane, const ClientResponse& response);
   // Whether there is something to send over it now.
@@ -466,7 +467,7 @@ class Client {
   void Requeue(CallId id, ClientEffects* effects);
   void Enqueue(CallId id, const Call& call);
   void Dequeue(CallId id, const Call& call);
-  void Finish(CallId id, CallResult result, ClientEffects* effects);
+  void Finish(CallId id, CallResult&& result, ClientEffects* effects);
   // Finishes without an answer: `outcome_unknown` or `error`.
   void GiveUp(CallId id, Error error, std::string detail,
               ClientEffects* effects);
@@ -481,8 +482,11 @@ class Client {
   bool IsTooOldFor(const LaneState& lane, CallId id) const;
   void MoveToThird(CallId id);
   void Send(LaneState* lane, CallId id, ClientEffects* effects);
-  uint64_t Emit(LaneState* lane, Asker asker,
-                decltype(ClientRequest::body) body, ClientEffects* effects);
+  void Emit(LaneState* lane, Asker asker, decltype(ClientRequest::body) body,
+            ClientEffects* effects);
+  // Appends a request to *effects. The caller fills in its body.
+  ClientRequest& BeginRequest(LaneState* lane, Asker asker,
+                              raft::Duration waits, ClientEffects* effects);
   bool Wanted(const LaneState& lane) const;
   raft::Time SilenceLimit(const LaneState& lane) const;
   raft::Time IdleUntil(const LaneState& lane) const;
@@ -534,7 +538,7 @@ class Client {
   uint64_t last_request_ = 0;
   LinkId last_link_;
   std::vector<LaneState> lanes_;  // by Lane
-  absl::btree_map<CallId, Call> calls_;
+  std::map<CallId, Call> calls_;  // a B-tree would keep moving the large values
   absl::btree_set<std::pair<raft::Time, CallId>> deadlines_;
   // Calls that are asked again then, and hold up no other until then.
   absl::btree_set<std::pair<raft::Time, CallId>> parked_;

@@ -1,5 +1,6 @@
 // The links of a client: what goes over which, and when a link is given up.
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "raft/base/check.h"
@@ -266,6 +267,7 @@ Client::Lane Client::LaneFor(const Body& body) const {
 // A member that does not know the request would close the link. While members
 // are upgraded one by one, another one may know it.
 bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
+  if (lane.version >= raft::kNewestVersion) return false;
   const auto* read = std::get_if<ReadRequest>(&calls_.at(id).body);
   if (read == nullptr) return false;
   // An older member would treat a history request as a watch.
@@ -306,7 +308,6 @@ std::optional<CallId> Client::NextToSend(const LaneState& lane) const {
 
 void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
   Call& call = calls_.at(id);
-  decltype(ClientRequest::body) body;
   Dequeue(id, call);
   if (auto* command = std::get_if<Command>(&call.body)) {
     SessionState& session = sessions_[call.session];
@@ -321,35 +322,41 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
     command->acknowledged = LowWater(session);
     CHECK_LE(command->acknowledged, command->sequence);
     CHECK_LT(command->sequence - command->acknowledged, kReplyWindow);
-    body = CommandRequest{raft::Bytes(EncodeCommand(*command))};
-  } else if (const auto* read = std::get_if<ReadRequest>(&call.body)) {
-    body = *read;
-  } else if (const auto* transfer = std::get_if<TransferRequest>(&call.body)) {
-    body = *transfer;
-  } else if (const auto* change =
-                 std::get_if<ChangeMembersRequest>(&call.body)) {
-    body = *change;
-  } else if (const auto* alive = std::get_if<KeepAliveRequest>(&call.body)) {
-    body = *alive;
-  } else {
-    body = std::get<StatusRequest>(call.body);
   }
-  call.request = Emit(lane, id, std::move(body), effects);
+  ClientRequest& request = BeginRequest(
+      lane, id, PatienceOf(std::get_if<ReadRequest>(&call.body)), effects);
+  call.request = request.id;
+  std::visit(
+      [&request]<typename Kind>(const Kind& body) {
+        if constexpr (std::is_same_v<Kind, Command>) {
+          request.body = CommandRequest{raft::Bytes(EncodeCommand(body))};
+        } else {
+          request.body.emplace<Kind>(body);
+        }
+      },
+      call.body);
 }
 
-uint64_t Client::Emit(LaneState* lane, Asker asker,
-                      decltype(ClientRequest::body) body,
-                      ClientEffects* effects) {
+void Client::Emit(LaneState* lane, Asker asker,
+                  decltype(ClientRequest::body) body, ClientEffects* effects) {
+  BeginRequest(lane, asker, raft::Duration(0), effects).body = std::move(body);
+}
+
+ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
+                                    raft::Duration waits,
+                                    ClientEffects* effects) {
   const uint64_t request = ++last_request_;
-  const raft::Duration waits = PatienceOf(std::get_if<ReadRequest>(&body));
-  lane->outstanding.emplace(request, Outstanding{asker, now_, waits});
+  lane->outstanding.try_emplace(lane->outstanding.end(), request,
+                                Outstanding{asker, now_, waits});
   if (options_.is_program) {
     lane->awaited.emplace(now_ + waits, request);
     if (waits > raft::Duration(0)) ++lane->patient;
   }
-  effects->push_back(
-      SendRequest{lane->route.link(), {request, std::move(body)}});
-  return request;
+  auto& send = std::get<SendRequest>(
+      effects->emplace_back(std::in_place_type<SendRequest>));
+  send.link = lane->route.link();
+  send.request.id = request;
+  return send.request;
 }
 
 raft::Duration Client::PatienceOf(const ReadRequest* read) {

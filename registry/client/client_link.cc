@@ -10,7 +10,7 @@ ClientLink::ClientLink(ClientOptions options, Transport* transport,
     : client_(std::move(options), now),
       now_(now),
       connections_(client_.options().seed, transport,
-                   [this](const ClientEvent& event) { Step(event); }) {}
+                   [this](ClientEvent&& event) { Step(std::move(event)); }) {}
 
 ClientLink::~ClientLink() = default;
 
@@ -29,7 +29,12 @@ void ClientLink::SetObserver(Observer observer) {
 
 void ClientLink::Call(CallId call, CallBody body,
                       std::optional<raft::Time> deadline) {
-  Step(StartCall{call, std::move(body), deadline});
+  ClientEvent event(std::in_place_type<StartCall>);
+  auto& start = std::get<StartCall>(event);
+  start.call = call;
+  start.body = std::move(body);
+  start.deadline = deadline;
+  Step(std::move(event));
 }
 
 void ClientLink::Close() { Step(CloseClient{}); }
@@ -50,11 +55,20 @@ void ClientLink::OnBytes(ConnectionId id, std::string_view bytes) {
 }
 void ClientLink::OnClosed(ConnectionId id) { connections_.OnClosed(id); }
 
-void ClientLink::Step(const ClientEvent& event) {
-  ClientEffects effects;
-  client_.Step(event, &effects);
-  if (observer_) observer_(event, effects);
-  for (ClientEffect& effect : effects) {
+// The client appends its effects to notices_, so that results are not moved.
+void ClientLink::Step(ClientEvent&& event) {
+  size_t kept = notices_.size();
+  if (observer_) {
+    ClientEffects effects;
+    client_.Step(event, &effects);
+    observer_(event, effects);
+    kept = notices_.size();  // the observer may have started a call
+    for (ClientEffect& effect : effects) notices_.push_back(std::move(effect));
+  } else {
+    client_.Step(std::move(event), &notices_);
+  }
+  for (size_t i = kept; i < notices_.size(); ++i) {
+    ClientEffect& effect = notices_[i];
     if (const auto* send = std::get_if<SendRequest>(&effect)) {
       connections_.Perform(*send);
     } else if (const auto* open = std::get_if<OpenLink>(&effect)) {
@@ -62,9 +76,11 @@ void ClientLink::Step(const ClientEvent& event) {
     } else if (const auto* close = std::get_if<CloseLink>(&effect)) {
       connections_.Perform(*close);
     } else {
-      notices_.push_back(std::move(effect));
+      if (kept != i) notices_[kept] = std::move(effect);
+      ++kept;
     }
   }
+  notices_.resize(kept);
 }
 
 void ClientLink::Notify(const ClientEffect& notice) {
@@ -81,8 +97,13 @@ void ClientLink::Notify(const ClientEffect& notice) {
 // once, its own completion waits for the next turn, so that a caller who
 // repeats a refused call does not spin in here.
 void ClientLink::OnTurnEnd() {
-  const ClientEffects notices = std::exchange(notices_, {});
+  ClientEffects notices = std::exchange(notices_, std::move(spare_notices_));
   for (const ClientEffect& notice : notices) Notify(notice);
+  notices.clear();
+  // An idle client does not keep the memory of a burst.
+  if (notices.capacity() > 4 * (client_.unfinished_calls() + 1))
+    notices.shrink_to_fit();
+  spare_notices_ = std::move(notices);
   connections_.OnTurnEnd();
 }
 

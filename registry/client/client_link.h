@@ -77,7 +77,7 @@ class ClientLink : public TransportHandler {
   void SetObserver(Observer observer);
 
  private:
-  void Step(const ClientEvent& event);
+  void Step(ClientEvent&& event);
   void Notify(const ClientEffect& notice);
 
   Client client_;
@@ -85,6 +85,7 @@ class ClientLink : public TransportHandler {
   MemberConnections connections_;
   // CallDone, SessionOpened and SessionLost, until OnTurnEnd.
   ClientEffects notices_;
+  ClientEffects spare_notices_;  // empty; its memory is reused
   Completion completion_;
   SessionChanged opened_;
   SessionChanged lost_;

@@ -47,9 +47,10 @@ void MemberConnections::Perform(const CloseLink& close) {
 void MemberConnections::Perform(const SendRequest& send) {
   const auto it = links_.find(send.link);
   CHECK(it != links_.end());
-  raft::AppendFrame(raft::FrameType::kClientRequest,
-                    EncodeClientRequest(send.request),
-                    &connections_.at(it->second)->out);
+  std::string* out = &connections_.at(it->second)->out;
+  const size_t begin = raft::BeginFrame(out);
+  AppendClientRequest(send.request, out);
+  raft::EndFrame(begin, raft::FrameType::kClientRequest, out);
 }
 
 // Hello goes first, and requests wait for the member's: see `cluster_`.
@@ -102,9 +103,11 @@ bool MemberConnections::OnFrame(Connection* connection,
            OnHello(connection, frame.payload);
   }
   if (frame.type != raft::FrameType::kClientResponse) return false;
-  ResponseReceived received{.link = connection->link};
+  ClientEvent event(std::in_place_type<ResponseReceived>);
+  auto& received = std::get<ResponseReceived>(event);
+  received.link = connection->link;
   if (!DecodeClientResponse(frame.payload, &received.response)) return false;
-  happened_(std::move(received));
+  happened_(std::move(event));
   return true;
 }
 

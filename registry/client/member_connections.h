@@ -23,7 +23,7 @@ namespace raregistry::registry {
 class MemberConnections {
  public:
   // LinkOpened, LinkClosed or ResponseReceived.
-  using Happened = std::function<void(ClientEvent)>;
+  using Happened = std::function<void(ClientEvent&&)>;
 
   // `transport` outlives this object. `boot` must differ for every client.
   MemberConnections(uint64_t boot, Transport* transport, Happened happened);

@@ -89,13 +89,15 @@ void Program::OnEvent(ResponseReceived event, ProgramEffects* effects) {
   ToClient(std::move(event), effects);
 }
 
-void Program::ToClient(const ClientEvent& event, ProgramEffects* effects) {
+void Program::ToClient(ClientEvent&& event, ProgramEffects* effects) {
   const auto* start = std::get_if<StartCall>(&event);
+  std::optional<CallId> started;
+  if (start != nullptr) started = start->call;
   ClientEffects wanted;
-  client_.Step(event, &wanted);
+  client_.Step(std::move(event), &wanted);
   for (ClientEffect& effect : wanted) {
     if (auto* done = std::get_if<CallDone>(&effect)) {
-      const bool at_once = start != nullptr && done->call == start->call;
+      const bool at_once = done->call == started;
       if (at_once) {
         refused_.push_back(std::move(*done));
       } else {

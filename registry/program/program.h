@@ -121,7 +121,7 @@ class Program {
   void OnEvent(EndProgram event, ProgramEffects* effects);
 
   // program.cc: routing between the parts.
-  void ToClient(const ClientEvent& event, ProgramEffects* effects);
+  void ToClient(ClientEvent&& event, ProgramEffects* effects);
   void ToNames(const NameEvent& event, ProgramEffects* effects);
   void ToCalls(CallsEvent event, ProgramEffects* effects);
   void OnViews(ViewsEffects views, ProgramEffects* effects);

@@ -12,7 +12,7 @@ ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
     : told_(std::move(told)),
       program_(options, now),
       members_(options.client.seed, transport,
-               [this](ClientEvent event) {
+               [this](ClientEvent&& event) {
                  std::visit(
                      [this](auto& e) {
                        if constexpr (std::is_constructible_v<ProgramEvent,
