@@ -11,7 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "net/runtime/name_lookup.h"
+#include "net/runtime/ready_set.h"
 #include "raft/base/check.h"
 
 namespace raregistry::net {
@@ -53,6 +55,15 @@ struct EventLoop::Impl {
       io.get_executor()};
   Arena arena{kTurnBytesMax};
 
+  struct SocketOwner {
+    Participant* participant = nullptr;
+    uint64_t key = 0;
+  };
+  ReadySet sockets{io};
+  absl::flat_hash_map<int, SocketOwner> socket_owners;  // by descriptor
+  bool sockets_open = false;
+  bool sockets_ready = false;
+
   std::vector<Participant*> participants;
   std::vector<Participant*> active;  // takes part in the next handlers' run
   bool in_handlers = false;
@@ -75,6 +86,10 @@ struct EventLoop::Impl {
   bool HasPosted() {
     const std::lock_guard<std::mutex> lock(mutex);
     return !posted.empty();
+  }
+
+  void WaitForSockets() {
+    sockets.Wait([this] { sockets_ready = true; });
   }
 
   raft::Time EarliestDeadline() const {
@@ -143,6 +158,7 @@ void EventLoop::Turn(raft::Time wake_by) {
   CHECK(!loop.in_handlers);
   loop.Wait(std::min(wake_by, loop.EarliestDeadline()));
 
+  DispatchSocketEvents();
   loop.arena.Clear();
   for (size_t i = 0; i < loop.active.size(); ++i) {
     loop.active[i]->Read(&loop.arena);
@@ -209,6 +225,39 @@ void EventLoop::Activate(Participant* participant) {
   if (participant->active_) return;
   participant->active_ = true;
   impl_->active.push_back(participant);
+}
+
+absl::Status EventLoop::OpenSocketSet() {
+  if (impl_->sockets_open) return absl::OkStatus();
+  if (absl::Status opened = impl_->sockets.Open(); !opened.ok()) return opened;
+  impl_->sockets_open = true;
+  impl_->WaitForSockets();
+  return absl::OkStatus();
+}
+
+bool EventLoop::AddSocket(int descriptor, Participant* owner, uint64_t key) {
+  if (!impl_->sockets.Add(descriptor, static_cast<uint64_t>(descriptor))) {
+    return false;
+  }
+  impl_->socket_owners[descriptor] = {owner, key};
+  return true;
+}
+
+void EventLoop::RemoveSocket(int descriptor) {
+  impl_->sockets.Remove(descriptor);
+  impl_->socket_owners.erase(descriptor);
+}
+
+void EventLoop::DispatchSocketEvents() {
+  Impl& loop = *impl_;
+  if (!std::exchange(loop.sockets_ready, false)) return;
+  for (const epoll_event& event : loop.sockets.Take()) {
+    const auto [participant, key] =
+        loop.socket_owners.at(static_cast<int>(event.data.u64));
+    Activate(participant);
+    participant->OnSocketEvent(key, event.events);
+  }
+  loop.WaitForSockets();
 }
 
 asio::io_context& EventLoop::io() { return impl_->io; }

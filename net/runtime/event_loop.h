@@ -12,12 +12,14 @@
 #define RAREGISTRY_NET_RUNTIME_EVENT_LOOP_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <memory>
 #include <mutex>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "raft/base/types.h"
 #include "registry/protocol/transport.h"
 
@@ -95,6 +97,8 @@ class Arena {
 class Participant {
  public:
   virtual ~Participant() = default;
+  // Reports the epoll flags of a socket (EventLoop::AddSocket), before Read.
+  virtual void OnSocketEvent(uint64_t /*key*/, uint32_t /*flags*/) {}
   virtual void Read(Arena* arena) = 0;
   virtual void OnTime(raft::Time now) = 0;
   virtual void Deliver() = 0;
@@ -146,12 +150,19 @@ class EventLoop {
   // `participant` takes part in this turn, or if its handlers run already, in
   // one that follows without sleeping.
   void Activate(Participant* participant);
+  // All participants share one ReadySet, so that a turn polls their sockets in
+  // one system call. AddSocket requires that OpenSocketSet has succeeded. A
+  // participant must remove its sockets before the turn after its own removal.
+  absl::Status OpenSocketSet();
+  bool AddSocket(int descriptor, Participant* owner, uint64_t key);
+  void RemoveSocket(int descriptor);
   asio::io_context& io();
   NameLookup& names();
 
  private:
   struct Impl;
   void WaitForSignal();
+  void DispatchSocketEvents();
   std::unique_ptr<Impl> impl_;
 };
 

@@ -14,33 +14,21 @@ using registry::ConnectionId;
 
 // ---------------------------------------------------------------- reading
 
-void TcpTransport::Impl::WaitForSockets() {
-  sockets_.Wait([self = shared_from_this()] {
-    if (self->shut_down_) return;
-    self->sockets_ready_ = true;
-    self->loop_->Activate(self.get());
-  });
-}
-
-void TcpTransport::Impl::TakeEvents() {
-  if (!std::exchange(sockets_ready_, false)) return;
-  for (const epoll_event& event : sockets_.Take()) {
-    const auto found = connections_.find(event.data.u64);
-    if (found == connections_.end()) continue;
-    const ConnectionPtr& connection = found->second;
-    if ((event.events & EPOLLOUT) != 0 &&
-        std::exchange(connection->waits_to_write, false)) {
-      MarkDirty(connection);
-    }
-    if ((event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
-      connection->ends = true;
-      if ((event.events & (EPOLLHUP | EPOLLERR)) != 0) {
-        connection->output_ended = true;
-      }
-    }
-    if ((event.events & ~EPOLLOUT) != 0) MarkReadable(connection);
+void TcpTransport::Impl::OnSocketEvent(uint64_t key, uint32_t flags) {
+  const auto found = connections_.find(key);
+  if (found == connections_.end()) return;
+  const ConnectionPtr& connection = found->second;
+  if ((flags & EPOLLOUT) != 0 &&
+      std::exchange(connection->waits_to_write, false)) {
+    MarkDirty(connection);
   }
-  WaitForSockets();
+  if ((flags & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
+    connection->ends = true;
+    if ((flags & (EPOLLHUP | EPOLLERR)) != 0) {
+      connection->output_ended = true;
+    }
+  }
+  if ((flags & ~EPOLLOUT) != 0) MarkReadable(connection);
 }
 
 void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection) {
@@ -52,7 +40,6 @@ void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->ready) AcceptFrom(listening.get());
   }
-  TakeEvents();
   // Those that become readable again wait for the next turn.
   for (size_t left = readable_.size(); left > 0; --left) {
     if (arena->free_size() == 0) return;

@@ -65,8 +65,7 @@ std::vector<std::string> TcpTransport::Impl::ListensAt(
 absl::Status TcpTransport::Impl::Start(TurnHandler* handler) {
   CHECK(handler_ == nullptr);
   handler_ = handler;
-  if (absl::Status status = sockets_.Open(); !status.ok()) return status;
-  WaitForSockets();
+  if (absl::Status status = loop_->OpenSocketSet(); !status.ok()) return status;
   for (const std::unique_ptr<ListeningPort>& door : listening_ports_) {
     if (absl::Status status = Open(door.get()); !status.ok()) return status;
   }
@@ -236,7 +235,7 @@ void TcpTransport::Impl::Entered(const ConnectionPtr& connection,
                         ? Listener::kPeer
                         : connection->listening->listener});
   if (!socket.Prepare(options_.unacknowledged_ms_max) ||
-      !sockets_.Add(socket.descriptor(), connection->id.value())) {
+      !loop_->AddSocket(socket.descriptor(), this, connection->id.value())) {
     return Broke(connection);
   }
   connection->socket = std::move(socket);
@@ -290,7 +289,7 @@ void TcpTransport::Impl::Forget(Connection* connection) {
   }
   const bool resets = options_.resets && connection->listening == nullptr;
   if (connection->socket.is_open()) {
-    sockets_.Remove(connection->socket.descriptor());
+    loop_->RemoveSocket(connection->socket.descriptor());
     if (resets) connection->socket.ResetOnClose();
     connection->socket.Close();
   } else {
@@ -320,7 +319,6 @@ void TcpTransport::Impl::Shutdown() {
     const ConnectionPtr connection = connections_.begin()->second;
     Forget(connection.get());
   }
-  sockets_.Close();
   listening_ports_.clear();
   readable_.clear();
   dirty_.clear();

@@ -22,7 +22,6 @@
 #include "net/runtime/event_loop.h"
 #include "net/runtime/gate.h"
 #include "net/runtime/name_lookup.h"
-#include "net/runtime/ready_set.h"
 #include "net/runtime/socket.h"
 #include "net/runtime/tcp_connection.h"
 #include "net/runtime/tcp_transport.h"
@@ -38,8 +37,7 @@ class TcpTransport::Impl : public Participant,
       : loop_(loop),
         options_(options),
         gates_(options.gates),
-        way_back_(std::make_shared<LoopDoor>(loop)),
-        sockets_(loop->io()) {}
+        way_back_(std::make_shared<LoopDoor>(loop)) {}
 
   absl::StatusOr<std::string> Bind(const std::string& text,
                                    registry::Listener listener,
@@ -65,6 +63,7 @@ class TcpTransport::Impl : public Participant,
   void Close(registry::ConnectionId id);
   void Wake() { loop_->Activate(this); }
 
+  void OnSocketEvent(uint64_t key, uint32_t flags) override;
   void Read(Arena* arena) override;
   void OnTime(raft::Time now) override;
   void Deliver() override;
@@ -102,8 +101,6 @@ class TcpTransport::Impl : public Participant,
   void Broke(const ConnectionPtr& connection,
              Delivery::Kind how = Delivery::Kind::kClosed);
   void Forget(Connection* connection);
-  void WaitForSockets();
-  void TakeEvents();
   void MarkReadable(const ConnectionPtr& connection);
   void ReadFrom(const ConnectionPtr& connection, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
@@ -129,8 +126,6 @@ class TcpTransport::Impl : public Participant,
   uint64_t last_id_ = 0;
   absl::flat_hash_map<uint64_t, ConnectionPtr> connections_;
 
-  ReadySet sockets_;  // of the connections that are open
-  bool sockets_ready_ = false;
   std::deque<ConnectionPtr> readable_;  // the first has waited longest
   std::vector<ConnectionPtr> dirty_;    // have output to write
   std::vector<Delivery> deliveries_;
