@@ -7,6 +7,7 @@
 namespace raregistry::registry {
 
 const CommandReply* Session::FindReply(Sequence sequence) const {
+  if (replies_.empty() || replies_.rbegin()->first < sequence) return nullptr;
   const auto found = replies_.find(sequence);
   return found == replies_.end() ? nullptr : &found->second.reply;
 }
@@ -25,11 +26,10 @@ StateDigest Session::RaiseLowWater(Sequence mark) {
   StateDigest forgotten;
   if (mark <= low_water_) return forgotten;
   low_water_ = mark;
-  const auto end = replies_.lower_bound(mark);
-  for (auto it = replies_.begin(); it != end; ++it) {
-    forgotten += it->second.digest;
+  while (KeepsReplyBelow(mark)) {
+    forgotten += replies_.begin()->second.digest;
+    replies_.erase(replies_.begin());
   }
-  replies_.erase(replies_.begin(), end);
   replies_digest_ -= forgotten;
   return forgotten;
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -211,7 +212,8 @@ class Session {
   Revision account_;
   ReleasedProcesses released_;
   Sequence low_water_;
-  absl::btree_map<Sequence, KeptReply> replies_;
+  // A B-tree would keep moving the large values.
+  std::map<Sequence, KeptReply> replies_;
   StateDigest replies_digest_;
   uint64_t registration_count_ = 0;
   StateDigest registrations_digest_;

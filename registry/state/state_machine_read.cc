@@ -61,13 +61,13 @@ ReadReply NotFound(std::string_view what) {
 }  // namespace
 
 ReadReply StateMachine::Read(const ReadOperation& operation) const {
-  ReadReply reply;
-  reply.error = ValidateRead(operation, &reply.detail);
-  if (reply.error == Error::kOk) {
-    reply = std::visit([this](const auto& read) { return Answer(read); },
-                       operation);
-    if (hosts_ > 0) NameHosts(&reply);
-  }
+  std::string detail;
+  const Error error = ValidateRead(operation, &detail);
+  const auto answer = [this](const auto& read) { return Answer(read); };
+  ReadReply reply = error == Error::kOk
+                        ? std::visit(answer, operation)
+                        : ReadReply{.error = error, .detail = detail};
+  if (hosts_ > 0) NameHosts(&reply);
   reply.revision = applied_;
   return reply;
 }
