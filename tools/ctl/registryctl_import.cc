@@ -34,7 +34,11 @@ using registry::Error;
 using registry::ReadReply;
 using registry::RegistryKind;
 
-constexpr size_t kInFlight = 256;
+// Large batches are cheaper for the cluster. Large values keep a smaller
+// window, so that they do not fill the queues of a node.
+constexpr size_t kInFlight = registry::kReplyWindow - 1;
+constexpr size_t kInFlightLarge = 256;
+constexpr size_t kSmallValueBytes = 1024;
 constexpr size_t kShownMax = 20;  // refused lines, as text
 constexpr raft::Duration kTimeout = raft::Millis(30'000);
 
@@ -114,6 +118,7 @@ class Import {
   std::vector<Line> first_;                // of each registry, and of each kind
   std::map<std::string, size_t> numbers_;  // of registries with names
   Repeats repeats_;
+  size_t window_ = kInFlight;
 
   std::map<std::string, RegistryKind> kinds_;
   std::vector<std::string> missing_;  // registries to be created
@@ -170,12 +175,16 @@ absl::Status Import::ReadAll() {
       ++kind_lines_;
     } else {
       const size_t registry =
-          numbers_.emplace(entry.registry, numbers_.size()).first->second;
+          numbers_.try_emplace(entry.registry, numbers_.size()).first->second;
       const absl::Status added = repeats_.Add(entries_, **line, registry);
       if (!added.ok()) return added;
     }
     ++entries_;
-    if (seen.emplace(entry.registry, entry.kind).second) {
+    const auto* text = std::get_if<std::string>(&entry.value);
+    if (text != nullptr && text->size() > kSmallValueBytes) {
+      window_ = kInFlightLarge;
+    }
+    if (seen.insert({entry.registry, entry.kind}).second) {
       first_.push_back(**std::move(line));
     }
     progress_.Show([&] { return absl::StrCat("checking entry ", entries_); });
@@ -296,7 +305,7 @@ std::shared_ptr<const Line> Import::NextToDo() {
 }
 
 void Import::StartMore() {
-  while (next_ < todo_ && next_ - done_ < kInFlight && no_answer_ == 0 &&
+  while (next_ < todo_ && next_ - done_ < window_ && no_answer_ == 0 &&
          !interrupted_ && changed_.ok()) {
     std::shared_ptr<const Line> line = NextToDo();
     if (line == nullptr) return;
@@ -361,7 +370,8 @@ void Import::OnRegistered(std::shared_ptr<const Line> line, raft::Time begun,
   }
   Done();
   const auto* reply = std::get_if<CommandReply>(&result);
-  const auto holder = reply != nullptr ? reply->current : std::nullopt;
+  const auto holder =
+      reply != nullptr && error != Error::kOk ? reply->current : std::nullopt;
   if (error == Error::kOk) {
     ++registered_;
   } else if (error == Error::kAlreadyRegistered && holder.has_value() &&

@@ -1,5 +1,6 @@
 #include "tools/ctl/import/characters.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdint>
@@ -56,6 +57,16 @@ int Characters::Next() {
   ++at_;
   if (c == '\n' || (c == '\r' && Peek() != '\n')) ++line_;
   return c;
+}
+
+void Characters::TakePlain(char separator, std::string* out) {
+  const std::string_view text = buffered();
+  const auto end = std::find_if(text.begin(), text.end(), [separator](char c) {
+    return c == separator || c == '"' || c == '\n' || c == '\r';
+  });
+  const auto size = static_cast<size_t>(end - text.begin());
+  out->append(text.data(), size);
+  Skip(size);
 }
 
 std::string_view Characters::Line() {

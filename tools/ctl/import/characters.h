@@ -29,6 +29,16 @@ class Characters {
   // These return kEnd at the end of the file, or after an error (see status()).
   int Peek();
   int Next();
+  // The text that has been read from the file but not consumed. It may end
+  // anywhere, and is valid until the next call.
+  std::string_view buffered() const {
+    return std::string_view(text_).substr(at_);
+  }
+  // Consumes a prefix of buffered() that has no line break.
+  void Skip(size_t bytes) { at_ += bytes; }
+  // Appends buffered characters to *out, up to the first quote, line break or
+  // `separator`.
+  void TakePlain(char separator, std::string* out);
   // What is left of this line, up to 64 KiB.
   std::string_view Line();
   // Skips a byte order mark. Concatenated files have them in the middle too.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tools/ctl/import/plain_entry.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -21,6 +22,12 @@ absl::StatusOr<std::optional<NumberedLine>> JsonFile::Next() {
     characters_->Next();
   }
   const size_t line = characters_->line();
+  NumberedLine plain{line};
+  if (const size_t size =
+          ParsePlainEntry(characters_->buffered(), &plain.entry)) {
+    characters_->Skip(size);
+    return plain;
+  }
   const absl::StatusOr<std::string> object = ReadObject();
   if (!object.ok()) return object.status();
   absl::StatusOr<ImportLine> entry = ParseImportLine(*object, line);

@@ -161,6 +161,7 @@ absl::StatusOr<std::optional<TableFile::Row>> TableFile::NextRow() {
   while (characters_->Peek() != Characters::kEnd) {
     characters_->SkipMark();
     Row row{.line = characters_->line()};
+    row.fields.reserve(kTitles.size());
     do {
       if (absl::Status read = ReadField(&row); !read.ok()) return read;
     } while (characters_->Next() == between_);  // else the row has ended
@@ -207,6 +208,7 @@ absl::Status TableFile::ReadField(Row* row) {
                     "include a quote in a field, write two quotes");
     }
     field.text.push_back(static_cast<char>(c));
+    characters_->TakePlain(between_, &field.text);
     if (field.text.size() > kEntryMax) {
       return AtLine(line, "the row exceeds the maximum entry size");
     }
@@ -229,6 +231,7 @@ absl::Status TableFile::ReadQuoted(std::string* text) {
     if (c == '"' && characters_->Peek() != '"') return absl::OkStatus();
     if (c == '"') characters_->Next();
     text->push_back(static_cast<char>(c));
+    characters_->TakePlain('"', text);
   }
 }
 
