@@ -273,7 +273,7 @@ raft::Time Node::NextDeadline() const {
 }
 
 void Node::Answer(ConnectionId connection, uint64_t request,
-                  decltype(ClientResponse::body) body, Effects* effects) {
+                  decltype(ClientResponse::body)&& body, Effects* effects) {
   if (!state_.accounts().open() || access_.has_callers()) {
     const auto look = [&](const auto& reply) {
       if constexpr (requires { reply.detail; }) {
@@ -285,8 +285,11 @@ void Node::Answer(ConnectionId connection, uint64_t request,
     };
     std::visit(look, body);
   }
-  effects->emplace_back(
-      Reply{connection, ClientResponse{request, std::move(body)}});
+  auto& reply =
+      std::get<Reply>(effects->emplace_back(std::in_place_type<Reply>));
+  reply.connection = connection;
+  reply.response.id = request;
+  reply.response.body = std::move(body);
 }
 
 Failure Node::NotLeader() const {

@@ -232,7 +232,7 @@ class Node {
     return raft_.members().Find(config_.raft.self) == nullptr;
   }
   void Answer(ConnectionId connection, uint64_t request,
-              decltype(ClientResponse::body) body, Effects* effects);
+              decltype(ClientResponse::body)&& body, Effects* effects);
   Failure NotLeader() const;
   AccessControl::View permissions() const {
     return {raft_, state_, accounts_seen_};
@@ -269,7 +269,7 @@ class Node {
   // node_reads.cc: reads; keep-alives wait among them.
   void OnRead(ConnectionId connection, uint64_t request,
               const ReadRequest& body, Effects* effects);
-  void Wait(WaitingRead read, Effects* effects);
+  void Wait(WaitingRead&& read, Effects* effects);
   void RequestReadIndex(Effects* effects);
   void OnReadReady(const raft::ReadReady& ready, Effects* effects);
   void AnswerAppliedReads(Effects* effects);

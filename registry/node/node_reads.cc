@@ -30,6 +30,7 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
     }
     return backups_.Read(connection, request, *backup, effects);
   }
+  snapshots_.OnActivity(now_);
   WaitingRead read{connection, request, body.operation, body.freshness,
                    body.identities};
   if (!AnswerAtOnce(read, effects)) Wait(std::move(read), effects);
@@ -66,7 +67,7 @@ void Node::AnswerOld(const WaitingRead& read, Effects* effects) {
   Answer(read.connection, read.request, std::move(reply), effects);
 }
 
-void Node::Wait(WaitingRead read, Effects* effects) {
+void Node::Wait(WaitingRead&& read, Effects* effects) {
   if (reads_.size() >= config_.limits.waiting_reads) {
     ++counters_.reads_failed;
     Answer(read.connection, read.request,

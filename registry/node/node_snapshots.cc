@@ -48,7 +48,8 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
   // The slice was on its way when another node's snapshot was installed.
   if (snapshots_.taking() != written.snapshot) return;
   if (!written.failed && state_.snapshotting()) {
-    snapshots_.ScheduleSlice(config_, now_, /*urgent=*/room_ != Room::kEnough);
+    snapshots_.ScheduleSlice(config_, now_, /*urgent=*/room_ != Room::kEnough,
+                             backups_.NeedSnapshot());
     return;  // to GoOnWithSnapshot, in this turn at the earliest
   }
   const raft::SnapshotName taken = written.snapshot;

@@ -4,6 +4,13 @@
 
 namespace raregistry::registry {
 
+bool IsIdle(const NodeConfig& config, raft::Duration quiet) {
+  // Recordings of older releases are replayed with their pacing.
+  constexpr raft::Version kSince{4};
+  return config.raft.versions.understands >= kSince &&
+         quiet.value() >= 2 * config.raft.heartbeat.value();
+}
+
 // A turn takes at most one slice, but any number of entries. With slices of one
 // size:
 //   clients keep the leader busy; each turn applies 150 KiB of log and takes a
@@ -14,6 +21,7 @@ namespace raregistry::registry {
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
   constexpr uint64_t kOwedPerByte = 8;
   const uint64_t usual = limits.snapshot_slice_bytes;
+  if (progress.full_speed) return kSliceGrowthMax * usual;
   const uint64_t grace = limits.snapshot_bytes / 2;
   const uint64_t due =
       kOwedPerByte * (std::max(progress.bytes_applied, grace) - grace);

@@ -15,7 +15,8 @@ uint64_t SnapshotTaker::DueAt(const Limits& limits) const {
 SnapshotProgress SnapshotTaker::Progress(const Limits& limits) const {
   return {.bytes_applied = bytes_applied_,
           .bytes_taken = bytes_taken_,
-          .next_due_at = DueAt(limits)};
+          .next_due_at = DueAt(limits),
+          .full_speed = full_speed_};
 }
 
 bool SnapshotTaker::CanBegin(const raft::Raft& raft,
@@ -42,6 +43,8 @@ WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
   }
   bytes_applied_ = 0;
   bytes_taken_ = 0;
+  active_at_ = now;
+  full_speed_ = false;
   state->BeginSnapshot();
   const raft::Index index = state->snapshot_index();
   taking_ = raft::SnapshotName{.last = {index, raft.TermAt(index)},
@@ -73,7 +76,8 @@ WriteSnapshot SnapshotTaker::TakeSlice(const Limits& limits, raft::Time now,
 }
 
 void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
-                                  bool urgent) {
+                                  bool urgent, bool backup_waits) {
+  full_speed_ = backup_waits && IsIdle(config, now - active_at_);
   slice_at_ = now + SlicePause(config, Progress(config.limits),
                                now - slice_begun_at_, urgent);
 }

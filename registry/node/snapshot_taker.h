@@ -27,6 +27,8 @@ class SnapshotTaker {
   explicit SnapshotTaker(uint64_t loaded_bytes) : last_bytes_(loaded_bytes) {}
 
   void OnApplied(uint64_t entry_bytes) { bytes_applied_ += entry_bytes; }
+  // The node applies entries, or serves a read.
+  void OnActivity(raft::Time now) { active_at_ = now; }
   bool CanBegin(const raft::Raft& raft, const StateMachine& state) const;
   // Whether the Raft log has grown enough, or an unreadable snapshot is to be
   // replaced.
@@ -38,7 +40,8 @@ class SnapshotTaker {
   WriteSnapshot TakeSlice(const Limits& limits, raft::Time now,
                           StateMachine* state);
   // Sets NextDeadline after a slice has been written.
-  void ScheduleSlice(const NodeConfig& config, raft::Time now, bool urgent);
+  void ScheduleSlice(const NodeConfig& config, raft::Time now, bool urgent,
+                     bool backup_waits);
   // When TakeSlice is due. Never while a slice is being written.
   raft::Time NextDeadline() const { return slice_at_; }
 
@@ -54,7 +57,8 @@ class SnapshotTaker {
   const std::optional<raft::SnapshotName>& taking() const { return taking_; }
   SnapshotProgress Progress(const Limits& limits) const;
 
-  // No checkpoint is saved during a snapshot, so taking_ is omitted.
+  // No checkpoint is saved during a snapshot, so taking_, active_at_ and
+  // full_speed_ are omitted.
   template <typename F>
   void EachField(F& f) {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
@@ -70,6 +74,8 @@ class SnapshotTaker {
   std::optional<raft::SnapshotName> taking_;
   uint64_t bytes_applied_ = 0;  // since the last snapshot began
   raft::Time slice_begun_at_;
+  raft::Time active_at_;
+  bool full_speed_ = false;
   raft::Time slice_at_ = raft::Time::Never();
   uint64_t bytes_taken_ = 0;
   uint64_t last_bytes_;  // of the last snapshot that was taken or loaded

@@ -14,6 +14,8 @@
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
 #include "registry/recovery/backup_file.h"
+#include "tools/ctl/backup_choice.h"
+#include "tools/ctl/backup_pacer.h"
 #include "tools/ctl/backup_source.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
@@ -39,11 +41,25 @@ ReadReply ReadPiece(net::BlockingClient* client, const registry::Backup& piece,
   }
 }
 
-// A member that sends piece after piece doubles the latency of writes. It gets
-// most of the time for those; a slow network leaves it enough by itself.
-void PauseAfter(std::chrono::nanoseconds took) {
-  constexpr std::chrono::nanoseconds kLongest = std::chrono::milliseconds(20);
-  std::this_thread::sleep_for(std::min(8 * took, kLongest));
+std::optional<BackupPacer::Activity> ActivityOf(net::BlockingClient* client) {
+  const registry::CallResult result =
+      client->Call(registry::StatusRequest{}, raft::Millis(100));
+  const auto* status = std::get_if<registry::StatusReply>(&result);
+  if (status == nullptr) return std::nullopt;
+  // Watches count as reads, but an idle node renews them too.
+  return BackupPacer::Activity{
+      .applied = status->applied.value(),
+      .reads = CounterOf(*status, "reads").value_or(0) -
+               CounterOf(*status, "watches").value_or(0)};
+}
+
+void PauseAfterPiece(raft::Duration took, net::BlockingClient* client,
+                     BackupPacer* pacer) {
+  std::this_thread::sleep_for(
+      std::chrono::microseconds(pacer->OnPiece(took).value()));
+  if (!pacer->NeedsStatus(net::Now())) return;
+  const std::optional<BackupPacer::Activity> activity = ActivityOf(client);
+  pacer->OnStatus(net::Now(), activity);
 }
 
 std::string SizeText(uint64_t bytes) {
@@ -106,8 +122,9 @@ int RunBackup(Invocation* ctl) {
   BackupFile file(source.first, static_cast<uint64_t>(std::time(nullptr)),
                   [&](std::string_view bytes) { return target.Write(bytes); });
   Progress progress;
+  BackupPacer pacer;
   while (!file.whole()) {
-    const auto begun = std::chrono::steady_clock::now();
+    const raft::Time begun = net::Now();
     const ReadReply reply = ReadPiece(source.client.get(), file.next(),
                                       ctl->timeout(kBackupStallDefault));
     if (reply.error == Error::kUnavailable) {
@@ -129,7 +146,7 @@ int RunBackup(Invocation* ctl) {
       return ctl->Report(Error::kUnavailable, absl::StrCat(added.message()));
     }
     progress.Show([&] { return SizeText(file.bytes()); });
-    PauseAfter(std::chrono::steady_clock::now() - begun);
+    PauseAfterPiece(net::Now() - begun, source.client.get(), &pacer);
   }
   progress.Clear();
   if (const absl::Status finished = target.Finish(); !finished.ok()) {

@@ -51,6 +51,25 @@ TEST(SnapshotTaker, IsDueWhenTheLogReachesTheSizeOfTheLastSnapshot) {
   EXPECT_TRUE(taker.IsDue(Limits(), raft::Time(0)));
 }
 
+TEST(SnapshotTaker, RunsAtFullSpeedOnlyForABackupOfAnIdleNode) {
+  NodeConfig config;
+  const raft::Time now(10'000'000);
+  SnapshotTaker taker(0);
+  const auto pauses = [&](bool backup_waits) {
+    taker.ScheduleSlice(config, now, /*urgent=*/false, backup_waits);
+    return taker.NextDeadline() > now;
+  };
+  EXPECT_TRUE(pauses(false));
+  EXPECT_FALSE(pauses(true));
+  config.raft.versions.understands = raft::Version(3);
+  EXPECT_TRUE(pauses(true));
+  config = NodeConfig();
+  taker.OnActivity(now);
+  EXPECT_TRUE(pauses(true));
+  EXPECT_EQ(SliceBytes(config.limits, taker.Progress(config.limits)),
+            kSnapshotSliceBytes);
+}
+
 TEST(BackupQueue, SkipsASnapshotThatIsOlderThanTheRequest) {
   Backups backups;
   Effects effects;
