@@ -1,4 +1,4 @@
-// loadgen: closed-loop load on a cluster, measured at the client.
+// loadgen: load on a cluster, measured at the client.
 //
 //   loadgen --endpoints=... --op=register --clients=64 --in_flight=16
 //
@@ -8,9 +8,17 @@
 // run registered first. Latencies are those of answered calls; calls that
 // failed are counted by error and left out. The gap is the longest time in
 // which no client got an answer: what a fail-over costs.
+//
+// With --rate, the loop is open: requests start on a fixed schedule, whether or
+// not earlier ones have finished. Latency counts from the scheduled start,
+// which corrects for coordinated omission.
+#include <signal.h>
 #include <sys/time.h>
 
 #include <algorithm>
+#include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
+#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 #include <map>
@@ -19,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "net/client.h"
 #include "raft/base/digest.h"
 #include "registry/text/json.h"
@@ -32,6 +41,9 @@ using registry::CallResult;
 using registry::Error;
 using registry::JsonWriter;
 
+// Per client. Further requests wait, and that time counts as latency.
+constexpr uint32_t kOpenLoopInFlightMax = 256;
+
 struct Settings {
   std::vector<std::string> endpoints = {"127.0.0.1:7200"};
   std::string op = "register";
@@ -43,6 +55,8 @@ struct Settings {
   std::string registry = "loadgen";
   int64_t value_bytes = 16;
   int64_t keys = 10'000;
+  int64_t rate = 0;
+  int64_t count = 0;
   bool read_any = false;
   bool json = false;
   bool help = false;
@@ -65,6 +79,10 @@ void Settings::Declare(Flags* flags) {
                 "size of each value");
   flags->Number("keys", &keys, 1, 10'000'000, "N",
                 "names that lookup registers first and then reads");
+  flags->Number("rate", &rate, 0, 10'000'000, "N",
+                "start N requests per second on a fixed schedule (open loop)");
+  flags->Number("count", &count, 0, 1'000'000'000, "N",
+                "measure N requests, and ignore --duration and --warmup");
   flags->Switch("read_any", &read_any, "lookup at any member, not the leader");
   flags->Switch("json", &json, "print one JSON object");
   flags->Switch("help", &help, "print this, and exit");
@@ -120,15 +138,20 @@ class Load {
   struct Worker {
     std::unique_ptr<net::AsyncClient> client;
     uint64_t made = 0;  // names of its own
+    uint64_t outstanding = 0;
   };
 
   registry::ClientOptions Options() const;
   int Prepare();
   bool Fill();
   std::string KeyOf(size_t worker, uint64_t number) const;
-  void Next(size_t worker);
+  bool MayStart() const;
+  void Next(size_t worker, raft::Time started);
+  raft::Time ScheduledStart(uint64_t number) const;
+  raft::Time StartScheduled();
+  void Drain();
   registry::CallBody NextCall(size_t worker);
-  void OnDone(raft::Time started, const CallResult& result);
+  void OnDone(raft::Time started, raft::Time now, const CallResult& result);
   void RunUntil(raft::Time time);
   void EndSessions();
   void PrintAsJson() const;
@@ -138,10 +161,15 @@ class Load {
   const Settings settings_;
   const registry::Value value_;
   net::EventLoop loop_;
+  asio::steady_timer timer_{loop_.io()};
+  raft::Time timer_due_;
   std::vector<Worker> workers_;
   std::string run_;  // makes names of this run unlike those of others
   uint64_t draws_ = 0;
   uint64_t outstanding_ = 0;
+  uint64_t started_ = 0;
+  raft::Time schedule_begin_;
+  bool interrupted_ = false;
   bool starting_ = true;
   bool measuring_ = false;
   Measure measure_;
@@ -164,12 +192,13 @@ registry::ClientOptions Load::Options() const {
   options.deadline = settings_.timeout;
   options.in_flight_max =
       static_cast<uint32_t>(std::max<int64_t>(settings_.in_flight, 64));
+  if (settings_.rate > 0) options.in_flight_max = kOpenLoopInFlightMax;
   options.read_any = settings_.read_any;
   return options;
 }
 
 std::string Load::KeyOf(size_t worker, uint64_t number) const {
-  return run_ + "-" + std::to_string(worker) + "-" + std::to_string(number);
+  return absl::StrCat(run_, "-", worker, "-", number);
 }
 
 int Load::Prepare() {
@@ -230,34 +259,76 @@ registry::CallBody Load::NextCall(size_t worker) {
       registry::Lookup{settings_.registry, KeyOf(0, key)});
 }
 
-void Load::Next(size_t worker) {
+bool Load::MayStart() const {
+  return starting_ && (settings_.count == 0 ||
+                       started_ < static_cast<uint64_t>(settings_.count));
+}
+
+void Load::Next(size_t worker, raft::Time started) {
+  if (!MayStart()) return;
+  ++started_;
   ++outstanding_;
+  ++workers_[worker].outstanding;
   workers_[worker].client->Start(
-      NextCall(worker),
-      [this, worker, started = net::Now()](const CallResult& result) {
+      NextCall(worker), [this, worker, started](const CallResult& result) {
         --outstanding_;
-        if (measuring_) OnDone(started, result);
-        if (starting_) Next(worker);
+        --workers_[worker].outstanding;
+        const raft::Time now = net::Now();
+        if (measuring_) OnDone(started, now, result);
+        if (settings_.rate == 0) Next(worker, now);
       });
 }
 
-void Load::OnDone(raft::Time started, const CallResult& result) {
+raft::Time Load::ScheduledStart(uint64_t number) const {
+  return schedule_begin_ + raft::Duration(static_cast<int64_t>(number) *
+                                          1'000'000 / settings_.rate);
+}
+
+// Starts the requests that are due, and returns when to call this again.
+raft::Time Load::StartScheduled() {
+  const raft::Time now = net::Now();
+  while (settings_.rate > 0 && MayStart()) {
+    const raft::Time due = ScheduledStart(started_);
+    if (due > now) return due;
+    const size_t worker = started_ % workers_.size();
+    if (workers_[worker].outstanding >= kOpenLoopInFlightMax) break;
+    Next(worker, due);
+  }
+  return raft::Time::Never();
+}
+
+void Load::OnDone(raft::Time started, raft::Time now,
+                  const CallResult& result) {
   const Error error = registry::ErrorOf(result);
   if (error != Error::kOk) {
     ++measure_.errors[std::string(ToString(error))];
     return;
   }
   // A call that began in the warm-up is an answer all the same.
-  measure_.OnAnswer(started, net::Now());
+  measure_.OnAnswer(started, now);
 }
 
 void Load::RunUntil(raft::Time time) {
-  while (net::Now() < time) loop_.Turn(time);
+  while (net::Now() < time && !interrupted_ &&
+         (MayStart() || outstanding_ > 0)) {
+    const raft::Time due = StartScheduled();
+    // The loop itself rounds a sleep up to a millisecond.
+    if (due != raft::Time::Never() && due != std::exchange(timer_due_, due)) {
+      timer_.expires_after(
+          std::chrono::microseconds((due - net::Now()).value()));
+      timer_.async_wait([](const asio::error_code&) {});
+    }
+    loop_.Turn(std::min(time, due));
+  }
+}
+
+void Load::Drain() {
+  starting_ = false;
+  loop_.RunUntil([&] { return outstanding_ == 0; });
 }
 
 void Load::EndSessions() {
-  starting_ = false;
-  loop_.RunUntil([&] { return outstanding_ == 0; });
+  Drain();
   size_t ended = 0;
   for (const Worker& worker : workers_) {
     worker.client->Start(registry::Operation(registry::EndSession{}),
@@ -268,15 +339,24 @@ void Load::EndSessions() {
 
 int Load::Run() {
   if (const int code = Prepare(); code != 0) return code;
+  // The first signal ends the measurement, and the second ends the program.
+  loop_.OnSignals({SIGINT, SIGTERM}, [this](int) {
+    if (std::exchange(interrupted_, true)) loop_.Stop();
+  });
+  schedule_begin_ = net::Now();
+  const int64_t in_flight = settings_.rate > 0 ? 0 : settings_.in_flight;
   for (size_t worker = 0; worker < workers_.size(); ++worker) {
-    for (int64_t i = 0; i < settings_.in_flight; ++i) Next(worker);
+    for (int64_t i = 0; i < in_flight; ++i) Next(worker, net::Now());
   }
-  RunUntil(net::Now() + settings_.warmup);
+  const bool timed = settings_.count == 0;
+  if (timed) RunUntil(net::Now() + settings_.warmup);
   measure_.begin = measure_.last_answer = net::Now();
   measure_.gap_begin = measure_.gap_end = measure_.begin;
   measure_.begin_wall_ms = WallClockMs();
   measuring_ = true;
-  RunUntil(measure_.begin + settings_.duration);
+  RunUntil(timed ? measure_.begin + settings_.duration : raft::Time::Never());
+  // Otherwise a stall at the end would be missing from the latencies.
+  if (settings_.rate > 0) Drain();
   measuring_ = false;
   measure_.end = net::Now();
   measure_.NoteGap(measure_.end);
@@ -357,8 +437,7 @@ int Main(const std::vector<std::string>& args) {
   };
   if (!words.ok()) return wrong(std::string(words.status().message()));
   if (settings.help) {
-    std::printf("loadgen: closed-loop load on a cluster\n\n%s",
-                flags.Help().c_str());
+    std::printf("loadgen: load on a cluster\n\n%s", flags.Help().c_str());
     return 0;
   }
   if (!words->empty()) return wrong("no words, only flags");
