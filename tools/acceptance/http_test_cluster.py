@@ -32,12 +32,13 @@ def free_ports(count: int) -> list[int]:
 class Node:
     """A member, whose log can be waited for."""
 
-    def __init__(self, registryd: str, config: pathlib.Path) -> None:
+    def __init__(self, registryd: str, config: pathlib.Path, **options: Any) -> None:
         self.process = subprocess.Popen(
             [registryd, f"--config={config}"],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
+            **options,
         )
         self.lines: queue.Queue[str] = queue.Queue()
         self.reader = threading.Thread(target=self._read)
@@ -83,21 +84,28 @@ class Cluster:
     """`http`: the ports, by node. `more`: further lines for their configuration.
 
     `released`: the program is of a release that knows none of these keys.
+    `size`: the number of members, at most three.
     """
 
     def __init__(
-        self, registryd: str, registryctl: str, more: str = "", released: bool = False
+        self,
+        registryd: str,
+        registryctl: str,
+        more: str = "",
+        released: bool = False,
+        size: int = 3,
     ) -> None:
         self._registryctl = registryctl
         self._folder = tempfile.TemporaryDirectory()
         self.folder = pathlib.Path(self._folder.name)
         ports = free_ports(9)
-        self.peers = dict(zip("123", ports[:3]))
-        self.clients = dict(zip("123", ports[3:6]))
-        self.http = dict(zip("123", ports[6:]))
-        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in ports[3:6])
+        self._members = "123"[:size]
+        self.peers = dict(zip(self._members, ports[:3]))
+        self.clients = dict(zip(self._members, ports[3:6]))
+        self.http = dict(zip(self._members, ports[6:]))
+        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self.clients.values())
         self.nodes: dict[str, Node] = {}
-        for node in "123":
+        for node in self._members:
             self.configure(node, more, released)
             subprocess.run(
                 [registryd, "format", f"--config={self.folder}/n{node}.conf"],
@@ -108,7 +116,8 @@ class Cluster:
 
     def configure(self, node: str, more: str = "", released: bool = False) -> None:
         cluster = ",".join(
-            f"{n}=127.0.0.1:{self.peers[n]}/127.0.0.1:{self.clients[n]}" for n in "123"
+            f"{n}=127.0.0.1:{self.peers[n]}/127.0.0.1:{self.clients[n]}"
+            for n in self._members
         )
         text = (
             f"data_dir = {self.folder}/n{node}\nnode = {node}\ncluster_token = t\n"

@@ -1,0 +1,98 @@
+"""Import, backup and memory of a cluster with many names."""
+
+import concurrent.futures
+import time
+
+from benchmark import report
+from benchmark.deployment import Deployment, Load, milliseconds
+from benchmark.processes import proc_bytes, settle
+from benchmark.report import Comparison, Target
+from benchmark.settings import Settings
+from benchmark.stats import alternate, summary
+
+WRITES_PER_SECOND = 5_000
+
+
+def import_and_backup(settings: Settings) -> list[Comparison]:
+    total = settings.names + settings.names // 10
+
+    def with_import() -> tuple[float, ...]:
+        with Deployment(settings) as cluster:
+            imported = cluster.import_names(settings.names)
+            cluster.import_names(total - settings.names)
+            memory = cluster.resident_mb()
+            backup = cluster.backup()
+            settle(cluster.pids)
+            memory = max(memory, cluster.resident_mb())
+            follower = cluster.roles()[-1]
+            restart = cluster.restart(follower)
+            status = f"{cluster.nodes[follower].process.pid}/status"
+            return imported, backup, restart, memory, proc_bytes(status, "VmRSS") / 1e6
+
+    def with_loadgen() -> tuple[float, ...]:
+        with Deployment(settings) as cluster:
+            sample = cluster.measure(Load("register", 16, 64), count=settings.names)
+            return (sample.seconds,)
+
+    ours, baseline = alternate(settings.long_rounds, with_import, with_loadgen)
+    imports, backups, restarts, memory, fresh = zip(*ours)
+    [writes] = zip(*baseline)
+    report.paragraph(
+        "Each sample uses a new cluster, which is otherwise idle. A restart lasts "
+        "until a follower has loaded all names. Memory is the largest resident set of "
+        "any node after the import or after the backup."
+    )
+    rows = (
+        (f"Import of {settings.names:,} names, s", imports, "`loadgen`", writes, 1.2),
+        (f"Backup of {total:,} names, s", backups, "a restart", restarts, 2),
+        (f"Memory with {total:,} names, MB", memory, "after a restart", fresh, 1.15),
+    )
+    return [Comparison(*row[:4], Target(row[4])) for row in rows]
+
+
+def backup_latency(settings: Settings) -> list[Comparison]:
+    load = Load("register", 16, 64)
+    rate = 500 if settings.smoke else WRITES_PER_SECOND
+    during, without, durations = [], [], []
+    with Deployment(settings) as cluster:
+        cluster.import_names(settings.names)
+        for _ in range(settings.long_rounds):
+            with cluster.writing(load, rate=rate) as stop:
+                end = time.monotonic() + settings.seconds
+                durations.append(cluster.backup())
+                while time.monotonic() < end:
+                    durations.append(cluster.backup())
+                sample = stop()
+            during.append(sample.p99_us)
+            duration = milliseconds(sample.seconds)
+            without.append(cluster.measure(load, rate=rate, duration=duration).p99_us)
+    report.paragraph(
+        f"An open loop registers {rate:,} names per second for the whole duration of a "
+        f"backup of {settings.names:,} names, and then equally long without a backup. "
+        f"Under this load, a backup takes {summary(durations)} s."
+    )
+    name = "p99 of writes during a backup, µs"
+    return [Comparison(name, during, "no backup", without, Target(1.6))]
+
+
+def backup_peak(settings: Settings) -> list[Comparison]:
+    during, without = [], []
+    duration = milliseconds(2 * settings.seconds)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with Deployment(settings) as cluster:
+
+            def p99() -> float:
+                load = Load("register", 32, 1)
+                return cluster.measure(load, settle=False, duration=duration).p99_us
+
+            cluster.import_names(settings.names)
+            for _ in range(settings.rounds):
+                backup = pool.submit(cluster.backup)
+                windows = [p99()]
+                while not backup.done():
+                    windows.append(p99())
+                backup.result()
+                during.append(max(windows))
+                without.append(max(p99() for _ in windows))
+    name = f"p99 of writes in the worst {2 * settings.seconds:g} s, 32 × 1, µs"
+    return [Comparison(name, during, "no backup", without)]

@@ -1,0 +1,210 @@
+"""The command line, and the order of the report."""
+
+import argparse
+import dataclasses
+import os
+import pathlib
+import resource
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from typing import NamedTuple
+
+from benchmark import bulk, features, latency, machine, peers, report, scaling
+from benchmark import throughput
+from benchmark.processes import BenchmarkError, find_tool, run, supervise
+from benchmark.settings import VALUE_BYTES, Settings
+
+
+class Section(NamedTuple):
+    title: str
+    measure: Callable[[Settings], list[report.Comparison] | None]
+    default: bool = True
+    short_samples: bool = False
+
+
+SECTIONS = {
+    "machine": Section("Limits of the machine", machine.limits),
+    "writes": Section("Registrations", throughput.writes),
+    "lookups": Section("Lookups", throughput.lookups),
+    "calls": Section("Calls by name", throughput.calls),
+    "bulk": Section("Import, backup and memory", bulk.import_and_backup),
+    "backup": Section("Writes during a backup", bulk.backup_latency),
+    "latency": Section("A single client", latency.single_client, short_samples=True),
+    "open_loop": Section("Latency against throughput", latency.open_loop),
+    "failover": Section("Leader failure", latency.failover, short_samples=True),
+    "http": Section("HTTP", features.http),
+    "tls": Section("TLS", features.tls, short_samples=True),
+    "embedded": Section("Embedded nodes", features.embedded, short_samples=True),
+    "scaling": Section("Cost by number of names", scaling.per_operation),
+    "large": Section("A large registry", scaling.large, default=False),
+    "accounts": Section("Accounts", features.accounts, default=False),
+    "recorder": Section("Flight recorder", features.recorder, default=False),
+    "streams": Section("Event streams", features.streams, default=False),
+    "backup_peak": Section("Worst period of a backup", bulk.backup_peak, default=False),
+}
+
+
+def _path(text: str) -> pathlib.Path:
+    """`bazel run` changes the directory, but a path is relative to the caller's."""
+    caller = os.environ.get("BUILD_WORKING_DIRECTORY", os.getcwd())
+    return pathlib.Path(caller, os.path.expanduser(text))
+
+
+def _parser() -> argparse.ArgumentParser:
+    sections = "".join(
+        f"  {name:13}{section.title}{'' if section.default else ' (on request)'}\n"
+        for name, section in SECTIONS.items()
+    )
+    parser = argparse.ArgumentParser(
+        prog="benchmark",
+        description="Measures RaRegistry on this machine, and prints Markdown.",
+        epilog=f"sections:\n{sections}\nexamples:\n"
+        "  benchmark --peers --etcd=/opt/etcd/etcd --large > results.md\n"
+        "  benchmark --only=writes,lookups --rounds=11",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    add = parser.add_argument_group("measurements").add_argument
+    add("--only", metavar="SECTION,...", help="run only these sections")
+    add("--large", action="store_true", help="also load a node with 10 times --names")
+    add("--rounds", type=int, metavar="N", help="samples per candidate (default: 5)")
+    add("--seconds", type=float, metavar="S", help="length of a sample (default: 1)")
+    add("--names", type=int, metavar="N", help="names to import (default: 1000000)")
+    add("--smoke", action="store_true", help="use tiny sizes, to test the benchmark")
+    add = parser.add_argument_group("peers").add_argument
+    add("--peers", action="store_true", help="also run etcd and Redis")
+    add("--etcd", type=_path, metavar="PATH", help="run this etcd, 3.5 or later")
+    add("--redis", type=_path, metavar="PATH", help="run this redis-server, 7 or later")
+    add = parser.add_argument_group("files").add_argument
+    add("--bin", type=_path, metavar="DIR", help="programs (default: Bazel's output)")
+    add("--plot", type=_path, metavar="FILE", help="the plot (default: latency.svg)")
+    return parser
+
+
+def parse(argv: list[str]) -> argparse.Namespace:
+    parser = _parser()
+    if parser.parse_args(argv).smoke:
+        parser.set_defaults(rounds=1, seconds=0.2, names=2_000)
+    else:
+        parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000)
+    args = parser.parse_args(argv)
+    if args.rounds < 1:
+        parser.error("--rounds must be at least 1")
+    if not 0.1 <= args.seconds <= 300:
+        parser.error("--seconds must be between 0.1 and 300")
+    if args.names < 1_000:
+        parser.error("--names must be at least 1000")
+    args.sections = [name for name, section in SECTIONS.items() if section.default]
+    if args.only is not None:
+        args.sections = args.only.split(",")
+    if args.large and "large" not in args.sections:
+        args.sections.append("large")
+    for name in args.sections:
+        if name not in SECTIONS:
+            parser.error(f"unknown section '{name}'; choose from {', '.join(SECTIONS)}")
+    return args
+
+
+def _settings(args: argparse.Namespace) -> Settings:
+    runfiles = pathlib.Path("tools").absolute()
+    built = runfiles if (runfiles / "registryd").exists() else _path("bazel-bin/tools")
+    plot = _path("latency.svg")
+    if args.smoke:
+        plot = pathlib.Path(tempfile.gettempdir(), plot.name)
+    etcd = args.etcd or (args.peers and "etcd")
+    redis = args.redis or (args.peers and "redis-server")
+    return Settings(
+        binaries=args.bin or built,
+        plot=args.plot or plot,
+        rounds=args.rounds,
+        seconds=args.seconds,
+        names=args.names,
+        smoke=args.smoke,
+        redis=peers.find_redis(str(redis)) if redis else None,
+        etcd=peers.find_etcd(str(etcd)) if etcd else None,
+    )
+
+
+def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
+    """Reports what is missing before the run, rather than minutes into it."""
+    sections = set(args.sections)
+    for section, program in (("calls", "call_cost"), ("embedded", "app")):
+        if section in sections:
+            settings.program(program)
+    settings.program("registryctl")
+    loadgen = settings.program("loadgen")
+    if sections & {"bulk", "backup", "open_loop", "failover", "scaling", "streams"}:
+        if "--rate" not in run(loadgen, "--help"):
+            raise BenchmarkError(f"{loadgen} is too old to have --rate; rebuild it")
+    if "large" in sections:
+        scaling.check_memory(settings)
+    if "open_loop" in sections:
+        if settings.plot.is_dir() or not os.access(settings.plot.parent, os.W_OK):
+            raise BenchmarkError(f"cannot write {settings.plot}; change --plot")
+    for tool, users, required in (
+        ("openssl", {"tls"}, True),
+        ("wrk", {"http", "scaling"}, args.only and "http" in sections),
+        ("gnuplot", {"open_loop"}, args.plot),
+    ):
+        try:
+            if sections & users:
+                find_tool(tool, "benchmark")
+        except BenchmarkError as error:
+            if required:
+                raise
+            print(f"benchmark: the report will be incomplete: {error}", file=sys.stderr)
+
+
+def _print_method(settings: Settings) -> None:
+    version = run(settings.program("registryd"), "--version").splitlines()[0]
+    rows = [
+        ("Machine", machine.description()),
+        ("RaRegistry", f"{version}; source tree at commit {machine.commit()}"),
+        ("etcd", settings.etcd.version if settings.etcd else "not run"),
+        ("Redis", settings.redis.version if settings.redis else "not run"),
+    ]
+    report.paragraph("## Setup and method")
+    report.table(["Component", "Description"], rows)
+    report.paragraph(
+        "Three nodes and the load generator share the cores and the disk, and "
+        "communicate over loopback. Writes are durable, lookups are linearizable, and "
+        f'values have {VALUE_BYTES} bytes. "64 × 16" means 64 connections with 16 '
+        "requests in flight each."
+    )
+    report.paragraph(
+        f"The candidates of a comparison alternate in rounds: {settings.rounds} "
+        f"in general, {settings.long_rounds} for bulk work and open loops. A sample "
+        f"lasts {settings.seconds:g} s, or half as long for a single client, TLS and "
+        "embedded nodes. Each figure is a median, followed by the minimum and maximum; "
+        "a figure without a range is a single sample. Ratios are computed within each "
+        "round, so their median can differ from the ratio of the medians."
+    )
+    if settings.smoke:
+        report.paragraph("**This is a smoke test. Its figures are not meaningful.**")
+
+
+def _run(args: argparse.Namespace) -> None:
+    # The caller's environment must not reconfigure a server or redirect a client.
+    for name in list(os.environ):
+        if name.startswith(("RAREGISTRY_", "ETCD_")) or name.lower().endswith("_proxy"):
+            del os.environ[name]
+    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    settings = _settings(args)
+    _check_requirements(args, settings)
+    _print_method(settings)
+    machine.touch_memory(3_000 * settings.names)
+    short = dataclasses.replace(settings, seconds=settings.seconds / 2)
+    for name in args.sections:
+        section, start = SECTIONS[name], time.monotonic()
+        report.paragraph(f"## {section.title}")
+        if rows := section.measure(short if section.short_samples else settings):
+            report.comparisons(rows)
+        seconds = time.monotonic() - start
+        print(f"benchmark: {name} took {seconds:.1f} s", file=sys.stderr)
+
+
+def main(argv: list[str]) -> int:
+    args = parse(argv)
+    return supervise(lambda: _run(args))

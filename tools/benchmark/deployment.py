@@ -1,0 +1,189 @@
+"""A RaRegistry cluster, and the loads that can be applied to it."""
+
+import contextlib
+import functools
+import math
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from typing import NamedTuple, Self
+
+from benchmark import parsing, processes
+from benchmark.parsing import Sample
+from benchmark.processes import run, wait_for
+from benchmark.settings import SOURCES, VALUE_BYTES, Settings
+from http_test_cluster import Cluster
+
+REGISTRY = "s"
+
+
+class Load(NamedTuple):
+    operation: str
+    connections: int
+    in_flight: int
+
+    def __str__(self) -> str:
+        return f"{self.noun}/s, {self.connections} × {self.in_flight}"
+
+    @property
+    def noun(self) -> str:
+        return "Lookups" if self.operation == "lookup" else "Registrations"
+
+
+def milliseconds(seconds: float) -> str:
+    return f"{math.ceil(seconds * 1000)}ms"
+
+
+class Deployment(Cluster):
+    def __init__(self, settings: Settings, config: str = "", size: int = 3) -> None:
+        self.settings = settings
+        self.client_env: dict[str, str] = {}
+        self.imported = 0
+        self.registryd = settings.program("registryd")
+        registryctl = settings.program("registryctl")
+        super().__init__(self.registryd, registryctl, config, size=size)
+        self.ctl("create", REGISTRY, "--kind=unique")
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def pids(self) -> list[int]:
+        return [node.process.pid for node in self.nodes.values()]
+
+    def resident_mb(self) -> float:
+        """Returns the resident set of the largest node."""
+        sizes = (processes.proc_bytes(f"{pid}/status", "VmRSS") for pid in self.pids)
+        return max(sizes) / 1e6
+
+    def names(self, node: str) -> float:
+        return self.metrics(node).get("registrations", 0)
+
+    def _loadgen(self, load: Load, **overrides: object) -> list[str]:
+        flags: dict[str, object] = {
+            "endpoints": self.endpoints,
+            "registry": REGISTRY,
+            "op": load.operation,
+            "clients": load.connections,
+            "in_flight": load.in_flight,
+            "value_bytes": VALUE_BYTES,
+            "keys": self.settings.keys,
+            "duration": milliseconds(self.settings.seconds),
+            "warmup": milliseconds(self.settings.warmup),
+            "timeout": "60s",
+        }
+        flags |= overrides
+        if "count" in flags:
+            flags["duration"] = milliseconds(processes.TIMEOUT_SECONDS)
+        words = [f"--{name}={value}" for name, value in flags.items()]
+        return [self.settings.program("loadgen"), "--json", *words]
+
+    def measure(self, load: Load, settle: bool = True, **flags: object) -> Sample:
+        if self.settings.smoke:
+            # On a busy machine, a short interval might contain no response at all.
+            requests = 100 if "rate" in flags else 100 + 20 * load.in_flight
+            flags.setdefault("count", requests)
+        output = run(*self._loadgen(load, **flags), **self.client_env)
+        if settle:
+            processes.settle(self.pids)
+        return parsing.load_result(output)
+
+    def rate(self, load: Load) -> Callable[[], float]:
+        """Returns a candidate for `stats.alternate`."""
+        return lambda: self.measure(load).rate
+
+    @contextlib.contextmanager
+    def writing(self, load: Load, **flags: object) -> Iterator[Callable[[], Sample]]:
+        """Measures writes until the yielded function is called."""
+
+        def stop(process: subprocess.Popen[str]) -> Sample:
+            process.send_signal(signal.SIGINT)
+            return parsing.load_result(processes.finish(process))
+
+        leader = self.roles()[0]
+        self.wait_for_imported_names(leader)
+        limit = milliseconds(processes.TIMEOUT_SECONDS)
+        with processes.spawn(self._loadgen(load, duration=limit, **flags)) as process:
+            wait_for(
+                "the first write",
+                lambda: process.poll() or self.names(leader) > self.imported,
+            )
+            if process.returncode:
+                processes.finish(process)
+            time.sleep(self.settings.warmup)
+            names = self.names(leader) + load.connections
+            wait_for("the first measured write", lambda: self.names(leader) > names)
+            yield functools.partial(stop, process)
+        processes.settle(self.pids)
+
+    def measure_http(self, load: Load) -> Sample:
+        """Lookups read the imported names. wrk runs for whole seconds only."""
+        leader = self.roles()[0]
+        session = os.urandom(8).hex()
+        self.ask("PUT", f"sessions/{session}?ttl=3600s", node=leader)
+        output = run(
+            processes.find_tool("wrk", "benchmark"),
+            *("--threads=1", f"--connections={load.connections}", "--timeout=60s"),
+            f"--duration={math.ceil(self.settings.seconds)}s",
+            f"--script={SOURCES / 'http_load.lua'}",
+            f"http://127.0.0.1:{self.http[leader]}/v1/names/{REGISTRY}/",
+            *(load.operation, str(self.imported), session, str(VALUE_BYTES)),
+        )
+        self.ask("DELETE", f"sessions/{session}", node=leader)
+        processes.settle(self.pids)
+        return parsing.load_result(output)
+
+    def wait_for_imported_names(self, node: str) -> None:
+        wait_for(
+            f"node {node} to hold {self.imported:,} names",
+            lambda: self.names(node) == self.imported,
+        )
+
+    def _time_ctl(self, *args: str) -> float:
+        start = time.monotonic()
+        run(self._registryctl, f"--endpoints={self.endpoints}", "--timeout=120s", *args)
+        return time.monotonic() - start
+
+    def import_names(self, count: int) -> float:
+        """Returns the seconds that it took, as do `backup` and `restart`."""
+        path = self.folder / "names.jsonl"
+        # The keys are as long as loadgen's. http_load.lua uses the same format.
+        line = f'{{"registry":"{REGISTRY}","key":"service-%016d",'
+        line += f'"value":"{"v" * VALUE_BYTES}"}}\n'
+        with path.open("w") as file:
+            file.writelines(line % (self.imported + n) for n in range(count))
+            file.flush()
+            os.fdatasync(file)
+        seconds = self._time_ctl("import", str(path))
+        path.unlink()
+        self.imported += count
+        for node in self.nodes:
+            self.wait_for_imported_names(node)
+        processes.settle(self.pids)
+        return seconds
+
+    def backup(self) -> float:
+        path = self.folder / "names.backup"
+        seconds = self._time_ctl("backup", str(path))
+        path.unlink()
+        return seconds
+
+    def restart(self, node: str) -> float:
+        """Counts from the start of the process until it has applied the Raft log."""
+        applied = self.metrics(node)["applied_index"]
+        self.end(node, signal.SIGTERM)
+        start = time.monotonic()
+        self.start(node, self.registryd)
+        wait_for(
+            f"node {node} to apply its Raft log",
+            lambda: self.metrics(node).get("applied_index", 0) >= applied,
+        )
+        seconds = time.monotonic() - start
+        self.wait_for_imported_names(node)
+        processes.settle(self.pids)
+        return seconds

@@ -1,0 +1,141 @@
+"""Finds, starts and loads etcd and Redis."""
+
+import contextlib
+import pathlib
+import socket
+import tempfile
+
+from benchmark import parsing, processes
+from benchmark.processes import BenchmarkError, find_tool, run
+from benchmark.settings import SOURCES, VALUE_BYTES, Peer, Settings
+from http_test_cluster import free_ports
+
+GOPATH = pathlib.Path("/usr/share/gocode")
+# The import path of etcd's gRPC API in Debian 12, and in Debian 13.
+ETCD_APIS = (
+    "go.etcd.io/etcd/etcdserver/etcdserverpb",
+    "go.etcd.io/etcd/api/etcdserverpb",
+)
+
+
+def find_etcd(name: str) -> Peer:
+    """Checks the server's version, and compiles the driver."""
+    try:
+        server = find_tool(name, "peers")
+    except BenchmarkError as error:
+        raise BenchmarkError(
+            f"{name} was not found or is not executable; pass --etcd=PATH "
+            "(tools/benchmark/README.md says how to get etcd)"
+        ) from error
+    version = parsing.version(server, run(server, "--version"), (3, 5))
+    go = find_tool("go", "peers")
+    apis = [api for api in ETCD_APIS if (GOPATH / "src" / api).is_dir()]
+    if not apis:
+        raise BenchmarkError(
+            "the etcd driver needs the package golang-etcd-server-dev; "
+            "`RAREGISTRY_WITH=peers ./bazelw version` installs it"
+        )
+    source = pathlib.Path(tempfile.mkdtemp(), "etcd_load.go")
+    text = (SOURCES / source.name).read_text()
+    source.write_text(text.replace(ETCD_APIS[0], apis[0]))
+    driver = str(source.with_suffix(""))
+    run(go, "build", "-o", driver, str(source), GO111MODULE="off", GOPATH=str(GOPATH))
+    return Peer(server, driver, version)
+
+
+def find_redis(name: str) -> Peer:
+    server = find_tool(name, "peers")
+    version = parsing.version(server, run(server, "--version"), (7, 0))
+    driver = pathlib.Path(server).with_name("redis-benchmark")
+    return Peer(server, find_tool(str(driver), "peers"), version)
+
+
+def _start(stack: contextlib.ExitStack, port: int, *argv: str) -> int:
+    """Starts a server in an empty directory, and returns its PID once it listens."""
+    directory = stack.enter_context(tempfile.TemporaryDirectory())
+    log = pathlib.Path(directory, "log")
+    with log.open("w") as file:
+        spawned = processes.spawn(argv, cwd=directory, stdout=file, stderr=file)
+        process = stack.enter_context(spawned)
+
+    def listens() -> bool:
+        if process.poll() is not None:
+            raise BenchmarkError(f"{argv[0]} did not start: {log.read_text()[-2000:]}")
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    processes.wait_for(f"{argv[0]} to listen", listens)
+    return process.pid
+
+
+class Etcd:
+    """Three nodes, which run until `stack` is closed."""
+
+    def __init__(self, stack: contextlib.ExitStack, settings: Settings) -> None:
+        assert settings.etcd
+        self.settings, self.driver = settings, settings.etcd.driver
+        ports = free_ports(6)
+        urls = [f"http://127.0.0.1:{port}" for port in ports]
+        members = ",".join(f"n{n}={urls[n + 3]}" for n in range(3))
+        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in ports[:3])
+        self.pids = [
+            _start(
+                stack,
+                ports[n],
+                settings.etcd.server,
+                *(f"--name=n{n}", f"--initial-cluster={members}", "--log-level=error"),
+                f"--listen-client-urls={urls[n]}",
+                f"--advertise-client-urls={urls[n]}",
+                f"--listen-peer-urls={urls[n + 3]}",
+                f"--initial-advertise-peer-urls={urls[n + 3]}",
+            )
+            for n in range(3)
+        ]
+
+    def measure(self, callers: int, connections: int) -> parsing.Sample:
+        output = run(
+            self.driver,
+            *(f"--endpoints={self.endpoints}", f"--value_bytes={VALUE_BYTES}"),
+            *(f"--callers={callers}", f"--connections={connections}"),
+            # Thousands of callers need longer to reach a steady state.
+            f"--warmup={2 * self.settings.warmup:f}s",
+            f"--duration={self.settings.seconds:f}s",
+            GOGC="800",  # leaves more of the shared cores to the servers
+        )
+        processes.settle(self.pids)
+        return parsing.load_result(output)
+
+
+class Redis:
+    """One node without persistence, which runs until `stack` is closed."""
+
+    def __init__(self, stack: contextlib.ExitStack, settings: Settings) -> None:
+        assert settings.redis
+        self.settings, self.driver = settings, settings.redis.driver
+        [self.port] = free_ports(1)
+        self._last_rates: dict[tuple[int, int], float] = {}
+        flags = ["--bind", "127.0.0.1", "--port", str(self.port), "--save", ""]
+        _start(stack, self.port, settings.redis.server, *flags)
+        value = b"v" * VALUE_BYTES
+        # These are the keys that redis-benchmark reads, so every GET returns a value.
+        with socket.create_connection(("127.0.0.1", self.port), 60) as connection:
+            with connection.makefile("rb") as responses:
+                for n in range(settings.keys):
+                    connection.sendall(b"SET key:%012d %b\r\n" % (n, value))
+                    if (response := responses.readline()) != b"+OK\r\n":
+                        raise BenchmarkError(f"Redis refused a SET: {response!r}")
+
+    def _get(self, connections: int, in_flight: int, requests: float) -> float:
+        output = run(
+            *(self.driver, "-h", "127.0.0.1", "-p", str(self.port), "--csv"),
+            *("-t", "get", "-r", str(self.settings.keys), "-n", str(int(requests))),
+            *("-c", str(connections), "-P", str(in_flight)),
+        )
+        return parsing.redis_rate(output)
+
+    def rate(self, connections: int, in_flight: int) -> float:
+        """redis-benchmark takes a request count, which the previous rate determines."""
+        shape = connections, in_flight
+        last = self._last_rates.get(shape) or self._get(*shape, 10_000 * in_flight)
+        self._last_rates[shape] = self._get(*shape, last * self.settings.seconds)
+        return self._last_rates[shape]

@@ -1,0 +1,52 @@
+"""The parameters of a run."""
+
+import dataclasses
+import os
+import pathlib
+from typing import NamedTuple
+
+from benchmark.processes import BenchmarkError
+
+VALUE_BYTES = 64
+SOURCES = pathlib.Path(__file__).parent
+
+
+class Peer(NamedTuple):
+    server: str
+    driver: str
+    version: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    binaries: pathlib.Path
+    plot: pathlib.Path
+    rounds: int
+    seconds: float
+    names: int
+    smoke: bool
+    etcd: Peer | None
+    redis: Peer | None
+
+    @property
+    def long_rounds(self) -> int:
+        """The number of rounds for measurements that take many seconds each."""
+        return min(self.rounds, max(3, self.rounds // 2))
+
+    @property
+    def warmup(self) -> float:
+        return self.seconds / 5
+
+    @property
+    def keys(self) -> int:
+        """The number of names that a lookup load reads."""
+        return min(10_000, self.names // 10)
+
+    def program(self, name: str) -> str:
+        for directory in (self.binaries, self.binaries / "acceptance/member"):
+            if os.access(directory / name, os.X_OK):
+                return str(directory / name)
+        raise BenchmarkError(
+            f"{name} is not in {self.binaries}; run `./bazelw build //tools:benchmark` "
+            "and pass --bin=bazel-bin/tools"
+        )

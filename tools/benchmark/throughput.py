@@ -1,0 +1,87 @@
+"""Closed-loop throughput, compared with etcd, Redis and a TCP echo."""
+
+import contextlib
+import math
+from functools import partial
+
+from benchmark import parsing, report
+from benchmark.deployment import Deployment, Load
+from benchmark.peers import Etcd, Redis
+from benchmark.processes import run
+from benchmark.report import Comparison, Target
+from benchmark.settings import Settings
+from benchmark.stats import alternate, fastest
+
+PIPELINES = [(4, 64), (16, 64), (4, 256), (16, 256)]
+# Requests in flight over all connections, and connections.
+ETCD_256 = [(256, 1), (256, 4), (256, 16), (256, 100)]
+ETCD_MORE = [(1024, 1), (1024, 4), (2048, 1), (2048, 16)]
+
+
+def writes(settings: Settings) -> list[Comparison]:
+    rows = []
+    with Deployment(settings) as cluster, contextlib.ExitStack() as stack:
+        etcd = Etcd(stack, settings) if settings.etcd else None
+        loads = [Load("register", *shape) for shape in PIPELINES]
+        best = loads[0]
+        if not settings.smoke:
+            best = fastest(loads, lambda load: cluster.measure(load).rate)
+
+        def etcd_rate(shape: tuple[int, int]) -> float:
+            assert etcd
+            return etcd.measure(*shape).rate
+
+        winner: list[tuple[int, int]] = []
+        for load, note, shapes, ratio in (
+            (Load("register", 256, 1), "", ETCD_256, 11),
+            (best, " (best setting of each)", ETCD_MORE, 16),
+        ):
+            candidates, peer = [cluster.rate(load)], "etcd"
+            if etcd:
+                winner = [fastest(winner + shapes, etcd_rate)]
+                callers, connections = winner[0]
+                candidates.append(partial(etcd_rate, winner[0]))
+                peer = f"etcd, {connections} × {callers / connections:g}"
+            ours, *theirs = alternate(settings.rounds, *candidates)
+            baseline = theirs[0] if theirs else []
+            target = Target(ratio, at_least=True)
+            rows.append(Comparison(f"{load}{note}", ours, peer, baseline, target))
+    report.paragraph(
+        "A registration in etcd is a create-if-absent transaction with a lease, sent "
+        "over gRPC to the leader of three nodes. Separate trial runs select the best "
+        "settings, including etcd's number of connections for 256 requests in flight."
+    )
+    return rows
+
+
+def lookups(settings: Settings) -> list[Comparison]:
+    rows = []
+    with Deployment(settings) as cluster, contextlib.ExitStack() as stack:
+        redis = Redis(stack, settings) if settings.redis else None
+        for in_flight, ratio in ((1, 1.0), (16, 0.6)):
+            load = Load("lookup", 64, in_flight)
+            candidates = [cluster.rate(load)]
+            if redis:
+                candidates.append(partial(redis.rate, load.connections, in_flight))
+            ours, *theirs = alternate(settings.rounds, *candidates)
+            baseline = theirs[0] if theirs else []
+            target = Target(ratio, at_least=True)
+            rows.append(Comparison(str(load), ours, "Redis GET", baseline, target))
+    report.paragraph(
+        f"Both systems read {settings.keys:,} keys at random. Redis runs as one node "
+        "without persistence, under load from `redis-benchmark`."
+    )
+    return rows
+
+
+def calls(settings: Settings) -> list[Comparison]:
+    argv = [settings.program("call_cost"), "--in_flight=64", "--bytes=64"]
+    argv.append(f"--seconds={math.ceil(2 * settings.seconds)}")
+    samples = [parsing.call_cost(run(*argv)) for _ in range(settings.rounds)]
+    by_name, echo = zip(*samples)
+    report.paragraph(
+        "Each call has a thread that waits for the response from another process. The "
+        "echo passes messages between threads in the same way."
+    )
+    name = "µs per call by name, 64 in flight"
+    return [Comparison(name, by_name, "TCP echo", echo, Target(1.15))]
