@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import json
 import math
 import os
 import signal
@@ -61,8 +62,15 @@ class Deployment(Cluster):
         sizes = (processes.proc_bytes(f"{pid}/status", "VmRSS") for pid in self.pids)
         return max(sizes) / 1e6
 
-    def names(self, node: str) -> float:
-        return self.metrics(node).get("registrations", 0)
+    def _status(self, node: str, field: str) -> int:
+        """Asks the node itself, because its metrics are up to a second old."""
+        endpoint = f"--endpoints=127.0.0.1:{self.clients[node]}"
+        flags = (endpoint, "--timeout=120s", "--output=json")
+        status = json.loads(run(self._registryctl, "status", *flags))
+        return int(status["endpoints"][0][field])
+
+    def names(self, node: str) -> int:
+        return self._status(node, "registrations")
 
     def _loadgen(self, load: Load, **overrides: object) -> list[str]:
         flags: dict[str, object] = {
@@ -78,8 +86,6 @@ class Deployment(Cluster):
             "timeout": "60s",
         }
         flags |= overrides
-        if "count" in flags:
-            flags["duration"] = milliseconds(processes.TIMEOUT_SECONDS)
         words = [f"--{name}={value}" for name, value in flags.items()]
         return [self.settings.program("loadgen"), "--json", *words]
 
@@ -116,8 +122,9 @@ class Deployment(Cluster):
             if process.returncode:
                 processes.finish(process)
             time.sleep(self.settings.warmup)
-            names = self.names(leader) + load.connections
-            wait_for("the first measured write", lambda: self.names(leader) > names)
+            if self.settings.smoke:
+                names = self.names(leader) + load.connections
+                wait_for("a measured write", lambda: self.names(leader) > names)
             yield functools.partial(stop, process)
         processes.settle(self.pids)
 
@@ -175,13 +182,13 @@ class Deployment(Cluster):
 
     def restart(self, node: str) -> float:
         """Counts from the start of the process until it has applied the Raft log."""
-        applied = self.metrics(node)["applied_index"]
+        applied = self._status(node, "applied")
         self.end(node, signal.SIGTERM)
         start = time.monotonic()
         self.start(node, self.registryd)
         wait_for(
             f"node {node} to apply its Raft log",
-            lambda: self.metrics(node).get("applied_index", 0) >= applied,
+            lambda: self._status(node, "applied") >= applied,
         )
         seconds = time.monotonic() - start
         self.wait_for_imported_names(node)

@@ -25,7 +25,7 @@ def _compare(
 ) -> list[Comparison]:
     rows = []
     rounds = cluster.settings.rounds
-    for load in loads:
+    for load in loads[-1:] if cluster.settings.smoke else loads:
         ours, theirs = alternate(rounds, cluster.rate(load), baseline.rate(load))
         rows.append(Comparison(str(load), ours, name, theirs))
     return rows

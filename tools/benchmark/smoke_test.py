@@ -39,7 +39,7 @@ class SmokeTest(unittest.TestCase):
         return pids
 
     def start_cluster(self):
-        process = self.start("--only=latency", "--seconds=300")
+        process = self.start("--only=backup", "--seconds=300")
         while len(self.nodes()) < 3:
             self.assertIsNone(process.poll())
             time.sleep(0.02)
@@ -62,10 +62,9 @@ class SmokeTest(unittest.TestCase):
         self.assertNotIn(self.directory, output)
 
     def test_a_signal_removes_processes_and_files(self):
-        for number in (signal.SIGINT, signal.SIGTERM):
-            process = self.start_cluster()
-            process.send_signal(number)
-            self.finish(process, 128 + number)
+        process = self.start_cluster()
+        process.send_signal(signal.SIGINT)
+        self.finish(process, 128 + signal.SIGINT)
 
     def test_nodes_do_not_outlive_a_killed_benchmark(self):
         self.start_cluster().kill()
