@@ -44,6 +44,9 @@ class Deployment(Cluster):
         self.imported = 0
         self.registryd = settings.program("registryd")
         registryctl = settings.program("registryctl")
+        if settings.smoke:
+            # Shortens the first election of each cluster.
+            config += "heartbeat_ms = 20\nelection_ms = 150\n"
         super().__init__(self.registryd, registryctl, config, size=size)
         self.ctl("create", REGISTRY, "--kind=unique")
 
