@@ -1,4 +1,4 @@
-// Condition: the condition variable on which every library call blocks. If the
+// Condition: the condition variable on which library calls block. If the
 // caller is a server, another server may use its slot meanwhile
 // (Options::max_server_threads).
 #ifndef RAREGISTRY_NET_LIBRARY_CONDITION_H_

@@ -1,11 +1,13 @@
 #ifndef RAREGISTRY_NET_LIBRARY_WAITER_H_
 #define RAREGISTRY_NET_LIBRARY_WAITER_H_
 
-#include <mutex>
+#include <semaphore.h>
+
+#include <atomic>
 #include <optional>
 #include <utility>
 
-#include "net/library/condition.h"
+#include "net/library/server_threads.h"
 #include "registry/client/client.h"
 
 namespace raregistry {
@@ -17,23 +19,32 @@ namespace internal {
 template <typename T>
 class WaiterFor {
  public:
+  WaiterFor() { sem_init(&ready_, 0, 0); }
+  WaiterFor(const WaiterFor&) = delete;
+  WaiterFor& operator=(const WaiterFor&) = delete;
+  ~WaiterFor() { sem_destroy(&ready_); }
+
+  // Only the first result counts.
   void Answer(const T& result) {
-    {
-      const std::lock_guard<std::mutex> lock(mutex_);
-      if (!result_.has_value()) result_ = result;
-    }
-    // Notify outside the lock, so that the caller does not wake only to block.
-    answered_.notify_one();
+    if (answered_.exchange(true)) return;
+    result_ = result;
+    sem_post(&ready_);
   }
+  // Call this once.
   T Wait() {
-    std::unique_lock<std::mutex> lock(mutex_);
-    answered_.wait(lock, [&] { return result_.has_value(); });
+    if (sem_trywait(&ready_) != 0) {
+      const LibraryWait waiting;
+      while (sem_wait(&ready_) != 0) {
+        // A signal handler has interrupted the wait.
+      }
+    }
     return *std::move(result_);
   }
 
  private:
-  std::mutex mutex_;
-  Condition answered_;
+  // A condition variable would cost another system call, for its mutex.
+  sem_t ready_;
+  std::atomic<bool> answered_ = false;
   std::optional<T> result_;
 };
 using Waiter = WaiterFor<registry::CallResult>;

@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "registry/client/in_place.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -271,21 +272,24 @@ void Client::UnparkDue(ClientEffects* effects) {
 }
 
 void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
+  const auto to_body = []<typename Kind>(Kind& body) -> Body {
+    if constexpr (std::is_same_v<Kind, Operation>) {
+      return Body(std::in_place_type<Command>, InPlace{[&] {
+                    return Command{.operation = std::move(body)};
+                  }});
+    } else if constexpr (std::is_same_v<Kind, ReadOperation>) {
+      return Body(std::in_place_type<ReadRequest>,
+                  InPlace{[&] { return ReadRequest{std::move(body)}; }});
+    } else {
+      return std::move(body);
+    }
+  };
   const size_t unfinished = calls_.size();
-  const auto added = calls_.try_emplace(calls_.end(), event.call);
+  const auto added = calls_.try_emplace(
+      calls_.end(), event.call,
+      InPlace{[&] { return Call{std::visit(to_body, event.body)}; }});
   CHECK_EQ(calls_.size(), unfinished + 1);
   Call& call = added->second;
-  std::visit(
-      [&call]<typename Kind>(Kind& body) {
-        if constexpr (std::is_same_v<Kind, Operation>) {
-          std::get<Command>(call.body).operation = std::move(body);
-        } else if constexpr (std::is_same_v<Kind, ReadOperation>) {
-          call.body.emplace<ReadRequest>().operation = std::move(body);
-        } else {
-          call.body = std::move(body);
-        }
-      },
-      event.body);
   if (options_.read_identities) {
     if (auto* read = std::get_if<ReadRequest>(&call.body)) {
       read->identities = true;
@@ -496,10 +500,8 @@ void Client::Finish(CallId id, CallResult&& result, ClientEffects* effects) {
   deadlines_.erase({call.deadline, id});
   parked_.erase({call.parked_until, id});
   calls_.erase(it);
-  auto& done =
-      std::get<CallDone>(effects->emplace_back(std::in_place_type<CallDone>));
-  done.call = id;
-  done.result = std::move(result);
+  const auto done = [&] { return CallDone{id, std::move(result)}; };
+  effects->emplace_back(std::in_place_type<CallDone>, InPlace{done});
 }
 
 void Client::GiveUp(CallId id, Error error, std::string detail,

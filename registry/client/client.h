@@ -477,7 +477,8 @@ class Client {
   void OnMembers(const ClientResponse& response);
   raft::Time MembersDue() const;
   void PumpCalls(LaneState* lane, ClientEffects* effects);
-  std::optional<CallId> NextToSend(const LaneState& lane) const;
+  // nullptr: none. The pointer is valid until a queue changes.
+  const CallId* NextToSend(const LaneState& lane) const;
   Lane LaneFor(const Body& body) const;
   bool IsTooOldFor(const LaneState& lane, CallId id) const;
   void MoveToThird(CallId id);

@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "registry/client/client.h"
+#include "registry/client/in_place.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -232,8 +233,8 @@ void Client::Pump(ClientEffects* effects) {
 //   the command is never sent again: its deadline passes, read 56 still there
 void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
   while (lane->outstanding.size() - lane->patient < lane->window) {
-    const std::optional<CallId> next = NextToSend(*lane);
-    if (!next.has_value()) return;
+    const CallId* const next = NextToSend(*lane);
+    if (next == nullptr) return;
     if (!IsTooOldFor(*lane, *next)) {
       Send(lane, *next, effects);
     } else if (options_.is_program && lane == &lanes_[1]) {
@@ -291,16 +292,16 @@ void Client::MoveToThird(CallId id) {
 
 // Commands and the rest take turns by age; a command that may not be sent yet
 // holds up no read.
-std::optional<CallId> Client::NextToSend(const LaneState& lane) const {
-  std::optional<CallId> next;
-  if (!lane.others.empty()) next = *lane.others.begin();
+const CallId* Client::NextToSend(const LaneState& lane) const {
+  const CallId* next = nullptr;
+  if (!lane.others.empty()) next = &*lane.others.begin();
   if (&lane != &lanes_[0]) return next;
   for (const SessionState& session : sessions_) {
     if (session.commands.empty()) continue;
     const auto& [sequence, id] = *session.commands.begin();
     const bool fresh = sequence == Sequence(UINT64_MAX);
-    if ((!fresh || WindowOpen(session)) && (!next.has_value() || id < *next)) {
-      next = id;
+    if ((!fresh || WindowOpen(session)) && (next == nullptr || id < *next)) {
+      next = &id;
     }
   }
   return next;
@@ -352,8 +353,8 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
     lane->awaited.emplace(now_ + waits, request);
     if (waits > raft::Duration(0)) ++lane->patient;
   }
-  auto& send = std::get<SendRequest>(
-      effects->emplace_back(std::in_place_type<SendRequest>));
+  auto& send = std::get<SendRequest>(effects->emplace_back(
+      std::in_place_type<SendRequest>, DefaultInPlace<SendRequest>()));
   send.link = lane->route.link();
   send.request.id = request;
   return send.request;

@@ -3,6 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "registry/client/in_place.h"
+
 namespace raregistry::registry {
 
 ClientLink::ClientLink(ClientOptions options, Transport* transport,
@@ -29,12 +31,8 @@ void ClientLink::SetObserver(Observer observer) {
 
 void ClientLink::Call(CallId call, CallBody body,
                       std::optional<raft::Time> deadline) {
-  ClientEvent event(std::in_place_type<StartCall>);
-  auto& start = std::get<StartCall>(event);
-  start.call = call;
-  start.body = std::move(body);
-  start.deadline = deadline;
-  Step(std::move(event));
+  const auto start = [&] { return StartCall{call, std::move(body), deadline}; };
+  Step(ClientEvent(std::in_place_type<StartCall>, InPlace{start}));
 }
 
 void ClientLink::Close() { Step(CloseClient{}); }

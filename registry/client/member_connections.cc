@@ -1,10 +1,12 @@
 #include "registry/client/member_connections.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "raft/base/check.h"
 #include "raft/wire/codec.h"
 #include "raft/wire/secret.h"
+#include "registry/client/in_place.h"
 #include "registry/wire/protocol_codec.h"
 
 namespace raregistry::registry {
@@ -17,6 +19,7 @@ struct MemberConnections::Connection {
   std::string address;  // of the member, as it says
   raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
   std::string out;  // frames of this turn
+  size_t last_batch_bytes = 0;
 };
 
 MemberConnections::MemberConnections(uint64_t boot, Transport* transport,
@@ -47,7 +50,10 @@ void MemberConnections::Perform(const CloseLink& close) {
 void MemberConnections::Perform(const SendRequest& send) {
   const auto it = links_.find(send.link);
   CHECK(it != links_.end());
-  std::string* out = &connections_.at(it->second)->out;
+  Connection& connection = *connections_.at(it->second);
+  std::string* out = &connection.out;
+  if (out->empty())
+    out->reserve(std::max<size_t>(connection.last_batch_bytes, 128));
   const size_t begin = raft::BeginFrame(out);
   AppendClientRequest(send.request, out);
   raft::EndFrame(begin, raft::FrameType::kClientRequest, out);
@@ -103,7 +109,8 @@ bool MemberConnections::OnFrame(Connection* connection,
            OnHello(connection, frame.payload);
   }
   if (frame.type != raft::FrameType::kClientResponse) return false;
-  ClientEvent event(std::in_place_type<ResponseReceived>);
+  ClientEvent event(std::in_place_type<ResponseReceived>,
+                    DefaultInPlace<ResponseReceived>());
   auto& received = std::get<ResponseReceived>(event);
   received.link = connection->link;
   if (!DecodeClientResponse(frame.payload, &received.response)) return false;
@@ -157,6 +164,7 @@ void MemberConnections::OnClosed(ConnectionId id) {
 void MemberConnections::OnTurnEnd() {
   for (const auto& [id, connection] : connections_) {
     if (connection->out.empty()) continue;
+    connection->last_batch_bytes = connection->out.size();
     transport_->Send(id, std::exchange(connection->out, {}));
   }
 }

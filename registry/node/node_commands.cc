@@ -252,7 +252,7 @@ void Node::RefuseBatch(const Failure& failure, Effects* effects) {
 }
 
 void Node::OnCommitted(raft::Index through, Effects* effects) {
-  snapshots_.OnActivity(now_);
+  snapshots_.OnCommitted(now_);
   if (state_.applied() < accounts_seen_ && accounts_seen_ <= through) {
     watchers_.WakeAll(history_.through());
   }

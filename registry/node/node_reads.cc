@@ -30,7 +30,7 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
     }
     return backups_.Read(connection, request, *backup, effects);
   }
-  snapshots_.OnActivity(now_);
+  snapshots_.OnRead(now_);
   WaitingRead read{connection, request, body.operation, body.freshness,
                    body.identities};
   if (!AnswerAtOnce(read, effects)) Wait(std::move(read), effects);

@@ -35,7 +35,9 @@ void Node::GoOnWithSnapshot(Effects* effects) {
 void Node::BeginSnapshotIfDue(Effects* effects) {
   if (!snapshots_.CanBegin(raft_, state_)) return;
   const bool early = EarlySnapshotIsDue();
-  const bool wanted = backups_.NeedSnapshot();
+  const bool wanted =
+      backups_.NeedSnapshot() ||
+      (room_ == Room::kEnough && snapshots_.IsDueAtRest(config_, now_));
   if (!snapshots_.IsDue(config_.limits, now_) && !early && !wanted) return;
   if (early) {
     effects->emplace_back(raft::Probe{raft::ProbeId::kSnapshotToMakeRoom});

@@ -11,6 +11,11 @@ bool IsIdle(const NodeConfig& config, raft::Duration quiet) {
          quiet.value() >= 2 * config.raft.heartbeat.value();
 }
 
+bool IsAtRest(const NodeConfig& config, raft::Duration quiet) {
+  return IsIdle(config, quiet) &&
+         quiet.value() >= 10 * config.raft.election.value();
+}
+
 // A turn takes at most one slice, but any number of entries. With slices of one
 // size:
 //   clients keep the leader busy; each turn applies 150 KiB of log and takes a

@@ -24,12 +24,14 @@ struct SnapshotProgress {
   uint64_t bytes_applied = 0;  // of the Raft log, since the snapshot began
   uint64_t bytes_taken = 0;    // of the snapshot
   uint64_t next_due_at = 0;    // the bytes_applied that start the next snapshot
-  bool full_speed = false;     // a backup waits, and the node is idle
+  bool full_speed = false;     // see IsIdle and IsAtRest
 };
 
 // Whether a node that has had no requests for `quiet` need not pace a backup.
 // The next request waits for one large slice at most, and restores the pacing.
 bool IsIdle(const NodeConfig& config, raft::Duration quiet);
+// The same for a snapshot for which nobody waits, after a longer time.
+bool IsAtRest(const NodeConfig& config, raft::Duration quiet);
 
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress);
 

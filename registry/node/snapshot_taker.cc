@@ -31,6 +31,16 @@ bool SnapshotTaker::IsDue(const Limits& limits, raft::Time now) const {
   return bytes_applied_ >= DueAt(limits) || RetakeIsDue(now);
 }
 
+bool SnapshotTaker::IsDueAtRest(const NodeConfig& config,
+                                raft::Time now) const {
+  // This bounds the bytes of snapshots that a byte of log can cause.
+  constexpr uint64_t kAmplificationMax = 16;
+  const uint64_t worthwhile = std::max(config.limits.snapshot_soonest_bytes / 4,
+                                       last_bytes_ / kAmplificationMax);
+  return committed_at_.has_value() && bytes_applied_ > worthwhile &&
+         IsAtRest(config, now - *committed_at_);
+}
+
 WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
                                    const raft::Raft& raft, raft::Time now,
                                    StateMachine* state) {
@@ -43,7 +53,7 @@ WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
   }
   bytes_applied_ = 0;
   bytes_taken_ = 0;
-  active_at_ = now;
+  committed_at_.reset();
   full_speed_ = false;
   state->BeginSnapshot();
   const raft::Index index = state->snapshot_index();
@@ -77,7 +87,8 @@ WriteSnapshot SnapshotTaker::TakeSlice(const Limits& limits, raft::Time now,
 
 void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
                                   bool urgent, bool backup_waits) {
-  full_speed_ = backup_waits && IsIdle(config, now - active_at_);
+  const raft::Duration quiet = now - active_at_;
+  full_speed_ = backup_waits ? IsIdle(config, quiet) : IsAtRest(config, quiet);
   slice_at_ = now + SlicePause(config, Progress(config.limits),
                                now - slice_begun_at_, urgent);
 }

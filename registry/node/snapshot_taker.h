@@ -27,12 +27,16 @@ class SnapshotTaker {
   explicit SnapshotTaker(uint64_t loaded_bytes) : last_bytes_(loaded_bytes) {}
 
   void OnApplied(uint64_t entry_bytes) { bytes_applied_ += entry_bytes; }
-  // The node applies entries, or serves a read.
-  void OnActivity(raft::Time now) { active_at_ = now; }
+  void OnRead(raft::Time now) { active_at_ = now; }
+  void OnCommitted(raft::Time now) { committed_at_ = active_at_ = now; }
   bool CanBegin(const raft::Raft& raft, const StateMachine& state) const;
   // Whether the Raft log has grown enough, or an unreadable snapshot is to be
   // replaced.
   bool IsDue(const Limits& limits, raft::Time now) const;
+  // Whether writes have stopped, and left so much of the Raft log in memory
+  // that a snapshot is worthwhile. After a failure, only new writes make it due
+  // again.
+  bool IsDueAtRest(const NodeConfig& config, raft::Time now) const;
 
   // Begins a snapshot and returns its first slice. Requires CanBegin.
   WriteSnapshot Begin(const NodeConfig& config, const raft::Raft& raft,
@@ -57,12 +61,12 @@ class SnapshotTaker {
   const std::optional<raft::SnapshotName>& taking() const { return taking_; }
   SnapshotProgress Progress(const Limits& limits) const;
 
-  // No checkpoint is saved during a snapshot, so taking_, active_at_ and
-  // full_speed_ are omitted.
+  // No checkpoint is saved during a snapshot, so taking_ and full_speed_ are
+  // omitted.
   template <typename F>
   void EachField(F& f) {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
-      unreadable_, retake_at_, retake_pause_);
+      unreadable_, retake_at_, retake_pause_, active_at_, committed_at_);
   }
 
  private:
@@ -74,7 +78,8 @@ class SnapshotTaker {
   std::optional<raft::SnapshotName> taking_;
   uint64_t bytes_applied_ = 0;  // since the last snapshot began
   raft::Time slice_begun_at_;
-  raft::Time active_at_;
+  raft::Time active_at_;                    // the last read or commit
+  std::optional<raft::Time> committed_at_;  // since the last snapshot began
   bool full_speed_ = false;
   raft::Time slice_at_ = raft::Time::Never();
   uint64_t bytes_taken_ = 0;

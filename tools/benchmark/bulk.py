@@ -20,6 +20,8 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
         with Deployment(settings) as cluster:
             imported = cluster.import_names(settings.names)
             cluster.import_names(total - settings.names)
+            busy = cluster.resident_mb()
+            cluster.rest()
             memory = cluster.resident_mb()
             backup = cluster.backup()
             settle(cluster.pids)
@@ -27,7 +29,9 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
             follower = cluster.roles()[-1]
             restart = cluster.restart(follower)
             status = f"{cluster.nodes[follower].process.pid}/status"
-            return imported, backup, restart, memory, proc_bytes(status, "VmRSS") / 1e6
+            cluster.rest()
+            fresh = proc_bytes(status, "VmRSS") / 1e6
+            return imported, backup, restart, busy, memory, fresh
 
     def with_loadgen() -> tuple[float, ...]:
         with Deployment(settings) as cluster:
@@ -35,19 +39,23 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
             return (sample.seconds,)
 
     ours, baseline = alternate(settings.long_rounds, with_import, with_loadgen)
-    imports, backups, restarts, memory, fresh = zip(*ours)
+    imports, backups, restarts, busy, memory, fresh = zip(*ours)
     [writes] = zip(*baseline)
     report.paragraph(
         "Each sample uses a new cluster, which is otherwise idle. A restart lasts "
         "until a follower has loaded all names. Memory is the largest resident set of "
-        "any node after the import or after the backup."
+        "any node. A node at rest has been idle long enough to compact its Raft log "
+        "and to return the memory."
     )
     rows = (
         (f"Import of {settings.names:,} names, s", imports, "`loadgen`", writes, 1.2),
         (f"Backup of {total:,} names, s", backups, "a restart", restarts, 2),
-        (f"Memory with {total:,} names, MB", memory, "after a restart", fresh, 1.15),
+        ("Memory at rest, MB", memory, "after a restart", fresh, 1.15),
     )
-    return [Comparison(*row[:4], Target(row[4])) for row in rows]
+    return [
+        *(Comparison(*row[:4], Target(row[4])) for row in rows),
+        Comparison("Memory directly after the import, MB", busy, "a restart", fresh),
+    ]
 
 
 def backup_latency(settings: Settings) -> list[Comparison]:
@@ -56,6 +64,7 @@ def backup_latency(settings: Settings) -> list[Comparison]:
     during, without, durations = [], [], []
     with Deployment(settings) as cluster:
         cluster.import_names(settings.names)
+        cluster.rest()
         for _ in range(settings.long_rounds):
             with cluster.writing(load, rate=rate) as stop:
                 end = time.monotonic() + settings.seconds

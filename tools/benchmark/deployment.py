@@ -18,6 +18,7 @@ from benchmark.settings import SOURCES, VALUE_BYTES, Settings
 from http_test_cluster import Cluster
 
 REGISTRY = "s"
+REST_SECONDS = 5
 
 
 class Load(NamedTuple):
@@ -64,6 +65,18 @@ class Deployment(Cluster):
         """Returns the resident set of the largest node."""
         sizes = (processes.proc_bytes(f"{pid}/status", "VmRSS") for pid in self.pids)
         return max(sizes) / 1e6
+
+    def rest(self) -> None:
+        """Waits until the idle nodes have compacted their logs and freed the memory."""
+        quiet_seconds = 0
+        deadline = time.monotonic() + 120
+        while not self.settings.smoke and quiet_seconds < REST_SECONDS:
+            if time.monotonic() > deadline:
+                raise processes.BenchmarkError("the nodes did not become idle")
+            before = processes.cpu_seconds(self.pids)
+            time.sleep(1)
+            busy = processes.cpu_seconds(self.pids) - before > 0.1
+            quiet_seconds = 0 if busy else quiet_seconds + 1
 
     def _status(self, node: str, field: str) -> int:
         """Asks the node itself, because its metrics are up to a second old."""
@@ -178,6 +191,8 @@ class Deployment(Cluster):
         return seconds
 
     def backup(self) -> float:
+        # After any write, the node cannot reuse its last snapshot.
+        self.ctl("create", REGISTRY, "--kind=unique")
         path = self.folder / "names.backup"
         seconds = self._time_ctl("backup", str(path))
         path.unlink()

@@ -38,6 +38,7 @@ def per_operation(settings: Settings) -> None:
 
         size = dict(zip(nodes, sizes))
         row("Import, µs per name", 1, lambda n: n.import_names(size[n]) * 1e6 / size[n])
+        nodes[-1].rest()
         row("Memory, bytes per name", 1, lambda n: n.resident_mb() * 1e6 / size[n])
         row("Backup, µs per name", 1, lambda n: n.backup() * 1e6 / size[n])
         row(
@@ -82,6 +83,10 @@ def large(settings: Settings) -> None:
         rows = [
             ("Import", node.import_names(names), "s", "µs"),
             ("Memory after the import", node.resident_mb(), "MB", "bytes"),
+        ]
+        node.rest()
+        rows += [
+            ("Memory at rest", node.resident_mb(), "MB", "bytes"),
             ("Start", node.restart("1"), "s", "µs"),
             ("Memory after the start", node.resident_mb(), "MB", "bytes"),
         ]

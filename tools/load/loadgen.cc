@@ -136,6 +136,7 @@ class Load {
 
  private:
   struct Worker {
+    Load* load = nullptr;
     std::unique_ptr<net::AsyncClient> client;
     uint64_t made = 0;  // names of its own
     uint64_t outstanding = 0;
@@ -147,6 +148,7 @@ class Load {
   std::string KeyOf(size_t worker, uint64_t number) const;
   bool MayStart() const;
   void Next(size_t worker, raft::Time started);
+  void OnResponse(Worker* worker, raft::Time started, const CallResult& result);
   raft::Time ScheduledStart(uint64_t number) const;
   raft::Time StartScheduled();
   void Drain();
@@ -180,7 +182,8 @@ Load::Load(const Settings& settings)
       value_(std::string(static_cast<size_t>(settings.value_bytes), 'v')) {
   for (int64_t i = 0; i < settings_.clients; ++i) {
     workers_.push_back(
-        {.client = std::make_unique<net::AsyncClient>(&loop_, Options())});
+        {.load = this,
+         .client = std::make_unique<net::AsyncClient>(&loop_, Options())});
   }
   run_ = Hex(raft::Mix(workers_[0].client->client().options().seed));
 }
@@ -269,14 +272,22 @@ void Load::Next(size_t worker, raft::Time started) {
   ++started_;
   ++outstanding_;
   ++workers_[worker].outstanding;
+  // std::function stores two words without an allocation.
   workers_[worker].client->Start(
-      NextCall(worker), [this, worker, started](const CallResult& result) {
-        --outstanding_;
-        --workers_[worker].outstanding;
-        const raft::Time now = net::Now();
-        if (measuring_) OnDone(started, now, result);
-        if (settings_.rate == 0) Next(worker, now);
+      NextCall(worker),
+      [own = &workers_[worker], started](const CallResult& result) {
+        own->load->OnResponse(own, started, result);
       });
+}
+
+void Load::OnResponse(Worker* worker, raft::Time started,
+                      const CallResult& result) {
+  --outstanding_;
+  --worker->outstanding;
+  const raft::Time now = net::Now();
+  if (measuring_) OnDone(started, now, result);
+  if (settings_.rate == 0)
+    Next(static_cast<size_t>(worker - workers_.data()), now);
 }
 
 raft::Time Load::ScheduledStart(uint64_t number) const {

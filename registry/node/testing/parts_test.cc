@@ -51,7 +51,7 @@ TEST(SnapshotTaker, IsDueWhenTheLogReachesTheSizeOfTheLastSnapshot) {
   EXPECT_TRUE(taker.IsDue(Limits(), raft::Time(0)));
 }
 
-TEST(SnapshotTaker, RunsAtFullSpeedOnlyForABackupOfAnIdleNode) {
+TEST(SnapshotTaker, RunsAtFullSpeedOnlyOnAnIdleNode) {
   NodeConfig config;
   const raft::Time now(10'000'000);
   SnapshotTaker taker(0);
@@ -59,15 +59,31 @@ TEST(SnapshotTaker, RunsAtFullSpeedOnlyForABackupOfAnIdleNode) {
     taker.ScheduleSlice(config, now, /*urgent=*/false, backup_waits);
     return taker.NextDeadline() > now;
   };
+  EXPECT_FALSE(pauses(false));
+  taker.OnRead(raft::Time(9'000'000));
   EXPECT_TRUE(pauses(false));
   EXPECT_FALSE(pauses(true));
   config.raft.versions.understands = raft::Version(3);
   EXPECT_TRUE(pauses(true));
   config = NodeConfig();
-  taker.OnActivity(now);
+  taker.OnRead(now);
   EXPECT_TRUE(pauses(true));
   EXPECT_EQ(SliceBytes(config.limits, taker.Progress(config.limits)),
             kSnapshotSliceBytes);
+}
+
+TEST(SnapshotTaker, IsDueAtRestOnlyAfterManyWritesHaveStopped) {
+  const NodeConfig config;
+  const raft::Time later(10'000'000);
+  SnapshotTaker taker(0);
+  taker.OnCommitted(raft::Time(0));
+  taker.OnApplied(kSnapshotSoonestBytes / 4);
+  EXPECT_FALSE(taker.IsDueAtRest(config, later));
+  taker.OnApplied(1);
+  taker.OnRead(later);
+  EXPECT_TRUE(taker.IsDueAtRest(config, later));
+  taker.OnCommitted(raft::Time(9'000'000));
+  EXPECT_FALSE(taker.IsDueAtRest(config, later));
 }
 
 TEST(BackupQueue, SkipsASnapshotThatIsOlderThanTheRequest) {
