@@ -1,5 +1,5 @@
-// Condition: the condition variable on which library calls block. If the
-// caller is a server, another server may use its slot meanwhile
+// Condition: the condition variable for library calls that wait for a change.
+// If the caller is a server, another server may use its slot meanwhile
 // (Options::max_server_threads).
 #ifndef RAREGISTRY_NET_LIBRARY_CONDITION_H_
 #define RAREGISTRY_NET_LIBRARY_CONDITION_H_

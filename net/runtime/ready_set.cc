@@ -22,11 +22,6 @@ absl::Status ReadySet::Open() {
   return error ? ToStatus(error, "watch connections") : absl::OkStatus();
 }
 
-void ReadySet::Close() {
-  asio::error_code ignored;
-  set_.close(ignored);
-}
-
 bool ReadySet::Add(int descriptor, uint64_t key) {
   epoll_event event{};
   event.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;

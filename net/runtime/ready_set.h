@@ -31,8 +31,6 @@ class ReadySet {
 
   // Call this first. Fails if the process is out of descriptors.
   absl::Status Open();
-  // Cancels a wait without calling its handler. The sockets stay open.
-  void Close();
 
   // `key` comes back with the events of the socket. False when the system
   // allows no more watches.

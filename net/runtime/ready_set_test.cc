@@ -34,20 +34,14 @@ class ReadySetTest : public testing::Test {
 
   // Lets Asio run what is ready, without sleeping.
   bool IsCalled() {
-    bool called = false;
-    set_.Wait([&] { called = true; });
+    called_ = false;
+    set_.Wait([this] { called_ = true; });
     io_.restart();
     io_.poll();
-    if (!called) {
-      // The handler must not outlive `called`.
-      set_.Close();
-      io_.restart();
-      io_.poll();
-      EXPECT_FALSE(called) << "Close called the handler";
-    }
-    return called;
+    return called_;
   }
 
+  bool called_ = false;
   asio::io_context io_;
   ReadySet set_{io_};
 };

@@ -12,9 +12,8 @@ namespace raregistry::registry {
 template <typename Make>
 struct InPlace {
   Make make;
-  operator decltype(make())() {
-    return make();
-  }  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  operator decltype(make())() { return make(); }
 };
 template <typename Make>
 InPlace(Make) -> InPlace<Make>;

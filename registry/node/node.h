@@ -131,6 +131,7 @@ class Node {
   // Proposals to end or mark sessions that the log had no room for, since the
   // boot.
   uint64_t expiries_refused() const { return counters_.expiries_refused; }
+  uint64_t reads_received() const { return counters_.reads; }
   StatusReply Status() const;
 
   // What an operator may want to know, since the last call.

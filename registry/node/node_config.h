@@ -28,6 +28,8 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // log. The disk keeps the log between the last two, for a snapshot that is
 // found damaged; the memory keeps less (kept_log.h).
 //
+// A node at rest takes a snapshot sooner: see SnapshotTaker::IsDueAtRest.
+//
 // A cluster that fills up would take a snapshot after each doubling of its
 // state; of those below 32 MiB each is out of date before it has saved a start
 // more than a fraction of a second.

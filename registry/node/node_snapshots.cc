@@ -10,6 +10,17 @@
 #include "registry/node/pending_permissions.h"
 
 namespace raregistry::registry {
+namespace {
+
+// An optional snapshot must not discard entries that an absent follower lacks.
+bool NobodyNeedsTheLog(const raft::Raft& raft) {
+  if (raft.role() != raft::Role::kLeader) return raft.leader().valid();
+  return std::ranges::all_of(raft.peers(), [&](const raft::Peer& peer) {
+    return peer.follower.progress.match() == raft.last_index();
+  });
+}
+
+}  // namespace
 
 void Node::CatchUp(raft::Index through) {
   while (state_.applied() < through) {
@@ -37,7 +48,8 @@ void Node::BeginSnapshotIfDue(Effects* effects) {
   const bool early = EarlySnapshotIsDue();
   const bool wanted =
       backups_.NeedSnapshot() ||
-      (room_ == Room::kEnough && snapshots_.IsDueAtRest(config_, now_));
+      (room_ == Room::kEnough && snapshots_.IsDueAtRest(config_, now_) &&
+       NobodyNeedsTheLog(raft_));
   if (!snapshots_.IsDue(config_.limits, now_) && !early && !wanted) return;
   if (early) {
     effects->emplace_back(raft::Probe{raft::ProbeId::kSnapshotToMakeRoom});

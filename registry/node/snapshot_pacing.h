@@ -10,8 +10,8 @@
 
 namespace raregistry::registry {
 
-// A snapshot that falls behind the log takes slices of up to so many times that
-// size: see SliceBytes.
+// A snapshot that falls behind the log, or runs at full speed, takes slices of
+// up to so many times that size: see SliceBytes.
 inline constexpr uint64_t kSliceGrowthMax = 12;
 static_assert(kSliceGrowthMax * kSnapshotSliceBytes +
                   raft::kSnapshotSliceOverheadBytes <=
@@ -27,8 +27,9 @@ struct SnapshotProgress {
   bool full_speed = false;     // see IsIdle and IsAtRest
 };
 
-// Whether a node that has had no requests for `quiet` need not pace a backup.
-// The next request waits for one large slice at most, and restores the pacing.
+// Whether a node that has had no reads or writes for `quiet` need not pace a
+// backup. The next one waits for one large slice at most, and restores the
+// pacing.
 bool IsIdle(const NodeConfig& config, raft::Duration quiet);
 // The same for a snapshot for which nobody waits, after a longer time.
 bool IsAtRest(const NodeConfig& config, raft::Duration quiet);

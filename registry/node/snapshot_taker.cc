@@ -37,8 +37,8 @@ bool SnapshotTaker::IsDueAtRest(const NodeConfig& config,
   constexpr uint64_t kAmplificationMax = 16;
   const uint64_t worthwhile = std::max(config.limits.snapshot_soonest_bytes / 4,
                                        last_bytes_ / kAmplificationMax);
-  return committed_at_.has_value() && bytes_applied_ > worthwhile &&
-         IsAtRest(config, now - *committed_at_);
+  return !failed_ && bytes_applied_ > worthwhile &&
+         IsAtRest(config, now - committed_at_);
 }
 
 WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
@@ -53,7 +53,6 @@ WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
   }
   bytes_applied_ = 0;
   bytes_taken_ = 0;
-  committed_at_.reset();
   full_speed_ = false;
   state->BeginSnapshot();
   const raft::Index index = state->snapshot_index();
@@ -94,6 +93,7 @@ void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
 }
 
 void SnapshotTaker::OnFinished() {
+  failed_ = false;
   taking_.reset();
   unreadable_ = false;  // the unreadable snapshot was an older one
   last_bytes_ = bytes_taken_;
@@ -102,6 +102,7 @@ void SnapshotTaker::OnFinished() {
 // The disk is full. The next attempt follows after half of the usual interval.
 void SnapshotTaker::OnFailed(const Limits& limits, StateMachine* state) {
   taking_.reset();
+  failed_ = true;
   if (state->snapshotting()) state->AbandonSnapshot();
   bytes_applied_ = std::max(bytes_applied_, DueAt(limits) / 2);
 }

@@ -34,8 +34,8 @@ class SnapshotTaker {
   // replaced.
   bool IsDue(const Limits& limits, raft::Time now) const;
   // Whether writes have stopped, and left so much of the Raft log in memory
-  // that a snapshot is worthwhile. After a failure, only new writes make it due
-  // again.
+  // that a snapshot is worthwhile. Never true between a failed snapshot and a
+  // successful one, because each attempt may fill the disk.
   bool IsDueAtRest(const NodeConfig& config, raft::Time now) const;
 
   // Begins a snapshot and returns its first slice. Requires CanBegin.
@@ -66,7 +66,8 @@ class SnapshotTaker {
   template <typename F>
   void EachField(F& f) {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
-      unreadable_, retake_at_, retake_pause_, active_at_, committed_at_);
+      unreadable_, retake_at_, retake_pause_, active_at_, committed_at_,
+      failed_);
   }
 
  private:
@@ -78,13 +79,14 @@ class SnapshotTaker {
   std::optional<raft::SnapshotName> taking_;
   uint64_t bytes_applied_ = 0;  // since the last snapshot began
   raft::Time slice_begun_at_;
-  raft::Time active_at_;                    // the last read or commit
-  std::optional<raft::Time> committed_at_;  // since the last snapshot began
+  raft::Time active_at_;  // the last read or commit
+  raft::Time committed_at_;
   bool full_speed_ = false;
   raft::Time slice_at_ = raft::Time::Never();
   uint64_t bytes_taken_ = 0;
   uint64_t last_bytes_;  // of the last snapshot that was taken or loaded
   bool unreadable_ = false;
+  bool failed_ = false;   // the last snapshot
   raft::Time retake_at_;  // the earliest time to replace an unreadable snapshot
   int64_t retake_pause_ = 0;  // in election timeouts
 };

@@ -35,7 +35,7 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
 
     def with_loadgen() -> tuple[float, ...]:
         with Deployment(settings) as cluster:
-            sample = cluster.measure(Load("register", 16, 64), count=settings.names)
+            sample = cluster.measure(Load("register", 16, 256), count=settings.names)
             return (sample.seconds,)
 
     ours, baseline = alternate(settings.long_rounds, with_import, with_loadgen)
@@ -44,40 +44,46 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
     report.paragraph(
         "Each sample uses a new cluster, which is otherwise idle. A restart lasts "
         "until a follower has loaded all names. Memory is the largest resident set of "
-        "any node. A node at rest has been idle long enough to compact its Raft log "
-        "and to return the memory."
+        "any node. A node at rest has had no writes for several seconds, and has "
+        "compacted its Raft log and returned the memory."
     )
+    by_loadgen = "`loadgen`, 16 × 256"
     rows = (
-        (f"Import of {settings.names:,} names, s", imports, "`loadgen`", writes, 1.2),
+        (f"Import of {settings.names:,} names, s", imports, by_loadgen, writes, 1.2),
         (f"Backup of {total:,} names, s", backups, "a restart", restarts, 2),
         ("Memory at rest, MB", memory, "after a restart", fresh, 1.15),
     )
     return [
         *(Comparison(*row[:4], Target(row[4])) for row in rows),
-        Comparison("Memory directly after the import, MB", busy, "a restart", fresh),
+        Comparison("Memory before coming to rest, MB", busy, "a restart", fresh),
     ]
 
 
 def backup_latency(settings: Settings) -> list[Comparison]:
     load = Load("register", 16, 64)
     rate = 500 if settings.smoke else WRITES_PER_SECOND
-    during, without, durations = [], [], []
+    durations: list[float] = []
     with Deployment(settings) as cluster:
         cluster.import_names(settings.names)
-        cluster.rest()
-        for _ in range(settings.long_rounds):
+
+        def with_backup() -> float:
+            cluster.rest()
             with cluster.writing(load, rate=rate) as stop:
                 end = time.monotonic() + settings.seconds
                 durations.append(cluster.backup())
                 while time.monotonic() < end:
                     durations.append(cluster.backup())
-                sample = stop()
-            during.append(sample.p99_us)
-            duration = milliseconds(sample.seconds)
-            without.append(cluster.measure(load, rate=rate, duration=duration).p99_us)
+                return stop().p99_us
+
+        def without_backup() -> float:
+            cluster.rest()
+            duration = milliseconds(max(durations[-1], settings.seconds))
+            return cluster.measure(load, rate=rate, duration=duration).p99_us
+
+        during, without = alternate(settings.long_rounds, with_backup, without_backup)
     report.paragraph(
         f"An open loop registers {rate:,} names per second for the whole duration of a "
-        f"backup of {settings.names:,} names, and then equally long without a backup. "
+        f"backup of {settings.names:,} names, and about as long without a backup. "
         f"Under this load, a backup takes {summary(durations)} s."
     )
     name = "p99 of writes during a backup, µs"

@@ -39,7 +39,7 @@ def per_operation(settings: Settings) -> None:
         size = dict(zip(nodes, sizes))
         row("Import, µs per name", 1, lambda n: n.import_names(size[n]) * 1e6 / size[n])
         nodes[-1].rest()
-        row("Memory, bytes per name", 1, lambda n: n.resident_mb() * 1e6 / size[n])
+        row("Bytes per name at rest", 1, lambda n: n.resident_mb() * 1e6 / size[n])
         row("Backup, µs per name", 1, lambda n: n.backup() * 1e6 / size[n])
         row(
             "Start, µs per name",
@@ -51,7 +51,7 @@ def per_operation(settings: Settings) -> None:
             lambda n: n.measure(Load("register", 4, 64), count=batch),
         )
         cpu_row(
-            f"Lookup among {hot:,} of the names, 16 × 16",
+            f"Lookup among {hot:,} added names, 16 × 16",
             lambda n: n.measure(Load("lookup", 16, 16), keys=hot, count=200 * hot),
         )
         if shutil.which("wrk") and not settings.smoke:

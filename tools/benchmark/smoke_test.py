@@ -39,7 +39,7 @@ class SmokeTest(unittest.TestCase):
         return pids
 
     def start_cluster(self):
-        process = self.start("--only=backup", "--seconds=300")
+        process = self.start("--only=lookups", "--rounds=100000")
         while len(self.nodes()) < 3:
             self.assertIsNone(process.poll())
             time.sleep(0.02)

@@ -39,6 +39,8 @@ def writes(settings: Settings) -> list[Comparison]:
             candidates, peer = [cluster.rate(load)], "etcd"
             if etcd:
                 winner = [fastest(winner + shapes, etcd_rate)]
+                stack.close()
+                etcd = Etcd(stack, settings)  # without the keys of the trials
                 callers, connections = winner[0]
                 candidates.append(partial(etcd_rate, winner[0]))
                 peer = f"etcd, {connections} × {callers / connections:g}"
@@ -49,7 +51,9 @@ def writes(settings: Settings) -> list[Comparison]:
     report.paragraph(
         "A registration in etcd is a create-if-absent transaction with a lease, sent "
         "over gRPC to the leader of three nodes. Separate trial runs select the best "
-        "settings, including etcd's number of connections for 256 requests in flight."
+        "settings, including etcd's number of connections for 256 requests in flight. "
+        "etcd starts each comparison empty and keeps its keys between the samples; "
+        "RaRegistry releases its names after each sample."
     )
     return rows
 

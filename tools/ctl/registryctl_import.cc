@@ -21,6 +21,7 @@
 #include "registry/text/plain_detail.h"
 #include "tools/ctl/import/import_file.h"
 #include "tools/ctl/import/import_repeats.h"
+#include "tools/ctl/import/import_window.h"
 #include "tools/ctl/import/temporary_file.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
@@ -34,11 +35,6 @@ using registry::Error;
 using registry::ReadReply;
 using registry::RegistryKind;
 
-// Large batches are cheaper for the cluster. Large values keep a smaller
-// window, so that they do not fill the queues of a node.
-constexpr size_t kInFlight = registry::kReplyWindow - 1;
-constexpr size_t kInFlightLarge = 256;
-constexpr size_t kSmallValueBytes = 1024;
 constexpr size_t kShownMax = 20;  // refused lines, as text
 constexpr raft::Duration kTimeout = raft::Millis(30'000);
 
@@ -71,7 +67,7 @@ class Import {
   static registry::ClientOptions Options(const Invocation& ctl) {
     registry::ClientOptions options = ctl.WriteOptions(raft::Duration(0));
     options.deadline = ctl.timeout(kTimeout);
-    options.in_flight_max = kInFlight;
+    options.in_flight_max = ImportWindow::kMax;
     return options;
   }
 
@@ -118,7 +114,7 @@ class Import {
   std::vector<Line> first_;                // of each registry, and of each kind
   std::map<std::string, size_t> numbers_;  // of registries with names
   Repeats repeats_;
-  size_t window_ = kInFlight;
+  ImportWindow window_{ctl_.timeout(kTimeout)};
 
   std::map<std::string, RegistryKind> kinds_;
   std::vector<std::string> missing_;  // registries to be created
@@ -181,8 +177,8 @@ absl::Status Import::ReadAll() {
     }
     ++entries_;
     const auto* text = std::get_if<std::string>(&entry.value);
-    if (text != nullptr && text->size() > kSmallValueBytes) {
-      window_ = kInFlightLarge;
+    if (text != nullptr && text->size() > ImportWindow::kSmallValueBytes) {
+      window_.KeepSmall();
     }
     if (seen.insert({entry.registry, entry.kind}).second) {
       first_.push_back(**std::move(line));
@@ -305,7 +301,7 @@ std::shared_ptr<const Line> Import::NextToDo() {
 }
 
 void Import::StartMore() {
-  while (next_ < todo_ && next_ - done_ < window_ && no_answer_ == 0 &&
+  while (next_ < todo_ && next_ - done_ < window_.size() && no_answer_ == 0 &&
          !interrupted_ && changed_.ok()) {
     std::shared_ptr<const Line> line = NextToDo();
     if (line == nullptr) return;
@@ -320,6 +316,7 @@ void Import::Begin(std::shared_ptr<const Line> line) {
     Register(std::move(line));
     return;
   }
+  window_.KeepSmall();
   // A duplicate registry would take it once more.
   client_.Start(
       registry::ReadOperation(registry::Lookup{entry.registry, entry.key}),
@@ -361,6 +358,7 @@ void Import::CountThere(const registry::Registration& there) {
 void Import::OnRegistered(std::shared_ptr<const Line> line, raft::Time begun,
                           const CallResult& result) {
   const Error error = registry::ErrorOf(result);
+  window_.OnResponse(error == Error::kOk, net::Now() - begun);
   // To register again is safe: see the top of this file.
   if (ExitCodeOf(error) == kNoAnswer && !interrupted_ &&
       Invocation::StoodStill(begun, ctl_.timeout(kTimeout))) {
@@ -382,7 +380,7 @@ void Import::OnRegistered(std::shared_ptr<const Line> line, raft::Time begun,
     unknown_ = unknown_ || error == Error::kOutcomeUnknown;
     ++refused_;
     // Answers are out of order by as much as is in flight.
-    if (ctl_.json() || refusals_.size() < kShownMax + kInFlight) {
+    if (ctl_.json() || refusals_.size() < kShownMax + ImportWindow::kMax) {
       refusals_.push_back({*line, error, DetailOf(result), holder});
     }
   }

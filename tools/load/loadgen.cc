@@ -151,6 +151,7 @@ class Load {
   void OnResponse(Worker* worker, raft::Time started, const CallResult& result);
   raft::Time ScheduledStart(uint64_t number) const;
   raft::Time StartScheduled();
+  void FinishSchedule();
   void Drain();
   registry::CallBody NextCall(size_t worker);
   void OnDone(raft::Time started, raft::Time now, const CallResult& result);
@@ -170,6 +171,9 @@ class Load {
   uint64_t draws_ = 0;
   uint64_t outstanding_ = 0;
   uint64_t started_ = 0;
+  uint64_t start_limit_ = settings_.count > 0
+                              ? static_cast<uint64_t>(settings_.count)
+                              : UINT64_MAX;
   raft::Time schedule_begin_;
   bool interrupted_ = false;
   bool starting_ = true;
@@ -262,10 +266,7 @@ registry::CallBody Load::NextCall(size_t worker) {
       registry::Lookup{settings_.registry, KeyOf(0, key)});
 }
 
-bool Load::MayStart() const {
-  return starting_ && (settings_.count == 0 ||
-                       started_ < static_cast<uint64_t>(settings_.count));
-}
+bool Load::MayStart() const { return starting_ && started_ < start_limit_; }
 
 void Load::Next(size_t worker, raft::Time started) {
   if (!MayStart()) return;
@@ -333,6 +334,21 @@ void Load::RunUntil(raft::Time time) {
   }
 }
 
+// Every request that was due must count, or a stall at the end would be missing
+// from the latencies. Those that cannot start within the timeout are errors.
+void Load::FinishSchedule() {
+  const raft::Time end = net::Now();
+  const int64_t due =
+      (end - schedule_begin_).value() * settings_.rate / 1'000'000;
+  start_limit_ = std::min(start_limit_, static_cast<uint64_t>(due));
+  const raft::Time give_up = end + settings_.timeout;
+  while (MayStart() && !loop_.stopped() && net::Now() < give_up) {
+    loop_.Turn(std::min(give_up, StartScheduled()));
+  }
+  if (MayStart()) measure_.errors["not_sent"] = start_limit_ - started_;
+  Drain();
+}
+
 void Load::Drain() {
   starting_ = false;
   loop_.RunUntil([&] { return outstanding_ == 0; });
@@ -366,8 +382,7 @@ int Load::Run() {
   measure_.begin_wall_ms = WallClockMs();
   measuring_ = true;
   RunUntil(timed ? measure_.begin + settings_.duration : raft::Time::Never());
-  // Otherwise a stall at the end would be missing from the latencies.
-  if (settings_.rate > 0) Drain();
+  if (settings_.rate > 0) FinishSchedule();
   measuring_ = false;
   measure_.end = net::Now();
   measure_.NoteGap(measure_.end);

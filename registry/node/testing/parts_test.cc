@@ -82,6 +82,12 @@ TEST(SnapshotTaker, IsDueAtRestOnlyAfterManyWritesHaveStopped) {
   taker.OnApplied(1);
   taker.OnRead(later);
   EXPECT_TRUE(taker.IsDueAtRest(config, later));
+  StateMachine state;
+  taker.OnFailed(config.limits, &state);
+  taker.OnCommitted(raft::Time(1));
+  EXPECT_FALSE(taker.IsDueAtRest(config, later));
+  taker.OnFinished();
+  EXPECT_TRUE(taker.IsDueAtRest(config, later));
   taker.OnCommitted(raft::Time(9'000'000));
   EXPECT_FALSE(taker.IsDueAtRest(config, later));
 }

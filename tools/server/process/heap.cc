@@ -85,6 +85,8 @@ void GiveBackFreeHeap() {
 }
 
 void TrimIdleHeap() {
+  const struct mallinfo2 heap = mallinfo2();
+  if (heap.fordblks < kFreeBytesKept / 8) return;
   AdviseHeap(MADV_NOHUGEPAGE);
   malloc_trim(0);
 }

@@ -12,8 +12,8 @@ void SetUpHeap(char** argv);
 // never does. It skips amounts below 64 MiB, because it splits huge pages.
 void GiveBackFreeHeap();
 
-// Returns all free pages, and stops the kernel from filling the gaps again to
-// form huge pages, until ResumeHugePages.
+// Returns the free pages if they amount to 8 MiB, and stops the kernel from
+// filling the gaps again to form huge pages, until ResumeHugePages.
 void TrimIdleHeap();
 void ResumeHugePages();
 

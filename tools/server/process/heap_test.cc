@@ -49,7 +49,7 @@ TEST(TrimPolicyTest, TrimsOncePerCompactionAndOnlyWhenIdle) {
   bool resume_owed = false;
   for (int second = 0; second < 10'000; ++second) {
     const bool busy = random() % 3 == 0;
-    sample.applied += busy ? 10'000 : random() % 100;
+    sample.requests += busy ? 10'000 : random() % 100;
     sample.freeing = random() % 4 == 0;
     if (random() % 10 == 0) {
       ++sample.log_base;

@@ -12,7 +12,7 @@ namespace raregistry::tools {
 class TrimPolicy {
  public:
   struct Sample {
-    uint64_t applied = 0;   // the index of the last applied entry
+    uint64_t requests = 0;  // reads and applied entries so far
     uint64_t log_base = 0;  // the index of the last compacted entry
     bool freeing = false;   // some compacted entries are still in memory
   };
@@ -20,8 +20,8 @@ class TrimPolicy {
 
   // Call this once per second.
   Action OnSample(const Sample& sample) {
-    if (sample.applied - std::exchange(applied_, sample.applied) >
-        kQuietEntriesMax) {
+    if (sample.requests - std::exchange(requests_, sample.requests) >
+        kQuietRequestsMax) {
       quiet_samples_ = 0;
       return std::exchange(trimmed_, false) ? Action::kResume : Action::kNone;
     }
@@ -35,10 +35,10 @@ class TrimPolicy {
   }
 
  private:
-  static constexpr uint64_t kQuietEntriesMax = 500;
+  static constexpr uint64_t kQuietRequestsMax = 500;
   static constexpr uint64_t kQuietSamplesMin = 2;
 
-  uint64_t applied_ = 0;
+  uint64_t requests_ = 0;
   uint64_t quiet_samples_ = 0;
   uint64_t trimmed_base_ = 0;
   bool trimmed_ = false;

@@ -1,0 +1,55 @@
+"""Tests the behavior of nodes and of loadgen on which the benchmark's figures rest."""
+
+import os
+import pathlib
+import unittest
+
+from benchmark.deployment import Deployment, Load
+from benchmark.processes import proc_bytes, wait_for
+from benchmark.settings import Settings
+
+SETTINGS = Settings(
+    binaries=pathlib.Path(os.environ.get("BIN", "tools")).absolute(),
+    plot=pathlib.Path(),
+    rounds=1,
+    seconds=0.1,
+    names=1000,
+    smoke=False,
+    etcd=None,
+    redis=None,
+)
+
+
+class DeploymentTest(unittest.TestCase):
+    def setUp(self):
+        self.node = self.enterContext(Deployment(SETTINGS, size=1))
+
+    def test_an_idle_node_returns_the_memory_of_its_log(self):
+        [pid] = self.node.pids
+        if "san.so" in pathlib.Path(f"/proc/{pid}/maps").read_text():
+            self.skipTest("a sanitizer has its own heap")
+        # The log grows by 28 MiB, which is too little for a regular snapshot.
+        self.node.import_names(220_000)
+
+        def returned():
+            status = f"{pid}/status"
+            return proc_bytes(status, "VmHWM") - proc_bytes(status, "VmRSS") > 15e6
+
+        wait_for("a snapshot", lambda: list(self.node.folder.rglob("snapshot-*")))
+        wait_for("the memory to be returned", returned)
+        self.node.restart("1")
+        self.assertEqual(self.node.names("1"), 220_000)
+
+    def test_an_overloaded_open_loop_omits_no_request(self):
+        load = Load("lookup", 1, 1)
+        sample = self.node.measure(load, rate=2_000_000, duration="20ms", warmup="0s")
+        self.assertGreaterEqual(sample.requests, 40_000)
+
+    def test_a_count_is_exact(self):
+        for flags in ({}, {"rate": 100_000}):
+            sample = self.node.measure(Load("register", 3, 7), count=1000, **flags)
+            self.assertEqual(sample.requests, 1000)
+
+
+if __name__ == "__main__":
+    unittest.main()
