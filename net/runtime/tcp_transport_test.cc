@@ -480,7 +480,8 @@ TEST_F(TcpTransportTest, NobodyCanConnectBeforeStart) {
 
 TEST_F(TcpTransportTest, WithoutDescriptorsStartFails) {
   Recorder handler;
-  TcpTransport late(&loop_);
+  EventLoop loop;  // only its first transport needs a descriptor to start
+  TcpTransport late(&loop);
   rlimit before;
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
   const rlimit none{.rlim_cur = 0, .rlim_max = before.rlim_max};

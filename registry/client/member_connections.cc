@@ -52,8 +52,9 @@ void MemberConnections::Perform(const SendRequest& send) {
   CHECK(it != links_.end());
   Connection& connection = *connections_.at(it->second);
   std::string* out = &connection.out;
-  if (out->empty())
+  if (out->empty()) {
     out->reserve(std::max<size_t>(connection.last_batch_bytes, 128));
+  }
   const size_t begin = raft::BeginFrame(out);
   AppendClientRequest(send.request, out);
   raft::EndFrame(begin, raft::FrameType::kClientRequest, out);

@@ -53,6 +53,7 @@ TEST(SnapshotTaker, IsDueWhenTheLogReachesTheSizeOfTheLastSnapshot) {
 
 TEST(SnapshotTaker, RunsAtFullSpeedOnlyOnAnIdleNode) {
   NodeConfig config;
+  config.raft.versions = raft::kNewestVersions;
   const raft::Time now(10'000'000);
   SnapshotTaker taker(0);
   const auto pauses = [&](bool backup_waits) {
@@ -65,7 +66,7 @@ TEST(SnapshotTaker, RunsAtFullSpeedOnlyOnAnIdleNode) {
   EXPECT_FALSE(pauses(true));
   config.raft.versions.understands = raft::Version(3);
   EXPECT_TRUE(pauses(true));
-  config = NodeConfig();
+  config.raft.versions = raft::kNewestVersions;
   taker.OnRead(now);
   EXPECT_TRUE(pauses(true));
   EXPECT_EQ(SliceBytes(config.limits, taker.Progress(config.limits)),
@@ -73,7 +74,8 @@ TEST(SnapshotTaker, RunsAtFullSpeedOnlyOnAnIdleNode) {
 }
 
 TEST(SnapshotTaker, IsDueAtRestOnlyAfterManyWritesHaveStopped) {
-  const NodeConfig config;
+  NodeConfig config;
+  config.raft.versions = raft::kNewestVersions;
   const raft::Time later(10'000'000);
   SnapshotTaker taker(0);
   taker.OnCommitted(raft::Time(0));
