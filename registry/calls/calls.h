@@ -78,9 +78,17 @@ struct StartMessage {
   raft::Time deadline;
   Pid from;               // the process whose function sends it; 0: none
   bool promised = false;  // it is sent even if its program ends: see BringOut
+  // If set, Program treats this as a call to the actor `key` of the type
+  // `registry` (registry/actors), and ignores `only` and `promised`.
+  std::optional<std::string> method = std::nullopt;
   bool operator==(const StartMessage&) const = default;
-  RAREGISTRY_FIELDS(message, registry, key, only, text, deadline, from,
-                    promised)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("message", message), f("registry", registry), f("key", key),
+        f("only", only), f("text", text), f("deadline", deadline),
+        f("from", from), f("promised", promised);
+    if (method.has_value()) f("method", method);
+  }
 };
 // The answer to a FindHolder.
 struct HolderFound {
@@ -106,6 +114,7 @@ struct HolderFollowed {
 struct HostOpened {
   static constexpr std::string_view kName = "HostOpened";
   std::string address;
+  std::string identity = {};  // from the hello of a program that hosts actors
   bool operator==(const HostOpened&) const = default;
   RAREGISTRY_FIELDS(address)
 };
@@ -113,6 +122,7 @@ struct HostClosed {
   static constexpr std::string_view kName = "HostClosed";
   std::string address;
   bool nothing_begun = false;
+  bool refused = false;  // see TransportHandler::OnRefused
   bool operator==(const HostClosed&) const = default;
   RAREGISTRY_FIELDS(address, nothing_begun)
 };

@@ -5,9 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "raft/base/disk.h"
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
 #include "registry/protocol/command.h"
@@ -27,11 +29,32 @@ struct CallsHello {
   uint32_t version_max = kCallsVersion;
   raft::ClusterId cluster;
   // Identifies this run of the dialing program, and counts its connections.
-  // Empty in the hello of the accepting program.
+  // The accepting program sends its actor host identity, if it has one.
   std::string program;
   uint64_t connection = 0;
   bool operator==(const CallsHello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, program, connection)
+};
+
+// The additional fields of a request to an actor or to a host of actors.
+struct ActorHeader {
+  // If not empty, the request asks the addressed host to activate this key. The
+  // response names the actor's process (EncodeProcess).
+  std::string activate;
+  std::string method;
+  bool retry = false;  // an earlier attempt may have run
+  raft::Duration timeout;
+  raft::FoundingId founding;
+  // These identify the call in all of its attempts.
+  SessionId session;
+  uint32_t slot = 0;
+  Sequence sequence;
+  // The caller begins a new round for a key after it has seen the end of all
+  // earlier attempts. After one refusal, a host refuses the rest of the round.
+  uint64_t round = 0;
+  bool operator==(const ActorHeader&) const = default;
+  RAREGISTRY_FIELDS(activate, method, retry, timeout, founding, session, slot,
+                    sequence, round)
 };
 
 struct CallRequest {
@@ -39,8 +62,9 @@ struct CallRequest {
   uint64_t id = 0;  // unique on its connection
   Pid process;
   std::string text;
+  std::optional<ActorHeader> actor = std::nullopt;
   bool operator==(const CallRequest&) const = default;
-  RAREGISTRY_FIELDS(id, process, text)
+  RAREGISTRY_FIELDS(id, process, text, actor)
 };
 
 // FORMAT.
@@ -55,6 +79,9 @@ enum class CallOutcome : uint8_t {
   // Sent with id 0 before the program exits. No unanswered message on this
   // connection has begun, and none will.
   kClosing = 5,
+  // Only a request with an ActorHeader gets the following outcomes.
+  kRejected = 6,  // the call failed, and none of its attempts has an effect
+  kRetry = 7,  // the activation has ended, and this attempt may have committed
 };
 
 struct CallResponse {
@@ -69,12 +96,14 @@ struct CallResponse {
 std::string EncodeCallsHello(const CallsHello& hello);
 std::string EncodeCallRequest(const CallRequest& request);
 std::string EncodeCallResponse(const CallResponse& response);
+std::string EncodeProcess(const Pid& process);
 
 // These return false for invalid bytes, after which the connection should be
 // closed. They never crash, whatever the input.
 bool DecodeCallsHello(std::string_view bytes, CallsHello* hello);
 bool DecodeCallRequest(std::string_view bytes, CallRequest* request);
 bool DecodeCallResponse(std::string_view bytes, CallResponse* response);
+bool DecodeProcess(std::string_view bytes, Pid* process);
 
 }  // namespace raregistry::registry
 

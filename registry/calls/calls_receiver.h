@@ -39,6 +39,16 @@ struct CallTicket {
   RAREGISTRY_FIELDS(connection, id)
 };
 
+// The effect that stands for a call of CallsReceiver::Answer.
+struct AnswerMessage {
+  static constexpr std::string_view kName = "AnswerMessage";
+  CallTicket ticket;
+  CallOutcome outcome = CallOutcome::kReplied;
+  std::string text;
+  bool operator==(const AnswerMessage&) const = default;
+  RAREGISTRY_FIELDS(ticket, outcome, text)
+};
+
 // Driven by the event loop like ClientLink, on a single thread.
 class CallsReceiver : public TransportHandler {
  public:

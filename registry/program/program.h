@@ -44,6 +44,7 @@ struct ProgramOptions {
   // options and `waiting_max`.
   ClientOptions client;
   CallsOptions calls;
+  ActorsOptions actors = {};
 };
 
 // Uses no clock, randomness, thread or socket. A copy is independent of the

@@ -13,6 +13,7 @@
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
 #include "raft/io/raft_io.h"
+#include "registry/actors/actors_io.h"
 #include "registry/calls/calls.h"
 #include "registry/calls/calls_receiver.h"
 #include "registry/client/client.h"
@@ -107,6 +108,21 @@ struct EndView {
   RAREGISTRY_FIELDS(view)
 };
 
+// Writes a record in whichever session of this program holds the name with
+// `token`. RequestCompleted carries the result. It is kNotOwner if the program
+// does not hold the name so, and kInvalid for the token of a durable actor.
+struct SaveOwnRecord {
+  static constexpr std::string_view kName = "SaveOwnRecord";
+  QuestionId question;
+  std::string registry;
+  std::string key;
+  Revision token;
+  std::string value;
+  raft::Time deadline;
+  bool operator==(const SaveOwnRecord&) const = default;
+  RAREGISTRY_FIELDS(question, registry, key, token, value, deadline)
+};
+
 // The program is about to exit. Every wait without a timeout returns, and no
 // new one begins. Servers begin no further messages.
 struct EndWaits {
@@ -129,18 +145,11 @@ using ProgramEvent =
                  HoldName, UpdateName, ReleaseName, AskAboutName, WatchNames,
                  TakeMore, EndView, StartMessage, MessageRun, TakenBack,
                  ServerStopped, Listening, ProgramJudged, EndWaits, EndProgram,
-                 ConfirmUpdate>;
+                 ConfirmUpdate, HostActors, DrainActors, BatchRun, StopRun,
+                 ActorRequestReceived, ActorLinkEvent, SaveOwnRecord>;
 
 // --------------------------------------------------------------- effects
 
-struct AnswerMessage {
-  static constexpr std::string_view kName = "AnswerMessage";
-  CallTicket ticket;
-  CallOutcome outcome = CallOutcome::kReplied;
-  std::string text;
-  bool operator==(const AnswerMessage&) const = default;
-  RAREGISTRY_FIELDS(ticket, outcome, text)
-};
 // Passes a message to the server's thread. That thread runs messages one at a
 // time, in order, and begins none after the lease has expired (Mailbox).
 struct RunMessage {
@@ -212,7 +221,9 @@ using ProgramEffect =
                  SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
                  RequestCompleted, MessageDone, NameQueued, RunMessage,
                  TakeBack, Listen, JudgeProgram, ViewResponse, RegistrationGone,
-                 ViewHindered, ViewOver, ProgramLeaves, ProgramEnded>;
+                 ViewHindered, ViewOver, ProgramLeaves, ProgramEnded,
+                 ActorHostChanged, RunBatch, RunStop, SetActorLink,
+                 SendActorRequest>;
 using ProgramEffects = std::vector<ProgramEffect>;
 
 }  // namespace raregistry::registry

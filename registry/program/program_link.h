@@ -45,6 +45,7 @@ class ProgramLink : public TransportHandler {
   void OnOpened(ConnectionId connection) override;
   void OnBytes(ConnectionId connection, std::string_view bytes) override;
   void OnClosed(ConnectionId connection) override;
+  void OnRefused(ConnectionId connection) override;
   void OnTurnEnd();
   raft::Time NextDeadline() const;
 
@@ -63,6 +64,10 @@ class ProgramLink : public TransportHandler {
   using Observer =
       std::function<void(const ProgramEvent&, const ProgramEffects&)>;
   void SetObserver(Observer observer);
+  // Returns why actor requests on an accepted connection are refused, or an
+  // empty string to admit them. Its result for one connection must not change.
+  using ActorAdmission = std::function<std::string(ConnectionId)>;
+  void SetActorAdmission(ActorAdmission admission);
 
  private:
   void Step(ProgramEvent event);

@@ -22,6 +22,7 @@
 #include "registry/protocol/history_page.h"
 #include "registry/protocol/identity.h"
 #include "registry/protocol/key_range.h"
+#include "registry/protocol/records.h"
 #include "registry/protocol/reply_parts.h"
 #include "registry/protocol/values.h"
 
@@ -288,7 +289,7 @@ using Operation =
     std::variant<OpenSession, EndSession, ExpireSessions, CreateRegistry,
                  Register, Unregister, UpdateValue, EndProcess, MarkSessions,
                  ForgetReplies, CloseSessions, Claim, SetMetadata, DropRegistry,
-                 SetHost, ActFor, ChangeAccount, TakeAdminSecret>;
+                 SetHost, ActFor, ChangeAccount, TakeAdminSecret, SaveRecord>;
 
 // What only a leader proposes: it is refused from a client.
 inline bool IsOfLeader(const Operation& operation) {
@@ -376,6 +377,7 @@ struct CommandReply {
   // Of `current`, unless the command has just written it. The node adds it to
   // the response; a kept reply never has it.
   SessionIdentities identities = {};
+  std::vector<CallConflict> conflicts = {};  // SaveRecord
   bool operator==(const CommandReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -383,6 +385,7 @@ struct CommandReply {
         f("session", session), f("current", current), f("previous", previous),
         f("removed", removed);
     // Unknown to release 1.2: traces and the state hold digests of this.
+    if (!conflicts.empty()) f("conflicts", conflicts);
     if (!identities.empty()) f("identities", identities);
   }
 };
@@ -506,7 +509,7 @@ struct Sessions {
 
 using ReadOperation =
     std::variant<Lookup, Count, Keys, ListRegistries, List, CountRange, Changes,
-                 Queue, Metadata, Sessions, Backup, ListAccounts>;
+                 Queue, Metadata, Sessions, Backup, ListAccounts, ListRecords>;
 
 // The release of a member that can answer it: see VersionOf(Operation). A read
 // is in no log, so it does not matter what the other members know.

@@ -62,6 +62,9 @@ class TransportHandler {
   // failed before: so a kernel ends the connections of a process that is no
   // more. A client that goes away by itself resets the connection.
   virtual void OnEnded(ConnectionId connection) { OnClosed(connection); }
+  // Replaces OnClosed if TCP refused a dial at every address of the host, which
+  // shows that nothing listens there. A timeout or a TLS error is no refusal.
+  virtual void OnRefused(ConnectionId connection) { OnClosed(connection); }
 };
 
 }  // namespace raregistry::registry

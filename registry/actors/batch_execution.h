@@ -1,0 +1,31 @@
+// Runs the application code of one actor. The client library and the simulator
+// both call these functions, which decide what is undone after a failure.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_BATCH_EXECUTION_H_
+#define RAREGISTRY_REGISTRY_ACTORS_BATCH_EXECUTION_H_
+
+#include <string_view>
+
+#include "raft/base/types.h"
+#include "registry/actors/actors_io.h"
+
+namespace raregistry::registry {
+
+// The application's side of one activation. No method throws.
+class ActorObject {
+ public:
+  virtual ~ActorObject() = default;
+  // Replaces the state with the decoded bytes. No bytes give the default state.
+  virtual ActorResult Load(std::string_view bytes) = 0;
+  virtual ActorResult Encode() = 0;  // durable actors only
+  virtual ActorResult Start() = 0;   // the start hook
+  virtual ActorResult Handle(const ActorRequest& request) = 0;
+  virtual void Stop(ActorStopReason reason) = 0;  // the stop hook
+  virtual raft::Time Now() = 0;  // the clock that the Program gets
+};
+
+BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object);
+void ExecuteStop(const RunStop& stop, ActorObject* object);
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_BATCH_EXECUTION_H_
