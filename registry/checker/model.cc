@@ -72,6 +72,7 @@ void Model::Forget(raft::Index index) {
   forgotten_ = std::max(forgotten_, index);
   for (auto& [name, registry] : registries_) {
     registry.registrations.Forget(index);
+    for (auto& [key, versions] : registry.records) versions.Forget(index);
     registry.changes.erase(registry.changes.begin(),
                            registry.changes.upper_bound(index));
     for (auto it = registry.keys.begin(); it != registry.keys.end();) {

@@ -87,6 +87,8 @@ class Model {
     raft::Index dropped;  // 0: it stands
     std::map<std::string, Versions<Holders>> queues;
     Versions<Described> metadata;
+    // The value and when it was saved; the default pair if there is no record.
+    std::map<std::string, Versions<std::pair<std::string, Revision>>> records;
     std::map<std::string, Versions<Holders>> keys;
     Versions<uint64_t> registrations;
     std::map<raft::Index, std::vector<RegistrationChange>> changes;
@@ -101,6 +103,8 @@ class Model {
     // Where its processes may wait, as (registry, key).
     std::set<std::pair<std::string, std::string>> waits;
     std::set<uint64_t> released;  // every process that it ever released
+    // By registry and slot.
+    std::map<std::pair<std::string, uint32_t>, SavedCall> receipts;
   };
 
   struct AccountModel {
@@ -153,6 +157,8 @@ class Model {
   CommandReply Do(raft::Index index, SessionId session, const ActFor& op);
   CommandReply Do(raft::Index index, SessionId, const ChangeAccount& op);
   CommandReply Do(raft::Index index, SessionId, const TakeAdminSecret& op);
+  CommandReply Do(raft::Index index, SessionId session, const SaveRecord& op);
+  std::optional<CommandReply> RefusedByReceipts(const SaveRecord& op) const;
   CommandReply ActIn(SessionId id, raft::Index index, const ActFor& op);
   // The refusal of `op` by its `fenced` or its `kind`, if there is one.
   std::optional<CommandReply> RefusedByGuards(SessionId id,
@@ -193,6 +199,7 @@ class Model {
   ReadReply Answer(const Metadata& op, raft::Index at) const;
   ReadReply Answer(const Sessions& op, raft::Index at) const;
   ReadReply Answer(const ListAccounts& op, raft::Index at) const;
+  ReadReply Answer(const ListRecords& op, raft::Index at) const;
   ReadReply Answer(const Backup&, raft::Index) const {
     return {.error = Error::kInvalid,
             .detail = "operation"};  // not the state's

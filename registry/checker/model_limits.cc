@@ -1,11 +1,14 @@
 // The limits of docs/operations.md, written down a second time on purpose.
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "registry/checker/model.h"
+#include "registry/checker/model_rules.h"
 
 namespace raregistry::registry::checker {
 namespace {
@@ -98,6 +101,23 @@ MaybeRefusal CheckArguments(const DropRegistry& op) {
 MaybeRefusal CheckArguments(const SetHost& op) {
   return CheckText(op.address, 255, "address");
 }
+MaybeRefusal CheckArguments(const SaveRecord& op) {
+  if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
+  if (auto refusal = CheckValue(op.value.value_or(""))) return refusal;
+  if (op.calls.size() > 64) return Refusal{Error::kTooLarge, "calls"};
+  std::set<std::pair<SessionId, uint32_t>> slots;
+  size_t bytes = 0;
+  for (const SavedCall& call : op.calls) {
+    if (!slots.emplace(call.session, call.slot).second) {
+      return Refusal{Error::kInvalid, "slot"};
+    }
+    if (call.slot > 1023) return Refusal{Error::kTooLarge, "slot"};
+    if (CheckValue(call.response)) return Refusal{Error::kTooLarge, "response"};
+    bytes += call.response.size();
+  }
+  if (bytes > kResponsesBytes) return Refusal{Error::kTooLarge, "responses"};
+  return std::nullopt;
+}
 MaybeRefusal CheckArguments(const StayOpen&) { return std::nullopt; }
 MaybeRefusal CheckArguments(const ActFor& op) {
   if (auto refusal =
@@ -105,7 +125,12 @@ MaybeRefusal CheckArguments(const ActFor& op) {
     return refusal;
   }
   if (auto refusal = CheckIdentity(op.identity)) return refusal;
-  const bool updates = std::holds_alternative<UpdateValue>(op.what);
+  const auto* save = std::get_if<SaveRecord>(&op.what);
+  if (save != nullptr && !save->calls.empty()) {
+    return Refusal{Error::kInvalid, "calls"};
+  }
+  const bool updates =
+      save != nullptr || std::holds_alternative<UpdateValue>(op.what);
   if (op.sequence.value() != 0 && !updates) {
     return Refusal{Error::kInvalid, "sequence"};
   }
@@ -210,6 +235,10 @@ MaybeRefusal CheckArguments(const List& op) {
     return Refusal{Error::kTooLarge, "after"};
   }
   return std::nullopt;
+}
+MaybeRefusal CheckArguments(const ListRecords& op) {
+  if (auto refusal = CheckRange(op.registry, op.range)) return refusal;
+  return CheckArguments(Keys{.registry = op.registry, .after = op.after});
 }
 MaybeRefusal CheckArguments(const CountRange& op) {
   return CheckRange(op.registry, op.range);

@@ -129,6 +129,11 @@ CommandReply Model::Do(raft::Index index, SessionId, const DropRegistry& op) {
   if (found->second.registrations.Latest() > 0) {
     return Refuse(Error::kConflict, "registrations");
   }
+  for (const auto& [key, versions] : found->second.records) {
+    if (!versions.Latest().first.empty()) {
+      return Refuse(Error::kConflict, "records");
+    }
+  }
   found->second.dropped = index;
   dropped_.emplace_back(op.registry, std::move(found->second));
   registries_.erase(found);

@@ -53,6 +53,10 @@ Need NeedsFor(const T& op) {
     return {.right = takes_away ? Right::kAdmin : Right::kWrite,
             .registry = op.registry,
             .range = KeyRange::OfKey(op.key)};
+  } else if constexpr (std::is_same_v<T, SaveRecord>) {
+    return {.right = op.token == Revision(0) ? Right::kAdmin : Right::kWrite,
+            .registry = op.registry,
+            .range = op.calls.empty() ? KeyRange::OfKey(op.key) : KeyRange()};
   } else if constexpr (std::is_same_v<T, ActFor>) {
     Need inside =
         std::visit([](const auto& what) { return NeedsFor(what); }, op.what);
@@ -72,6 +76,8 @@ template <typename T>
 Need ReadNeeds(const T& op) {
   if constexpr (std::is_same_v<T, ListRegistries>) {
     return {.right = Right::kRead, .partly = true};
+  } else if constexpr (std::is_same_v<T, ListRecords>) {
+    return {.right = Right::kWrite, .registry = op.registry, .range = op.range};
   } else if constexpr (kIsOneOf<T, Sessions, Backup, ListAccounts>) {
     return {.right = Right::kCluster};
   } else {

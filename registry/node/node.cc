@@ -322,6 +322,24 @@ NodeSizes Node::sizes() const {
           .links_waiting = links_.waiting()};
 }
 
+// These counters are omitted while they are zero, because traces of earlier
+// releases have digests of the status.
+void Node::AddNonzeroCounters(StatusReply* status) const {
+  const auto add = [status](const char* name, uint64_t value) {
+    if (value == 0) return;
+    status->counters.emplace_back(name, value);
+    std::ranges::sort(status->counters);
+  };
+  add("catch_ups_abandoned", catch_up_log_.abandoned());
+  add("permissions_pending",
+      PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_) ? 1 : 0);
+  add("receipt_bytes", state_.receipt_bytes());
+  add("receipts", state_.receipt_count());
+  add("record_bytes", state_.record_bytes());
+  add("records", state_.record_count());
+  add("records_full", state_.record_count() > 0 && RecordsAreFull() ? 1 : 0);
+}
+
 StatusReply Node::Status() const {
   StatusReply status;
   status.cluster = config_.cluster;
@@ -375,16 +393,7 @@ StatusReply Node::Status() const {
       {"watches", counters_.watches},
       {"watches_woken", counters_.watches_woken},
   };
-  // Only while it holds: traces of earlier releases have digests of the status.
-  if (PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_)) {
-    status.counters.emplace_back("permissions_pending", 1);
-    std::ranges::sort(status.counters);
-  }
-  if (catch_up_log_.abandoned() > 0) {
-    status.counters.emplace_back("catch_ups_abandoned",
-                                 catch_up_log_.abandoned());
-    std::ranges::sort(status.counters);
-  }
+  AddNonzeroCounters(&status);
   return status;
 }
 

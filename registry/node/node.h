@@ -154,7 +154,8 @@ class Node {
       watchers_, leader_lost_at_, transfer_asked_, transfers_, transfers_until_,
       change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
       memory_, least_memory_, early_, comparison_, states_disputed_, counters_,
-      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_);
+      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_,
+      pending_record_growth_);
   }
 
  private:
@@ -166,7 +167,8 @@ class Node {
   struct PendingEntry {
     ConnectionId connection;
     uint64_t request = 0;
-    Command command;  // what the entry holds, decoded
+    Command command;             // what the entry holds, decoded
+    uint64_t record_growth = 0;  // RecordGrowthOf, when the command arrived
   };
   using KeepAlive = PendingReads::KeepAlive;
   using WaitingRead = PendingReads::Read;
@@ -227,6 +229,7 @@ class Node {
   void OnClient(const ClientReceived& event, Effects* effects);
   void OnFlush(Effects* effects);
   void FreeEnded();
+  void AddNonzeroCounters(StatusReply* status) const;
   bool is_leader() const { return role_ == raft::Role::kLeader; }
   // It has left the cluster, or was not let in yet.
   bool IsOutside() const {
@@ -298,6 +301,10 @@ class Node {
   void OnRoomTried(const RoomTried& tried, Effects* effects);
   void OnMemberMemory(const MemberMemory& told);
   bool ShortOfMemory() const;
+  bool RecordsAreFull() const;
+  bool VoterHasLessThan(uint64_t needed) const;
+  // The memory that the command would add to the records; 0 without a limit.
+  uint64_t RecordGrowthOf(const Command& command) const;
   void FreeMemoryForSnapshot();
   Failure RefusalForRoom(const Command& command) const;
   void ReleaseLogTo(raft::Index newest, Effects* effects);
@@ -354,6 +361,7 @@ class Node {
   // and only entries of the term led.
   std::deque<PendingEntry> pending_;
   raft::Index pending_first_;
+  uint64_t pending_record_growth_ = 0;  // the sum over batch_ and pending_
   // By keep-alives of this turn, and there is something to forget.
   std::vector<Acknowledgement> acknowledged_;
 

@@ -108,8 +108,10 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   if (TtlOf(command.operation) > config_.session_ttl_max) {
     failure = Failure{.error = Error::kInvalid, .detail = "ttl"};
   }
+  const uint64_t growth = RecordGrowthOf(command);
   if (failure.error == Error::kOk &&
-      (room_ != Room::kEnough || ShortOfMemory())) {
+      (room_ != Room::kEnough ||
+       (growth > 0 ? RecordsAreFull() : ShortOfMemory()))) {
     failure = RefusalForRoom(command);
     if (failure.error == Error::kNoSpace) {
       ++counters_.commands_without_room;
@@ -126,15 +128,11 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       (quotas_.enabled() || !state_.accounts().anonymous_may_all())) {
     failure = RefusalForQuota(connection, command);
   }
-  if (failure.error != Error::kOk) {
-    ++counters_.commands_refused;
-    Answer(connection, request, std::move(failure), effects);
-    return;
-  }
   raft::Bytes payload = body.command;
-  if (access_.has_callers() &&
-      !access_.Sign(state_, connection, leases_.leading(), &command, &payload,
-                    &failure)) {
+  if (failure.error != Error::kOk ||
+      (access_.has_callers() &&
+       !access_.Sign(state_, connection, leases_.leading(), &command, &payload,
+                     &failure))) {
     ++counters_.commands_refused;
     Answer(connection, request, std::move(failure), effects);
     return;
@@ -143,7 +141,8 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     leases_.Heard(command.session, now_);
     links_.Heard(command.session, connection, /*grace=*/std::nullopt);
   }
-  batch_.push_back(PendingEntry{connection, request, std::move(command)});
+  pending_record_growth_ += growth;
+  batch_.push_back({connection, request, std::move(command), growth});
   batch_payloads_.push_back(std::move(payload));
 }
 
@@ -239,6 +238,7 @@ void Node::OnProposalRefused(const raft::ProposalRefused& refused,
 
 void Node::RefuseBatch(const Failure& failure, Effects* effects) {
   for (const PendingEntry& entry : batch_) {
+    pending_record_growth_ -= entry.record_growth;
     if (entry.connection == kSelf) continue;
     ++counters_.commands_refused;
     Answer(entry.connection, entry.request, failure, effects);
@@ -336,6 +336,7 @@ std::optional<Node::PendingEntry> Node::TakePending(const raft::Entry& entry) {
   PendingEntry pending = std::move(pending_.front());
   pending_.pop_front();
   ++pending_first_;
+  pending_record_growth_ -= pending.record_growth;
   return pending;
 }
 
@@ -344,6 +345,7 @@ std::optional<Node::PendingEntry> Node::TakePending(const raft::Entry& entry) {
 // long. The client asks again, with the same sequence.
 void Node::AbandonPending(Effects* effects) {
   for (const PendingEntry& entry : pending_) {
+    pending_record_growth_ -= entry.record_growth;
     if (entry.connection == kSelf) continue;
     ++counters_.outcome_unknown;
     effects->emplace_back(raft::Probe{raft::ProbeId::kDeposedWithCommands});

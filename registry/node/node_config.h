@@ -35,8 +35,8 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // more than a fraction of a second.
 inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
 inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
-// What of a snapshot is taken at once: a fifth of a millisecond, which whoever
-// wants something in the meantime has to wait.
+// The bytes of a snapshot that are serialized in one step. A step takes about
+// 0.2 ms, during which requests have to wait.
 inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
 
 // What ended sessions held is freed in each turn: so many registrations, and

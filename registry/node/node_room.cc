@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "registry/node/node.h"
 #include "registry/protocol/rules.h"
@@ -26,6 +27,22 @@ constexpr uint32_t kEarlyWaitMax = 64;
 constexpr uint64_t kEarlyPart = 64;
 // Bytes of snapshots that are written for each of log.
 constexpr uint64_t kEarlyWritesMax = 8;
+// Records stop growing at this share of the memory limit. The rest lets an
+// actor in a full cluster be activated, be read and delete its state.
+constexpr uint64_t kRecordsPercentMax = 90;
+
+const SaveRecord* SaveIn(const Command& command) {
+  const auto* act = std::get_if<ActFor>(&command.operation);
+  return act != nullptr ? std::get_if<SaveRecord>(&act->what)
+                        : std::get_if<SaveRecord>(&command.operation);
+}
+
+bool SavesWithoutGrowth(const StateMachine& state, const Command& command) {
+  const SaveRecord* const save = SaveIn(command);
+  if (save == nullptr) return false;
+  const int64_t growth = state.RecordGrowth(*save);
+  return growth <= 0 && growth + state.ReceiptGrowth(*save) <= 0;
+}
 
 }  // namespace
 
@@ -38,6 +55,10 @@ Failure Node::RefusalForRoom(const Command& command) const {
     // Another member may have room, and is asked to lead.
     return {.error = Error::kUnavailable,
             .detail = "the log waits for room on the disk"};
+  }
+  // Only memory is short, and this command needs none.
+  if (room_ == Room::kEnough && SavesWithoutGrowth(state_, command)) {
+    return {.error = Error::kOk};
   }
   if (RulesOf(command.operation).on_full_disk == OnFullDisk::kRefuse &&
       !state_.HasReply(command.session, command.sequence)) {
@@ -62,7 +83,22 @@ void Node::OnMemberMemory(const MemberMemory& told) {
 // There must be room for a second copy, which a member has beside its own while
 // it loads that of another one.
 bool Node::ShortOfMemory() const {
-  const uint64_t needed = 2 * state_.memory();
+  return VoterHasLessThan(2 * state_.memory());
+}
+
+// Saves that are not applied yet count, or a burst would use up the reserve.
+bool Node::RecordsAreFull() const {
+  const uint64_t needed = 2 * (state_.memory() + pending_record_growth_);
+  return VoterHasLessThan(needed * 100 / kRecordsPercentMax);
+}
+
+uint64_t Node::RecordGrowthOf(const Command& command) const {
+  const SaveRecord* const save = SaveIn(command);
+  if (save == nullptr || memory_.empty()) return 0;
+  return std::max<int64_t>(0, state_.RecordGrowth(*save));
+}
+
+bool Node::VoterHasLessThan(uint64_t needed) const {
   if (needed <= least_memory_) return false;
   return std::ranges::any_of(
       raft_.members().members, [&](const raft::Member& member) {

@@ -193,7 +193,7 @@ struct SetMetadata {
   RAREGISTRY_FIELDS(registry, key, value)
 };
 
-// Of a registry in which nobody holds a name.
+// Removes a registry that has no names and no records.
 struct DropRegistry {
   static constexpr std::string_view kName = "DropRegistry";
   static constexpr raft::Version kSince{2};
@@ -227,13 +227,13 @@ struct StayOpen {
 struct ActFor {
   static constexpr std::string_view kName = "ActFor";
   static constexpr raft::Version kSince{3};
-  // With `kind` or `fenced` it is another operation on the wire, which a member
-  // of an older release cannot mistake for the plain one.
+  // With `kind`, `fenced` or a SaveRecord it is another operation on the wire,
+  // which a member of an older release cannot mistake for the plain one.
   static constexpr raft::Version kGuardedSince{4};
   // Registrations are one for each process and key, in duplicate registries
   // too, so that a request may be repeated.
   using What = std::variant<StayOpen, Register, Claim, Unregister, UpdateValue,
-                            EndSession, EndProcess>;
+                            EndSession, EndProcess, SaveRecord>;
 
   std::string nonce;
   // Opens the session, if none is open.
@@ -244,8 +244,8 @@ struct ActFor {
   //   the client's link to n1 breaks; it goes on at n2; n1 notices the end
   bool holds = false;
   Revision held;  // 0: whatever holds it
-  // The client's own number for an UpdateValue, which rises: done once,
-  // whichever members are asked. 0: none.
+  // The client's own number for an UpdateValue or SaveRecord, which rises: done
+  // once, whichever members are asked. 0: none.
   Sequence sequence;
   What what;
   // For Register and Claim: a registry of the other kind refuses the command
@@ -259,7 +259,10 @@ struct ActFor {
   bool fenced = false;
   ProgramIdentity identity = {};  // of the session, if this opens it
 
-  bool guarded() const { return kind.has_value() || fenced; }
+  bool guarded() const {
+    return kind.has_value() || fenced ||
+           std::holds_alternative<SaveRecord>(what);
+  }
   bool operator==(const ActFor&) const = default;
   template <typename F>
   void Fields(F&& f) const {

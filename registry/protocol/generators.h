@@ -111,11 +111,31 @@ inline Acknowledgement DrawOf(Tag<Acknowledgement>) {
 inline raft::Duration DrawOf(Tag<raft::Duration>) {
   return raft::Micros(*rc::gen::inRange<int64_t>(0, INT64_MAX));
 }
+inline SavedCall DrawOf(Tag<SavedCall>) {
+  return {.session = Draw<SessionId>(),
+          .slot = static_cast<uint32_t>(DrawNumber()),
+          .sequence = DrawStrong<Sequence>(),
+          .failed = DrawBool(),
+          .response = DrawBytes()};
+}
+inline SaveRecord DrawOf(Tag<SaveRecord>) {
+  return {.registry = DrawBytes(),
+          .key = DrawBytes(),
+          .token = Draw<Revision>(),
+          .value = DrawMaybe<std::string>(),
+          .calls = DrawSome<SavedCall>()};
+}
+inline CallConflict DrawOf(Tag<CallConflict>) {
+  return {.index = static_cast<uint32_t>(DrawNumber()),
+          .kind = static_cast<CallConflict::Kind>(*rc::gen::inRange(1, 4)),
+          .failed = DrawBool(),
+          .response = DrawBytes()};
+}
 inline ActFor::What DrawOf(Tag<ActFor::What>) {
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
-  switch (*rc::gen::inRange(0, 7)) {
+  switch (*rc::gen::inRange(0, 8)) {
     case 0:
       return Register{
           .registry = a, .key = b, .value = Draw<Value>(), .process = n};
@@ -131,6 +151,8 @@ inline ActFor::What DrawOf(Tag<ActFor::What>) {
       return EndSession{.target = SessionId(n)};
     case 5:
       return EndProcess{.process = n};
+    case 6:
+      return Draw<SaveRecord>();
     default:
       return StayOpen{};
   }
@@ -184,7 +206,7 @@ inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
   }
 }
 inline Operation DrawOf(Tag<Operation>) {
-  const int kind = *rc::gen::inRange(0, 18);
+  const int kind = *rc::gen::inRange(0, 19);
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
@@ -229,6 +251,8 @@ inline Operation DrawOf(Tag<Operation>) {
       return TakeAdminSecret{.secret_sha256 = a};
     case 16:
       return ChangeAccount{.account = a, .what = Draw<ChangeAccount::What>()};
+    case 17:
+      return Draw<SaveRecord>();
     default:
       return EndProcess{.process = n};
   }
@@ -251,6 +275,7 @@ inline CommandReply DrawOf(Tag<CommandReply>) {
   reply.current = DrawMaybe<Registration>();
   reply.previous = DrawMaybe<Value>();
   reply.removed = DrawNumber();
+  if (DrawBool()) reply.conflicts = DrawSome<CallConflict>();
   reply.identities = DrawIdentities();
   return reply;
 }
@@ -260,7 +285,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
   const auto range = [] {
     return KeyRange{.from = DrawBytes(), .to = DrawMaybe<std::string>()};
   };
-  switch (*rc::gen::inRange(0, 12)) {
+  switch (*rc::gen::inRange(0, 13)) {
     case 0:
       return Lookup{.registry = registry, .key = DrawBytes()};
     case 1:
@@ -309,6 +334,12 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
                  .checksum = *rc::gen::arbitrary<uint32_t>()}};
     case 10:
       return ListAccounts{DrawBytes()};
+    case 11:
+      return ListRecords{.registry = registry,
+                         .range = range(),
+                         .after = DrawMaybe<std::string>(),
+                         .limit = *rc::gen::arbitrary<uint32_t>(),
+                         .keys_only = DrawBool()};
     default:
       return ListRegistries();
   }

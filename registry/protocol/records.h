@@ -50,6 +50,7 @@ struct SaveRecord {
   Revision token;
   std::optional<std::string> value;  // absent: unchanged; empty: deleted
   std::vector<SavedCall> calls;
+  bool deletes() const { return value.has_value() && value->empty(); }
   bool operator==(const SaveRecord&) const = default;
   RAREGISTRY_FIELDS(registry, key, token, value, calls)
 };

@@ -180,6 +180,24 @@ inline Rules RulesOf(const UpdateValue& op) {
   return {Permission::ForKey(Right::kWrite, op.registry, op.key),
           OnFullDisk::kRefuse, NotAudited()};
 }
+// A receipt answers for every key of the registry, so a permission for one key
+// is not enough to write it.
+inline Rules RulesOf(const SaveRecord& op) {
+  const bool by_holder = op.token != Revision();
+  const Right right = by_holder ? Right::kWrite : Right::kAdmin;
+  const Permission permission =
+      op.calls.empty() ? Permission::ForKey(right, op.registry, op.key)
+                       : Permission::ForRegistry(right, op.registry);
+  const OnFullDisk disk = op.deletes() && op.calls.empty()
+                              ? OnFullDisk::kAccept
+                              : OnFullDisk::kRefuse;
+  if (by_holder) return {permission, disk, NotAudited()};
+  return {permission,
+          disk,
+          {.action = op.deletes() ? "record-delete" : "record-put",
+           .registry = op.registry,
+           .key = op.key}};
+}
 // Has the rules of the wrapped operation, and those of OpenSession if it may
 // open a session.
 inline Rules RulesOf(const ActFor& op) {
@@ -243,6 +261,11 @@ inline Rules RulesOf(const ListRegistries&) {
 }
 inline Rules RulesOf(const List& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
+          OnFullDisk::kAccept, NotAudited()};
+}
+// Callers of actors have `read`, and must not bypass the handlers.
+inline Rules RulesOf(const ListRecords& op) {
+  return {Permission::ForRange(Right::kWrite, op.registry, op.range),
           OnFullDisk::kAccept, NotAudited()};
 }
 inline Rules RulesOf(const CountRange& op) {

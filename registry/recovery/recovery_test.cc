@@ -34,6 +34,11 @@ class RecoveryTest : public testing::Test {
     leased = Open(client, "of a program", raft::Millis(10'000));
     Do(client, permanent, 1, CreateRegistry{.registry = "r"});
     Do(client, permanent, 2, Register{.registry = "r", .key = "stays"});
+    Do(client, permanent, 3,
+       SaveRecord{.registry = "r",
+                  .key = "saved",
+                  .value = "state",
+                  .calls = {{.session = leased}}});
     last = Do(client, leased, 1, Register{.registry = "r", .key = "leased"});
     world.Run(raft::Millis(500));  // the followers have it too
   }
@@ -79,6 +84,10 @@ class RecoveryTest : public testing::Test {
     };
     EXPECT_EQ(lookup("stays").registrations.size(), 1u);
     EXPECT_TRUE(lookup("leased").registrations.empty());
+    const auto records =
+        world.Ask<ReadReply>(client, ReadRequest{ListRecords{"r"}});
+    EXPECT_EQ(records.registrations.at(0).value, Value("state"));
+    EXPECT_EQ(world.replica(i).node().state().receipt_bytes(), 0U);
     EXPECT_EQ(world.Ask<KeepAliveReply>(client, KeepAliveRequest{leased}).error,
               Error::kSessionExpired);
     const SessionId next = Open(client, "next run", raft::Millis(10'000));

@@ -11,6 +11,7 @@
 #include "absl/container/btree_set.h"
 #include "raft/base/types.h"
 #include "registry/protocol/command.h"
+#include "registry/state/saved_state.h"
 #include "registry/state/state_digest.h"
 
 namespace raregistry::registry {
@@ -28,7 +29,9 @@ struct SnapshotCut {
     kRegistries = 0,
     kSessions = 1,  // with their kept replies
     kRegistrations = 2,
-    kOver = 3,
+    kRecords = 3,
+    kReceipts = 4,
+    kOver = 5,
   };
 
   raft::Index index;
@@ -41,6 +44,8 @@ struct SnapshotCut {
   Revision revision;
   SessionId session;
   absl::btree_set<SessionId> early;  // sessions taken before it came to them
+  RecordKey last_record;
+  ReceiptKey last_receipt;
 
   std::string pending;  // records, written and not taken yet
   size_t taken = 0;     // of them
@@ -48,7 +53,7 @@ struct SnapshotCut {
 
   // Whether the cursor has passed a registration.
   bool Passed(Revision in, std::string_view at_key, Revision at) const {
-    if (table != Table::kRegistrations) return table == Table::kOver;
+    if (table != Table::kRegistrations) return table > Table::kRegistrations;
     if (in != registry) return in < registry;
     return in_keys && std::tie(at_key, at) <=
                           std::tuple<std::string_view, Revision>(key, revision);

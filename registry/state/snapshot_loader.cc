@@ -86,6 +86,10 @@ absl::Status SnapshotLoader::OnRecord(std::string_view bytes) {
     case wire::SnapshotRecord::kTakenSecret:
       state_.accounts_.Take(record.taken_secret());
       return absl::OkStatus();
+    case wire::SnapshotRecord::kStoredRecord:
+      return On(record.mutable_stored_record());
+    case wire::SnapshotRecord::kReceipt:
+      return On(record.mutable_receipt());
     case wire::SnapshotRecord::kEnd:
       return On(record.end());
     case wire::SnapshotRecord::KIND_NOT_SET:
@@ -197,7 +201,7 @@ absl::Status SnapshotLoader::Place(Loose loose) {
   owner->second.CountIn(loose.registry, share);
   owner->second.AddHolding(record);
   ++state_.registrations_;
-  state_.record_bytes_ += record->size();
+  state_.registration_bytes_ += record->size();
   return absl::OkStatus();
 }
 
@@ -304,6 +308,60 @@ absl::Status SnapshotLoader::Place(LooseReply loose) {
   return absl::OkStatus();
 }
 
+absl::Status SnapshotLoader::On(wire::SnapshotStoredRecord* in) {
+  const Revision registry(in->registry());
+  const Revision modified(in->modified());
+  if (state_.version_ < SaveRecord::kSince || in->key().empty() ||
+      in->key().size() > kKeyBytesMax || in->value().empty() ||
+      in->value().size() > kValueBytesMax || modified <= registry ||
+      modified > state_.applied_) {
+    return Wrong("an invalid stored record");
+  }
+  if (state_.PutRecord({registry, std::move(*in->mutable_key())},
+                       {std::move(*in->mutable_value()), modified})) {
+    return Wrong("a duplicate stored record");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotLoader::On(wire::SnapshotReceipt* in) {
+  wire::SavedCall& call = *in->mutable_call();
+  const Revision modified(in->modified());
+  if (state_.version_ < SaveRecord::kSince || in->registry().empty() ||
+      in->registry().size() > kRegistryNameBytesMax ||
+      call.slot() >= kCallSlots || call.response().size() > kValueBytesMax ||
+      modified.value() <= call.session() || modified > state_.applied_) {
+    return Wrong("an invalid receipt");
+  }
+  if (state_.PutReceipt(
+          {SessionId(call.session()), in->registry(), call.slot()},
+          {Sequence(call.sequence()), call.failed(),
+           std::move(*call.mutable_response()), modified})) {
+    return Wrong("a duplicate receipt");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotLoader::CheckSavedState() const {
+  const auto& records = state_.saved_.records;
+  for (auto it = records.begin(); it != records.end();) {
+    const auto found = state_.registries_.find(std::get<Revision>(it->first));
+    if (found == state_.registries_.end() ||
+        found->second.kind() != RegistryKind::kUnique) {
+      return Wrong("a stored record without a unique registry");
+    }
+    it = records.lower_bound(RecordKey(found->first + 1, ""));
+  }
+  for (const auto& [id, totals] : state_.saved_.totals) {
+    const auto found = state_.sessions_.find(id);
+    if (found == state_.sessions_.end() ||
+        found->second.ttl() == raft::Duration(0)) {
+      return Wrong("a receipt without a leased session");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status SnapshotLoader::On(const wire::SnapshotEnd& end) {
   ended_ = true;
   if (end.records() == records_) return absl::OkStatus();
@@ -321,8 +379,10 @@ absl::StatusOr<StateMachine> SnapshotLoader::Finish() {
   for (LooseReply& loose : loose_replies_) {
     if (failed_.ok()) failed_ = Place(std::move(loose));
   }
+  if (failed_.ok()) failed_ = CheckSavedState();
   if (!failed_.ok()) return failed_;
-  state_.digest_ = state_.DigestOfTheRest();
+  // The digest already includes the records and receipts.
+  state_.digest_ += state_.DigestOfTheRest();
   state_.digest_ += placed_;
   if (state_.digest_ != digest_) {
     failed_ = absl::DataLossError("the state is not that of the snapshot");

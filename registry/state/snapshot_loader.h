@@ -30,12 +30,16 @@ class SnapshotRegistry;
 class SnapshotAccount;
 class SnapshotReplyKept;
 class SnapshotSession;
+class SnapshotStoredRecord;
+class SnapshotReceipt;
 }  // namespace wire
 
 inline constexpr size_t kSnapshotLengthBytes = 4;
 // A kept reply holds two values at most; a registration one, and a key.
 inline constexpr size_t kSnapshotRecordBytesMax = 256 << 10;
 static_assert(kSnapshotRecordBytesMax > 3 * kValueBytesMax + 2 * kKeyBytesMax);
+static_assert(kSnapshotRecordBytesMax >
+              kSavedResponsesBytesMax + kSavedCallsMax * kRegistrationBytes);
 
 class SnapshotLoader {
  public:
@@ -70,11 +74,15 @@ class SnapshotLoader {
   absl::Status On(wire::SnapshotSession* session);
   absl::Status On(wire::SnapshotReplyKept* kept);
   absl::Status On(wire::SnapshotAccount* account);
+  absl::Status On(wire::SnapshotStoredRecord* in);
+  absl::Status On(wire::SnapshotReceipt* in);
   absl::Status On(const wire::SnapshotEnd& end);
   absl::Status Place(Loose registration);
   absl::Status PlaceInQueue(Loose place);
   absl::Status PlaceMetadata(Loose entry);
   absl::Status Place(LooseReply reply);
+  // Records and receipts may precede their registries and sessions.
+  absl::Status CheckSavedState() const;
   absl::Status Wrong(std::string_view why) const;
 
   std::string rest_;  // of a record that has not come whole

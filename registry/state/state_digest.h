@@ -31,6 +31,8 @@ enum class DigestDomain : uint64_t {
   kReleased = 15,
   kReleasedFloor = 16,
   kIdentity = 17,
+  kStoredRecord = 18,
+  kReceipt = 19,
 };
 
 // The hash of one entry, field by field, in the order given.

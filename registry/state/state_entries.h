@@ -9,6 +9,7 @@
 #include "registry/protocol/command.h"
 #include "registry/state/accounts.h"
 #include "registry/state/registry.h"
+#include "registry/state/saved_state.h"
 #include "registry/state/session.h"
 #include "registry/state/state_digest.h"
 
@@ -97,6 +98,18 @@ inline StateDigest TakenDigest(const std::string& sha256) {
 inline StateDigest DigestOf(SessionId id, Sequence sequence,
                             const CommandReply& reply) {
   return EntryDigest(DigestDomain::kReply, id, sequence, reply);
+}
+inline StateDigest DigestOf(const RecordKey& place,
+                            const StoredRecord& record) {
+  const auto& [registry, key] = place;
+  return EntryDigest(DigestDomain::kStoredRecord, registry, key, record.value,
+                     record.modified);
+}
+inline StateDigest DigestOf(const ReceiptKey& key, const Receipt& receipt) {
+  const auto& [session, registry, slot] = key;
+  return EntryDigest(DigestDomain::kReceipt, session, registry, slot,
+                     receipt.sequence, receipt.failed, receipt.response,
+                     receipt.modified);
 }
 
 }  // namespace raregistry::registry

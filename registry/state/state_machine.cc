@@ -412,7 +412,7 @@ void StateMachine::AddRegistration(Registry* registry, std::string_view key,
   const StateDigest share = DigestOf(*record);
   digest_ += share;
   ++registrations_;
-  record_bytes_ += record->size();
+  registration_bytes_ += record->size();
   Session& owner = sessions_.at(registration.pid.session);
   owner.AddHolding(record);
   owner.CountIn(registry->created(), share);
@@ -431,9 +431,9 @@ void StateMachine::ChangeValue(Record* record, const Value& value,
   if (cut_) CutRegistration(*record);
   const StateDigest share_before = DigestOf(*record);
   const Value before = ToValue(record->value());
-  record_bytes_ -= record->size();
+  registration_bytes_ -= record->size();
   record->SetValue(ViewOf(value), modified);
-  record_bytes_ += record->size();
+  registration_bytes_ += record->size();
   const StateDigest share = DigestOf(*record);
   sessions_.at(record->pid().session).ChangeShare(share_before, share);
   Tell(*record, ViewOf(before), Reason::kNone);
@@ -455,7 +455,7 @@ void StateMachine::DropFromRegistry(Registry* registry, Record* record,
     freed_.emplace_back(registry->created(), std::move(key));
   }
   Tell(*record, std::nullopt, reason);
-  record_bytes_ -= record->size();
+  registration_bytes_ -= record->size();
   registry->Remove(record);
 }
 
@@ -504,6 +504,7 @@ void StateMachine::RaiseLowWater(SessionId id, Session* session,
 
 StateDigest StateMachine::RecomputeDigest() const {
   StateDigest sum = DigestOfTheRest();
+  sum += RecomputeSavedDigest();
   for (const auto& [created, registry] : registries_) {
     registry.ForEachFrom("", Revision(0), [&](const Record& record) {
       if (!Ended(record)) sum += DigestOf(record);

@@ -24,6 +24,7 @@
 #include "registry/state/accounts.h"
 #include "registry/state/change_log.h"
 #include "registry/state/registry.h"
+#include "registry/state/saved_state.h"
 #include "registry/state/session.h"
 #include "registry/state/snapshot_cut.h"
 #include "registry/state/state_digest.h"
@@ -88,6 +89,25 @@ class StateMachine : private StateTables {
                 ReadReply* reply) const;
   // Adds the identity of the holder that has refused or queued a command.
   void IdentifyHolder(CommandReply* reply) const;
+
+  // ---- records and receipts (state_machine_records.cc)
+
+  // These return nullptr if there is none. The next entry invalidates the
+  // result.
+  const StoredRecord* FindRecord(std::string_view registry,
+                                 std::string_view key) const;
+  const Receipt* FindReceipt(SessionId session, std::string_view registry,
+                             uint32_t slot) const;
+  uint64_t ReceiptCountOf(SessionId session) const;
+  uint64_t record_count() const { return saved_.records.size(); }
+  uint64_t receipt_count() const { return saved_.receipt_count; }
+  // Their shares of memory().
+  uint64_t record_bytes() const { return saved_.record_bytes; }
+  uint64_t receipt_bytes() const { return saved_.receipt_bytes; }
+  // How much `save` would add to each share if it succeeded now. May be
+  // negative.
+  int64_t RecordGrowth(const SaveRecord& save) const;
+  int64_t ReceiptGrowth(const SaveRecord& save) const;
 
   // ---- who may do what (state_machine_accounts.cc)
 
@@ -202,8 +222,8 @@ class StateMachine : private StateTables {
   // At the revision of its end, all that a session held is free, for every
   // answer and for the digest. To take a million registrations out of memory
   // lasts longer than anybody should wait, so the host does that in steps: at
-  // most `most` registrations and replies in each. How far a replica has come
-  // shows in nothing but its speed.
+  // most `most` registrations, receipts and replies in each. How far a replica
+  // has come shows in nothing but its speed.
   void FreeEnded(uint64_t most);
   bool freeing() const { return !ended_.empty(); }
 
@@ -216,9 +236,9 @@ class StateMachine : private StateTables {
   // About so many bytes of memory. Not part of the state: what ended sessions
   // held counts until it is freed.
   uint64_t memory() const {
-    return record_bytes_ + kRecordIndexBytes * registrations_ +
+    return registration_bytes_ + kRecordIndexBytes * registrations_ +
            kPlaceBytes * queued_ + kSessionBytes * sessions_.size() +
-           identity_bytes_;
+           identity_bytes_ + record_bytes() + receipt_bytes();
   }
 
  private:
@@ -236,7 +256,8 @@ class StateMachine : private StateTables {
     Revision by;
   };
 
-  StateDigest DigestOfTheRest() const;  // but for the registrations
+  // Everything except registrations, records and receipts.
+  StateDigest DigestOfTheRest() const;
   void Advance(raft::Index index);
   void Rise(raft::Version version);
   CommandReply ApplyOnce(raft::Index index, Command&& command);
@@ -260,6 +281,7 @@ class StateMachine : private StateTables {
   CommandReply Decide(const Context& at, ActFor&& operation);
   CommandReply Decide(const Context& at, ChangeAccount&& operation);
   CommandReply Decide(const Context& at, TakeAdminSecret&& operation);
+  CommandReply Decide(const Context& at, SaveRecord&& operation);
   CommandReply EndAll(const Context& at, std::vector<SessionId> sessions,
                       Reason reason);
 
@@ -275,6 +297,7 @@ class StateMachine : private StateTables {
   ReadReply Answer(const Metadata& operation) const;
   ReadReply Answer(const Sessions& operation) const;
   ReadReply Answer(const ListAccounts& operation) const;
+  ReadReply Answer(const ListRecords& operation) const;
   // Nor this: see Node.
   ReadReply Answer(const Backup& operation) const;
   void NameHosts(ReadReply* reply) const;
@@ -346,6 +369,21 @@ class StateMachine : private StateTables {
     return Decide(at, std::move(operation));
   }
 
+  // state_machine_records.cc
+  std::vector<CallConflict> ConflictsOf(const SaveRecord& save) const;
+  bool HasRecords(const Registry& registry) const;
+  // These keep the digest, the totals and a running snapshot up to date. They
+  // return whether the key had an entry.
+  bool PutRecord(RecordKey key, StoredRecord record);
+  bool DeleteRecord(const RecordKey& key);
+  bool PutReceipt(ReceiptKey key, Receipt receipt);
+  // Removes a session's receipts from the state. FreeReceipt later frees them
+  // one at a time, and returns the work done in the units of FreeEnded: 0 when
+  // none is left.
+  void RetireReceipts(SessionId id);
+  uint64_t FreeReceipt(SessionId id);
+  StateDigest RecomputeSavedDigest() const;
+
   // state_machine_registries.cc
   void ForgetDropped();
 
@@ -374,14 +412,16 @@ class StateMachine : private StateTables {
                  const CommandReply& reply);
   void RaiseLowWater(SessionId id, Session* session, Sequence mark);
 
-  // state_machine_snapshot.cc. The first four before an entry of the state is
-  // changed or removed.
+  // state_machine_snapshot.cc. The Cut functions are called before an entry of
+  // the state is changed or removed.
   void CutRegistration(const Record& held);
   void CutSession(SessionId id, const Session& session);
   void CutPlace(const Registry& registry, std::string_view key,
                 const Registration& place);
   void CutMetadata(const Registry& registry, std::string_view key,
                    const Registration& entry);
+  void CutRecord(const RecordKey& key, const StoredRecord& stored);
+  void CutReceipt(const ReceiptKey& key, const Receipt& receipt);
   void WriteAccounts();
   void EmitSession(SessionId id, const Session& session);
   void WriteQueue(const Registry& registry, std::string_view key,
@@ -391,6 +431,8 @@ class StateMachine : private StateTables {
   }
   void WalkOn(size_t bytes_wanted);
   void WalkRegistrations(size_t bytes_wanted);
+  void WalkRecords(size_t bytes_wanted);
+  void WalkReceipts(size_t bytes_wanted);
 
   raft::Index applied_;
   raft::Version version_ = raft::kFirstVersion;
@@ -398,7 +440,7 @@ class StateMachine : private StateTables {
   absl::btree_map<std::string, SessionId, std::less<>> session_of_nonce_;
   absl::btree_map<std::string, Revision, std::less<>> registry_of_name_;
   uint64_t registrations_ = 0;
-  uint64_t record_bytes_ = 0;
+  uint64_t registration_bytes_ = 0;
   uint64_t queued_ = 0;          // places in all queues
   uint64_t hosts_ = 0;           // sessions with an address
   uint64_t identity_bytes_ = 0;  // the memory of the open sessions' identities
@@ -416,6 +458,7 @@ class StateMachine : private StateTables {
   Revision registries_changed_;
   Accounts accounts_;
   Revision accounts_changed_;
+  SavedState saved_;
   std::optional<SnapshotCut> cut_;  // not part of the state
 
   friend class SnapshotLoader;

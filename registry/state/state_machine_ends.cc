@@ -45,6 +45,7 @@ uint64_t StateMachine::RemoveSession(SessionId id, Reason reason,
                            identity != nullptr ? *identity : kNoIdentity});
   }
   RemoveIdentity(id, session);
+  RetireReceipts(id);
   digest_ -= LowWaterDigest(id, session.low_water());
   digest_ -= DigestOf(id, session);
   session_changes_.push_back({.session = id, .ttl = session.ttl()});
@@ -62,6 +63,8 @@ void StateMachine::FreeEnded(uint64_t most) {
     if (Record* const record = session.TakeOne()) {
       Free(record, /*early=*/false);
       --most;
+    } else if (const uint64_t work = FreeReceipt(first->first); work > 0) {
+      most -= std::min(most, work);
     } else {
       // kReplyWindow replies at most.
       most -= std::min<uint64_t>(most, 1 + session.reply_count());
@@ -85,7 +88,7 @@ void StateMachine::Free(Record* record, bool early) {
   }
   // A snapshot that was begun before the end has it.
   if (cut_ && ended.at > cut_->index) CutRegistration(*record);
-  record_bytes_ -= record->size();
+  registration_bytes_ -= record->size();
   registries_.at(record->registry()).Free(record);
 }
 

@@ -1,6 +1,8 @@
 // The reading half of StateMachine.
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -209,6 +211,34 @@ ReadReply StateMachine::Answer(const List& operation) const {
     reply.registrations.push_back(ToRegistration(record.view()));
     return true;
   });
+  return reply;
+}
+
+ReadReply StateMachine::Answer(const ListRecords& operation) const {
+  const std::optional<Revision> registry = CreatedOf(operation.registry);
+  if (!registry.has_value()) return NotFound("registry");
+  const size_t limit = operation.limit == 0
+                           ? kKeysPageMax
+                           : std::min<size_t>(operation.limit, kKeysPageMax);
+  const KeyRange& range = operation.range;
+  auto it =
+      operation.after && *operation.after >= range.from
+          ? saved_.records.upper_bound(std::tie(*registry, *operation.after))
+          : saved_.records.lower_bound(std::tie(*registry, range.from));
+  ReadReply reply;
+  size_t bytes = 0;
+  for (; it != saved_.records.end(); ++it) {
+    const auto& [created, key] = it->first;
+    if (created != *registry || !range.Has(key)) break;
+    std::string_view value;
+    if (!operation.keys_only) value = it->second.value;
+    bytes += AnswerBytes(value) + key.size();
+    reply.more = reply.keys.size() == limit || bytes > kLookupBytesMax;
+    if (reply.more) break;
+    reply.keys.push_back(key);
+    reply.registrations.push_back(
+        {.value = std::string(value), .modified = it->second.modified});
+  }
   return reply;
 }
 

@@ -80,6 +80,9 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   if (registry->registrations() > 0) {
     return Reply(at.index, Error::kConflict, "registrations");
   }
+  if (HasRecords(*registry)) {
+    return Reply(at.index, Error::kConflict, "records");
+  }
   digest_ -= DigestOf(*registry);
   for (const auto& [key, entry] : registry->metadata()) {
     digest_ -= MetadataDigest(*registry, key, entry);

@@ -140,6 +140,8 @@ void StateMachine::WalkOn(size_t bytes_wanted) {
     }
     return;
   }
+  if (cut.table == Table::kRecords) return WalkRecords(bytes_wanted);
+  if (cut.table == Table::kReceipts) return WalkReceipts(bytes_wanted);
   WalkRegistrations(bytes_wanted);
 }
 
@@ -147,10 +149,7 @@ void StateMachine::WalkRegistrations(size_t bytes_wanted) {
   SnapshotCut& cut = *cut_;
   const auto next = registries_.lower_bound(cut.registry);
   if (next == registries_.end() || next->first > cut.index) {
-    cut.table = Table::kOver;
-    wire::SnapshotRecord record;
-    record.mutable_end()->set_records(cut.records);
-    Write(record, &cut);
+    cut.table = Table::kRecords;
     return;
   }
   if (next->first != cut.registry) cut.in_keys = false;
@@ -184,6 +183,35 @@ void StateMachine::WalkRegistrations(size_t bytes_wanted) {
     cut.key = last->key();
     cut.revision = last->revision();
   }
+}
+
+void StateMachine::WalkRecords(size_t bytes_wanted) {
+  SnapshotCut& cut = *cut_;
+  for (auto it = saved_.records.upper_bound(cut.last_record);
+       it != saved_.records.end(); ++it) {
+    CutRecord(it->first, it->second);
+    if (cut.waiting() >= bytes_wanted) {
+      cut.last_record = it->first;
+      return;
+    }
+  }
+  cut.table = Table::kReceipts;
+}
+
+void StateMachine::WalkReceipts(size_t bytes_wanted) {
+  SnapshotCut& cut = *cut_;
+  for (auto it = saved_.receipts.upper_bound(cut.last_receipt);
+       it != saved_.receipts.end(); ++it) {
+    CutReceipt(it->first, it->second);
+    if (cut.waiting() >= bytes_wanted) {
+      cut.last_receipt = it->first;
+      return;
+    }
+  }
+  cut.table = Table::kOver;
+  wire::SnapshotRecord record;
+  record.mutable_end()->set_records(cut.records);
+  Write(record, &cut);
 }
 
 // With the holder of the name. The cursor may meet the next holder of the same
@@ -232,6 +260,43 @@ void StateMachine::CutRegistration(const Record& held) {
   }
   wire::SnapshotRecord record;
   WriteRegistration(held.registry(), held.key(), held.view(), &record, &cut);
+}
+
+void StateMachine::CutRecord(const RecordKey& key, const StoredRecord& stored) {
+  SnapshotCut& cut = *cut_;
+  if (stored.modified > cut.index || cut.table > Table::kRecords ||
+      key <= cut.last_record) {
+    return;
+  }
+  wire::SnapshotRecord record;
+  wire::SnapshotStoredRecord* const out = record.mutable_stored_record();
+  out->set_registry(std::get<Revision>(key).value());
+  out->set_key(std::get<std::string>(key));
+  out->set_value(stored.value);
+  out->set_modified(stored.modified.value());
+  Write(record, &cut);
+}
+
+void StateMachine::CutReceipt(const ReceiptKey& key, const Receipt& receipt) {
+  SnapshotCut& cut = *cut_;
+  if (receipt.modified > cut.index || cut.table > Table::kReceipts ||
+      key <= cut.last_receipt) {
+    return;
+  }
+  const auto& [session, registry, slot] = key;
+  const auto ended = ended_.find(session);
+  if (ended != ended_.end() && ended->second.at <= cut.index) return;
+  wire::SnapshotRecord record;
+  wire::SnapshotReceipt* const out = record.mutable_receipt();
+  out->set_registry(registry);
+  out->set_modified(receipt.modified.value());
+  wire::SavedCall* const call = out->mutable_call();
+  call->set_session(session.value());
+  call->set_slot(slot);
+  call->set_sequence(receipt.sequence.value());
+  call->set_failed(receipt.failed);
+  call->set_response(receipt.response);
+  Write(record, &cut);
 }
 
 void StateMachine::CutSession(SessionId id, const Session& session) {

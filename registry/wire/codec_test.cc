@@ -136,6 +136,10 @@ TEST(CommandCodec, RefusesWhatItCannotHold) {
          c->mutable_guarded_act_for()->mutable_end_process()->set_process(1);
          c->mutable_guarded_act_for()->set_fenced(true);
        })},
+      {"a save beside another command", Wire([](C* c) {
+         c->mutable_guarded_act_for()->mutable_act()->set_stay_open(true);
+         c->mutable_guarded_act_for()->mutable_save_record()->set_key("k");
+       })},
       {"bytes that are no message", "\xff\xff\xff"},
       {"nothing at all", ""},
   };
@@ -162,7 +166,8 @@ TEST(CommandCodec, IgnoresFieldsOfALaterVersion) {
 // `act_for` would be applied by some members and not by others.
 RC_GTEST_PROP(CommandCodec, OnlyAGuardedCommandNeedsVersionFour, ()) {
   const ActFor act = *Any<ActFor>();
-  const bool guarded = act.kind.has_value() || act.fenced;
+  const bool guarded = act.kind.has_value() || act.fenced ||
+                       std::holds_alternative<SaveRecord>(act.what);
   wire::Command encoded;
   RC_ASSERT(encoded.ParseFromString(EncodeCommand({.operation = act})));
   RC_ASSERT(encoded.has_guarded_act_for() == guarded);
@@ -188,6 +193,7 @@ TEST(ProtocolCodec, RefusesWhatItCannotHold) {
   using R = wire::ClientResponse;
   EXPECT_TRUE(refused([](R* r) { r->mutable_failure()->set_error(18); }));
   EXPECT_TRUE(refused([](R* r) { r->mutable_command()->set_error(256); }));
+  EXPECT_TRUE(refused([](R* r) { r->mutable_command()->add_conflicts(); }));
   EXPECT_TRUE(refused([](R* r) { r->mutable_read()->set_error(999); }));
   EXPECT_TRUE(refused([](R* r) { r->mutable_keep_alive()->set_error(18); }));
   EXPECT_TRUE(refused([](R* r) { r->mutable_status()->set_role(4); }));

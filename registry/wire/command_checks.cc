@@ -1,4 +1,5 @@
 // What may stand in the log, and what may be asked.
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -125,12 +126,38 @@ void Check(const SetHost& operation, Checks* checks) {
   checks->Require(operation.address.size() <= kHostBytesMax, Error::kTooLarge,
                   "address");
 }
+void Check(const SaveRecord& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  checks->Key(operation.key);
+  checks->Require(!operation.value || operation.value->size() <= kValueBytesMax,
+                  Error::kTooLarge, "value");
+  const std::vector<SavedCall>& calls = operation.calls;
+  checks->Require(calls.size() <= kSavedCallsMax, Error::kTooLarge, "calls");
+  if (calls.size() > kSavedCallsMax) return;  // the loop below is quadratic
+  size_t bytes = 0;
+  for (auto call = calls.begin(); call != calls.end(); ++call) {
+    const auto same_slot = [call](const SavedCall& other) {
+      return other.slot == call->slot && other.session == call->session;
+    };
+    checks->Require(std::none_of(calls.begin(), call, same_slot),
+                    Error::kInvalid, "slot");
+    checks->Require(call->slot < kCallSlots, Error::kTooLarge, "slot");
+    checks->Require(call->response.size() <= kValueBytesMax, Error::kTooLarge,
+                    "response");
+    bytes += call->response.size();
+  }
+  checks->Require(bytes <= kSavedResponsesBytesMax, Error::kTooLarge,
+                  "responses");
+}
 void Check(const StayOpen&, Checks*) {}
 void Check(const ActFor& operation, Checks* checks) {
   CheckSession(operation.nonce, operation.ttl.value_or(raft::Duration(0)),
                checks);
   checks->Identity(operation.identity);
-  checks->Require(operation.sequence == Sequence(0) ||
+  const auto* save = std::get_if<SaveRecord>(&operation.what);
+  checks->Require(save == nullptr || save->calls.empty(), Error::kInvalid,
+                  "calls");
+  checks->Require(operation.sequence == Sequence(0) || save != nullptr ||
                       std::holds_alternative<UpdateValue>(operation.what),
                   Error::kInvalid, "sequence");
   const auto* end = std::get_if<EndSession>(&operation.what);
@@ -205,6 +232,12 @@ void Check(const List& operation, Checks* checks) {
   checks->Require(
       !operation.after || operation.after->key.size() <= kKeyBytesMax,
       Error::kTooLarge, "after");
+}
+void Check(const ListRecords& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  Check(operation.range, checks);
+  checks->Require(!operation.after || operation.after->size() <= kKeyBytesMax,
+                  Error::kTooLarge, "after");
 }
 void Check(const CountRange& operation, Checks* checks) {
   checks->Registry(operation.registry);

@@ -9,6 +9,7 @@
 #include "raft/base/limits.h"
 #include "registry/wire/generated_codec.h"
 #include "registry/wire/wire_accounts.h"
+#include "registry/wire/wire_records.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
@@ -108,6 +109,9 @@ void ToWire(const DropRegistry& in, wire::Command* out) {
 void ToWire(const SetHost& in, wire::Command* out) {
   out->mutable_set_host()->set_address(in.address);
 }
+void ToWire(const SaveRecord& in, wire::Command* out) {
+  registry::ToWire(in, out->mutable_save_record());
+}
 void ToWire(const StayOpen&, wire::ActFor* out) { out->set_stay_open(true); }
 void ToWire(const ActFor& in, wire::Command* out) {
   // ValidateEntry refuses an EndProcess that is not fenced.
@@ -131,6 +135,8 @@ void ToWire(const ActFor& in, wire::Command* out) {
       [&]<typename What>(const What& what) {
         if constexpr (std::is_same_v<What, EndProcess>) {
           ToWire(what, guarded);
+        } else if constexpr (std::is_same_v<What, SaveRecord>) {
+          registry::ToWire(what, guarded->mutable_save_record());
         } else {
           ToWire(what, operation);
         }
@@ -272,13 +278,19 @@ bool FromWire(wire::GuardedActFor* in, ActFor* out) {
       !registry::FromWire(in->kind(), &out->kind.emplace())) {
     return false;
   }
+  if (in->has_save_record()) {
+    out->what = registry::FromWire(in->mutable_save_record());
+  } else if (in->has_end_process()) {
+    out->what = EndProcess{in->end_process().process()};
+  }
   // Without a guard it would pass for a command of version 3, which older
   // members cannot decode in this form.
   if (!out->guarded()) return false;
-  if (!in->has_end_process()) return FromWire(in->mutable_act(), out);
+  if (in->what_case() == wire::GuardedActFor::WHAT_NOT_SET) {
+    return FromWire(in->mutable_act(), out);
+  }
   return in->act().what_case() == wire::ActFor::WHAT_NOT_SET &&
-         SessionFromWire(in->mutable_act(), out) &&
-         OperationFromWire<EndProcess>(in->mutable_end_process(), &out->what);
+         SessionFromWire(in->mutable_act(), out);
 }
 
 bool FromWire(wire::ActFor* in, ActFor* out) {
@@ -351,6 +363,9 @@ bool OperationFromWire(wire::Command* in, Operation* out) {
     case wire::Command::kTakeAdminSecret:
       return OperationFromWire<TakeAdminSecret>(in->mutable_take_admin_secret(),
                                                 out);
+    case wire::Command::kSaveRecord:
+      *out = registry::FromWire(in->mutable_save_record());
+      return true;
     case wire::Command::OPERATION_NOT_SET:
       return false;  // nothing, or an operation of a later version
   }

@@ -81,7 +81,7 @@ bool GetOutcome(FieldReader* in, Reply* out) {
 
 bool PutReply(const CommandReply& in, ReverseFieldWriter* out) {
   using Wire = wire::CommandReply;
-  if (!in.identities.empty()) return false;
+  if (!in.identities.empty() || !in.conflicts.empty()) return false;
   out->Number(Wire::kRemovedFieldNumber, in.removed);
   if (in.previous) PutValue(Wire::kPreviousFieldNumber, *in.previous, out);
   if (in.current) PutRegistration(Wire::kCurrentFieldNumber, *in.current, out);

@@ -64,6 +64,7 @@ RC_GTEST_PROP(FastCodec, HandlesLookupsAndRegistrations,
                                            .count = id}};
   auto reply = *testing::Any<CommandReply>();
   reply.identities.clear();
+  reply.conflicts.clear();
   RC_ASSERT(ExpectSameCodec(command));
   RC_ASSERT(ExpectSameCodec(lookup));
   RC_ASSERT(ExpectSameCodec(found));

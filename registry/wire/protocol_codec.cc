@@ -9,6 +9,7 @@
 #include "registry/wire/wire_accounts.h"
 #include "registry/wire/wire_backup.h"
 #include "registry/wire/wire_changes.h"
+#include "registry/wire/wire_records.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
@@ -33,10 +34,6 @@ void ToWire(const Keys& in, wire::Read* out) {
 }
 void ToWire(const ListRegistries&, wire::Read* out) {
   out->mutable_list_registries();
-}
-void ToWire(const KeyRange& in, wire::KeyRange* out) {
-  out->set_from(in.from);
-  if (in.to) out->set_to(*in.to);
 }
 void ToWire(const List& in, wire::Read* out) {
   auto* list = out->mutable_list();
@@ -169,14 +166,9 @@ bool FromWire(const wire::ChangeMembers& in, ChangeMembersRequest* out) {
   return true;
 }
 
-KeyRange FromWire(wire::KeyRange* in) {
-  KeyRange range{.from = std::move(*in->mutable_from())};
-  if (in->has_to()) range.to = std::move(*in->mutable_to());
-  return range;
-}
 List FromWire(wire::List* in) {
   List list{.registry = std::move(*in->mutable_registry()),
-            .range = FromWire(in->mutable_range()),
+            .range = registry::FromWire(in->mutable_range()),
             .limit = in->limit()};
   if (in->has_after()) {
     list.after = Place{std::move(*in->mutable_after()->mutable_key()),
@@ -192,7 +184,7 @@ bool FromWire(uint64_t us, raft::Duration* out) {
 }
 bool FromWire(wire::Changes* in, Changes* out) {
   out->registry = std::move(*in->mutable_registry());
-  out->range = FromWire(in->mutable_range());
+  out->range = registry::FromWire(in->mutable_range());
   if (in->has_process()) out->process = registry::FromWire(in->process());
   out->after = Revision(in->after());
   out->skip = in->skip();
@@ -230,10 +222,14 @@ bool FromWire(wire::Read* in, ReadOperation* out) {
     case wire::Read::kList:
       *out = FromWire(in->mutable_list());
       return true;
+    case wire::Read::kListRecords:
+      *out = registry::FromWire(in->mutable_list_records());
+      return true;
     case wire::Read::kCountRange:
       *out = CountRange{
           .registry = std::move(*in->mutable_count_range()->mutable_registry()),
-          .range = FromWire(in->mutable_count_range()->mutable_range())};
+          .range =
+              registry::FromWire(in->mutable_count_range()->mutable_range())};
       return true;
     case wire::Read::kChanges:
       return FromWire(in->mutable_changes(), &out->emplace<Changes>());

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "registry/wire/wire_records.h"
+
 namespace raregistry::registry {
 
 void ToWire(const Pid& pid, wire::Pid* out) {
@@ -24,6 +26,11 @@ void ToWire(const Registration& registration, wire::Registration* out) {
   out->set_modified(registration.modified.value());
 }
 
+void ToWire(const KeyRange& in, wire::KeyRange* out) {
+  out->set_from(in.from);
+  if (in.to) out->set_to(*in.to);
+}
+
 void ToWire(const CommandReply& reply, wire::CommandReply* out) {
   out->set_error(static_cast<uint32_t>(reply.error));
   out->set_detail(reply.detail);
@@ -32,6 +39,9 @@ void ToWire(const CommandReply& reply, wire::CommandReply* out) {
   if (reply.current) ToWire(*reply.current, out->mutable_current());
   if (reply.previous) ToWire(*reply.previous, out->mutable_previous());
   out->set_removed(reply.removed);
+  for (const CallConflict& conflict : reply.conflicts) {
+    ToWire(conflict, out->add_conflicts());
+  }
   if (!reply.identities.empty()) {
     ToWire(reply.identities, out->mutable_identities());
   }
@@ -58,6 +68,12 @@ bool FromWire(const WireIdentities& in, SessionIdentities* identities) {
 
 Pid FromWire(const wire::Pid& in) {
   return {.session = SessionId(in.session()), .local = in.local()};
+}
+
+KeyRange FromWire(wire::KeyRange* in) {
+  KeyRange range{.from = std::move(*in->mutable_from())};
+  if (in->has_to()) range.to = std::move(*in->mutable_to());
+  return range;
 }
 
 bool FromWire(wire::Value* in, Value* value) {
@@ -89,6 +105,9 @@ bool FromWire(wire::CommandReply* in, CommandReply* reply) {
   reply->revision = Revision(in->revision());
   reply->session = SessionId(in->session());
   reply->removed = in->removed();
+  for (wire::CallConflict& conflict : *in->mutable_conflicts()) {
+    if (!FromWire(&conflict, &reply->conflicts.emplace_back())) return false;
+  }
   if (!in->identities().empty() &&
       !FromWire(in->identities(), &reply->identities)) {
     return false;

@@ -12,6 +12,7 @@ namespace raregistry::registry {
 void ToWire(const Pid& pid, wire::Pid* out);
 void ToWire(const Value& value, wire::Value* out);
 void ToWire(const Registration& registration, wire::Registration* out);
+void ToWire(const KeyRange& in, wire::KeyRange* out);
 void ToWire(const CommandReply& reply, wire::CommandReply* out);
 void ToWire(const RecorderStatus& status, wire::RecorderStatus* out);
 void ToWire(const FetchRequest& request, wire::FetchRequest* out);
@@ -35,6 +36,7 @@ ProgramIdentity IdentityFromWire(const Wire& in) {
 // From takes texts out of `in` instead of copying them. False: `in` lacks a
 // part or holds a number that the value cannot hold.
 Pid FromWire(const wire::Pid& in);
+KeyRange FromWire(wire::KeyRange* in);
 RecorderStatus FromWire(const wire::RecorderStatus& in);
 FetchReply FromWire(const wire::FetchReply& in);
 bool FromWire(const wire::FetchRequest& in, FetchRequest* request);

@@ -106,6 +106,36 @@ struct WordForm<registry::Acknowledgement> {
   static std::string Wants() { return "a session and a sequence (7:3)"; }
 };
 
+template <>
+struct WordForm<registry::SavedCall> {
+  static constexpr bool kShown = false;
+  static std::string Write(const registry::SavedCall& call) {
+    using field_text_internal::WriteWord;
+    std::string text = WriteWord(call.session) + ":" + WriteWord(call.slot) +
+                       ":" + WriteWord(call.sequence) + ":" +
+                       WriteWord(call.failed) + ":";
+    // Commas separate the calls of a list.
+    for (const char c : Quoted(call.response)) {
+      text += c == ',' ? "\\x2c" : std::string(1, c);
+    }
+    return text;
+  }
+  static bool Read(std::string_view text, registry::SavedCall* call) {
+    const auto next = [&text](auto* field) {
+      const size_t colon = text.find(':');
+      if (colon == std::string_view::npos) return false;
+      const std::string_view word = text.substr(0, colon);
+      text.remove_prefix(colon + 1);
+      return field_text_internal::ReadWord(word, field);
+    };
+    return next(&call->session) && next(&call->slot) && next(&call->sequence) &&
+           next(&call->failed) && Unquote(text, &call->response);
+  }
+  static std::string Wants() {
+    return "session:slot:sequence:failed:response (7:0:3:no:\"ok\")";
+  }
+};
+
 // "n4:voter", "n4:learner", "n4:none"; "n4:promote", "n4:promote:n2": a learner
 // that will vote, in the place of n2. Where it is reached the world knows.
 template <>

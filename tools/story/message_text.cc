@@ -202,6 +202,20 @@ constexpr auto PartWords = [](const auto& what) {
   }
 };
 
+std::string SaveWords(const registry::SaveRecord& save) {
+  std::string words = "Save " + Name(save.registry, save.key);
+  if (save.deletes()) {
+    words += ", deletes the record";
+  } else if (save.value.has_value()) {
+    absl::StrAppend(&words, " = ", Words(registry::Value(*save.value)));
+  }
+  absl::StrAppend(&words, ", token ", save.token.value());
+  if (!save.calls.empty()) {
+    absl::StrAppend(&words, ", receipts: ", save.calls.size());
+  }
+  return words;
+}
+
 std::string GuardWords(const registry::ActFor& act) {
   std::string words;
   if (act.fenced) absl::StrAppend(&words, ", fenced process ", ProcessOf(act));
@@ -256,6 +270,7 @@ std::string Words(const registry::Operation& operation) {
             return absl::StrCat("Claim ", Name(what.registry, what.key), " = ",
                                 Words(what.value));
           },
+          [](const registry::SaveRecord& save) { return SaveWords(save); },
           [](const registry::EndProcess& end) {
             return absl::StrCat("ends process ", end.process);
           },

@@ -29,6 +29,7 @@ constexpr std::string_view NameOf(const Claim&) { return ""; }
 constexpr std::string_view NameOf(const SetMetadata&) { return ""; }
 constexpr std::string_view NameOf(const DropRegistry&) { return ""; }
 constexpr std::string_view NameOf(const SetHost&) { return ""; }
+constexpr std::string_view NameOf(const SaveRecord&) { return ""; }
 constexpr std::string_view NameOf(const ActFor&) { return ""; }
 constexpr std::string_view NameOf(const ChangeAccount&) { return ""; }
 constexpr std::string_view NameOf(const TakeAdminSecret&) { return ""; }
@@ -40,6 +41,7 @@ constexpr std::string_view NameOf(const ListRegistries&) {
 }
 // Judged by the apply order alone (ApplyOrderChecker), and in no history.
 constexpr std::string_view NameOf(const List&) { return ""; }
+constexpr std::string_view NameOf(const ListRecords&) { return ""; }
 constexpr std::string_view NameOf(const CountRange&) { return ""; }
 constexpr std::string_view NameOf(const Queue&) { return ""; }
 constexpr std::string_view NameOf(const Metadata&) { return ""; }
@@ -192,6 +194,7 @@ void WriteArguments(const Claim&, Writer*) { CHECK(false); }
 void WriteArguments(const SetMetadata&, Writer*) { CHECK(false); }
 void WriteArguments(const DropRegistry&, Writer*) { CHECK(false); }
 void WriteArguments(const SetHost&, Writer*) { CHECK(false); }
+void WriteArguments(const SaveRecord&, Writer*) { CHECK(false); }
 void WriteArguments(const ActFor&, Writer*) { CHECK(false); }
 void WriteArguments(const ChangeAccount&, Writer*) { CHECK(false); }
 void WriteArguments(const TakeAdminSecret&, Writer*) { CHECK(false); }
@@ -217,6 +220,7 @@ void WriteArguments(const Keys& op, Writer* out) {
 }
 void WriteArguments(const ListRegistries&, Writer*) {}
 void WriteArguments(const List&, Writer*) { CHECK(false); }
+void WriteArguments(const ListRecords&, Writer*) { CHECK(false); }
 void WriteArguments(const CountRange&, Writer*) { CHECK(false); }
 void WriteArguments(const Queue&, Writer*) { CHECK(false); }
 void WriteArguments(const Metadata&, Writer*) { CHECK(false); }

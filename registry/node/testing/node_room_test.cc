@@ -11,7 +11,8 @@ namespace {
 
 class LittleMemoryTest : public testing::Test {
  protected:
-  LittleMemoryTest() {
+  explicit LittleMemoryTest(raft::Versions versions = {})
+      : world(3, {}, versions) {
     leader = world.Leader();
     session = world.Open(leader, raft::Duration(0));
     Write(CreateRegistry{"r", RegistryKind::kUnique});
@@ -33,7 +34,7 @@ class LittleMemoryTest : public testing::Test {
     world.Step(leader, MemberMemory{NodeHarness::Id(of), bytes});
   }
 
-  NodeHarness world{3};
+  NodeHarness world;
   size_t leader = 0;
   SessionId session;
   Sequence sequence;
@@ -87,6 +88,82 @@ TEST_F(LittleMemoryTest, TheHistoryMakesRoomForAReceivedSnapshot) {
 TEST_F(LittleMemoryTest, OthersDoNotCount) {
   world.Step(leader, MemberMemory{{.slot = 9, .incarnation = 1}, 1});
   EXPECT_EQ(Add(), "");
+}
+
+// The state may use 100,000 bytes, and records stop growing at 90,000.
+class RecordMemoryTest : public LittleMemoryTest {
+ protected:
+  RecordMemoryTest() : LittleMemoryTest(raft::kNewestVersions) {
+    world.Run(raft::Millis(1'000));
+    caller = world.Open(leader, kTtlMax);
+    Tell((leader + 1) % 3, 200'000);
+  }
+  static SaveRecord Put(int key, size_t bytes) {
+    return {"r", std::to_string(key), Revision(), std::string(bytes, 'v')};
+  }
+  // Saves record 0 with a receipt.
+  std::string Call(size_t bytes, uint32_t slot, size_t response_bytes) {
+    SaveRecord save = Put(0, bytes);
+    save.calls = {
+        {caller, slot, sequence, false, std::string(response_bytes, 'r')}};
+    return Write(save);
+  }
+  // More records than fit, all in one turn.
+  void SendBurst() {
+    for (int key = 0; key < 200; ++key) {
+      world.Ask(leader, Command{session, ++sequence, {}, Put(key, 1'000)});
+    }
+  }
+  uint64_t Counter(const std::string& name) {
+    for (const auto& [counter, value] : world.node(leader).Status().counters) {
+      if (counter == name) return value;
+    }
+    return 0;
+  }
+
+  SessionId caller;
+};
+
+TEST_F(RecordMemoryTest, RecordsLeaveAReserveForActors) {
+  SendBurst();
+  world.Settle();
+  EXPECT_GT(world.node(leader).state().memory(), 90'000U);
+  EXPECT_LT(world.node(leader).state().memory(), 92'000U);
+  EXPECT_EQ(Counter("records_full"), 1U);
+  EXPECT_EQ(Write(Put(0, 1'001)), kDiskFull);
+  EXPECT_EQ(Write(ActFor{.nonce = "over-http", .what = Put(999, 1)}),
+            kDiskFull);
+  EXPECT_EQ(Add(), "");
+  EXPECT_EQ(Call(1'000, 0, 500), "");
+  EXPECT_EQ(Counter("receipts"), 1U);
+  for (int key = 1; key < 5; ++key) EXPECT_EQ(Write(Put(key, 0)), "");
+  EXPECT_EQ(Counter("records_full"), 0U);
+  EXPECT_EQ(Write(Put(0, 1'001)), "");
+}
+
+TEST_F(RecordMemoryTest, AFullMemoryTakesOnlySavesThatNeedNoMore) {
+  ASSERT_EQ(Call(1'000, 0, 10), "");
+  Tell(leader, 100);
+  EXPECT_EQ(Call(1'000, 0, 10), "");
+  EXPECT_EQ(Call(1'000, 1, 10), kDiskFull);
+  EXPECT_EQ(Call(0, 1, 10), "");
+  EXPECT_EQ(Counter("records"), 0U);
+}
+
+TEST_F(RecordMemoryTest, AFullDiskTakesOnlyDeletions) {
+  ASSERT_EQ(Write(Put(0, 10)), "");
+  world.Step(leader, RoomTried{.room = Room::kShort});
+  EXPECT_EQ(Write(Put(0, 10)), kDiskFull);
+  EXPECT_EQ(Write(Put(0, 0)), "");
+}
+
+TEST_F(RecordMemoryTest, AbandonedSavesStopCounting) {
+  ASSERT_EQ(Write(Put(0, 1)), "");
+  world.CutOff(leader);
+  SendBurst();
+  EXPECT_EQ(Counter("records_full"), 1U);
+  world.Run(raft::Millis(5'000));
+  EXPECT_EQ(Counter("records_full"), 0U);
 }
 
 }  // namespace

@@ -70,6 +70,14 @@ class StateSampleTest : public RegistrationTest,
                                  .fenced = true},
              .by = by.value()});
     }
+    // The second save leaves a kept reply with a conflict.
+    const SavedCall call{a_, 7, Sequence(9), /*failed=*/true, "response"};
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      Apply({.session = b_,
+             .sequence = ++sequence_,
+             .operation = SaveRecord{"u", "free", Revision(), "state", {call}},
+             .by = by.value()});
+    }
   }
 };
 
@@ -87,6 +95,8 @@ TEST_P(StateSampleTest, Reads) {
   EXPECT_EQ(loaded->Read(Metadata{"u"}), machine_.Read(Metadata{"u"}));
   EXPECT_EQ(loaded->Read(Lookup{"u", "held"}).hosts.size(), 1u);
   EXPECT_EQ(loaded->has_identities(), GetParam() >= 4);
+  EXPECT_EQ(loaded->FindRecord("u", "free") != nullptr, GetParam() >= 4);
+  EXPECT_EQ(loaded->FindReceipt(a_, "u", 7) != nullptr, GetParam() >= 4);
 }
 
 // A member of the release that introduced the version must be able to load it.

@@ -1,0 +1,104 @@
+// Records and receipts, as docs/operations.md specifies them.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "registry/checker/model.h"
+#include "registry/checker/model_rules.h"
+
+namespace raregistry::registry::checker {
+
+CommandReply Model::Do(raft::Index index, SessionId session,
+                       const SaveRecord& op) {
+  const auto found = registries_.find(op.registry);
+  if (found == registries_.end()) return Refuse(Error::kNotFound, "registry");
+  RegistryModel& registry = found->second;
+  if (registry.kind == RegistryKind::kDuplicate) {
+    return Refuse(Error::kKindMismatch, "duplicate");
+  }
+  const Holders& holders = registry.keys[op.key].Latest();
+  const bool has_token = op.token != Revision(0);
+  if (holders.empty() && has_token) return Refuse(Error::kNotOwner);
+  for (const Registration& holder : holders) {
+    if (holder.pid.session == session && holder.revision == op.token) continue;
+    CommandReply reply =
+        Refuse(has_token ? Error::kNotOwner : Error::kAlreadyRegistered);
+    reply.current = holder;
+    return reply;
+  }
+  if (auto refusal = RefusedByReceipts(op)) return *std::move(refusal);
+  for (const SavedCall& call : op.calls) {
+    sessions_.at(call.session).receipts[{op.registry, call.slot}] = call;
+  }
+  CommandReply reply;
+  if (!op.value.has_value()) return reply;
+  auto& versions = registry.records[op.key];
+  if (op.value->empty()) {
+    reply.removed = versions.Latest().first.empty() ? 0 : 1;
+    versions.Set(index, {});
+  } else {
+    versions.Set(index, {*op.value, index});
+  }
+  return reply;
+}
+
+std::optional<CommandReply> Model::RefusedByReceipts(
+    const SaveRecord& op) const {
+  using Kind = CallConflict::Kind;
+  CommandReply reply = Refuse(Error::kConflict);
+  size_t bytes = 0;
+  for (uint32_t i = 0; i < op.calls.size(); ++i) {
+    const SavedCall& call = op.calls[i];
+    if (!HasSession(call.session) ||
+        known_.at(call.session).first == raft::Duration(0)) {
+      reply.detail = "obsolete";
+      reply.conflicts.push_back({.index = i, .kind = Kind::kNoSession});
+      continue;
+    }
+    const auto& receipts = sessions_.at(call.session).receipts;
+    const auto found = receipts.find({op.registry, call.slot});
+    if (found == receipts.end()) continue;
+    const SavedCall& last = found->second;
+    if (last.sequence > call.sequence) {
+      reply.detail = "obsolete";
+      reply.conflicts.push_back({.index = i, .kind = Kind::kObsolete});
+    }
+    if (last.sequence != call.sequence) continue;
+    if (reply.detail.empty()) reply.detail = "duplicate";
+    if (bytes + last.response.size() > kResponsesBytes) continue;
+    bytes += last.response.size();
+    reply.conflicts.push_back(
+        {i, Kind::kDuplicate, last.failed, last.response});
+  }
+  if (reply.detail.empty()) return std::nullopt;
+  return reply;
+}
+
+ReadReply Model::Answer(const ListRecords& op, raft::Index at) const {
+  const RegistryModel* registry = FindAt(op.registry, at);
+  if (registry == nullptr) {
+    return {.error = Error::kNotFound, .detail = "registry"};
+  }
+  const size_t limit =
+      op.limit == 0 ? kPage : std::min<size_t>(op.limit, kPage);
+  ReadReply reply;
+  size_t bytes = 0;
+  for (const auto& [key, versions] : registry->records) {
+    if (!op.range.Has(key) || (op.after && key <= *op.after)) continue;
+    const auto& [value, modified] = versions.At(at);
+    if (value.empty()) continue;
+    const std::string shown = op.keys_only ? "" : value;
+    bytes += 64 + key.size() + shown.size();
+    if (reply.keys.size() == limit || bytes > kAnswerBytes) {
+      reply.more = true;
+      break;
+    }
+    reply.keys.push_back(key);
+    reply.registrations.push_back({.value = shown, .modified = modified});
+  }
+  return reply;
+}
+
+}  // namespace raregistry::registry::checker

@@ -1,0 +1,55 @@
+// The tables that SaveRecord writes: records and receipts. A record is called
+// StoredRecord here, because the class Record stores a registration.
+#ifndef RAREGISTRY_REGISTRY_STATE_SAVED_STATE_H_
+#define RAREGISTRY_REGISTRY_STATE_SAVED_STATE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <tuple>
+
+#include "registry/protocol/values.h"
+#include "registry/state/state_digest.h"
+
+namespace raregistry::registry {
+
+// The revision that created the registry, and the key.
+using RecordKey = std::tuple<Revision, std::string>;
+struct StoredRecord {
+  std::string value;  // never empty
+  Revision modified;
+  StateDigest digest = {};  // cached, so that each value is hashed only once
+};
+
+// The caller's session, the name of the registry, and the slot. With the name,
+// a retry still finds its receipt after the registry is dropped and recreated.
+using ReceiptKey = std::tuple<SessionId, std::string, uint32_t>;
+struct Receipt {
+  Sequence sequence;
+  bool failed = false;
+  std::string response;
+  Revision modified;
+  StateDigest digest = {};
+};
+
+struct SavedState {
+  // What the end of a session subtracts at once.
+  struct ReceiptTotals {
+    uint64_t count = 0;
+    StateDigest digest;
+  };
+
+  // A B-tree would keep moving these large entries.
+  std::map<RecordKey, StoredRecord, std::less<>> records;
+  // Includes the receipts of ended sessions until they are freed.
+  std::map<ReceiptKey, Receipt, std::less<>> receipts;
+  std::map<SessionId, ReceiptTotals> totals;  // of open sessions with receipts
+  uint64_t receipt_count = 0;                 // of open sessions
+  uint64_t record_bytes = 0;
+  uint64_t receipt_bytes = 0;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_STATE_SAVED_STATE_H_

@@ -1,0 +1,246 @@
+// SaveRecord, and the bookkeeping of records and receipts.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "registry/state/reply.h"
+#include "registry/state/state_entries.h"
+#include "registry/state/state_machine.h"
+
+namespace raregistry::registry {
+namespace {
+
+// A map node, and the allocator's overhead for the node and two strings.
+constexpr int64_t kSavedEntryBytes = 192;
+constexpr uint64_t kBytesPerFreeingStep = 4 << 10;
+
+// The memory of a record (key and value) or a receipt (registry and response).
+int64_t SavedBytes(std::string_view name, std::string_view content) {
+  return kSavedEntryBytes + static_cast<int64_t>(name.size() + content.size());
+}
+
+// `holder` is nullptr if the name is free. The token prevents this:
+//   A loses the name; B registers it and loads the record
+//   A's save commits; B overwrites it
+Error CheckToken(const Record* holder, SessionId session, Revision token) {
+  if (token == Revision()) {
+    return holder == nullptr ? Error::kOk : Error::kAlreadyRegistered;
+  }
+  const bool holds = holder != nullptr && holder->revision() == token &&
+                     holder->pid().session == session;
+  return holds ? Error::kOk : Error::kNotOwner;
+}
+
+CommandReply ConflictReply(raft::Index index,
+                           std::vector<CallConflict> conflicts) {
+  const bool only_duplicates =
+      std::ranges::all_of(conflicts, [](const CallConflict& conflict) {
+        return conflict.kind == CallConflict::Kind::kDuplicate;
+      });
+  CommandReply reply = Reply(index, Error::kConflict,
+                             only_duplicates ? "duplicate" : "obsolete");
+  reply.conflicts = std::move(conflicts);
+  return reply;
+}
+
+}  // namespace
+
+CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
+  const Registry* const registry = FindRegistry(operation.registry);
+  if (registry == nullptr) {
+    return Reply(at.index, Error::kNotFound, "registry");
+  }
+  if (registry->kind() != RegistryKind::kUnique) {
+    return Reply(at.index, Error::kKindMismatch, ToString(registry->kind()));
+  }
+  const Record* const holder = FindHolder(*registry, operation.key);
+  CommandReply reply =
+      Reply(at.index, CheckToken(holder, at.session, operation.token));
+  if (reply.error != Error::kOk) {
+    if (holder != nullptr) reply.current = ToRegistration(holder->view());
+    return reply;
+  }
+  std::vector<CallConflict> conflicts = ConflictsOf(operation);
+  if (!conflicts.empty()) return ConflictReply(at.index, std::move(conflicts));
+
+  RecordKey key(registry->created(), std::move(operation.key));
+  if (operation.deletes()) {
+    reply.removed = DeleteRecord(key) ? 1 : 0;
+  } else if (operation.value.has_value()) {
+    PutRecord(std::move(key), {*std::move(operation.value), at.index});
+  }
+  for (SavedCall& call : operation.calls) {
+    PutReceipt(
+        {call.session, operation.registry, call.slot},
+        {call.sequence, call.failed, std::move(call.response), at.index});
+  }
+  return reply;
+}
+
+// A delayed copy of a committed call finds its own receipt, the receipt of a
+// later call, or no session. A permanent session would keep receipts forever.
+std::vector<CallConflict> StateMachine::ConflictsOf(
+    const SaveRecord& save) const {
+  using Kind = CallConflict::Kind;
+  std::vector<CallConflict> conflicts;
+  size_t room = kSavedResponsesBytesMax;
+  for (uint32_t i = 0; i < save.calls.size(); ++i) {
+    const SavedCall& call = save.calls[i];
+    const auto caller = sessions_.find(call.session);
+    if (caller == sessions_.end() ||
+        caller->second.ttl() == raft::Duration(0)) {
+      conflicts.push_back({.index = i, .kind = Kind::kNoSession});
+      continue;
+    }
+    const auto found =
+        saved_.receipts.find(std::tie(call.session, save.registry, call.slot));
+    if (found == saved_.receipts.end()) continue;
+    const Receipt& receipt = found->second;
+    if (call.sequence < receipt.sequence) {
+      conflicts.push_back({.index = i, .kind = Kind::kObsolete});
+    } else if (call.sequence == receipt.sequence &&
+               receipt.response.size() <= room) {
+      // The first duplicate always fits, so the save is always refused.
+      static_assert(kValueBytesMax <= kSavedResponsesBytesMax);
+      room -= receipt.response.size();
+      conflicts.push_back(
+          {i, Kind::kDuplicate, receipt.failed, receipt.response});
+    }
+  }
+  return conflicts;
+}
+
+// ------------------------------------------------------------------- records
+
+const StoredRecord* StateMachine::FindRecord(std::string_view registry,
+                                             std::string_view key) const {
+  const std::optional<Revision> created = CreatedOf(registry);
+  if (!created.has_value()) return nullptr;
+  const auto found = saved_.records.find(std::tie(*created, key));
+  return found == saved_.records.end() ? nullptr : &found->second;
+}
+
+bool StateMachine::HasRecords(const Registry& registry) const {
+  const auto first =
+      saved_.records.lower_bound(RecordKey(registry.created(), ""));
+  return first != saved_.records.end() &&
+         std::get<Revision>(first->first) == registry.created();
+}
+
+int64_t StateMachine::RecordGrowth(const SaveRecord& save) const {
+  if (!save.value.has_value()) return 0;
+  const StoredRecord* const old = FindRecord(save.registry, save.key);
+  return (save.deletes() ? 0 : SavedBytes(save.key, *save.value)) -
+         (old == nullptr ? 0 : SavedBytes(save.key, old->value));
+}
+
+bool StateMachine::PutRecord(RecordKey key, StoredRecord record) {
+  record.digest = DigestOf(key, record);
+  const auto [entry, added] = saved_.records.try_emplace(std::move(key));
+  const auto& name = std::get<std::string>(entry->first);
+  if (!added) {
+    if (cut_) CutRecord(entry->first, entry->second);
+    digest_ -= entry->second.digest;
+    saved_.record_bytes -= SavedBytes(name, entry->second.value);
+  }
+  digest_ += record.digest;
+  saved_.record_bytes += SavedBytes(name, record.value);
+  // Assigning a short value would keep the buffer of a long one.
+  std::swap(entry->second, record);
+  return !added;
+}
+
+bool StateMachine::DeleteRecord(const RecordKey& key) {
+  const auto entry = saved_.records.find(key);
+  if (entry == saved_.records.end()) return false;
+  if (cut_) CutRecord(key, entry->second);
+  digest_ -= entry->second.digest;
+  saved_.record_bytes -=
+      SavedBytes(std::get<std::string>(key), entry->second.value);
+  saved_.records.erase(entry);
+  return true;
+}
+
+// ------------------------------------------------------------------ receipts
+
+const Receipt* StateMachine::FindReceipt(SessionId session,
+                                         std::string_view registry,
+                                         uint32_t slot) const {
+  if (!HasSession(session)) return nullptr;
+  const auto found = saved_.receipts.find(std::tie(session, registry, slot));
+  return found == saved_.receipts.end() ? nullptr : &found->second;
+}
+
+uint64_t StateMachine::ReceiptCountOf(SessionId session) const {
+  const auto found = saved_.totals.find(session);
+  return found == saved_.totals.end() ? 0 : found->second.count;
+}
+
+int64_t StateMachine::ReceiptGrowth(const SaveRecord& save) const {
+  int64_t growth = 0;
+  for (const SavedCall& call : save.calls) {
+    growth += SavedBytes(save.registry, call.response);
+    const Receipt* old = FindReceipt(call.session, save.registry, call.slot);
+    if (old != nullptr) growth -= SavedBytes(save.registry, old->response);
+  }
+  return growth;
+}
+
+bool StateMachine::PutReceipt(ReceiptKey key, Receipt receipt) {
+  receipt.digest = DigestOf(key, receipt);
+  const auto [entry, added] = saved_.receipts.try_emplace(std::move(key));
+  const auto& [session, registry, slot] = entry->first;
+  SavedState::ReceiptTotals& totals = saved_.totals[session];
+  if (added) {
+    ++totals.count;
+    ++saved_.receipt_count;
+  } else {
+    if (cut_) CutReceipt(entry->first, entry->second);
+    digest_ -= entry->second.digest;
+    totals.digest -= entry->second.digest;
+    saved_.receipt_bytes -= SavedBytes(registry, entry->second.response);
+  }
+  digest_ += receipt.digest;
+  totals.digest += receipt.digest;
+  saved_.receipt_bytes += SavedBytes(registry, receipt.response);
+  std::swap(entry->second, receipt);
+  return !added;
+}
+
+void StateMachine::RetireReceipts(SessionId id) {
+  const auto totals = saved_.totals.find(id);
+  if (totals == saved_.totals.end()) return;
+  digest_ -= totals->second.digest;
+  saved_.receipt_count -= totals->second.count;
+  saved_.totals.erase(totals);
+}
+
+// A running snapshot copies the receipt, so a large one counts as more work.
+uint64_t StateMachine::FreeReceipt(SessionId id) {
+  const auto entry = saved_.receipts.lower_bound(ReceiptKey(id, "", 0));
+  if (entry == saved_.receipts.end()) return 0;
+  const auto& [session, registry, slot] = entry->first;
+  if (session != id) return 0;
+  if (cut_) CutReceipt(entry->first, entry->second);
+  saved_.receipt_bytes -= SavedBytes(registry, entry->second.response);
+  const uint64_t work =
+      1 + entry->second.response.size() / kBytesPerFreeingStep;
+  saved_.receipts.erase(entry);
+  return work;
+}
+
+StateDigest StateMachine::RecomputeSavedDigest() const {
+  StateDigest sum;
+  for (const auto& [key, record] : saved_.records) sum += DigestOf(key, record);
+  for (const auto& [key, receipt] : saved_.receipts) {
+    if (HasSession(std::get<SessionId>(key))) sum += DigestOf(key, receipt);
+  }
+  return sum;
+}
+
+}  // namespace raregistry::registry
