@@ -31,6 +31,9 @@ namespace raregistry::registry {
 inline constexpr size_t kMethodBytesMax = 64;
 inline constexpr size_t kActorTypeBytesMax =
     kRegistryNameBytesMax - kActorHostsSuffix.size();
+// The beginning of a MessageDone's text. The address follows.
+inline constexpr std::string_view kHostUnreachable =
+    "the actor's host cannot be reached at ";
 
 // Identifies one hosting of a type. The application chooses it, and never
 // reuses it.
@@ -163,7 +166,6 @@ struct RunBatch {
   RAREGISTRY_FIELDS(host, activation, key, token, first, reload, requests)
 };
 
-// The values equal those of the public raregistry::StopReason.
 enum class ActorStopReason : uint8_t { kIdle, kRebalance, kShutdown, kLost };
 // Asks for ExecuteStop, and then for the destruction of the object. Exactly the
 // activations that had a RunBatch get it, unless ProgramLeaves comes first.

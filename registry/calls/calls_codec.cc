@@ -32,6 +32,19 @@ std::string EncodeCallRequest(const CallRequest& request) {
   out.set_session(request.process.session.value());
   out.set_process(request.process.local);
   out.set_text(request.text);
+  if (request.actor.has_value()) {
+    const ActorHeader& header = *request.actor;
+    wire::ActorHeader* actor = out.mutable_actor();
+    if (!header.activate.empty()) actor->set_activate(header.activate);
+    actor->set_method(header.method);
+    actor->set_retry(header.retry);
+    actor->set_timeout_us(header.timeout.value());
+    actor->set_founding(header.founding.value());
+    actor->set_session(header.session.value());
+    actor->set_slot(header.slot);
+    actor->set_sequence(header.sequence.value());
+    actor->set_round(header.round);
+  }
   return out.SerializeAsString();
 }
 
@@ -64,6 +77,19 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
   request->process = {.session = SessionId(in.session()),
                       .local = in.process()};
   request->text = std::move(*in.mutable_text());
+  request->actor.reset();
+  if (in.has_actor()) {
+    const wire::ActorHeader& actor = in.actor();
+    request->actor = ActorHeader{.activate = actor.activate(),
+                                 .method = actor.method(),
+                                 .retry = actor.retry(),
+                                 .timeout = raft::Micros(actor.timeout_us()),
+                                 .founding = raft::FoundingId(actor.founding()),
+                                 .session = SessionId(actor.session()),
+                                 .slot = actor.slot(),
+                                 .sequence = Sequence(actor.sequence()),
+                                 .round = actor.round()};
+  }
   return true;
 }
 
@@ -71,12 +97,26 @@ bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
   wire::CallResponse in;
   if (!Parse(bytes, &in) ||
       in.outcome() < static_cast<uint32_t>(CallOutcome::kReplied) ||
-      in.outcome() > static_cast<uint32_t>(CallOutcome::kClosing)) {
+      in.outcome() > static_cast<uint32_t>(CallOutcome::kRetry)) {
     return false;
   }
   response->id = in.id();
   response->outcome = static_cast<CallOutcome>(in.outcome());
   response->text = std::move(*in.mutable_text());
+  return true;
+}
+
+std::string EncodeProcess(const Pid& process) {
+  wire::ActorProcess out;
+  out.set_session(process.session.value());
+  out.set_process(process.local);
+  return out.SerializeAsString();
+}
+
+bool DecodeProcess(std::string_view bytes, Pid* process) {
+  wire::ActorProcess in;
+  if (!Parse(bytes, &in)) return false;
+  *process = {SessionId(in.session()), in.process()};
   return true;
 }
 

@@ -104,8 +104,10 @@ bool CallsReceiver::OnHello(ConnectionId id, Connection* connection,
   if (connections_.contains(older)) Close(older);
   connection->program = std::move(hello.program);
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
-  raft::AppendFrame(raft::FrameType::kHello,
-                    EncodeCallsHello({.cluster = cluster_}), &connection->out);
+  raft::AppendFrame(
+      raft::FrameType::kHello,
+      EncodeCallsHello({.cluster = cluster_, .program = identity_}),
+      &connection->out);
   return true;
 }
 

@@ -63,6 +63,9 @@ class CallsReceiver : public TransportHandler {
   // Programs of other clusters are refused, because their process ids may
   // collide with ours.
   void set_cluster(raft::ClusterId cluster) { cluster_ = cluster; }
+  // Later hellos carry it, so that other hosts of actors recognize this
+  // program.
+  void set_identity(std::string identity) { identity_ = std::move(identity); }
   // Ignored when the connection has ended.
   void Answer(const CallTicket& ticket, CallOutcome outcome, std::string text);
   // Stops reading, and sends kClosing to all callers. Every message that has
@@ -105,6 +108,7 @@ class CallsReceiver : public TransportHandler {
   const Received received_;
   raft::Time now_;
   raft::ClusterId cluster_;
+  std::string identity_;
   bool finished_ = false;
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;
   absl::btree_map<std::string, Program> programs_;

@@ -32,11 +32,15 @@ void HostConnections::Perform(const CloseHost& close) {
 }
 
 void HostConnections::Perform(SendMessage send) {
-  Connection& to = *connections_.at(by_address_.at(send.address));
-  raft::AppendFrame(raft::FrameType::kClientRequest,
-                    EncodeCallRequest({.id = send.message.value(),
-                                       .process = send.process,
-                                       .text = std::move(send.text)}),
+  Send(send.address, {.id = send.message.value(),
+                      .process = send.process,
+                      .text = std::move(send.text)});
+}
+
+void HostConnections::Send(const std::string& address,
+                           const CallRequest& request) {
+  Connection& to = *connections_.at(by_address_.at(address));
+  raft::AppendFrame(raft::FrameType::kClientRequest, EncodeCallRequest(request),
                     &to.out);
 }
 
@@ -77,7 +81,7 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
     }
     connection.hello_received = true;
     connection.decoder.set_frame_bytes_max(raft::kFrameBytesMax);
-    happened_(HostOpened{address});
+    happened_(HostOpened{address, std::move(hello.program)});
     return true;
   }
   CallResponse response;
@@ -97,13 +101,13 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
   return true;
 }
 
-void HostConnections::OnClosed(ConnectionId id) {
+void HostConnections::OnClosed(ConnectionId id, bool refused) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   const std::string address = found->second->address;
   by_address_.erase(address);
   connections_.erase(found);
-  happened_(HostClosed{.address = address});
+  happened_(HostClosed{.address = address, .refused = refused});
 }
 
 void HostConnections::OnTurnEnd() {

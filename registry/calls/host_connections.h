@@ -35,11 +35,12 @@ class HostConnections {
   void Perform(const OpenHost& open);
   void Perform(const CloseHost& close);
   void Perform(SendMessage send);
+  void Send(const std::string& address, const CallRequest& request);
 
   // These ignore connections that this object does not own.
   void OnOpened(ConnectionId id);
   void OnBytes(ConnectionId id, std::string_view bytes);
-  void OnClosed(ConnectionId id);
+  void OnClosed(ConnectionId id, bool refused = false);
   // Hands each connection at most one batch of frames.
   void OnTurnEnd();
 

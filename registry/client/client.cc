@@ -91,6 +91,7 @@ Client::Client(ClientOptions options, raft::Time now)
   }
   SessionState session{.nonce = options_.nonce,
                        .grace = options_.grace,
+                       .ttl = options_.session_ttl,
                        .reopen = options_.reopen};
   if (options_.open_session) {
     CHECK(!options_.is_program);

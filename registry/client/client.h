@@ -192,8 +192,9 @@ struct StartCall {
 struct WantSession {
   static constexpr std::string_view kName = "WantSession";
   uint32_t which = 0;
-  std::string nonce;                    // as ClientOptions::nonce
-  std::optional<raft::Duration> grace;  // likewise
+  std::string nonce;                       // as ClientOptions::nonce
+  std::optional<raft::Duration> grace;     // likewise
+  std::optional<raft::Duration> ttl = {};  // replaces session_ttl; positive
   bool operator==(const WantSession&) const = default;
   RAREGISTRY_FIELDS(which, nonce, grace)
 };
@@ -307,6 +308,7 @@ class Client {
   std::string trouble() const;
   // How long the member itself may wait before it answers.
   static raft::Duration PatienceOf(const ReadRequest* read);
+  raft::FoundingId founding() const { return founding_; }
   const ClientOptions& options() const { return options_; }
 
  private:
@@ -402,6 +404,7 @@ class Client {
   struct SessionState {
     std::string nonce;
     std::optional<raft::Duration> grace;
+    raft::Duration ttl;
     bool reopen = false;
     SessionPhase phase = SessionPhase::kNone;
     SessionId id;             // 0 unless kOpen
@@ -496,7 +499,9 @@ class Client {
   size_t waiting() const;
 
   // client_session.cc: the session's life.
-  bool Leased() const { return options_.session_ttl > raft::Duration(0); }
+  static bool Leased(const SessionState& session) {
+    return session.ttl > raft::Duration(0);
+  }
   void KeepAliveSoon();
   void PumpSessions(ClientEffects* effects);
   static std::string NonceOf(const SessionState& session);
@@ -512,7 +517,7 @@ class Client {
                     ClientEffects* effects);
   // The one that is open under this number, or nullptr.
   SessionState* SessionOf(SessionId id);
-  raft::Duration KeepAliveInterval() const;
+  raft::Duration KeepAliveInterval(const SessionState& session) const;
   raft::Time KeepAliveDue(const SessionState& session) const;
   // Every sequence below has been answered to the caller.
   static Sequence LowWater(const SessionState& session);

@@ -73,7 +73,7 @@ void Client::TendGraceLink(const SessionState& renewed, raft::Time sent,
                            ClientEffects* effects) {
   if (!options_.is_program) return;
   LaneState& lane = lanes_.back();
-  const raft::Duration patience(KeepAliveInterval().value() / 2);
+  const raft::Duration patience(KeepAliveInterval(renewed).value() / 2);
   const bool silent = !lane.outstanding.empty() &&
                       lane.outstanding.begin()->second.sent + patience <= sent;
   if (lane.route.link() > command_lane().route.link() && !silent) {

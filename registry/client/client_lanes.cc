@@ -97,7 +97,7 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
   for (const SessionState& session : sessions_) {
     if (!session.keep_alive_outstanding) continue;
     end = std::min(end, std::max(session.keep_alive_sent, lane.last_answer) +
-                            KeepAliveInterval());
+                            KeepAliveInterval(session));
   }
   return end;
 }
@@ -175,10 +175,10 @@ void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
 bool Client::Wanted(const LaneState& lane) const {
   if (!lane.others.empty() || !lane.outstanding.empty()) return true;
   if (&lane != &lanes_[0]) return false;
-  return std::ranges::any_of(sessions_, [this](const SessionState& session) {
+  return std::ranges::any_of(sessions_, [](const SessionState& session) {
     return !session.commands.empty() ||
            session.phase == SessionPhase::kWanted ||
-           (session.phase == SessionPhase::kOpen && Leased());
+           (session.phase == SessionPhase::kOpen && Leased(session));
   });
 }
 
@@ -200,7 +200,7 @@ void Client::Pump(ClientEffects* effects) {
     //   a command, which comes next, waits for another link each time
     if (lane.stale && lane.outstanding.empty() && !lane.leave.has_value() &&
         (lane.known || now_ >= lane.once_until) && HasToSend(lane)) {
-      lane.once_until = now_ + KeepAliveInterval();
+      lane.once_until = now_ + KeepAliveInterval(sessions_[0]);
       DropLink(&lane, lane.route.address(), effects);
     }
     if (lane.leave.has_value() &&

@@ -40,7 +40,8 @@ bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
     cluster_heard_ = now_;
     return true;
   }
-  const raft::Duration stays = Leased() ? options_.session_ttl : kClusterStays;
+  const raft::Duration stays =
+      Leased(sessions_[0]) ? options_.session_ttl : kClusterStays;
   if ((!replaced && now_ - cluster_heard_ < stays) ||
       std::ranges::find(options_.endpoints, lane->route.address()) ==
           options_.endpoints.end()) {

@@ -14,10 +14,10 @@ namespace raregistry::registry {
 raft::Time Client::session_valid_until(size_t which) const {
   const SessionState& session = sessions_[which];
   if (session.phase != SessionPhase::kOpen) return raft::Time();
-  if (!Leased()) return raft::Time::Never();
+  if (!Leased(session)) return raft::Time::Never();
   // A twentieth is left to the leader's clock, which may be faster by the
   // declared error of 5 %.
-  const int64_t ttl = options_.session_ttl.value();
+  const int64_t ttl = session.ttl.value();
   return session.lease_start + raft::Duration(ttl - ttl / 20);
 }
 
@@ -37,14 +37,14 @@ Client::SessionState* Client::SessionOf(SessionId id) {
   return found == sessions_.end() ? nullptr : &*found;
 }
 
-raft::Duration Client::KeepAliveInterval() const {
-  return raft::Duration(std::max<int64_t>(
-      options_.session_ttl.value() / options_.keep_alives, 1));
+raft::Duration Client::KeepAliveInterval(const SessionState& session) const {
+  return raft::Duration(
+      std::max<int64_t>(session.ttl.value() / options_.keep_alives, 1));
 }
 
 raft::Time Client::KeepAliveDue(const SessionState& session) const {
   const LaneState& lane = lanes_[0];
-  if (session.phase != SessionPhase::kOpen || !Leased() ||
+  if (session.phase != SessionPhase::kOpen || !Leased(session) ||
       session.keep_alive_outstanding || !lane.route.Ready(now_) ||
       lane.leave.has_value()) {
     return raft::Time::Never();  // or something else comes first
@@ -69,6 +69,7 @@ void Client::OnEvent(const WantSession& event, ClientEffects*) {
   CHECK(session.phase == SessionPhase::kNone);
   session.nonce = event.nonce;
   session.grace = event.grace;
+  session.ttl = event.ttl.value_or(options_.session_ttl);
   session.reopen = true;
   session.phase = SessionPhase::kWanted;
 }
@@ -86,9 +87,8 @@ void Client::PumpSessions(ClientEffects* effects) {
   for (size_t which = 0; which < sessions_.size(); ++which) {
     SessionState& session = sessions_[which];
     if (session.phase == SessionPhase::kWanted) {
-      const Command open{.operation =
-                             OpenSession{NonceOf(session), options_.session_ttl,
-                                         options_.identity}};
+      const Command open{.operation = OpenSession{NonceOf(session), session.ttl,
+                                                  options_.identity}};
       if (!session.first_open_sent.has_value()) session.first_open_sent = now_;
       session.phase = SessionPhase::kOpening;
       Emit(&command_lane(), OpenAttempt{which},
@@ -125,7 +125,7 @@ void Client::OnOpenResponse(const OpenAttempt& attempt,
     // Not from the attempt that was answered: an earlier one may have opened
     // the session.
     session.lease_start = *session.first_open_sent;
-    session.keep_alive_due = session.lease_start + KeepAliveInterval();
+    session.keep_alive_due = session.lease_start + KeepAliveInterval(session);
     if (session.grace.has_value()) {  // it says it
       session.keep_alive_due = std::min(session.keep_alive_due, now_);
     }
@@ -164,12 +164,12 @@ void Client::OnKeepAliveResponse(const KeepAliveAttempt& attempt,
     OnSessionExpired(attempt.session, effects);
   } else if (error == Error::kOk && !failed) {
     session->lease_start = std::max(session->lease_start, sent);
-    session->keep_alive_due = sent + KeepAliveInterval();
+    session->keep_alive_due = sent + KeepAliveInterval(*session);
     TendGraceLink(*session, sent, effects);
   } else if (error != Error::kNotLeader && error != Error::kUnavailable &&
              error != Error::kOutcomeUnknown) {
     // Nothing that another attempt at once would change.
-    session->keep_alive_due = now_ + KeepAliveInterval();
+    session->keep_alive_due = now_ + KeepAliveInterval(*session);
   }
 }
 
@@ -209,6 +209,7 @@ void Client::LeaveSession(SessionState* session, Failure refusal,
   }
   SessionState next{.nonce = std::move(session->nonce),
                     .grace = session->grace,
+                    .ttl = session->ttl,
                     .reopen = session->reopen,
                     .generation = session->generation + 1,
                     .commands = std::move(session->commands)};

@@ -77,6 +77,11 @@ class Names {
   CallId TakeCall() { return CallId(++last_call_); }
   // Whether the call, which is open, needs the session of the locks.
   bool OfLock(CallId call) const;
+  // The number of the session in which the program holds the name with this
+  // token.
+  std::optional<uint32_t> SessionHolding(const std::string& registry,
+                                         const std::string& key,
+                                         Revision token) const;
 
  private:
   using Aim = names_internal::Aim;

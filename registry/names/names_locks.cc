@@ -26,6 +26,22 @@ bool Names::OfLock(CallId call) const {
   return held != nullptr && names_.at(*held).of_locks();
 }
 
+std::optional<uint32_t> Names::SessionHolding(const std::string& registry,
+                                              const std::string& key,
+                                              Revision token) const {
+  const auto holders = by_key_.find(Key(registry, key));
+  if (holders == by_key_.end()) return std::nullopt;
+  for (const HeldId held : holders->second) {
+    const Name& name = names_.at(held);
+    const auto* registered = std::get_if<Name::Registered>(&name.cluster);
+    if (registered != nullptr && registered->token == token &&
+        !name.program_is<Name::Leaving>()) {
+      return name.of_locks() ? 1 : 0;
+    }
+  }
+  return std::nullopt;
+}
+
 bool Names::MayHoldAs(uint64_t process) const {
   const HeldId held(process % kSecondProcess);
   const auto found = names_.find(held);

@@ -24,6 +24,8 @@ bool IsOfHost(const ProgramEvent& event) {
          std::holds_alternative<AskAboutName>(event) ||
          std::holds_alternative<ConfirmUpdate>(event) ||
          std::holds_alternative<WatchNames>(event) ||
+         std::holds_alternative<HostActors>(event) ||
+         std::holds_alternative<SaveOwnRecord>(event) ||
          std::holds_alternative<StartMessage>(event);
 }
 
@@ -57,7 +59,10 @@ raft::Time Program::NextDeadline() const {
   if (!refused_.empty()) return now_;
   raft::Time next = std::min(client_.NextDeadline(), calls_.NextDeadline());
   if (stage_ < Stage::kLeaves) next = std::min(next, names_.NextDeadline());
-  if (serves_ && listen_at_ > now_) next = std::min(next, listen_at_);
+  if (actors_.has_value() && stage_ < Stage::kLeaves) {
+    next = std::min(next, actors_->NextDeadline());
+  }
+  if (listens_ && listen_at_ > now_) next = std::min(next, listen_at_);
   if (stage_ != Stage::kSends) return next;
   return std::min(next, now_ < send_until_ ? send_until_ : run_until_);
 }
@@ -75,12 +80,13 @@ void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
     ToNames(event, effects);
   }
   ToCalls(event, effects);
+  if (actors_.has_value()) ToActors(event, effects);
 }
 
 void Program::OnEvent(LinkOpened event, ProgramEffects* effects) {
   ToClient(event, effects);
   // This machine may have another address than before.
-  if (serves_ && client_.session_link() == event.link) AskToListen(effects);
+  if (listens_ && client_.session_link() == event.link) AskToListen(effects);
 }
 void Program::OnEvent(LinkClosed event, ProgramEffects* effects) {
   ToClient(event, effects);
@@ -153,6 +159,11 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
     ViewsEffects wanted;
     views_.OnAnswer(*view, std::move(done.result), &wanted);
     OnViews(std::move(wanted), effects);
+  } else if (const auto* tag = std::get_if<RequestTag>(&call)) {
+    ToActors(ClusterResponse{*tag, std::move(done.result)}, effects);
+  } else if (const auto* question = std::get_if<QuestionId>(&call)) {
+    if (stage_ >= Stage::kLeaves) return;
+    effects->push_back(RequestCompleted{*question, std::move(done.result)});
   } else if (std::holds_alternative<EndOfSession>(call)) {
     --ending_sessions_;
   } else {
@@ -260,6 +271,7 @@ void Program::OnEvent(HoldName event, ProgramEffects* effects) {
   }
   if (event.serves) {
     servers_.Add(event.held);
+    listens_ = true;
     if (!std::exchange(serves_, true)) AskToListen(effects);
     WantSessionFor(1, effects);
   }
@@ -352,6 +364,12 @@ void Program::OnEvent(MessageAnswered event, ProgramEffects* effects) {
   ToCalls(std::move(event), effects);
 }
 void Program::OnEvent(MessageReceived event, ProgramEffects* effects) {
+  if (event.process.local >= kFirstActorProcess) {
+    effects->push_back(
+        AnswerMessage{event.ticket, CallOutcome::kFull,
+                      "it is an actor, so the call must name a method"});
+    return;
+  }
   const bool stands = names_.MayHoldAs(event.process.local);
   servers_.OnReceived(std::move(event), stands, effects);
 }
@@ -361,6 +379,10 @@ void Program::OnEvent(StartMessage event, ProgramEffects* effects) {
     effects->push_back(MessageDone{event.message, Error::kUnavailable,
                                    std::string(kProgramEnds)});
     return;
+  }
+  if (event.method.has_value()) {
+    UseActors(effects);
+    return ToActors(std::move(event), effects);
   }
   ToCalls(std::move(event), effects);
 }

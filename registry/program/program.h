@@ -7,14 +7,17 @@
 //   Calls     messages to servers of other programs    registry/calls
 //   Servers   messages for servers of this program     servers.h
 //   Views     local copies of registries               views.h
+//   ActorRuntime  hosts and calls actors               registry/actors
 //
 // ProgramLink runs it over a Transport, in the client library, in registryctl
 // and in the simulator.
 //
-// A program has at most two sessions, each opened for its first name. Session 0
-// holds ordinary names, and ends when the connection closes. Session 1 holds
-// locks and servers, and ends after the grace period. Both use the program's
-// first connection, which carries no reads (see Client::Lane).
+// A program has at most three sessions, each opened on first use. Session 0
+// holds ordinary names and receipts, and ends when the connection closes.
+// Session 1 holds locks, servers and volatile actors, and ends after the grace
+// period. Session 2 holds durable actors and host entries, and has a short
+// lease. All use the program's first connection, which carries no reads (see
+// Client::Lane).
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_PROGRAM_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_PROGRAM_H_
 
@@ -22,6 +25,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -29,6 +33,7 @@
 
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
+#include "registry/actors/actor_runtime.h"
 #include "registry/calls/calls.h"
 #include "registry/calls/holder_lookups.h"
 #include "registry/client/client.h"
@@ -63,8 +68,11 @@ class Program {
   const Names& names() const { return names_; }
   const Calls& calls() const { return calls_; }
   const HolderLookups& holder_questions() const { return holders_; }
-  // The number of messages that the servers have received and not answered.
-  size_t running() const { return servers_.running(); }
+  // Absent until the program hosts or calls an actor.
+  const std::optional<ActorRuntime>& actors() const { return actors_; }
+  // The number of messages that the servers have received and not answered,
+  // plus the number of actors that have not stopped.
+  size_t running() const { return servers_.running() + ActorObjects(); }
   bool ended() const { return stage_ == Stage::kEnded; }
   // The size of the state that connects the parts: at most a few entries for
   // each name, call and view.
@@ -85,7 +93,8 @@ class Program {
   // The calls that Program starts itself. All other calls belong to Names.
   struct EndOfSession {};
   struct HostOfSession {};
-  using OwnCall = std::variant<ViewId, EndOfSession, HostOfSession>;
+  using OwnCall =
+      std::variant<ViewId, EndOfSession, HostOfSession, RequestTag, QuestionId>;
   // The address for incoming messages that the cluster has stored for a
   // session.
   struct HostKnown {
@@ -121,6 +130,19 @@ class Program {
   void OnEvent(EndWaits event, ProgramEffects* effects);
   void OnEvent(EndProgram event, ProgramEffects* effects);
 
+  // program_actors.cc: actors and records.
+  void OnEvent(HostActors event, ProgramEffects* effects);
+  void OnEvent(DrainActors event, ProgramEffects* effects);
+  void OnEvent(BatchRun event, ProgramEffects* effects);
+  void OnEvent(StopRun event, ProgramEffects* effects);
+  void OnEvent(ActorRequestReceived event, ProgramEffects* effects);
+  void OnEvent(ActorLinkEvent event, ProgramEffects* effects);
+  void OnEvent(SaveOwnRecord event, ProgramEffects* effects);
+  void UseActors(ProgramEffects* effects);
+  void ToActors(ActorEvent&& event, ProgramEffects* effects);
+  void SeeActorSessions(ProgramEffects* effects);
+  size_t ActorObjects() const;
+
   // program.cc: routing between the parts.
   void ToClient(ClientEvent&& event, ProgramEffects* effects);
   void ToNames(const NameEvent& event, ProgramEffects* effects);
@@ -137,7 +159,7 @@ class Program {
     return QuestionId(kOwnQuestions + ++last_question_);
   }
 
-  // program_sessions.cc: the two sessions. SaysLife returns whether a session
+  // program_sessions.cc: the sessions. SaysLife returns whether a session
   // ends with its connection, and so includes the life in its nonce.
   bool SaysLife(uint32_t which) const;
   void WantSessionFor(uint32_t which, ProgramEffects* effects);
@@ -158,6 +180,8 @@ class Program {
   HolderLookups holders_;
   Servers servers_;
   Views views_;
+  std::optional<ActorRuntime> actors_;
+  ActorEffects actor_effects_;  // reused between steps
   uint64_t last_question_ = 0;
 
   CallsEffects calls_effects_;  // reused between steps to avoid allocations
@@ -171,9 +195,10 @@ class Program {
   absl::btree_map<CallId, OwnCall> own_calls_;
   absl::btree_map<QuestionId, ViewId> kinds_;  // asked for views
 
-  std::array<bool, 2> wanted_ = {};
+  std::array<bool, 3> wanted_ = {};
   std::array<SessionSeen, 2> seen_;  // the second is that of the locks
   bool serves_ = false;              // a server was wanted
+  bool listens_ = false;             // a server or a host of actors was wanted
   bool listen_asked_ = false;
   raft::Time listen_at_;  // the earliest time for the next Listen
   std::string address_;   // empty: nowhere yet

@@ -10,6 +10,7 @@ namespace raregistry::registry {
 ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
                          raft::Time now, Told told)
     : told_(std::move(told)),
+      transport_(transport),
       program_(options, now),
       members_(options.client.seed, transport,
                [this](ClientEvent&& event) {
@@ -35,14 +36,51 @@ ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
              }),
       receiver_(transport, now,
                 [this](const CallTicket& ticket, CallRequest request) {
-                  Do(MessageReceived{ticket, request.process,
-                                     std::move(request.text)});
+                  OnRequest(ticket, std::move(request));
                 }) {}
 
 ProgramLink::~ProgramLink() = default;
 
 void ProgramLink::SetObserver(Observer observer) {
   observer_ = std::move(observer);
+}
+
+void ProgramLink::SetActorAdmission(ActorAdmission admission) {
+  admission_ = std::move(admission);
+}
+
+void ProgramLink::OnRequest(const CallTicket& ticket, CallRequest&& request) {
+  if (!request.actor.has_value()) {
+    return Do(
+        MessageReceived{ticket, request.process, std::move(request.text)});
+  }
+  std::string refusal = admission_ ? admission_(ticket.connection) : "";
+  if (!refusal.empty()) {
+    return receiver_.Answer(ticket, CallOutcome::kFull, std::move(refusal));
+  }
+  Do(ActorRequestReceived{ticket, std::move(request)});
+}
+
+// Each channel has its own program name, because a receiver keeps only the
+// newest connection of a name.
+HostConnections& ProgramLink::ConnectionsOf(ActorChannel channel) {
+  while (actor_hosts_.size() <= static_cast<size_t>(ActorChannel::kMonitor)) {
+    const auto added = static_cast<ActorChannel>(actor_hosts_.size());
+    const auto forward = [this, added](CallsEvent event) {
+      if (auto* response = std::get_if<MessageAnswered>(&event)) {
+        Do(ActorLinkEvent{added, std::move(*response)});
+      } else if (const auto* opened = std::get_if<HostOpened>(&event)) {
+        Do(ActorLinkEvent{added, *opened});
+      } else {
+        Do(ActorLinkEvent{added, std::get<HostClosed>(event)});
+      }
+    };
+    actor_hosts_.push_back(std::make_unique<HostConnections>(
+        HostIdentityOf(program_.client().options().nonce) + "/" +
+            std::to_string(actor_hosts_.size()),
+        transport_, forward));
+  }
+  return *actor_hosts_[static_cast<size_t>(channel)];
 }
 
 void ProgramLink::Do(ProgramEvent event) {
@@ -61,6 +99,9 @@ void ProgramLink::Do(ProgramEvent event) {
 }
 
 void ProgramLink::Step(ProgramEvent event) {
+  if (std::holds_alternative<HostActors>(event)) {
+    receiver_.set_identity(HostIdentityOf(program_.client().options().nonce));
+  }
   effects_.clear();
   if (observer_) {
     program_.Step(event, &effects_);
@@ -86,6 +127,13 @@ void ProgramLink::Perform(ProgramEffect* effect) {
     hosts_.Perform(*dial);
   } else if (const auto* hang = std::get_if<CloseHost>(effect)) {
     hosts_.Perform(*hang);
+  } else if (const auto* call = std::get_if<SendActorRequest>(effect)) {
+    ConnectionsOf(ActorChannel::kCalls).Send(call->address, call->request);
+  } else if (const auto* link = std::get_if<SetActorLink>(effect)) {
+    HostConnections& connections = ConnectionsOf(link->channel);
+    if (!link->open) return connections.Perform(CloseHost{link->address});
+    connections.set_cluster(members_.cluster());
+    connections.Perform(OpenHost{link->address});
   } else {
     // The callers of its servers hear that nothing was begun of what has no
     // answer, unless something was.
@@ -113,6 +161,7 @@ void ProgramLink::OnAccepted(ConnectionId connection, Listener listener) {
 void ProgramLink::OnOpened(ConnectionId connection) {
   members_.OnOpened(connection);
   hosts_.OnOpened(connection);
+  for (const auto& hosts : actor_hosts_) hosts->OnOpened(connection);
 }
 
 void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
@@ -121,6 +170,7 @@ void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
   } else if (hosts_.Owns(connection)) {
     hosts_.OnBytes(connection, bytes);
   } else {
+    for (const auto& hosts : actor_hosts_) hosts->OnBytes(connection, bytes);
     receiver_.OnBytes(connection, bytes);
   }
 }
@@ -128,12 +178,21 @@ void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
 void ProgramLink::OnClosed(ConnectionId connection) {
   members_.OnClosed(connection);
   hosts_.OnClosed(connection);
+  for (const auto& hosts : actor_hosts_) hosts->OnClosed(connection);
   receiver_.OnClosed(connection);
+}
+
+void ProgramLink::OnRefused(ConnectionId connection) {
+  for (const auto& hosts : actor_hosts_) {
+    hosts->OnClosed(connection, /*refused=*/true);
+  }
+  OnClosed(connection);
 }
 
 void ProgramLink::OnTurnEnd() {
   members_.OnTurnEnd();
   hosts_.OnTurnEnd();
+  for (const auto& hosts : actor_hosts_) hosts->OnTurnEnd();
   receiver_.OnTurnEnd();
 }
 

@@ -8,9 +8,11 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "raft/base/types.h"
 #include "registry/calls/calls_receiver.h"
@@ -72,11 +74,17 @@ class ProgramLink : public TransportHandler {
  private:
   void Step(ProgramEvent event);
   void Perform(ProgramEffect* effect);
+  void OnRequest(const CallTicket& ticket, CallRequest&& request);
+  HostConnections& ConnectionsOf(ActorChannel channel);
 
   const Told told_;
+  Transport* const transport_;
   Program program_;
   MemberConnections members_;
   HostConnections hosts_;
+  // By ActorChannel; empty until the first use.
+  std::vector<std::unique_ptr<HostConnections>> actor_hosts_;
+  ActorAdmission admission_;
   CallsReceiver receiver_;
   bool stepping_ = false;
   ProgramEffects effects_;  // reused between steps to avoid allocations

@@ -17,7 +17,7 @@ constexpr raft::Duration kListenPause = raft::Millis(1'000);
 
 bool Program::SaysLife(uint32_t which) const {
   return !options_.client.life.empty() &&
-         (which == 0 || options_.client.grace == raft::Duration(0));
+         (which != 1 || options_.client.grace == raft::Duration(0));
 }
 
 void Program::WantSessionFor(uint32_t which, ProgramEffects* effects) {
@@ -25,6 +25,10 @@ void Program::WantSessionFor(uint32_t which, ProgramEffects* effects) {
   WantSession want{.which = which, .nonce = options_.client.nonce};
   if (which == 0) {
     want.grace = raft::Duration(0);
+  } else if (which == kHostSession) {
+    want.nonce += "*";
+    want.grace = raft::Duration(0);
+    want.ttl = options_.actors.lease;
   } else {
     want.nonce += "+";
     want.grace = options_.client.grace;
@@ -54,6 +58,7 @@ bool Program::SeeSessions(ProgramEffects* effects) {
     if (which == 1) servers_.OnSession(session, effects);
     ToNames(now, effects);
   }
+  if (actors_.has_value()) SeeActorSessions(effects);
   return changed;
 }
 
@@ -69,8 +74,9 @@ void Program::OnEvent(Listening event, ProgramEffects* effects) {
   listen_asked_ = false;
   if (!event.address.empty()) {
     address_ = std::move(event.address);
-    return;
+    return ToActors(OwnAddress{address_}, effects);
   }
+  ToActors(OwnAddress{address_, event.why}, effects);
   listen_at_ = now_ + kListenPause;
   // A server that is wanted now cannot begin; one that waits in the background
   // may have better luck later.
@@ -113,6 +119,7 @@ void Program::OnEvent(EndWaits, ProgramEffects* effects) {
                 &wanted);
   OnViews(std::move(wanted), effects);
   servers_.StopAll(effects);
+  ToActors(DrainAllActors{}, effects);
 }
 
 void Program::OnEvent(EndProgram event, ProgramEffects* effects) {
@@ -126,12 +133,13 @@ void Program::OnEvent(EndProgram event, ProgramEffects* effects) {
   run_until_ = now_ + std::max(raft::Duration(left / 2),
                                raft::Duration(left - kCourtesy.value()));
   ToCalls(FlushMessages{}, effects);
+  ToActors(FlushMessages{}, effects);
 }
 
 void Program::GoOnToEnd(ProgramEffects* effects) {
   if (stage_ == Stage::kSends &&
       (now_ >= send_until_ || calls_.unanswered() == 0) &&
-      (now_ >= run_until_ || servers_.size() == 0)) {
+      (now_ >= run_until_ || servers_.size() + ActorObjects() == 0)) {
     Leave(effects);
   }
   if (stage_ == Stage::kLeaves && ending_sessions_ == 0) {
@@ -150,10 +158,15 @@ void Program::Leave(ProgramEffects* effects) {
   stage_ = Stage::kLeaves;
   effects->push_back(ProgramLeaves{});
   const raft::Time deadline =
-      names_.MayHoldAnything() ? end_by_ : std::min(end_by_, now_ + kCourtesy);
-  for (uint32_t which = 0; which < seen_.size(); ++which) {
+      names_.MayHoldAnything() || (actors_.has_value() && actors_->hosting())
+          ? end_by_
+          : std::min(end_by_, now_ + kCourtesy);
+  for (uint32_t which = 0; which < wanted_.size(); ++which) {
     if (client_.session(which) == SessionId() || deadline <= now_) continue;
     if (which == 1 && servers_.size() > 0) continue;
+    if (which == 1 && actors_.has_value() && actors_->objects(which) > 0) {
+      continue;
+    }
     ++ending_sessions_;
     StartOwn(EndOfSession{}, Operation(EndSession{}), deadline, which, effects);
   }

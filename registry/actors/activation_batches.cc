@@ -1,0 +1,295 @@
+// The part of Activations that queues requests, and runs and commits batches.
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "registry/actors/activations.h"
+
+namespace raregistry::registry {
+namespace {
+
+// An actor that has refused so many connections restarts, and so forgets them.
+constexpr size_t kRefusalsMax = 4096;
+// Approximates what a request or a save needs beyond its payload.
+constexpr size_t kOverheadBytes = 256;
+
+bool IsWellFormed(const ActorHeader& header) {
+  return !header.method.empty() && header.method.size() <= kMethodBytesMax &&
+         header.session != SessionId() && header.slot < kCallSlots &&
+         header.sequence != Sequence();
+}
+
+}  // namespace
+
+void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
+                            ActorHeader header, std::string text, Env* env) {
+  Actor* actor = Find(ActivationId(process.local));
+  if (actor == nullptr) ReleaseOrphan(process, env);
+  if (actor == nullptr || actor->session != process.session ||
+      actor->stop.has_value()) {
+    return env->Answer(ticket, CallOutcome::kNoProcess);
+  }
+  if (!IsWellFormed(header)) {
+    return env->Answer(ticket, CallOutcome::kRejected, "the call is malformed");
+  }
+  const bool read_only =
+      std::ranges::count(hosts_.at(actor->host).settings.reads, header.method) >
+      0;
+  if (!actor->durable && header.retry && !read_only) {
+    return env->Answer(ticket, CallOutcome::kFailed,
+                       "the connection was lost, and a write to a volatile "
+                       "actor is never repeated");
+  }
+  const size_t bytes = text.size() + kOverheadBytes;
+  Request request{
+      .ticket = ticket,
+      .call = {std::move(header.method), read_only,
+               std::make_shared<const std::string>(std::move(text)),
+               header.founding, header.session, header.sequence},
+      .slot = header.slot,
+      .retry = header.retry,
+      .round = header.round,
+      .deadline =
+          env->now + std::clamp(header.timeout, raft::Duration(0), kTtlMax)};
+  if (FollowsRefusal(*actor, request)) {
+    env->Answer(ticket, CallOutcome::kNoProcess);
+  } else if (actor->queue.size() >= env->options.queue_max ||
+             // An actor that hangs must not use up the memory of the idle
+             // actors.
+             (!actor->queue.empty() &&
+              queued_bytes_ + bytes > env->options.queued_bytes_max)) {
+    NoteRefusal(actor, request);
+    env->Answer(ticket, CallOutcome::kFull,
+                "too many calls wait for the actor");
+  } else {
+    queued_bytes_ += bytes;
+    actor->queue.push_back(std::move(request));
+  }
+  Advance(actor, env);
+}
+
+// A caller's later requests must not run until it has seen the refusal:
+//   W1 is refused, W2 commits, and the connection loses both responses. The
+//   retry of W1 commits, and W2 is answered from its receipt.
+void Activations::NoteRefusal(Actor* actor, const Request& request) {
+  const Refusal refusal{request.round, request.ticket.id};
+  Refusal& first =
+      actor->refusals.try_emplace(request.ticket.connection, refusal)
+          .first->second;
+  if (refusal.round > first.round ||
+      (refusal.round == first.round && refusal.request < first.request)) {
+    first = refusal;
+  }
+  if (actor->refusals.size() > kRefusalsMax && !actor->stop.has_value()) {
+    actor->stop = ActorStopReason::kRebalance;
+  }
+}
+
+bool Activations::FollowsRefusal(const Actor& actor, const Request& request) {
+  const auto first = actor.refusals.find(request.ticket.connection);
+  return first != actor.refusals.end() &&
+         first->second.round == request.round &&
+         first->second.request < request.ticket.id;
+}
+
+void Activations::FormBatch(Actor* actor, Env* env) {
+  Requests& batch = actor->batch;
+  while (!actor->queue.empty() && batch.size() < kSavedCallsMax) {
+    const auto next = actor->queue.begin();
+    if (next->deadline <= env->now || FollowsRefusal(*actor, *next)) {
+      NoteRefusal(actor, *next);
+      Answer(&actor->queue, next, CallOutcome::kNoProcess, "", env);
+      continue;
+    }
+    // A retry is likely to be a duplicate, which would undo the whole batch.
+    const bool alone = next->retry && !next->call.read_only;
+    const bool repeats_slot =
+        std::ranges::any_of(batch, [&](const Request& other) {
+          return other.slot == next->slot &&
+                 other.call.session == next->call.session;
+        });
+    if (repeats_slot || (alone && !batch.empty())) return;
+    batch.splice(batch.end(), actor->queue, next);
+    if (alone) return;
+  }
+}
+
+void Activations::StartBatch(Actor* actor, Env* env) {
+  FormBatch(actor, env);
+  if (actor->batch.empty()) return;
+  HostedType& host = hosts_.at(actor->host);
+  RunBatch run{.host = actor->host,
+               .activation = actor->id,
+               .process = actor->process(),
+               .key = actor->key,
+               .token = actor->token,
+               .durable = actor->durable,
+               .first = !std::exchange(actor->has_object, true),
+               .reload = std::exchange(actor->dirty, false),
+               .state = actor->state};
+  if (run.first) ++host.objects;
+  run.requests.reserve(actor->batch.size());
+  for (const Request& request : actor->batch) {
+    run.requests.push_back(request.call);
+  }
+  if (!actor->durable) {
+    run.begin_by = env->sessions.valid_until[kVolatileSession];
+    if (actor->verify_at <= env->now) {
+      actor->verify_at = env->now + kVerifyInterval;
+      env->Read({Env::Purpose::kVerify, actor->id.value()},
+                Lookup{host.settings.type, actor->key});
+    }
+  }
+  actor->phase = Phase::kRunning;
+  env->Emit(std::move(run));
+}
+
+void Activations::OnBatchRun(BatchRun&& run, Env* env) {
+  Actor* actor = &actors_.at(run.activation);
+  actor->phase = Phase::kIdle;
+  actor->dirty = run.state.has_value();
+  if (run.broken.has_value()) {
+    actor->broken = true;
+    AnswerAll(&actor->batch, CallOutcome::kFull, *run.broken, env);
+    AnswerAll(&actor->queue, CallOutcome::kFull, *run.broken, env);
+    return Stop(actor->id, ActorStopReason::kLost, env);
+  }
+  if (actor->batch.empty()) return Advance(actor, env);  // The name was lost.
+  bool writes = false;
+  auto request = actor->batch.begin();
+  for (ActorResult& result : run.results) {
+    writes |= !request->call.read_only;
+    (request++)->result = std::move(result);
+  }
+  actor->queue.splice(actor->queue.begin(), actor->batch, request,
+                      actor->batch.end());
+  if (!actor->durable) return CompleteBatch(actor, env);
+  if (!writes) {
+    actor->phase = Phase::kConfirming;
+    return env->Read({Env::Purpose::kConfirm, actor->id.value()},
+                     Lookup{hosts_.at(actor->host).settings.type, actor->key});
+  }
+  // A write is saved even if it changed nothing. Otherwise the retry of a
+  // withdrawal could report insufficient funds after its first attempt
+  // succeeded.
+  if (run.state.has_value()) {
+    actor->next_state =
+        std::make_shared<const std::string>(*std::move(run.state));
+  }
+  actor->phase = Phase::kWaitingToSave;
+  to_save_.push_back(actor->id);
+}
+
+void Activations::SendSave(Actor* actor, Env* env) {
+  SaveRecord save{hosts_.at(actor->host).settings.type, actor->key,
+                  actor->token};
+  size_t bytes = kOverheadBytes + actor->key.size();
+  if (actor->next_state != nullptr) {
+    save.value = *actor->next_state;
+    bytes += actor->next_state->size();
+  }
+  for (const Request& request : actor->batch) {
+    if (request.call.read_only) continue;
+    save.calls.push_back({request.call.session, request.slot,
+                          request.call.sequence, !request.result.ok(),
+                          request.result.text});
+    bytes += request.result.text.size();
+  }
+  actor->phase = Phase::kSaving;
+  saves_.emplace(actor->id.value(), bytes);
+  save_bytes_ += bytes;
+  env->Write({Env::Purpose::kSave, actor->id.value()}, kHostSession,
+             std::move(save), env->now + env->options.save_timeout);
+}
+
+void Activations::OnSaved(Actor* actor, const CallResult& result, Env* env) {
+  SharedText saved = std::exchange(actor->next_state, nullptr);
+  const auto* reply = std::get_if<CommandReply>(&result);
+  const Error error = ErrorOf(result);
+  if (error == Error::kOk) {
+    if (saved != nullptr) actor->state = std::move(saved);
+    actor->dirty = false;
+    return CompleteBatch(actor, env);
+  }
+  if (reply != nullptr && !reply->conflicts.empty()) {
+    OnConflict(actor, reply->conflicts, env);
+  } else if (error == Error::kNoSpace || error == Error::kPermissionDenied ||
+             error == Error::kTooLarge) {
+    for (const Request& request : actor->batch) NoteRefusal(actor, request);
+    AnswerAll(
+        &actor->batch, CallOutcome::kFull,
+        "the host cannot save the actor's state: " + CauseOf(result).detail,
+        env);
+  } else {
+    // A delayed save could overwrite a newer one that has the same token.
+    return Stop(actor->id, ActorStopReason::kLost, env);
+  }
+  CompleteBatch(actor, env);
+}
+
+// Answers the offending calls, and queues the others again.
+void Activations::OnConflict(Actor* actor,
+                             const std::vector<CallConflict>& conflicts,
+                             Env* env) {
+  std::set<uint64_t> ended;
+  auto conflict = conflicts.begin();
+  uint32_t index = 0;
+  for (auto next = actor->batch.begin();
+       next != actor->batch.end() && conflict != conflicts.end();) {
+    const auto request = next++;
+    if (request->call.read_only || index++ != conflict->index) continue;
+    if (conflict->kind == CallConflict::Kind::kDuplicate) {
+      Answer(&actor->batch, request,
+             conflict->failed ? CallOutcome::kRejected : CallOutcome::kReplied,
+             conflict->response, env);
+    } else if (conflict->kind == CallConflict::Kind::kNoSession) {
+      ended.insert(request->call.session.value());
+    } else {
+      Answer(&actor->batch, request, CallOutcome::kFailed,
+             "a later call has replaced the call's receipt", env);
+    }
+    ++conflict;
+  }
+  actor->queue.splice(actor->queue.begin(), actor->batch);
+  if (ended.empty()) return;
+  for (auto next = actor->queue.begin(); next != actor->queue.end();) {
+    const auto request = next++;
+    if (!ended.contains(request->call.session.value())) continue;
+    Answer(&actor->queue, request, CallOutcome::kFailed,
+           std::string(kCallerSessionEnded), env);
+  }
+}
+
+void Activations::CompleteBatch(Actor* actor, Env* env) {
+  while (!actor->batch.empty()) {
+    const auto request = actor->batch.begin();
+    CallOutcome outcome =
+        request->result.ok() ? CallOutcome::kReplied : CallOutcome::kRejected;
+    // A volatile actor keeps the changes of a handler that throws.
+    if (!actor->durable && !request->call.read_only &&
+        request->result.status == ActorResult::Status::kThrew) {
+      outcome = CallOutcome::kFailed;
+    }
+    Answer(&actor->batch, request, outcome, std::move(request->result.text),
+           env);
+  }
+  actor->phase = Phase::kIdle;
+  StopWhenIdleFor(actor, hosts_.at(actor->host).settings.idle, env);
+  Advance(actor, env);
+}
+
+void Activations::Answer(Requests* list, Requests::iterator request,
+                         CallOutcome outcome, std::string text, Env* env) {
+  queued_bytes_ -= request->call.text->size() + kOverheadBytes;
+  env->Answer(request->ticket, outcome, std::move(text));
+  list->erase(request);
+}
+
+void Activations::AnswerAll(Requests* list, CallOutcome outcome,
+                            const std::string& text, Env* env) {
+  while (!list->empty()) Answer(list, list->begin(), outcome, text, env);
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,184 @@
+// Activations runs the actors of one program. It sees their state only as
+// bytes.
+//
+//   Registering -> Loading -> Idle -> Running -> Saving or Confirming -> Idle
+//                              '-> Stopping -> Releasing
+//
+// Guarantees for durable actors:
+//   - The state is loaded after the name is registered, and saved with the
+//   name's
+//     token, so that no write of another activation is lost.
+//   - A response is sent after its batch is committed. For a batch of reads, a
+//     lookup that starts after the handlers have run confirms the token
+//     instead.
+//   - An activation that does not know the result of a save ends.
+//
+// Volatile actors skip loading and saving, and run only while the lease is
+// valid.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_ACTIVATIONS_H_
+#define RAREGISTRY_REGISTRY_ACTORS_ACTIVATIONS_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "registry/actors/actor_environment.h"
+
+namespace raregistry::registry {
+
+class Activations {
+ public:
+  using Env = ActorEnvironment;
+  using Keys = std::map<std::string, ActivationId>;
+
+  void AddHost(const HostActors& settings);
+  // The host must have no activations.
+  void RemoveHost(ActorHostId host) { hosts_.erase(host); }
+
+  // Responds with kReplied and the actor's process, with kRetry if the caller
+  // should look the name up again, or else if it should try another host.
+  void Activate(ActorHostId id, const std::string& key,
+                const CallTicket& ticket, Env* env);
+  void OnRequest(const CallTicket& ticket, const Pid& process,
+                 ActorHeader header, std::string text, Env* env);
+  // Lets the current batch finish, unless the reason is kLost.
+  void Stop(ActivationId id, ActorStopReason reason, Env* env);
+  void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
+  void OnBatchRun(BatchRun&& run, Env* env);
+  void OnStopRun(ActivationId id, Env* env);
+  void OnResponse(ClusterResponse&& response, Env* env);
+  // The time or a session has changed.
+  void OnTick(Env* env);
+  // Sends the commands that waited for a limit. It ends every step.
+  void Settle(Env* env);
+  raft::Time NextDeadline(const Env& env) const;
+
+  const Keys& keys(ActorHostId host) const { return hosts_.at(host).keys; }
+  size_t objects(ActorHostId host) const { return hosts_.at(host).objects; }
+  size_t objects_in(uint32_t session) const;
+  bool IsSelfCall(const StartMessage& call) const;
+  std::optional<uint32_t> SessionHolding(const std::string& type,
+                                         const std::string& key,
+                                         Revision token) const;
+  size_t entries() const {
+    return hosts_.size() + actors_.size() + idle_checks_.size() +
+           to_register_.size() + to_save_.size() + saves_.size();
+  }
+
+ private:
+  // How often a busy volatile actor checks that no operator has removed its
+  // name.
+  static constexpr raft::Duration kVerifyInterval = raft::Millis(2'000);
+
+  struct HostedType {
+    HostActors settings;
+    uint32_t session = 0;  // the number of the session that holds the names
+    Keys keys;
+    size_t objects = 0;
+  };
+  struct Request {
+    CallTicket ticket;
+    ActorRequest call;
+    uint32_t slot = 0;
+    bool retry = false;
+    uint64_t round = 0;
+    raft::Time deadline;
+    ActorResult result;
+  };
+  using Requests = std::list<Request>;
+  // The first refused request of a connection's newest refused round.
+  struct Refusal {
+    uint64_t round = 0;
+    uint64_t request = 0;
+  };
+  enum class Phase : uint8_t {
+    kWaitingToRegister,
+    kRegistering,
+    kLoading,
+    kIdle,
+    kRunning,
+    kWaitingToSave,
+    kSaving,
+    kConfirming,
+    kStopping,
+    kReleasing,
+  };
+  struct Actor {
+    ActivationId id;
+    ActorHostId host;
+    std::string key;
+    SessionId session;  // 0: the name was certainly not registered
+    bool durable = false;
+    Phase phase = Phase::kWaitingToRegister;
+    bool has_object = false;
+    bool broken = false;
+    bool dirty = false;  // the object may differ from `state`
+    std::optional<ActorStopReason> stop;
+    Revision token;
+    SharedText state;       // committed
+    SharedText next_state;  // of the batch; null: unchanged
+    raft::Time idle_at;
+    raft::Time idle_check;  // its entry in idle_checks_
+    raft::Time verify_at;
+    std::vector<CallTicket> activators;
+    Requests queue;
+    Requests batch;
+    std::map<ConnectionId, Refusal> refusals;
+
+    Pid process() const { return {session, id.value()}; }
+  };
+
+  // activations.cc: the lifecycle.
+  Actor* Find(ActivationId id);
+  void Advance(Actor* actor, Env* env);  // may erase the actor
+  void OnRegistered(Actor* actor, const CallResult& result, Env* env);
+  void OnLoaded(Actor* actor, CallResult* result, Env* env);
+  void StopWhenIdleFor(Actor* actor, raft::Duration time, Env* env);
+  void Release(Actor* actor, Env* env);
+  void Erase(Actor* actor);
+  void ReleaseOrphan(const Pid& process, Env* env);
+  static void AnswerActivators(Actor* actor, CallOutcome outcome,
+                               const std::string& text, Env* env);
+  static bool StillHolds(const Actor& actor, const CallResult& lookup);
+
+  // activation_batches.cc: requests, batches and commits.
+  void FormBatch(Actor* actor, Env* env);
+  void StartBatch(Actor* actor, Env* env);
+  void SendSave(Actor* actor, Env* env);
+  void OnSaved(Actor* actor, const CallResult& result, Env* env);
+  void OnConflict(Actor* actor, const std::vector<CallConflict>& conflicts,
+                  Env* env);
+  void CompleteBatch(Actor* actor, Env* env);
+  void Answer(Requests* list, Requests::iterator request, CallOutcome outcome,
+              std::string text, Env* env);
+  void AnswerAll(Requests* list, CallOutcome outcome, const std::string& text,
+                 Env* env);
+  static void NoteRefusal(Actor* actor, const Request& request);
+  static bool FollowsRefusal(const Actor& actor, const Request& request);
+
+  std::map<ActorHostId, HostedType> hosts_;
+  std::map<ActivationId, Actor> actors_;
+  std::set<std::pair<raft::Time, uint64_t>> idle_checks_;
+  std::list<ActivationId> to_register_;
+  size_t registering_ = 0;
+  std::list<ActivationId> to_save_;
+  std::map<uint64_t, size_t> saves_;  // the size of each outstanding save
+  size_t save_bytes_ = 0;
+  size_t queued_bytes_ = 0;
+  std::array<SessionId, 3> leased_ = {};  // 0 without a valid lease
+  // Sessions that may hold a name without an activation, because a command had
+  // an unknown result.
+  std::array<SessionId, 3> may_have_orphans_ = {};
+  bool releases_orphan_ = false;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_ACTIVATIONS_H_

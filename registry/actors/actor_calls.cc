@@ -1,0 +1,337 @@
+#include "registry/actors/actor_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace raregistry::registry {
+namespace {
+
+// More lookups at once would delay the program's other reads during a failover.
+constexpr size_t kLookupsMax = 64;
+
+std::optional<Failure> CheckActorCall(const StartMessage& start,
+                                      const std::string& method) {
+  auto problem = CheckActorName("type", start.registry, kActorTypeBytesMax);
+  if (!problem) problem = CheckActorName("key", start.key, kKeyBytesMax);
+  if (!problem) problem = CheckActorName("method", method, kMethodBytesMax);
+  if (!problem && !start.text.empty()) {
+    problem = CheckActorName("request", start.text, kMessageBytesMax);
+  }
+  return problem;
+}
+
+}  // namespace
+
+std::optional<Failure> CheckActorName(const char* what, const std::string& name,
+                                      size_t limit) {
+  if (name.empty()) {
+    return Failure{Error::kInvalid, absl::StrCat("the ", what, " is empty")};
+  }
+  if (name.size() <= limit) return std::nullopt;
+  return Failure{Error::kTooLarge,
+                 absl::StrCat("the ", what, " has ", name.size(),
+                              " bytes, and the limit is ", limit)};
+}
+
+void ActorCalls::Start(StartMessage&& start, Env* env) {
+  std::string method = std::move(start.method).value_or("");
+  std::optional<Failure> problem = CheckActorCall(start, method);
+  if (!problem && start.deadline <= env->now) {
+    problem = Failure{.detail = "the timeout passed before the call was sent"};
+  }
+  if (!problem && (calls_.size() >= env->calls.messages_max ||
+                   bytes_ + start.text.size() > env->calls.bytes_max)) {
+    problem = Failure{.detail = "this program has too many unanswered calls"};
+  }
+  if (problem) {
+    return env->Emit(
+        MessageDone{start.message, problem->error, problem->detail});
+  }
+  if (env->sessions.ids[kCallerSession] == SessionId()) CheckSession(env);
+  const RouteId id = RouteOf(start, env);
+  const uint64_t number = ++last_number_;
+  bytes_ += start.text.size();
+  calls_.emplace_hint(calls_.end(), number,
+                      Call{start.message, id, std::move(method),
+                           std::move(start.text), start.deadline});
+  deadlines_.emplace_hint(deadlines_.end(), start.deadline, number);
+  routes_.at(id).waiting.insert(number);
+  Pump(id, env);
+}
+
+// Takes the route's next step after a change of its calls or its connection.
+void ActorCalls::Pump(RouteId id, Env* env) {
+  Route* route = FindRoute(id);
+  if (route == nullptr) return;
+  if (route->waiting.empty() && route->sent.empty()) {
+    if (route->phase != Phase::kLocated) return EraseRoute(id);
+    links_.Detach(route->at.address, id);
+  } else if (route->phase == Phase::kLocated) {
+    SendWaiting(id, route, /*has_turn=*/false, env);
+  } else if (route->phase == Phase::kDraining && route->sent.empty()) {
+    Relocate(id, route, env);
+  } else if (route->phase == Phase::kActivating && route->activation == 0 &&
+             links_.Attach(route->at.address, id, env)) {
+    route->activation = ++last_number_;
+    attempts_.emplace(route->activation, Attempt{id});
+    env->Emit(SendActorRequest{
+        route->at.address,
+        {.id = route->activation,
+         .process = route->at.process,
+         .actor = ActorHeader{.activate = route->key,
+                              .founding = env->sessions.founding}}});
+  }
+}
+
+// Routes take free slots in turn, so that busy keys do not starve the others.
+void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
+                             Env* env) {
+  if (route->waiting.empty() || !links_.Attach(route->at.address, id, env)) {
+    return;
+  }
+  Type& type = types_.at(route->type);
+  while (!route->waiting.empty() &&
+         route->sent.size() < env->calls.window_messages &&
+         route->sent_bytes < env->calls.window_bytes) {
+    const uint64_t number = *route->waiting.begin();
+    Call& call = calls_.at(number);
+    if (call.sequence == Sequence()) {
+      if (!env->HasLease(kCallerSession) ||
+          type.slots.used() >= env->options.slots ||
+          (!has_turn && !type.blocked.empty())) {
+        if (!std::exchange(route->blocked, true)) type.blocked.push_back(id);
+        blocked_types_.insert(route->type);
+        return;
+      }
+      call.slot = type.slots.Take();
+      call.sequence = ++last_sequence_;
+    }
+    call.attempt = ++last_number_;
+    attempts_.emplace_hint(attempts_.end(), call.attempt, Attempt{id, number});
+    route->sent.insert(route->waiting.extract(number));
+    route->sent_bytes += call.text.size();
+    ActorHeader header{.method = call.method,
+                       .retry = call.in_doubt,
+                       .timeout = call.deadline - env->now,
+                       .founding = env->sessions.founding,
+                       .session = env->sessions.ids[kCallerSession],
+                       .slot = call.slot,
+                       .sequence = call.sequence,
+                       .round = route->round};
+    env->Emit(SendActorRequest{
+        route->at.address,
+        {call.attempt, route->at.process, call.text, std::move(header)}});
+  }
+}
+
+void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
+  const bool resumed = links_.OnHeard(event.address, env->now);
+  const auto found = attempts_.find(event.message.value());
+  if (found != attempts_.end() &&
+      routes_.at(found->second.route).at.address == event.address) {
+    if (found->second.call == 0) {
+      OnActivation(found->second.route, event, env);
+    } else {
+      OnOutcome(found->second, event.outcome, std::move(event.text), env);
+    }
+  }
+  if (!resumed) return;
+  for (const RouteId id : links_.RoutesOf(event.address)) Pump(id, env);
+}
+
+void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
+                           std::string text, Env* env) {
+  Route& route = routes_.at(attempt.route);
+  EndAttempt(attempt.call, outcome == CallOutcome::kRetry);
+  if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
+    route.phase = Phase::kDraining;
+    route.trouble = "the actor has stopped, and has not started again yet";
+    return Pump(attempt.route, env);
+  }
+  route.failures = 0;
+  if (outcome == CallOutcome::kReplied) {
+    Finish(attempt.call, Error::kOk, std::move(text), env);
+  } else if (outcome == CallOutcome::kRejected) {
+    Finish(attempt.call, Error::kInvalid, std::move(text), env);
+  } else if (outcome == CallOutcome::kFull) {
+    route.phase = Phase::kDraining;
+    Fail(attempt.call, Error::kUnavailable, std::move(text), env);
+  } else {
+    if (text == kCallerSessionEnded) CheckSession(env);
+    Finish(attempt.call, Error::kOutcomeUnknown, std::move(text), env);
+  }
+  Pump(attempt.route, env);
+}
+
+void ActorCalls::EndAttempt(uint64_t number, bool in_doubt) {
+  Call& call = calls_.at(number);
+  if (call.attempt == 0) return;
+  attempts_.erase(std::exchange(call.attempt, 0));
+  call.in_doubt |= in_doubt;
+  Route& route = routes_.at(call.route);
+  route.waiting.insert(route.sent.extract(number));
+  route.sent_bytes -= call.text.size();
+}
+
+void ActorCalls::Finish(uint64_t number, Error error, std::string text,
+                        Env* env) {
+  const auto node = calls_.extract(number);
+  const Call& call = node.mapped();
+  Route& route = routes_.at(call.route);
+  route.waiting.erase(number);
+  if (call.sequence != Sequence()) types_.at(route.type).slots.Free(call.slot);
+  deadlines_.erase({call.deadline, number});
+  bytes_ -= call.text.size();
+  env->Emit(MessageDone{call.message, error, std::move(text)});
+}
+
+void ActorCalls::Fail(uint64_t number, Error error, std::string text,
+                      Env* env) {
+  EndAttempt(number, /*in_doubt=*/true);
+  if (calls_.at(number).in_doubt) error = Error::kOutcomeUnknown;
+  Finish(number, error, std::move(text), env);
+}
+
+void ActorCalls::FailWaiting(RouteId id, const Failure& why, Env* env) {
+  const Route& route = routes_.at(id);
+  while (!route.waiting.empty()) {
+    Fail(*route.waiting.begin(), why.error, why.detail, env);
+  }
+  Pump(id, env);
+}
+
+void ActorCalls::FailAll(Env* env) {
+  while (!calls_.empty()) {
+    Fail(calls_.begin()->first, Error::kUnavailable, std::string(kProgramEnds),
+         env);
+  }
+  while (!routes_.empty()) EraseRoute(routes_.begin()->first);
+}
+
+// Program replaces an empty cause with the state of its connection to the
+// cluster.
+void ActorCalls::Expire(uint64_t number, Env* env) {
+  const Call& call = calls_.at(number);
+  Route& route = routes_.at(call.route);
+  std::string cause = route.trouble;
+  if (!route.at.address.empty() && !links_.Responds(route.at.address)) {
+    cause = std::string(kHostUnreachable) + route.at.address;
+  } else if (call.attempt != 0) {
+    cause = "the actor did not respond before the timeout";
+  } else if (route.phase == Phase::kActivating) {
+    cause = "the actor was not activated before the timeout";
+  } else if (route.phase == Phase::kLocated && env->HasLease(kCallerSession)) {
+    cause = "the call waited behind earlier calls until the timeout";
+  }
+  // An operator may have removed the name of an actor whose handler hangs.
+  if (call.attempt != 0) route.phase = Phase::kDraining;
+  Fail(number, route.error, std::move(cause), env);
+}
+
+void ActorCalls::OnTick(Env* env) {
+  std::vector<RouteId> changed;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= env->now) {
+    const uint64_t number = deadlines_.begin()->second;
+    changed.push_back(calls_.at(number).route);
+    Expire(number, env);
+  }
+  for (const RouteId id : changed) Pump(id, env);
+  while (!pauses_.empty() && pauses_.begin()->first <= env->now) {
+    to_look_up_.emplace_back(pauses_.begin()->second);
+    pauses_.erase(pauses_.begin());
+  }
+  const HostLinks::Findings findings = links_.OnTick(env);
+  for (const std::string& address : findings.to_check) CheckLink(address, env);
+  for (const std::string& address : findings.lost) {
+    OnLinkLost(address, /*in_doubt=*/true, env);
+  }
+}
+
+// The receipts have ended with the session, so a retry could be applied twice.
+void ActorCalls::OnSession(SessionId before, Env* env) {
+  if (before == env->sessions.ids[kCallerSession]) return;
+  std::vector<RouteId> changed;
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    auto& [number, call] = *next++;
+    if (call.attempt != 0 || call.in_doubt) {
+      changed.push_back(call.route);
+      Fail(number, Error::kOutcomeUnknown, std::string(kCallerSessionEnded),
+           env);
+    } else if (std::exchange(call.sequence, Sequence()) != Sequence()) {
+      types_.at(routes_.at(call.route).type).slots.Free(call.slot);
+    }
+  }
+  for (const RouteId id : changed) Pump(id, env);
+}
+
+// A command without an effect opens the session, or shows why there is none.
+void ActorCalls::CheckSession(Env* env) {
+  if (std::exchange(checks_session_, true)) return;
+  env->Write({Env::Purpose::kCheckSession}, kCallerSession,
+             EndProcess{kFirstActorProcess});
+}
+
+void ActorCalls::OnSessionChecked(const CallResult& result, Env* env) {
+  checks_session_ = false;
+  Failure why = CauseOf(result);
+  if (env->sessions.ids[kCallerSession] != SessionId() ||
+      (why.error != Error::kNoSpace && why.error != Error::kPermissionDenied)) {
+    return;
+  }
+  if (why.error == Error::kNoSpace) why.error = Error::kUnavailable;
+  while (!calls_.empty()) FailWaiting(calls_.begin()->second.route, why, env);
+}
+
+void ActorCalls::Unblock(Type* type, Env* env) {
+  while (!type->blocked.empty()) {
+    const RouteId id = type->blocked.front();
+    Route* route = FindRoute(id);
+    if (route != nullptr && (!env->HasLease(kCallerSession) ||
+                             type->slots.used() >= env->options.slots)) {
+      return;
+    }
+    type->blocked.pop_front();
+    if (route == nullptr) continue;
+    route->blocked = false;
+    if (route->phase == Phase::kLocated) {
+      SendWaiting(id, route, /*has_turn=*/true, env);
+    }
+  }
+}
+
+void ActorCalls::Settle(Env* env) {
+  for (auto next = blocked_types_.begin(); next != blocked_types_.end();) {
+    const auto name = next++;
+    const auto type = types_.find(*name);
+    if (type != types_.end()) Unblock(&type->second, env);
+    if (type == types_.end() || type->second.blocked.empty()) {
+      blocked_types_.erase(name);
+    }
+  }
+  while (!to_look_up_.empty() && lookups_ < kLookupsMax) {
+    const RouteId id = to_look_up_.front();
+    to_look_up_.pop_front();
+    if (const Route* route = FindRoute(id)) {
+      ++lookups_;
+      env->Read({Env::Purpose::kLocate, id.value()},
+                Lookup{route->type, route->key});
+    }
+  }
+}
+
+raft::Time ActorCalls::NextDeadline() const {
+  raft::Time next = links_.NextDeadline();
+  if (!deadlines_.empty()) next = std::min(next, deadlines_.begin()->first);
+  if (!pauses_.empty()) next = std::min(next, pauses_.begin()->first);
+  return next;
+}
+
+size_t ActorCalls::entries() const {
+  return calls_.size() + attempts_.size() + routes_.size() + types_.size() +
+         pauses_.size() + to_look_up_.size() + listings_.size() +
+         link_checks_.size() + links_.size();
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,163 @@
+// ActorCalls is the calling side of actors. It locates or activates an actor,
+// and retries each call until its deadline.
+//
+// Guarantees:
+//   - A call keeps its session, slot and sequence in every attempt that may
+//   have
+//     an effect, so that the cluster can recognize a duplicate.
+//   - After an attempt with an unknown result, no refusal is reported as such.
+//   - After a refusal or a lost connection, nothing is sent for the key until
+//   all
+//     attempts have ended. The calls are then sent again in order. Otherwise:
+//       A is fenced while it runs W1, and refuses W2. W2 commits on B. The
+//       retry of W1 overwrites it.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_ACTOR_CALLS_H_
+#define RAREGISTRY_REGISTRY_ACTORS_ACTOR_CALLS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "registry/actors/actor_environment.h"
+#include "registry/actors/call_slots.h"
+#include "registry/actors/host_links.h"
+#include "registry/actors/host_list.h"
+
+namespace raregistry::registry {
+
+class ActorCalls {
+ public:
+  using Env = ActorEnvironment;
+
+  void Start(StartMessage&& start, Env* env);
+  // Fails all calls, because the program exits.
+  void FailAll(Env* env);
+  void OnTick(Env* env);
+  // The caller's session, which was `before`, or its lease has changed.
+  void OnSession(SessionId before, Env* env);
+  void OnResponse(const ClusterResponse& response, Env* env);
+  void OnLink(const HostOpened& event, Env* env);
+  void OnLink(const HostClosed& event, Env* env);
+  void OnLink(MessageAnswered&& event, Env* env);
+  // Starts the work that waited for a limit. It ends every step.
+  void Settle(Env* env);
+
+  raft::Time NextDeadline() const;
+  size_t entries() const;
+
+ private:
+  // Calls are numbered in the order of their starts.
+  struct Call {
+    MessageId message;
+    RouteId route;
+    std::string method;
+    std::string text;
+    raft::Time deadline;
+    Sequence sequence;  // 0: the call has no slot yet
+    uint32_t slot = 0;
+    uint64_t attempt = 0;   // 0: none is outstanding
+    bool in_doubt = false;  // an attempt has ended with an unknown result
+  };
+  enum class Phase : uint8_t {
+    kLookingUp,   // or pausing before the lookup
+    kListing,     // the name is free, and the host list is being read
+    kActivating,  // `at` is the entry of the chosen host
+    kLocated,     // `at` is the activation
+    kDraining,    // `at` has refused a call, and other attempts are outstanding
+  };
+  // The calls to one actor. A route without calls is a cached location.
+  struct Route {
+    std::string type;
+    std::string key;
+    Phase phase = Phase::kLookingUp;
+    bool blocked = false;   // it is in Type::blocked
+    uint32_t failures = 0;  // since the last completed call
+    ProcessAt at;
+    raft::Time located;
+    uint64_t round = 0;
+    uint64_t activation = 0;            // the outstanding attempt to activate
+    std::vector<Pid> tried;             // hosts that did not activate the actor
+    Error error = Error::kUnavailable;  // for a call that expires now
+    std::string trouble;
+    std::set<uint64_t> waiting;
+    std::set<uint64_t> sent;
+    size_t sent_bytes = 0;
+  };
+  struct Type {
+    std::map<std::string, RouteId> routes;
+    CallSlots slots;
+    std::list<RouteId> blocked;  // routes that wait for a slot or the session
+    HostList hosts;
+    raft::Time listed;
+    raft::Time list_expires;
+    std::vector<RouteId> listing;  // not empty while the list is being read
+  };
+  struct Attempt {
+    RouteId route;
+    uint64_t call = 0;  // 0: an activation
+  };
+
+  // actor_calls.cc: calls and their attempts.
+  void Pump(RouteId id, Env* env);
+  void SendWaiting(RouteId id, Route* route, bool has_turn, Env* env);
+  void OnOutcome(Attempt attempt, CallOutcome outcome, std::string text,
+                 Env* env);
+  void EndAttempt(uint64_t number, bool in_doubt);
+  void Finish(uint64_t number, Error error, std::string text, Env* env);
+  // Reports `error` only if no attempt can have an effect.
+  void Fail(uint64_t number, Error error, std::string text, Env* env);
+  void FailWaiting(RouteId id, const Failure& why, Env* env);
+  void Expire(uint64_t number, Env* env);
+  void CheckSession(Env* env);
+  void OnSessionChecked(const CallResult& result, Env* env);
+  void Unblock(Type* type, Env* env);
+
+  // actor_routes.cc: where the calls go.
+  RouteId RouteOf(const StartMessage& start, Env* env);
+  Route* FindRoute(RouteId id);
+  void EraseRoute(RouteId id);
+  void LeaveHost(RouteId id, Route* route);
+  void Relocate(RouteId id, Route* route, Env* env);
+  void Locate(RouteId id, Route* route, ProcessAt at, Env* env);
+  // Handles a failed read, and returns nullptr after it.
+  const ReadReply* ReplyOrRetry(RouteId id, const CallResult& result, Env* env);
+  void OnLookup(RouteId id, const CallResult& result, Env* env);
+  void OnHostList(uint64_t request, const CallResult& result, Env* env);
+  void ChooseHost(RouteId id, Route* route, Env* env);
+  void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
+  void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
+  void CheckLink(const std::string& address, Env* env);
+  void OnLinkChecked(uint64_t request, const CallResult& result, Env* env);
+
+  uint64_t last_number_ = 0;  // of calls, routes, rounds, attempts and requests
+  Sequence last_sequence_;
+  size_t bytes_ = 0;
+  std::map<uint64_t, Call> calls_;
+  std::set<std::pair<raft::Time, uint64_t>> deadlines_;
+  std::map<uint64_t, Attempt> attempts_;
+  std::map<RouteId, Route> routes_;
+  RouteId eviction_cursor_;
+  std::map<std::string, Type> types_;
+  std::set<std::string> blocked_types_;
+  std::set<std::pair<raft::Time, uint64_t>> pauses_;  // with route numbers
+  std::list<RouteId> to_look_up_;
+  size_t lookups_ = 0;                        // outstanding
+  std::map<uint64_t, std::string> listings_;  // the type of each request
+  std::map<uint64_t, ProcessAt> link_checks_;
+  bool checks_session_ = false;
+  HostLinks links_;
+};
+
+// Returns why the text cannot be an actor's type, key or method, if it cannot.
+std::optional<Failure> CheckActorName(const char* what, const std::string& name,
+                                      size_t limit);
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_ACTOR_CALLS_H_

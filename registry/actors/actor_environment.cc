@@ -1,0 +1,60 @@
+#include "registry/actors/actor_environment.h"
+
+namespace raregistry::registry {
+
+void ActorEnvironment::Emit(ActorEffect&& effect) {
+  effects.push_back(std::move(effect));
+}
+
+void ActorEnvironment::Read(RequestTag tag, ReadOperation read,
+                            raft::Duration timeout) {
+  Emit(ClusterRequest{tag, std::move(read), now + timeout});
+}
+
+void ActorEnvironment::Write(RequestTag tag, uint32_t session,
+                             Operation command, raft::Time deadline) {
+  Emit(ClusterRequest{tag, std::move(command), deadline, session});
+}
+
+void ActorEnvironment::Answer(const CallTicket& ticket, CallOutcome outcome,
+                              std::string text) {
+  Emit(AnswerMessage{ticket, outcome, std::move(text)});
+}
+
+raft::Duration RetryDelay(uint32_t failures, raft::Duration limit) {
+  if (failures <= 1) return raft::Duration(0);
+  return std::min(limit,
+                  raft::Millis(int64_t{1} << std::min(failures - 1, 20u)));
+}
+
+const ReadReply* LookupReplyIn(const CallResult& result) {
+  const Error error = ErrorOf(result);
+  if (error != Error::kOk && error != Error::kNotFound) return nullptr;
+  return std::get_if<ReadReply>(&result);
+}
+
+Failure CauseOf(const CallResult& result) {
+  Failure cause{ErrorOf(result)};
+  std::visit(
+      [&cause](const auto& response) {
+        if constexpr (requires { response.detail; }) {
+          cause.detail = response.detail;
+        }
+      },
+      result);
+  if (cause.error == Error::kNoSpace &&
+      cause.detail.find(kTooManySessions) == std::string::npos) {
+    cause.detail = "the cluster has no memory or disk space left for it";
+  } else if (cause.error == Error::kKindMismatch) {
+    cause.detail =
+        "the registry TYPE must be unique, and TYPE.hosts duplicate, but one "
+        "of them exists with the other kind";
+  } else if (cause.error == Error::kNotFound) {
+    cause.detail = "its registry does not exist";
+  } else if (cause.detail.empty()) {
+    cause.detail = ToString(cause.error);
+  }
+  return cause;
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,59 @@
+// ActorEnvironment holds what all machines of an ActorRuntime know, and
+// collects their effects.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_ACTOR_ENVIRONMENT_H_
+#define RAREGISTRY_REGISTRY_ACTORS_ACTOR_ENVIRONMENT_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "registry/actors/actor_runtime.h"
+
+namespace raregistry::registry {
+
+struct ActorEnvironment {
+  using Purpose = RequestTag::Purpose;
+  // Bounds a request whose machine retries it or can do without it.
+  static constexpr raft::Duration kRequestTimeout = raft::Millis(3'000);
+
+  bool HasLease(uint32_t session) const {
+    return sessions.ids[session] != SessionId() &&
+           now < sessions.valid_until[session];
+  }
+  void Emit(ActorEffect&& effect);
+  void Read(RequestTag tag, ReadOperation read,
+            raft::Duration timeout = kRequestTimeout);
+  void Write(RequestTag tag, uint32_t session, Operation command,
+             raft::Time deadline = raft::Time::Never());
+  void Answer(const CallTicket& ticket, CallOutcome outcome,
+              std::string text = {});
+
+  ActorsOptions options;
+  CallsOptions calls;
+  std::string identity;
+  raft::Time now;
+  ActorSessions sessions;
+  OwnAddress own;
+  uint64_t last_process = kFirstActorProcess;
+  ActorEffects effects;  // empty between steps
+};
+
+// The pause after a number of consecutive failures: none after the first, and
+// then 2 ms, doubling up to `limit`.
+raft::Duration RetryDelay(uint32_t failures, raft::Duration limit);
+
+// Returns the response if it says who holds the name, or that nobody does.
+const ReadReply* LookupReplyIn(const CallResult& result);
+
+// The error of a failed request, with its cause in plain words.
+Failure CauseOf(const CallResult& result);
+
+// FORMAT: the text of the kFailed that tells a caller to check its session.
+inline constexpr std::string_view kCallerSessionEnded =
+    "the caller's session has ended";
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_ACTOR_ENVIRONMENT_H_

@@ -1,0 +1,272 @@
+// The part of ActorCalls that locates and activates actors.
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "registry/actors/actor_calls.h"
+
+namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kHostListLifetime = raft::Millis(1'000);
+// Applies instead when the list has proved to be wrong or useless.
+constexpr raft::Duration kDoubtedListLifetime = raft::Millis(50);
+constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
+// The call is retried, because a host may not have published its address yet.
+constexpr char kNoHostAddress[] =
+    "the cluster gave no address for the actor's host; a caller needs the "
+    "permission `call` on the type and on TYPE.hosts";
+
+}  // namespace
+
+RouteId ActorCalls::RouteOf(const StartMessage& start, Env* env) {
+  const auto [entry, is_new] =
+      types_[start.registry].routes.try_emplace(start.key, last_number_ + 1);
+  const RouteId id = entry->second;
+  if (!is_new) {
+    Route& route = routes_.at(id);
+    if (route.waiting.empty() && route.sent.empty() &&
+        links_.FailedAfter(route.at.address, route.located)) {
+      Relocate(id, &route, env);
+    }
+    return id;
+  }
+  ++last_number_;
+  // Each new route may evict several idle ones, so the cache shrinks after a
+  // burst.
+  for (int i = 0;
+       i < 4 && !routes_.empty() && routes_.size() >= env->options.routes_max;
+       ++i) {
+    auto old = routes_.upper_bound(eviction_cursor_);
+    if (old == routes_.end()) old = routes_.begin();
+    eviction_cursor_ = old->first;
+    if (old->second.waiting.empty() && old->second.sent.empty()) {
+      EraseRoute(old->first);
+    }
+  }
+  routes_.emplace(id, Route{.type = start.registry, .key = start.key});
+  to_look_up_.push_back(id);
+  return id;
+}
+
+ActorCalls::Route* ActorCalls::FindRoute(RouteId id) {
+  const auto found = routes_.find(id);
+  return found == routes_.end() ? nullptr : &found->second;
+}
+
+void ActorCalls::EraseRoute(RouteId id) {
+  Route& route = routes_.at(id);
+  LeaveHost(id, &route);
+  Type& type = types_.at(route.type);
+  type.routes.erase(route.key);
+  if (type.routes.empty() && type.listing.empty()) types_.erase(route.type);
+  routes_.erase(id);
+}
+
+void ActorCalls::LeaveHost(RouteId id, Route* route) {
+  links_.Detach(route->at.address, id);
+  attempts_.erase(std::exchange(route->activation, 0));
+  route->at = {};
+}
+
+void ActorCalls::Relocate(RouteId id, Route* route, Env* env) {
+  LeaveHost(id, route);
+  route->phase = Phase::kLookingUp;
+  route->tried.clear();
+  const raft::Duration delay = RetryDelay(++route->failures, kRelocateDelayMax);
+  if (delay == raft::Duration(0)) return to_look_up_.push_back(id);
+  pauses_.emplace(env->now + delay, id.value());
+}
+
+void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
+  LeaveHost(id, route);
+  route->phase = Phase::kLocated;
+  route->at = std::move(at);
+  route->located = env->now;
+  route->round = ++last_number_;
+  route->error = Error::kUnavailable;
+  route->trouble.clear();
+  Pump(id, env);
+}
+
+void ActorCalls::OnResponse(const ClusterResponse& response, Env* env) {
+  const auto [purpose, id] = response.tag;
+  if (purpose == Env::Purpose::kLocate) {
+    OnLookup(RouteId(id), response.result, env);
+  } else if (purpose == Env::Purpose::kListHosts) {
+    OnHostList(id, response.result, env);
+  } else if (purpose == Env::Purpose::kCheckLink) {
+    OnLinkChecked(id, response.result, env);
+  } else {
+    OnSessionChecked(response.result, env);
+  }
+}
+
+const ReadReply* ActorCalls::ReplyOrRetry(RouteId id, const CallResult& result,
+                                          Env* env) {
+  Route* route = FindRoute(id);
+  if (route == nullptr) return nullptr;
+  if (const ReadReply* reply = LookupReplyIn(result)) return reply;
+  const Failure why = CauseOf(result);
+  if (why.error == Error::kPermissionDenied || why.error == Error::kInvalid) {
+    FailWaiting(id, why, env);
+  } else {
+    route->error = Error::kUnavailable;
+    route->trouble.clear();
+    Relocate(id, route, env);
+  }
+  return nullptr;
+}
+
+void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
+  --lookups_;
+  const ReadReply* reply = ReplyOrRetry(id, result, env);
+  if (reply == nullptr) return;
+  Route* route = &routes_.at(id);
+  if (reply->registrations.empty()) return ChooseHost(id, route, env);
+  const Registration& holder = reply->registrations.front();
+  // An ordinary server would ignore the ActorHeader, and execute every retry.
+  if (holder.value != Value(std::string(kActorValue)) ||
+      holder.pid.local < kFirstActorProcess) {
+    return FailWaiting(id,
+                       {Error::kUnavailable,
+                        "the name is held by a process that is not an actor"},
+                       env);
+  }
+  std::string address = HostAddressIn(*reply, holder.pid.session);
+  if (!address.empty()) {
+    return Locate(id, route, {holder.pid, std::move(address)}, env);
+  }
+  route->error = Error::kPermissionDenied;
+  route->trouble = kNoHostAddress;
+  Relocate(id, route, env);
+}
+
+void ActorCalls::OnHostList(uint64_t request, const CallResult& result,
+                            Env* env) {
+  const std::string name = std::move(listings_.extract(request).mapped());
+  Type& type = types_.at(name);
+  if (const ReadReply* reply = LookupReplyIn(result)) {
+    type.hosts = HostListIn(*reply);
+    type.listed = env->now;
+    type.list_expires = env->now + kHostListLifetime;
+  }
+  const std::vector<RouteId> waiting = std::exchange(type.listing, {});
+  if (type.routes.empty()) types_.erase(name);
+  for (const RouteId id : waiting) {
+    if (ReplyOrRetry(id, result, env) != nullptr) {
+      ChooseHost(id, &routes_.at(id), env);
+    }
+  }
+}
+
+void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
+  if (route->phase == Phase::kActivating) {
+    route->tried.push_back(route->at.process);
+  }
+  LeaveHost(id, route);
+  Type& type = types_.at(route->type);
+  if (type.list_expires <= env->now) {
+    route->phase = Phase::kListing;
+    type.listing.push_back(id);
+    if (type.listing.size() > 1) return;
+    listings_.emplace(++last_number_, route->type);
+    return env->Read({Env::Purpose::kListHosts, last_number_},
+                     LookupOfHosts(route->type));
+  }
+  const ListedHost* host =
+      BestHost(type.hosts, route->key, [&](const ListedHost& one) {
+        return !one.address.empty() &&
+               std::ranges::count(route->tried, one.process) == 0 &&
+               !links_.Avoid(one.address, env);
+      });
+  route->error = type.hosts.empty() ? Error::kNotFound : Error::kUnavailable;
+  if (host == nullptr || !route->tried.empty()) {
+    type.list_expires = type.listed + kDoubtedListLifetime;
+  }
+  if (host != nullptr) {
+    route->phase = Phase::kActivating;
+    route->at = {host->process, host->address};
+    return Pump(id, env);
+  }
+  if (type.hosts.empty()) {
+    route->trouble = "no program hosts this type";
+  } else if (route->tried.empty()) {
+    const std::string& address = type.hosts.front().address;
+    if (address.empty()) route->error = Error::kPermissionDenied;
+    route->trouble = address.empty() ? kNoHostAddress
+                                     : std::string(kHostUnreachable) + address;
+  }
+  Relocate(id, route, env);
+}
+
+void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
+                              Env* env) {
+  Route* route = &routes_.at(id);
+  Pid process;
+  if (response.outcome == CallOutcome::kReplied &&
+      DecodeProcess(response.text, &process)) {
+    return Locate(id, route, {process, response.address}, env);
+  }
+  route->trouble = response.outcome == CallOutcome::kFull
+                       ? response.text
+                       : "no host has activated the actor yet";
+  if (response.outcome == CallOutcome::kRetry) return Relocate(id, route, env);
+  ChooseHost(id, route, env);
+}
+
+void ActorCalls::OnLink(const HostOpened& event, Env* env) {
+  links_.OnHeard(event.address, env->now);
+  for (const RouteId id : links_.RoutesOf(event.address)) Pump(id, env);
+}
+
+void ActorCalls::OnLink(const HostClosed& event, Env* env) {
+  links_.OnClosed(event.address, env->now);
+  OnLinkLost(event.address, !event.nothing_begun, env);
+}
+
+// A located route stays with its host until the host responds again, or until
+// CheckLink finds that its actors have moved.
+void ActorCalls::OnLinkLost(const std::string& address, bool in_doubt,
+                            Env* env) {
+  for (const RouteId id : links_.RoutesOf(address)) {
+    Route& route = routes_.at(id);
+    while (!route.sent.empty()) EndAttempt(*route.sent.begin(), in_doubt);
+    if (route.phase == Phase::kActivating) {
+      route.trouble = std::string(kHostUnreachable) + address;
+      ChooseHost(id, &route, env);
+    } else if (route.phase == Phase::kDraining) {
+      Relocate(id, &route, env);
+    }
+  }
+}
+
+// A host loses all names of a session at once, so one lookup stands for all
+// routes that wait for the host.
+void ActorCalls::CheckLink(const std::string& address, Env* env) {
+  const Route& route = routes_.at(links_.NextRouteOf(address));
+  link_checks_.emplace(++last_number_, route.at);
+  env->Read({Env::Purpose::kCheckLink, last_number_},
+            route.phase == Phase::kActivating ? LookupOfHosts(route.type)
+                                              : Lookup{route.type, route.key});
+}
+
+void ActorCalls::OnLinkChecked(uint64_t request, const CallResult& result,
+                               Env* env) {
+  const ProcessAt at = std::move(link_checks_.extract(request).mapped());
+  links_.OnChecked(at.address, env->now);
+  const ReadReply* reply = LookupReplyIn(result);
+  if (reply == nullptr || links_.Responds(at.address)) return;
+  if (std::ranges::count(reply->registrations, at.process, &Registration::pid) >
+          0 &&
+      HostAddressIn(*reply, at.process.session) == at.address) {
+    return;
+  }
+  links_.Close(at.address, env);
+  OnLinkLost(at.address, /*in_doubt=*/true, env);
+  for (const RouteId id : links_.RoutesOf(at.address)) {
+    Relocate(id, &routes_.at(id), env);
+  }
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,302 @@
+#include "registry/actors/actor_runtime.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "raft/base/digest.h"
+#include "registry/actors/activations.h"
+#include "registry/actors/actor_calls.h"
+#include "registry/actors/eviction.h"
+#include "registry/actors/host_entry.h"
+#include "registry/actors/placement.h"
+
+namespace raregistry::registry {
+
+std::string HostIdentityOf(std::string_view nonce) {
+  raft::Digest digest;
+  digest.AddText(nonce);
+  return absl::StrCat(absl::Hex(digest.value(), absl::kZeroPad16));
+}
+
+struct ActorRuntime::Parts {
+  struct Hosted {
+    HostActors settings;
+    HostEntry entry;
+    ActorHostChanged reported;
+    std::optional<Placement> placement;  // while the entry is registered
+  };
+
+  void On(raft::Tick tick);
+  void On(const ActorSessions& sessions);
+  void On(OwnAddress own);
+  void On(ClusterResponse&& response);
+  void On(StartMessage&& start);
+  void On(FlushMessages) { calls.FailAll(&env); }
+  void On(const HostActors& settings);
+  void On(DrainActors drain);
+  void On(DrainAllActors);
+  void On(BatchRun&& run) { activations.OnBatchRun(std::move(run), &env); }
+  void On(StopRun run);
+  void On(ActorRequestReceived&& received);
+  void On(ActorLinkEvent&& event);
+
+  void OnHostList(const ClusterResponse& response);
+  void AdvanceHosts();
+  ActorHostState StateOf(const Hosted& host) const;
+
+  ActorEnvironment env;
+  ActorCalls calls;
+  Activations activations;
+  Eviction eviction;
+  std::map<ActorHostId, Hosted> hosts;
+  bool lists_changed = false;
+};
+
+void ActorRuntime::Parts::On(raft::Tick tick) {
+  env.now = std::max(env.now, tick.now);
+  calls.OnTick(&env);
+  activations.OnTick(&env);
+  AdvanceHosts();
+  for (auto& [id, host] : hosts) {
+    if (!host.placement.has_value()) continue;
+    for (const ActivationId actor :
+         host.placement->OnTick(activations.keys(id), &env)) {
+      activations.Stop(actor, ActorStopReason::kRebalance, &env);
+    }
+  }
+  eviction.OnTick(&env);
+}
+
+void ActorRuntime::Parts::On(const ActorSessions& sessions) {
+  const ActorSessions before = std::exchange(env.sessions, sessions);
+  calls.OnSession(before.ids[kCallerSession], &env);
+  activations.OnTick(&env);
+  AdvanceHosts();
+}
+
+void ActorRuntime::Parts::On(OwnAddress own) {
+  env.own = std::move(own);
+  AdvanceHosts();
+}
+
+void ActorRuntime::Parts::On(ClusterResponse&& response) {
+  using enum RequestTag::Purpose;
+  switch (response.tag.purpose) {
+    case kLocate:
+    case kListHosts:
+    case kCheckLink:
+    case kCheckSession:
+      return calls.OnResponse(response, &env);
+    case kEvict:
+      return eviction.OnResponse(response, &env);
+    case kLoad:
+    case kSave:
+    case kConfirm:
+    case kVerify:
+      return activations.OnResponse(std::move(response), &env);
+    case kSetUpHost:
+      hosts.at(ActorHostId(response.tag.id))
+          .entry.OnResponse(response.result, &env);
+      break;
+    case kWatchHosts:
+      OnHostList(response);
+      break;
+    case kRegister:
+      if (ErrorOf(response.result) == Error::kNotFound) {
+        for (auto& [id, host] : hosts) host.entry.OnRegistryMissing();
+      }
+      [[fallthrough]];
+    case kRelease:
+      activations.OnResponse(std::move(response), &env);
+  }
+  AdvanceHosts();
+}
+
+void ActorRuntime::Parts::OnHostList(const ClusterResponse& response) {
+  lists_changed = true;
+  for (auto& [id, host] : hosts) {
+    if (host.placement.has_value() &&
+        host.placement->entry().local == response.tag.id &&
+        !host.placement->OnResponse(response.result, &env)) {
+      host.entry.OnEntryMissing();
+    }
+  }
+}
+
+void ActorRuntime::Parts::On(StartMessage&& start) {
+  if (activations.IsSelfCall(start)) {
+    return env.Emit(MessageDone{start.message, Error::kInvalid,
+                                "an actor cannot call itself"});
+  }
+  calls.Start(std::move(start), &env);
+}
+
+void ActorRuntime::Parts::On(const HostActors& settings) {
+  if (const auto problem =
+          CheckActorName("type", settings.type, kActorTypeBytesMax)) {
+    return env.Emit(
+        ActorHostChanged{settings.host, ActorHostState::kDrained, *problem});
+  }
+  hosts.emplace(settings.host,
+                Hosted{settings, HostEntry(settings), {settings.host}});
+  activations.AddHost(settings);
+  AdvanceHosts();
+}
+
+void ActorRuntime::Parts::On(DrainActors drain) {
+  const auto found = hosts.find(drain.host);
+  if (found == hosts.end()) return;
+  found->second.entry.Withdraw();
+  found->second.entry.Advance(&env);
+  activations.StopAll(drain.host, ActorStopReason::kShutdown, &env);
+  AdvanceHosts();
+}
+
+void ActorRuntime::Parts::On(DrainAllActors) {
+  for (auto next = hosts.begin(); next != hosts.end();) {
+    const ActorHostId id = next->first;
+    On(DrainActors{id});
+    next = hosts.upper_bound(id);
+  }
+}
+
+void ActorRuntime::Parts::On(StopRun run) {
+  activations.OnStopRun(run.activation, &env);
+  AdvanceHosts();
+}
+
+// Session numbers of another founding mean other programs in this cluster.
+void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
+  CallRequest& request = received.request;
+  if (request.actor.has_value() &&
+      request.actor->founding == env.sessions.founding) {
+    ActorHeader& header = *request.actor;
+    if (header.activate.empty()) {
+      return activations.OnRequest(received.ticket, request.process,
+                                   std::move(header), std::move(request.text),
+                                   &env);
+    }
+    for (const auto& [id, host] : hosts) {
+      if (host.entry.process() == request.process && host.entry.IsReady(env)) {
+        return activations.Activate(id, header.activate, received.ticket, &env);
+      }
+    }
+  }
+  env.Answer(received.ticket, CallOutcome::kNoProcess);
+}
+
+void ActorRuntime::Parts::On(ActorLinkEvent&& event) {
+  if (event.channel == ActorChannel::kCalls) {
+    std::visit([this](auto& what) { calls.OnLink(std::move(what), &env); },
+               event.what);
+  } else if (const auto* opened = std::get_if<HostOpened>(&event.what)) {
+    eviction.OnLink(*opened, &env);
+  } else if (const auto* closed = std::get_if<HostClosed>(&event.what)) {
+    eviction.OnLink(*closed, &env);
+  }
+}
+
+ActorHostState ActorRuntime::Parts::StateOf(const Hosted& host) const {
+  using enum ActorHostState;
+  const ActorHostId id = host.settings.host;
+  if (!host.entry.withdrawn()) {
+    return host.entry.IsReady(env) ? kAccepting : kWaiting;
+  }
+  if (activations.objects(id) > 0) return kDraining;
+  return host.entry.removed() && activations.keys(id).empty() ? kDrained
+                                                              : kStopped;
+}
+
+void ActorRuntime::Parts::AdvanceHosts() {
+  for (auto next = hosts.begin(); next != hosts.end();) {
+    const auto current = next++;
+    auto& [id, host] = *current;
+    host.entry.Advance(&env);
+    const Pid entry = host.entry.process();
+    if (entry !=
+        (host.placement.has_value() ? host.placement->entry() : Pid())) {
+      host.placement.reset();
+      if (entry != Pid()) host.placement.emplace(host.settings, entry, env.now);
+      lists_changed = true;
+    }
+    ActorHostChanged status{id, StateOf(host)};
+    if (status.state == ActorHostState::kWaiting) {
+      status.why = host.entry.trouble();
+    }
+    if (status == host.reported) continue;
+    host.reported = status;
+    env.Emit(status);
+    if (status.state != ActorHostState::kDrained) continue;
+    activations.RemoveHost(id);
+    hosts.erase(current);
+  }
+  if (!std::exchange(lists_changed, false)) return;
+  HostList monitored;
+  for (const auto& [id, host] : hosts) {
+    if (!host.placement.has_value()) continue;
+    host.placement->AddSuccessors(env.identity, &monitored);
+  }
+  eviction.Monitor(monitored, &env);
+}
+
+ActorRuntime::ActorRuntime(const ActorsOptions& options,
+                           const CallsOptions& calls, std::string identity,
+                           raft::Time now)
+    : parts_(std::make_unique<Parts>()) {
+  parts_->env = {options, calls, std::move(identity), now};
+}
+
+ActorRuntime::ActorRuntime(const ActorRuntime& other)
+    : parts_(std::make_unique<Parts>(*other.parts_)) {}
+
+ActorRuntime& ActorRuntime::operator=(const ActorRuntime& other) {
+  if (this != &other) parts_ = std::make_unique<Parts>(*other.parts_);
+  return *this;
+}
+
+ActorRuntime::~ActorRuntime() = default;
+
+void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
+  std::visit([this](auto& one) { parts_->On(std::move(one)); }, event);
+  parts_->calls.Settle(&parts_->env);
+  parts_->activations.Settle(&parts_->env);
+  effects->clear();
+  effects->swap(parts_->env.effects);
+}
+
+raft::Time ActorRuntime::NextDeadline() const {
+  raft::Time next = std::min({parts_->calls.NextDeadline(),
+                              parts_->activations.NextDeadline(parts_->env),
+                              parts_->eviction.NextDeadline()});
+  for (const auto& [id, host] : parts_->hosts) {
+    next = std::min(next, host.entry.NextDeadline());
+    if (!host.placement.has_value()) continue;
+    next = std::min(next, host.placement->NextDeadline());
+  }
+  return next;
+}
+
+const ActorSessions& ActorRuntime::sessions() const {
+  return parts_->env.sessions;
+}
+
+std::optional<uint32_t> ActorRuntime::SessionHolding(const std::string& type,
+                                                     const std::string& key,
+                                                     Revision token) const {
+  return parts_->activations.SessionHolding(type, key, token);
+}
+
+bool ActorRuntime::hosting() const { return !parts_->hosts.empty(); }
+
+size_t ActorRuntime::objects(uint32_t session) const {
+  return parts_->activations.objects_in(session);
+}
+
+size_t ActorRuntime::entries() const {
+  return parts_->calls.entries() + parts_->activations.entries() +
+         parts_->eviction.size() + parts_->hosts.size();
+}
+
+}  // namespace raregistry::registry

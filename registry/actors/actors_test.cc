@@ -1,0 +1,259 @@
+// Tests single decisions of the actor machines. sim/hosting tests them
+// together.
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/actors/activations.h"
+#include "registry/actors/actor_calls.h"
+#include "registry/actors/batch_execution.h"
+#include "registry/actors/eviction.h"
+#include "registry/actors/placement.h"
+
+namespace raregistry::registry {
+namespace {
+
+using enum CallOutcome;
+using Outcomes = std::vector<std::pair<uint64_t, CallOutcome>>;
+
+class ActorsTest : public testing::Test {
+ protected:
+  ActorsTest() {
+    env_.sessions.ids = {SessionId(1), SessionId(2), SessionId(3)};
+    env_.sessions.valid_until.fill(raft::Time::Never());
+    activations_.OnTick(&env_);
+  }
+
+  template <typename Effect>
+  std::vector<Effect> Take() {
+    calls_.Settle(&env_);
+    activations_.Settle(&env_);
+    std::vector<Effect> taken;
+    for (ActorEffect& effect : std::exchange(env_.effects, {})) {
+      if (auto* one = std::get_if<Effect>(&effect)) {
+        taken.push_back(*one);
+      } else {
+        env_.Emit(std::move(effect));
+      }
+    }
+    return taken;
+  }
+  ClusterResponse Respond(CallResult result) {
+    return {Take<ClusterRequest>().at(0).tag, std::move(result)};
+  }
+  Outcomes Answers() {
+    Outcomes outcomes;
+    for (const auto& answer : Take<AnswerMessage>()) {
+      outcomes.emplace_back(answer.ticket.id, answer.outcome);
+    }
+    return outcomes;
+  }
+
+  void Activate() {
+    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
+    activations_.Activate(ActorHostId(1), "r", {}, &env_);
+    activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
+    activations_.OnResponse(Respond(ReadReply{}), &env_);
+    Answers();
+  }
+  void Receive(uint32_t id, uint64_t round) {
+    activations_.OnRequest({ConnectionId(1), id}, holder_.pid,
+                           {.method = "add",
+                            .timeout = raft::Millis(1'000),
+                            .session = SessionId(9),
+                            .slot = id,
+                            .sequence = Sequence(id),
+                            .round = round},
+                           "", &env_);
+  }
+  RunBatch RunAndSave(CallResult result) {
+    RunBatch batch = Take<RunBatch>().at(0);
+    activations_.OnBatchRun(
+        {batch.activation, std::vector<ActorResult>(batch.requests.size()),
+         "changed"},
+        &env_);
+    activations_.OnResponse(Respond(std::move(result)), &env_);
+    return batch;
+  }
+
+  void Call(uint64_t id, const std::string& key) {
+    calls_.Start({.message = MessageId(id),
+                  .registry = "rooms",
+                  .key = key,
+                  .text = key,
+                  .deadline = raft::Time::Never(),
+                  .method = "add"},
+                 &env_);
+  }
+  void FindHolder() {
+    calls_.OnResponse(Respond(ReadReply{.registrations = {holder_},
+                                        .hosts = {{SessionId(3), "a"}}}),
+                      &env_);
+    if (!Take<SetActorLink>().empty()) calls_.OnLink(HostOpened{"a"}, &env_);
+  }
+  void Reply(const SendActorRequest& sent, CallOutcome outcome) {
+    calls_.OnLink(MessageAnswered{"a", MessageId(sent.request.id), outcome},
+                  &env_);
+  }
+
+  const Registration holder_{{SessionId(3), kFirstActorProcess + 1},
+                             std::string(kActorValue),
+                             Revision(7)};
+  ActorEnvironment env_;
+  Activations activations_;
+  ActorCalls calls_;
+};
+
+TEST_F(ActorsTest, RefusedSaveRollsBackAndRefusesTheRestOfTheRound) {
+  Activate();
+  Receive(1, 1);
+  Receive(2, 1);
+  RunAndSave(Failure{Error::kNoSpace});
+  Receive(3, 1);
+  Receive(4, 2);
+  const RunBatch next = RunAndSave(CommandReply{});
+  EXPECT_TRUE(next.reload);
+  EXPECT_EQ(next.state, nullptr);
+  EXPECT_EQ(
+      Answers(),
+      (Outcomes{{1, kFull}, {2, kNoProcess}, {3, kNoProcess}, {4, kReplied}}));
+}
+
+TEST_F(ActorsTest, OneConflictDropsAllCallsOfAnEndedSession) {
+  Activate();
+  for (uint32_t id = 1; id <= 200; ++id) Receive(id, 1);
+  RunAndSave(CommandReply{.error = Error::kConflict,
+                          .conflicts = {{0, CallConflict::Kind::kNoSession}}});
+  EXPECT_EQ(Answers().size(), 200u);
+  EXPECT_TRUE(Take<RunBatch>().empty());
+}
+
+TEST_F(ActorsTest, NameOfARegistrationWithUnknownResultIsReleasedWhenCalled) {
+  activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
+  activations_.Activate(ActorHostId(1), "r", {}, &env_);
+  activations_.OnResponse(Respond(Failure{Error::kOutcomeUnknown}), &env_);
+  activations_.OnResponse(Respond(CommandReply{}), &env_);
+  Receive(1, 1);
+  EXPECT_TRUE(std::get<Operation>(Take<ClusterRequest>().at(0).body) ==
+              Operation(EndProcess{holder_.pid.local}));
+}
+
+TEST_F(ActorsTest, CallerResendsInOrderAfterAllAttemptsHaveEnded) {
+  Call(1, "r");
+  Call(2, "r");
+  FindHolder();
+  auto sent = Take<SendActorRequest>();
+  Reply(sent.at(1), kNoProcess);
+  EXPECT_TRUE(Take<ClusterRequest>().empty());
+  Reply(sent.at(0), kRetry);
+  FindHolder();
+  sent = Take<SendActorRequest>();
+  Reply(sent.at(0), kFull);
+  Reply(sent.at(1), kFull);
+  EXPECT_EQ(Take<MessageDone>(),
+            (std::vector<MessageDone>{{MessageId(1), Error::kOutcomeUnknown},
+                                      {MessageId(2), Error::kUnavailable}}));
+}
+
+TEST_F(ActorsTest, KeysTakeSlotsInTurn) {
+  env_.options.slots = 1;
+  for (uint64_t id = 1; id <= 4; ++id) Call(id, "a");
+  FindHolder();
+  Call(5, "b");
+  FindHolder();
+  std::string order;
+  while (order.size() < 5) {
+    const SendActorRequest sent = Take<SendActorRequest>().at(0);
+    order += sent.request.text;
+    Reply(sent, kReplied);
+  }
+  EXPECT_EQ(order, "aabaa");
+}
+
+TEST_F(ActorsTest, EvictionNeedsAnEarlierAnswerAndProofOfAbsence) {
+  Eviction eviction;
+  const auto dial_gives = [&](const auto& event) {
+    env_.now = env_.now + raft::Millis(5'000);
+    eviction.OnTick(&env_);
+    eviction.OnLink(event, &env_);
+    return Take<ClusterRequest>().size();
+  };
+  for (const uint64_t session : {8, 9}) {
+    eviction.Monitor({{"peer", {SessionId(session), 1}, "a"}}, &env_);
+    EXPECT_EQ(dial_gives(HostClosed{.address = "a", .refused = true}), 0u);
+    EXPECT_EQ(dial_gives(HostOpened{"a", "other"}), 0u);
+    EXPECT_EQ(dial_gives(HostOpened{"a", "peer"}), 0u);
+    EXPECT_EQ(dial_gives(HostClosed{"a"}), 0u);
+    EXPECT_EQ(dial_gives(HostClosed{"a"}), 0u);
+    EXPECT_EQ(session == 8
+                  ? dial_gives(HostOpened{"a", "other"})
+                  : dial_gives(HostClosed{.address = "a", .refused = true}),
+              1u);
+  }
+}
+
+TEST_F(ActorsTest, RebalancingMakesOnePassAtItsRate) {
+  env_.identity = "a";
+  ReadReply list{.registrations = {{holder_.pid, "a"},
+                                   {holder_.pid, "b"},
+                                   {holder_.pid, "c"}},
+                 .hosts = {{SessionId(3), "address"}}};
+  Activations::Keys keys;
+  for (uint64_t i = 0; i < 9'000; ++i) keys.emplace("r" + std::to_string(i), i);
+  Placement placement({.durable = true}, holder_.pid, env_.now);
+  ASSERT_TRUE(placement.OnResponse(list, &env_));
+  double moves = 0;
+  while (placement.NextDeadline() != raft::Time::Never()) {
+    env_.now = placement.NextDeadline();
+    moves += static_cast<double>(placement.OnTick(keys, &env_).size());
+  }
+  EXPECT_NEAR(moves, 6'000, 200);
+  EXPECT_NEAR(static_cast<double>(env_.now.micros()) / 1e6, 10 + moves / 100,
+              0.1);
+}
+
+// Appends each request to its state, and responds with the state. A state that
+// ends in '?' cannot be loaded, and the request "!" throws.
+struct Appender : ActorObject {
+  static ActorResult FailIf(bool fails, const std::string& text) {
+    return {fails ? ActorResult::Status::kThrew : ActorResult::Status::kOk,
+            text};
+  }
+  ActorResult Load(std::string_view bytes) override {
+    state = bytes;
+    return FailIf(state.ends_with('?'), "");
+  }
+  ActorResult Encode() override { return {.text = state}; }
+  ActorResult Start() override { return {}; }
+  ActorResult Handle(const ActorRequest& request) override {
+    return FailIf(*request.text == "!", state += *request.text);
+  }
+  void Stop(ActorStopReason) override {}
+  raft::Time Now() override { return {}; }
+  std::string state;
+};
+
+TEST(BatchExecutionTest, UndoesFailedWritesAndEndsAtTheResponseLimit) {
+  RunBatch batch{.durable = true, .first = true};
+  const std::string rest(kValueBytesMax - 1, 'x');
+  for (const std::string& text :
+       std::vector<std::string>{"a", "!", "?", rest + "x", rest, ""}) {
+    batch.requests.push_back(
+        {.text = std::make_shared<const std::string>(text)});
+  }
+  Appender object;
+  const BatchRun run = ExecuteBatch(batch, &object);
+  std::string results;
+  for (const ActorResult& result : run.results) {
+    results += result.ok() ? '+' : '-';
+  }
+  EXPECT_EQ(results, "+---+");
+  EXPECT_TRUE(run.state == "a" + rest);
+}
+
+}  // namespace
+
+}  // namespace raregistry::registry

@@ -1,0 +1,116 @@
+#include "registry/actors/host_entry.h"
+
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "registry/actors/host_list.h"
+
+namespace raregistry::registry {
+
+bool HostEntry::IsPublished(uint32_t session,
+                            const ActorEnvironment& env) const {
+  const Publication& known = published_[session];
+  return known.session != SessionId() &&
+         known.session == env.sessions.ids[session] &&
+         known.address == env.own.address;
+}
+
+bool HostEntry::IsReady(const ActorEnvironment& env) const {
+  const auto usable = [&](uint32_t session) {
+    return env.HasLease(session) && IsPublished(session, env);
+  };
+  return !withdrawn_ && process_ != Pid() && usable(kHostSession) &&
+         (durable_ || usable(kVolatileSession));
+}
+
+void HostEntry::Advance(ActorEnvironment* env) {
+  if (withdrawn_ || process_.session != env->sessions.ids[kHostSession]) {
+    process_ = Pid();
+  }
+  if (withdrawn_ || retry_at_ <= env->now) retry_at_ = raft::Time::Never();
+  if (pending_.has_value() || retry_at_ != raft::Time::Never()) return;
+  if (process_ == Pid() && last_registered_ != 0) {
+    return Send(Step::kRemove, kHostSession,
+                EndProcess{std::exchange(last_registered_, 0)}, env);
+  }
+  if (withdrawn_) return;
+  if (checks_version_) return Send(Step::kVersion, 0, StatusRequest{}, env);
+  if (registries_ < 2) {
+    return Send(Step::kCreate, kHostSession,
+                registries_ == 0 ? CreateRegistry{type_, RegistryKind::kUnique}
+                                 : CreateRegistry{LookupOfHosts(type_).registry,
+                                                  RegistryKind::kDuplicate},
+                env);
+  }
+  if (env->own.address.empty()) {
+    if (!env->own.why.empty()) trouble_ = {Error::kUnavailable, env->own.why};
+    return;
+  }
+  for (const uint32_t session :
+       {kHostSession, durable_ ? kHostSession : kVolatileSession}) {
+    if (IsPublished(session, *env)) continue;
+    publishing_ = {session, {env->sessions.ids[session], env->own.address}};
+    return Send(Step::kPublish, session, SetHost{env->own.address}, env);
+  }
+  if (process_ != Pid()) {
+    trouble_ = {Error::kOk};
+    return;
+  }
+  last_registered_ = ++env->last_process;
+  const Lookup list = LookupOfHosts(type_);
+  Send(Step::kRegister, kHostSession,
+       Register{list.registry, list.key, env->identity, last_registered_}, env);
+}
+
+// A change of the entry has no deadline, so that its result becomes known.
+void HostEntry::Send(Step step, uint32_t session, CallBody body,
+                     ActorEnvironment* env) {
+  pending_ = step;
+  const bool changes_entry = step == Step::kRegister || step == Step::kRemove;
+  env->Emit(ClusterRequest{{RequestTag::Purpose::kSetUpHost, host_.value()},
+                           std::move(body),
+                           changes_entry
+                               ? raft::Time::Never()
+                               : env->now + ActorEnvironment::kRequestTimeout,
+                           session});
+}
+
+void HostEntry::OnResponse(const CallResult& result, ActorEnvironment* env) {
+  Failure why = Apply(
+      std::exchange(pending_, std::nullopt).value_or(Step::kRemove), result);
+  if (why.error == Error::kOk) return;
+  // A new cluster reaches its version moments after it has started.
+  retry_at_ = env->now + RetryDelay(5 + ++failures_, raft::Millis(1'000));
+  trouble_ = std::move(why);
+}
+
+Failure HostEntry::Apply(Step step, const CallResult& result) {
+  const Error error = ErrorOf(result);
+  // A full cluster refuses CreateRegistry even if the registry exists.
+  const bool tolerated = step == Step::kRemove ||
+                         (step == Step::kCreate && error == Error::kNoSpace);
+  if (error == Error::kNotFound) registries_ = 0;
+  if (error != Error::kOk && !tolerated) return CauseOf(result);
+  if (const auto* status = std::get_if<StatusReply>(&result)) {
+    checks_version_ = status->version < SaveRecord::kSince;
+    if (checks_version_) {
+      return {Error::kUnavailable,
+              absl::StrCat("durable actors need cluster version 4, and the "
+                           "cluster has version ",
+                           status->version.value(), "; upgrade all nodes")};
+    }
+  }
+  if (step == Step::kCreate) ++registries_;
+  if (step == Step::kPublish) {
+    published_[publishing_.first] = publishing_.second;
+  }
+  const auto* reply = std::get_if<CommandReply>(&result);
+  if (step == Step::kRegister && reply != nullptr &&
+      reply->current.has_value()) {
+    process_ = reply->current->pid;
+    failures_ = 0;
+  }
+  return {Error::kOk};
+}
+
+}  // namespace raregistry::registry
