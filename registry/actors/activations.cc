@@ -10,8 +10,13 @@
 namespace raregistry::registry {
 namespace {
 
-// More registrations at once would delay the saves of active actors.
+// More registrations or releases at once would delay the saves of active
+// actors.
 constexpr size_t kRegisteringMax = 48;
+constexpr size_t kReleasingMax = 48;
+// A drain pauses while so many actors wait for their stop hook or their
+// release.
+constexpr size_t kDrainWindow = 128;
 // A new activation waits at least this long for its first request.
 constexpr raft::Duration kFirstRequestWait = raft::Millis(2'000);
 constexpr raft::Duration kIdleMax = raft::Millis(int64_t{3650} * 86'400'000);
@@ -67,6 +72,8 @@ void Activations::Activate(ActorHostId id, const std::string& key,
 }
 
 void Activations::Settle(Env* env) {
+  SendReleases(env);
+  for (auto& [id, host] : hosts_) ContinueDrain(&host, env);
   while (!to_save_.empty() && save_bytes_ < env->options.save_bytes_max) {
     Actor* actor = Find(to_save_.front());
     to_save_.pop_front();
@@ -111,6 +118,7 @@ void Activations::OnResponse(ClusterResponse&& response, Env* env) {
     if (LookupReplyIn(result) == nullptr || StillHolds(*actor, result)) return;
     Stop(actor->id, ActorStopReason::kLost, env);
   } else if (purpose == kRelease) {
+    --releasing_;
     const uint32_t session = hosts_.at(actor->host).session;
     if (ErrorOf(result) != Error::kOk &&
         actor->session == env->sessions.ids[session]) {
@@ -188,8 +196,9 @@ void Activations::Advance(Actor* actor, Env* env) {
   if (!actor->stop.has_value()) return;
   AnswerAll(&actor->queue, CallOutcome::kNoProcess, "", env);
   if (actor->phase != Phase::kIdle) return;
-  if (!actor->has_object) return Release(actor, env);
+  if (!actor->has_object) return Release(actor);
   actor->phase = Phase::kStopping;
+  ++hosts_.at(actor->host).stopping;
   env->Emit(RunStop{.host = actor->host,
                     .activation = actor->id,
                     .process = actor->process(),
@@ -229,22 +238,58 @@ void Activations::StopAll(ActorHostId host, ActorStopReason reason, Env* env) {
   }
 }
 
-void Activations::OnStopRun(ActivationId id, Env* env) {
+void Activations::OnStopRun(ActivationId id) {
   Actor* actor = &actors_.at(id);
   actor->has_object = false;
   --hosts_.at(actor->host).objects;
-  Release(actor, env);
+  --hosts_.at(actor->host).stopping;
+  Release(actor);
 }
 
-void Activations::Release(Actor* actor, Env* env) {
-  const uint32_t session = hosts_.at(actor->host).session;
-  if (actor->session == SessionId() ||
-      actor->session != env->sessions.ids[session]) {
-    return Erase(actor);
+void Activations::Drain(ActorHostId host) {
+  std::optional<std::string>& cursor = hosts_.at(host).drain_cursor;
+  if (!cursor.has_value()) cursor.emplace();
+}
+
+bool Activations::HasStopped(ActorHostId id) const {
+  const HostedType& host = hosts_.at(id);
+  return host.objects == 0 && host.drain_cursor.has_value() &&
+         host.keys.upper_bound(*host.drain_cursor) == host.keys.end();
+}
+
+void Activations::ContinueDrain(HostedType* host, Env* env) {
+  // Without a lease no release completes, and all actors have stopped serving.
+  while (host->drain_cursor.has_value() &&
+         (host->stopping + to_release_.size() < kDrainWindow ||
+          !env->HasLease(host->session))) {
+    const auto next = host->keys.upper_bound(*host->drain_cursor);
+    if (next == host->keys.end()) return;
+    host->drain_cursor = next->first;
+    Stop(next->second, ActorStopReason::kShutdown, env);
+    SendReleases(env);
   }
+}
+
+void Activations::Release(Actor* actor) {
+  if (actor->session == SessionId()) return Erase(actor);
   actor->phase = Phase::kReleasing;
-  env->Write({Env::Purpose::kRelease, actor->id.value()}, session,
-             EndProcess{actor->id.value()});
+  to_release_.push_back(actor->id);
+}
+
+// The names of a session that has ended need no command.
+void Activations::SendReleases(Env* env) {
+  while (!to_release_.empty() && releasing_ < kReleasingMax) {
+    Actor* actor = &actors_.at(to_release_.front());
+    to_release_.pop_front();
+    const uint32_t session = hosts_.at(actor->host).session;
+    if (actor->session != env->sessions.ids[session]) {
+      Erase(actor);
+      continue;
+    }
+    ++releasing_;
+    env->Write({Env::Purpose::kRelease, actor->id.value()}, session,
+               EndProcess{actor->id.value()});
+  }
 }
 
 void Activations::Erase(Actor* actor) {

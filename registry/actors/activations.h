@@ -50,9 +50,11 @@ class Activations {
                  ActorHeader header, std::string text, Env* env);
   // Lets the current batch finish, unless the reason is kLost.
   void Stop(ActivationId id, ActorStopReason reason, Env* env);
-  void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
+  // Stops the host's actors a few at a time. The others serve until their turn,
+  // because no other host can take an actor whose name is still held.
+  void Drain(ActorHostId host);
   void OnBatchRun(BatchRun&& run, Env* env);
-  void OnStopRun(ActivationId id, Env* env);
+  void OnStopRun(ActivationId id);
   void OnResponse(ClusterResponse&& response, Env* env);
   // The time or a session has changed.
   void OnTick(Env* env);
@@ -61,7 +63,8 @@ class Activations {
   raft::Time NextDeadline(const Env& env) const;
 
   const Keys& keys(ActorHostId host) const { return hosts_.at(host).keys; }
-  size_t objects(ActorHostId host) const { return hosts_.at(host).objects; }
+  // Whether a drain has reached all actors, and has destroyed their objects.
+  bool HasStopped(ActorHostId id) const;
   size_t objects_in(uint32_t session) const;
   bool IsSelfCall(const StartMessage& call) const;
   std::optional<uint32_t> SessionHolding(const std::string& type,
@@ -82,6 +85,8 @@ class Activations {
     uint32_t session = 0;  // the number of the session that holds the names
     Keys keys;
     size_t objects = 0;
+    size_t stopping = 0;                      // outstanding RunStop effects
+    std::optional<std::string> drain_cursor;  // the last key that was stopped
   };
   struct Request {
     CallTicket ticket;
@@ -141,7 +146,10 @@ class Activations {
   void OnRegistered(Actor* actor, const CallResult& result, Env* env);
   void OnLoaded(Actor* actor, CallResult* result, Env* env);
   void StopWhenIdleFor(Actor* actor, raft::Duration time, Env* env);
-  void Release(Actor* actor, Env* env);
+  void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
+  void ContinueDrain(HostedType* host, Env* env);
+  void SendReleases(Env* env);
+  void Release(Actor* actor);
   void Erase(Actor* actor);
   void ReleaseOrphan(const Pid& process, Env* env);
   static void AnswerActivators(Actor* actor, CallOutcome outcome,
@@ -168,6 +176,8 @@ class Activations {
   std::set<std::pair<raft::Time, uint64_t>> idle_checks_;
   std::list<ActivationId> to_register_;
   size_t registering_ = 0;
+  std::list<ActivationId> to_release_;
+  size_t releasing_ = 0;
   std::list<ActivationId> to_save_;
   std::map<uint64_t, size_t> saves_;  // the size of each outstanding save
   size_t save_bytes_ = 0;

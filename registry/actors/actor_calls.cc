@@ -52,10 +52,12 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
   if (env->sessions.ids[kCallerSession] == SessionId()) CheckSession(env);
   const RouteId id = RouteOf(start, env);
   const uint64_t number = ++last_number_;
+  const bool nested = start.from != Pid();
+  if (nested) ++routes_.at(id).nested;
   bytes_ += start.text.size();
   calls_.emplace_hint(calls_.end(), number,
                       Call{start.message, id, std::move(method),
-                           std::move(start.text), start.deadline});
+                           std::move(start.text), start.deadline, nested});
   deadlines_.emplace_hint(deadlines_.end(), start.deadline, number);
   routes_.at(id).waiting.insert(number);
   Pump(id, env);
@@ -98,14 +100,13 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
     const uint64_t number = *route->waiting.begin();
     Call& call = calls_.at(number);
     if (call.sequence == Sequence()) {
-      if (!env->HasLease(kCallerSession) ||
-          type.slots.used() >= env->options.slots ||
-          (!has_turn && !type.blocked.empty())) {
-        if (!std::exchange(route->blocked, true)) type.blocked.push_back(id);
-        blocked_types_.insert(route->type);
-        return;
+      const bool may_pass =
+          has_turn || route->nested > 0 || type.blocked.empty();
+      if (!may_pass || !HasSlotFor(*route, type, *env)) {
+        return Block(id, route, &type);
       }
       call.slot = type.slots.Take();
+      call.founding = env->sessions.founding;
       call.sequence = ++last_sequence_;
     }
     call.attempt = ++last_number_;
@@ -115,7 +116,7 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
     ActorHeader header{.method = call.method,
                        .retry = call.in_doubt,
                        .timeout = call.deadline - env->now,
-                       .founding = env->sessions.founding,
+                       .founding = call.founding,
                        .session = env->sessions.ids[kCallerSession],
                        .slot = call.slot,
                        .sequence = call.sequence,
@@ -181,6 +182,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   const Call& call = node.mapped();
   Route& route = routes_.at(call.route);
   route.waiting.erase(number);
+  if (call.nested) --route.nested;
   if (call.sequence != Sequence()) types_.at(route.type).slots.Free(call.slot);
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.text.size();
@@ -232,8 +234,14 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
 
 void ActorCalls::OnTick(Env* env) {
   std::vector<RouteId> changed;
-  while (!deadlines_.empty() && deadlines_.begin()->first <= env->now) {
-    const uint64_t number = deadlines_.begin()->second;
+  const raft::Time before = std::exchange(last_tick_, env->now);
+  for (auto next = deadlines_.begin();
+       next != deadlines_.end() && next->first <= env->now;) {
+    const auto [deadline, number] = *next++;
+    // A program that was suspended first reads the responses in its sockets.
+    const bool overslept =
+        deadline > before && env->now - deadline >= kOverslept;
+    if (overslept && calls_.at(number).attempt != 0) continue;
     changed.push_back(calls_.at(number).route);
     Expire(number, env);
   }
@@ -284,12 +292,34 @@ void ActorCalls::OnSessionChecked(const CallResult& result, Env* env) {
   while (!calls_.empty()) FailWaiting(calls_.begin()->second.route, why, env);
 }
 
+// A program that hosts actors reserves a quarter of the slots for nested calls.
+// Otherwise its own calls could take all slots, and their handlers would
+// deadlock.
+bool ActorCalls::HasSlotFor(const Route& route, const Type& type,
+                            const Env& env) {
+  const bool reserves =
+      env.last_process > kFirstActorProcess && route.nested == 0;
+  const uint32_t slots = env.options.slots;
+  return env.HasLease(kCallerSession) &&
+         type.slots.used() < slots - (reserves ? slots / 4 : 0);
+}
+
+void ActorCalls::Block(RouteId id, Route* route, Type* type) {
+  blocked_types_.insert(route->type);
+  const bool queued = std::exchange(route->blocked, true);
+  if (route->nested > 0) {
+    if (queued) type->blocked.erase(std::ranges::find(type->blocked, id));
+    type->blocked.push_front(id);
+  } else if (!queued) {
+    type->blocked.push_back(id);
+  }
+}
+
 void ActorCalls::Unblock(Type* type, Env* env) {
   while (!type->blocked.empty()) {
     const RouteId id = type->blocked.front();
     Route* route = FindRoute(id);
-    if (route != nullptr && (!env->HasLease(kCallerSession) ||
-                             type->slots.used() >= env->options.slots)) {
+    if (route != nullptr && !HasSlotFor(*route, *type, *env)) {
       return;
     }
     type->blocked.pop_front();

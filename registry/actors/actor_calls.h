@@ -41,6 +41,8 @@ class ActorCalls {
   void OnTick(Env* env);
   // The caller's session, which was `before`, or its lease has changed.
   void OnSession(SessionId before, Env* env);
+  // Another cluster has replaced this one, and reuses its process numbers.
+  void ForgetLocations(Env* env);
   void OnResponse(const ClusterResponse& response, Env* env);
   void OnLink(const HostOpened& event, Env* env);
   void OnLink(const HostClosed& event, Env* env);
@@ -59,6 +61,8 @@ class ActorCalls {
     std::string method;
     std::string text;
     raft::Time deadline;
+    bool nested = false;  // a handler of this program waits for it
+    raft::FoundingId founding;
     Sequence sequence;  // 0: the call has no slot yet
     uint32_t slot = 0;
     uint64_t attempt = 0;   // 0: none is outstanding
@@ -87,6 +91,7 @@ class ActorCalls {
     std::string trouble;
     std::set<uint64_t> waiting;
     std::set<uint64_t> sent;
+    size_t nested = 0;  // of its calls
     size_t sent_bytes = 0;
   };
   struct Type {
@@ -116,6 +121,8 @@ class ActorCalls {
   void Expire(uint64_t number, Env* env);
   void CheckSession(Env* env);
   void OnSessionChecked(const CallResult& result, Env* env);
+  static bool HasSlotFor(const Route& route, const Type& type, const Env& env);
+  void Block(RouteId id, Route* route, Type* type);
   void Unblock(Type* type, Env* env);
 
   // actor_routes.cc: where the calls go.
@@ -136,6 +143,7 @@ class ActorCalls {
   void OnLinkChecked(uint64_t request, const CallResult& result, Env* env);
 
   uint64_t last_number_ = 0;  // of calls, routes, rounds, attempts and requests
+  raft::Time last_tick_;
   Sequence last_sequence_;
   size_t bytes_ = 0;
   std::map<uint64_t, Call> calls_;

@@ -63,6 +63,18 @@ void ActorCalls::EraseRoute(RouteId id) {
   routes_.erase(id);
 }
 
+void ActorCalls::ForgetLocations(Env* env) {
+  for (auto& [name, type] : types_) {
+    type.listed = type.list_expires = raft::Time();
+  }
+  for (auto next = routes_.begin(); next != routes_.end();) {
+    auto& [id, route] = *next++;
+    if (route.at.address.empty()) continue;
+    route.phase = Phase::kDraining;
+    Pump(id, env);
+  }
+}
+
 void ActorCalls::LeaveHost(RouteId id, Route* route) {
   links_.Detach(route->at.address, id);
   attempts_.erase(std::exchange(route->activation, 0));

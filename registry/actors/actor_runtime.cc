@@ -13,6 +13,14 @@
 #include "registry/actors/placement.h"
 
 namespace raregistry::registry {
+namespace {
+
+// A program that connected while the cluster was being founded has no id yet.
+bool Differ(raft::FoundingId a, raft::FoundingId b) {
+  return a != b && a != raft::FoundingId() && b != raft::FoundingId();
+}
+
+}  // namespace
 
 std::string HostIdentityOf(std::string_view nonce) {
   raft::Digest digest;
@@ -38,7 +46,7 @@ struct ActorRuntime::Parts {
   void On(DrainActors drain);
   void On(DrainAllActors);
   void On(BatchRun&& run) { activations.OnBatchRun(std::move(run), &env); }
-  void On(StopRun run);
+  void On(StopRun run) { activations.OnStopRun(run.activation); }
   void On(ActorRequestReceived&& received);
   void On(ActorLinkEvent&& event);
 
@@ -72,6 +80,7 @@ void ActorRuntime::Parts::On(raft::Tick tick) {
 void ActorRuntime::Parts::On(const ActorSessions& sessions) {
   const ActorSessions before = std::exchange(env.sessions, sessions);
   calls.OnSession(before.ids[kCallerSession], &env);
+  if (Differ(before.founding, sessions.founding)) calls.ForgetLocations(&env);
   activations.OnTick(&env);
   AdvanceHosts();
 }
@@ -150,28 +159,18 @@ void ActorRuntime::Parts::On(DrainActors drain) {
   if (found == hosts.end()) return;
   found->second.entry.Withdraw();
   found->second.entry.Advance(&env);
-  activations.StopAll(drain.host, ActorStopReason::kShutdown, &env);
-  AdvanceHosts();
+  activations.Drain(drain.host);
 }
 
 void ActorRuntime::Parts::On(DrainAllActors) {
-  for (auto next = hosts.begin(); next != hosts.end();) {
-    const ActorHostId id = next->first;
-    On(DrainActors{id});
-    next = hosts.upper_bound(id);
-  }
-}
-
-void ActorRuntime::Parts::On(StopRun run) {
-  activations.OnStopRun(run.activation, &env);
-  AdvanceHosts();
+  for (const auto& [id, host] : hosts) On(DrainActors{id});
 }
 
 // Session numbers of another founding mean other programs in this cluster.
 void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
   CallRequest& request = received.request;
   if (request.actor.has_value() &&
-      request.actor->founding == env.sessions.founding) {
+      !Differ(request.actor->founding, env.sessions.founding)) {
     ActorHeader& header = *request.actor;
     if (header.activate.empty()) {
       return activations.OnRequest(received.ticket, request.process,
@@ -204,7 +203,7 @@ ActorHostState ActorRuntime::Parts::StateOf(const Hosted& host) const {
   if (!host.entry.withdrawn()) {
     return host.entry.IsReady(env) ? kAccepting : kWaiting;
   }
-  if (activations.objects(id) > 0) return kDraining;
+  if (!activations.HasStopped(id)) return kDraining;
   return host.entry.removed() && activations.keys(id).empty() ? kDrained
                                                               : kStopped;
 }
@@ -262,6 +261,10 @@ void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
   std::visit([this](auto& one) { parts_->On(std::move(one)); }, event);
   parts_->calls.Settle(&parts_->env);
   parts_->activations.Settle(&parts_->env);
+  const auto drains = [](const auto& host) {
+    return host.second.entry.withdrawn();
+  };
+  if (std::ranges::any_of(parts_->hosts, drains)) parts_->AdvanceHosts();
   effects->clear();
   effects->swap(parts_->env.effects);
 }

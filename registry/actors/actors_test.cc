@@ -79,12 +79,13 @@ class ActorsTest : public testing::Test {
     return batch;
   }
 
-  void Call(uint64_t id, const std::string& key) {
+  void Call(uint64_t id, const std::string& key, Pid from = {}) {
     calls_.Start({.message = MessageId(id),
                   .registry = "rooms",
                   .key = key,
                   .text = key,
-                  .deadline = raft::Time::Never(),
+                  .deadline = raft::Time(1'000),
+                  .from = from,
                   .method = "add"},
                  &env_);
   }
@@ -171,6 +172,52 @@ TEST_F(ActorsTest, KeysTakeSlotsInTurn) {
     Reply(sent, kReplied);
   }
   EXPECT_EQ(order, "aabaa");
+}
+
+TEST_F(ActorsTest, NestedCallGetsAReservedSlot) {
+  Activate();
+  env_.options.slots = 4;
+  for (uint64_t id = 1; id <= 8; ++id) Call(id, "outer");
+  FindHolder();
+  EXPECT_EQ(Take<SendActorRequest>().size(), 3u);
+  Call(9, "inner", holder_.pid);
+  FindHolder();
+  EXPECT_EQ(Take<SendActorRequest>().at(0).request.text, "inner");
+}
+
+TEST_F(ActorsTest, LocationsOfAReplacedClusterAreNotUsed) {
+  Call(1, "r");
+  FindHolder();
+  Reply(Take<SendActorRequest>().at(0), kReplied);
+  calls_.ForgetLocations(&env_);
+  Call(2, "r");
+  EXPECT_TRUE(Take<SendActorRequest>().empty());
+  EXPECT_EQ(Take<ClusterRequest>().size(), 1u);
+}
+
+TEST_F(ActorsTest, SuspendedCallerReadsItsResponseBeforeItTimesOut) {
+  Call(1, "r");
+  FindHolder();
+  env_.now = env_.now + raft::Millis(6'000);
+  calls_.OnTick(&env_);
+  Reply(Take<SendActorRequest>().at(0), kReplied);
+  EXPECT_EQ(Take<MessageDone>().at(0).error, Error::kOk);
+}
+
+TEST_F(ActorsTest, ActorServesUntilTheDrainReachesIt) {
+  Activate();
+  for (int i = 0; i < 1'000; ++i) {
+    activations_.Activate(ActorHostId(1), std::to_string(i), {}, &env_);
+    activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
+    activations_.OnResponse(Respond(ReadReply{}), &env_);
+    Answers();
+  }
+  activations_.Drain(ActorHostId(1));
+  EXPECT_EQ(Take<ClusterRequest>().size(), 48u);
+  EXPECT_FALSE(activations_.HasStopped(ActorHostId(1)));
+  Receive(1, 1);
+  RunAndSave(CommandReply{});
+  EXPECT_EQ(Answers(), (Outcomes{{1, kReplied}}));
 }
 
 TEST_F(ActorsTest, EvictionNeedsAnEarlierAnswerAndProofOfAbsence) {

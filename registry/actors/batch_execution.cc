@@ -69,7 +69,7 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
   BatchRun run{.activation = batch.activation};
   const auto too_late = [&] {
     return batch.begin_by != raft::Time::Never() &&
-           object->Now() >= batch.begin_by;
+           object->Now() >= object->LeaseEnd(batch);
   };
   if (batch.first && too_late()) {
     run.broken = "the actor's host did not start it within its lease";

@@ -21,6 +21,9 @@ class ActorObject {
   virtual ActorResult Handle(const ActorRequest& request) = 0;
   virtual void Stop(ActorStopReason reason) = 0;  // the stop hook
   virtual raft::Time Now() = 0;  // the clock that the Program gets
+  // When the lease of a volatile actor ends. A host that follows SessionSeen
+  // returns the current value, because a batch may wait long for a thread.
+  virtual raft::Time LeaseEnd(const RunBatch& batch) { return batch.begin_by; }
 };
 
 BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object);

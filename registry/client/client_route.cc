@@ -35,6 +35,10 @@ std::vector<std::string> ClientRoute::addresses() const {
   return all;
 }
 
+void ClientRoute::LimitDialTimeout(raft::Duration limit) {
+  options_.dial_timeout = std::min(options_.dial_timeout, limit);
+}
+
 void ClientRoute::Prefer(const std::string& address) {
   if (address_.empty()) hint_ = address;
 }

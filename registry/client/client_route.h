@@ -71,6 +71,7 @@ class ClientRoute {
   // Members that were not named as endpoints. They are tried when all endpoints
   // have failed.
   void Learn(const std::vector<std::string>& addresses);
+  void LimitDialTimeout(raft::Duration limit);
   // The endpoints, and those.
   std::vector<std::string> addresses() const;
   // Whether the link, or the last one, leads to one of those.

@@ -70,6 +70,10 @@ void Client::OnEvent(const WantSession& event, ClientEffects*) {
   session.nonce = event.nonce;
   session.grace = event.grace;
   session.ttl = event.ttl.value_or(options_.session_ttl);
+  if (event.ttl.has_value()) {  // See DialTimeout in client.cc.
+    command_lane().route.LimitDialTimeout(
+        raft::Duration(std::max(session.ttl, kTtlMin).value() / 6));
+  }
   session.reopen = true;
   session.phase = SessionPhase::kWanted;
 }
