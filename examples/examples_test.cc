@@ -76,6 +76,28 @@ TEST(ExamplesTest, CallByName) {
   EXPECT_EQ(OutputOf(kCall), nobody);
 }
 
+TEST(ExamplesTest, UsersOutliveTheirProgram) {
+  const ServerForTests server;
+  setenv("RAREGISTRY_ENDPOINTS", server.endpoint().c_str(), 1);
+  EXPECT_EQ(OutputOf("echo user_123 set John Doe | examples/users"), "ok\n");
+  EXPECT_EQ(OutputOf("echo user_123 get | examples/users"), "John Doe\n");
+  EXPECT_THAT(OutputOf("echo user_123 ping | examples/users"),
+              testing::HasSubstr("there is no method \"ping\""));
+}
+
+TEST(ExamplesTest, RoomsOutliveTheirHost) {
+  const ServerForTests server;
+  setenv("RAREGISTRY_ENDPOINTS", server.endpoint().c_str(), 1);
+  for (const int moves : {1, 2}) {
+    FILE* host = popen("echo $$; exec examples/rooms", "r");
+    const pid_t process = std::stoi(LineOf(host));
+    EXPECT_EQ(OutputOf("examples/rooms play"),
+              "r42 has " + std::to_string(moves) + " moves\n0 calls failed\n");
+    kill(process, moves == 1 ? SIGKILL : SIGTERM);
+    EXPECT_EQ(pclose(host), moves == 1 ? SIGKILL : 0);
+  }
+}
+
 // A running program whose input and output the test controls.
 struct Copy {
   explicit Copy(const std::string& program, const std::string& fifo)

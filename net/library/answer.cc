@@ -17,13 +17,6 @@ using registry::Error;
 // Messages truncate long names and values to stay readable.
 constexpr size_t kQuotedBytesMax = 100;
 
-std::string Quoted(std::string_view text) {
-  std::string quoted = "\"";
-  quoted += text.substr(0, kQuotedBytesMax);
-  quoted += text.size() > kQuotedBytesMax ? "...\"" : "\"";
-  return quoted;
-}
-
 std::string QuotedValue(const registry::Value& value) {
   if (const auto* number = std::get_if<int64_t>(&value)) {
     return std::to_string(*number);
@@ -155,6 +148,13 @@ Answer TooLong(std::string_view what, std::string_view text, size_t max) {
 
 }  // namespace
 
+std::string Quoted(std::string_view text) {
+  std::string quoted = "\"";
+  quoted += text.substr(0, kQuotedBytesMax);
+  quoted += text.size() > kQuotedBytesMax ? "...\"" : "\"";
+  return quoted;
+}
+
 std::string QuotedName(const NameText& name) {
   return Quoted(name.key) + " in " + QuotedRegistry(name.registry);
 }
@@ -211,6 +211,11 @@ Answer TheClientHasEnded() {
   return Problem(
       Code::kUnavailable,
       "The raregistry::Client that created this object was destroyed.");
+}
+
+Answer TooManyWaits() {
+  return Problem(Code::kUnavailable, "The request was not sent: " +
+                                         std::string(kTooManyWaits) + ".");
 }
 
 Answer InAForkedChild() {

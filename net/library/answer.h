@@ -53,6 +53,8 @@ inline registry::RegistryKind KindOf(const NameText& name) {
   return name.unique ? registry::RegistryKind::kUnique
                      : registry::RegistryKind::kDuplicate;
 }
+// Adds quotation marks, and truncates a long text.
+std::string Quoted(std::string_view text);
 // "ann" in the registry "users"
 std::string QuotedName(const NameText& name);
 std::string QuotedRegistry(const std::string& registry);
@@ -72,6 +74,11 @@ Answer TheClientHasEnded();
 Answer ThrewIt(const std::string& what, const std::string& thrown);
 Answer TheEndWaitsFor(const std::string& what);
 Answer InAForkedChild();
+// The error of a call whose LibraryWait was refused.
+inline constexpr std::string_view kTooManyWaits =
+    "too many handlers of this actor host are already waiting in library "
+    "calls; use CallThen, or make fewer nested calls";
+Answer TooManyWaits();
 
 // These return kOk, or the limit that the name or value exceeds.
 Answer CheckName(const NameText& name);

@@ -34,7 +34,8 @@ bool BackgroundQueue::AddMessage(Add add) {
   bool first = false;
   {
     const std::lock_guard<std::mutex> adding(messages_mutex_);
-    first = messages_.answers.empty() && messages_.calls.empty();
+    first = messages_.answers.empty() && messages_.calls.empty() &&
+            messages_.actor_tasks.empty();
     add();
   }
   if (first) loop_->Post([this] { TakeMessages(); });
@@ -50,6 +51,10 @@ bool BackgroundQueue::Answer(registry::MessageRun run) {
   return AddMessage([&] { messages_.answers.push_back(std::move(run)); });
 }
 
+bool BackgroundQueue::Complete(ActorTaskDone done) {
+  return AddMessage([&] { messages_.actor_tasks.push_back(std::move(done)); });
+}
+
 void BackgroundQueue::TakeMessages() {
   {
     const std::lock_guard<std::mutex> lock(messages_mutex_);
@@ -58,13 +63,19 @@ void BackgroundQueue::TakeMessages() {
   for (registry::MessageRun& run : taken_.answers) {
     background_->Do(std::move(run));
   }
+  for (ActorTaskDone& done : taken_.actor_tasks) {
+    std::visit([this](auto& run) { background_->Do(std::move(run)); }, done);
+  }
   for (auto& [start, told] : taken_.calls) {
     background_->Call(std::move(start), std::move(told));
   }
   taken_.answers.clear();
+  taken_.actor_tasks.clear();
   taken_.calls.clear();
   // The next messages use the same memory, unless these were a burst.
-  if (taken_.answers.capacity() + taken_.calls.capacity() > kKeptMax) {
+  if (taken_.answers.capacity() + taken_.calls.capacity() +
+          taken_.actor_tasks.capacity() >
+      kKeptMax) {
     taken_ = {};
   }
 }
@@ -114,7 +125,7 @@ std::shared_ptr<net::TlsGate> Background::OpenGateToCluster(const Tls& tls) {
   return net::TlsGate::OpenLater(options);
 }
 
-Background::Background(const registry::ClientOptions& options,
+Background::Background(const registry::ProgramOptions& options,
                        std::string listen, const Tls& tls,
                        std::function<std::string()> secret, Report report)
     : listen_(std::move(listen)),
@@ -128,11 +139,14 @@ Background::Background(const registry::ClientOptions& options,
                                     .dialled = to_cluster_,
                                     .programs = programs_},
                           .secret = std::move(secret)}),
-      link_({options, {}}, &transport_, net::Now(),
+      link_(options, &transport_, net::Now(),
             [this](registry::ProgramEffect effect) {
               OnEffect(std::move(effect));
             }),
       turns_(&link_) {
+  link_.SetActorAdmission([this](registry::ConnectionId connection) {
+    return AdmissionOf(connection).admitted ? "" : kRelayedCallRefused;
+  });
   static_cast<void>(transport_.Start(&turns_));  // it listens nowhere yet
 }
 
@@ -148,6 +162,9 @@ void Background::Run() {
   queue_->Close();
   loop_.Turn(net::Now());
   HandOver();
+  for (const auto& [id, host] : std::exchange(actor_hosts_, {})) {
+    host->SetState(registry::ActorHostState::kDrained, TheClientHasEnded());
+  }
 }
 
 void Background::SeeTrouble() {
@@ -402,6 +419,7 @@ void Background::HandOver() {
     if (found != servers_.end()) found->second->GoOn();
   }
   with_mail_.clear();
+  for (const auto& [id, host] : actor_hosts_) host->HandOver();
   for (const auto& [told, done] : done_) told(done);
   done_.clear();
 }
@@ -474,11 +492,19 @@ void Background::SayWhatRuns(bool functions_run) const {
     if (server->IsOver()) continue;
     return report_(TheEndWaitsFor("the server " + QuotedName(server->name())));
   }
+  for (const auto& [id, host] : actor_hosts_) {
+    if (!host->busy()) continue;
+    return report_(TheEndWaitsFor("a handler or hook of the actor type " +
+                                  Quoted(host->type())));
+  }
   for (const auto& watcher : ended_watchers_) {
     if (watcher->worker->Ended()) continue;
     return report_(TheEndWaitsFor(FunctionText("Watch", watcher->about)));
   }
-  if (!functions_run) return;  // the end waits for the cluster
+  const bool commits = std::ranges::any_of(actor_hosts_, [](const auto& entry) {
+    return entry.second->state() < registry::ActorHostState::kStopped;
+  });
+  if (!functions_run || commits) return;  // the end waits for the cluster
   report_(TheEndWaitsFor("a callback of CallThen, Monitor or Options::report"));
 }
 

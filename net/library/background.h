@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "net/library/answer.h"
 #include "net/library/held_state.h"
+#include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
 #include "net/library/server_threads.h"
 #include "net/library/view_state.h"
@@ -53,6 +54,7 @@ class BackgroundQueue {
   // thread runs share one wake-up and one task.
   bool Call(registry::StartMessage start, Told told);
   bool Answer(registry::MessageRun run);
+  bool Complete(ActorTaskDone done);
   void Close();
 
   // Why no member of the cluster is reachable. Empty if a member is.
@@ -62,6 +64,7 @@ class BackgroundQueue {
  private:
   struct Messages {
     std::vector<registry::MessageRun> answers;
+    std::vector<ActorTaskDone> actor_tasks;
     std::vector<std::pair<registry::StartMessage, Told>> calls;
   };
   // The most message slots that are kept.
@@ -115,7 +118,7 @@ class Background {
   // `listen` is the address for incoming messages. If it is empty, the address
   // of the connection to the cluster is used. `secret` is called for each
   // connection.
-  Background(const registry::ClientOptions& options, std::string listen,
+  Background(const registry::ProgramOptions& options, std::string listen,
              const Tls& tls, std::function<std::string()> secret,
              Report report);
 
@@ -132,6 +135,8 @@ class Background {
   void Do(registry::ProgramEvent event) { link_.Do(std::move(event)); }
   void Ask(registry::AskAboutName ask, Answered answered);
   void Ask(registry::ConfirmUpdate update, Answered answered);
+  void Ask(registry::SaveOwnRecord save, Answered answered);
+  void Host(registry::HostActors event, std::shared_ptr<HostedActors> host);
   void Call(registry::StartMessage start, Told told);
   void Watch(registry::WatchNames watch, std::shared_ptr<ViewState> state,
              std::shared_ptr<Watcher> watcher);
@@ -175,6 +180,9 @@ class Background {
   void On(const registry::RegistrationGone& gone);
   void On(const registry::ViewOver& over);
   void On(const registry::ProgramLeaves& leaves);
+  void On(const registry::ActorHostChanged& changed);
+  void On(registry::RunBatch batch);
+  void On(registry::RunStop stop);
 
   // Reports who holds the name, in the error for a server that cannot start.
   void TellWhoRunsIt(const std::shared_ptr<HeldState>& state,
@@ -211,6 +219,8 @@ class Background {
   std::array<Session, 2> sessions_;  // for ordinary names, and for locks
   absl::btree_map<registry::HeldId, std::shared_ptr<HeldState>> held_;
   absl::btree_map<registry::HeldId, std::shared_ptr<HostedServer>> servers_;
+  absl::btree_map<registry::ActorHostId, std::shared_ptr<HostedActors>>
+      actor_hosts_;  // until they have drained
   // A cache, because reading a certificate costs more than a call.
   absl::btree_map<registry::ConnectionId, Admission> admissions_;
   uint64_t last_question_ = 0;

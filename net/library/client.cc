@@ -36,14 +36,6 @@ bool InForkedChild(const View& view) {
   return view.core != nullptr && view.core->InForkedChild();
 }
 
-Core::Each EachOf(void (*each)(void*, const Answer*),
-                  std::shared_ptr<void> context) {
-  if (each == nullptr) return nullptr;
-  return [each, context = std::move(context)](const Answer& change) {
-    each(context.get(), &change);
-  };
-}
-
 Data ToData(const registry::Value& value) {
   if (const auto* number = std::get_if<int64_t>(&value)) {
     return {{}, *number, true};
@@ -120,6 +112,9 @@ void SetEndpoints(Settings* settings, std::string_view endpoints) noexcept {
 }
 void SetLease(Settings* settings, int64_t milliseconds) noexcept {
   settings->lease_ms = milliseconds;
+}
+void SetActorLease(Settings* settings, int64_t milliseconds) noexcept {
+  settings->actor_lease_ms = milliseconds;
 }
 void SetTimeout(Settings* settings, int64_t milliseconds) noexcept {
   settings->timeout_ms = milliseconds;

@@ -78,8 +78,11 @@ Core::Core(Settings settings)
       .policy = *policy};
   try {
     background_ = std::make_unique<Background>(
-        ClientOptionsOf(settings_, std::move(endpoints)), ListenOf(settings_),
-        tls, memory_ == nullptr ? SecretOf(settings_) : nullptr,
+        registry::ProgramOptions{
+            .client = ClientOptionsOf(settings_, std::move(endpoints)),
+            .actors = {.lease = raft::Millis(settings_.actor_lease_ms)}},
+        ListenOf(settings_), tls,
+        memory_ == nullptr ? SecretOf(settings_) : nullptr,
         [this](const Answer& what) { Report(what); });
     // It takes none of the program's signals.
     sigset_t all;
@@ -127,6 +130,7 @@ void Core::Close() {
     ended->Wait();
   }
   const std::function<void()> finished = SayWhatRunsLong();
+  FinishHosts();
   workers_.Finish();
   server_threads_->Drain();
   threads_.Finish();
@@ -226,6 +230,8 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, hold.value);
+  const LibraryWait waiting;
+  if (wrong.code == Code::kOk && waiting.refused()) wrong = TooManyWaits();
   if (wrong.code != Code::kOk) {
     state->Over(std::move(wrong));
     return state;
@@ -263,6 +269,8 @@ Answer Core::Ask(const NameText& name, registry::CallBody body,
                                      const registry::CallResult&)) {
   if (invalid_.code != Code::kOk) return invalid_;
   if (Answer wrong = CheckName(name); wrong.code != Code::kOk) return wrong;
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<Waiter>();
   if (!AskFor(name, std::move(body), waiter)) return TheClientHasEnded();
   return to_answer(name, waiter->Wait());
@@ -285,6 +293,11 @@ bool Core::AskFor(const NameText& name, registry::CallBody body,
 
 template <typename Request>
 registry::CallResult Core::Await(Request request) {
+  const LibraryWait waiting;
+  if (waiting.refused()) {
+    return registry::Failure{registry::Error::kUnavailable,
+                             std::string(kTooManyWaits)};
+  }
   const auto waiter = std::make_shared<Waiter>();
   if (!Post([request = std::move(request), waiter](Background* background) {
         background->Ask(request, [waiter](const registry::CallResult& result) {
@@ -304,6 +317,10 @@ registry::CallResult Core::Exchange(registry::AskAboutName ask) {
 
 registry::CallResult Core::Confirm(registry::ConfirmUpdate update) {
   return Await(std::move(update));
+}
+
+registry::CallResult Core::Save(registry::SaveOwnRecord save) {
+  return Await(std::move(save));
 }
 
 Answer Core::Lookup(const NameText& name) {
@@ -389,6 +406,8 @@ void Core::EndWatch(uint64_t watch) {
 }
 
 Answer Core::List(const NameText& name) {
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   uint64_t watch = 0;
   const auto view = Watch(name, registry::KeyRange::OfPrefix(name.key),
                           /*once=*/true, &watch);
@@ -401,6 +420,8 @@ Answer Core::List(const NameText& name) {
 
 Answer Core::Wait(const NameText& name, int64_t timeout_ms) {
   if (Answer wrong = CheckName(name); wrong.code != Code::kOk) return wrong;
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   const raft::Time look_until = Deadline();
   const raft::Time wait_until =
       timeout_ms == INT64_MAX

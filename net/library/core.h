@@ -22,6 +22,7 @@
 #include "net/library/answer.h"
 #include "net/library/background.h"
 #include "net/library/held_state.h"
+#include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
 #include "net/library/memory_cluster.h"
 #include "net/library/server_threads.h"
@@ -69,11 +70,13 @@ class Core {
   Answer Add(const NameText& name, int64_t difference);
 
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings. With 0 or
-  // less, the call fails.
-  Answer Call(const NameText& name, std::string_view text, int64_t timeout_ms);
+  // less, the call fails. With a `method`, the call goes to an actor.
+  using ActorMethod = std::optional<std::string>;
+  Answer Call(const NameText& name, std::string_view text, int64_t timeout_ms,
+              const ActorMethod& method = {});
   // `then` is called once, on another thread.
   void CallThen(const NameText& name, std::string_view text, int64_t timeout_ms,
-                Each then);
+                Each then, const ActorMethod& method = {});
   // Does not wait, so it returns only the errors that are known immediately.
   Answer Send(const NameText& name, std::string_view text);
   // Calls every holder. The result has an entry for each holder, and that
@@ -82,9 +85,15 @@ class Core {
                  int64_t timeout_ms);
   Answer SendAll(const NameText& name, std::string_view text);
 
+  std::shared_ptr<HostedActors> Host(HostSettings settings);
+  Answer Drain(HostedActors& host, int64_t timeout_ms);
+  // Drains the host, and waits for its handlers and hooks.
+  void EndHost(const std::shared_ptr<HostedActors>& host);
+
   // These wait for the result. They require that invalid() is kOk.
   registry::CallResult Exchange(registry::AskAboutName ask);
   registry::CallResult Confirm(registry::ConfirmUpdate update);
+  registry::CallResult Save(registry::SaveOwnRecord save);
   // kOk, or why no call can work.
   const Answer& invalid() const { return invalid_; }
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings.
@@ -143,7 +152,11 @@ class Core {
   bool StartCall(const NameText& name, std::string_view text,
                  raft::Time deadline, CallerDoes does,
                  std::optional<registry::ProcessAt> only,
-                 std::function<void(const registry::MessageDone&)> told);
+                 std::function<void(const registry::MessageDone&)> told,
+                 const ActorMethod& method = {});
+
+  // Waits for the actors of all hosts, which EndWaits has begun to stop.
+  void FinishHosts();
 
   // Reports callbacks that still run long after shutdown has begun. Calling the
   // returned function cancels the report.
@@ -154,14 +167,17 @@ class Core {
   Answer invalid_;        // why no call can work, if so
   std::atomic<uint64_t> last_held_ = 0;
   std::atomic<uint64_t> last_watch_ = 0;
+  std::atomic<uint64_t> last_host_ = 0;
   // Set if the cluster runs in this program.
   std::shared_ptr<MemoryCluster> memory_;
   Worker worker_;    // for reports
   Workers workers_;  // for watch callbacks
   Threads threads_;  // for servers and reply callbacks
+  Threads actor_threads_;
   const std::shared_ptr<ServerThreads> server_threads_ =
       std::make_shared<ServerThreads>(&threads_, settings_.max_server_threads);
   std::mutex mutex_;
+  std::vector<std::shared_ptr<HostedActors>> hosts_;  // guarded by mutex_
   // Guarded by mutex_; runs after threads_ ends.
   std::vector<std::function<void()>> late_;
   std::atomic<bool> closing_ = false;

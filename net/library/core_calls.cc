@@ -1,7 +1,9 @@
 // Servers that a program starts, and its calls to those of others.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "net/library/actor_errors.h"
 #include "net/library/condition.h"
 #include "net/library/core.h"
 #include "net/library/guarded.h"
@@ -12,6 +14,16 @@ inline namespace v1 {
 namespace internal {
 
 using registry::MessageDone;
+
+namespace {
+
+Answer OfAnyCall(const NameText& name, const Core::ActorMethod& method,
+                 const MessageDone& done) {
+  return method.has_value() ? OfActorCall(name, *method, done)
+                            : OfCall(name, done);
+}
+
+}  // namespace
 
 std::shared_ptr<HeldState> Core::Start(const NameText& name, bool waits,
                                        ServerPlan plan,
@@ -31,6 +43,10 @@ std::shared_ptr<HeldState> Core::Start(const NameText& name, bool waits,
                     {.error = registry::Error::kInvalid,
                      .detail = std::string(kNoFunction)},
                     /*own=*/false, "");
+  }
+  std::optional<LibraryWait> waiting;
+  if (wrong.code == Code::kOk && !waits && waiting.emplace().refused()) {
+    wrong = TooManyWaits();
   }
   if (wrong.code != Code::kOk) {
     state->Over(std::move(wrong));
@@ -73,43 +89,51 @@ Answer Core::CheckCall(const NameText& name, std::string_view text) const {
 bool Core::StartCall(const NameText& name, std::string_view text,
                      raft::Time deadline, CallerDoes does,
                      std::optional<registry::ProcessAt> only,
-                     std::function<void(const MessageDone&)> told) {
-  registry::StartMessage start{.registry = name.registry,
-                               .key = name.key,
-                               .only = std::move(only),
-                               .text = std::string(text),
-                               .deadline = deadline,
-                               .from = does == CallerDoes::kWait
-                                           ? HostedServer::Running()
-                                           : registry::Pid(),
-                               .promised = does == CallerDoes::kForget};
+                     std::function<void(const MessageDone&)> told,
+                     const ActorMethod& method) {
+  const registry::Pid caller =
+      method.has_value() ? HostedActors::Running() : HostedServer::Running();
+  registry::StartMessage start{
+      .registry = name.registry,
+      .key = name.key,
+      .only = std::move(only),
+      .text = std::string(text),
+      .deadline = deadline,
+      .from = does == CallerDoes::kWait ? caller : registry::Pid(),
+      .promised = does == CallerDoes::kForget,
+      .method = method};
   return queue_ != nullptr && queue_->Call(std::move(start), std::move(told));
 }
 
 Answer Core::Call(const NameText& name, std::string_view text,
-                  int64_t timeout_ms) {
+                  int64_t timeout_ms, const ActorMethod& method) {
   if (Answer wrong = CheckCall(name, text); wrong.code != Code::kOk) {
     return wrong;
   }
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<WaiterFor<MessageDone>>();
-  if (!StartCall(name, text, DeadlineAfter(timeout_ms), CallerDoes::kWait,
-                 std::nullopt,
-                 [waiter](const MessageDone& done) { waiter->Answer(done); })) {
+  if (!StartCall(
+          name, text, DeadlineAfter(timeout_ms), CallerDoes::kWait,
+          std::nullopt,
+          [waiter](const MessageDone& done) { waiter->Answer(done); },
+          method)) {
     return TheClientHasEnded();
   }
-  return OfCall(name, waiter->Wait());
+  return OfAnyCall(name, method, waiter->Wait());
 }
 
 // Once the client ends, no thread takes new work: then Close does it.
 void Core::CallThen(const NameText& name, std::string_view text,
-                    int64_t timeout_ms, Each then) {
+                    int64_t timeout_ms, Each then, const ActorMethod& method) {
   struct Following {
     NameText name;
+    ActorMethod method;
     Each then;
     Answer answer;
   };
   const auto following = std::make_shared<Following>(
-      Following{name, std::move(then), CheckCall(name, text)});
+      Following{name, method, std::move(then), CheckCall(name, text)});
   const auto finish = [this](const std::shared_ptr<Following>& call) {
     const auto work = [this, call] {
       // What the function has captured ends here. On the background thread, a
@@ -122,11 +146,15 @@ void Core::CallThen(const NameText& name, std::string_view text,
     if (!threads_.RunShort(work)) DoLater(work);
   };
   if (following->answer.code != Code::kOk) return finish(following);
-  if (!StartCall(name, text, DeadlineAfter(timeout_ms), CallerDoes::kGoOn,
-                 std::nullopt, [following, finish](const MessageDone& done) {
-                   following->answer = OfCall(following->name, done);
-                   finish(following);
-                 })) {
+  if (!StartCall(
+          name, text, DeadlineAfter(timeout_ms), CallerDoes::kGoOn,
+          std::nullopt,
+          [following, finish](const MessageDone& done) {
+            following->answer =
+                OfAnyCall(following->name, following->method, done);
+            finish(following);
+          },
+          method)) {
     following->then(TheClientHasEnded());
   }
 }
@@ -168,6 +196,8 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
   if (Answer wrong = CheckCall(name, text); wrong.code != Code::kOk) {
     return wrong;
   }
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   const raft::Time deadline = DeadlineAfter(timeout_ms);
   std::vector<registry::ProcessAt> holders;
   Answer all = LookupServers(name, &holders);
@@ -214,6 +244,8 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
 
 Answer Core::LookupServers(const NameText& name,
                            std::vector<registry::ProcessAt>* holders) {
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<Waiter>();
   if (!AskFor(
           name,

@@ -2,6 +2,7 @@
 // structs have more members (grow_headers.py), linked with the library of
 // today. What runs the other way round, an old program with a newer library,
 // depends on the same: neither looks into a struct that the other has made.
+#include <raregistry/actors.h>
 #include <raregistry/client.h>
 
 #include <chrono>
@@ -57,6 +58,25 @@ TEST(GrownTest, AProgramWithLongerStructsWorks) {
   EXPECT_EQ(report.code, Code::kInvalid);
   EXPECT_EQ(report.later, "of an error");
   EXPECT_LT(report.code, Code::kLater);
+}
+
+TEST(GrownTest, ActorsWithLongerStructsWork) {
+  Client cluster(
+      {.endpoints = "memory:grown", .timeout = std::chrono::seconds(20)});
+  const raregistry::Actors actors(cluster, "users");
+  raregistry::DurableActor<std::string> type;
+  type.Write("set", [](auto& state, auto&, auto& actor) {
+    return state = actor.later;
+  });
+  const auto host = actors.Host(type, {.later = "an unknown option"});
+  for (const char* key : {"ann", "bob"}) {
+    EXPECT_EQ(*actors.Call(key, "set"), "of a context");
+  }
+  const auto records = *raregistry::Records(cluster, "users").List();
+  ASSERT_EQ(records.size(), 2u);
+  EXPECT_EQ(records[1].key, "bob");
+  EXPECT_EQ(records[1].value, "of a context");
+  EXPECT_EQ(records[1].later, "of a record");
 }
 
 }  // namespace

@@ -47,6 +47,14 @@ inline registry::Value ToValue(const Data& value) {
   return std::string(value.text);
 }
 
+inline Core::Each EachOf(void (*each)(void*, const Answer*),
+                         std::shared_ptr<void> context) {
+  if (each == nullptr) return nullptr;
+  return [each, context = std::move(context)](const Answer& change) {
+    each(context.get(), &change);
+  };
+}
+
 inline NameText NameOf(const Registry* registry, std::string_view key) {
   return {registry->name, std::string(key), registry->unique};
 }
@@ -68,6 +76,23 @@ inline Answer CheckPrefix(const Registry* registry, std::string_view prefix) {
 inline Answer CheckKey(const Registry* registry, std::string_view key) {
   const Answer wrong = CheckPrefix(registry, {});
   return wrong.code != Code::kOk ? wrong : CheckName(NameOf(registry, key));
+}
+
+// With a key, the request follows this client's earlier writes to that key.
+// Without one, it follows those to the whole registry.
+inline registry::CallResult AskRegistry(const Registry& handle,
+                                        std::string_view key,
+                                        registry::CallBody body) {
+  return handle.core->Exchange(
+      {.registry = handle.name,
+       .kind = KindOf(NameOf(&handle, key)),
+       .key = std::string(key),
+       .body = std::move(body),
+       .deadline = handle.core->DeadlineAfter(INT64_MAX)});
+}
+
+inline bool Is(const registry::CallResult& result, registry::Error error) {
+  return registry::ErrorOf(result) == error;
 }
 
 }  // namespace internal

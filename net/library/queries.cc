@@ -19,22 +19,6 @@ inline namespace v1 {
 namespace internal {
 namespace {
 
-// With a key, the request follows this client's earlier writes to that key.
-// Without one, it follows those to the whole registry.
-registry::CallResult AskRegistry(const Registry& handle, std::string_view key,
-                                 registry::CallBody body) {
-  return handle.core->Exchange(
-      {.registry = handle.name,
-       .kind = KindOf(NameOf(&handle, key)),
-       .key = std::string(key),
-       .body = std::move(body),
-       .deadline = handle.core->DeadlineAfter(INT64_MAX)});
-}
-
-bool Is(const registry::CallResult& result, registry::Error error) {
-  return registry::ErrorOf(result) == error;
-}
-
 // A registry that does not exist has no names.
 Answer OfCount(const NameText& name, const registry::CallResult& result) {
   if (Is(result, registry::Error::kNotFound)) return {};

@@ -22,12 +22,24 @@ thread_local CurrentJob current_job;
 
 // A server may fork. A library call in the child must not start the parent's
 // jobs, or take a mutex that another thread of the parent has locked.
-ServerThreads::ServerThreads(Threads* threads, size_t bound)
-    : threads_(threads), bounded_(bound > 0), slots_(bound) {
+ServerThreads::ServerThreads(Threads* threads, size_t bound, size_t waiting_max)
+    : threads_(threads),
+      bounded_(bound > 0),
+      waiting_max_(waiting_max),
+      slots_(bound) {
   if (!bounded_) return;
   static const int watched =
       pthread_atfork(nullptr, nullptr, [] { current_job = {}; });
   static_cast<void>(watched);
+}
+
+bool ServerThreads::RunsOnThisThread() const {
+  return current_job.owner == this;
+}
+
+bool ServerThreads::HasJobs() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return slots_.size() > 0;
 }
 
 bool ServerThreads::RunNow(std::function<void()> work, bool is_short) {
@@ -46,6 +58,18 @@ ServerThreads::Job ServerThreads::Queue(std::function<void()> work,
   return work_.contains(job) ? job : 0;
 }
 
+// A waiting job may occupy the shared thread, and may wait for these jobs.
+void ServerThreads::QueueAll(std::vector<NewJob> all) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (drained_) return;
+  for (NewJob& one : all) {
+    const Job job = slots_.Add();
+    if (one.is_stop) slots_.MarkStop(job);
+    work_.emplace(job, std::move(one.work));
+  }
+  Dispatch(/*is_short=*/all.size() > 1 && waiting_ == 0);
+}
+
 void ServerThreads::MarkStop(Job job) {
   const std::lock_guard<std::mutex> lock(mutex_);
   slots_.MarkStop(job);
@@ -53,12 +77,12 @@ void ServerThreads::MarkStop(Job job) {
 }
 
 // Threads refuses work only if it has no thread at all. No other job exists
-// then, so the one that is dropped is the one that Queue is adding.
-void ServerThreads::Dispatch() {
+// then, so only the jobs that are being added are dropped.
+void ServerThreads::Dispatch(bool is_short) {
   while (const std::optional<Job> next = slots_.Next()) {
     const Job job = *next;
-    if (!threads_->Run(
-            [self = shared_from_this(), job] { self->RunFrom(job); })) {
+    if (!RunNow([self = shared_from_this(), job] { self->RunFrom(job); },
+                is_short)) {
       slots_.Finish(job);
       work_.erase(job);
     }
@@ -89,32 +113,37 @@ bool ServerThreads::MustYield() {
 }
 
 void ServerThreads::Drain() {
-  const size_t own = current_job.owner == this ? 1 : 0;
+  const size_t own = RunsOnThisThread() ? 1 : 0;
   const LibraryWait waiting;
   std::unique_lock<std::mutex> lock(mutex_);
   finished_.wait(lock, [&] { return slots_.size() == own; });
   drained_ = true;
 }
 
-void ServerThreads::Wait(Job job) {
+bool ServerThreads::Wait(Job job) {
   const std::lock_guard<std::mutex> lock(mutex_);
+  if (waiting_ == waiting_max_) return false;
+  ++waiting_;
   slots_.Wait(job);
   Dispatch();
+  return true;
 }
 
 void ServerThreads::Resume(Job job) {
   const std::lock_guard<std::mutex> lock(mutex_);
+  --waiting_;
   slots_.Resume(job);
 }
 
 LibraryWait::LibraryWait() {
-  if (current_job.owner != nullptr && current_job.waits++ == 0) {
-    current_job.owner->Wait(current_job.job);
-  }
+  if (current_job.owner == nullptr) return;
+  refused_ =
+      current_job.waits == 0 && !current_job.owner->Wait(current_job.job);
+  if (!refused_) ++current_job.waits;
 }
 
 LibraryWait::~LibraryWait() {
-  if (current_job.owner != nullptr && --current_job.waits == 0) {
+  if (current_job.owner != nullptr && !refused_ && --current_job.waits == 0) {
     current_job.owner->Resume(current_job.job);
   }
 }

@@ -1,15 +1,17 @@
 // ServerThreads runs servers on threads, within the limit
 // Options::max_server_threads. registry::ServerSlots decides which server runs
-// next.
+// next. Each actor host has its own instance, for HostOptions::threads.
 #ifndef RAREGISTRY_NET_LIBRARY_SERVER_THREADS_H_
 #define RAREGISTRY_NET_LIBRARY_SERVER_THREADS_H_
 
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <vector>
 
 #include "net/library/threads.h"
 #include "registry/program/server_slots.h"
@@ -22,17 +24,27 @@ namespace internal {
 class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
  public:
   using Job = registry::ServerSlots::Job;
+  struct NewJob {
+    std::function<void()> work;
+    bool is_stop = false;
+  };
 
   // `threads` is used until Drain returns. A `bound` of 0 means no limit.
-  ServerThreads(Threads* threads, size_t bound);
+  // `waiting_max` limits the jobs that are in a LibraryWait.
+  ServerThreads(Threads* threads, size_t bound, size_t waiting_max = SIZE_MAX);
 
   bool bounded() const { return bounded_; }
+  bool RunsOnThisThread() const;
+  bool HasJobs();
 
   // For use without a limit. Returns false if no thread is available.
   bool RunNow(std::function<void()> work, bool is_short);
 
   // For use with a limit. Returns 0 if no thread is available.
   Job Queue(std::function<void()> work, bool is_stop);
+  // Queues jobs that are usually short. They share a thread until a job takes
+  // long (Threads::RunShort). If no thread is available, they are destroyed.
+  void QueueAll(std::vector<NewJob> all);
   // The first step of a job that may still be queued has become a stop.
   void MarkStop(Job job);
 
@@ -45,17 +57,19 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
  private:
   friend class LibraryWait;
 
-  void Dispatch();  // under the lock
+  void Dispatch(bool is_short = false);  // under the lock
   void RunFrom(Job first);
-  void Wait(Job job);
+  bool Wait(Job job);
   void Resume(Job job);
 
   Threads* const threads_;
   const bool bounded_;
+  const size_t waiting_max_;
   std::mutex mutex_;
   std::condition_variable finished_;  // signaled when a job finishes
   registry::ServerSlots slots_;
   std::map<Job, std::function<void()>> work_;  // that no thread has taken
+  size_t waiting_ = 0;
   bool drained_ = false;
 };
 
@@ -69,6 +83,13 @@ class LibraryWait {
   ~LibraryWait();
   LibraryWait(const LibraryWait&) = delete;
   LibraryWait& operator=(const LibraryWait&) = delete;
+
+  // True if too many jobs are waiting, so that this thread still counts. A call
+  // that can fail checks this before it sends anything.
+  bool refused() const { return refused_; }
+
+ private:
+  bool refused_ = false;
 };
 
 }  // namespace internal

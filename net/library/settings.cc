@@ -118,11 +118,14 @@ Answer CheckSettings(const Settings& settings,
   }
   const int64_t min = registry::kTtlMin.value() / 1000;
   const int64_t max = registry::kTtlMax.value() / 1000;
-  if (settings.lease_ms < min || settings.lease_ms > max) {
+  for (const auto& [option, ms] :
+       {std::pair("lease", settings.lease_ms),
+        std::pair("actor_lease", settings.actor_lease_ms)}) {
+    if (ms >= min && ms <= max) continue;
     return Problem(Code::kInvalid,
-                   "Options::lease is " + std::to_string(settings.lease_ms) +
-                       " ms; the allowed range is " + std::to_string(min) +
-                       " ms to " + std::to_string(max / 3'600'000) + " hours.");
+                   absl::StrCat("Options::", option, " is ", ms,
+                                " ms; the allowed range is ", min, " ms to ",
+                                max / 3'600'000, " hours."));
   }
   if (settings.grace_ms.value_or(0) < 0) {
     return Problem(Code::kInvalid, "Options::grace is " +

@@ -65,6 +65,9 @@ class TurnAdapter : public TurnHandler {
   void OnClosed(registry::ConnectionId connection) override {
     target_->OnClosed(connection);
   }
+  void OnRefused(registry::ConnectionId connection) override {
+    target_->OnRefused(connection);
+  }
   void OnTime(raft::Time now) override { target_->OnTime(now); }
   void OnTurnEnd() override { target_->OnTurnEnd(); }
   raft::Time NextDeadline() const override { return target_->NextDeadline(); }

@@ -110,6 +110,9 @@ void TcpTransport::Impl::DeliverOne(const Delivery& delivery) {
     case Delivery::Kind::kClosed:
       Forget(delivery.connection.get());
       return handler_->OnClosed(id);
+    case Delivery::Kind::kRefused:
+      Forget(delivery.connection.get());
+      return handler_->OnRefused(id);
     case Delivery::Kind::kEnded:
       Forget(delivery.connection.get());
       return handler_->OnEnded(id);

@@ -50,6 +50,7 @@ struct Connection {
   const registry::ConnectionId id;
   std::string address;      // dialled, for the gate
   bool to_program = false;  // it leads to a program, not to a member
+  size_t refusals = 0;      // addresses at which TCP refused the dial
   // Tells the gate that the handler has abandoned the connection. Null if the
   // connection has no gate.
   std::shared_ptr<std::atomic<bool>> given_up;
@@ -76,7 +77,15 @@ using ConnectionPtr = std::shared_ptr<Connection>;
 // An event for the handler. Each event-loop iteration delivers the events in
 // the order in which they occurred.
 struct Delivery {
-  enum class Kind { kAccepted, kOpened, kBytes, kClosed, kEnded, kHalfClosed };
+  enum class Kind {
+    kAccepted,
+    kOpened,
+    kBytes,
+    kClosed,
+    kRefused,
+    kEnded,
+    kHalfClosed
+  };
   Kind kind;
   ConnectionPtr connection;
   registry::Listener listener = registry::Listener::kPeer;  // kAccepted

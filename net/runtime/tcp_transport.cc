@@ -197,7 +197,9 @@ void TcpTransport::Impl::Dial(const ConnectionPtr& connection,
                               size_t next) {
   if (next == endpoints.size()) {
     ++counters_.dial_failed;
-    return Broke(connection);
+    const bool refused = next > 0 && connection->refusals == next;
+    return Broke(connection,
+                 refused ? Delivery::Kind::kRefused : Delivery::Kind::kClosed);
   }
   const tcp::endpoint& endpoint = endpoints[next];
   asio::error_code error;
@@ -215,6 +217,7 @@ void TcpTransport::Impl::Dial(const ConnectionPtr& connection,
       endpoint, [self = shared_from_this(), connection, endpoints,
                  next](const asio::error_code& error) {
         if (connection->closed) return;
+        if (error == asio::error::connection_refused) ++connection->refusals;
         if (error) return self->Dial(connection, endpoints, next + 1);
         Socket socket(connection->dialled.release());
         if (Gate* gate = self->GateOf(*connection)) {

@@ -59,6 +59,10 @@ class Recorder : public TurnHandler {
     EXPECT_TRUE(closed_.insert(id.value()).second) << "closed twice";
     if (on_closed) on_closed(id);
   }
+  void OnRefused(ConnectionId id) override {
+    refused_.push_back(id);
+    OnClosed(id);
+  }
   void OnTurnEnd() override {
     CheckInTurn();
     in_turn_ = false;
@@ -81,7 +85,7 @@ class Recorder : public TurnHandler {
   std::function<void()> on_turn_end;
   Time deadline = Time::Never();
 
-  std::vector<ConnectionId> accepted_, opened_;
+  std::vector<ConnectionId> accepted_, opened_, refused_;
   std::vector<Listener> listeners_;
   std::map<uint64_t, std::string> received_;
   std::set<uint64_t> closed_, known_;
@@ -227,6 +231,7 @@ TEST_F(TcpTransportTest, ARefusedDialIsClosedOnceAndFromTheLoop) {
   EXPECT_EQ(client_transport_.Send(refused, "too early"), 0u);
   loop_.RunUntil([&] { return client_.closed_.size() == 2; });
   EXPECT_TRUE(client_.opened_.empty());
+  EXPECT_EQ(client_.refused_, std::vector{refused});
   EXPECT_EQ(client_transport_.counters().dial_failed, 2u);
   EXPECT_EQ(client_transport_.Send(refused, "too late"), 0u);
 }

@@ -7,6 +7,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -35,6 +36,13 @@ int main() {
   if (!found) { std::cerr << found.error() << '\\n'; return 1; }
   std::cout << found->value << '\\n';
 }
+"""
+# The header needs neither exceptions nor Protobuf, and causes no warnings.
+USERS_EXAMPLE = """
+flags="-std=c++20 $(pkg-config --cflags --libs raregistry)"
+g++ -Wall -Wextra -Werror -fno-exceptions users.cc -o users $flags
+echo ann set Ann | ./users
+echo ann get | ./users
 """
 CMAKE = """
 cmake_minimum_required(VERSION 3.18)
@@ -125,6 +133,18 @@ class FourWaysTest(unittest.TestCase):
 
     def test_pkg_config(self):
         self.works(self.compile_as_shown(f"{self.prefix}/lib/pkgconfig"))
+
+    def test_actors_without_exceptions(self):
+        shutil.copy("examples/users.cc", self.folder)
+        said = self.run_in(
+            self.folder,
+            "sh",
+            "-ec",
+            USERS_EXAMPLE,
+            PKG_CONFIG_PATH=f"{self.prefix}/lib/pkgconfig",
+            RAREGISTRY_ENDPOINTS=self.endpoint,
+        )
+        self.assertEqual(said, "ok\nAnn\n")
 
     def test_cmake(self):
         source = self.folder / "cmake"

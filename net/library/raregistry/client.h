@@ -44,6 +44,7 @@
 //
 // Include only this header. values.h defines Value, Registration, Error and
 // Result, and server.h defines the arguments of Start and Standby.
+// For actors and records, include <raregistry/actors.h> instead.
 // docs/concepts.md explains sessions, leases and fencing tokens.
 //
 // Later versions may add members at the end of structs and values at the end of
@@ -435,6 +436,10 @@ struct Options {
   // process ID, as in "app[1234]".
   std::string machine = {};
   std::string program = {};
+  // The lease of this program's actor hosts and durable actors (actors.h). If
+  // the program is paused or unreachable for this long, other hosts take over
+  // its durable actors. A lease that expires too early loses no state.
+  std::chrono::milliseconds actor_lease = std::chrono::seconds(3);
 };
 
 // A connection to a cluster. Objects that a Client has returned may outlive it,
@@ -461,6 +466,8 @@ class Client {
   Result<std::vector<MemberInfo>> Members() const;
 
  private:
+  friend class Actors;
+  friend class Records;
   std::shared_ptr<internal::Client> client_;
 };
 

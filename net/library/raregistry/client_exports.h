@@ -53,6 +53,7 @@ struct Settings;
 Settings* NewSettings() noexcept;
 void SetEndpoints(Settings* settings, std::string_view endpoints) noexcept;
 void SetLease(Settings* settings, int64_t milliseconds) noexcept;
+void SetActorLease(Settings* settings, int64_t milliseconds) noexcept;
 void SetTimeout(Settings* settings, int64_t milliseconds) noexcept;
 void SetGrace(Settings* settings, int64_t milliseconds) noexcept;
 void SetListen(Settings* settings, std::string_view address) noexcept;

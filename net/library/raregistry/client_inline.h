@@ -240,6 +240,7 @@ inline Client::Client(Options options) {
   internal::Settings* settings = internal::NewSettings();
   internal::SetEndpoints(settings, options.endpoints);
   internal::SetLease(settings, options.lease.count());
+  internal::SetActorLease(settings, options.actor_lease.count());
   internal::SetTimeout(settings, options.timeout.count());
   internal::SetListen(settings, options.listen);
   internal::SetTls(settings, options.tls);

@@ -132,6 +132,18 @@ enum class StopReason {
   kTakenAway,
   // on_start threw an exception.
   kStartFailed,
+
+  // Actors (actors.h) stop only for the following reasons, and servers never
+  // do.
+  // The actor had no calls for HostOptions::idle.
+  kIdle,
+  // The actor moves to another host.
+  kRebalance,
+  // Its ActorHost is draining, or the Client is being destroyed.
+  kShutdown,
+  // The activation lost its name or could not commit. Another activation may
+  // already be running.
+  kLost,
 };
 
 struct ServerStart {

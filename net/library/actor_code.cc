@@ -1,0 +1,115 @@
+#include "net/library/actor_code.h"
+
+#include <utility>
+
+#include "net/library/actor_errors.h"
+#include "net/runtime/event_loop.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+namespace {
+
+using registry::ActorResult;
+
+StopReason PublicStopReason(registry::ActorStopReason reason) {
+  switch (reason) {
+    case registry::ActorStopReason::kIdle:
+      return StopReason::kIdle;
+    case registry::ActorStopReason::kRebalance:
+      return StopReason::kRebalance;
+    case registry::ActorStopReason::kShutdown:
+      return StopReason::kShutdown;
+    case registry::ActorStopReason::kLost:
+      break;
+  }
+  return StopReason::kLost;
+}
+
+std::string NoSuchMethod(const ActorCode& code, const std::string& method) {
+  constexpr size_t kListedBytesMax = 500;
+  std::string known;
+  for (const auto& [name, handler] : code.methods) {
+    if (!known.empty()) known += ", ";
+    if (known.size() > kListedBytesMax) {
+      known += "...";
+      break;
+    }
+    known += Quoted(name);
+  }
+  return "there is no method " + Quoted(method) + "; this type has " +
+         (known.empty() ? "no methods" : known);
+}
+
+// Returns an empty string if there is no mistake.
+std::string MistakeIn(const HostSettings& settings) {
+  for (const auto& [name, handler] : settings.code.methods) {
+    if (name.empty() || name.size() > registry::kMethodBytesMax) {
+      return "the method name " + Quoted(name) + " must have 1 to " +
+             std::to_string(registry::kMethodBytesMax) + " bytes";
+    }
+  }
+  if (settings.repeated_method.has_value()) {
+    return "the method " + Quoted(*settings.repeated_method) +
+           " is defined twice";
+  }
+  if (settings.threads == 0) return "HostOptions::threads must be at least 1";
+  if (settings.event.max_active == 0) {
+    return "HostOptions::max_active must be at least 1";
+  }
+  if (settings.event.idle <= raft::Duration()) {
+    return "HostOptions::idle must be positive; use milliseconds::max() to "
+           "keep actors active";
+  }
+  return "";
+}
+
+}  // namespace
+
+Answer CheckHost(const HostSettings& settings) {
+  const std::string mistake = MistakeIn(settings);
+  if (mistake.empty()) return {};
+  return Problem(Code::kInvalid,
+                 NotHostedText(settings.event.type) + ": " + mistake + ".");
+}
+
+ActorResult RunningActor::Load(std::string_view bytes) {
+  Invocation invocation{.input = bytes};
+  std::shared_ptr<void> state = code_->make(&invocation);
+  if (invocation.result.ok()) *state_ = std::move(state);
+  return std::move(invocation.result);
+}
+
+ActorResult RunningActor::Encode() { return Invoke(code_->encode, {}); }
+
+ActorResult RunningActor::Start() { return Invoke(code_->start, {}); }
+
+ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
+  const auto found = code_->methods.find(request.method);
+  if (found == code_->methods.end()) {
+    return {ActorResult::Status::kNotRun, NoSuchMethod(*code_, request.method)};
+  }
+  return Invoke(found->second, {.input = *request.text, .request = &request});
+}
+
+void RunningActor::Stop(registry::ActorStopReason reason) {
+  stop_result_ = Invoke(code_->stop, {.reason = PublicStopReason(reason)});
+}
+
+raft::Time RunningActor::Now() { return net::Now(); }
+
+raft::Time RunningActor::LeaseEnd(const registry::RunBatch& /*batch*/) {
+  return lease_ == nullptr ? raft::Time() : raft::Time(lease_->load());
+}
+
+ActorResult RunningActor::Invoke(const StateFunction& function,
+                                 Invocation invocation) {
+  invocation.key = key_;
+  invocation.token = token_;
+  if (function) function(state_->get(), &invocation);
+  return std::move(invocation.result);
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

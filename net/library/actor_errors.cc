@@ -1,0 +1,128 @@
+#include "net/library/actor_errors.h"
+
+#include "net/library/detail_text.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+namespace {
+
+std::string TroubleSuffix(const std::string& trouble) {
+  return trouble.empty() ? "." : "; " + DisplayedDetail(trouble) + ".";
+}
+
+// The text may end with an application's exception message, so only the
+// client's own reports are reworded.
+std::string ActorCauseText(const registry::MessageDone& done) {
+  std::string text = done.text;
+  if (done.error != registry::Error::kInvalid &&
+      (text == registry::kProgramEnds ||
+       text.find("last seen: ") != std::string::npos)) {
+    text = DisplayedDetail(text);
+  }
+  return text.ends_with('.') ? text : text + ".";
+}
+
+}  // namespace
+
+std::string ActorText(const NameText& name) {
+  return "the actor " + Quoted(name.key) + " of the type " +
+         Quoted(name.registry);
+}
+
+std::string HostText(const std::string& type) {
+  return "This host of the actor type " + Quoted(type);
+}
+
+std::string NotHostedText(const std::string& type) {
+  return "This program cannot host the actor type " + Quoted(type);
+}
+
+Answer OfActorCall(const NameText& name, std::string_view method,
+                   const registry::MessageDone& done) {
+  if (done.error == registry::Error::kOk) return {.message = done.text};
+  const std::string call =
+      "The call " + Quoted(method) + " to " + ActorText(name);
+  const std::string cause = ActorCauseText(done);
+  switch (done.error) {
+    case registry::Error::kOutcomeUnknown:
+      return Problem(
+          Code::kOutcomeUnknown,
+          call + " returned no response: " + cause +
+              " The call may have taken effect, or may still take effect.");
+    case registry::Error::kNotFound:
+      return Problem(
+          Code::kNotFound,
+          call + " failed: " + cause +
+              " Start a program that calls Actors::Host for this type.");
+    case registry::Error::kInvalid:
+    case registry::Error::kTooLarge:
+      return Problem(Code::kInvalid, call + " failed: " + cause);
+    case registry::Error::kUnavailable:
+      if (done.text == registry::kProgramEnds) return TheClientHasEnded();
+      return Problem(Code::kUnavailable, call + " failed: " + cause);
+    default:
+      return WhyFailed(name, call + " failed",
+                       registry::Failure{done.error, done.text});
+  }
+}
+
+Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {
+  if (why.error == registry::Error::kOk) return {};
+  const std::string what = NotHostedText(type);
+  if (why.error == registry::Error::kKindMismatch) {
+    return Problem(
+        Code::kInvalid,
+        what + ": " + QuotedRegistry(type) + " must be unique, and " +
+            QuotedRegistry(type + std::string(registry::kActorHostsSuffix)) +
+            " must be duplicate. Use another name for the type.");
+  }
+  if (why.error == registry::Error::kInvalid && why.detail.ends_with("ttl")) {
+    return Problem(Code::kInvalid,
+                   what +
+                       ": Options::actor_lease or Options::lease is longer "
+                       "than this cluster allows. Use a shorter lease.");
+  }
+  if (why.error == registry::Error::kUnavailable && why.detail.ends_with('.')) {
+    // Listening::why consists of complete sentences.
+    return Problem(Code::kUnavailable, what + ". " + why.detail);
+  }
+  return WhyFailed({.registry = type}, what, why);
+}
+
+Answer OfHostState(const std::string& type, registry::ActorHostState state,
+                   Answer cause, const std::string& trouble) {
+  using State = registry::ActorHostState;
+  if (state == State::kAccepting) return {};
+  if (cause.code != Code::kOk) {
+    if (state == State::kWaiting) {
+      cause.code = Code::kWaiting;
+      cause.message += " The library keeps trying.";
+    }
+    return cause;
+  }
+  if (state == State::kWaiting) {
+    return Problem(Code::kWaiting, HostText(type) +
+                                       " is waiting to be registered" +
+                                       TroubleSuffix(trouble));
+  }
+  return Problem(
+      Code::kUnavailable,
+      HostText(type) +
+          (state == State::kDrained ? " has been drained." : " is draining."));
+}
+
+Answer StillDraining(const std::string& type, registry::ActorHostState state,
+                     const std::string& trouble) {
+  return Problem(
+      Code::kUnavailable,
+      HostText(type) + " is still draining: " +
+          (state == registry::ActorHostState::kStopped
+               ? "the cluster has not yet released its names"
+               : "a handler, a stop hook or a commit has not finished") +
+          TroubleSuffix(trouble));
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

@@ -1,0 +1,38 @@
+// The results and error messages of actor calls and actor hosts.
+#ifndef RAREGISTRY_NET_LIBRARY_ACTOR_ERRORS_H_
+#define RAREGISTRY_NET_LIBRARY_ACTOR_ERRORS_H_
+
+#include <string>
+#include <string_view>
+
+#include "net/library/answer.h"
+#include "registry/actors/actors_io.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+// the actor "ann" of the type "users"
+std::string ActorText(const NameText& name);
+// These begin a sentence.
+std::string HostText(const std::string& type);
+std::string NotHostedText(const std::string& type);
+
+// The actor's response becomes Answer::message.
+Answer OfActorCall(const NameText& name, std::string_view method,
+                   const registry::MessageDone& done);
+
+// Converts the cause in an ActorHostChanged.
+Answer WhyNotHosted(const std::string& type, const registry::Failure& why);
+// The result of ActorHost::error. `cause` is kOk if no cause is known, and
+// `trouble` describes any network problem.
+Answer OfHostState(const std::string& type, registry::ActorHostState state,
+                   Answer cause, const std::string& trouble);
+Answer StillDraining(const std::string& type, registry::ActorHostState state,
+                     const std::string& trouble);
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_ACTOR_ERRORS_H_

@@ -1,0 +1,349 @@
+// The life of an ActorHost: options, hooks, draining and destruction.
+#include <raregistry/actors.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "gtest/gtest.h"
+#include "net/library/actors_for_tests.h"
+#include "net/library/server_for_tests.h"
+
+namespace raregistry {
+namespace {
+
+class ActorHostTest : public testing::Test {
+ protected:
+  Options Reporting() {
+    Options options = InMemory();
+    options.report = reports_.Sink();
+    return options;
+  }
+  template <bool kDurable = true>
+  ActorType<std::string, kDurable> Observed() {
+    return Notes<kDurable>()
+        .Write("block",
+               [this](auto& notes, auto&) {
+                 entered_.Put("");
+                 return notes += resume_.Take();
+               })
+        .OnStop([this](auto&, auto&, StopReason why) { stops_.Put(why); });
+  }
+
+  Channel<Error> reports_;
+  Channel<StopReason> stops_;
+  Channel<std::string> entered_, resume_;
+  Responses responses_;
+  Client cluster_{Reporting()};
+  Actors actors_{cluster_, "notes"};
+};
+
+TEST_F(ActorHostTest, HooksSurroundEachActivationOfAnIdleActor) {
+  Channel<std::string> events;
+  auto type = Notes();
+  type.OnStart([&](auto& notes, auto& actor) {
+    EXPECT_EQ(actor.call_id, "");
+    events.Put("start " + notes);
+  });
+  type.OnStop([&](auto& notes, auto& actor, StopReason why) {
+    EXPECT_EQ(why, StopReason::kIdle);
+    EXPECT_EQ(cluster_.Unique("notes").Lookup(actor.key)->token, actor.token);
+    events.Put("stop " + notes);
+  });
+  const ActorHost host =
+      actors_.Host(type, {.idle = std::chrono::milliseconds(100)});
+  for (const std::string before : {"", "a"}) {
+    ASSERT_EQ(TextOf(actors_.Call("k", "add", "a")), before + "a");
+    EXPECT_EQ(events.Take(), "start " + before);
+    EXPECT_EQ(events.Take(), "stop " + before + "a");
+  }
+  PollUntil([&] { return !cluster_.Unique("notes").Lookup("k"); });
+  EXPECT_EQ(host.active(), 0U);
+}
+
+TEST_F(ActorHostTest, ExceptionsOfHooksReachTheCallerOrTheReport) {
+  auto type = Notes();
+  type.OnStart([](auto&, auto& actor) {
+    if (actor.key == "bad") throw std::runtime_error("no database");
+  });
+  type.OnStop([](auto&, auto&, auto) { throw std::runtime_error("no disk"); });
+  ActorHost host = actors_.Host(type);
+  EXPECT_TRUE(Has(actors_.Call("bad", "add", "a").error(), Code::kUnavailable,
+                  "no database"));
+  EXPECT_EQ(Records(cluster_, "notes").Load("bad")->value, "");
+  EXPECT_EQ(TextOf(actors_.Call("good", "get")), "");
+  EXPECT_TRUE(Has(host.Drain(), Code::kOk));
+  EXPECT_TRUE(
+      Has(reports_.Take(), Code::kInvalid,
+          R"(stop hook of the actor "good" of the type "notes": no disk)"));
+}
+
+TEST_F(ActorHostTest, MistakesAreReported) {
+  const auto expect = [this](ActorHost host, const std::string& cause) {
+    EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, cause));
+    EXPECT_TRUE(Has(host.error(), Code::kInvalid, cause));
+    EXPECT_TRUE(Has(host.Drain(), Code::kOk));
+  };
+  const auto nothing = [](auto&, auto&) {};
+  expect(actors_.Host(Notes().Write("get", nothing)), "defined twice");
+  expect(actors_.Host(Notes().Write("", nothing)), "1 to 64 bytes");
+  expect(actors_.Host(Notes(), {.idle = {}}), "HostOptions::idle");
+  expect(actors_.Host(Notes(), {.threads = 0}), "HostOptions::threads");
+  expect(actors_.Host(Notes(), {.max_active = 0}), "HostOptions::max_active");
+  expect(Actors(cluster_, std::string(250, 't')).Host(Notes()), "249");
+  Options options = Reporting();
+  options.actor_lease = {};
+  Client invalid(options);
+  expect(Actors(invalid, "notes").Host(Notes()), "Options::actor_lease");
+
+  const Held held = cluster_.Duplicate("notes").Hold("k");
+  const ActorHost host = actors_.Host(Notes());
+  EXPECT_NE(reports_.Take().message.find("must be unique"), std::string::npos);
+}
+
+TEST_F(ActorHostTest, AnEmptyHostHostsNothing) {
+  ActorHost host;
+  EXPECT_TRUE(Has(host.error(), Code::kNotFound));
+  EXPECT_EQ(host.active(), 0U);
+  EXPECT_TRUE(Has(host.Drain(), Code::kOk));
+}
+
+TEST_F(ActorHostTest, AFullHostLeavesActorsToOthers) {
+  Client other(InMemory());
+  const ActorHost small = actors_.Host(Notes(), {.max_active = 1});
+  const ActorHost large =
+      Actors(other, "notes")
+          .Host(Notes(), {.idle = std::chrono::milliseconds::max(),
+                          .threads = SIZE_MAX,
+                          .max_active = 19,
+                          .moves_per_second = SIZE_MAX});
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_EQ(TextOf(actors_.Call(std::to_string(i), "get")), "");
+  }
+  EXPECT_EQ(small.active(), 1U);
+  EXPECT_EQ(large.active(), 19U);
+}
+
+// Three types share the ten seconds for which the host list must be stable.
+TEST_F(ActorHostTest, VolatileActorsMoveOnlyOnRequest) {
+  const ActorHost hosts[] = {
+      Actors(cluster_, "stays").Host(Notes<false>()),
+      Actors(cluster_, "pinned").Host(Notes(), {.moves_per_second = 0}),
+      Actors(cluster_, "moves")
+          .Host(Observed<false>(), {.move_volatile = true})};
+  for (const char* type : {"stays", "pinned", "moves"}) {
+    for (int i = 0; i < 200; ++i) {
+      Actors(cluster_, type)
+          .CallThen(std::to_string(i), "get", "", responses_.Sink());
+    }
+    for (int i = 0; i < 200; ++i) ASSERT_EQ(TextOf(responses_.Take()), "");
+  }
+  Client other(InMemory());
+  const ActorHost added[] = {Actors(other, "stays").Host(Notes<false>()),
+                             Actors(other, "pinned").Host(Notes()),
+                             Actors(other, "moves").Host(Notes<false>())};
+  for (int i = 0; i < 40; ++i) EXPECT_EQ(stops_.Take(), StopReason::kRebalance);
+  EXPECT_EQ(hosts[0].active(), 200U);
+  EXPECT_EQ(hosts[1].active(), 200U);
+}
+
+TEST_F(ActorHostTest, ADrainFinishesTheBatchAndPassesOnTheRest) {
+  Client other(InMemory());
+  ActorHost old = Actors(other, "notes").Host(Observed());
+  actors_.CallThen("k", "block", "", responses_.Sink());
+  entered_.Take();
+  actors_.CallThen("k", "add", "b", responses_.Sink());
+  EXPECT_TRUE(Has(old.Drain(std::chrono::milliseconds(10)), Code::kUnavailable,
+                  "still draining"));
+  resume_.Put("a");
+  EXPECT_TRUE(Has(old.Drain(), Code::kOk));
+  EXPECT_TRUE(Has(old.error(), Code::kUnavailable, "drained"));
+  EXPECT_EQ(stops_.Take(), StopReason::kShutdown);
+  EXPECT_EQ(*cluster_.Unique("notes").CountAll(), 0U);
+  EXPECT_EQ(TextOf(responses_.Take()), "a");
+  const ActorHost next = actors_.Host(Notes());
+  EXPECT_EQ(TextOf(responses_.Take()), "ab");
+}
+
+TEST_F(ActorHostTest, ABlockedHandlerDoesNotKeepOtherActorsFromStopping) {
+  ActorHost host = actors_.Host(Observed(), {.threads = 1});
+  ASSERT_EQ(TextOf(actors_.Call("idle", "get")), "");
+  actors_.CallThen("busy", "block", "", responses_.Sink());
+  entered_.Take();
+  EXPECT_TRUE(Has(host.Drain(std::chrono::seconds(0)), Code::kUnavailable));
+  EXPECT_EQ(stops_.Take(), StopReason::kShutdown);
+  resume_.Put("a");
+  EXPECT_EQ(TextOf(responses_.Take()), "a");
+}
+
+TEST_F(ActorHostTest, AVolatileActorMayWaitForAThreadLongerThanALease) {
+  Options options = InMemory();
+  options.lease = std::chrono::seconds(2);
+  Client other(options);
+  const ActorHost host =
+      Actors(other, "notes").Host(Observed<false>(), {.threads = 1});
+  actors_.CallThen("busy", "block", "", nullptr);
+  entered_.Take();
+  actors_.CallThen("next", "add", "b", responses_.Sink());
+  std::this_thread::sleep_for(options.lease + std::chrono::milliseconds(200));
+  resume_.Put("a");
+  EXPECT_EQ(TextOf(responses_.Take()), "b");
+}
+
+TEST_F(ActorHostTest, AHandlerMayDestroyItsHost) {
+  ActorHost host;
+  host =
+      actors_.Host(Observed().Write("end", [&](auto&, auto&) { host = {}; }));
+  EXPECT_EQ(TextOf(actors_.Call("k", "end")), "");
+  EXPECT_EQ(stops_.Take(), StopReason::kShutdown);
+}
+
+TEST_F(ActorHostTest, TheClientWaitsForAHandlerAndSaysSo) {
+  Options options = InMemory();
+  options.report = [this](const Error& error) { resume_.Put(error.message); };
+  std::optional<Client> other(options);
+  const ActorHost host = Actors(*other, "notes").Host(Observed());
+  actors_.CallThen("k", "block", "", responses_.Sink());
+  entered_.Take();
+  other.reset();
+  EXPECT_NE(responses_.Take()->find("a handler or hook of the actor type"),
+            std::string::npos);
+}
+
+TEST_F(ActorHostTest, AHostSurvivesARestartAndTheLossOfItsSession) {
+  ServerForTests server;
+  server.Stop();
+  Options options = InMemory();
+  options.endpoints = server.endpoint();
+  Client cluster(options);
+  const Actors actors(cluster, "notes");
+  const ActorHost host = actors.Host(Observed());
+  EXPECT_TRUE(Has(host.error(), Code::kWaiting));
+  server.Start();
+  EXPECT_EQ(TextOf(actors.Call("k", "add", "a")), "a");
+  server.EndHolders("notes.hosts", "host");
+  EXPECT_EQ(TextOf(actors.Call("k", "add", "b")), "ab");
+  EXPECT_EQ(stops_.Take(), StopReason::kLost);
+  server.Stop();
+  server.Start();
+  EXPECT_EQ(TextOf(actors.Call("k", "add", "c")), "abc");
+}
+
+// Returns "PEER/CLIENT". Both ports are free once the two nodes have stopped.
+std::string UnusedAddresses() {
+  const std::string peer = ServerForTests().endpoint();
+  std::string client = peer;
+  while (client == peer) client = ServerForTests().endpoint();
+  return peer + "/" + client;
+}
+
+// `order` is a permutation of "chm", for the Client, the host and the Member.
+void DestroyInOrder(const std::string& order) {
+  std::optional<Member> member(
+      MemberOptions{.cluster = "1=" + UnusedAddresses(),
+                    .data_dir = testing::TempDir() + "/" + order,
+                    .settings = {{"election_ms", "200"},
+                                 {"heartbeat_ms", "20"},
+                                 {"founding_wait_ms", "0"}}});
+  ASSERT_TRUE(member->Wait()) << member->error();
+  std::optional<Client> cluster(
+      Options{.timeout = std::chrono::milliseconds(500)});
+  const Actors actors(*cluster, "notes");
+  const auto stops = std::make_shared<std::atomic<int>>(0);
+  ActorHost host = actors.Host(
+      Notes().OnStop([stops, actors](auto&, auto&, auto) { ++*stops; }));
+  ASSERT_EQ(TextOf(actors.Call("k", "add", "a", std::chrono::seconds(20))),
+            "a");
+  for (const char next : order) {
+    if (next == 'm') {
+      member.reset();
+      continue;
+    }
+    if (next == 'c') cluster.reset();
+    if (next == 'h') host = {};
+    EXPECT_EQ(*stops, 1);
+    EXPECT_EQ(stops.use_count(), 1) << "the hook was not destroyed";
+    EXPECT_NE(host.error().code, Code::kOk);
+  }
+  EXPECT_TRUE(
+      Has(actors.Call("k", "get").error(), Code::kUnavailable, "destroyed"));
+  EXPECT_TRUE(
+      Has(actors.Host(Notes()).error(), Code::kUnavailable, "destroyed"));
+}
+
+TEST(ActorEndTest, EveryOrderOfDestructionStopsEachActorOnce) {
+  for (const char* order : {"hcm", "hmc", "chm", "cmh", "mhc", "mch"}) {
+    SCOPED_TRACE(order);
+    DestroyInOrder(order);
+  }
+}
+
+TEST(ActorEndTest, AnOpenCallEndsWithItsClient) {
+  int calls = 0;
+  {
+    Client cluster(InMemory());
+    Actors(cluster, "notes").CallThen("k", "get", "", [&](const auto& result) {
+      EXPECT_TRUE(Has(result.error(), Code::kUnavailable, "destroyed"));
+      ++calls;
+    });
+  }
+  EXPECT_EQ(calls, 1);
+}
+
+void ExitWhileActorsRun() {
+  Client cluster(InMemory());
+  const Actors actors(cluster, "notes");
+  const ActorHost host = actors.Host(Notes());
+  for (int i = 0; i < 2000; ++i) {
+    actors.CallThen(std::to_string(i), "add", "a", nullptr);
+  }
+  PollUntil([&] { return host.active() > 0; });
+  std::exit(7);
+}
+
+void ExitFromAHandler() {
+  static Client cluster(
+      {.endpoints = "memory:exit", .timeout = std::chrono::milliseconds(500)});
+  const Actors actors(cluster, "notes");
+  static const ActorHost host =
+      actors.Host(Notes().Write("exit", [](auto&, auto&) { std::exit(7); }));
+  actors.CallThen("k", "exit", "", nullptr, std::chrono::seconds(20));
+  pause();
+}
+
+TEST(ActorEndTest, ExitNeitherHangsNorCrashes) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(ExitWhileActorsRun(), testing::ExitedWithCode(7), "");
+  EXPECT_EXIT(ExitFromAHandler(), testing::ExitedWithCode(7), "");
+}
+
+TEST_F(ActorHostTest, AForkedChildLeavesTheHostAlone) {
+  ActorHost host = actors_.Host(Notes<false>());
+  ASSERT_EQ(TextOf(actors_.Call("k", "add", "a")), "a");
+  const pid_t child = fork();
+  if (child == 0) {
+    for (const Error& error :
+         {host.error(), host.Drain(), actors_.Call("k", "get").error(),
+          actors_.Host(Notes()).error(),
+          Records(cluster_, "notes").Load("k").error()}) {
+      if (!Has(error, Code::kUnavailable, "fork")) _exit(1);
+    }
+    host = {};
+    _exit(0);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(TextOf(actors_.Call("k", "get")), "a");
+}
+
+}  // namespace
+}  // namespace raregistry

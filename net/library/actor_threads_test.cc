@@ -1,0 +1,125 @@
+// The thread pool of an ActorHost, and nested calls.
+#include <raregistry/actors.h>
+
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <iterator>
+#include <string>
+#include <thread>
+
+#include "gtest/gtest.h"
+#include "net/library/actors_for_tests.h"
+
+namespace raregistry {
+namespace {
+
+class ActorThreadsTest : public testing::Test {
+ protected:
+  void CallEach(int count, const std::string& method) {
+    for (int i = 0; i < count; ++i) {
+      actors_.CallThen(std::to_string(i), method, "", responses_.Sink());
+    }
+  }
+  void ExpectResponses(int count) {
+    for (int i = 0; i < count; ++i) ASSERT_EQ(TextOf(responses_.Take()), "");
+  }
+
+  Responses responses_;
+  Client cluster_{InMemory()};
+  Actors actors_{cluster_, "notes"};
+};
+
+TEST_F(ActorThreadsTest, TheBoundIsReachedAndNeverExceeded) {
+  std::atomic<int> running = 0;
+  std::atomic<int> begun = 0;
+  const auto work = [&](auto&, auto&) {
+    EXPECT_LE(++running, 3);
+    ++begun;
+    PollUntil([&] { return begun >= 3; });
+    std::this_thread::sleep_for(std::chrono::milliseconds(3));
+    --running;
+  };
+  const ActorHost host =
+      actors_.Host(Notes().Write("work", work), {.threads = 3});
+  CallEach(50, "work");
+  ExpectResponses(50);
+}
+
+TEST_F(ActorThreadsTest, IdleActorsHaveNoThreads) {
+  const ActorHost host = actors_.Host(Notes());
+  CallEach(2000, "get");
+  ExpectResponses(2000);
+  EXPECT_EQ(host.active(), 2000U);
+  EXPECT_LT(
+      std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}),
+      500);
+}
+
+TEST_F(ActorThreadsTest, AChainOfCallsNeedsOneThreadAndEndsAt256Waits) {
+  const auto down = [this](auto&, auto&, const ActorContext& actor) {
+    const int depth = std::stoi(std::string(actor.key));
+    return depth == 0 ? "bottom"
+                      : TextOf(actors_.Call(std::to_string(depth - 1), "down"));
+  };
+  const ActorHost host =
+      actors_.Host(Notes().Read("down", down), {.threads = 1});
+  EXPECT_EQ(TextOf(actors_.Call("256", "down")), "bottom");
+  EXPECT_NE(actors_.Call("257", "down")->find("too many handlers"),
+            std::string::npos);
+  EXPECT_EQ(TextOf(actors_.Call("256", "down")), "bottom");
+}
+
+TEST_F(ActorThreadsTest, EveryKindOfWaitIsRefusedAtTheLimit) {
+  const UniqueRegistry names = cluster_.Unique("names");
+  const auto wait = [&](auto&, auto&) {
+    return names.Wait("go").error().message;
+  };
+  const auto probe = [&](auto&, auto&) {
+    const Held lock = names.Lock("k");
+    const Held server = names.Start("k", [](const Message&) { return ""; });
+    for (const Error& error :
+         {lock.error(), server.error(), names.Lookup("k").error(),
+          names.List().error(), names.Wait("k").error(),
+          names.Call("k", "").error(),
+          cluster_.Duplicate("d").CallAll("k", "").error(),
+          Records(cluster_, "names").Save("k", 1, "v")}) {
+      EXPECT_TRUE(Has(error, Code::kUnavailable, "too many handlers"));
+    }
+  };
+  const ActorHost host = actors_.Host(
+      Notes().Read("wait", wait).Read("probe", probe), {.threads = 1});
+  CallEach(256, "wait");
+  PollUntil([&] { return host.active() == 256; });
+  EXPECT_EQ(TextOf(actors_.Call("last", "probe")), "");
+  const Held go = names.Hold("go");
+  ExpectResponses(256);
+}
+
+TEST_F(ActorThreadsTest, NestedCallsPassABacklogOfOuterCalls) {
+  const auto outer = [this](auto&, auto&) {
+    return TextOf(actors_.Call("inner", "get"));
+  };
+  const ActorHost host = actors_.Host(Notes().Write("outer", outer));
+  for (int i = 0; i < 50; ++i) CallEach(30, "outer");
+  ExpectResponses(1500);
+}
+
+TEST_F(ActorThreadsTest, AnActorCanCallItselfOnlyWithoutWaiting) {
+  const auto self = [this](auto& notes, auto&) {
+    EXPECT_TRUE(
+        Has(actors_.Call("k", "get").error(), Code::kInvalid, "itself"));
+    actors_.CallThen("k", "add", "b", responses_.Sink());
+    return notes = "a";
+  };
+  for (const bool durable : {true, false}) {
+    const ActorHost host =
+        durable ? actors_.Host(Notes().Write("self", self))
+                : actors_.Host(Notes<false>().Write("self", self));
+    EXPECT_EQ(TextOf(actors_.Call("k", "self")), "a");
+    EXPECT_EQ(TextOf(responses_.Take()), "ab");
+  }
+}
+
+}  // namespace
+}  // namespace raregistry

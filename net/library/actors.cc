@@ -1,0 +1,165 @@
+// The exported functions for actors (raregistry/actors_exports.h).
+#include <raregistry/actors.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "net/library/actor_code.h"
+#include "net/library/core.h"
+#include "net/library/handles.h"
+#include "net/library/hosted_actors.h"
+#include "net/library/settings.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+struct ActorHost {
+  std::shared_ptr<Core> core;  // null if the Actors object had been moved
+  std::shared_ptr<HostedActors> actors;
+};
+
+namespace {
+
+bool IsUsableHost(const ActorHost* host) {
+  return host != nullptr && host->core != nullptr &&
+         !host->core->InForkedChild();
+}
+
+}  // namespace
+
+// ---------------------------------------------------------------- invocations
+
+std::string_view InputOf(const Invocation* invocation) noexcept {
+  return invocation->input;
+}
+std::string_view KeyOf(const Invocation* invocation) noexcept {
+  return invocation->key;
+}
+std::string_view CallIdOf(const Invocation* invocation) noexcept {
+  if (invocation->request != nullptr && invocation->call_id.empty()) {
+    invocation->call_id = invocation->request->CallIdText();
+  }
+  return invocation->call_id;
+}
+uint64_t ActivationTokenOf(const Invocation* invocation) noexcept {
+  return invocation->token;
+}
+int StopReasonOf(const Invocation* invocation) noexcept {
+  return static_cast<int>(invocation->reason);
+}
+void SetOutput(Invocation* invocation, std::string_view bytes) noexcept {
+  invocation->result.text = bytes;
+}
+void SetFailed(Invocation* invocation, std::string_view why) noexcept {
+  invocation->result = {registry::ActorResult::Status::kThrew,
+                        std::string(why)};
+}
+void SetNotRun(Invocation* invocation, std::string_view why) noexcept {
+  invocation->result = {registry::ActorResult::Status::kNotRun,
+                        std::string(why)};
+}
+
+// ------------------------------------------------------------------- settings
+
+HostSettings* NewHostSettings(std::shared_ptr<void> (*make)(Invocation*),
+                              StateFunction encode) noexcept {
+  const bool durable = encode != nullptr;
+  return new HostSettings{.code = {.make = make, .encode = std::move(encode)},
+                          .event = {.durable = durable}};
+}
+void AddMethod(HostSettings* settings, std::string_view name, bool read_only,
+               StateFunction run) noexcept {
+  if (!settings->code.methods.emplace(name, std::move(run)).second) {
+    settings->repeated_method = name;
+  }
+  if (read_only) settings->event.reads.emplace_back(name);
+}
+void SetStartHook(HostSettings* settings, StateFunction run) noexcept {
+  settings->code.start = std::move(run);
+}
+void SetStopHook(HostSettings* settings, StateFunction run) noexcept {
+  settings->code.stop = std::move(run);
+}
+void SetIdle(HostSettings* settings, int64_t milliseconds) noexcept {
+  settings->event.idle =
+      raft::Millis(std::clamp<int64_t>(milliseconds, 0, kTimeoutMaxMs));
+}
+void SetThreads(HostSettings* settings, size_t threads) noexcept {
+  settings->threads = threads;
+}
+void SetMaxActive(HostSettings* settings, size_t actors) noexcept {
+  settings->event.max_active = actors;
+}
+void SetMoveRate(HostSettings* settings, size_t per_second) noexcept {
+  settings->event.moves_per_second = per_second;
+}
+void MoveVolatileActors(HostSettings* settings) noexcept {
+  settings->event.move_volatile = true;
+}
+
+// ---------------------------------------------------------------------- hosts
+
+ActorHost* StartHost(Registry* registry, HostSettings* settings) noexcept {
+  const std::unique_ptr<HostSettings> taken(settings);
+  if (registry == nullptr) return new ActorHost;
+  if (registry->core->InForkedChild()) return new ActorHost{registry->core};
+  taken->event.type = registry->name;
+  return new ActorHost{registry->core, registry->core->Host(std::move(*taken))};
+}
+
+void Close(ActorHost* host) noexcept {
+  if (host->core != nullptr) {
+    if (host->core->InForkedChild()) return;
+    host->core->EndHost(host->actors);
+  }
+  delete host;
+}
+
+const Answer* ErrorOfHost(const ActorHost* host) noexcept {
+  if (host == nullptr) {
+    return Give(Problem(Code::kNotFound,
+                        "This ActorHost object does not host a type."));
+  }
+  if (host->core == nullptr) return Give(MovedFrom());
+  if (host->core->InForkedChild()) return Give(InAForkedChild());
+  return Give(host->actors->Status(host->core->Trouble()));
+}
+
+size_t ActiveActorsOf(const ActorHost* host) noexcept {
+  return IsUsableHost(host) ? host->actors->active() : 0;
+}
+
+const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept {
+  if (host == nullptr) return Give({});
+  if (!IsUsableHost(host)) return ErrorOfHost(host);
+  return Give(host->core->Drain(*host->actors, timeout));
+}
+
+// ---------------------------------------------------------------------- calls
+
+const Answer* CallActor(Registry* registry, std::string_view key,
+                        std::string_view method, std::string_view request,
+                        int64_t timeout) noexcept {
+  if (registry == nullptr) return Give(MovedFrom());
+  if (registry->core->InForkedChild()) return Give(InAForkedChild());
+  return Give(registry->core->Call(NameOf(registry, key), request, timeout,
+                                   std::string(method)));
+}
+
+void CallActorThen(Registry* registry, std::string_view key,
+                   std::string_view method, std::string_view request,
+                   int64_t timeout, void (*then)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept {
+  Core::Each each = EachOf(then, std::move(context));
+  if (registry == nullptr) return each(MovedFrom());
+  if (registry->core->InForkedChild()) return each(InAForkedChild());
+  registry->core->CallThen(NameOf(registry, key), request, timeout,
+                           std::move(each), std::string(method));
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

@@ -1,0 +1,50 @@
+// The part of Background that handles actor hosts and records.
+#include <memory>
+#include <utility>
+
+#include "net/library/actor_errors.h"
+#include "net/library/background.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+void Background::Host(registry::HostActors event,
+                      std::shared_ptr<HostedActors> host) {
+  actor_hosts_.emplace(event.host, std::move(host));
+  link_.Do(std::move(event));
+}
+
+void Background::On(const registry::ActorHostChanged& changed) {
+  const auto found = actor_hosts_.find(changed.host);
+  if (found == actor_hosts_.end()) return;
+  HostedActors& host = *found->second;
+  host.HandOver();
+  host.SetState(changed.state, WhyNotHosted(host.type(), changed.why));
+  if (changed.state == registry::ActorHostState::kDrained) {
+    actor_hosts_.erase(found);
+  }
+}
+
+void Background::On(registry::RunBatch batch) {
+  HostedActors& host = *actor_hosts_.at(batch.host);
+  const Session& locks = sessions_[1];
+  const bool leased = batch.process.session == locks.id;
+  host.Add(std::move(batch), leased ? locks.clock : nullptr);
+}
+
+void Background::On(registry::RunStop stop) {
+  HostedActors& host = *actor_hosts_.at(stop.host);
+  host.Add(std::move(stop), nullptr);
+}
+
+void Background::Ask(registry::SaveOwnRecord save, Answered answered) {
+  save.question = registry::QuestionId(++last_question_);
+  questions_.emplace(save.question,
+                     Question{std::move(answered), /*writes=*/true});
+  link_.Do(std::move(save));
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

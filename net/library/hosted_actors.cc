@@ -1,0 +1,166 @@
+#include "net/library/hosted_actors.h"
+
+#include <chrono>
+#include <utility>
+
+#include "net/library/actor_errors.h"
+#include "net/runtime/event_loop.h"
+#include "registry/actors/batch_execution.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+namespace {
+
+constexpr size_t kWaitingHandlersMax = 256;
+
+thread_local registry::Pid running_actor;
+
+}  // namespace
+
+// Reports its completion exactly once, even if no thread could run it.
+class HostedActors::Task {
+ public:
+  Task(std::shared_ptr<HostedActors> host, Work work, Lease lease)
+      : host_(std::move(host)),
+        work_(std::move(work)),
+        lease_(std::move(lease)) {}
+  Task(const Task&) = delete;
+  Task& operator=(const Task&) = delete;
+  ~Task() {
+    if (ran_) return;
+    if (const auto* stop = std::get_if<registry::RunStop>(&work_)) {
+      host_->owner_.done(registry::StopRun{stop->activation});
+    } else if (const auto* batch = std::get_if<registry::RunBatch>(&work_)) {
+      host_->owner_.done(
+          registry::BatchRun{.activation = batch->activation,
+                             .broken = "its host could not create a thread"});
+    }
+  }
+
+  void Run() {
+    ran_ = true;
+    running_actor = std::visit([](auto& work) { return work.process; }, work_);
+    const auto* batch = std::get_if<registry::RunBatch>(&work_);
+    host_->owner_.done(batch != nullptr
+                           ? host_->Run(*batch, lease_.get())
+                           : host_->Run(std::get<registry::RunStop>(work_)));
+    running_actor = {};
+  }
+
+ private:
+  const std::shared_ptr<HostedActors> host_;
+  const Work work_;
+  const Lease lease_;
+  bool ran_ = false;
+};
+
+HostedActors::HostedActors(HostSettings settings, Threads* threads, Owner owner)
+    : id_(settings.event.host),
+      type_(std::move(settings.event.type)),
+      owner_(std::move(owner)),
+      threads_(std::make_shared<ServerThreads>(threads, settings.threads,
+                                               kWaitingHandlersMax)),
+      code_(std::move(settings.code)) {}
+
+registry::Pid HostedActors::Running() { return running_actor; }
+
+void HostedActors::Add(Work work, Lease lease) {
+  const bool is_stop = std::holds_alternative<registry::RunStop>(work);
+  auto task = std::make_shared<Task>(shared_from_this(), std::move(work),
+                                     std::move(lease));
+  added_.push_back({[task = std::move(task)] { task->Run(); }, is_stop});
+}
+
+void HostedActors::HandOver() {
+  if (!added_.empty()) threads_->QueueAll(std::exchange(added_, {}));
+}
+
+std::shared_ptr<void>* HostedActors::StateOf(
+    registry::ActivationId activation) {
+  const std::lock_guard lock(mutex_);
+  return &states_[activation];
+}
+
+ActorTaskDone HostedActors::Run(const registry::RunBatch& batch,
+                                const SessionClock* lease) {
+  RunningActor actor(&code_, StateOf(batch.activation), batch.key, batch.token,
+                     lease);
+  return registry::ExecuteBatch(batch, &actor);
+}
+
+ActorTaskDone HostedActors::Run(const registry::RunStop& stop) {
+  std::shared_ptr<void>* state = StateOf(stop.activation);
+  RunningActor actor(&code_, state, stop.key, stop.token, nullptr);
+  registry::ExecuteStop(stop, &actor);
+  if (!actor.stop_result().ok()) {
+    owner_.report(ThrewIt("the stop hook of " + ActorText({type_, stop.key}),
+                          actor.stop_result().text));
+  }
+  state->reset();  // the application's destructor runs outside the lock
+  const std::lock_guard lock(mutex_);
+  states_.erase(stop.activation);
+  return registry::StopRun{stop.activation};
+}
+
+// Host does not wait and few programs poll error(), so a cause that only a
+// person can remove is also reported, once.
+void HostedActors::SetState(registry::ActorHostState state,
+                            const Answer& cause) {
+  const std::lock_guard lock(mutex_);
+  state_ = state;
+  cause_ = cause;
+  if (state == registry::ActorHostState::kAccepting) reported_.clear();
+  if (cause.code == Code::kInvalid && cause.message != reported_) {
+    reported_ = cause.message;
+    owner_.report(OfHostState(type_, state, cause, ""));
+  }
+  changed_.notify_all();
+}
+
+registry::ActorHostState HostedActors::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+Answer HostedActors::Status(const std::string& trouble) const {
+  const std::lock_guard lock(mutex_);
+  return OfHostState(type_, state_, cause_, trouble);
+}
+
+size_t HostedActors::active() const {
+  const std::lock_guard lock(mutex_);
+  return states_.size();
+}
+
+bool HostedActors::WaitFor(registry::ActorHostState state,
+                           raft::Time deadline) {
+  std::unique_lock lock(mutex_);
+  while (state_ < state) {
+    const raft::Time now = net::Now();
+    if (now >= deadline) return false;
+    changed_.wait_for(lock,
+                      std::chrono::microseconds((deadline - now).value()));
+  }
+  return true;
+}
+
+void HostedActors::Finish() {
+  // A handler that calls exit() may destroy a static Client. The handler cannot
+  // wait for its own actor to stop.
+  if (RunsOnThisThread()) return threads_->Drain();
+  ActorCode code;  // these two are destroyed outside the lock
+  States states;
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock,
+                [&] { return state_ >= registry::ActorHostState::kStopped; });
+  lock.unlock();
+  threads_->Drain();
+  lock.lock();
+  std::swap(code, code_);
+  states.swap(states_);
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

@@ -1,0 +1,265 @@
+// Actors: objects that are called by key from any program, are activated on one
+// of the hosting processes by their first call, and can keep their state in the
+// cluster.
+//
+//   raregistry::Actors users(cluster, "users");
+//   auto host = users.Host(raregistry::DurableActor<std::string>().Write(
+//       "rename", [](std::string& name, const std::string& new_name) {
+//         return std::exchange(name, new_name);
+//       }));
+//   auto old_name = users.Call("user_123", "rename", "John");  // anywhere
+//
+// A call to a durable actor changes its state at most once, and exactly once if
+// it succeeds. Its HANDLER may run more than once, so anything else that the
+// handler does (sending mail, calling another actor) must tolerate repetition.
+//
+// The rules of client.h for threads, lifetimes and compatibility apply here,
+// and this header includes client.h. docs/actors.md is the manual.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_H_
+
+#include <raregistry/client.h>
+
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace raregistry {
+inline namespace v1 {
+
+namespace internal {
+struct ActorHost;
+struct Invocation;
+struct Handler {
+  std::string method;
+  bool read_only;
+  std::function<void(void* state, Invocation*)> run;
+};
+// Recognized by its interface, so that this header needs no protobuf header.
+template <typename T>
+concept ProtobufMessage = requires(T message, std::string* bytes) {
+  { message.SerializeToString(bytes) } -> std::same_as<bool>;
+  { message.ParseFromArray(bytes->data(), 0) } -> std::same_as<bool>;
+};
+}  // namespace internal
+
+// Converts requests, responses and durable state to and from bytes. Provided
+// for std::string and for protobuf messages; specialize it for other types:
+//   static bool Encode(const T& value, std::string* bytes);
+//   static bool Decode(std::string_view bytes, T* value);
+// A new actor's state is T(). State that encodes to no bytes is not stored and
+// is read back as T(), so `state = {}` deletes a string or protobuf state.
+template <typename T>
+struct Codec;
+
+// Declares a method's types once, for both callers and hosts:
+//   inline constexpr raregistry::Method<Edit, EditResult> kEdit{"edit"};
+template <typename Request, typename Response>
+struct Method {
+  std::string_view name;  // 1 to 64 bytes
+};
+
+// The views are valid until the handler or hook returns.
+struct ActorContext {
+  std::string_view key = {};
+  // Fencing token of this activation; later activations have higher ones.
+  uint64_t token = 0;
+  // An idempotency key for side effects. It is the same in every execution of
+  // one call, and different for every other call. It is empty in hooks.
+  std::string_view call_id = {};
+};
+
+// The definition of an actor type; use DurableActor or VolatileActor.
+//
+// A handler is `Response(State&, const Request&)`, optionally with a third
+// parameter `const ActorContext&`. One actor runs one handler at a time.
+// Different actors call the same function object concurrently, so it cannot be
+// `mutable`. A handler that returns nothing responds with Response().
+template <typename State, bool kDurable>
+class ActorType {
+ public:
+  // Durable state changes only in Write handlers.
+  using HookState = std::conditional_t<kDurable, const State, State>;
+
+  // Adds a method that may change the state. A durable actor responds after the
+  // new state is committed. If its handler throws, or the state or response
+  // exceeds 64 KiB or cannot be encoded, the changes are discarded and the
+  // caller gets kInvalid with the reason. A volatile actor keeps the changes
+  // made before an exception, and the caller gets kOutcomeUnknown.
+  template <typename Request, typename Response, typename F>
+  ActorType& Write(Method<Request, Response> method, F handler);
+  // Adds a method whose handler gets `const State&`. A read of a durable actor
+  // is linearizable, and adds no entry to the Raft log. Do not turn a Read into
+  // a Write, or the reverse, in a rolling upgrade.
+  template <typename Request, typename Response, typename F>
+  ActorType& Read(Method<Request, Response> method, F handler);
+  // These overloads use std::string for requests and responses.
+  template <typename F>
+  ActorType& Write(std::string_view method, F handler);
+  template <typename F>
+  ActorType& Read(std::string_view method, F handler);
+
+  // Runs before an activation's first handler. If it throws, or the stored
+  // state cannot be decoded, the activation ends, its waiting calls get
+  // kUnavailable with the reason, and the stored state is left unchanged.
+  ActorType& OnStart(std::function<void(HookState&, const ActorContext&)> hook);
+  // Runs after the last handler and, except for kLost, before the name is
+  // released. Does not run after a crash. Exceptions go to Options::report.
+  // The reason is kIdle, kRebalance, kShutdown or kLost.
+  ActorType& OnStop(
+      std::function<void(HookState&, const ActorContext&, StopReason)> hook);
+
+ private:
+  friend class Actors;
+  std::vector<internal::Handler> handlers_;
+  std::function<void(HookState&, const ActorContext&)> start_;
+  std::function<void(HookState&, const ActorContext&, StopReason)> stop_;
+};
+
+// State is stored in the cluster: at most 64 KiB, encoded. Needs cluster
+// version 4.
+template <typename State>
+using DurableActor = ActorType<State, true>;
+// State is any default-constructible type and ends with the activation. A write
+// is never repeated after a lost connection. Failover waits for Options::grace.
+template <typename State>
+using VolatileActor = ActorType<State, false>;
+
+struct HostOptions {
+  // An actor without calls for this long is deactivated.
+  std::chrono::milliseconds idle = std::chrono::minutes(5);
+  // The maximum number of handlers and hooks that run at once. A handler that
+  // waits in a function of this library does not count, and continues as soon
+  // as its wait ends, even above this limit. While 256 handlers are waiting,
+  // further blocking requests from handlers fail with kUnavailable.
+  // One more thread is reserved for stop hooks.
+  size_t threads = 16;
+  // Actors beyond this number are activated on other hosts.
+  size_t max_active = 100'000;
+  // How many actors move to other hosts per second after the set of hosts has
+  // changed. With 0, this host does not rebalance.
+  size_t moves_per_second = 100;
+  // Also moves volatile actors, although they lose their state when they move.
+  bool move_volatile = false;
+};
+
+// Hosts one actor type for as long as it exists. If the Client is destroyed
+// first, the Client drains the host.
+class [[nodiscard]] ActorHost {
+ public:
+  ActorHost() noexcept = default;
+  ActorHost(ActorHost&&) noexcept = default;
+  ActorHost& operator=(ActorHost&&) noexcept = default;
+  // Calls Drain, and then waits for running handlers and hooks. From a handler
+  // or hook of this host, the destructor and Drain do not wait.
+  ~ActorHost() = default;
+
+  // The code is kOk while the host accepts activations, and kWaiting while the
+  // library is trying to register the host. Any other code is permanent:
+  // kUnavailable after Drain, and kInvalid for a mistake in the type or the
+  // options. Such mistakes and missing permissions also go to Options::report.
+  Error error() const;
+  // Returns the number of actors that are active on this host.
+  size_t active() const;
+  // Stops accepting activations, and deactivates each actor after its current
+  // batch. Calls that have not started go to other hosts. Returns kUnavailable
+  // if the timeout expires first; the drain then continues.
+  Error Drain(Timeout timeout = {});
+
+ private:
+  friend class Actors;
+  std::shared_ptr<internal::ActorHost> host_;
+};
+
+// The actors of one type. Active actors are names in the unique registry
+// `type`; their hosts are listed in the registry `type` + ".hosts".
+class Actors {
+ public:
+  Actors(Client& client, std::string_view type);  // does not wait
+
+  // Hosts this type in this program, without waiting for the cluster. The host
+  // registers again after an outage.
+  template <typename State, bool kDurable>
+  ActorHost Host(ActorType<State, kDurable> type,
+                 HostOptions options = {}) const;
+
+  // Activates the actor if necessary, and retries through failovers until the
+  // timeout. Errors:
+  // - kNotFound: No process hosted this type before the timeout.
+  // - kUnavailable: The call had no effect, and may be repeated.
+  // - kInvalid: The call had no effect. The handler threw, the method does not
+  //   exist, the request cannot be decoded, or an actor called itself.
+  // - kOutcomeUnknown: The call took effect once or not at all, and may still
+  //   take effect, so a new Call would be a second call. A response that cannot
+  //   be decoded has this code too.
+  template <typename Request, typename Response>
+  Result<Response> Call(std::string_view key, Method<Request, Response> method,
+                        const std::type_identity_t<Request>& request,
+                        Timeout timeout = {}) const;
+  Result<std::string> Call(std::string_view key, std::string_view method,
+                           std::string_view request = {},
+                           Timeout timeout = {}) const;
+  // Like Call, but these return immediately and pass the result to `then`,
+  // exactly once. An empty `then` discards the result.
+  template <typename Request, typename Response>
+  void CallThen(
+      std::string_view key, Method<Request, Response> method,
+      const std::type_identity_t<Request>& request,
+      std::type_identity_t<std::function<void(Result<Response>)>> then,
+      Timeout timeout = {}) const;
+  void CallThen(std::string_view key, std::string_view method,
+                std::string_view request,
+                std::function<void(Result<std::string>)> then,
+                Timeout timeout = {}) const;
+
+ private:
+  std::shared_ptr<internal::Registry> registry_;
+};
+
+struct Record {
+  std::string key = {};
+  std::string value = {};  // empty: there is no record
+  uint64_t modified = 0;   // the revision of the last write
+};
+
+// Records are values that outlive the holders of their names, in a unique
+// registry. Durable actors keep their state in records. The holder of a Lock
+// and the hooks of a volatile actor can use them too. Even reading a record
+// needs the `write` permission. Records need cluster version 4.
+class Records {
+ public:
+  Records(Client& client, std::string_view registry);  // does not wait
+
+  // The read is linearizable. Acquire the name before you load its record.
+  Result<Record> Load(std::string_view key) const;
+  // Stores up to 64 KiB, and waits for the commit. An empty value deletes the
+  // record. Token 0 writes only while the name is free, needs the `admin`
+  // permission, and creates the registry if necessary. The errors include:
+  // - kNotFound: This client does not hold the name with this token.
+  // - kInvalid: The token belongs to a durable actor.
+  // - kAlreadyRegistered: The token is 0, and the name is held.
+  Error Save(std::string_view key, uint64_t token,
+             std::string_view value) const;
+  // Returns one page of the records whose keys begin with `prefix` and are
+  // greater than `after`, in key order. The page is empty at the end.
+  Result<std::vector<Record>> List(std::string_view prefix = {},
+                                   std::string_view after = {}) const;
+
+ private:
+  std::shared_ptr<internal::Registry> registry_;
+};
+
+}  // namespace v1
+}  // namespace raregistry
+
+#include <raregistry/actors_inline.h>
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_H_

@@ -1,0 +1,83 @@
+// Internal: the functions that libraregistry exports for actors and records.
+// Include <raregistry/actors.h> instead of this file. Released functions never
+// change; client_inline.h explains why.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_EXPORTS_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_EXPORTS_H_
+
+#include <raregistry/client_exports.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+struct ActorHost;
+struct Invocation;
+struct HostSettings;
+
+#pragma GCC visibility push(default)
+
+// One execution of a handler, hook or codec. Input is the request or the stored
+// state; output is the response or the encoded state.
+std::string_view InputOf(const Invocation* invocation) noexcept;
+std::string_view KeyOf(const Invocation* invocation) noexcept;
+std::string_view CallIdOf(const Invocation* invocation) noexcept;
+uint64_t ActivationTokenOf(const Invocation* invocation) noexcept;
+int StopReasonOf(const Invocation* invocation) noexcept;
+void SetOutput(Invocation* invocation, std::string_view bytes) noexcept;
+void SetFailed(Invocation* invocation, std::string_view why) noexcept;
+// Like SetFailed, but the handler has not run.
+void SetNotRun(Invocation* invocation, std::string_view why) noexcept;
+
+using StateFunction = std::function<void(void* state, Invocation*)>;
+// `make` builds a state from the input. `encode` is empty for a volatile type.
+// After each write the library encodes the state and builds it again from those
+// bytes, so it never commits a state that could not be loaded.
+HostSettings* NewHostSettings(std::shared_ptr<void> (*make)(Invocation*),
+                              StateFunction encode) noexcept;
+void AddMethod(HostSettings* settings, std::string_view name, bool read_only,
+               StateFunction run) noexcept;
+void SetStartHook(HostSettings* settings, StateFunction run) noexcept;
+void SetStopHook(HostSettings* settings, StateFunction run) noexcept;
+void SetIdle(HostSettings* settings, int64_t milliseconds) noexcept;
+void SetThreads(HostSettings* settings, size_t threads) noexcept;
+void SetMaxActive(HostSettings* settings, size_t actors) noexcept;
+void SetMoveRate(HostSettings* settings, size_t per_second) noexcept;
+void MoveVolatileActors(HostSettings* settings) noexcept;
+// Takes ownership of `settings`.
+ActorHost* StartHost(Registry* registry, HostSettings* settings) noexcept;
+void Close(ActorHost* host) noexcept;
+// These functions accept nullptr for an ActorHost that hosts nothing. Each
+// `timeout` is in milliseconds, and INT64_MAX selects Options::timeout.
+const Answer* ErrorOfHost(const ActorHost* host) noexcept;
+size_t ActiveActorsOf(const ActorHost* host) noexcept;
+const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept;
+
+// The Answer's message is the actor's response.
+const Answer* CallActor(Registry* registry, std::string_view key,
+                        std::string_view method, std::string_view request,
+                        int64_t timeout) noexcept;
+void CallActorThen(Registry* registry, std::string_view key,
+                   std::string_view method, std::string_view request,
+                   int64_t timeout, void (*then)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept;
+
+// The Answer lists records as registrations with a key, a value and a revision.
+const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept;
+const Answer* LoadRecords(Registry* registry, std::string_view prefix,
+                          std::string_view after) noexcept;
+const Answer* StoreRecord(Registry* registry, std::string_view key,
+                          uint64_t token, std::string_view value) noexcept;
+
+#pragma GCC visibility pop
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_EXPORTS_H_

@@ -1,0 +1,359 @@
+// The part of <raregistry/actors.h> that is compiled into the program. As in
+// client_inline.h, only opaque pointers, numbers, views and standard types
+// cross the library boundary, and a new option gets a new function.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_INLINE_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_INLINE_H_
+
+#include <raregistry/actors.h>
+#include <raregistry/actors_exports.h>
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace raregistry {
+inline namespace v1 {
+
+template <>
+struct Codec<std::string> {
+  static bool Encode(const std::string& value, std::string* bytes) {
+    *bytes = value;
+    return true;
+  }
+  static bool Decode(std::string_view bytes, std::string* value) {
+    *value = bytes;
+    return true;
+  }
+};
+
+template <internal::ProtobufMessage T>
+struct Codec<T> {
+  static bool Encode(const T& value, std::string* bytes) {
+    return value.SerializeToString(bytes);
+  }
+  static bool Decode(std::string_view bytes, T* value) {
+    return value->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  }
+};
+
+namespace internal {
+
+// No exception crosses the library boundary.
+template <typename F>
+void Catching([[maybe_unused]] Invocation* invocation, F function) noexcept {
+#if defined(__cpp_exceptions)
+  try {
+    function();
+  } catch (const std::exception& error) {
+    SetFailed(invocation, error.what());
+  } catch (...) {
+    SetFailed(invocation, "an exception that is not a std::exception");
+  }
+#else
+  function();
+#endif
+}
+
+inline ActorContext ContextOf(const Invocation* invocation) {
+  return {.key = KeyOf(invocation),
+          .token = ActivationTokenOf(invocation),
+          .call_id = CallIdOf(invocation)};
+}
+
+template <typename T>
+void Output(Invocation* invocation, const T& value, std::string_view failure) {
+  if constexpr (std::same_as<T, std::string>) {
+    SetOutput(invocation, value);
+  } else if (std::string bytes; Codec<T>::Encode(value, &bytes)) {
+    SetOutput(invocation, bytes);
+  } else {
+    SetFailed(invocation, failure);
+  }
+}
+
+template <typename Response, typename F, typename... Arguments>
+void Respond(Invocation* invocation, const F& handler,
+             Arguments&... arguments) {
+  static_assert(std::invocable<const F&, Arguments&...>,
+                "A handler takes (State&, const Request&), optionally followed "
+                "by const ActorContext&. A Read handler takes const State&. A "
+                "handler cannot be mutable.");
+  constexpr std::string_view kFailure = "the response cannot be encoded";
+  if constexpr (std::is_void_v<std::invoke_result_t<const F&, Arguments&...>>) {
+    std::invoke(handler, arguments...);
+    internal::Output(invocation, Response(), kFailure);
+  } else {
+    internal::Output<Response>(invocation, std::invoke(handler, arguments...),
+                               kFailure);
+  }
+}
+
+// `State` is const for a read.
+template <typename State, typename Request, typename Response, typename F>
+StateFunction WrapHandler(F handler) {
+  return [handler = std::move(handler)](void* erased, Invocation* invocation) {
+    Catching(invocation, [&] {
+      State& state = *static_cast<State*>(erased);
+      Request request{};
+      if (!Codec<Request>::Decode(InputOf(invocation), &request)) {
+        return SetNotRun(invocation, "the request cannot be decoded");
+      }
+      if constexpr (std::invocable<const F&, State&, Request&,
+                                   const ActorContext&>) {
+        const ActorContext context = ContextOf(invocation);
+        internal::Respond<Response>(invocation, handler, state, request,
+                                    context);
+      } else {
+        internal::Respond<Response>(invocation, handler, state, request);
+      }
+    });
+  };
+}
+
+template <typename State, bool kDurable>
+std::shared_ptr<void> MakeState(Invocation* invocation) {
+  std::shared_ptr<State> state;
+  Catching(invocation, [&] {
+    state = std::make_shared<State>();
+    if constexpr (kDurable) {
+      const std::string_view bytes = InputOf(invocation);
+      if (!bytes.empty() && !Codec<State>::Decode(bytes, state.get())) {
+        SetFailed(invocation, "the state cannot be decoded");
+      }
+    }
+  });
+  return state;
+}
+
+template <typename Response>
+Result<Response> DecodeResponse(const Result<std::string>& bytes) {
+  if (!bytes) return bytes.error();
+  Response response{};
+  if (Codec<Response>::Decode(*bytes, &response)) return response;
+  return Error{.code = Code::kOutcomeUnknown,
+               .message =
+                   "The call ran, but its response cannot be decoded. Check "
+                   "that the caller and the host declare the same Method."};
+}
+
+inline Error CannotEncode() {
+  return {.code = Code::kInvalid,
+          .message =
+              "The call was not sent, because its request cannot be encoded."};
+}
+
+inline std::shared_ptr<Registry> OpenUnique(Client* client,
+                                            std::string_view name) {
+  return {OpenRegistry(client, name, /*unique=*/true),
+          [](Registry* registry) { Close(registry); }};
+}
+
+inline Record RecordAt(const Answer* answer, size_t i) {
+  return {.key = std::string(KeyAt(answer, i)),
+          .value = std::string(ValueAt(answer, i).text),
+          .modified = RevisionAt(answer, i)};
+}
+
+}  // namespace internal
+
+template <typename State, bool kDurable>
+template <typename Request, typename Response, typename F>
+auto ActorType<State, kDurable>::Write(Method<Request, Response> method,
+                                       F handler) -> ActorType& {
+  handlers_.push_back(
+      {std::string(method.name), false,
+       internal::WrapHandler<State, Request, Response>(std::move(handler))});
+  return *this;
+}
+
+template <typename State, bool kDurable>
+template <typename Request, typename Response, typename F>
+auto ActorType<State, kDurable>::Read(Method<Request, Response> method,
+                                      F handler) -> ActorType& {
+  handlers_.push_back({std::string(method.name), true,
+                       internal::WrapHandler<const State, Request, Response>(
+                           std::move(handler))});
+  return *this;
+}
+
+template <typename State, bool kDurable>
+template <typename F>
+auto ActorType<State, kDurable>::Write(std::string_view method, F handler)
+    -> ActorType& {
+  return Write(Method<std::string, std::string>{method}, std::move(handler));
+}
+
+template <typename State, bool kDurable>
+template <typename F>
+auto ActorType<State, kDurable>::Read(std::string_view method, F handler)
+    -> ActorType& {
+  return Read(Method<std::string, std::string>{method}, std::move(handler));
+}
+
+template <typename State, bool kDurable>
+auto ActorType<State, kDurable>::OnStart(
+    std::function<void(HookState&, const ActorContext&)> hook) -> ActorType& {
+  start_ = std::move(hook);
+  return *this;
+}
+
+template <typename State, bool kDurable>
+auto ActorType<State, kDurable>::OnStop(
+    std::function<void(HookState&, const ActorContext&, StopReason)> hook)
+    -> ActorType& {
+  stop_ = std::move(hook);
+  return *this;
+}
+
+template <typename State, bool kDurable>
+ActorHost Actors::Host(ActorType<State, kDurable> type,
+                       HostOptions options) const {
+  using internal::Invocation;
+  internal::StateFunction encode;
+  if constexpr (kDurable) {
+    encode = [](void* state, Invocation* i) {
+      internal::Catching(i, [&] {
+        internal::Output(i, *static_cast<State*>(state),
+                         "the state cannot be encoded");
+      });
+    };
+  }
+  auto* settings = internal::NewHostSettings(
+      &internal::MakeState<State, kDurable>, std::move(encode));
+  for (internal::Handler& h : type.handlers_) {
+    AddMethod(settings, h.method, h.read_only, std::move(h.run));
+  }
+  if (type.start_) {
+    SetStartHook(settings, [hook = type.start_](void* state, Invocation* i) {
+      internal::Catching(
+          i, [&] { hook(*static_cast<State*>(state), ContextOf(i)); });
+    });
+  }
+  if (type.stop_) {
+    SetStopHook(settings, [hook = type.stop_](void* state, Invocation* i) {
+      internal::Catching(i, [&] {
+        hook(*static_cast<State*>(state), ContextOf(i),
+             static_cast<StopReason>(StopReasonOf(i)));
+      });
+    });
+  }
+  SetIdle(settings, options.idle.count());
+  SetThreads(settings, options.threads);
+  SetMaxActive(settings, options.max_active);
+  SetMoveRate(settings, options.moves_per_second);
+  if (options.move_volatile) MoveVolatileActors(settings);
+  ActorHost host;
+  host.host_ = {StartHost(registry_.get(), settings),
+                [](internal::ActorHost* h) { internal::Close(h); }};
+  return host;
+}
+
+template <typename Request, typename Response>
+Result<Response> Actors::Call(std::string_view key,
+                              Method<Request, Response> method,
+                              const std::type_identity_t<Request>& request,
+                              Timeout timeout) const {
+  std::string bytes;
+  if (!Codec<Request>::Encode(request, &bytes)) return internal::CannotEncode();
+  return internal::DecodeResponse<Response>(
+      Call(key, method.name, bytes, timeout));
+}
+
+template <typename Request, typename Response>
+void Actors::CallThen(
+    std::string_view key, Method<Request, Response> method,
+    const std::type_identity_t<Request>& request,
+    std::type_identity_t<std::function<void(Result<Response>)>> then,
+    Timeout timeout) const {
+  if (!then) then = [](const Result<Response>&) {};
+  std::string bytes;
+  if (!Codec<Request>::Encode(request, &bytes)) {
+    return then(internal::CannotEncode());
+  }
+  CallThen(
+      key, method.name, bytes,
+      [then = std::move(then)](const Result<std::string>& response) {
+        then(internal::DecodeResponse<Response>(response));
+      },
+      timeout);
+}
+
+inline Actors::Actors(Client& client, std::string_view type)
+    : registry_(internal::OpenUnique(client.client_.get(), type)) {}
+
+inline Result<std::string> Actors::Call(std::string_view key,
+                                        std::string_view method,
+                                        std::string_view request,
+                                        Timeout timeout) const {
+  const auto answer = internal::Own(internal::CallActor(
+      registry_.get(), key, method, request, internal::Milliseconds(timeout)));
+  return internal::ToReply(answer.get());
+}
+
+inline void Actors::CallThen(std::string_view key, std::string_view method,
+                             std::string_view request,
+                             std::function<void(Result<std::string>)> then,
+                             Timeout timeout) const {
+  if (!then) then = [](const Result<std::string>&) {};
+  internal::CallActorThen(registry_.get(), key, method, request,
+                          internal::Milliseconds(timeout), &internal::TellThen,
+                          std::make_shared<internal::Then>(std::move(then)));
+}
+
+inline Error ActorHost::error() const {
+  return internal::ToError(
+      internal::Own(internal::ErrorOfHost(host_.get())).get());
+}
+
+inline size_t ActorHost::active() const {
+  return internal::ActiveActorsOf(host_.get());
+}
+
+inline Error ActorHost::Drain(Timeout timeout) {
+  const auto answer = internal::Own(
+      internal::DrainHost(host_.get(), internal::Milliseconds(timeout)));
+  return internal::ToError(answer.get());
+}
+
+inline Records::Records(Client& client, std::string_view registry)
+    : registry_(internal::OpenUnique(client.client_.get(), registry)) {}
+
+inline Result<Record> Records::Load(std::string_view key) const {
+  const auto answer = internal::Own(internal::LoadRecord(registry_.get(), key));
+  if (!internal::IsOk(answer)) return internal::ToError(answer.get());
+  if (internal::SizeOf(answer.get()) == 0)
+    return Record{.key = std::string(key)};
+  return internal::RecordAt(answer.get(), 0);
+}
+
+inline Error Records::Save(std::string_view key, uint64_t token,
+                           std::string_view value) const {
+  const auto answer =
+      internal::Own(internal::StoreRecord(registry_.get(), key, token, value));
+  return internal::ToError(answer.get());
+}
+
+inline Result<std::vector<Record>> Records::List(std::string_view prefix,
+                                                 std::string_view after) const {
+  const auto answer =
+      internal::Own(internal::LoadRecords(registry_.get(), prefix, after));
+  if (!internal::IsOk(answer)) return internal::ToError(answer.get());
+  std::vector<Record> records;
+  for (size_t i = 0; i < internal::SizeOf(answer.get()); ++i) {
+    records.push_back(internal::RecordAt(answer.get(), i));
+  }
+  return records;
+}
+
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_INLINE_H_
