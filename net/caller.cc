@@ -39,14 +39,14 @@ std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder) {
 }
 
 void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {
-  if (gate == nullptr || done->error != registry::Error::kUnavailable ||
-      !done->text.starts_with(registry::kServerUnreachable)) {
-    return;
+  if (gate == nullptr || done->error != registry::Error::kUnavailable) return;
+  for (const std::string_view prefix :
+       {registry::kServerUnreachable, registry::kHostUnreachable}) {
+    if (!done->text.starts_with(prefix)) continue;
+    const std::string failure =
+        gate->RecentFailureAt(done->text.substr(prefix.size()));
+    if (!failure.empty()) done->text += " (last TLS failure: " + failure + ")";
   }
-  const std::string address =
-      done->text.substr(registry::kServerUnreachable.size());
-  const std::string failure = gate->RecentFailureAt(address);
-  if (!failure.empty()) done->text += " (last TLS failure: " + failure + ")";
 }
 
 Caller::Caller(EventLoop* loop, registry::ClientOptions options,
@@ -62,21 +62,29 @@ Caller::Caller(EventLoop* loop, registry::ClientOptions options,
   CHECK(started.ok());  // it does not listen
 }
 
-void Caller::Call(std::string registry, std::string key, std::string message,
+void Caller::Call(CallTarget target, std::string message,
                   raft::Duration timeout, Done done) {
-  calls_.emplace(++last_message_, std::move(done));
-  queued_.push_back({.message = last_message_,
-                     .registry = std::move(registry),
-                     .key = std::move(key),
-                     .text = std::move(message),
-                     .deadline = Now() + timeout});
+  calls_.emplace(++last_message_,
+                 OpenCall{std::move(done), target.method.has_value()});
+  queued_.emplace_back(
+      registry::StartMessage{.message = last_message_,
+                             .registry = std::move(target.registry),
+                             .key = std::move(target.key),
+                             .text = std::move(message),
+                             .deadline = Now() + timeout,
+                             .method = std::move(target.method)});
+  transport_.Wake();
+}
+
+void Caller::Close(raft::Duration timeout) {
+  queued_.emplace_back(registry::EndProgram{Now() + timeout});
   transport_.Wake();
 }
 
 void Caller::Turns::OnTime(raft::Time now) {
   TurnAdapter::OnTime(now);
-  for (registry::StartMessage& start : std::exchange(caller_->queued_, {})) {
-    caller_->link_.Do(std::move(start));
+  for (registry::ProgramEvent& event : std::exchange(caller_->queued_, {})) {
+    caller_->link_.Do(std::move(event));
   }
 }
 
@@ -85,9 +93,9 @@ void Caller::OnEffect(registry::ProgramEffect effect) {
   if (done == nullptr) return;
   const auto call = calls_.extract(done->message);
   CHECK(!call.empty());
-  SimplifyError(done);
+  if (!call.mapped().to_actor) SimplifyError(done);
   AddTlsFailure(dynamic_cast<const TlsGate*>(programs_.get()), done);
-  call.mapped()(*done);
+  call.mapped().done(*done);
 }
 
 }  // namespace raregistry::net

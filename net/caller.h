@@ -1,7 +1,7 @@
-// Caller sends messages to servers, which it finds by name. It runs the client
-// library's state machine (registry/program) on its owner's event loop, and has
-// no thread of its own. It reads neither a secret nor TLS settings from the
-// environment.
+// Caller sends messages to servers and actors, which it finds by name. It runs
+// the client library's state machine (registry/program) on its owner's event
+// loop, and has no thread of its own. It reads neither a secret nor TLS
+// settings from the environment.
 #ifndef RAREGISTRY_NET_CALLER_H_
 #define RAREGISTRY_NET_CALLER_H_
 
@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,12 +30,23 @@ std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder);
 // `gate` at that address. `gate` may be null.
 void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done);
 
+// A server, or with `method` the actor `key` of the type `registry`.
+struct CallTarget {
+  std::string registry;
+  std::string key;
+  std::optional<std::string> method;
+};
+
+// The first actor call opens a session, which stores the receipts of its calls.
+// The session ends with Close, with its connection, or when its lease expires.
+//
 // Use a Caller only on the loop's thread. Create and destroy it between
 // iterations of the loop.
 class Caller {
  public:
   // The errors are those of registry::Calls, and kPermissionDenied. Any other
-  // refusal of the name or the message is kInvalid.
+  // refusal of the name or the message is kInvalid. Actor calls have the errors
+  // that registry/actors/actors_io.h lists.
   using Done = std::function<void(const registry::MessageDone&)>;
 
   // `loop` outlives this. `gates.dialled` is for members, and `gates.programs`
@@ -43,13 +55,17 @@ class Caller {
          std::function<std::string()> secret);
 
   // `done` is called once, inside a later turn, unless this is destroyed first.
-  void Call(std::string registry, std::string key, std::string message,
-            raft::Duration timeout, Done done);
+  void Call(CallTarget target, std::string message, raft::Duration timeout,
+            Done done);
   void SetGates(const Gates& gates) {
     programs_ = gates.programs;
     transport_.SetGates(gates);
   }
   size_t unfinished() const { return calls_.size(); }
+
+  // Ends the session. closed() becomes true within `timeout`.
+  void Close(raft::Duration timeout);
+  bool closed() const { return link_.program().ended(); }
 
  private:
   class Turns : public TurnAdapter<registry::ProgramLink> {
@@ -62,6 +78,11 @@ class Caller {
     Caller* const caller_;
   };
 
+  struct OpenCall {
+    Done done;
+    bool to_actor = false;
+  };
+
   void OnEffect(registry::ProgramEffect effect);
 
   std::shared_ptr<Gate> programs_;
@@ -70,8 +91,8 @@ class Caller {
   Turns turns_;
   registry::MessageId last_message_;
   // These start in the next turn, when the machine knows the time.
-  std::vector<registry::StartMessage> queued_;
-  std::map<registry::MessageId, Done> calls_;
+  std::vector<registry::ProgramEvent> queued_;
+  std::map<registry::MessageId, OpenCall> calls_;
 };
 
 }  // namespace raregistry::net

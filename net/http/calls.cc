@@ -1,5 +1,6 @@
 #include "net/http/calls.h"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -10,18 +11,22 @@
 namespace raregistry::net {
 namespace {
 
+constexpr raft::Duration kRelayedCallTimeoutMax = raft::Millis(60'000);
+
 // The response to a call that the node's copy of the accounts denies for the
 // reason `why`, given a lookup with the caller's secret. nullopt: the member
 // has revealed the server's address, so the copy is outdated.
 std::optional<registry::HttpResponse> ConfirmDenial(
-    const registry::CallResult& lookup, const std::string& why) {
+    const registry::CallResult& lookup, const std::string& why, bool to_actor) {
   using registry::Error;
   if (const auto* failure = std::get_if<registry::Failure>(&lookup)) {
     return registry::ErrorResponse(failure->error, failure->detail);
   }
   const auto& reply = std::get<registry::ReadReply>(lookup);
   if (!reply.hosts.empty()) return std::nullopt;
-  if (reply.error == Error::kOk) {
+  // An actor can be called while its name is free.
+  if (reply.error == Error::kOk ||
+      (to_actor && reply.error == Error::kNotFound)) {
     return registry::ErrorResponse(Error::kPermissionDenied, why);
   }
   return registry::ErrorResponse(reply.error, reply.detail);
@@ -29,10 +34,10 @@ std::optional<registry::HttpResponse> ConfirmDenial(
 
 }  // namespace
 
-std::variant<CalledServer, registry::HttpResponse> ServerOf(
+std::variant<HttpCall, registry::HttpResponse> ParseCall(
     const registry::HttpRequest& request, const registry::HttpTarget& target) {
   registry::Parameters parameters(&target);
-  parameters.Know({"registry", "key"});
+  parameters.Know({"registry", "key", "method", "timeout"});
   const std::vector<std::string>& path = target.path;
   const std::string* name = parameters.Text("registry");
   const std::string* key = parameters.Text("key");
@@ -44,13 +49,26 @@ std::variant<CalledServer, registry::HttpResponse> ServerOf(
         "to call a server, use POST /v1/calls/REGISTRY/KEY with the message as "
         "the body");
   }
+  HttpCall call{.secret = request.secret,
+                .target = {.registry = *name, .key = *key},
+                .message = request.body,
+                .timeout = std::min(
+                    parameters.Time("timeout").value_or(registry::kCallTimeout),
+                    kRelayedCallTimeoutMax)};
+  if (call.timeout == raft::Duration(0)) {
+    parameters.Refuse("the `timeout` parameter must be greater than zero");
+  }
+  if (const std::string* method = parameters.Text("method")) {
+    if (method->empty()) parameters.Refuse("the `method` parameter is empty");
+    call.target.method = *method;
+  }
   if (parameters.refusal().has_value()) return *parameters.refusal();
-  return CalledServer{.registry = *name, .key = *key};
+  return call;
 }
 
 // Returns an empty string if the copy of the accounts allows the call.
 std::string HttpCalls::WhyDenied(const std::string& secret,
-                                 const CalledServer& server) const {
+                                 const registry::Lookup& name) const {
   if (accounts_ == nullptr) return "";
   const auto by =
       accounts_->Find({.secret_sha256 = secret.empty() ? "" : Sha256(secret)});
@@ -58,50 +76,65 @@ std::string HttpCalls::WhyDenied(const std::string& secret,
   if (!who.has_value()) return std::string(registry::kWrongSecret);
   const std::vector<registry::Grant>& grants = accounts_->at(*who).grants;
   const registry::Need need{.right = registry::Right::kCall,
-                            .registry = server.registry,
-                            .range = registry::KeyRange::OfKey(server.key)};
+                            .registry = name.registry,
+                            .range = registry::KeyRange::OfKey(name.key)};
   if (Allows(grants, need)) return "";
   return std::string(*who == registry::AccountId() ? registry::kWithoutSecret
                                                    : "") +
          registry::WhyDenied(grants, need);
 }
 
+void HttpCalls::Call(HttpCall call, Respond respond) {
+  const CallTarget& target = call.target;
+  std::vector<registry::Lookup> names;
+  if (target.method.has_value()) {
+    names.push_back({target.registry + std::string(registry::kActorHostsSuffix),
+                     std::string(registry::kActorHostsKey)});
+  }
+  names.push_back({target.registry, target.key});
+  Authorize(std::move(call), std::move(names), std::move(respond));
+}
+
 // A Caller remembers the address of a server, even after its account has lost
 // the permission. So a call that looks forbidden begins with a new lookup.
-void HttpCalls::Call(const std::string& secret, const CalledServer& server,
-                     std::string message, Respond respond) {
-  std::string why = WhyDenied(secret, server);
-  if (why.empty()) {
-    return Send(secret, server, std::move(message), std::move(respond));
+void HttpCalls::Authorize(HttpCall call, std::vector<registry::Lookup> names,
+                          Respond respond) {
+  while (!names.empty() && WhyDenied(call.secret, names.back()).empty()) {
+    names.pop_back();
   }
+  if (names.empty()) return Send(std::move(call), std::move(respond));
+  const std::string secret = call.secret;
+  const registry::Lookup name = std::move(names.back());
+  names.pop_back();
   clients_->Start(
-      secret, /*in_session=*/false,
-      registry::ReadOperation(registry::Lookup{server.registry, server.key}),
-      [this, secret, server, message = std::move(message), why = std::move(why),
+      secret, /*in_session=*/false, registry::ReadOperation(name),
+      [this, name, names, call = std::move(call),
        respond = std::move(respond)](const registry::CallResult& lookup) {
-        if (const auto refusal = ConfirmDenial(lookup, why)) {
-          return respond(*refusal);
-        }
-        Send(secret, server, message, respond);
+        // The copy may have caught up during the lookup.
+        const std::string why = WhyDenied(call.secret, name);
+        const auto refusal =
+            ConfirmDenial(lookup, why, call.target.method.has_value());
+        if (!why.empty() && refusal.has_value()) return respond(*refusal);
+        Authorize(call, names, respond);
       },
       registry::kCallTimeout);
 }
 
-void HttpCalls::Send(const std::string& secret, const CalledServer& server,
-                     std::string message, Respond respond) {
-  clients_->Send(
-      {.secret = secret,
-       .registry = server.registry,
-       .key = server.key,
-       .text = std::move(message),
-       .timeout = registry::kCallTimeout,
-       .done = [respond =
-                    std::move(respond)](const registry::MessageDone& done) {
-         if (done.error != registry::Error::kOk) {
-           return respond(registry::ErrorResponse(done.error, done.text));
-         }
-         respond({.type = "application/octet-stream", .body = done.text});
-       }});
+void HttpCalls::Send(HttpCall call, Respond respond) {
+  auto finish = [to_actor = call.target.method.has_value(),
+                 respond =
+                     std::move(respond)](const registry::MessageDone& done) {
+    if (done.error == registry::Error::kOk) {
+      return respond({.type = "application/octet-stream", .body = done.text});
+    }
+    respond(to_actor ? registry::ActorErrorResponse(done.error, done.text)
+                     : registry::ErrorResponse(done.error, done.text));
+  };
+  clients_->Send({.secret = std::move(call.secret),
+                  .target = std::move(call.target),
+                  .text = std::move(call.message),
+                  .timeout = call.timeout,
+                  .done = std::move(finish)});
 }
 
 }  // namespace raregistry::net

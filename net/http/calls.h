@@ -1,4 +1,4 @@
-// HttpCalls: POST /v1/calls, which sends a message to a server.
+// HttpCalls: POST /v1/calls, which sends a message to a server or an actor.
 #ifndef RAREGISTRY_NET_HTTP_CALLS_H_
 #define RAREGISTRY_NET_HTTP_CALLS_H_
 
@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "net/http/clients.h"
 #include "registry/requests/request.h"
@@ -15,13 +16,14 @@
 
 namespace raregistry::net {
 
-// The server that a request under /v1/calls is addressed to.
-struct CalledServer {
-  std::string registry;
-  std::string key;
+struct HttpCall {
+  std::string secret;  // empty if the request has none
+  CallTarget target;
+  std::string message;
+  raft::Duration timeout;
 };
-// Returns the addressed server, or the response that rejects the request.
-std::variant<CalledServer, registry::HttpResponse> ServerOf(
+// Returns the call, or the response that rejects the request.
+std::variant<HttpCall, registry::HttpResponse> ParseCall(
     const registry::HttpRequest& request, const registry::HttpTarget& target);
 
 class HttpCalls {
@@ -34,17 +36,17 @@ class HttpCalls {
     accounts_ = std::move(accounts);
   }
 
-  // `respond` is called once, inside a later turn. `secret` is empty if the
-  // request has none.
+  // `respond` is called once, inside a later turn.
   using Respond = std::function<void(const registry::HttpResponse&)>;
-  void Call(const std::string& secret, const CalledServer& server,
-            std::string message, Respond respond);
+  void Call(HttpCall call, Respond respond);
 
  private:
   std::string WhyDenied(const std::string& secret,
-                        const CalledServer& server) const;
-  void Send(const std::string& secret, const CalledServer& server,
-            std::string message, Respond respond);
+                        const registry::Lookup& name) const;
+  // Sends the call if its account may call all of `names`.
+  void Authorize(HttpCall call, std::vector<registry::Lookup> names,
+                 Respond respond);
+  void Send(HttpCall call, Respond respond);
 
   HttpClients* const clients_;
   std::shared_ptr<const registry::Accounts> accounts_;

@@ -79,14 +79,16 @@ void HttpClients::SendNow(Message message) {
     });
   }
   if (entry->caller == nullptr) {
+    registry::ClientOptions options = options_;
+    options.identity.program = "http-actor-calls";
     entry->caller = std::make_unique<Caller>(
-        loop_, options_, Gates{.dialled = gate_, .programs = to_programs_},
+        loop_, std::move(options),
+        Gates{.dialled = gate_, .programs = to_programs_},
         SecretToSend(message.secret));
   }
   entry->last_used = Now();
-  entry->caller->Call(std::move(message.registry), std::move(message.key),
-                      std::move(message.text), message.timeout,
-                      std::move(message.done));
+  entry->caller->Call(std::move(message.target), std::move(message.text),
+                      message.timeout, std::move(message.done));
 }
 
 void HttpClients::SetTls(std::shared_ptr<Gate> gate,

@@ -36,11 +36,10 @@ class HttpClients {
   void Start(const std::string& secret, bool in_session,
              registry::CallBody body, AsyncClient::Done done,
              raft::Duration timeout);
-  // A message to a server: see Caller::Call.
+  // A message to a server or an actor: see Caller::Call.
   struct Message {
     std::string secret;
-    std::string registry;
-    std::string key;
+    CallTarget target;
     std::string text;
     raft::Duration timeout;
     Caller::Done done;

@@ -266,12 +266,15 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
 
   void CallServer(HttpRequestId id, const HttpRequest& request,
                   const HttpTarget& target) {
-    const auto called = ServerOf(request, target);
+    auto called = ParseCall(request, target);
     if (const auto* refusal = std::get_if<HttpResponse>(&called)) {
       return connections_.Respond(id, *refusal);
     }
-    calls_.Call(request.secret, std::get<CalledServer>(called), request.body,
-                [this, id](const HttpResponse& response) {
+    HttpCall& call = std::get<HttpCall>(called);
+    const bool to_actor = call.target.method.has_value();
+    calls_.Call(std::move(call),
+                [this, id, to_actor](const HttpResponse& response) {
+                  if (to_actor) self_.CountActorCall(response.status);
                   self_.Count(response.status, std::nullopt);
                   connections_.Respond(id, response);
                 });

@@ -65,9 +65,20 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The number of open connections that do not use TLS."},
     {"raregistry_quorum_margin",
      "How many more voters can fail before the cluster loses its majority."},
+    {"raregistry_receipt_bytes", "The size of all receipts."},
+    {"raregistry_receipts",
+     "The number of stored responses to writes of durable actors."},
+    {"raregistry_record_bytes", "The size of all records."},
+    {"raregistry_records", "The number of records in all registries."},
+    {"raregistry_records_full",
+     "Whether records cannot grow, because the memory limit is nearly "
+     "reached."},
     {"raregistry_registrations",
      "The number of registrations in all registries."},
     {"raregistry_registries", "The number of registries in the cluster."},
+    {"raregistry_relayed_actor_calls_total",
+     "The number of actor calls that this node has received over HTTP, by "
+     "outcome."},
     {"raregistry_request_seconds", "The latency of HTTP requests."},
     {"raregistry_requests_total",
      "The number of requests that this node has handled, by protocol and "

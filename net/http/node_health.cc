@@ -100,6 +100,24 @@ class Exposition {
   std::string last_;
 };
 
+constexpr std::array kResponseResults = {"ok", "refused", "unavailable",
+                                         "unknown"};
+
+// Returns an index into kResponseResults.
+size_t ResultOfStatus(int status) {
+  if (status < 400) return 0;
+  if (status == 503) return 2;
+  return status == 504 ? 3 : 1;
+}
+
+void AddResults(std::string_view name, const char* labels,
+                const std::array<uint64_t, 4>& counts, Exposition* out) {
+  for (size_t i = 0; i < counts.size(); ++i) {
+    out->Add(name, "counter", counts[i],
+             absl::StrCat(labels, "result=\"", kResponseResults[i], "\""));
+  }
+}
+
 void AddProcess(Exposition* out) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
@@ -162,6 +180,11 @@ void AddListeners(const NodeMetrics& figures, Exposition* out) {
 void AddWork(const NodeMetrics& figures, Exposition* out) {
   out->Add("raregistry_registries", "gauge", figures.registries);
   out->Add("raregistry_waiting", "gauge", figures.waiting);
+  for (const char* name : {"records", "record_bytes", "records_full",
+                           "receipts", "receipt_bytes"}) {
+    out->Add(absl::StrCat("raregistry_", name), "gauge",
+             CounterOf(figures.status, name));
+  }
   for (const auto& [reason, count] :
        {std::pair{"no_secret", figures.denials.no_secret},
         std::pair{"wrong_secret", figures.denials.wrong_secret},
@@ -224,10 +247,11 @@ void NodeHealth::Hear(NodeMetrics figures, raft::Time now) {
 void NodeHealth::Count(int status, std::optional<raft::Duration> took,
                        RequestKind kind) {
   if (took.has_value()) requests_[static_cast<size_t>(kind)].Add(*took);
-  ++(status < 400    ? ok_
-     : status == 503 ? unavailable_
-     : status == 504 ? unknown_
-                     : refused_);
+  ++responses_[ResultOfStatus(status)];
+}
+
+void NodeHealth::CountActorCall(int status) {
+  ++actor_calls_[ResultOfStatus(status)];
 }
 
 // While it starts, it may read its log for minutes.
@@ -348,14 +372,9 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
     binary("unavailable", unavailable);
     binary("unknown", unknown);
   }
-  const auto http = [&](const char* result, uint64_t count) {
-    out.Add("raregistry_requests_total", "counter", count,
-            absl::StrCat("surface=\"http\",result=\"", result, "\""));
-  };
-  http("ok", ok_);
-  http("refused", refused_);
-  http("unavailable", unavailable_);
-  http("unknown", unknown_);
+  AddResults("raregistry_requests_total", "surface=\"http\",", responses_,
+             &out);
+  AddResults("raregistry_relayed_actor_calls_total", "", actor_calls_, &out);
   if (figures_.has_value()) {
     AddListeners(*figures_, &out);
     AddWork(*figures_, &out);

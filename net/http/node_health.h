@@ -66,6 +66,7 @@ class NodeHealth {
   // asked to wait.
   void Count(int status, std::optional<raft::Duration> took,
              RequestKind kind = RequestKind::kRead);
+  void CountActorCall(int status);
 
   // Responds with 503 only if a restart would help.
   registry::HttpResponse Live(raft::Time now) const;
@@ -91,7 +92,9 @@ class NodeHealth {
   std::optional<raft::Time> led_at_;  // when a leader was last known
   raft::NodeId leader_;
   uint64_t leader_changes_ = 0;
-  uint64_t ok_ = 0, refused_ = 0, unavailable_ = 0, unknown_ = 0;
+  // By result: ok, refused, unavailable, unknown.
+  std::array<uint64_t, 4> responses_ = {};
+  std::array<uint64_t, 4> actor_calls_ = {};
   std::array<DurationHistogram, 3> requests_;  // by RequestKind
   DurationHistogram leaderless_;
 };

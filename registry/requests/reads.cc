@@ -15,6 +15,7 @@
 #include "registry/requests/long_poll.h"
 #include "registry/requests/lookup.h"
 #include "registry/requests/parameters.h"
+#include "registry/requests/record_exchanges.h"
 #include "registry/text/words.h"
 
 namespace raregistry::registry {
@@ -62,6 +63,7 @@ class ReadRouter {
     if (query_.registry.empty()) return nullptr;
     if (resource == "names") return has_key ? RouteName(now) : RouteNames();
     if (resource == "keys" && !has_key) return RouteKeys();
+    if (resource == "records") return has_key ? RouteRecord() : RouteRecords();
     if (resource == "changes") return RouteChanges();
     if (resource == "history") return RouteHistory();
     if (resource != "metadata") return nullptr;
@@ -91,6 +93,24 @@ class ReadRouter {
     std::optional<Place> from = ParseFrom();
     if (parameters_.Flag("count")) return NewCountRead(query_);
     return NewNamesRead(query_, std::move(from), limit);
+  }
+
+  std::unique_ptr<HttpExchange> RouteRecord() {
+    Allow({"registry", "key", "output"});
+    ParseValueOutput();
+    return NewRecordRead(query_);
+  }
+
+  std::unique_ptr<HttpExchange> RouteRecords() {
+    Allow({"registry", "key", "prefix", "after", "limit", "keys_only"});
+    ListRecords list{.registry = query_.registry,
+                     .range = query_.range(),
+                     .limit = ParseLimit(),
+                     .keys_only = parameters_.Flag("keys_only")};
+    if (std::string after = TextOr("after", ""); !after.empty()) {
+      list.after = std::move(after);
+    }
+    return NewRecordsRead(query_, std::move(list));
   }
 
   std::unique_ptr<HttpExchange> RouteKeys() {

@@ -78,6 +78,9 @@ constexpr TitleRule kTitleRules[] = {
      .contains = "no other voter",
      .title =
          "the cluster has no other voting member that could become the leader"},
+    {.error = Error::kNotFound,
+     .equals = "record",
+     .title = "the record does not exist"},
     {.error = Error::kNotFound, .title = "nobody holds this name"},
     {.error = Error::kCompacted,
      .title = "the changes since that revision are not available; list the "
@@ -132,6 +135,10 @@ constexpr TitleRule kTitleRules[] = {
     {.error = Error::kTooLarge,
      .title = "a size limit was exceeded; the maximum is 1,024 bytes for a key "
               "and 65,536 bytes for a value"},
+    {.error = Error::kAlreadyRegistered,
+     .equals = "record",
+     .title = "only the holder of the name can write its record; write as the "
+              "holder, or use `force` to release the name first"},
     {.error = Error::kAlreadyRegistered,
      .title = "another program holds this name"},
     {.error = Error::kInvalid,
@@ -222,6 +229,10 @@ constexpr TitleRule kTitleRules[] = {
      .equals = "registrations",
      .title = "the registry cannot be dropped while it contains names"},
     {.error = Error::kConflict,
+     .equals = "records",
+     .title = "the registry cannot be dropped while it contains records; list "
+              "them with GET /v1/records/REGISTRY, and delete them first"},
+    {.error = Error::kConflict,
      .equals = "sequence",
      .title = "this session has already used a higher sequence number"},
     {.error = Error::kConflict,
@@ -300,6 +311,18 @@ HttpResponse ErrorResponse(Error error, std::string_view detail, bool bare,
   }
   if (bare) response.body.clear();
   return response;
+}
+
+HttpResponse ActorErrorResponse(Error error, std::string_view detail) {
+  std::string_view title = "the actor call failed and had no effect";
+  if (error == Error::kPermissionDenied) return ErrorResponse(error, detail);
+  if (error == Error::kNotFound) title = "no program hosts this actor type";
+  if (error == Error::kOutcomeUnknown) {
+    title =
+        "the actor call took effect once or not at all; repeating the request "
+        "would be a new call";
+  }
+  return Problem(StatusOf(error, detail), ToString(error), detail, title);
 }
 
 HttpResponse ExplainError(std::string_view name) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "registry/requests/one_command.h"
 #include "registry/requests/parameters.h"
+#include "registry/requests/record_exchanges.h"
 #include "registry/requests/registration.h"
 #include "registry/requests/value_update.h"
 #include "registry/text/json.h"
@@ -46,7 +47,8 @@ class WriteParser {
           404,
           "unknown path or method; use PUT, POST or DELETE with "
           "/v1/names/REGISTRY/KEY, or PUT or DELETE with /v1/sessions/SESSION, "
-          "/v1/registries/REGISTRY or /v1/metadata/REGISTRY/KEY");
+          "/v1/registries/REGISTRY, /v1/records/REGISTRY/KEY or "
+          "/v1/metadata/REGISTRY/KEY");
     }
     if (const auto& refusal = parameters_.refusal()) return *refusal;
     return exchange;
@@ -76,6 +78,7 @@ class WriteParser {
     if (resource == "names") return put ? PutName() : DeleteName();
     if (resource == "sessions") return put ? PutSession() : DeleteSession();
     if (resource == "registries") return put ? PutRegistry() : DeleteRegistry();
+    if (resource == "records") return ChangeRecord(put);
     return resource == "metadata" ? ChangeMetadata(put) : nullptr;
   }
 
@@ -318,6 +321,38 @@ class WriteParser {
     SetMetadata set{registry_, key_, ReadValue()};
     if (!put) set.value.reset();
     return MetadataExchange(set);
+  }
+
+  Exchange ChangeRecord(bool put) {
+    parameters_.Know(
+        {"session", "token", "sequence", "force", "registry", "key"});
+    const auto number = [this](const std::string& name) {
+      return static_cast<uint64_t>(parameters_.Count(name).value_or(0));
+    };
+    RecordWriteRequest write{.save = {.registry = registry_,
+                                      .key = key_,
+                                      .token = Revision(number("token")),
+                                      .value = put ? request_.body : ""},
+                             .force = parameters_.Flag("force"),
+                             .session = ReadSession(),
+                             .sequence = Sequence(number("sequence"))};
+    const bool as_holder = write.session.has_value();
+    if (as_holder != (write.save.token != Revision())) {
+      parameters_.Refuse(
+          "to write as the holder of the name, pass both session=NAME and "
+          "token=N, where N is the `revision` field of the registration");
+    } else if (as_holder && write.force) {
+      parameters_.Refuse(
+          "the `force` and `session` parameters cannot be used together");
+    } else if (!as_holder && parameters_.Has("sequence")) {
+      parameters_.Refuse(
+          "the `sequence` parameter requires session=NAME and token=N");
+    } else if (put && request_.body.empty()) {
+      parameters_.Refuse(
+          "a record cannot be empty; send the value as the body, or use DELETE "
+          "to remove the record");
+    }
+    return NewRecordWrite(std::move(write));
   }
 
   const HttpRequest& request_;

@@ -35,7 +35,7 @@ and changes nothing.)",
      .summary = "remove an empty registry",
      .example = "registryctl drop services",
      .notes = R"(
-The command fails if the registry still contains names.)",
+The command fails if the registry still contains names or records.)",
      .run = RunDrop},
     {.name = "register",
      .words = "REGISTRY KEY VALUE (--hold | --ttl=TIME [--session=TEXT])",
@@ -172,12 +172,16 @@ With --run, the watch prints no changes. Instead, it runs COMMAND in a shell
 at startup and after each change. Runs of COMMAND never overlap.)",
      .run = RunWatch},
     {.name = "call",
-     .words = "REGISTRY KEY MESSAGE",
-     .summary = "send a message to a named server and print its response",
+     .words = "REGISTRY KEY MESSAGE [--method=NAME]",
+     .summary = "send a message to a server or an actor and print its response",
      .example = "registryctl call users ann deposit",
      .notes = R"(
 A server is a request handler that a program has started under a name with the
-C++ library.)",
+C++ library.
+
+With --method, the command calls the actor KEY of the type REGISTRY, and
+activates the actor if necessary. MESSAGE is then optional. Running the command
+again is a new call.)",
      .run = RunCall,
      .prints_values = true},
     {.name = "update",
@@ -189,6 +193,24 @@ C++ library.)",
 The update is atomic and works no matter which program holds the name. The
 holder and its fencing token do not change.)",
      .run = RunUpdate,
+     .prints_values = true},
+    {.name = "records",
+     .words = "list|get|put|delete REGISTRY [KEY] [VALUE]",
+     .summary = "read or change records, such as the state of durable actors",
+     .example = "registryctl records get users user_123",
+     .notes = R"(
+A record is a value that outlives the holder of its name.
+
+Subcommands:
+  records list REGISTRY            list the records in the order of their keys
+  records get REGISTRY KEY         print a record; --output=value prints exactly
+                                   its bytes, without a newline
+  records put REGISTRY KEY VALUE   write a record; --file can replace VALUE
+  records delete REGISTRY KEY      delete a record
+
+Reading needs the `write` permission. `put` and `delete` need `admin`, and fail
+while the name is held unless you pass --force.)",
+     .run = RunRecords,
      .prints_values = true},
     {.name = "import",
      .words = "FILE",
@@ -212,16 +234,18 @@ interrupted import, because names that already exist are left unchanged.)",
      .notes = R"(
 By default, the command prints only permanent names. Importing a name that a
 running program holds would make the name permanent, and the program could no
-longer register it.)",
+longer register it.
+
+The output omits records. To save them too, use `registryctl backup`.)",
      .run = RunExport},
     {.name = "backup",
      .words = "FILE",
      .summary = "save the state of the cluster to a file",
      .example = "registryctl backup /var/backups/names-$(date +%F)",
      .notes = R"(
-The backup contains all registries, names and sessions at one revision. FILE
-is a path, or - for standard output. --timeout limits how long the backup may
-stall, not how long it may take in total.
+The backup contains all registries, names, records and sessions at one revision.
+FILE is a path, or - for standard output. --timeout limits how long the backup
+may stall, not how long it may take in total.
 
 To start a new cluster from a backup, use `registryd restore FILE`. To copy
 names into an existing cluster, use `registryctl export` and `registryctl
@@ -400,8 +424,9 @@ struct Group {
 };
 
 constexpr Group kGroups[] = {
-    {"Read names", "lookup list keys count wait watch history call"},
+    {"Read names", "lookup list keys count wait watch history"},
     {"Hold and change names", "run lock register update unregister"},
+    {"Use servers, actors and records", "call records"},
     {"Manage registries and sessions",
      "create registries drop sessions end-session"},
     {"Import, export and back up", "import export backup"},

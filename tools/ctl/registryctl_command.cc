@@ -248,6 +248,16 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
     return "release the names in the registry first; `registryctl list " +
            first + "` shows them";
   }
+  if (error == Error::kConflict && detail == "records") {
+    return "delete the records first; `registryctl records list " + first +
+           "` shows them";
+  }
+  if (error == Error::kAlreadyRegistered && command_.name == "records") {
+    return "pass --force to release the name first";
+  }
+  if (error == Error::kKindMismatch && command_.name == "records") {
+    return "only a unique registry can contain records";
+  }
   if (error == Error::kInvalid && detail == "value" && holder) {
     return "--add requires an integer value; first store an integer with "
            "--set=N --integer";
@@ -286,6 +296,12 @@ std::vector<std::string> Invocation::TakeCommand() {
   std::vector<std::string> command(dashes + 1, args_.end());
   args_.erase(dashes, args_.end());
   return command;
+}
+
+std::string Invocation::TakeSubcommand() {
+  std::string subcommand = std::move(words_.front());
+  words_.erase(words_.begin());
+  return subcommand;
 }
 
 int Invocation::Usage(std::string_view problem) const {

@@ -83,6 +83,8 @@ class Invocation {
 
   const std::string& word(size_t i) const { return words_[i]; }
   size_t words() const { return words_.size(); }
+  // Removes the first word, so that error messages find the registry there.
+  std::string TakeSubcommand();
   bool json() const { return settings_.output == "json"; }
   // Declares --holders. Call it before Parse.
   void OfferHolders() {
@@ -219,6 +221,7 @@ int RunBackup(Invocation* ctl);
 int RunSessions(Invocation* ctl);
 int RunCompletion(Invocation* ctl);
 int RunCall(Invocation* ctl);
+int RunRecords(Invocation* ctl);
 
 // registryctl_session.cc: `register` and `unregister` with --session.
 int RegisterInSession(const Invocation& ctl, const std::string& session,

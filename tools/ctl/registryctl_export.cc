@@ -48,6 +48,32 @@ void PrintKind(const registry::RegistryInfo& info) {
   PrintJson(&json);
 }
 
+// A node of an older release would leave ListRecords unanswered.
+bool SupportsRecords(net::BlockingClient* client) {
+  const registry::CallResult result = client->Call(registry::StatusRequest{});
+  const auto* status = std::get_if<registry::StatusReply>(&result);
+  return status != nullptr && status->version >= registry::ListRecords::kSince;
+}
+
+void WarnOfRecords(const Invocation& ctl, net::BlockingClient* client,
+                   const ReadReply& registries) {
+  if (!SupportsRecords(client)) return;
+  for (const registry::RegistryInfo& info : registries.registries) {
+    if (ctl.words() > 0 && info.name != ctl.word(0)) continue;
+    if (info.kind != registry::RegistryKind::kUnique) continue;
+    const ReadReply page = ctl.Read(
+        client, registry::ListRecords{
+                    .registry = info.name, .limit = 1, .keys_only = true});
+    if (page.error == Error::kOk && page.keys.empty()) continue;
+    std::fprintf(stderr,
+                 "warning: the registry %s %s records, which `export` omits; "
+                 "`registryctl backup` includes them\n",
+                 Shown(info.name).c_str(),
+                 page.error == Error::kOk ? "contains" : "may contain");
+    if (page.error == Error::kUnavailable) return;
+  }
+}
+
 }  // namespace
 
 // Page by page, so that a million names take no more memory than a thousand.
@@ -117,6 +143,7 @@ int RunExport(Invocation* ctl) {
             : absl::StrCat("; skipped ", left_out,
                            " leased names (pass --leased to include them)"));
   });
+  WarnOfRecords(*ctl, &client, registries);
   return found ? kDone : ctl->Report(Error::kNotFound, "registry");
 }
 

@@ -1,6 +1,7 @@
 // Shows the view that the URL's fragment names, and says whether its data is current.
 // A view has title(route), load(route, signal) and draw(route, loaded).
 
+import { actorHostsView, actorTypesView } from "./actors.js";
 import { Poll, formatQuery, hasSecret, parseQuery, setSecret } from "./api.js";
 import { drawCluster, loadCluster, outage } from "./cluster.js";
 import { badge, note, text, time, update, warning } from "./dom.js";
@@ -17,6 +18,7 @@ let route, view, viewPoll, clusterPoll, searchTimer;
 
 function chooseView() {
   if ("sessions" in route) return sessionsView;
+  if ("actors" in route) return route.actors ? actorHostsView : actorTypesView;
   if (!("registry" in route)) return registriesView;
   return "key" in route ? nameView : namesView;
 }
@@ -81,7 +83,8 @@ function navigate() {
   view = chooseView();
   update(byId("title"), view.title(route));
   document.title = `${byId("title").textContent} · RaRegistry`;
-  byId("tab-names").ariaCurrent = view !== sessionsView;
+  byId("tab-names").ariaCurrent = view !== sessionsView && !("actors" in route);
+  byId("tab-actors").ariaCurrent = "actors" in route;
   byId("tab-sessions").ariaCurrent = view === sessionsView;
   byId("search").hidden = !view.searchable;
   if (byId("search").value !== route.prefix) byId("search").value = text(route.prefix ?? "");

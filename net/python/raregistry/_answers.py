@@ -91,7 +91,7 @@ class Lost(Error):
 
 @dataclasses.dataclass(frozen=True)
 class Registration:
-    """The record of one holder of a name.
+    """One holder of a name.
 
     `revision` is the fencing token, and `modified` is the revision of the last change.
     `host` is the address at which the holder accepts calls; only lookups report it.
@@ -108,6 +108,19 @@ class Registration:
     host: Optional[str] = dataclasses.field(default=None, compare=False)
     machine: str = dataclasses.field(default="", compare=False)
     program: str = dataclasses.field(default="", compare=False)
+
+
+@dataclasses.dataclass(frozen=True)
+class Record:
+    """A value that outlives the holder of its name.
+
+    `modified` is the revision of the last write. If the record does not exist, `value`
+    is empty and `modified` is 0.
+    """
+
+    key: str
+    value: bytes
+    modified: int
 
 
 @dataclasses.dataclass(frozen=True)
@@ -188,6 +201,11 @@ def to_registration(key: Any, fields: Json) -> Registration:
         to_text(fields.get("machine", "")),
         to_text(fields.get("program", "")),
     )
+
+
+def to_record(fields: Json) -> Record:
+    value = encode(to_text(fields["value"]))
+    return Record(to_text(fields["key"]), value, fields["modified"])
 
 
 def to_member(fields: Json) -> Member:

@@ -10,7 +10,7 @@ from typing import Any, Optional, TypeVar, Union, overload
 
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
-from raregistry._answers import Value, decode
+from raregistry._answers import Record, Value, decode
 from raregistry._arguments import Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._identity import own_identity
@@ -148,6 +148,13 @@ class Held:
     def update(self, value: Value) -> None:
         """Changes the value of the name."""
         _run(self._core.runner, self._core.update(value))
+
+    def save(self, value: Union[str, bytes]) -> None:
+        """Writes the name's record under the fencing token, or raises Lost.
+
+        An empty value deletes the record.
+        """
+        _run(self._core.runner, self._core.save(value))
 
     def release(self) -> None:
         """Releases the name. During an outage, the release continues in the background.
@@ -290,20 +297,52 @@ class Registry:
         """
         return _run(self._runner, self._core.compare_and_set(key, expected, value))
 
+    def load(self, key: Key) -> Record:
+        """Returns the name's record, whose value is empty if it does not exist."""
+        return _run(self._runner, self._core.load(key))
+
+    def save(
+        self, key: Key, value: Union[str, bytes], *, force: bool = False
+    ) -> None:
+        """Writes the record of a free name. An empty value deletes the record.
+
+        Raises AlreadyRegistered if the name is held, unless `force` releases it first.
+        The holder itself uses `Held.save`.
+        """
+        _run(self._runner, self._core.save(key, value, force))
+
+    def records(self, prefix: str = "") -> Iterator[Record]:
+        """Yields the records whose keys start with `prefix`."""
+        page = None
+        while page is None or page.more:
+            page = _run(self._runner, self._core.records(prefix, page))
+            yield from page.records
+
     @overload
-    def call(self, key: Key, message: str) -> str:
+    def call(
+        self, key: Key, message: str, *, method: Optional[str] = None
+    ) -> str:
         ...
 
     @overload
-    def call(self, key: Key, message: bytes) -> bytes:
+    def call(
+        self, key: Key, message: bytes = b"", *, method: Optional[str] = None
+    ) -> bytes:
         ...
 
-    def call(self, key: Key, message: Union[str, bytes]) -> Union[str, bytes]:
+    def call(
+        self,
+        key: Key,
+        message: Union[str, bytes] = b"",
+        *,
+        method: Optional[str] = None,
+    ) -> Union[str, bytes]:
         """Calls the C++ server that holds the name, and returns its reply.
 
+        With `method`, calls the actor `key`, whose type is the name of this registry.
         The message is sent at most once.
         """
-        reply = _run(self._runner, self._core.call(key, message))
+        reply = _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
 
     def watch(self, prefix: str = "") -> Iterator[Change]:

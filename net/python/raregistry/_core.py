@@ -10,21 +10,24 @@ import weakref
 from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
-from raregistry import _arguments, _operations
+from raregistry import _arguments, _operations, _records
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
-from raregistry._answers import to_member, to_registration
+from raregistry._answers import Record, to_member, to_registration
 from raregistry._arguments import Endpoints, Key
 from raregistry._endpoints import Credentials, environment, parse_endpoints
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
 from raregistry._requests import Parameters, Reply, Request
-from raregistry._requests import lookup_request, value_request
+from raregistry._requests import duration, lookup_request, value_request
 from raregistry._runner import Runner, now
 from raregistry._tasks import NEVER, Steps
 
 T = TypeVar("T")
 _SWITCHED_OFF = ("", "0", "false", "no", "off")
 _LEASE_MAX = 1e9  # the nodes have a much lower limit
+# The node must give up an actor call first, or the cause of a failure would be lost.
+_ACTOR_SHARE_OF_TIMEOUT = 0.9
+_ACTOR_TIMEOUT_MAX = 60  # the limit of the nodes
 
 
 @dataclasses.dataclass(frozen=True)
@@ -192,7 +195,25 @@ class RegistryCore:
         request = value_request("POST", where, _arguments.value(value))
         return Operation(lambda machine: machine.counters.change(request), writes=True)
 
-    def call(self, key: Key, message: Union[str, bytes]) -> Operation[bytes]:
+    def load(self, key: Key) -> Operation[Record]:
+        name = self._where(key=key)
+        return Operation(lambda machine: _records.load(machine.nodes, name))
+
+    def save(self, key: Key, value: Union[str, bytes], force: bool) -> Operation[None]:
+        where = self._where(key=key, force="true" if force else "false")
+        request = _records.save_request(where, _arguments.body(value))
+        return _perform(request, lambda reply: None)
+
+    def records(
+        self, prefix: str, previous: Optional[_records.Page]
+    ) -> Operation[_records.Page]:
+        after = previous.records[-1].key if previous else ""
+        where = self._where(prefix=prefix, after=after)
+        return Operation(lambda machine: _records.list_page(machine.nodes, where))
+
+    def call(
+        self, key: Key, message: Union[str, bytes], method: Optional[str]
+    ) -> Operation[bytes]:
         if environment("RAREGISTRY_MUTUAL_TLS").lower() not in _SWITCHED_OFF:
             raise Invalid(
                 "RAREGISTRY_MUTUAL_TLS is set, but calls from Python are relayed by a"
@@ -200,6 +221,11 @@ class RegistryCore:
             )
         where, body = self._where(key=key), _arguments.body(message)
         request = Request("POST", "/v1/calls", where, body, None, repeatable=False)
+        if method is not None:
+            timeout = self.runner.timeout * _ACTOR_SHARE_OF_TIMEOUT
+            limit = duration(min(timeout, _ACTOR_TIMEOUT_MAX))
+            where = self._where(key=key, method=method, timeout=limit)
+            request = dataclasses.replace(request, parameters=where, node_retries=True)
         return _perform(request, lambda reply: reply.body)
 
     def watch(self, prefix: str) -> WatchCore:
@@ -279,6 +305,15 @@ class HeldCore:
         if self._released or self._lost or self.runner.forked:
             raise Lost("this program no longer holds the name")
         return Operation(lambda machine: machine.holds.update(hold, value), writes=True)
+
+    def save(self, value: Union[str, bytes]) -> Operation[None]:
+        hold, data = self._hold, _arguments.body(value)
+        if self._released or self._lost or self.runner.forked:
+            raise Lost("this program no longer holds the name")
+        return Operation(
+            lambda machine: _records.save_as_holder(machine.nodes, hold, data),
+            writes=True,
+        )
 
     def abandon(self) -> None:
         """Starts the release, which then finishes whatever happens to the caller."""

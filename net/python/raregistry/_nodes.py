@@ -279,6 +279,8 @@ class _Retries:
             self._doubtful = True
             if not exchange.request.repeatable:
                 raise unknown_outcome(error)
+        if error.name and exchange.request.node_retries:
+            raise error
         self._failures += 1
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))
         if rest == 0:

@@ -20,7 +20,7 @@ from typing import Callable, Optional
 from raregistry._answers import Error, NoSpace, OutcomeUnknown, Unavailable
 from raregistry._nodes import Nodes
 from raregistry._requests import Exchange, Parameters, Reply, Request, duration
-from raregistry._tasks import NEVER, Signal, Steps, Task, Wait
+from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Wait
 
 _PROCESSES_SINCE = 4  # a cluster version
 _LEASE_TRUSTED = 0.95  # the rest allows for clocks that run at different rates
@@ -57,6 +57,7 @@ class Session:
         self.changed = Signal()
         self.tasks: list[Task] = []
         self.numbers = itertools.count(1)  # for processes and sequences
+        self.saves = Gate(1)  # the cluster remembers only the latest sequence
 
     def valid(self, now: float) -> bool:
         """Whether the cluster certainly still has the session. Any thread may call."""

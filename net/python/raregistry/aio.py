@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional, TypeVar, Union, overload
 
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
-from raregistry._answers import Value, decode
+from raregistry._answers import Record, Value, decode
 from raregistry._arguments import Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._core import WatchCore
@@ -132,6 +132,9 @@ class Held:
 
     async def update(self, value: Value) -> None:
         await _run(self._core.runner, self._core.update(value))
+
+    async def save(self, value: Union[str, bytes]) -> None:
+        await _run(self._core.runner, self._core.save(value))
 
     async def release(self) -> None:
         """Releases the name. The release finishes even if the task is canceled."""
@@ -276,16 +279,42 @@ class Registry:
         operation = self._core.compare_and_set(key, expected, value)
         return await _run(self._runner, operation)
 
+    async def load(self, key: Key) -> Record:
+        return await _run(self._runner, self._core.load(key))
+
+    async def save(
+        self, key: Key, value: Union[str, bytes], *, force: bool = False
+    ) -> None:
+        await _run(self._runner, self._core.save(key, value, force))
+
+    async def records(self, prefix: str = "") -> Sequence[Record]:
+        page = await _run(self._runner, self._core.records(prefix, None))
+        found = [*page.records]
+        while page.more:
+            page = await _run(self._runner, self._core.records(prefix, page))
+            found += page.records
+        return tuple(found)
+
     @overload
-    async def call(self, key: Key, message: str) -> str:
+    async def call(
+        self, key: Key, message: str, *, method: Optional[str] = None
+    ) -> str:
         ...
 
     @overload
-    async def call(self, key: Key, message: bytes) -> bytes:
+    async def call(
+        self, key: Key, message: bytes = b"", *, method: Optional[str] = None
+    ) -> bytes:
         ...
 
-    async def call(self, key: Key, message: Union[str, bytes]) -> Union[str, bytes]:
-        reply = await _run(self._runner, self._core.call(key, message))
+    async def call(
+        self,
+        key: Key,
+        message: Union[str, bytes] = b"",
+        *,
+        method: Optional[str] = None,
+    ) -> Union[str, bytes]:
+        reply = await _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
 
     def watch(self, prefix: str = "") -> Changes:

@@ -5,6 +5,7 @@ code. Each case runs on new objects, which the test puts in place of these words
 
   $R        a registry. The permitted account holds a/k in $SESSION, a/h in the session
             named $NAME, and a/p in process 1 of that. It has the metadata entry m.
+  $TOKEN    the fencing token of a/h, which has a record; $OWN_TOKEN is that of a/k
   $EMPTY    a registry without names
   $NEW      a name that no registry and no account has
   $OTHER    another account, with the session $FOREIGN
@@ -29,6 +30,7 @@ READ_PART = Need("read:$R:b/", ("admin:elsewhere",))
 READ_ALL = Need("read:$R", ("admin:$R:a/,admin:elsewhere",))
 CALL = Need("call:counters:visits", ("read:*", "admin:counters:x,admin:elsewhere"))
 WRITE_KEY = Need("write:$R:a/", ("call:*", "admin:$R:b/,admin:elsewhere"))
+WRITE_ALL = Need("write:$R", ("call:*", "admin:$R:a/,admin:elsewhere"))
 CREATE = Need("write:$NEW:a/", ("call:*", "admin:elsewhere"))
 ADMIN_KEY = Need("admin:$R:a/", ("write:*", "admin:$R:b/,admin:elsewhere"))
 ADMIN_ALL = Need("admin:$R", ("write:*", "admin:$R:m,admin:elsewhere"))
@@ -37,6 +39,12 @@ CLUSTER = Need("cluster", ("admin:*",))
 
 _NAME, _KEY = "/v1/names/{registry_name}", "/{key_path}"
 _CHANGES, _METADATA = "/v1/changes/{registry_name}", "/v1/metadata/{registry_name}"
+_RECORDS = "/v1/records/{registry_name}"
+_RECORD_WRITES = {
+    "records/$R/a/h?session=$NAME&token=$TOKEN": WRITE_KEY,
+    "records/$R/a/new": ADMIN_KEY,
+    "records/$R/a/h?force": ADMIN_KEY,
+}
 
 # By route: the targets to try. Below /v1, unless they begin with a slash.
 ROUTES: dict[str, dict[str, Need]] = {
@@ -91,6 +99,13 @@ ROUTES: dict[str, dict[str, Need]] = {
     f"GET {_METADATA}{_KEY}": {"metadata/$R/m": READ_PART},
     f"PUT {_METADATA}{_KEY}": {"metadata/$R/m": ADMIN_ALL},
     f"DELETE {_METADATA}{_KEY}": {"metadata/$R/m": ADMIN_ALL},
+    f"GET {_RECORDS}": {
+        "records/$R?keys_only": WRITE_ALL,
+        "records/$R?prefix=a/": WRITE_KEY,
+    },
+    f"GET {_RECORDS}{_KEY}": {"records/$R/a/h": WRITE_KEY},
+    f"PUT {_RECORDS}{_KEY}": _RECORD_WRITES,
+    f"DELETE {_RECORDS}{_KEY}": _RECORD_WRITES,
     "GET /v1/sessions": {"sessions": CLUSTER},
     "PUT /v1/sessions/{session_name}": {
         "sessions/$NEW-session?ttl=5m": ANY,
@@ -129,6 +144,8 @@ _Cases = list[tuple[Any, Need]]
 _REGISTRY = {"registry": "$R"}
 _HELD, _RANGE = _REGISTRY | {"key": "a/k"}, {"from": "a/", "to": "a0"}
 _PART = _REGISTRY | {"range": _RANGE}
+_SAVE = _HELD | {"token": "$OWN_TOKEN", "value": "v"}
+_SAVE_FREE = _REGISTRY | {"key": "a/new", "value": "v"}
 _GRANTS = {"grants": [{"right": 1, "registry": "x"}]}
 _MEMBER = {"slot": 9, "incarnation": 1}
 _ADDRESSES = {"peer_address": "$ADDRESS", "client_address": "$ADDRESS"}
@@ -163,6 +180,15 @@ OPERATIONS: dict[str, _Cases] = {
     "command.guarded_act_for.act.stay_open": [(True, NOBODY)],
     "command.guarded_act_for.act.end_session": [({}, NOBODY)],
     "command.guarded_act_for.end_process": [({"process": 1}, OWNER)],
+    "command.guarded_act_for.save_record": [
+        (_SAVE | {"key": "a/h", "token": "$TOKEN"}, WRITE_KEY),
+        (_SAVE_FREE, ADMIN_KEY),
+    ],
+    "command.save_record": [
+        (_SAVE, WRITE_KEY),
+        (_SAVE | {"calls": {"session": "$FOREIGN", "sequence": 1}}, WRITE_ALL),
+        (_SAVE_FREE, ADMIN_KEY),
+    ],
     "command.open_session": [({"nonce": "$NEW-session", "ttl_us": 10**8}, ANY)],
     "command.end_session": [({}, OWNER), ({"target": "$FOREIGN"}, CLUSTER)],
     "command.end_process": [({"process": 0}, OWNER)],
@@ -184,6 +210,7 @@ OPERATIONS: dict[str, _Cases] = {
     "read.keys": [(_REGISTRY | {"process": {"session": "$FOREIGN"}}, READ_ALL)],
     "read.list_registries": [({}, ANY)],
     "read.list": [(_PART, READ_KEY), (_REGISTRY, READ_ALL)],
+    "read.list_records": [(_PART, WRITE_KEY), (_REGISTRY, WRITE_ALL)],
     "read.count_range": [(_PART, READ_KEY), (_REGISTRY, READ_ALL)],
     "read.changes": [
         (_PART | {"after": 1}, READ_KEY),

@@ -44,7 +44,7 @@ def request_of(operation, content, session):
         "command": {"session": session, "sequence": sequence, "acknowledged": sequence},
         "act_for": named,
         "act": named,
-        "guarded_act_for": {"act": named, "fenced": True},
+        "guarded_act_for": {"act": named, "fenced": path[-1] != "save_record"},
         "change_account": {"account": "$NEW" if path[-1] == "create" else "$OTHER"},
     }
     if path[-1] == "open_session":
@@ -91,7 +91,7 @@ class PermissionsTest(unittest.TestCase):
             "localhost", cls.cluster.http[cls.follower], PATIENCE
         )
         has_body = method in ("PUT", "POST") and "add=" not in target
-        has_body &= target.startswith(("names", "metadata", "calls"))
+        has_body &= target.startswith(("names", "metadata", "calls", "records"))
         with contextlib.closing(link):
             link.request(
                 method,
@@ -141,18 +141,25 @@ class PermissionsTest(unittest.TestCase):
             for registry in ("R", "EMPTY", "NEW"):
                 drop = ("DELETE", f"registries/{words[registry]}", self.admin)
                 self.objects.callback(self.status, *drop)
+            for key in ("h", "k", "new"):
+                record = f"records/{words['R']}/a/{key}"
+                self.objects.callback(self.status, "DELETE", record, self.admin)
             for registry in ("R", "EMPTY"):
                 self.put(f"registries/{words[registry]}?kind=unique")
             self.put(f"metadata/{words['R']}/m", "old")
+            self.put(f"records/{words['R']}/a/h", "old")
             words["FOREIGN"] = self.new_account(words["OTHER"], words)[1]
             secret, session = self.new_account(f"permitted{n}", words)
             words["SESSION"] = session
-            for key in ("a/h?ttl=5m", "a/p?process=1"):
+            for key in ("a/p?process=1&ttl=5m", "a/h?ttl=5m"):
                 target = fill(f"names/$R/{key}&session=$NAME&integer", words)
-                self.put(target, "1", secret)
+                registration = self.put(target, "1", secret)["registration"]
+            words["TOKEN"] = registration["revision"]
             held = {"registry": "$R", "key": "a/k", "value": {"integer": 2}}
             request = fill(request_of("command.register", held, session), words)
-            self.assertNotIn("error", self.ask(secret, request))
+            response = self.ask(secret, request)
+            self.assertNotIn("error", response)
+            words["OWN_TOKEN"] = response["revision"]
             self.allow(f"permitted{n}", fill(need.enough or "none", words))
             refused = {
                 "no credentials": ("", self.anonymous_session),
@@ -169,6 +176,7 @@ class PermissionsTest(unittest.TestCase):
         for registry in (words["R"], words["NEW"]):
             reads += [{one: {"registry": registry}} for one in ("list", "metadata")]
         reads.append({"queue": {"registry": words["R"], "key": "a/new"}})
+        reads.append({"list_records": {"registry": words["R"]}})
         found = [self.ask(self.admin, {"read": read}) for read in reads]
         for response in found:
             self.assertNotEqual(response.get("error"), DENIED)

@@ -196,6 +196,15 @@ class OpenApiTest(HttpCase):
                     event = json.loads(line[6:])
                     self.validate(event, {"$ref": "#/components/schemas/Event"})
 
+    def check_records(self):
+        self.check("PUT", "/v1/records/r/k", "v", status=409)
+        self.check("PUT", "/v1/records/r/a", "text")
+        self.check("PUT", "/v1/records/r/b", b"\xff")
+        for path in ("", "?limit=1&keys_only", "/a?output=value", "/b?max_age=1m"):
+            self.check("GET", f"/v1/records/r{path}")
+        self.check("DELETE", "/v1/records/r/a")
+        self.check("GET", "/v1/records/r/a", status=404)
+
     def check_removals(self):
         self.check("DELETE", "/v1/metadata/r/k")
         self.check("DELETE", "/v1/sessions/my-session?process=1")
@@ -234,6 +243,7 @@ class OpenApiTest(HttpCase):
         since = self.ok("GET", "registries")["revision"]
         self.check_writes()
         self.check_reads(since)
+        self.check_records()
         self.check_removals()
         self.check_calls()
         self.check_administration()

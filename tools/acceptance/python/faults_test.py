@@ -167,6 +167,25 @@ sys.stdin.read()
         self.assertEqual(names.lookup("n").value, 1)
         self.assertRaises(raregistry.OutcomeUnknown, names.call, "nobody", "hello")
 
+    def test_actor_call_is_never_repeated(self):
+        responses = []
+
+        def replace(data):
+            if not data.startswith(b"HTTP/"):
+                return b""
+            responses.append(data)
+            body = b'{"error": "%s", "detail": "", "title": ""}' % name
+            return b"HTTP/1.1 503 \r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+
+        names = self.names(self.proxy(responses=replace).endpoint)
+        for name, error in (
+            (b"unavailable", raregistry.Unavailable),
+            (b"outcome_unknown", raregistry.OutcomeUnknown),
+        ):
+            # A node responds to an empty method immediately.
+            self.assertRaises(error, names.call, "k", method="")
+        self.assertEqual(len(responses), 2)
+
     def test_proxy_that_closes_after_each_response(self):
         def close(data):
             return data.replace(b" OK\r\n", b" OK\r\nConnection: close\r\n", 1)

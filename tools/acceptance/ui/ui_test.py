@@ -118,6 +118,25 @@ class PageTest(ClusterCase):
         self.browser.click("#view a[href$=web]")
         self.see("#view", "web[2]")
 
+    def test_actors_are_counted_by_host(self):
+        hosts = {"registry": "r.hosts", "create": "duplicate"}
+        for name in ("durable", "volatile", "idle"):
+            self.register("host", session=f"{name}-entry", program=name, **hosts)
+        for key in "ab":
+            self.register(key, "actor", session="durable-entry")
+        self.register("c", "actor", session="second-session", program="volatile")
+        self.register("d", "actor", session="without-entry", program=MARKUP)
+        self.register("e", "no actor", session="idle-entry")
+        self.open()
+        self.browser.click("#tab-actors")
+        self.browser.click("#view a[href*=actors]")
+        self.see("#view", MARKUP)
+        self.assertEqual(
+            " ".join(self.browser.text("#view tbody").split()),
+            "durable – Accepting 2 50 % volatile – Accepting 1 25 %"
+            f" idle – Accepting 0 0 % {MARKUP} – Leaving 1 25 %",
+        )
+
     def test_a_killed_leader_a_lost_majority_and_a_lost_node(self):
         self.open("registry=r")
         self.see("#leader", f"n{self.leader}")

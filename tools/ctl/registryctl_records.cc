@@ -1,0 +1,202 @@
+// registryctl: records.
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "net/client.h"
+#include "registry/requests/record_write.h"
+#include "registry/text/record_text.h"
+#include "tools/common/output.h"
+#include "tools/ctl/registryctl_command.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+using registry::Error;
+using registry::ReadReply;
+
+constexpr raft::Duration kRecordWriterLease = raft::Millis(10'000);
+
+struct RecordFlags {
+  std::optional<std::string> prefix;
+  std::optional<std::string> file;
+  bool keys_only = false;
+  bool force = false;
+};
+
+// Returns an empty string if the arguments fit the subcommand.
+std::string WhyRecordUsageIsWrong(const Invocation& ctl,
+                                  const std::string& subcommand,
+                                  const RecordFlags& flags) {
+  const bool list = subcommand == "list";
+  const bool put = subcommand == "put";
+  const bool writes = put || subcommand == "delete";
+  if (!list && !writes && subcommand != "get") {
+    return "unknown subcommand " + Shown(subcommand) +
+           Hint("", subcommand, {"list", "get", "put", "delete"});
+  }
+  if (!list && (flags.prefix.has_value() || flags.keys_only)) {
+    return "--prefix and --keys-only apply only to `list`";
+  }
+  if (!put && flags.file.has_value()) return "--file applies only to `put`";
+  if (!writes && flags.force) {
+    return "--force applies only to `put` and `delete`";
+  }
+  std::vector<std::string> wanted = {"REGISTRY"};
+  if (!list) wanted.emplace_back("KEY");
+  if (put && !flags.file.has_value()) wanted.emplace_back("VALUE");
+  if (ctl.words() < wanted.size()) return wanted[ctl.words()] + " is missing";
+  if (ctl.words() == wanted.size()) return "";
+  return "unexpected argument \"" + Shown(ctl.word(wanted.size())) + "\"";
+}
+
+void PrintRecordTable(const ReadReply& page, bool keys_only, bool heading) {
+  std::vector<std::vector<std::string>> rows;
+  if (heading) rows.push_back({"KEY", "MODIFIED", "VALUE"});
+  for (size_t i = 0; i < page.keys.size(); ++i) {
+    const registry::Registration& record = page.registrations[i];
+    rows.push_back({Shown(page.keys[i]),
+                    std::to_string(record.modified.value()),
+                    ShownValue(record.value)});
+  }
+  if (keys_only) {
+    for (std::vector<std::string>& row : rows) row.pop_back();
+  }
+  PrintTable(rows);
+}
+
+int PrintRecords(const Invocation& ctl, const RecordFlags& flags) {
+  net::BlockingClient client({.client = ctl.ReadOptions()});
+  registry::ListRecords list{
+      .registry = ctl.word(0),
+      .range = registry::KeyRange::OfPrefix(flags.prefix.value_or("")),
+      .keys_only = flags.keys_only};
+  JsonWriter json;
+  json.BeginObject();
+  json.Key("registry").Text(list.registry);
+  json.Key("records").BeginArray();
+  ReadReply page;
+  do {
+    page = ctl.Read(&client, list);
+    if (page.error != Error::kOk) return ctl.Report(page);
+    if (!ctl.json() && !ctl.bare()) {
+      PrintRecordTable(page, list.keys_only, !list.after.has_value());
+    }
+    for (size_t i = 0; i < page.keys.size(); ++i) {
+      list.after = page.keys[i];
+      if (ctl.json()) {
+        registry::WriteListedRecord(page, i, list.keys_only, &json);
+      } else if (ctl.bare()) {
+        PrintBare(list.keys_only ? page.keys[i] : page.registrations[i].value);
+      }
+    }
+    if (!OutputGoesOn()) return kNotPrinted;
+  } while (page.more);
+  json.EndArray();
+  json.Key("revision").Unsigned(page.revision.value());
+  json.EndObject();
+  if (ctl.json()) PrintJson(&json);
+  return kDone;
+}
+
+int PrintRecord(const Invocation& ctl) {
+  net::BlockingClient client({.client = ctl.ReadOptions()});
+  const ReadReply page = ctl.Read(
+      &client,
+      registry::ListRecords{.registry = ctl.word(0),
+                            .range = registry::KeyRange::OfKey(ctl.word(1))});
+  if (page.error != Error::kOk) return ctl.Report(page);
+  if (page.keys.empty()) return ctl.Report(Error::kNotFound, "record");
+  if (ctl.json()) {
+    PrintJsonObject(registry::WriteRecordFields, ctl.word(0), page);
+  } else if (ctl.bare()) {
+    const auto& bytes = std::get<std::string>(page.registrations[0].value);
+    std::fwrite(bytes.data(), 1, bytes.size(), stdout);
+  } else {
+    PrintRecordTable(page, /*keys_only=*/false, /*heading=*/true);
+  }
+  return kDone;
+}
+
+// An empty value deletes the record.
+int StoreRecord(const Invocation& ctl, const std::string& value, bool force) {
+  net::BlockingClient client({.client = ctl.WriteOptions(kRecordWriterLease)});
+  registry::RecordWrite write(
+      {.save = {.registry = ctl.word(0), .key = ctl.word(1), .value = value},
+       .force = force});
+  std::optional<registry::CommandReply> reply;
+  while (!reply.has_value()) reply = write.Take(client.Do(write.next()));
+  if (client.session() != registry::SessionId()) {
+    client.Do(registry::EndSession{}, kEndTimeout);
+  }
+  if (reply->error != Error::kOk) return ctl.Report(*reply);
+  if (ctl.json()) {
+    JsonWriter json;
+    registry::WriteRecordSaved(write.save(), reply->revision, write.released(),
+                               &json);
+    PrintJson(&json);
+  } else if (!ctl.bare()) {
+    std::printf("%s%s the record at revision %s\n",
+                write.released() ? "released the name and " : "",
+                value.empty() ? "deleted" : "saved",
+                std::to_string(reply->revision.value()).c_str());
+  }
+  return kDone;
+}
+
+// Reads at most one byte more than a record can hold.
+absl::StatusOr<std::string> ReadRecordFile(const std::string& path) {
+  const bool piped = path == "-";
+  std::FILE* file = piped ? stdin : std::fopen(path.c_str(), "rbe");
+  if (file == nullptr) return absl::UnknownError(std::strerror(errno));
+  std::string bytes(registry::kValueBytesMax + 1, '\0');
+  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file));
+  const int error = std::ferror(file) != 0 ? errno : 0;
+  if (!piped) std::fclose(file);
+  if (error != 0) return absl::UnknownError(std::strerror(error));
+  return bytes;
+}
+
+int PutRecord(const Invocation& ctl, const RecordFlags& flags) {
+  const absl::StatusOr<std::string> value =
+      flags.file.has_value() ? ReadRecordFile(*flags.file) : ctl.word(2);
+  if (!value.ok()) {
+    return ctl.Refuse("cannot read " + Shown(flags.file.value_or("")) + ": " +
+                      std::string(value.status().message()));
+  }
+  if (value->empty()) {
+    return ctl.Refuse(
+        "a record cannot be empty; to remove it, use `records delete`");
+  }
+  return StoreRecord(ctl, *value, flags.force);
+}
+
+}  // namespace
+
+int RunRecords(Invocation* ctl) {
+  RecordFlags flags;
+  ctl->flags().Text("prefix", &flags.prefix, "PREFIX",
+                    "list only the keys that start with PREFIX");
+  ctl->flags().Switch("keys-only", &flags.keys_only,
+                      "list the records without their values");
+  ctl->flags().Text("file", &flags.file, "FILE",
+                    "read the value from FILE, or from standard input for -");
+  ctl->flags().Switch("force", &flags.force,
+                      "release the name first if a program holds it");
+  if (auto code = ctl->Parse(1, 4)) return *code;
+  const std::string subcommand = ctl->TakeSubcommand();
+  const std::string problem = WhyRecordUsageIsWrong(*ctl, subcommand, flags);
+  if (!problem.empty()) return ctl->Usage(problem);
+  if (subcommand == "list") return PrintRecords(*ctl, flags);
+  if (subcommand == "get") return PrintRecord(*ctl);
+  if (subcommand == "put") return PutRecord(*ctl, flags);
+  return StoreRecord(*ctl, "", flags.force);
+}
+
+}  // namespace raregistry::tools::registryctl
