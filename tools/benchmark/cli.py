@@ -11,8 +11,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from benchmark import bulk, features, latency, machine, peers, report, scaling
-from benchmark import throughput
+from benchmark import actors, bulk, features, latency, machine, peers, report
+from benchmark import scaling, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -29,6 +29,7 @@ SECTIONS = {
     "writes": Section("Registrations", throughput.writes),
     "lookups": Section("Lookups", throughput.lookups),
     "calls": Section("Calls by name", throughput.calls),
+    "actors": Section("Actors", actors.durable),
     "bulk": Section("Import, backup and memory", bulk.import_and_backup),
     "backup": Section("Writes during a backup", bulk.backup_latency),
     "latency": Section("A single client", latency.single_client, short_samples=True),
@@ -129,7 +130,8 @@ def _settings(args: argparse.Namespace) -> Settings:
 def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
-    for section, program in (("calls", "call_cost"), ("embedded", "app")):
+    programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
+    for section, program in programs.items():
         if section in sections:
             settings.program(program)
     settings.program("registryctl")

@@ -43,9 +43,9 @@ class Settings:
         return min(10_000, self.names // 10)
 
     def program(self, name: str) -> str:
-        for directory in (self.binaries, self.binaries / "acceptance/member"):
-            if os.access(directory / name, os.X_OK):
-                return str(directory / name)
+        for directory in (".", "acceptance/member", "acceptance/actors"):
+            if os.access(path := self.binaries / directory / name, os.X_OK):
+                return str(path)
         raise BenchmarkError(
             f"{name} is not in {self.binaries}; run `./bazelw build //tools:benchmark` "
             "and pass --bin=bazel-bin/tools"

@@ -54,11 +54,12 @@ class SmokeTest(unittest.TestCase):
     def test_every_section_reports_figures(self):
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 14)
+        self.assertEqual(len(sections), 15)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
         for target in ("≥ 11 |", "≥ 16 |", "≥ 1 |", "≥ 0.6 |", "≤ 1.2, ", "≤ 1.6, "):
             self.assertIn(target, output)
+        self.assertRegex(output, r"Durable writes/s, 100 bytes.*≥ 0.4, ")
         self.assertNotIn(self.directory, output)
 
     def test_a_signal_removes_processes_and_files(self):

@@ -1,0 +1,44 @@
+// The modes of actor_app, and what they share.
+#ifndef RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_APP_H_
+#define RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_APP_H_
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <iostream>
+#include <map>
+#include <string>
+
+namespace raregistry::tools {
+
+inline constexpr char kRoomType[] = "rooms";
+// This limit only ends a call that hangs.
+inline constexpr std::chrono::seconds kLongTimeout(60);
+
+inline std::string RoomKey(size_t room) { return "r" + std::to_string(room); }
+
+// Reads the same clock as Python's time.monotonic.
+double MonotonicSeconds();
+[[noreturn]] void ExitWithFailure(const std::string& message);
+
+// Runs commands from standard input until it ends, and prints the result of
+// each command as one line of JSON.
+using Figures = std::map<std::string, double>;
+void ServeCommands(
+    const std::map<std::string, std::function<Figures()>>& commands);
+
+// Reads the next argument of the current command.
+template <typename T>
+T NextArgument() {
+  T value{};
+  if (!(std::cin >> value)) ExitWithFailure("a command lacks an argument");
+  return value;
+}
+
+void RunRoomHost();
+void RunCheckingCaller();
+void RunRoomLoad();
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_APP_H_

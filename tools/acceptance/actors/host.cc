@@ -1,0 +1,63 @@
+// Hosts the rooms, and runs a node unless RAREGISTRY_ENDPOINTS is set.
+#include <malloc.h>
+#include <raregistry/actors.h>
+#include <unistd.h>
+
+#include <stdexcept>
+#include <thread>
+
+#include "tools/acceptance/actors/app.h"
+
+namespace raregistry::tools {
+namespace {
+
+DurableActor<std::string> RoomType() {
+  DurableActor<std::string> type;
+  type.Write("append", [](auto& state, auto& id) { return state += id; });
+  type.Write("throw", [](auto& state, auto& id) -> std::string {
+    state += id;
+    throw std::runtime_error("thrown on request");
+  });
+  type.Read("history", [](auto& state, auto&) { return state; });
+  type.Read("pid",
+            [pid = std::to_string(getpid())](auto&, auto&) { return pid; });
+  type.Write("fill", [](auto& state, auto& size) {
+    state.resize(std::stoul(size), 'x');
+    ++state.at(0);  // An unchanged state would not be written to the Raft log.
+    return "ok";
+  });
+  return type;
+}
+
+}  // namespace
+
+void RunRoomHost() {
+  const Member member;
+  Client cluster;
+  const Actors rooms(cluster, kRoomType);
+  ActorHost host = rooms.Host(RoomType());
+  const auto status = [&] {
+    const auto heap = mallinfo2();
+    return Figures{{"active", host.active()},
+                   {"heap_bytes", heap.uordblks + heap.hblkhd}};
+  };
+  const auto ready = [&] {
+    if (!member.Wait(kLongTimeout)) {
+      ExitWithFailure("the node is not ready: " + member.error().message);
+    }
+    for (Error error; (error = host.error()).code != Code::kOk;) {
+      if (error.code != Code::kWaiting) ExitWithFailure(error.message);
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
+    return Figures();
+  };
+  const auto reset = [&] {
+    const Error error = host.Drain(kLongTimeout);
+    if (error.code != Code::kOk) ExitWithFailure(error.message);
+    host = rooms.Host(RoomType());
+    return ready();
+  };
+  ServeCommands({{"status", status}, {"ready", ready}, {"reset", reset}});
+}
+
+}  // namespace raregistry::tools

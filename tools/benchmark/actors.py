@@ -1,0 +1,134 @@
+"""Durable actors: activations, reads, writes, and the cost of an idle actor."""
+
+import contextlib
+import json
+import os
+import subprocess
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from benchmark import processes, report
+from benchmark.deployment import Deployment, Load
+from benchmark.report import Comparison, Target
+from benchmark.settings import Settings
+from benchmark.stats import alternate, summary
+
+SMALL, LARGE = 100, 16 << 10
+STATES = {SMALL: "100 bytes", LARGE: "16 KiB"}
+IN_FLIGHT, MORE_IN_FLIGHT = 256, 1_000
+BASELINE = Load("register", IN_FLIGHT, 1)
+
+
+class App(NamedTuple):
+    """A process of tools/acceptance/actors/app.cc."""
+
+    process: subprocess.Popen[str]
+
+    def ask(self, *command: object) -> dict[str, float]:
+        assert self.process.stdin and self.process.stdout
+        print(*command, file=self.process.stdin, flush=True)
+        if not (line := self.process.stdout.readline()):
+            processes.finish(self.process)
+        return dict(json.loads(line))
+
+
+@contextlib.contextmanager
+def _app(cluster: Deployment, mode: str) -> Iterator[App]:
+    argv = [cluster.settings.program("actor_app"), mode]
+    env = os.environ | {"RAREGISTRY_ENDPOINTS": cluster.endpoints}
+    with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
+        yield App(process)
+        processes.finish(process)
+
+
+def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
+    settings = cluster.settings
+
+    def rate(caller: App, method: str, in_flight: int, seconds: float) -> float:
+        result = caller.ask("run", method, size, actors, in_flight, seconds)
+        processes.settle(cluster.pids)
+        return result["calls"] / result["seconds"]
+
+    def activations() -> float:
+        host.ask("reset")
+        with _app(cluster, "load") as caller:
+            return rate(caller, "pid", IN_FLIGHT, 0)
+
+    def calls(method: str, in_flight: int) -> float:
+        with _app(cluster, "load") as caller:
+            rate(caller, method, in_flight, 0)  # locates the actors
+            return rate(caller, method, in_flight, settings.seconds)
+
+    target = Target(0.4, at_least=True) if size == SMALL else None
+    rows: list[tuple[str, int, Callable[[], float], Target | None]] = [
+        ("Activations", IN_FLIGHT, activations, None),
+        ("Reads", IN_FLIGHT, lambda: calls("pid", IN_FLIGHT), None),
+        ("Durable writes", IN_FLIGHT, lambda: calls("fill", IN_FLIGHT), target),
+    ]
+    if size == SMALL:
+        more = MORE_IN_FLIGHT
+        rows.append(("Durable writes", more, lambda: calls("fill", more), target))
+    with _app(cluster, "host") as host:
+        host.ask("ready")
+        with _app(cluster, "load") as writer:
+            rate(writer, "fill", IN_FLIGHT, 0)
+        *samples, baseline = alternate(
+            settings.rounds, *(row[2] for row in rows), cluster.rate(BASELINE)
+        )
+    return [
+        Comparison(
+            f"{noun}/s, {STATES[size]}, {in_flight:,} in flight",
+            values,
+            str(BASELINE),
+            baseline,
+            goal,
+        )
+        for (noun, in_flight, _, goal), values in zip(rows, samples)
+    ]
+
+
+def _idle_cost(cluster: Deployment, actors: int, added: int, size: int) -> list[str]:
+    """Measures growth, so that the host's buffers and thread pool cancel out."""
+    with _app(cluster, "host") as host, _app(cluster, "load") as caller:
+        status = f"{host.process.pid}/status"
+
+        def usage(count: int) -> tuple[str, float, float]:
+            caller.ask("run", "fill", size, count, IN_FLIGHT, 0)
+            processes.settle([host.process.pid])
+            return (
+                processes.proc_field(status, "Threads"),
+                host.ask("status")["heap_bytes"],
+                processes.proc_bytes(status, "VmRSS"),
+            )
+
+        host.ask("ready")
+        before, after = usage(actors), usage(actors + added)
+    heap, resident = (after[1] - before[1]) / added, (after[2] - before[2]) / added
+    return [
+        STATES[size],
+        f"{actors:,} → {actors + added:,}",
+        f"{before[0]} → {after[0]}",
+        *(summary([value]) for value in (resident, heap, heap - 2 * size)),
+    ]
+
+
+def durable(settings: Settings) -> None:
+    actors = 20 if settings.smoke else 1_000
+    rates, idle = [], []
+    for size, added in ((SMALL, 10 * actors), (LARGE, 2 * actors)):
+        with Deployment(settings) as cluster:
+            rates += _rates(cluster, actors, size)
+            idle.append(_idle_cost(cluster, actors, added, size))
+    report.paragraph(
+        f"One process hosts {actors:,} durable actors, and another process calls them "
+        "in turn. Requests and responses have a few bytes, and every write changes the "
+        "state. An activation is a new caller's first read of a stored, inactive actor."
+    )
+    report.comparisons(rates)
+    report.paragraph(
+        "The next table shows by how many bytes the host grows for each idle actor. "
+        "The overhead is the heap without the state and its rollback copy; its target "
+        "is at most 2,048 bytes. The nodes also store the actor's name and record."
+    )
+    header = ["State", "Idle actors", "Threads", "Resident", "Heap", "Overhead"]
+    report.table(header, idle)
