@@ -6,7 +6,7 @@ Each indented block of the page must be one of these:
 - A transcript. Its first line may name its terminals ("# Terminal 2"). "$ " starts a
   command, which continues on indented lines or in a here-document. "^C" and "^D" are
   keys. Other lines are the expected output, in which "..." matches anything.
-- C++ code from a file in examples/, in which a line "..." marks an omission.
+- Code from a file in examples/, in which a line "..." marks an omission.
 - The commands that build and test the project, which cannot run inside a test.
 
 The commands run as written, with two exceptions: /tmp is a temporary directory, and
@@ -64,6 +64,10 @@ def steps(lines):
         else:
             joined.append(line)
     return joined
+
+
+def examples(pattern):
+    return [path.read_text() for path in pathlib.Path("examples").glob(pattern)]
 
 
 def is_excerpt(lines, source):
@@ -143,7 +147,7 @@ class PageTest(unittest.TestCase):
         return self.readers[number]
 
     def test_every_block(self):
-        sources = [path.read_text() for path in pathlib.Path("examples").glob("*.cc")]
+        sources = examples("*.cc") + examples("*.proto")
         for lines in blocks(PAGE.read_text()):
             if lines[0].startswith("# Terminal"):
                 numbers = re.findall(r"\d", lines.pop(0))
@@ -165,9 +169,8 @@ class PageTest(unittest.TestCase):
     def test_a_complete_program_equals_its_example(self):
         for lines in blocks(PAGE.read_text()):
             if lines[0].startswith("#include"):
-                example = pathlib.Path("examples/user_server.cc").read_text()
-                code = example[example.index("#include") :]
-                self.assertEqual(lines, code.splitlines())
+                programs = [text[text.index("#include") :] for text in examples("*.cc")]
+                self.assertIn(lines, [program.splitlines() for program in programs])
 
 
 def isolate_network():

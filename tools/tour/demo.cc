@@ -17,7 +17,7 @@ int main(int argc, char** argv) {
   raregistry::tools::DemoOptions options;
   options.registryd = raregistry::tools::SiblingProgram(argv[0], "registryd");
   options.application =
-      raregistry::tools::SiblingProgram(argv[0], "../examples/user_server");
+      raregistry::tools::SiblingProgram(argv[0], "../examples/users");
   options.color = isatty(STDOUT_FILENO) != 0;
   raregistry::tools::Flags flags;
   flags.Switch("keep", &options.keep, "leave the cluster running at the end");

@@ -14,11 +14,9 @@ left() { find "$TEST_TMPDIR" -maxdepth 1 -name 'raregistry-demo-*'; }
 "$demo" --record="$TEST_TMPDIR/traces" >"$TEST_TMPDIR/out" 2>&1 ||
   fail "exit code $?"
 cat "$TEST_TMPDIR/out"
-for expected in "started user_123" "a standby answered" "get name  *-> Jane"; do
+for expected in "user_123 runs in app" "user_123 moved to app" "get  *-> Jane"; do
   grep -q "$expected" "$TEST_TMPDIR/out" || fail "no line says: $expected"
 done
-[[ "$(grep -c "user_server\[[0-9]*\]" "$TEST_TMPDIR/out")" == 3 ]] ||
-  fail "a refused start does not name the holder"
 grep -q "every acknowledged name was kept" "$TEST_TMPDIR/out" ||
   fail "no happy end"
 [[ "$(grep -c "found, each with its port" "$TEST_TMPDIR/out")" == 2 ]] ||

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "net/client.h"
 #include "net/runtime/event_loop.h"
 #include "tools/common/child_process.h"
 
@@ -32,6 +33,7 @@ class EmbeddedDemo {
       absl::StrAppendFormat(&cluster_, "%s%d=127.0.0.1:%d/127.0.0.1:%d",
                             i == 0 ? "" : ",", i + 1, ports[2 * i],
                             ports[2 * i + 1]);
+      endpoints_.push_back(absl::StrCat("127.0.0.1:", ports[2 * i + 1]));
     }
   }
 
@@ -39,7 +41,7 @@ class EmbeddedDemo {
     absl::Status status;
     for (const auto step :
          {&EmbeddedDemo::StartAll, &EmbeddedDemo::CallFromAll,
-          &EmbeddedDemo::KillHost, &EmbeddedDemo::RestartHost}) {
+          &EmbeddedDemo::KillHost, &EmbeddedDemo::RestartAll}) {
       if (status.ok()) status = (this->*step)();
     }
     return status;
@@ -55,6 +57,7 @@ class EmbeddedDemo {
         {.stderr_path = prefix + ".log",
          .environment = {{"RAREGISTRY_CLUSTER=" + cluster_,
                           absl::StrCat("RAREGISTRY_NODE=", i + 1),
+                          "RAREGISTRY_PROGRAM=" + Name(i),
                           "RAREGISTRY_DATA_DIR=" + prefix}},
          .has_input = true});
     if (!process.ok()) return process.status();
@@ -74,83 +77,87 @@ class EmbeddedDemo {
     return absl::CancelledError("interrupted");
   }
 
-  // A call may fail while the cluster or the server fails over. Each request of
-  // the demo is idempotent, so `retry` repeats it until the reply is right.
+  // On a busy machine, a call can time out. The demo's requests are idempotent,
+  // so it repeats a request whose reply is an error, which has several words.
   absl::Status Expect(size_t i, const std::string& request,
-                      const std::string& expected, bool retry = false) {
+                      const std::string& expected) {
     const raft::Time deadline = net::Now() + kStepTimeout;
     absl::StatusOr<std::string> reply;
     do {
       processes_[i]->Write(request + "\n");
       reply = ReadLine(i);
       if (!reply.ok()) return reply.status();
-    } while (retry && *reply != expected && net::Now() < deadline);
+    } while (reply->find(' ') != std::string::npos && net::Now() < deadline);
     if (*reply != expected) {
       return absl::DataLossError(absl::StrFormat(
           "%s sent \"%s\" and received \"%s\"", Name(i), request, *reply));
     }
-    DemoOutput::Line(absl::StrFormat("%s: %-14s -> %s", Name(i), request,
+    DemoOutput::Line(absl::StrFormat("%s: %-17s -> %s", Name(i), request,
                                      output_->Good(*reply)));
     return absl::OkStatus();
   }
 
-  // Prints what became of the Start of process `i`. Returns whether it won.
-  absl::StatusOr<bool> ShowStart(size_t i) {
-    const absl::StatusOr<std::string> line = ReadLine(i);
-    if (!line.ok()) return line.status();
-    const bool started = *line == "started";
-    DemoOutput::Line(
-        absl::StrFormat("%s (pid %d): %s", Name(i), processes_[i]->pid(),
-                        started ? output_->Good("started user_123") : *line));
-    return started;
+  absl::Status FindHost() {
+    registry::ClientOptions options;
+    options.endpoints = endpoints_;
+    options.read_identities = true;
+    const registry::ReadReply reply =
+        net::BlockingClient({.client = options})
+            .Read(registry::Lookup{"users", "user_123"}, kStepTimeout);
+    for (const registry::SessionIdentity& holder : reply.identities) {
+      for (host_ = 0; host_ < kProcesses; ++host_) {
+        if (holder.identity.program == Name(host_)) return absl::OkStatus();
+      }
+    }
+    return absl::DataLossError("no process hosts user_123");
+  }
+
+  absl::Status LaunchAll() {
+    for (size_t i = 0; i < kProcesses; ++i) {
+      if (absl::Status launched = Launch(i); !launched.ok()) return launched;
+      DemoOutput::Line(
+          absl::StrFormat("%s has pid %d", Name(i), processes_[i]->pid()));
+    }
+    return absl::OkStatus();
   }
 
   absl::Status StartAll() {
-    output_->Heading(
-        "Three application processes, no server; each tries to start user_123");
-    for (size_t i = 0; i < kProcesses; ++i) {
-      if (absl::Status launched = Launch(i); !launched.ok()) return launched;
-    }
-    int winners = 0;
-    for (size_t i = 0; i < kProcesses; ++i) {
-      const absl::StatusOr<bool> started = ShowStart(i);
-      if (!started.ok()) return started.status();
-      if (*started) host_ = i;
-      winners += *started ? 1 : 0;
-    }
-    if (winners == 1) return absl::OkStatus();
-    return absl::DataLossError(
-        absl::StrCat(winners, " processes started user_123"));
+    output_->Heading("Three application processes form a cluster");
+    return LaunchAll();
   }
 
   absl::Status CallFromAll() {
-    output_->Heading("Every process calls it by name");
-    absl::Status status = Expect(Other(1), "set name John", "ok");
-    if (status.ok()) status = Expect(Other(2), "get name", "John");
-    if (status.ok()) status = Expect(host_, "get name", "John");
+    output_->Heading("The first call starts the durable actor user_123");
+    absl::Status status = Expect(0, "user_123 set John", "ok");
+    if (status.ok()) status = Expect(1, "user_123 get", "John");
+    if (status.ok()) status = Expect(2, "user_123 get", "John");
+    if (status.ok()) status = FindHost();
+    if (status.ok()) DemoOutput::Line("user_123 runs in " + Name(host_));
     return status;
   }
 
   absl::Status KillHost() {
     output_->Heading(
         "kill -9 to the process that hosts it, and so to its node");
-    processes_[host_]->Kill();
+    const size_t reader = Other(1);
+    const size_t writer = Other(2);
     const raft::Time killed = net::Now();
-    absl::Status status = Expect(Other(1), "ping", "pong", /*retry=*/true);
+    processes_[host_]->Kill();
+    absl::Status status = Expect(reader, "user_123 get", "John");
+    const raft::Duration failover = net::Now() - killed;
+    if (status.ok()) status = FindHost();
     if (!status.ok()) return status;
-    DemoOutput::Line(absl::StrFormat(
-        "a standby answered after %.1f s, when the lease of 2 s had expired",
-        static_cast<double>((net::Now() - killed).value()) / 1e6));
-    return Expect(Other(2), "set name Jane", "ok", /*retry=*/true);
+    DemoOutput::Line(
+        absl::StrFormat("user_123 moved to %s with its state in %d ms",
+                        Name(host_), failover.value() / 1000));
+    return Expect(writer, "user_123 set Jane", "ok");
   }
 
-  absl::Status RestartHost() {
-    output_->Heading("The killed process restarts and rejoins");
-    if (absl::Status launched = Launch(host_); !launched.ok()) return launched;
-    const absl::StatusOr<bool> started = ShowStart(host_);
-    if (!started.ok()) return started.status();
-    if (*started) return absl::DataLossError("user_123 was started twice");
-    return Expect(host_, "get name", "Jane", /*retry=*/true);
+  absl::Status RestartAll() {
+    output_->Heading("kill -9 to the other two; all three restart");
+    processes_ = {};
+    if (absl::Status launched = LaunchAll(); !launched.ok()) return launched;
+    return Expect(0, "user_123 get", "Jane");
   }
 
   size_t Other(size_t distance) const {
@@ -162,8 +169,9 @@ class EmbeddedDemo {
   const std::function<bool()> interrupted_;
   DemoOutput* const output_;
   std::string cluster_;
+  std::vector<std::string> endpoints_;
   std::array<std::unique_ptr<ChildProcess>, kProcesses> processes_;
-  size_t host_ = 0;  // the process that started user_123 first
+  size_t host_ = 0;  // the process that hosts user_123
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The first part of the demo: three processes of examples/user_server.cc form a
+// The first part of the demo: three processes of examples/users.cc form a
 // cluster without a separate server.
 #ifndef RAREGISTRY_TOOLS_TOUR_EMBEDDED_DEMO_H_
 #define RAREGISTRY_TOOLS_TOUR_EMBEDDED_DEMO_H_
