@@ -65,8 +65,12 @@ class ActorsTest(HttpCase):
         self.assertEqual(asyncio.run(run()), keys)
 
     def test_registryctl_leaves_no_session(self):
+        before = self.ok("GET", "sessions")["revision"]
         self.cluster.ctl("call", "users", "bob", "Bob", "--method=set")
-        self.assertNotIn("registryctl", json.dumps(self.ok("GET", "sessions")))
+        self.new_registry("unique")  # commits after the command's last request
+        sessions = self.ok("GET", "sessions")["sessions"]
+        opened = [one for one in sessions if one["session"] > before]
+        self.assertNotIn("registryctl", json.dumps(opened))
 
     def test_an_active_actor_loads_a_forced_record(self):
         self.users.call("eve", "old", method="set")
