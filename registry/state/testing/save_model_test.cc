@@ -36,7 +36,8 @@ class SaveHistory {
     ListRecords list{.registry = AnyRegistry(),
                      .limit = Below(4),
                      .keys_only = Below(4) == 0};
-    if (Below(2) == 0) list.range = {AnyKey(), AnyKey()};
+    const KeyRange range{AnyKey(), AnyKey()};
+    if (range.from < range.to) list.range = range;
     if (Below(2) == 0) list.after = AnyKey();
     EXPECT_EQ(machine_.ReadAs(Revision(), list),
               model_.ReadAs({}, list, machine_.applied()));
