@@ -159,8 +159,7 @@ void Activations::OnRegistered(Actor* actor, const CallResult& result,
   actor->session = reply->current->pid.session;
   actor->token = reply->current->revision;
   actor->verify_at = env->now + kVerifyInterval;
-  AnswerActivators(actor, CallOutcome::kReplied,
-                   EncodeProcess(actor->process()), env);
+  AnswerActivators(actor, CallOutcome::kReplied, "", env);
   StopWhenIdleFor(actor, std::max(host.settings.idle, kFirstRequestWait), env);
   if (!actor->durable || actor->stop.has_value()) return Advance(actor, env);
   actor->phase = Phase::kLoading;

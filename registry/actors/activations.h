@@ -42,8 +42,8 @@ class Activations {
   // The host must have no activations.
   void RemoveHost(ActorHostId host) { hosts_.erase(host); }
 
-  // Responds with kReplied and the actor's process, with kRetry if the caller
-  // should look the name up again, or else if it should try another host.
+  // Responds with kReplied once the name is registered, and with kRetry if it
+  // is held already. After any other outcome, the caller tries another host.
   void Activate(ActorHostId id, const std::string& key,
                 const CallTicket& ticket, Env* env);
   void OnRequest(const CallTicket& ticket, const Pid& process,

@@ -215,10 +215,12 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
 void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
                               Env* env) {
   Route* route = &routes_.at(id);
-  Pid process;
-  if (response.outcome == CallOutcome::kReplied &&
-      DecodeProcess(response.text, &process)) {
-    return Locate(id, route, {process, response.address}, env);
+  if (response.outcome == CallOutcome::kReplied) {
+    // This lookup also checks the caller's permission for the key.
+    LeaveHost(id, route);
+    route->phase = Phase::kLookingUp;
+    route->tried.clear();
+    return to_look_up_.push_front(id);
   }
   route->trouble = response.outcome == CallOutcome::kFull
                        ? response.text
