@@ -21,8 +21,11 @@ class BackupPacer {
     bool operator==(const Activity&) const = default;
   };
 
-  // Whether to ask for the status before the next piece.
-  bool NeedsStatus(raft::Time now) const { return idle_ || now >= status_due_; }
+  // Whether to ask for the status before the next piece. Over a slow link, that
+  // round trip would cost more than the pause that it can save.
+  bool NeedsStatus(raft::Time now) const {
+    return !slow_link_ && (idle_ || now >= status_due_);
+  }
   // nullopt: the node did not report its status.
   void OnStatus(raft::Time now, const std::optional<Activity>& activity) {
     idle_ = activity.has_value() && activity == expected_;
@@ -32,6 +35,8 @@ class BackupPacer {
   // Returns the pause. A slow network leaves the node enough time by itself.
   raft::Duration OnPiece(raft::Duration took) {
     if (expected_.has_value()) ++expected_->reads;
+    slow_link_ = took >= kPauseMax;
+    if (slow_link_) return kPauseMax;
     return std::min(raft::Duration(idle_ ? 0 : 8 * took.value()), kPauseMax);
   }
 
@@ -42,6 +47,7 @@ class BackupPacer {
   std::optional<Activity> expected_;  // if the node has no other clients
   raft::Time status_due_;
   bool idle_ = false;
+  bool slow_link_ = false;
 };
 
 }  // namespace raregistry::tools::registryctl

@@ -31,6 +31,27 @@ TEST(BackupPacerTest, PausesExactlyWhileTheNodeHasOtherWork) {
   EXPECT_GT(unpaced, 1000);
 }
 
+TEST(BackupPacerTest, ASlowLinkAddsAtMostOnePausePerPiece) {
+  for (const int millis : {20, 50, 120, 1000}) {
+    const raft::Duration round_trip = raft::Millis(millis);
+    BackupPacer pacer;
+    BackupPacer::Activity node;
+    raft::Time now;
+    for (int piece = 0; piece < 100; ++piece) {
+      const raft::Time received = now + round_trip;
+      ++node.reads;
+      now = received + pacer.OnPiece(round_trip);
+      if (pacer.NeedsStatus(now)) {
+        now = now + round_trip;
+        pacer.OnStatus(now, node);
+      }
+      ASSERT_LE(now - received, raft::Millis(20)) << millis;
+    }
+    pacer.OnPiece(raft::Millis(1));
+    EXPECT_TRUE(pacer.NeedsStatus(now));
+  }
+}
+
 TEST(BackupPacerTest, PausesWithoutAStatus) {
   BackupPacer pacer;
   pacer.OnStatus(raft::Time(0), std::nullopt);
