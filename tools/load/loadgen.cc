@@ -11,7 +11,8 @@
 //
 // With --rate, the loop is open: requests start on a fixed schedule, whether or
 // not earlier ones have finished. Latency counts from the scheduled start,
-// which corrects for coordinated omission.
+// which corrects for coordinated omission. Only the requests that are scheduled
+// within --duration count.
 #include <signal.h>
 #include <sys/time.h>
 
@@ -23,6 +24,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,6 +35,7 @@
 #include "registry/text/json.h"
 #include "tools/common/args.h"
 #include "tools/common/histogram.h"
+#include "tools/load/open_loop.h"
 
 namespace raregistry::tools {
 namespace {
@@ -113,6 +116,9 @@ struct Measure {
 
   void OnAnswer(raft::Time started, raft::Time now) {
     latency_us.Add(static_cast<uint64_t>((now - started).value()));
+    EndGap(now);
+  }
+  void EndGap(raft::Time now) {
     NoteGap(now);
     last_answer = now;
   }
@@ -149,9 +155,10 @@ class Load {
   bool MayStart() const;
   void Next(size_t worker, raft::Time started);
   void OnResponse(Worker* worker, raft::Time started, const CallResult& result);
-  raft::Time ScheduledStart(uint64_t number) const;
+  void RunPhase(raft::Time begin, raft::Time end);
+  void OnSignal();
   raft::Time StartScheduled();
-  void FinishSchedule();
+  void FinishSchedule(OpenLoop* schedule);
   void Drain();
   registry::CallBody NextCall(size_t worker);
   void OnDone(raft::Time started, raft::Time now, const CallResult& result);
@@ -171,10 +178,10 @@ class Load {
   uint64_t draws_ = 0;
   uint64_t outstanding_ = 0;
   uint64_t started_ = 0;
-  uint64_t start_limit_ = settings_.count > 0
-                              ? static_cast<uint64_t>(settings_.count)
-                              : UINT64_MAX;
-  raft::Time schedule_begin_;
+  const uint64_t start_limit_ = settings_.count > 0
+                                    ? static_cast<uint64_t>(settings_.count)
+                                    : UINT64_MAX;
+  std::optional<OpenLoop> schedule_;  // with --rate
   bool interrupted_ = false;
   bool starting_ = true;
   bool measuring_ = false;
@@ -291,19 +298,37 @@ void Load::OnResponse(Worker* worker, raft::Time started,
     Next(static_cast<size_t>(worker - workers_.data()), now);
 }
 
-raft::Time Load::ScheduledStart(uint64_t number) const {
-  return schedule_begin_ + raft::Duration(static_cast<int64_t>(number) *
-                                          1'000'000 / settings_.rate);
+// A new schedule drops the requests that the warm-up could not send.
+void Load::RunPhase(raft::Time begin, raft::Time end) {
+  if (settings_.rate > 0) {
+    schedule_.emplace(static_cast<uint64_t>(settings_.rate), begin,
+                      start_limit_);
+    if (end != raft::Time::Never()) schedule_->EndAt(end);
+    if (interrupted_) schedule_->EndAt(begin);
+  }
+  RunUntil(end);
+}
+
+// The first signal ends the measurement, and the second ends the program.
+void Load::OnSignal() {
+  if (std::exchange(interrupted_, true)) {
+    loop_.Stop();
+    return;
+  }
+  std::fprintf(stderr,
+               "loadgen: waiting for the remaining responses; press Ctrl-C "
+               "again to stop now\n");
 }
 
 // Starts the requests that are due, and returns when to call this again.
 raft::Time Load::StartScheduled() {
   const raft::Time now = net::Now();
-  while (settings_.rate > 0 && MayStart()) {
-    const raft::Time due = ScheduledStart(started_);
+  while (schedule_.has_value() && MayStart()) {
+    const raft::Time due = schedule_->due();
     if (due > now) return due;
     const size_t worker = started_ % workers_.size();
     if (workers_[worker].outstanding >= kOpenLoopInFlightMax) break;
+    schedule_->OnSent();
     Next(worker, due);
   }
   return raft::Time::Never();
@@ -312,11 +337,15 @@ raft::Time Load::StartScheduled() {
 void Load::OnDone(raft::Time started, raft::Time now,
                   const CallResult& result) {
   const Error error = registry::ErrorOf(result);
+  if (schedule_.has_value() && !schedule_->OnResponse(started)) {
+    if (error == Error::kOk) measure_.EndGap(now);
+    return;
+  }
   if (error != Error::kOk) {
     ++measure_.errors[std::string(ToString(error))];
     return;
   }
-  // A call that began in the warm-up is an answer all the same.
+  // In a closed loop, a request that began in the warm-up counts too.
   measure_.OnAnswer(started, now);
 }
 
@@ -336,17 +365,17 @@ void Load::RunUntil(raft::Time time) {
 
 // Every request that was due must count, or a stall at the end would be missing
 // from the latencies. Those that cannot start within the timeout are errors.
-void Load::FinishSchedule() {
-  const raft::Time end = net::Now();
-  const int64_t due =
-      (end - schedule_begin_).value() * settings_.rate / 1'000'000;
-  start_limit_ = std::min(start_limit_, static_cast<uint64_t>(due));
-  const raft::Time give_up = end + settings_.timeout;
-  while (MayStart() && !loop_.stopped() && net::Now() < give_up) {
+void Load::FinishSchedule(OpenLoop* schedule) {
+  schedule->EndAt(net::Now());
+  const raft::Time give_up = net::Now() + settings_.timeout;
+  while (schedule->unsent() > 0 && !loop_.stopped() && net::Now() < give_up) {
     loop_.Turn(std::min(give_up, StartScheduled()));
   }
-  if (MayStart()) measure_.errors["not_sent"] = start_limit_ - started_;
   Drain();
+  if (schedule->unsent() > 0) measure_.errors["not_sent"] = schedule->unsent();
+  if (schedule->in_flight() > 0) {
+    measure_.errors["unanswered"] = schedule->in_flight();
+  }
 }
 
 void Load::Drain() {
@@ -366,23 +395,21 @@ void Load::EndSessions() {
 
 int Load::Run() {
   if (const int code = Prepare(); code != 0) return code;
-  // The first signal ends the measurement, and the second ends the program.
-  loop_.OnSignals({SIGINT, SIGTERM}, [this](int) {
-    if (std::exchange(interrupted_, true)) loop_.Stop();
-  });
-  schedule_begin_ = net::Now();
+  loop_.OnSignals({SIGINT, SIGTERM}, [this](int) { OnSignal(); });
   const int64_t in_flight = settings_.rate > 0 ? 0 : settings_.in_flight;
   for (size_t worker = 0; worker < workers_.size(); ++worker) {
     for (int64_t i = 0; i < in_flight; ++i) Next(worker, net::Now());
   }
   const bool timed = settings_.count == 0;
-  if (timed) RunUntil(net::Now() + settings_.warmup);
+  const raft::Time begin = net::Now();
+  if (timed) RunPhase(begin, begin + settings_.warmup);
   measure_.begin = measure_.last_answer = net::Now();
   measure_.gap_begin = measure_.gap_end = measure_.begin;
   measure_.begin_wall_ms = WallClockMs();
   measuring_ = true;
-  RunUntil(timed ? measure_.begin + settings_.duration : raft::Time::Never());
-  if (settings_.rate > 0) FinishSchedule();
+  RunPhase(measure_.begin,
+           timed ? measure_.begin + settings_.duration : raft::Time::Never());
+  if (schedule_.has_value()) FinishSchedule(&*schedule_);
   measuring_ = false;
   measure_.end = net::Now();
   measure_.NoteGap(measure_.end);
@@ -397,9 +424,11 @@ int Load::Run() {
 }
 
 uint64_t Load::PerSecond() const {
-  const int64_t elapsed = (measure_.end - measure_.begin).value();
+  const raft::Duration elapsed = schedule_.has_value()
+                                     ? schedule_->Elapsed(measure_.end)
+                                     : measure_.end - measure_.begin;
   return measure_.latency_us.count() * 1'000'000 /
-         static_cast<uint64_t>(std::max<int64_t>(elapsed, 1));
+         static_cast<uint64_t>(std::max<int64_t>(elapsed.value(), 1));
 }
 
 void Load::PrintAsJson() const {
@@ -409,6 +438,7 @@ void Load::PrintAsJson() const {
   json.Key("op").Text(settings_.op);
   json.Key("clients").Number(settings_.clients);
   json.Key("in_flight").Number(settings_.in_flight);
+  if (settings_.rate > 0) json.Key("rate").Number(settings_.rate);
   json.Key("value_bytes").Number(settings_.value_bytes);
   json.Key("begin_unix_ms").Number(measure_.begin_wall_ms);
   json.Key("elapsed_ms").Number((measure_.end - measure_.begin).value() / 1000);
@@ -434,9 +464,13 @@ void Load::PrintAsJson() const {
 
 void Load::PrintAsText() const {
   const Histogram& latency = measure_.latency_us;
-  std::printf("%s: %lld clients with %lld in flight\n", settings_.op.c_str(),
-              static_cast<long long>(settings_.clients),
-              static_cast<long long>(settings_.in_flight));
+  const std::string load =
+      settings_.rate > 0
+          ? absl::StrCat("offering ", settings_.rate,
+                         " requests a second in total")
+          : absl::StrCat("with ", settings_.in_flight, " in flight");
+  std::printf("%s: %" PRId64 " clients %s\n", settings_.op.c_str(),
+              settings_.clients, load.c_str());
   std::printf("  %" PRIu64 " answered, %" PRIu64 " a second\n", latency.count(),
               PerSecond());
   std::printf("  latency in us: p50 %" PRIu64 ", p99 %" PRIu64
