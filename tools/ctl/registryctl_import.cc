@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,11 +17,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/client.h"
-#include "registry/text/plain_detail.h"
 #include "tools/ctl/import/import_file.h"
 #include "tools/ctl/import/import_repeats.h"
+#include "tools/ctl/import/import_stop.h"
 #include "tools/ctl/import/import_window.h"
+#include "tools/ctl/import/line_queue.h"
 #include "tools/ctl/import/temporary_file.h"
+#include "tools/ctl/import_refusal.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -39,13 +40,6 @@ constexpr size_t kShownMax = 20;  // refused lines, as text
 constexpr raft::Duration kTimeout = raft::Millis(30'000);
 
 using Line = NumberedLine;
-
-struct Refusal {
-  Line line;
-  Error error = Error::kOk;
-  std::string detail;
-  std::optional<registry::Registration> holder;  // a conflict
-};
 
 // One import: reads the whole file, checks it against the registries that
 // stand, reads it again and registers with many calls in flight. Neither the
@@ -84,21 +78,27 @@ class Import {
   int RefuseTwoValues(size_t line, size_t again);
   std::optional<int> CreateMissing();
   void RegisterAll();
-  std::shared_ptr<const Line> NextToDo();
-  void StartMore();
-  void Begin(std::shared_ptr<const Line> line);
-  void Register(std::shared_ptr<const Line> line);
-  void OnRegistered(std::shared_ptr<const Line> line, raft::Time begun,
-                    const CallResult& result);
+  absl::Status ReadToDo(Line* line);
+  void ReadAhead(size_t lines);
+  bool MayStart() const;
+  void StartBatch();
+  bool IsUnique(const Line& line) const {
+    return kinds_.at(line.entry.registry) == RegistryKind::kUnique;
+  }
+  void Begin(PendingLine* line, raft::Time now);
+  void Register(PendingLine* line);
+  void OnRegistered(PendingLine* line, const CallResult& result);
   // Counts a name that has its value already: by this run, if its first answer
   // was lost.
   void CountThere(const registry::Registration& there);
-  void Done() { ++done_; }
+  void Done(PendingLine* line) {
+    ++done_;
+    lines_.Release(line);
+  }
   void ShowProgress(bool last);
   void EndEmptySession();
   void PrintAsJson() const;
   void PrintAsText() const;
-  void WriteRefusals(bool conflicts, JsonWriter* json) const;
 
   const Invocation& ctl_;
   const File file_;
@@ -123,19 +123,19 @@ class Import {
 
   // Of the second reading.
   std::optional<ImportReader> reader_;
+  LineQueue lines_;
+  ImportStop stop_;
   size_t read_ = 0;       // entries
   absl::Status changed_;  // it is no longer what was checked
   size_t next_ = 0;       // of todo_
   size_t done_ = 0;
   size_t registered_ = 0;
   size_t already_there_ = 0;
-  size_t no_answer_ = 0;  // unavailable or outcome_unknown: nothing new starts
-  bool unknown_ = false;  // outcome_unknown, for one of them
+  bool unknown_ = false;  // outcome_unknown, for any line
   size_t refused_ = 0;
   std::vector<Refusal> refusals_;  // as text, only those to show
   raft::Time started_;
   bool ended_ = false;
-  bool interrupted_ = false;
 };
 
 CallResult Import::Call(registry::CallBody body,
@@ -162,26 +162,28 @@ std::string DetailOf(const CallResult& result) {
 absl::Status Import::ReadAll() {
   ImportReader reader(FromTheBeginning(), integers_);
   std::set<std::pair<std::string, std::optional<RegistryKind>>> seen;
+  Line line;
+  const ImportLine& entry = line.entry;
   while (true) {
-    absl::StatusOr<std::optional<Line>> line = reader.Next();
-    if (!line.ok()) return line.status();
-    if (!line->has_value()) break;
-    const ImportLine& entry = (*line)->entry;
+    const absl::StatusOr<bool> more = reader.Read(&line);
+    if (!more.ok()) return more.status();
+    if (!*more) break;
     if (entry.kind.has_value()) {
       ++kind_lines_;
+      if (seen.emplace(entry.registry, entry.kind).second) {
+        first_.push_back(line);
+      }
     } else {
-      const size_t registry =
-          numbers_.try_emplace(entry.registry, numbers_.size()).first->second;
-      const absl::Status added = repeats_.Add(entries_, **line, registry);
+      const auto [number, fresh] =
+          numbers_.try_emplace(entry.registry, numbers_.size());
+      if (fresh) first_.push_back(line);
+      const absl::Status added = repeats_.Add(entries_, line, number->second);
       if (!added.ok()) return added;
     }
     ++entries_;
     const auto* text = std::get_if<std::string>(&entry.value);
     if (text != nullptr && text->size() > ImportWindow::kSmallValueBytes) {
       window_.KeepSmall();
-    }
-    if (seen.insert({entry.registry, entry.kind}).second) {
-      first_.push_back(**std::move(line));
     }
     progress_.Show([&] { return absl::StrCat("checking entry ", entries_); });
   }
@@ -276,78 +278,81 @@ std::optional<int> Import::CreateMissing() {
   return std::nullopt;
 }
 
-// nullptr: the file is no longer what was checked.
-std::shared_ptr<const Line> Import::NextToDo() {
-  while (true) {
-    absl::StatusOr<std::optional<Line>> line = reader_->Next();
-    if (!line.ok()) {
-      changed_ = line.status();
-      return nullptr;
+// Fails if the file is no longer what was checked.
+absl::Status Import::ReadToDo(Line* line) {
+  do {
+    const absl::StatusOr<bool> more = reader_->Read(line);
+    if (!more.ok()) return more.status();
+    if (!*more || read_ == entries_) {
+      return absl::InvalidArgumentError("the number of entries has changed");
     }
-    if (!line->has_value() || read_ == entries_) {
-      changed_ =
-          absl::InvalidArgumentError("the number of entries has changed");
-      return nullptr;
-    }
-    const ImportLine& entry = (*line)->entry;
-    if (repeated_[read_++] || entry.kind.has_value()) continue;
-    if (!kinds_.contains(entry.registry)) {
-      changed_ = absl::InvalidArgumentError(
-          "an entry now refers to a different registry");
-      return nullptr;
-    }
-    return std::make_shared<const Line>(**std::move(line));
+  } while (repeated_[read_++] || line->entry.kind.has_value());
+  if (kinds_.contains(line->entry.registry)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "an entry now refers to a different registry");
+}
+
+void Import::ReadAhead(size_t lines) {
+  while (lines_.size() < std::min(lines, todo_ - next_) && changed_.ok()) {
+    PendingLine* line = lines_.Allocate();
+    changed_ = ReadToDo(&line->source);
+    if (changed_.ok()) lines_.Push(line);
   }
 }
 
-void Import::StartMore() {
-  while (next_ < todo_ && next_ - done_ < window_.size() && no_answer_ == 0 &&
-         !interrupted_ && changed_.ok()) {
-    std::shared_ptr<const Line> line = NextToDo();
-    if (line == nullptr) return;
+bool Import::MayStart() const {
+  return lines_.size() > 0 && next_ - done_ < window_.size() &&
+         !stop_.stopped();
+}
+
+void Import::StartBatch() {
+  const raft::Time now = net::Now();
+  for (size_t i = 0; i < ImportWindow::kBatch && MayStart(); ++i) {
     ++next_;
-    Begin(std::move(line));
+    Begin(lines_.Pop(), now);
   }
 }
 
-void Import::Begin(std::shared_ptr<const Line> line) {
-  const ImportLine& entry = line->entry;
-  if (kinds_.at(entry.registry) == RegistryKind::kUnique) {
-    Register(std::move(line));
+void Import::Begin(PendingLine* line, raft::Time now) {
+  const ImportLine& entry = line->source.entry;
+  line->begun = now;
+  if (IsUnique(line->source)) {
+    Register(line);
     return;
   }
   window_.KeepSmall();
   // A duplicate registry would take it once more.
   client_.Start(
       registry::ReadOperation(registry::Lookup{entry.registry, entry.key}),
-      [this, line, begun = net::Now()](const CallResult& result) {
+      [this, line](const CallResult& result) {
         const auto* reply = std::get_if<ReadReply>(&result);
         if (reply == nullptr ||
             (reply->error != Error::kOk && reply->error != Error::kNotFound)) {
-          OnRegistered(line, begun, result);
+          OnRegistered(line, result);
           return;
         }
         const auto there =
-            std::ranges::find(reply->registrations, line->entry.value,
+            std::ranges::find(reply->registrations, line->source.entry.value,
                               &registry::Registration::value);
         if (there == reply->registrations.end()) {
+          line->begun = net::Now();
           Register(line);
           return;
         }
         CountThere(*there);
-        Done();
-        StartMore();
+        stop_.OnProgress(net::Now());
+        Done(line);
       });
 }
 
-void Import::Register(std::shared_ptr<const Line> line) {
-  const ImportLine& entry = line->entry;
+void Import::Register(PendingLine* line) {
+  const ImportLine& entry = line->source.entry;
   registry::Operation operation = registry::Register{
       .registry = entry.registry, .key = entry.key, .value = entry.value};
-  client_.Start(
-      std::move(operation),
-      [this, line = std::move(line), begun = net::Now()](
-          const CallResult& result) { OnRegistered(line, begun, result); });
+  // std::function stores two words without an allocation.
+  client_.Start(std::move(operation), [this, line](const CallResult& result) {
+    OnRegistered(line, result);
+  });
 }
 
 void Import::CountThere(const registry::Registration& there) {
@@ -355,36 +360,39 @@ void Import::CountThere(const registry::Registration& there) {
   ++(own ? registered_ : already_there_);
 }
 
-void Import::OnRegistered(std::shared_ptr<const Line> line, raft::Time begun,
-                          const CallResult& result) {
+void Import::OnRegistered(PendingLine* line, const CallResult& result) {
   const Error error = registry::ErrorOf(result);
-  window_.OnResponse(error == Error::kOk, net::Now() - begun);
-  // To register again is safe: see the top of this file.
-  if (ExitCodeOf(error) == kNoAnswer && !interrupted_ &&
-      Invocation::StoodStill(begun, ctl_.timeout(kTimeout))) {
-    unknown_ = unknown_ || error == Error::kOutcomeUnknown;
-    Begin(std::move(line));
+  const raft::Time now = net::Now();
+  window_.OnResponse(error == Error::kOk, now - line->begun);
+  const bool unknown = error == Error::kOutcomeUnknown;
+  unknown_ = unknown_ || unknown;
+  if (ExitCodeOf(error) != kNoAnswer) {
+    stop_.OnProgress(now);
+  } else if (stop_.OnTimeout(
+                 {.begun = line->begun,
+                  .detail = DetailOf(result),
+                  .may_duplicate = unknown && !IsUnique(line->source),
+                  .suspended = Invocation::StoodStill(
+                      line->begun, ctl_.timeout(kTimeout))})) {
+    Begin(line, now);  // safe: see the top of this file
     return;
   }
-  Done();
   const auto* reply = std::get_if<CommandReply>(&result);
   const auto holder =
       reply != nullptr && error != Error::kOk ? reply->current : std::nullopt;
   if (error == Error::kOk) {
     ++registered_;
   } else if (error == Error::kAlreadyRegistered && holder.has_value() &&
-             holder->value == line->entry.value) {
+             holder->value == line->source.entry.value) {
     CountThere(*holder);
   } else {
-    no_answer_ += ExitCodeOf(error) == kNoAnswer;
-    unknown_ = unknown_ || error == Error::kOutcomeUnknown;
     ++refused_;
     // Answers are out of order by as much as is in flight.
     if (ctl_.json() || refusals_.size() < kShownMax + ImportWindow::kMax) {
-      refusals_.push_back({*line, error, DetailOf(result), holder});
+      refusals_.push_back({line->source, error, DetailOf(result), holder});
     }
   }
-  StartMore();
+  Done(line);
 }
 
 // The session is told before it holds anything: whoever interrupts this must be
@@ -398,11 +406,17 @@ void Import::RegisterAll() {
                  "registryctl import: registering the names in session %s\n",
                  session.c_str());
   }
-  loop_.OnSignals({SIGINT, SIGTERM}, [this](int) { interrupted_ = true; });
+  loop_.OnSignals({SIGINT, SIGTERM}, [this](int) { stop_.OnSignal(); });
   started_ = net::Now();
   reader_.emplace(FromTheBeginning(), integers_);
-  StartMore();
-  while (done_ < next_) {
+  while (true) {
+    // The file is parsed while the cluster works on a full window.
+    if (!MayStart()) ReadAhead(window_.size());
+    if (MayStart()) {
+      loop_.Post([this] { StartBatch(); });
+    } else if (done_ == next_) {
+      break;
+    }
     loop_.Turn(net::Now() + raft::Millis(100));
     ShowProgress(/*last=*/false);
   }
@@ -439,27 +453,6 @@ void Import::EndEmptySession() {
   ended_ = error == Error::kOk;
 }
 
-void Import::WriteRefusals(bool conflicts, JsonWriter* json) const {
-  json->BeginArray();
-  for (const Refusal& refusal : refusals_) {
-    if ((refusal.error == Error::kAlreadyRegistered) != conflicts) continue;
-    const Line& line = refusal.line;
-    json->BeginObject();
-    json->Key("line").Unsigned(line.number);
-    json->Key("registry").Text(line.entry.registry);
-    json->Key("key").Text(line.entry.key);
-    if (!conflicts) {
-      json->Key("error").Text(ToString(refusal.error));
-      json->Key("detail").Text(refusal.detail);
-    } else if (refusal.holder.has_value()) {
-      json->Key("holder");
-      Write(*refusal.holder, json);
-    }
-    json->EndObject();
-  }
-  json->EndArray();
-}
-
 void Import::PrintAsJson() const {
   JsonWriter json;
   json.BeginObject();
@@ -469,9 +462,9 @@ void Import::PrintAsJson() const {
   json.Key("repeated").Unsigned(entries_ - kind_lines_ - todo_);
   json.Key("not_tried").Unsigned(todo_ - next_);
   json.Key("conflicts");
-  WriteRefusals(/*conflicts=*/true, &json);
+  WriteRefusals(refusals_, /*conflicts=*/true, &json);
   json.Key("failed");
-  WriteRefusals(/*conflicts=*/false, &json);
+  WriteRefusals(refusals_, /*conflicts=*/false, &json);
   json.Key("session");
   if (ended_ || client_.client().session() == registry::SessionId()) {
     json.Null();
@@ -493,42 +486,20 @@ void Import::PrintAsText() const {
   }
   std::printf("\n");
   for (size_t i = 0; i < refusals_.size() && i < kShownMax; ++i) {
-    const Refusal& refusal = refusals_[i];
-    const Line& line = refusal.line;
-    std::string text = "line " + std::to_string(line.number) + ": " +
-                       Shown(line.entry.registry) + " " +
-                       Shown(line.entry.key) + ": " +
-                       std::string(ToString(refusal.error));
-    if (refusal.holder.has_value()) {
-      text += ", held by " + ShownPid(refusal.holder->pid) +
-              " with the value " + ShownValue(refusal.holder->value);
-      // 22 and "22" look alike in many files.
-      if (refusal.holder->value.index() != line.entry.value.index()) {
-        text += ", but the file has " + ShownValue(line.entry.value);
-      }
-    } else if (!refusal.detail.empty()) {
-      text +=
-          ": " + Shown(registry::PlainDetail(refusal.error, refusal.detail));
-    }
-    std::fprintf(stderr, "%s\n", text.c_str());
+    std::fprintf(stderr, "%s\n", RefusalText(refusals_[i]).c_str());
   }
   if (refused_ > kShownMax) {
     std::fprintf(stderr,
                  "%zu more lines failed; pass --output=json to list them all\n",
                  refused_ - kShownMax);
   }
-  if (refused_ > no_answer_) {
+  if (refused_ > stop_.timed_out()) {
     std::fprintf(stderr,
                  "names that already exist were not changed; to change a "
                  "value, use `registryctl update`\n");
   }
-  if (no_answer_ > 0 || next_ < todo_) {
-    std::fprintf(stderr,
-                 "%zu lines were sent but got no response, and %zu lines were "
-                 "not sent; run the import again\n",
-                 no_answer_, todo_ - next_);
-  }
-  const bool perhaps = !ended_ && no_answer_ > 0;
+  std::fputs(stop_.Summary(todo_ - next_).c_str(), stderr);
+  const bool perhaps = !ended_ && stop_.timed_out() > 0;
   if (registered_ > 0 || perhaps) {
     const std::string session =
         std::to_string(client_.client().session().value());
@@ -564,7 +535,7 @@ int Import::Run(const std::string& create_kind) {
         stderr, "registryctl import: %s was modified during the import: %s\n",
         Shown(ctl_.word(0)).c_str(), std::string(changed_.message()).c_str());
   }
-  if (no_answer_ > 0 || interrupted_) return kNoAnswer;
+  if (stop_.stopped()) return kNoAnswer;
   return refused_ == 0 && changed_.ok() ? kDone : kRefused;
 }
 

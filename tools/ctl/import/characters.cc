@@ -104,7 +104,8 @@ bool Characters::Read() {
     raw_.append(block.data(), size);
     if (encoding_ == Encoding::kUnknown) FindEncoding();
     if (encoding_ == Encoding::kUtf8) {
-      text_ += std::exchange(raw_, "");
+      text_ += raw_;
+      raw_.clear();
     } else {
       DecodeUtf16();
     }

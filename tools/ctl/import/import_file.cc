@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "registry/protocol/command.h"
@@ -32,9 +33,25 @@ absl::Status CheckLimits(const NumberedLine& line) {
   return CheckLength(at, "value", text->size(), registry::kValueBytesMax);
 }
 
+absl::StatusOr<bool> ReadTableEntry(TableFile* table, NumberedLine* out) {
+  absl::StatusOr<std::optional<NumberedLine>> next = table->Next();
+  if (!next.ok()) return next.status();
+  if (!next->has_value()) return false;
+  *out = **std::move(next);
+  return true;
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<NumberedLine>> ImportReader::Next() {
+  NumberedLine line;
+  const absl::StatusOr<bool> more = Read(&line);
+  if (!more.ok()) return more.status();
+  if (!*more) return std::nullopt;
+  return line;
+}
+
+absl::StatusOr<bool> ImportReader::Read(NumberedLine* out) {
   if (format_ == Format::kUnknown) {
     while (std::strchr(" \t\r\n", std::max(characters_.Peek(), 1)) != nullptr) {
       characters_.Next();
@@ -43,12 +60,12 @@ absl::StatusOr<std::optional<NumberedLine>> ImportReader::Next() {
     const bool json = first == '{' || first == '[' || first == Characters::kEnd;
     format_ = json ? Format::kJson : Format::kTable;
   }
-  absl::StatusOr<std::optional<NumberedLine>> next =
-      format_ == Format::kJson ? json_.Next() : table_.Next();
+  absl::StatusOr<bool> more =
+      format_ == Format::kJson ? json_.Read(out) : ReadTableEntry(&table_, out);
   if (!characters_.status().ok()) return characters_.status();
-  if (!next.ok() || !next->has_value()) return next;
-  if (absl::Status fits = CheckLimits(**next); !fits.ok()) return fits;
-  return next;
+  if (!more.ok() || !*more) return more;
+  if (absl::Status fits = CheckLimits(*out); !fits.ok()) return fits;
+  return true;
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -28,6 +28,9 @@ class ImportReader {
 
   // Returns nullopt after the last entry. An error begins with the line number.
   absl::StatusOr<std::optional<NumberedLine>> Next();
+  // Like Next, but reuses the memory of *out. Returns false after the last
+  // entry.
+  absl::StatusOr<bool> Read(NumberedLine* out);
 
  private:
   enum class Format { kUnknown, kJson, kTable };

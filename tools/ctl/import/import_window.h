@@ -16,6 +16,9 @@ class ImportWindow {
  public:
   static constexpr size_t kMin = 256;
   static constexpr size_t kMax = registry::kReplyWindow - 1;
+  // Lines per write to the socket. If the whole window went out at once, the
+  // client and the cluster would take turns instead of working in parallel.
+  static constexpr size_t kBatch = 256;
   static constexpr size_t kSmallValueBytes = 1024;
 
   explicit ImportWindow(raft::Duration timeout)

@@ -8,31 +8,32 @@
 
 namespace raregistry::tools::registryctl {
 
-absl::StatusOr<std::optional<NumberedLine>> JsonFile::Next() {
+absl::StatusOr<bool> JsonFile::Read(NumberedLine* out) {
   while (true) {
     characters_->SkipMark();
     const int c = characters_->Peek();
-    if (c > 0 && std::strchr(" \t\r\n", c) != nullptr) {
+    if (c == ' ' || c == '\t' || c == '\r' || c == '\n') {
       characters_->Next();
       continue;
     }
-    if (c == Characters::kEnd && place_ == Place::kOutside) return std::nullopt;
+    if (c == Characters::kEnd && place_ == Place::kOutside) return false;
     if (absl::Status status = StepTo(c); !status.ok()) return status;
     if (c == '{') break;
     characters_->Next();
   }
   const size_t line = characters_->line();
-  NumberedLine plain{line};
+  out->number = line;
   if (const size_t size =
-          ParsePlainEntry(characters_->buffered(), &plain.entry)) {
+          ParsePlainEntry(characters_->buffered(), &out->entry)) {
     characters_->Skip(size);
-    return plain;
+    return true;
   }
   const absl::StatusOr<std::string> object = ReadObject();
   if (!object.ok()) return object.status();
   absl::StatusOr<ImportLine> entry = ParseImportLine(*object, line);
   if (!entry.ok()) return entry.status();
-  return NumberedLine{line, *std::move(entry)};
+  out->entry = *std::move(entry);
+  return true;
 }
 
 // Between two objects.

@@ -23,8 +23,8 @@ class JsonFile {
  public:
   explicit JsonFile(Characters* characters) : characters_(characters) {}
 
-  // Returns nullopt after the last entry. An error begins with the line number.
-  absl::StatusOr<std::optional<NumberedLine>> Next();
+  // Returns false after the last entry. An error begins with the line number.
+  absl::StatusOr<bool> Read(NumberedLine* out);
 
  private:
   // Tracks arrays, because an unclosed array means that the file is truncated.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <cstring>
 #include <string>
 
 #include "registry/text/json.h"
@@ -10,15 +11,42 @@
 namespace raregistry::tools::registryctl {
 namespace {
 
+// The number of leading characters that a JSON string holds without an escape.
+// Clears *ascii if any of them is not ASCII.
+size_t UnescapedPrefix(std::string_view text, bool* ascii) {
+  constexpr uint64_t kEachByte = 0x0101010101010101;
+  size_t size = 0;
+  for (uint64_t word = 0; text.size() - size >= sizeof(word);
+       size += sizeof(word)) {
+    std::memcpy(&word, text.data() + size, sizeof(word));
+    // A subtraction sets the high bit of a byte that is too small for it.
+    const uint64_t special = word | (word - kEachByte * ' ') |
+                             ((word ^ (kEachByte * '"')) - kEachByte) |
+                             ((word ^ (kEachByte * '\\')) - kEachByte);
+    if ((special & (kEachByte * 0x80)) != 0) break;
+  }
+  for (; size < text.size(); ++size) {
+    const auto c = static_cast<unsigned char>(text[size]);
+    if (c == '"' || c == '\\' || c < ' ') break;
+    if (c >= 0x80) *ascii = false;
+  }
+  return size;
+}
+
 // Each function removes what it has recognized from the front of *text.
 
 void DropSpaces(std::string_view* text) {
   while (text->starts_with(' ')) text->remove_prefix(1);
 }
 
-bool TakeToken(std::string_view token, std::string_view* text) {
+// Inlining turns the comparison with a literal into a few instructions.
+[[gnu::always_inline]] inline bool TakeToken(std::string_view token,
+                                             std::string_view* text) {
   DropSpaces(text);
-  if (!text->starts_with(token)) return false;
+  if (text->size() < token.size() ||
+      std::memcmp(text->data(), token.data(), token.size()) != 0) {
+    return false;
+  }
   text->remove_prefix(token.size());
   return true;
 }
@@ -28,14 +56,9 @@ bool TakeString(std::string_view* text, std::string* out) {
   constexpr std::string_view kUnescaped = "\"\\/\b\f\n\r\t";
   if (!TakeToken("\"", text)) return false;
   out->clear();
-  unsigned all_bits = 0;
-  const auto is_special = [&all_bits](unsigned char c) {
-    all_bits |= c;
-    return c == '"' || c == '\\' || c < ' ';
-  };
+  bool ascii = true;
   while (true) {
-    const auto size = static_cast<size_t>(
-        std::find_if(text->begin(), text->end(), is_special) - text->begin());
+    const size_t size = UnescapedPrefix(*text, &ascii);
     out->append(text->data(), size);
     text->remove_prefix(size);
     if (text->size() < 2 || text->front() != '\\') break;
@@ -44,15 +67,16 @@ bool TakeString(std::string_view* text, std::string* out) {
     out->push_back(kUnescaped[escape]);
     text->remove_prefix(2);
   }
-  return TakeToken("\"", text) &&
-         (all_bits < 0x80 || registry::IsValidUtf8(*out));
+  return TakeToken("\"", text) && (ascii || registry::IsValidUtf8(*out));
 }
 
 bool TakeValue(std::string_view* text, registry::Value* out) {
   constexpr size_t kExactDigits = 15;  // in a JSON number
   DropSpaces(text);
   if (text->starts_with('"')) {
-    return TakeString(text, &out->emplace<std::string>());
+    auto* reused = std::get_if<std::string>(out);
+    return TakeString(
+        text, reused != nullptr ? reused : &out->emplace<std::string>());
   }
   int64_t number = 0;
   std::from_chars(text->data(),
@@ -69,8 +93,9 @@ size_t ParsePlainEntry(std::string_view text, ImportLine* entry) {
   bool has_registry = false;
   bool has_key = false;
   bool has_value = false;
-  for (const std::string_view separator : {"{", ",", ","}) {
-    if (!TakeToken(separator, &rest)) return 0;
+  entry->kind.reset();
+  for (const char separator : {'{', ',', ','}) {
+    if (!TakeToken({&separator, 1}, &rest)) return 0;
     if (TakeToken("\"registry\":", &rest)) {
       has_registry = TakeString(&rest, &entry->registry);
     } else if (TakeToken("\"key\":", &rest)) {

@@ -14,6 +14,7 @@ namespace {
 TEST(PlainEntryTest, AgreesWithTheJsonLibrary) {
   const std::vector<std::string> entries = {
       R"({"registry":"r","key":"ssh/tcp","value":"a\"b\\c\n"})",
+      R"({"registry":"r","key":"longer than two words","value":"12345678é"})",
       R"({"value": -120, "key": "é", "registry": "" })",
       R"({"key":"k","registry":"r","value":900719925474099})",
       R"({"key":"k","value":0,"registry":"r"})"};
@@ -30,6 +31,7 @@ TEST(PlainEntryTest, AgreesWithTheJsonLibrary) {
                                            "\x7f",    std::string(1, '\0'),
                                            "\"key\":"};
   std::mt19937 random(1);
+  ImportLine entry;  // reused, as in an import
   int accepted_edits = 0;
   for (int round = 0; round < 100'000; ++round) {
     std::string text = entries[random() % entries.size()];
@@ -39,7 +41,7 @@ TEST(PlainEntryTest, AgreesWithTheJsonLibrary) {
       const size_t removed = random() % 2;
       text.replace(at, removed, pieces[random() % pieces.size()]);
     }
-    ImportLine entry;
+    entry.kind = registry::RegistryKind::kUnique;
     const size_t size = ParsePlainEntry(text, &entry);
     ASSERT_TRUE(edits > 0 || size == text.size()) << text;
     if (size == 0) continue;
