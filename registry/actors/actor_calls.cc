@@ -49,7 +49,6 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
     return env->Emit(
         MessageDone{start.message, problem->error, problem->detail});
   }
-  if (env->sessions.ids[kCallerSession] == SessionId()) CheckSession(env);
   const RouteId id = RouteOf(start, env);
   const uint64_t number = ++last_number_;
   const bool nested = start.from != Pid();
@@ -103,6 +102,7 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
       const bool may_pass =
           has_turn || route->nested > 0 || type.blocked.empty();
       if (!may_pass || !HasSlotFor(*route, type, *env)) {
+        if (env->sessions.ids[kCallerSession] == SessionId()) CheckSession(env);
         return Block(id, route, &type);
       }
       call.slot = type.slots.Take();

@@ -109,10 +109,11 @@ class ActorsTest(HttpCase):
             until(lambda: status("web/active") == 403)
             self.assertEqual(status("web/inactive"), 403)
             self.assertEqual(self.holders("names/users/web/inactive"), [])
-        allow("call:users")
-        call = ("call", "users", "inactive", "--method=get")
-        refusal = self.cluster.ctl(*call, secret=secret, code=1)
-        self.assertIn("permission_denied", refusal)
+        for too_few in ("call:users", "read:*,call:users.hosts"):
+            allow(too_few)
+            call = ("call", "users", "inactive", "--method=get")
+            refusal = self.cluster.ctl(*call, secret=secret, code=1)
+            self.assertIn("permission_denied", refusal)
 
 
 if __name__ == "__main__":
