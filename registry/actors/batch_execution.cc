@@ -12,7 +12,7 @@ constexpr size_t kCauseBytesMax = 4 << 10;
 constexpr size_t kBatchResponseBytes = kSavedResponsesBytesMax - kValueBytesMax;
 
 std::string_view BytesOf(const SharedText& text) {
-  return text == nullptr ? std::string_view() : std::string_view(*text);
+  return text == nullptr ? std::string_view() : std::string_view{*text};
 }
 
 // Turns an output that is too large into a failure, and shortens a long cause.

@@ -121,7 +121,7 @@ const StoredRecord* StateMachine::FindRecord(std::string_view registry,
                                              std::string_view key) const {
   const std::optional<Revision> created = CreatedOf(registry);
   if (!created.has_value()) return nullptr;
-  const auto found = saved_.records.find(std::tie(*created, key));
+  const auto found = saved_.records.find(RecordKey(*created, key));
   return found == saved_.records.end() ? nullptr : &found->second;
 }
 
@@ -172,7 +172,7 @@ const Receipt* StateMachine::FindReceipt(SessionId session,
                                          std::string_view registry,
                                          uint32_t slot) const {
   if (!HasSession(session)) return nullptr;
-  const auto found = saved_.receipts.find(std::tie(session, registry, slot));
+  const auto found = saved_.receipts.find(ReceiptKey(session, registry, slot));
   return found == saved_.receipts.end() ? nullptr : &found->second;
 }
 

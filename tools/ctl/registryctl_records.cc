@@ -168,7 +168,7 @@ int PutRecord(const Invocation& ctl, const RecordFlags& flags) {
       flags.file.has_value() ? ReadRecordFile(*flags.file) : ctl.word(2);
   if (!value.ok()) {
     return ctl.Refuse("cannot read " + Shown(flags.file.value_or("")) + ": " +
-                      std::string(value.status().message()));
+                      std::string{value.status().message()});
   }
   if (value->empty()) {
     return ctl.Refuse(

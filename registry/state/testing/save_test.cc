@@ -138,8 +138,9 @@ TEST_F(SaveTest, AConflictListsEveryOffendingCallAndChangesNothing) {
 }
 
 TEST_F(SaveTest, TheLargestConflictFitsASnapshot) {
-  for (uint32_t slot = 0; slot < 3; ++slot)
+  for (uint32_t slot = 0; slot < 3; ++slot) {
     Save("v", {Call(slot, 1, largest_)});
+  }
   Save("v", Calls(3, 61));
   const Conflicts conflicts = Save("v", Calls(0, 64)).conflicts;
   ASSERT_EQ(conflicts.size(), 63U);
