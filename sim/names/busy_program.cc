@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
-#include "sim/names/program_steps.h"
-#include "sim/names/unread.h"
+#include "sim/actors/program_steps.h"
+#include "sim/actors/unread.h"
 #include "sim/world/random.h"
 
 namespace raregistry::sim {

@@ -6,10 +6,10 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "sim/actors/program_steps.h"
+#include "sim/actors/unread.h"
 #include "sim/names/identity_rules.h"
 #include "sim/names/name_scenario.h"
-#include "sim/names/program_steps.h"
-#include "sim/names/unread.h"
 
 namespace raregistry::sim {
 

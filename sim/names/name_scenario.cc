@@ -17,7 +17,8 @@ bool CrashesBystander(const TimedFault& timed) {
 }
 
 // The cluster, its faults and the phases of the run.
-NameScenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
+NameScenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes,
+                         bool wild_clocks = false) {
   NameScenario scenario;
   scenario.seed = options.seed;
   scenario.config.nodes = options.nodes.value_or(usual_nodes);
@@ -30,7 +31,8 @@ NameScenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
                         .heal_at_us = options.seconds * 500'000});
   plan.lingering.clear();
   // Clocks keep to the declared error: beyond it a lease promises nothing.
-  std::erase_if(plan.faults, [](const TimedFault& timed) {
+  std::erase_if(plan.faults, [wild_clocks](const TimedFault& timed) {
+    if (wild_clocks) return std::holds_alternative<DiskFull>(timed.fault);
     return std::holds_alternative<WildClock>(timed.fault) ||
            std::holds_alternative<ClockJump>(timed.fault) ||
            std::holds_alternative<CoarseClock>(timed.fault) ||
@@ -86,7 +88,9 @@ std::string_view ToString(RecoveryMethod way) {
 uint64_t SessionsNeeded(const NameScenario& scenario) {
   const auto abandoned = static_cast<uint64_t>(
       std::ranges::count_if(scenario.plan.faults, CrashesBystander));
-  return 2 * uint64_t{scenario.names.programs} + 1 + scenario.config.clients +
+  // A host of actors has a third session.
+  const uint64_t per_program = scenario.names.actors ? 3 : 2;
+  return per_program * scenario.names.programs + 1 + scenario.config.clients +
          HttpFronts(scenario) + abandoned;
 }
 
@@ -189,6 +193,24 @@ NameScenario DrawUpdateScenario(const SeedOptions& options) {
   scenario.names.way_back = RecoveryMethod::kNotNeeded;
   scenario.names.restore_everywhere = false;
   scenario.names.updates = true;
+  return scenario;
+}
+
+NameScenario DrawActorScenario(const SeedOptions& options) {
+  Draws draws(options.seed, Stream::kShape);
+  const bool broken_leases = draws.Chance(250'000);
+  NameScenario scenario =
+      DrawCluster(options, /*usual_nodes=*/3, /*wild_clocks=*/broken_leases);
+  NameWorldOptions& names = scenario.names;
+  names.actors = true;
+  names.broken_leases = broken_leases;
+  names.programs = static_cast<uint32_t>(draws.Between(2, 4));
+  names.operators = draws.Chance(500'000) || broken_leases;
+  names.small_programs = draws.Chance(400'000);
+  DrawSmallMembers(&draws, &scenario.config.bounds.node);
+  if (!names.operators) return scenario;
+  scenario.config.accounts = draws.Chance(300'000);
+  if (draws.Chance(300'000)) scenario.config.bounds.memory = 150'000;
   return scenario;
 }
 

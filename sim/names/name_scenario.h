@@ -59,11 +59,17 @@ struct NameWorldOptions {
   // Programs also make atomic and confirmed updates, and monitor holders
   // through their updates. Not together with a disaster.
   bool updates = false;
+  // The programs and the operator are those of sim/hosting, which use actors.
+  bool actors = false;
+  // With `actors`: the programs' clocks violate the declared bound, and the
+  // operator ends the sessions of living programs.
+  bool broken_leases = false;
 
   bool operator==(const NameWorldOptions&) const = default;
   RAREGISTRY_FIELDS(programs, race, operators, way_back, small_programs,
                     http_clients, backup_clients, long_lease_ms,
-                    restore_everywhere, busy_program, embedded_members, updates)
+                    restore_everywhere, busy_program, embedded_members, updates,
+                    actors, broken_leases)
 };
 
 // The base describes the cluster and its faults. Its clients are bystanders:
@@ -127,6 +133,8 @@ NameScenario DrawNameScenario(const SeedOptions& options);
 NameScenario DrawHttpScenario(const SeedOptions& options);
 // The world of names with NameWorldOptions::updates, and no disaster.
 NameScenario DrawUpdateScenario(const SeedOptions& options);
+// Programs that host and call actors.
+NameScenario DrawActorScenario(const SeedOptions& options);
 // 200 programs on five members that want to be the one server of a name.
 NameScenario DrawRace(const SeedOptions& options);
 

@@ -103,6 +103,14 @@ std::string WhyInvalid(const NameScenario& scenario) {
       scenario.names.way_back != RecoveryMethod::kNotNeeded) {
     return "a world with updates has no way_back";
   }
+  const NameWorldOptions& names = scenario.names;
+  if (names.actors && (names.way_back != RecoveryMethod::kNotNeeded ||
+                       names.http_clients > 0 || names.race || names.updates ||
+                       names.busy_program || names.embedded_members)) {
+    return "a world with actors has no way_back, http_clients, race, updates, "
+           "busy_program or embedded_members";
+  }
+  if (names.broken_leases && !names.actors) return "broken_leases needs actors";
   if (!scenario.plan.lingering.empty() || config.answer_us != 0 ||
       config.lease_us != 0 || config.watch_us != 0 || config.watches ||
       config.still_from_us != 0 || config.caught_up_us != 0) {

@@ -16,6 +16,11 @@
 #include "sim/cluster/fault_injector.h"
 #include "sim/cluster/trail.h"
 #include "sim/cluster/workload.h"
+#include "sim/hosting/application.h"
+#include "sim/hosting/final_checks.h"
+#include "sim/hosting/hosting_context.h"
+#include "sim/hosting/hosting_program.h"
+#include "sim/hosting/record_operator.h"
 #include "sim/http/http_client.h"
 #include "sim/http/http_context.h"
 #include "sim/http/simulated_front.h"
@@ -41,6 +46,8 @@ namespace {
 // After the rest begins: leases run out, disks are read again, all answers
 // come.
 constexpr int64_t kPatienceUs = 12'000'000;
+// FinalChecks gets this much more, which is enough for two rounds.
+constexpr int64_t kFinalChecksUs = 10'000'000;
 constexpr int64_t kPollUs = 50'000;
 // A run with more events per simulated second is in an endless loop.
 constexpr uint64_t kEventsPerSecondMax = 2'000'000;
@@ -100,6 +107,9 @@ class NameWorld : public NetworkSink, public ApplyWitness {
                const registry::CommandReply& reply) override {
     static_cast<ApplyWitness&>(bystanders_).OnApply(entry, command, reply);
     if (http_.has_value()) http_->rules.OnApply(entry.index, command, reply);
+    if (hosting_.has_value() && command.has_value()) {
+      hosting_->OnApply(*command, reply);
+    }
     if (scenario_.names.updates) {
       update_rules_.OnApply(entry.index, command, reply);
     }
@@ -107,6 +117,8 @@ class NameWorld : public NetworkSink, public ApplyWitness {
 
  private:
   void AddActors();
+  void AddNamePrograms();
+  void AddHostingPrograms();
   void AddHttpActors();
   // See BusyProgram::Leadership.
   std::optional<uint64_t> CalmLeadership() const;
@@ -142,6 +154,8 @@ class NameWorld : public NetworkSink, public ApplyWitness {
   CallRules call_rules_{&scheduler_, &ledger_, &violations_};
   UpdateRules update_rules_{&violations_};
   std::optional<HttpContext> http_;
+  std::optional<HostingContext> hosting_;
+  std::optional<FinalChecks> final_checks_;
   std::map<Process, std::unique_ptr<Actor>> actors_;
   std::vector<NameClient*> programs_;  // Some of the actors.
   std::optional<EmbeddedMembers> embedded_;
@@ -154,7 +168,7 @@ class NameWorld : public NetworkSink, public ApplyWitness {
 
 // ------------------------------------------------------------------- actors
 
-void NameWorld::AddActors() {
+void NameWorld::AddNamePrograms() {
   const NameWorldOptions& options = scenario_.names;
   for (uint32_t i = 0; i < options.programs; ++i) {
     const Process process = layout_.first_actor + i;
@@ -186,6 +200,40 @@ void NameWorld::AddActors() {
     actors_[layout_.administrator] = std::make_unique<Administrator>(
         &context_, layout_.administrator, scenario_.config.accounts);
   }
+}
+
+void NameWorld::AddHostingPrograms() {
+  const NameWorldOptions& options = scenario_.names;
+  HostingContext& hosting = hosting_.emplace(
+      &context_, HostingOptions{.first_program = layout_.first_actor,
+                                .programs = options.programs,
+                                .small_limits = options.small_programs,
+                                .has_operator = options.operators,
+                                .broken_leases = options.broken_leases,
+                                .accounts = scenario_.config.accounts,
+                                .memory = scenario_.config.bounds.memory});
+  network_.Listen(layout_.spare, registry::Listener::kClient, kRefusingAddress);
+  std::vector<HostingProgram*> programs;
+  for (uint32_t i = 0; i < options.programs; ++i) {
+    const Process process = layout_.first_actor + i;
+    auto program = std::make_unique<HostingProgram>(&hosting, process);
+    programs.push_back(program.get());
+    // Some programs are spared the long faults, so that they can take over.
+    if (Draws(scenario_.seed, Stream::kFaults, process, 0).Chance(700'000)) {
+      actor_faults_.Add(process, program.get());
+    }
+    actors_[process] = std::move(program);
+  }
+  final_checks_.emplace(&hosting, std::move(programs));
+  if (options.operators) {
+    actors_[layout_.administrator] =
+        std::make_unique<RecordOperator>(&hosting, layout_.administrator);
+  }
+}
+
+void NameWorld::AddActors() {
+  const NameWorldOptions& options = scenario_.names;
+  options.actors ? AddHostingPrograms() : AddNamePrograms();
   if (options.http_clients > 0) AddHttpActors();
   for (uint32_t i = 0; i < BackupClients(options); ++i) {
     const Process process = layout_.first_backup_client + i;
@@ -283,6 +331,14 @@ void NameWorld::Start() {
                         .length_us = length_us});
     });
   }
+  if (scenario_.names.broken_leases) {
+    checker_.SetLeaderClocks(
+        [this](raft::Term term) { return cluster_.LeaderClockBeyond(term); });
+    bystanders_.SetLeaseClocks(
+        [this](registry::SessionId session, raft::Term term) {
+          return checker_.LeaseBeyond(session, term);
+        });
+  }
   cluster_.Start();
   bystanders_.Start();
   injector_.Start();
@@ -350,7 +406,8 @@ void NameWorld::OnPhase(uint64_t phase) {
   over_ = finding.checker.empty() ||
           (disaster_.members() == nullptr && !cluster_.Recoverable());
   if (over_) return;
-  const int64_t patience_us = kPatienceUs + disaster_.waited_us();
+  const int64_t patience_us = kPatienceUs + disaster_.waited_us() +
+                              (final_checks_.has_value() ? kFinalChecksUs : 0);
   if (scheduler_.now() < Instant(scenario_.rest_at_us() + patience_us)) {
     return scheduler_.After(kPollUs, {SimEvent::Kind::kPhase, 0, kPoll});
   }
@@ -368,6 +425,9 @@ Finding NameWorld::Unsettled() {
   Finding finding = name_rules_.Unsettled();
   for (const auto& [process, actor] : actors_) {
     if (finding.checker.empty()) finding = actor->Unsettled();
+  }
+  if (finding.checker.empty() && final_checks_.has_value()) {
+    return final_checks_->Poll();
   }
   return finding.checker.empty() ? disaster_.Unfinished() : finding;
 }
@@ -422,14 +482,20 @@ SimulationResult NameWorld::Result() const {
   Counters* const effects = &result.faults;
   for (const auto& [process, actor] : actors_) actor->Count(effects);
   if (http_.has_value()) http_->rules.Count(effects);
-  AddCounters("calls_", call_rules_.seen(), effects);
-  AddCounters("servers_", call_rules_.servers().seen(), effects);
+  if (hosting_.has_value()) {
+    hosting_->Count(effects);
+  } else {
+    AddCounters("calls_", call_rules_.seen(), effects);
+    AddCounters("servers_", call_rules_.servers().seen(), effects);
+  }
   AddCounters("actors_", actor_faults_.counts(), effects);
   if (embedded_.has_value()) {
     AddCounters("embedded_", embedded_->counts(), effects);
   }
-  AddCounter("registries_renewed", ledger_.renewed(), effects);
-  if (!http_.has_value()) {
+  if (!hosting_.has_value()) {
+    AddCounter("registries_renewed", ledger_.renewed(), effects);
+  }
+  if (!http_.has_value() && !hosting_.has_value()) {
     AddCounter("disasters", disaster_.members() != nullptr, effects);
     AddCounters("recoveries_", disaster_.counts(), effects);
   }

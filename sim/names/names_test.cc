@@ -117,6 +117,36 @@ TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
   }
 }
 
+TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
+  constexpr uint64_t kSeeds = 60;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    RunWell(DrawActorScenario({.seed = seed}), &sums);
+  }
+  // Every event that the world counts has occurred.
+  for (const auto& [name, sum] : sums) EXPECT_GT(sum, 0u) << name;
+  const Sums more_than = {{"calls_durable_writes", kSeeds * 50},
+                          {"calls_durable_reads", kSeeds * 20},
+                          {"calls_volatile_writes", kSeeds * 20},
+                          {"calls_retried", kSeeds * 2},
+                          {"saves_duplicate", kSeeds / 2},
+                          {"hosts_moves", kSeeds / 2},
+                          {"hosts_evictions", kSeeds / 10}};
+  for (const auto& [name, least] : more_than) {
+    EXPECT_GT(sums[name], least) << name;
+  }
+}
+
+TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
+  NameScenario scenario = DrawActorScenario({.seed = 1});
+  const auto file = ParseNameScenario(ToText(scenario));
+  ASSERT_TRUE(file.ok()) << file.status();
+  EXPECT_EQ(SimulateNames(file->scenario).digest,
+            SimulateNames(scenario).digest);
+  scenario.names.updates = true;
+  EXPECT_FALSE(Validate(scenario).ok());
+}
+
 INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
                          testing::Values(Profile::kHealthy, Profile::kAll,
                                          Profile::kNet, Profile::kClock,

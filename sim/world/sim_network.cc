@@ -47,6 +47,7 @@ void Dispatch(const NetworkInput& input, registry::TransportHandler* handler) {
     case NetworkInput::Kind::kBytes:
       return handler->OnBytes(input.connection, input.bytes);
     case NetworkInput::Kind::kClosed:
+      if (input.refused) return handler->OnRefused(input.connection);
       return handler->OnClosed(input.connection);
     case NetworkInput::Kind::kEnded:
       return handler->OnEnded(input.connection);
@@ -519,6 +520,7 @@ void SimNetwork::DeliverEnd(const Flight& flight) {
   if (receiver.state == State::kGone || receiver.broken) return;
   receiver.ended = flight.ended;
   if (flight.kind == FlightKind::kReset) {
+    receiver.refused = receiver.state == State::kDialling;
     receiver.unread.clear();
   } else if (!receiver.unread.empty()) {
     receiver.closes_after_read = true;
@@ -563,7 +565,8 @@ void SimNetwork::TellClosed(uint32_t connection, int side) {
   sink_->OnNetworkInput(
       told.process,
       {.kind = ended ? NetworkInput::Kind::kEnded : NetworkInput::Kind::kClosed,
-       .connection = IdOf(connection, side)});
+       .connection = IdOf(connection, side),
+       .refused = told.refused});
 }
 
 void SimNetwork::AnswerWithReset(uint32_t connection, int from_side) {

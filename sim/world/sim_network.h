@@ -115,6 +115,7 @@ struct NetworkInput {
   registry::ConnectionId connection;
   registry::Listener listener = registry::Listener::kPeer;  // kAccepted
   std::string bytes;                                        // kBytes
+  bool refused = false;  // kClosed: nothing listened at the dialed address
 };
 // Hands one input to the handler of its process.
 void Dispatch(const NetworkInput& input, registry::TransportHandler* handler);
@@ -196,8 +197,9 @@ class SimNetwork {
     std::string unread;       // arrived, not read yet
     bool read_scheduled = false;
     bool closes_after_read = false;
-    bool ended = false;   // the process on the other side is no more
-    bool broken = false;  // nothing arrives any more
+    bool ended = false;    // the process on the other side is no more
+    bool broken = false;   // nothing arrives any more
+    bool refused = false;  // a reset was the response to its dial
   };
   struct Connection {
     registry::Listener listener = registry::Listener::kPeer;

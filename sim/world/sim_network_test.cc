@@ -127,6 +127,23 @@ class SimNetworkTest : public testing::Test, public NetworkSink {
 
 using Events = std::vector<std::string>;
 
+TEST_F(SimNetworkTest, OnlyARunningMachineWithoutTheProcessRefusesADial) {
+  const auto refused = [this] {
+    Run();
+    const bool result = told[0].at(0).refused;
+    EXPECT_EQ(Events(0), std::vector<std::string>{"closed"});
+    return result;
+  };
+  Dial(0, "n2:1");
+  network->KillProcess(1);
+  EXPECT_FALSE(refused());
+  network->transport(0)->Connect("n2:1");
+  EXPECT_TRUE(refused());
+  network->PowerOff(1);
+  network->transport(0)->Connect("n2:1");
+  EXPECT_FALSE(refused());
+}
+
 TEST_F(SimNetworkTest, DialSendAnswerClose) {
   registry::Transport* a = network->transport(0);
   registry::Transport* b = network->transport(1);

@@ -12,6 +12,7 @@ namespace {
 constexpr char kNamesWorld[] = "names";
 constexpr char kHttpWorld[] = "http";
 constexpr char kUpdatesWorld[] = "updates";
+constexpr char kActorsWorld[] = "actors";
 constexpr char kRaceWorld[] = "race";
 
 template <typename File>
@@ -23,8 +24,8 @@ absl::StatusOr<AnyScenarioFile> AsAnyFile(absl::StatusOr<File> file) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, kNamesWorld, kHttpWorld,
-          kUpdatesWorld, kRaceWorld,  kRejoinWorld};
+  return {kClusterWorld, kNamesWorld,  kHttpWorld,  kUpdatesWorld,
+          kRaceWorld,    kRejoinWorld, kActorsWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world,
@@ -55,6 +56,7 @@ AnyScenario Draw(std::string_view world, const sim::SeedOptions& options) {
   if (world == kNamesWorld) return sim::DrawNameScenario(options);
   if (world == kHttpWorld) return sim::DrawHttpScenario(options);
   if (world == kUpdatesWorld) return sim::DrawUpdateScenario(options);
+  if (world == kActorsWorld) return sim::DrawActorScenario(options);
   if (world == kRaceWorld) return sim::DrawRace(options);
   return sim::ScenarioOf(options);
 }

@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # found_test.sh SIMULATE WORLD CHECKER...: the first of 300 seeds that fails with
-# the bug RAREGISTRY_PLANTED must fail by one of these checkers.
+# the bug RAREGISTRY_PLANTED must fail by one of these checkers. The seeds begin
+# at FIRST_SEED (default 1); SEEDS changes their number.
 set -uo pipefail
 simulate="$1"
 world="$2"
 shift 2
+start="${FIRST_SEED:-1}"
 
 # A sweep continues after a failure, so small ones are run until one fails.
-for ((first = 1; first <= 300; first += 4)); do
+for ((first = start; first < start + ${SEEDS:-300}; first += 4)); do
   out="$("$simulate" --world="$world" --seeds="$first..$((first + 3))" 2>&1)" && continue
   echo "$out"
   found="$(sed -nE 's/^seed [0-9]+: [a-z-]+, ([a-z_]+): .*/\1/p' <<<"$out" | head -1)"

@@ -1,4 +1,4 @@
-#include "sim/names/program_steps.h"
+#include "sim/actors/program_steps.h"
 
 #include <string>
 #include <type_traits>
@@ -50,11 +50,14 @@ void RecordProgramStep(const ActorContext& context, Process process,
   if (!context.narrator) return;
   NarrateIf<registry::HoldName, registry::UpdateName, registry::ReleaseName,
             registry::AskAboutName, registry::StartMessage,
-            registry::ConfirmUpdate, registry::EndProgram>(context, process,
-                                                           event);
+            registry::ConfirmUpdate, registry::EndProgram, registry::HostActors,
+            registry::DrainActors, registry::BatchRun, registry::StopRun,
+            registry::ActorLinkEvent, registry::SaveOwnRecord>(context, process,
+                                                               event);
   for (const registry::ProgramEffect& effect : effects) {
-    NarrateIf<registry::NameHeld, registry::NameLost, registry::MessageDone>(
-        context, process, effect);
+    NarrateIf<registry::NameHeld, registry::NameLost, registry::MessageDone,
+              registry::ActorHostChanged, registry::RunBatch, registry::RunStop,
+              registry::SendActorRequest>(context, process, effect);
   }
 }
 

@@ -1,6 +1,6 @@
 // Makes the steps of a program part of the run's digest and of its narrative.
-#ifndef RAREGISTRY_SIM_NAMES_PROGRAM_STEPS_H_
-#define RAREGISTRY_SIM_NAMES_PROGRAM_STEPS_H_
+#ifndef RAREGISTRY_SIM_ACTORS_PROGRAM_STEPS_H_
+#define RAREGISTRY_SIM_ACTORS_PROGRAM_STEPS_H_
 
 #include "registry/program/program_io.h"
 #include "sim/actors/actor.h"
@@ -13,4 +13,4 @@ void RecordProgramStep(const ActorContext& context, Process process,
 
 }  // namespace raregistry::sim
 
-#endif  // RAREGISTRY_SIM_NAMES_PROGRAM_STEPS_H_
+#endif  // RAREGISTRY_SIM_ACTORS_PROGRAM_STEPS_H_

@@ -1,6 +1,6 @@
 // Simulates how the kernel closes the connections of a killed process.
-#ifndef RAREGISTRY_SIM_NAMES_UNREAD_H_
-#define RAREGISTRY_SIM_NAMES_UNREAD_H_
+#ifndef RAREGISTRY_SIM_ACTORS_UNREAD_H_
+#define RAREGISTRY_SIM_ACTORS_UNREAD_H_
 
 #include <vector>
 
@@ -25,4 +25,4 @@ inline bool KillWithInbox(SimNetwork* network, Process process,
 
 }  // namespace raregistry::sim
 
-#endif  // RAREGISTRY_SIM_NAMES_UNREAD_H_
+#endif  // RAREGISTRY_SIM_ACTORS_UNREAD_H_
