@@ -1,13 +1,12 @@
 // CallHistory compares the results that callers get with the committed log. It
 // replays the calls of each committed Save on its own copy of the record.
 //   effect_once              no call is committed twice
-//   no_effect_if_refused     a call that fails, except as unknown, has no
-//   effect acknowledged_is_durable  a write succeeds only after it is committed
+//   no_effect_if_refused     a call with a definite error has no effect
+//   acknowledged_is_durable  a write succeeds only after it is committed
 //   actor_linearizable       records and responses equal those of the replay,
 //                            and a read sees all that was committed before it
 //   in_order                 a caller's successful writes to one key take
-//   effect
-//                            in the order in which it issued them
+//                            effect in the order in which it issued them
 //   at_most_once             a write to a volatile actor never runs twice
 #ifndef RAREGISTRY_SIM_HOSTING_CALL_HISTORY_H_
 #define RAREGISTRY_SIM_HOSTING_CALL_HISTORY_H_

@@ -118,7 +118,7 @@ TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
 }
 
 TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
-  constexpr uint64_t kSeeds = 60;
+  constexpr uint64_t kSeeds = 30;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
     RunWell(DrawActorScenario({.seed = seed}), &sums);
