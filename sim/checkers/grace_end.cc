@@ -16,15 +16,18 @@ void GraceEnd::OnRequest(uint32_t node,
   if (session == registry::SessionId() || !leads_in.has_value()) return;
   Heard& heard = views_[node].heard[session];
   if (heard.term != *leads_in) heard = Heard{.term = *leads_in};
-  if (received.connection < heard.connection) return;
-  if (received.connection > heard.connection) {
+  const auto* alive =
+      std::get_if<registry::KeepAliveRequest>(&received.request.body);
+  // A keep-alive on an older connection cancels a grace period that has begun.
+  const bool outlived = heard.due.has_value() && alive != nullptr &&
+                        alive->grace > raft::Duration(0);
+  if (received.connection < heard.connection && !outlived) return;
+  if (received.connection != heard.connection) {
     // An end that is proposed stays so.
     heard = Heard{.term = *leads_in,
                   .connection = received.connection,
                   .proposed = heard.proposed};
   }
-  const auto* alive =
-      std::get_if<registry::KeepAliveRequest>(&received.request.body);
   if (alive != nullptr && alive->grace) heard.grace = alive->grace;
 }
 

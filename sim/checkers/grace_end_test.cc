@@ -67,5 +67,14 @@ TEST_F(GraceEndTest, AnEndThatIsOnItsWayNeedsNoOther) {
   EXPECT_TRUE(MaySleep());
 }
 
+TEST_F(GraceEndTest, KeepAliveOnAnOlderConnectionCancelsTheGracePeriod) {
+  const registry::KeepAliveRequest alive{.session = kClient,
+                                         .grace = raft::Millis(100)};
+  grace.OnRequest(0, {registry::ConnectionId(5), {1, alive}}, kTerm);
+  grace.OnEnded(0, registry::ConnectionId(5));
+  grace.OnRequest(0, {registry::ConnectionId(4), {2, alive}}, kTerm);
+  EXPECT_TRUE(MaySleep());
+}
+
 }  // namespace
 }  // namespace raregistry::sim
