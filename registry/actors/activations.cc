@@ -322,7 +322,7 @@ void Activations::StopWhenIdleFor(Actor* actor, raft::Duration time, Env* env) {
   idle_checks_.emplace(actor->idle_check, actor->id.value());
 }
 
-// A durable actor would be safe without a lease. It stops all the same, so that
+// A durable actor would be safe without a lease. It stops anyway, so that
 // callers leave a host that is cut off from the cluster.
 void Activations::OnTick(Env* env) {
   for (const uint32_t session : {kVolatileSession, kHostSession}) {

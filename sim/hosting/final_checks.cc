@@ -46,8 +46,9 @@ void FinalChecks::RunStage() {
       next_at_ = after_a_pass;
       return;
     case Stage::kCheckBalance:
-      if (std::string why = WhyUnbalanced(); !why.empty())
+      if (std::string why = WhyUnbalanced(); !why.empty()) {
         return Restart({"balanced", std::move(why)});
+      }
       moves_ = Moves();
       next_at_ = after_a_pass;
       return;

@@ -1,4 +1,4 @@
-// HandlerThreads stands in for the client library's thread pool. It runs the
+// HandlerThreads simulates the client library's thread pool. It runs the
 // production ExecuteBatch and ExecuteStop after a delay, and reports their
 // results after the time that the handlers took.
 //   object_lifecycle  an object is created once, has one job at a time, and is

@@ -90,8 +90,9 @@ void HostingProgram::RunTurn() {
   const raft::Time now = turns_.Read();
   registry::ProgramLink* const link = run_.link.get();
   link->OnTime(now);
-  for (const NetworkInput& input : std::exchange(run_.inbox, {}))
+  for (const NetworkInput& input : std::exchange(run_.inbox, {})) {
     Dispatch(input, link);
+  }
   if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
   if (const char* method = std::exchange(run_.probe_due, nullptr)) {
     for (uint64_t key = 0; key < kActorKeys; ++key) {

@@ -114,8 +114,9 @@ void RecordOperator::OnEvent(const SimEvent& event) {
 
 void RecordOperator::RunTurn() {
   link_->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {}))
+  for (const NetworkInput& input : std::exchange(inbox_, {})) {
     Dispatch(input, link_.get());
+  }
   if (!waits_ && !planned_.empty()) {
     waits_ = true;
     if (world_->narrator) {
