@@ -51,10 +51,10 @@ Answer OfActorCall(const NameText& name, std::string_view method,
           call + " returned no response: " + cause +
               " The call may have taken effect, or may still take effect.");
     case registry::Error::kNotFound:
-      return Problem(
-          Code::kNotFound,
-          call + " failed: " + cause +
-              " Start a program that calls Actors::Host for this type.");
+      return Problem(Code::kNotFound,
+                     call + " failed: " + cause +
+                         " Start a program that calls Actors::Host for this "
+                         "type, or check ActorHost::error() there.");
     case registry::Error::kInvalid:
     case registry::Error::kTooLarge:
       return Problem(Code::kInvalid, call + " failed: " + cause);
@@ -82,6 +82,10 @@ Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {
                    what +
                        ": Options::actor_lease or Options::lease is longer "
                        "than this cluster allows. Use a shorter lease.");
+  }
+  if (why.error == registry::Error::kInvalid &&
+      why.detail.find("cluster version") != std::string::npos) {
+    return Problem(Code::kInvalid, what + ": " + why.detail + ".");
   }
   if (why.error == registry::Error::kUnavailable && why.detail.ends_with('.')) {
     // Listening::why consists of complete sentences.

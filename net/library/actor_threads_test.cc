@@ -87,13 +87,30 @@ TEST_F(ActorThreadsTest, EveryKindOfWaitIsRefusedAtTheLimit) {
       EXPECT_TRUE(Has(error, Code::kUnavailable, "too many handlers"));
     }
   };
+  // Only nested calls can take a host beyond 128 handlers.
+  const auto outer = [this](auto&, auto&, const ActorContext& actor) {
+    return TextOf(actors_.Call("inner " + std::string{actor.key}, "wait"));
+  };
+  const Held relay = names.Start("relay", [this](const Message&) {
+    return TextOf(actors_.Call("last", "probe"));
+  });
   const ActorHost host = actors_.Host(
-      Notes().Read("wait", wait).Read("probe", probe), {.threads = 1});
-  CallEach(256, "wait");
+      Notes().Read("outer", outer).Read("wait", wait).Read("probe", probe),
+      {.threads = 1});
+  CallEach(128, "outer");
   PollUntil([&] { return host.active() == 256; });
-  EXPECT_EQ(TextOf(actors_.Call("last", "probe")), "");
+  EXPECT_EQ(TextOf(names.Call("relay", "")), "");
   const Held go = names.Hold("go");
-  ExpectResponses(256);
+  ExpectResponses(128);
+}
+
+TEST_F(ActorThreadsTest, ABurstOfHandlersWithNestedCallsWaitsInsteadOfFailing) {
+  const auto outer = [this](auto&, auto&, const ActorContext& actor) {
+    EXPECT_EQ(TextOf(actors_.Call(actor.call_id, "add", "paid")), "paid");
+  };
+  const ActorHost host = actors_.Host(Notes().Write("outer", outer));
+  CallEach(1000, "outer");
+  ExpectResponses(1000);
 }
 
 TEST_F(ActorThreadsTest, NestedCallsPassABacklogOfOuterCalls) {

@@ -89,6 +89,8 @@ void SetIdle(HostSettings* settings, int64_t milliseconds) noexcept {
 }
 void SetThreads(HostSettings* settings, size_t threads) noexcept {
   settings->threads = threads;
+  settings->event.batches_max =
+      std::max<uint64_t>(settings->event.batches_max, threads);
 }
 void SetMaxActive(HostSettings* settings, size_t actors) noexcept {
   settings->event.max_active = actors;

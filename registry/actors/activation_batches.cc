@@ -66,6 +66,7 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
   } else {
     queued_bytes_ += bytes;
     actor->queue.push_back(std::move(request));
+    actor->nested |= header.nested;
   }
   Advance(actor, env);
 }
@@ -116,6 +117,30 @@ void Activations::FormBatch(Actor* actor, Env* env) {
   }
 }
 
+// Returns whether the actor must wait for its turn.
+bool Activations::Defer(Actor* actor) {
+  if (actor->queue.empty()) actor->nested = false;
+  if (actor->queue.empty() || actor->nested) return false;
+  HostedType& host = hosts_.at(actor->host);
+  if (host.deferred.empty() && host.running < host.settings.batches_max) {
+    return false;
+  }
+  if (!std::exchange(actor->deferred, true)) host.deferred.push_back(actor->id);
+  return true;
+}
+
+void Activations::StartDeferred(HostedType* host, Env* env) {
+  while (!host->deferred.empty() &&
+         host->running < host->settings.batches_max) {
+    Actor* actor = Find(host->deferred.front());
+    host->deferred.pop_front();
+    if (actor == nullptr) continue;
+    actor->deferred = false;
+    if (actor->phase == Phase::kIdle) StartBatch(actor, env);
+    Advance(actor, env);
+  }
+}
+
 void Activations::StartBatch(Actor* actor, Env* env) {
   FormBatch(actor, env);
   if (actor->batch.empty()) return;
@@ -130,6 +155,7 @@ void Activations::StartBatch(Actor* actor, Env* env) {
                .reload = std::exchange(actor->dirty, false),
                .state = actor->state};
   if (run.first) ++host.objects;
+  ++host.running;
   run.requests.reserve(actor->batch.size());
   for (const Request& request : actor->batch) {
     run.requests.push_back(request.call);
@@ -148,6 +174,7 @@ void Activations::StartBatch(Actor* actor, Env* env) {
 
 void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   Actor* actor = &actors_.at(run.activation);
+  --hosts_.at(actor->host).running;
   actor->phase = Phase::kIdle;
   actor->dirty = run.state.has_value();
   if (run.broken.has_value()) {

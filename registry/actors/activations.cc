@@ -72,6 +72,7 @@ void Activations::Activate(ActorHostId id, const std::string& key,
 }
 
 void Activations::Settle(Env* env) {
+  for (auto& [id, host] : hosts_) StartDeferred(&host, env);
   SendReleases(env);
   for (auto& [id, host] : hosts_) ContinueDrain(&host, env);
   while (!to_save_.empty() && save_bytes_ < env->options.save_bytes_max) {
@@ -106,6 +107,7 @@ void Activations::OnResponse(ClusterResponse&& response, Env* env) {
   Actor* actor = Find(ActivationId(id));
   if (actor == nullptr) return;
   if (purpose == kRegister) {
+    if (ErrorOf(result) == Error::kNoSpace) MakeRoom(env);
     OnRegistered(actor, result, env);
   } else if (purpose == kLoad && actor->phase == Phase::kLoading) {
     OnLoaded(actor, &result, env);
@@ -133,6 +135,22 @@ bool Activations::StillHolds(const Actor& actor, const CallResult& lookup) {
   return reply != nullptr && !reply->registrations.empty() &&
          reply->registrations.front().pid == actor.process() &&
          reply->registrations.front().revision == actor.token;
+}
+
+// In a full cluster, the names of idle actors would keep other actors from
+// being read or deleted. A durable actor loses nothing when it stops.
+void Activations::MakeRoom(Env* env) {
+  std::vector<ActivationId> idle;
+  size_t examined = 0;
+  for (const auto& [time, id] : idle_checks_) {
+    if (++examined > kDrainWindow) break;
+    const Actor& actor = actors_.at(ActivationId(id));
+    if (actor.durable && actor.has_object && actor.phase == Phase::kIdle &&
+        actor.queue.empty()) {
+      idle.push_back(actor.id);
+    }
+  }
+  for (const ActivationId id : idle) Stop(id, ActorStopReason::kIdle, env);
 }
 
 void Activations::OnRegistered(Actor* actor, const CallResult& result,
@@ -189,7 +207,8 @@ void Activations::OnLoaded(Actor* actor, CallResult* result, Env* env) {
 }
 
 void Activations::Advance(Actor* actor, Env* env) {
-  if (actor->phase == Phase::kIdle && !actor->stop.has_value()) {
+  if (actor->phase == Phase::kIdle && !actor->stop.has_value() &&
+      !Defer(actor)) {
     StartBatch(actor, env);
   }
   if (!actor->stop.has_value()) return;
@@ -338,7 +357,7 @@ void Activations::OnTick(Env* env) {
     idle_checks_.erase(idle_checks_.begin());
     if (actor->idle_at > env->now) {
       StopWhenIdleFor(actor, actor->idle_at - env->now, env);
-    } else if (actor->phase == Phase::kIdle) {
+    } else if (actor->phase == Phase::kIdle && actor->queue.empty()) {
       Stop(actor->id, ActorStopReason::kIdle, env);
     } else {
       StopWhenIdleFor(actor, kFirstRequestWait, env);

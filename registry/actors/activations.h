@@ -85,6 +85,8 @@ class Activations {
     uint32_t session = 0;  // the number of the session that holds the names
     Keys keys;
     size_t objects = 0;
+    size_t running = 0;                       // outstanding RunBatch effects
+    std::list<ActivationId> deferred;         // because of batches_max
     size_t stopping = 0;                      // outstanding RunStop effects
     std::optional<std::string> drain_cursor;  // the last key that was stopped
   };
@@ -124,6 +126,9 @@ class Activations {
     Phase phase = Phase::kWaitingToRegister;
     bool has_object = false;
     bool broken = false;
+    bool deferred = false;  // it is in HostedType::deferred
+    bool nested =
+        false;           // a nested call has arrived since it last had no calls
     bool dirty = false;  // the object may differ from `state`
     std::optional<ActorStopReason> stop;
     Revision token;
@@ -148,6 +153,7 @@ class Activations {
   void StopWhenIdleFor(Actor* actor, raft::Duration time, Env* env);
   void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
   void ContinueDrain(HostedType* host, Env* env);
+  void MakeRoom(Env* env);
   void SendReleases(Env* env);
   void Release(Actor* actor);
   void Erase(Actor* actor);
@@ -159,6 +165,8 @@ class Activations {
   // activation_batches.cc: requests, batches and commits.
   void FormBatch(Actor* actor, Env* env);
   void StartBatch(Actor* actor, Env* env);
+  bool Defer(Actor* actor);
+  void StartDeferred(HostedType* host, Env* env);
   void SendSave(Actor* actor, Env* env);
   void OnSaved(Actor* actor, const CallResult& result, Env* env);
   void OnConflict(Actor* actor, const std::vector<CallConflict>& conflicts,

@@ -43,7 +43,11 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
   }
   if (!problem && (calls_.size() >= env->calls.messages_max ||
                    bytes_ + start.text.size() > env->calls.bytes_max)) {
-    problem = Failure{.detail = "this program has too many unanswered calls"};
+    problem =
+        Failure{.detail = absl::StrCat(
+                    "this program has too many unanswered calls (at most ",
+                    env->calls.messages_max, " calls and ",
+                    env->calls.bytes_max >> 20, " MiB)")};
   }
   if (problem) {
     return env->Emit(
@@ -93,9 +97,12 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
     return;
   }
   Type& type = types_.at(route->type);
-  while (!route->waiting.empty() &&
-         route->sent.size() < env->calls.window_messages &&
-         route->sent_bytes < env->calls.window_bytes) {
+  // A nested call ignores the window, whose calls may wait for its handler to
+  // end.
+  while (
+      !route->waiting.empty() &&
+      (route->nested > 0 || (route->sent.size() < env->calls.window_messages &&
+                             route->sent_bytes < env->calls.window_bytes))) {
     const uint64_t number = *route->waiting.begin();
     Call& call = calls_.at(number);
     if (call.sequence == Sequence()) {
@@ -120,7 +127,8 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
                        .session = env->sessions.ids[kCallerSession],
                        .slot = call.slot,
                        .sequence = call.sequence,
-                       .round = route->round};
+                       .round = route->round,
+                       .nested = route->nested > 0};
     env->Emit(SendActorRequest{
         route->at.address,
         {call.attempt, route->at.process, call.text, std::move(header)}});
@@ -148,7 +156,8 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   EndAttempt(attempt.call, outcome == CallOutcome::kRetry);
   if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     route.phase = Phase::kDraining;
-    route.trouble = "the actor has stopped, and has not started again yet";
+    route.trouble =
+        "the actor is stopping or moving, and a handler may still be running";
     return Pump(attempt.route, env);
   }
   route.failures = 0;

@@ -291,7 +291,9 @@ std::optional<uint32_t> ActorRuntime::SessionHolding(const std::string& type,
   return parts_->activations.SessionHolding(type, key, token);
 }
 
-bool ActorRuntime::hosting() const { return !parts_->hosts.empty(); }
+bool ActorRuntime::hosting() const {
+  return !parts_->hosts.empty() && parts_->env.HasLease(kHostSession);
+}
 
 size_t ActorRuntime::objects(uint32_t session) const {
   return parts_->activations.objects_in(session);

@@ -100,7 +100,7 @@ class ActorRuntime {
   raft::Time NextDeadline() const;
 
   const ActorSessions& sessions() const;
-  // Whether a host has not drained yet.
+  // Whether a host has not drained yet, and still has its lease.
   bool hosting() const;
   // The session of the activation with this token, if it is in this program.
   std::optional<uint32_t> SessionHolding(const std::string& type,

@@ -68,9 +68,12 @@ struct HostActors {
   uint64_t max_active = 100'000;
   uint64_t moves_per_second = 100;
   bool move_volatile = false;  // rebalance although a move loses the state
+  // With so many batches outstanding, only nested calls start another batch.
+  // Otherwise a burst would start more handlers than the thread pool lets wait.
+  uint64_t batches_max = 128;
   bool operator==(const HostActors&) const = default;
   RAREGISTRY_FIELDS(host, type, durable, reads, idle, max_active,
-                    moves_per_second, move_volatile)
+                    moves_per_second, move_volatile, batches_max)
 };
 // May be repeated, also after the host has drained.
 struct DrainActors {

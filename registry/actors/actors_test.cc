@@ -142,6 +142,15 @@ TEST_F(ActorsTest, NameOfARegistrationWithUnknownResultIsReleasedWhenCalled) {
               Operation(EndProcess{holder_.pid.local}));
 }
 
+TEST_F(ActorsTest, IdleActorMakesRoomInAFullCluster) {
+  Activate();
+  Receive(1, 1);
+  RunAndSave(CommandReply{});
+  activations_.Activate(ActorHostId(1), "other", {}, &env_);
+  activations_.OnResponse(Respond(Failure{Error::kNoSpace}), &env_);
+  EXPECT_EQ(Take<RunStop>().at(0).key, "r");
+}
+
 TEST_F(ActorsTest, CallerResendsInOrderAfterAllAttemptsHaveEnded) {
   Call(1, "r");
   Call(2, "r");

@@ -94,7 +94,9 @@ Failure HostEntry::Apply(Step step, const CallResult& result) {
   if (const auto* status = std::get_if<StatusReply>(&result)) {
     checks_version_ = status->version < SaveRecord::kSince;
     if (checks_version_) {
-      return {Error::kUnavailable,
+      // After about three seconds, the application is told that someone must
+      // act.
+      return {failures_ < 6 ? Error::kUnavailable : Error::kInvalid,
               absl::StrCat("durable actors need cluster version 4, and the "
                            "cluster has version ",
                            status->version.value(), "; upgrade all nodes")};

@@ -44,6 +44,7 @@ std::string EncodeCallRequest(const CallRequest& request) {
     actor->set_slot(header.slot);
     actor->set_sequence(header.sequence.value());
     actor->set_round(header.round);
+    actor->set_nested(header.nested);
   }
   return out.SerializeAsString();
 }
@@ -88,7 +89,8 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
                                  .session = SessionId(actor.session()),
                                  .slot = actor.slot(),
                                  .sequence = Sequence(actor.sequence()),
-                                 .round = actor.round()};
+                                 .round = actor.round(),
+                                 .nested = actor.nested()};
   }
   return true;
 }
@@ -103,20 +105,6 @@ bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
   response->id = in.id();
   response->outcome = static_cast<CallOutcome>(in.outcome());
   response->text = std::move(*in.mutable_text());
-  return true;
-}
-
-std::string EncodeProcess(const Pid& process) {
-  wire::ActorProcess out;
-  out.set_session(process.session.value());
-  out.set_process(process.local);
-  return out.SerializeAsString();
-}
-
-bool DecodeProcess(std::string_view bytes, Pid* process) {
-  wire::ActorProcess in;
-  if (!Parse(bytes, &in)) return false;
-  *process = {SessionId(in.session()), in.process()};
   return true;
 }
 

@@ -38,8 +38,7 @@ struct CallsHello {
 
 // The additional fields of a request to an actor or to a host of actors.
 struct ActorHeader {
-  // If not empty, the request asks the addressed host to activate this key. The
-  // response names the actor's process (EncodeProcess).
+  // If not empty, the request asks the addressed host to activate this key.
   std::string activate;
   std::string method;
   bool retry = false;  // an earlier attempt may have run
@@ -52,9 +51,10 @@ struct ActorHeader {
   // The caller begins a new round for a key after it has seen the end of all
   // earlier attempts. After one refusal, a host refuses the rest of the round.
   uint64_t round = 0;
+  bool nested = false;  // a handler waits for this call or a later one
   bool operator==(const ActorHeader&) const = default;
   RAREGISTRY_FIELDS(activate, method, retry, timeout, founding, session, slot,
-                    sequence, round)
+                    sequence, round, nested)
 };
 
 struct CallRequest {
@@ -96,14 +96,12 @@ struct CallResponse {
 std::string EncodeCallsHello(const CallsHello& hello);
 std::string EncodeCallRequest(const CallRequest& request);
 std::string EncodeCallResponse(const CallResponse& response);
-std::string EncodeProcess(const Pid& process);
 
 // These return false for invalid bytes, after which the connection should be
 // closed. They never crash, whatever the input.
 bool DecodeCallsHello(std::string_view bytes, CallsHello* hello);
 bool DecodeCallRequest(std::string_view bytes, CallRequest* request);
 bool DecodeCallResponse(std::string_view bytes, CallResponse* response);
-bool DecodeProcess(std::string_view bytes, Pid* process);
 
 }  // namespace raregistry::registry
 

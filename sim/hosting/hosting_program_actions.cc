@@ -74,6 +74,7 @@ void HostingProgram::UpdateHosts() {
       event.idle = raft::Millis(draws.Between(20, 500));
     }
     if (host.limited) event.max_active = 1 + draws.Below(2);
+    if (event.move_volatile) event.batches_max = 2;
     run_.link->Do(std::move(event));
   }
 }

@@ -140,6 +140,8 @@ struct HostOptions {
   // waits in a function of this library does not count, and continues as soon
   // as its wait ends, even above this limit. While 256 handlers are waiting,
   // further blocking requests from handlers fail with kUnavailable.
+  // To avoid that, only nested calls start a handler while 128 handlers (or
+  // `threads`, if that is more) are running or waiting.
   // One more thread is reserved for stop hooks.
   size_t threads = 16;
   // Actors beyond this number are activated on other hosts.
