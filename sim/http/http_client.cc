@@ -103,6 +103,9 @@ void HttpClient::Act(uint64_t action) {
                               [this] { return NewValue(); }},
         ++sessions_, now_);
   }
+  if (http_->rules.records_enabled() && draws.Chance(700'000)) {
+    return records_.Act(&draws, NewValue());
+  }
   const uint64_t what = draws.Below(100);
   if (what < 6) return NewReader(&draws);
   if (what < 12) return HoldWithoutSession(&draws);

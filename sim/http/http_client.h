@@ -13,6 +13,7 @@
 #include "sim/http/client_session.h"
 #include "sim/http/http_caller.h"
 #include "sim/http/http_context.h"
+#include "sim/http/record_workload.h"
 #include "sim/http/stream_reader.h"
 #include "sim/world/turns.h"
 
@@ -48,6 +49,7 @@ class HttpClient : public FaultyActor {
   const Process process_;
   Turns turns_;
   HttpCaller caller_;
+  RecordWorkload records_{&caller_, process_};
   bool up_ = false;
   bool rests_ = false;
   raft::Time now_;

@@ -35,6 +35,7 @@ void HttpRules::OnApply(registry::Revision revision,
     OnWritten(one);
   }
   if (!command.has_value()) return;
+  if (records_.has_value()) records_->OnApply(revision, *command, reply, state);
   const auto* act = std::get_if<registry::ActFor>(&command->operation);
   if (act != nullptr && state.HasSession(reply.session)) {
     open_sessions_[act->nonce] = reply.session;
@@ -78,6 +79,9 @@ void HttpRules::OnRequest(HttpConnection connection,
                           const registry::HttpRequest& request,
                           const registry::HttpTarget& target,
                           raft::Version version) {
+  if (records_.has_value() && target.path[1] == "records") {
+    return records_->OnRequest(connection, request, target);
+  }
   const bool of_name = target.path[1] == "names";
   Request known{.text = request.method + " " + request.target,
                 .method = request.method,
@@ -111,6 +115,9 @@ void HttpRules::OnRequest(HttpConnection connection,
 
 void HttpRules::OnResponse(HttpConnection connection,
                            const registry::HttpResponse& response) {
+  if (records_.has_value() && records_->OnResponse(connection, response)) {
+    return;
+  }
   const auto node = requests_.extract(connection);
   const Request& request = node.mapped();
   const bool ok = response.status == 200;
@@ -216,6 +223,9 @@ void HttpRules::Count(Counters* counters) const {
                found == outcomes_.end() ? 0 : found->second, counters);
   }
   AddCounter("http_processes_released", released_.size(), counters);
+  if (records_.has_value()) {
+    AddCounters("http_record_", records_->counts(), counters);
+  }
 }
 
 }  // namespace raregistry::sim

@@ -27,12 +27,20 @@
 #include "sim/actors/actor.h"
 #include "sim/http/http_network.h"
 #include "sim/http/name_history.h"
+#include "sim/http/record_rules.h"
 
 namespace raregistry::sim {
 
 class HttpRules {
  public:
   explicit HttpRules(ActorContext* context) : context_(context) {}
+
+  // Passes the requests for records to HttpRecordRules. Call it before the run.
+  void EnableRecords() {
+    history_.Track(kCheckpoints);
+    records_.emplace(context_->violations);
+  }
+  bool records_enabled() const { return records_.has_value(); }
 
   NameHistory* mutable_history() { return &history_; }
   const NameHistory& history() const { return history_; }
@@ -82,6 +90,7 @@ class HttpRules {
 
   ActorContext* const context_;
   NameHistory history_;
+  std::optional<HttpRecordRules> records_;
   std::map<HttpConnection, Request> requests_;
   std::map<std::string, registry::SessionId> open_sessions_;  // By name.
   std::map<registry::SessionId, SessionEnd> ended_sessions_;

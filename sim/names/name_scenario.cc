@@ -188,6 +188,15 @@ NameScenario DrawHttpScenario(const SeedOptions& options) {
   return scenario;
 }
 
+NameScenario DrawRecordScenario(const SeedOptions& options) {
+  NameScenario scenario = DrawHttpScenario(options);
+  scenario.names.http_records = true;
+  // Each HTTP client has a second session.
+  uint64_t& sessions = scenario.config.bounds.node.sessions_per_account;
+  if (sessions != 0) sessions += scenario.names.http_clients;
+  return scenario;
+}
+
 NameScenario DrawUpdateScenario(const SeedOptions& options) {
   NameScenario scenario = DrawPrograms(options);
   scenario.names.way_back = RecoveryMethod::kNotNeeded;

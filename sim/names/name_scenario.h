@@ -64,12 +64,14 @@ struct NameWorldOptions {
   // With `actors`: the programs' clocks violate the declared bound, and the
   // operator ends the sessions of living programs.
   bool broken_leases = false;
+  // The HTTP clients, if there are any, also read and write records.
+  bool http_records = false;
 
   bool operator==(const NameWorldOptions&) const = default;
   RAREGISTRY_FIELDS(programs, race, operators, way_back, small_programs,
                     http_clients, backup_clients, long_lease_ms,
                     restore_everywhere, busy_program, embedded_members, updates,
-                    actors, broken_leases)
+                    actors, broken_leases, http_records)
 };
 
 // The base describes the cluster and its faults. Its clients are bystanders:
@@ -131,6 +133,8 @@ int64_t RecoveryUs(RecoveryMethod way);
 NameScenario DrawNameScenario(const SeedOptions& options);
 // The same with HTTP clients, fewer programs, and no disaster.
 NameScenario DrawHttpScenario(const SeedOptions& options);
+// The world of HTTP clients with NameWorldOptions::http_records.
+NameScenario DrawRecordScenario(const SeedOptions& options);
 // The world of names with NameWorldOptions::updates, and no disaster.
 NameScenario DrawUpdateScenario(const SeedOptions& options);
 // Programs that host and call actors.

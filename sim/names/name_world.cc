@@ -258,6 +258,7 @@ std::optional<uint64_t> NameWorld::CalmLeadership() const {
 
 void NameWorld::AddHttpActors() {
   HttpContext& http = http_.emplace(&context_, layout_.first_front);
+  if (scenario_.names.http_records) http.rules.EnableRecords();
   http.is_node_up = [this](uint32_t node) { return cluster_.up(node); };
   http.was_taken = [this](const Belief& belief) {
     return ledger_.WasTaken(belief.registry, belief.key, belief.token);

@@ -101,6 +101,19 @@ TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
   }
 }
 
+TEST_P(NamesTest, RecordsOverHttpAreFenced) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 12 && !HasFailure(); ++seed) {
+    RunWell(DrawRecordScenario({.seed = seed, .profile = GetParam()}), &sums);
+  }
+  for (const char* event :
+       {"holder_writes", "free_writes", "forced_writes", "deletes",
+        "duplicates", "refused_as_replaced", "refused_as_late",
+        "refused_as_held", "unknown", "reads", "reads_missing", "lists"}) {
+    EXPECT_GT(sums[std::string("http_record_") + event], 0u) << event;
+  }
+}
+
 TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
   constexpr uint64_t kSeeds = 20;
   Sums sums;

@@ -13,6 +13,7 @@ constexpr char kNamesWorld[] = "names";
 constexpr char kHttpWorld[] = "http";
 constexpr char kUpdatesWorld[] = "updates";
 constexpr char kActorsWorld[] = "actors";
+constexpr char kRecordsWorld[] = "records";
 constexpr char kRaceWorld[] = "race";
 
 template <typename File>
@@ -24,8 +25,8 @@ absl::StatusOr<AnyScenarioFile> AsAnyFile(absl::StatusOr<File> file) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, kNamesWorld,  kHttpWorld,  kUpdatesWorld,
-          kRaceWorld,    kRejoinWorld, kActorsWorld};
+  return {kClusterWorld, kNamesWorld,  kHttpWorld,   kUpdatesWorld,
+          kRaceWorld,    kRejoinWorld, kActorsWorld, kRecordsWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world,
@@ -55,6 +56,7 @@ std::string WhyNotDrawn(std::string_view world,
 AnyScenario Draw(std::string_view world, const sim::SeedOptions& options) {
   if (world == kNamesWorld) return sim::DrawNameScenario(options);
   if (world == kHttpWorld) return sim::DrawHttpScenario(options);
+  if (world == kRecordsWorld) return sim::DrawRecordScenario(options);
   if (world == kUpdatesWorld) return sim::DrawUpdateScenario(options);
   if (world == kActorsWorld) return sim::DrawActorScenario(options);
   if (world == kRaceWorld) return sim::DrawRace(options);

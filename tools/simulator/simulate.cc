@@ -345,7 +345,8 @@ void DeclareSeeds(Flags* flags, Options* options) {
                 "the clients: single requests, programs that hold names, HTTP "
                 "clients, programs that wait for updates, "
                 "200 programs that want one name, one writer while nodes "
-                "lose their disks and rejoin, or programs that host actors");
+                "lose their disks and rejoin, programs that host actors, or "
+                "HTTP clients that write records");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Number("seconds", &each->seconds, 1, 3600, "S",
                 "simulated length of a run");
