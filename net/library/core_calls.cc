@@ -91,8 +91,12 @@ bool Core::StartCall(const NameText& name, std::string_view text,
                      std::optional<registry::ProcessAt> only,
                      std::function<void(const MessageDone&)> told,
                      const ActorMethod& method) {
-  const registry::Pid caller =
-      method.has_value() ? HostedActors::Running() : HostedServer::Running();
+  // A server's call counts as nested too, because an actor may be waiting for
+  // it.
+  registry::Pid caller = HostedServer::Running();
+  if (method.has_value() && caller == registry::Pid()) {
+    caller = HostedActors::Running();
+  }
   registry::StartMessage start{
       .registry = name.registry,
       .key = name.key,
