@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           action: "Free disk space, or enlarge the disk"
+      - alert: RaregistryRecordsFull
+        expr: max by (job) (raregistry_records_full) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "The cluster is near its memory limit, so records and actor states cannot grow"
+          action: "Delete records, or give every voter more memory"
       - alert: RaregistryStatesDiffer
         expr: raregistry_states_disputed == 1
         labels: {severity: page}
