@@ -72,9 +72,6 @@ TEST_F(ActorThreadsTest, AChainOfCallsNeedsOneThreadAndEndsAt256Waits) {
 
 TEST_F(ActorThreadsTest, EveryKindOfWaitIsRefusedAtTheLimit) {
   const UniqueRegistry names = cluster_.Unique("names");
-  const auto wait = [&](auto&, auto&) {
-    return names.Wait("go").error().message;
-  };
   const auto probe = [&](auto&, auto&) {
     const Held lock = names.Lock("k");
     const Held server = names.Start("k", [](const Message&) { return ""; });
@@ -86,22 +83,20 @@ TEST_F(ActorThreadsTest, EveryKindOfWaitIsRefusedAtTheLimit) {
           Records(cluster_, "names").Save("k", 1, "v")}) {
       EXPECT_TRUE(Has(error, Code::kUnavailable, "too many handlers"));
     }
+    return "probed";
   };
-  // Only nested calls can take a host beyond 128 handlers.
-  const auto outer = [this](auto&, auto&, const ActorContext& actor) {
-    return TextOf(actors_.Call("inner " + std::string{actor.key}, "wait"));
+  // A chain of 256 waiting handlers reaches the probe through a server.
+  const auto down = [&](auto&, auto&, const ActorContext& actor) {
+    const int depth = std::stoi(std::string(actor.key));
+    return TextOf(depth == 1 ? names.Call("relay", "")
+                             : actors_.Call(std::to_string(depth - 1), "down"));
   };
   const Held relay = names.Start("relay", [this](const Message&) {
     return TextOf(actors_.Call("last", "probe"));
   });
   const ActorHost host = actors_.Host(
-      Notes().Read("outer", outer).Read("wait", wait).Read("probe", probe),
-      {.threads = 1});
-  CallEach(128, "outer");
-  PollUntil([&] { return host.active() == 256; });
-  EXPECT_EQ(TextOf(names.Call("relay", "")), "");
-  const Held go = names.Hold("go");
-  ExpectResponses(128);
+      Notes().Read("down", down).Read("probe", probe), {.threads = 1});
+  EXPECT_EQ(TextOf(actors_.Call("256", "down")), "probed");
 }
 
 TEST_F(ActorThreadsTest, ABurstOfHandlersWithNestedCallsWaitsInsteadOfFailing) {
