@@ -32,8 +32,9 @@ using Version = StrongNumber<struct VersionTag, uint32_t>;
 //   3  ActFor, sessions held by a connection, and accounts
 //   4  ActFor with the expected kind, and with fenced processes; memberships
 //      with assigned incarnations
+//   5  followers forward the requests of clients that cannot reach the leader
 inline constexpr Version kFirstVersion{1};
-inline constexpr Version kNewestVersion{4};
+inline constexpr Version kNewestVersion{5};
 
 // The newest version that a member supports, and the newest that its operator
 // allows. An operator who may want to downgrade keeps `allows` at the older
