@@ -68,7 +68,10 @@ EndpointChoice ChooseEndpoints(std::string_view option,
 
 EndpointChoice ChooseEndpoints(std::string_view option) {
   std::optional<EndpointChoice> of_member;
-  if (const auto offer = NewestOffer()) of_member = offer->choice();
+  if (const auto offer = NewestOffer()) {
+    if (SplitEndpoints(option).empty()) offer->Settle();
+    of_member = offer->choice();
+  }
   return ChooseEndpoints(option, EndpointsVariable(), of_member,
                          ClusterVariable());
 }

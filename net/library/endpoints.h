@@ -2,11 +2,13 @@
 #ifndef RAREGISTRY_NET_LIBRARY_ENDPOINTS_H_
 #define RAREGISTRY_NET_LIBRARY_ENDPOINTS_H_
 
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace raregistry {
@@ -40,12 +42,19 @@ std::optional<std::string_view> ClusterVariable();
 // below is thread-safe, and also works in a forked child.
 class Offer {
  public:
+  // `settle` may be null. It waits until a Client can rely on the choice.
+  explicit Offer(std::function<void()> settle) : settle_(std::move(settle)) {}
+
+  void Settle() const {
+    if (settle_) settle_();
+  }
   void Set(EndpointChoice choice);
   EndpointChoice choice() const;
   // The comma-separated endpoints. Valid as long as the Offer exists.
   std::string_view text() const;
 
  private:
+  const std::function<void()> settle_;
   EndpointChoice choice_;
   std::list<std::string> texts_ = {""};  // the current one is last
 };

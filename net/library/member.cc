@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -65,7 +66,9 @@ Answer AnswerOf(const net::MemberState& state) {
 
 EndpointChoice ChoiceOf(const net::MemberPlan& plan) {
   if (plan.role != net::MemberRole::kRefused) {
-    return {.endpoints = plan.endpoints, .is_default = plan.development};
+    return {.endpoints = plan.endpoints,
+            .refusal = plan.client_refusal,
+            .is_default = plan.development};
   }
   return {.refusal = registry::HideSecrets(net::RefusalOf(plan))};
 }
@@ -78,7 +81,13 @@ void MakeOffer(Member* member, std::shared_ptr<Offer> other) {
     return;
   }
   const EndpointChoice choice = ChoiceOf(plan);
-  member->offer = std::make_shared<Offer>();
+  std::function<void()> settle;
+  if (plan.development) {  // Another user's cluster may have the address.
+    settle = [node = member->node, process = member->process] {
+      if (process == getpid()) node->WaitForStart();
+    };
+  }
+  member->offer = std::make_shared<Offer>(std::move(settle));
   member->offer->Set(choice);
   if (choice.refusal.empty() && !choice.is_default && HasDefaultClient()) {
     member->log->Write(
@@ -189,7 +198,8 @@ const Answer* ErrorOfMember(const Member* member) noexcept {
   }
   return new Answer(Problem(Code::kUnavailable,
                             "This Member belongs to the parent process and "
-                            "does not run a node in a forked child."));
+                            "does not run a node in a forked child. Construct "
+                            "the Member after fork() or daemon()."));
 }
 
 std::string_view EndpointsOfMember(const Member* member) noexcept {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/inherited.h"
 
 namespace raregistry::net {
@@ -33,6 +34,22 @@ absl::Status LockError(const std::string& path, int error) {
                        std::generic_category().message(error))};
 }
 
+// A length of 0 means all following bytes.
+void MarkBytes(int descriptor, off_t start, off_t length, bool marked) {
+  struct flock mark = {.l_type = F_UNLCK,
+                       .l_whence = SEEK_SET,
+                       .l_start = start,
+                       .l_len = length};
+  if (marked) mark.l_type = F_RDLCK;
+  fcntl(descriptor, F_OFD_SETLK, &mark);
+}
+
+bool IsByteMarked(int descriptor, off_t byte) {
+  struct flock probe = {
+      .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
+  return fcntl(descriptor, F_OFD_GETLK, &probe) == 0 && probe.l_type != F_UNLCK;
+}
+
 }  // namespace
 
 // Each attempt opens the path again, because an operator may have replaced the
@@ -44,23 +61,25 @@ absl::StatusOr<DirectoryLock::Attempt> DirectoryLock::Try(
   std::unique_ptr<DirectoryLock> lock;
   {
     const std::lock_guard guard(ForkGuard());
-    const int opened = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int opened = NewDescriptor(
+        [&] { return open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
     if (opened < 0) return LockError(path, errno);
     CloseInForkedChild(opened);
     lock.reset(new DirectoryLock(opened));
   }
-  lock->SetReady(false);  // first, so that no new holder ever looks ready
+  // First, so that no new holder ever looks started or ready.
+  MarkBytes(lock->descriptor_, 0, 0, true);
   if (flock(lock->descriptor_, LOCK_EX | LOCK_NB) == 0) {
     return Attempt{.lock = std::move(lock)};
   }
   if (errno != EWOULDBLOCK) return LockError(path, errno);
-  struct flock probe = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-  const bool probed = fcntl(lock->descriptor_, F_OFD_GETLK, &probe) == 0;
+  const bool ready = !IsByteMarked(lock->descriptor_, 1);
+  const bool started = ready || !IsByteMarked(lock->descriptor_, 0);
   // A holder that has exited since the first attempt has no record lock either.
   if (flock(lock->descriptor_, LOCK_EX | LOCK_NB) == 0) {
     return Attempt{.lock = std::move(lock)};
   }
-  return Attempt{.holder_ready = !probed || probe.l_type == F_UNLCK};
+  return Attempt{.holder_ready = ready, .holder_started = started};
 }
 
 DirectoryLock::~DirectoryLock() {
@@ -71,10 +90,10 @@ DirectoryLock::~DirectoryLock() {
   close(descriptor_);
 }
 
+void DirectoryLock::SetStarted() const { MarkBytes(descriptor_, 0, 1, false); }
+
 void DirectoryLock::SetReady(bool ready) const {
-  struct flock mark = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
-  if (ready) mark.l_type = F_UNLCK;
-  fcntl(descriptor_, F_OFD_SETLK, &mark);
+  MarkBytes(descriptor_, 1, 0, !ready);
 }
 
 }  // namespace raregistry::net

@@ -8,11 +8,12 @@
 #include <exception>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "net/config/own_node.h"
 #include "net/member/directory_lock.h"
-#include "net/member/facts.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 #include "net/server/posix_vfs.h"
@@ -31,6 +32,8 @@ using Kind = MemberState::Kind;
 // Only a signal could interrupt a blocking flock, so the lock is polled.
 constexpr raft::Duration kLockPoll = raft::Millis(50);
 constexpr raft::Duration kLongWait = raft::Millis(1'000);
+constexpr raft::Duration kDirectoryPoll = raft::Millis(250);
+constexpr raft::Duration kAddressPoll = raft::Millis(1'000);
 constexpr raft::Duration kResolvePauseMax = raft::Millis(60'000);
 // How long Stop waits for the disk, after the handover of leadership.
 constexpr std::chrono::seconds kDiskPatience{5};
@@ -41,7 +44,7 @@ MemberPlan CheckedPlan(const absl::StatusOr<MemberFacts>& facts) {
   MemberPlan plan = PlanMember(*facts);
   if (plan.role != MemberRole::kNode) return plan;
   const absl::Status usable = ServerGates::Check(TlsSettingsOf(plan.config));
-  if (usable.ok()) return plan;
+  if (usable.ok() || absl::IsUnavailable(usable)) return plan;
   return {.reason = std::string{usable.message()}};
 }
 
@@ -84,7 +87,8 @@ EmbeddedNode::EmbeddedNode(const absl::StatusOr<MemberFacts>& facts, Log log)
 }
 
 bool EmbeddedNode::needs_thread() const {
-  return plan_.role == MemberRole::kNode || plan_.role == MemberRole::kResolve;
+  return plan_.role == MemberRole::kNode ||
+         plan_.role == MemberRole::kResolve || plan_.unlisted;
 }
 
 void EmbeddedNode::Adopt(const MemberPlan& plan) {
@@ -113,10 +117,10 @@ void EmbeddedNode::Adopt(const MemberPlan& plan) {
 void EmbeddedNode::Run(const PlanChanged& resolved) {
   try {
     const MemberPlan plan =
-        plan_.role == MemberRole::kResolve ? ResolveOwnNode(resolved) : plan_;
-    if (plan.role == MemberRole::kNode) RunNode(plan);
+        plan_.role == MemberRole::kNode ? plan_ : ResolveOwnNode(resolved);
+    if (plan.role == MemberRole::kNode) RunNode(plan, resolved);
   } catch (const std::exception& thrown) {
-    // The system has no thread, descriptor or memory left.
+    // The system has no memory left.
     Fail(absl::StrCat("The node cannot run: ", thrown.what()));
   }
   const std::lock_guard lock(mutex_);
@@ -125,13 +129,18 @@ void EmbeddedNode::Run(const PlanChanged& resolved) {
 }
 
 // The name of a container may be published only after its start, so a name
-// that is unknown is asked for again.
+// that is unknown is asked for again. An address may be assigned at any time.
 MemberPlan EmbeddedNode::ResolveOwnNode(const PlanChanged& resolved) {
   MemberFacts facts = facts_;
   facts.names_resolved = true;
   raft::Duration pause = raft::Millis(1'000);
-  for (bool first = true;; first = false) {
-    facts.own_hosts = OwnHosts();
+  const auto own_hosts = [] {
+    ReserveStandardDescriptors();
+    return OwnHosts();
+  };
+  for (bool first = !plan_.unlisted;; first = false) {
+    const std::vector<std::string> hosts = own_hosts();
+    facts.own_hosts = hosts;
     const bool complete =
         AddOwnAliases(PeerHostNames(facts.config.cluster), &facts.own_hosts);
     MemberPlan plan = CheckedPlan(facts);
@@ -147,48 +156,110 @@ MemberPlan EmbeddedNode::ResolveOwnNode(const PlanChanged& resolved) {
       resolved(plan);  // before Wait returns
       Adopt(plan);
     }
-    if (!unlisted || complete || !Pause(pause)) return plan;
+    if (!unlisted) return plan;
+    const raft::Time resolve_at =
+        complete ? raft::Time::Never() : Now() + pause;
+    do {
+      if (!Pause(kAddressPoll)) return plan;
+    } while (Now() < resolve_at && own_hosts() == hosts);
     pause = std::min(pause + pause.value(), kResolvePauseMax);
+  }
+}
+
+void EmbeddedNode::RunNode(const MemberPlan& plan, const PlanChanged& changed) {
+  while (true) {
+    const absl::Status status = ServeWithRetries(plan);
+    if (status.ok()) return;
+    std::string text = std::exchange(final_refusal_, "");
+    if (text.empty()) {
+      text = absl::StrCat("The node cannot start: ", status.message());
+    }
+    if (absl::IsAlreadyExists(status)) return FailOnPorts(plan, text, changed);
+    Fail(text);
+    if (!may_switch_ || !AwaitOtherDirectory(plan.config.data_dir)) return;
+    log_.Warn(plan.config.data_dir,
+              " is another directory now, so the node is starting again. "
+              "Ignore the previous error.");
+    Set({.message = "The node is starting."});
+  }
+}
+
+// Nobody has chosen the address of a development cluster. What the clients
+// stored in another user's cluster there would be missing at the next start.
+void EmbeddedNode::FailOnPorts(MemberPlan plan, const std::string& text,
+                               const PlanChanged& changed) {
+  const std::string start =
+      text + ". This Member is not running a node; its clients will ";
+  const std::string& address = plan.endpoints.front();
+  if (!plan.development) {
+    return Fail(absl::StrCat(start, "use the cluster at ", address,
+                             ", if there is one."));
+  }
+  plan.client_refusal =
+      absl::StrCat(start, "fail, because a cluster at ", address,
+                   " does not have the data in ", plan.config.data_dir,
+                   ". Set RAREGISTRY_ENDPOINTS to use that cluster, or "
+                   "RAREGISTRY_CLIENT_LISTEN to choose another port.");
+  changed(plan);  // before WaitForStart returns
+  Fail(plan.client_refusal);
+}
+
+bool EmbeddedNode::AwaitOtherDirectory(const std::string& path) {
+  while (PosixVfs().Identify(path).value_or(checked_) == checked_) {
+    if (!Pause(kDirectoryPoll)) return false;
+  }
+  return true;
+}
+
+void EmbeddedNode::WarnOfOtherList(const MemberPlan& plan,
+                                   const std::string& recorded) {
+  const std::string warning = OtherListWarning(plan, recorded);
+  if (!warning.empty() && !std::exchange(warned_of_list_, true)) {
+    log_.Warn(warning);
   }
 }
 
 // The lock is free between two attempts, so that a process with better settings
 // or a newer release can run the node.
-void EmbeddedNode::RunNode(const MemberPlan& plan) {
+absl::Status EmbeddedNode::ServeWithRetries(const MemberPlan& plan) {
   std::optional<raft::Time> failing_since;
   std::string reported;
   while (true) {
     const raft::Time began = Now();
-    const absl::Status status = LockAndServe(plan);
-    if (status.ok()) return;
+    absl::Status status;
+    try {
+      status = LockAndServe(plan);
+    } catch (const std::system_error& thrown) {
+      status =
+          absl::UnavailableError(thrown.what());  // no descriptor or thread
+    }
+    if (status.ok()) return status;
     // After a long wait, another process has run the node in the meantime.
     if (!failing_since.has_value() || Now() - began > kLongWait) {
       failing_since = Now();
     }
     const StartRetry next =
         AfterFailedStart(status.code(), Now() - *failing_since, directory_);
-    std::string text =
+    if (!next.retries) return status;
+    const std::string text =
         absl::StrCat("The node cannot start: ", status.message());
-    if (!next.retries) {
-      if (absl::IsAlreadyExists(status)) {
-        text +=
-            ". This Member is not running a node; its clients will use the "
-            "cluster at " +
-            plan.endpoints.front() + ", if there is one.";
-      }
-      return Fail(text);
-    }
     if (next.reports) {
       if (std::exchange(reported, text) != text) log_.Error(text);
       Set({.kind = Kind::kFailed, .message = text});
     }
-    if (!Pause(next.pause)) return;
+    if (!Pause(next.pause)) return absl::OkStatus();
   }
 }
 
 absl::Status EmbeddedNode::CheckDirectory(const MemberPlan& plan) {
   const std::string& path = plan.config.data_dir;
   PosixVfs vfs;
+  const FileId id = vfs.Identify(path).value_or(checked_);
+  // A new volume hides only what this process has formatted.
+  if (may_switch_ && checked_ == formatted_ && id.device != checked_.device) {
+    seen_formatted_ = false;
+  }
+  checked_ = id;
   const auto read = raft::storage::ReadIdentity(&vfs, path);
   std::optional<raft::storage::Identity> identity;
   if (read.ok()) identity = *read;
@@ -210,9 +281,18 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> EmbeddedNode::AwaitLock(
       "Another process is running the node in " + path +
       "; this process will take over when that process exits.";
   bool ready_before = false;
+  std::optional<FileId> served_on;
   for (bool first = true;; first = false) {
-    const absl::Status usable = CheckDirectory(plan);
+    absl::Status usable = CheckDirectory(plan);
     if (!usable.ok()) return usable;
+    // The clients of this process may hold leases from the earlier directory.
+    if (served_on.value_or(checked_) != checked_) {
+      may_switch_ = false;
+      return absl::FailedPreconditionError(
+          path +
+          " was replaced while another process was running the node; restart "
+          "this process");
+    }
     const bool formatted = directory_ != DirectoryKind::kBlank;
     absl::StatusOr<DirectoryLock::Attempt> attempt = DirectoryLock::Try(path);
     if (absl::IsNotFound(attempt.status())) {
@@ -226,22 +306,37 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> EmbeddedNode::AwaitLock(
       if (!first) Set({.message = "The node is starting."});
       return std::move(attempt->lock);
     }
+    if (attempt->holder_started) {
+      const std::string recorded = ReadNote(path, kClusterNote);
+      usable = JudgeLockHolder(plan, recorded);
+      if (!usable.ok()) {
+        may_switch_ = false;
+        return usable;
+      }
+      WarnOfOtherList(plan, recorded);
+      EndWaitForStart();
+    }
     if (first) log_.Info(text);
     // A single "not ready" can be a mistake.
     const bool ready = formatted && attempt->holder_ready;
+    if (ready) served_on = checked_;
     Set({.message = text,
          .ready = std::exchange(ready_before, ready) || ready});
     if (!Pause(kLockPoll)) return nullptr;
   }
 }
 
-absl::Status EmbeddedNode::Format(const MemberPlan& plan) {
+absl::Status EmbeddedNode::Format(const MemberPlan& plan,
+                                  const PosixVfs& locked) {
   const RegistrydConfig& config = plan.config;
   absl::Status status = CheckPorts(config);
   if (status.ok()) status = MakeOwnFolder(config.data_dir);
-  if (status.ok()) status = FormatVacantDirectory(config, /*joins=*/false);
+  if (status.ok()) {
+    status = FormatVacantDirectory(locked, config, /*joins=*/false);
+  }
   if (!status.ok()) return status;
   seen_formatted_ = true;
+  formatted_ = checked_;
   const std::string text = absl::StrCat("Formatted ", config.data_dir,
                                         " for node ", ToString(config.node));
   if (plan.development || UsesEnrollment(config)) {
@@ -264,19 +359,23 @@ absl::Status EmbeddedNode::Format(const MemberPlan& plan) {
 absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
   const auto lock = AwaitLock(plan);
   if (!lock.ok() || *lock == nullptr) return lock.status();
+  const std::string& path = plan.config.data_dir;
+  PosixVfs locked = PosixVfs::LockedBy(path, (*lock)->descriptor());
   absl::Status usable = CheckDirectory(plan);  // again, under the lock
-  if (usable.ok() && directory_ == DirectoryKind::kBlank &&
-      CountsAsEmpty(plan.config)) {
-    usable = Format(plan);
+  if (usable.ok()) usable = locked.CheckPath();
+  if (usable.ok() && directory_ == DirectoryKind::kBlank) {
+    // A directory does not count as empty while it cannot be listed.
+    usable = CountsAsEmpty(plan.config) ? Format(plan, locked)
+                                        : locked.List(path).status();
   }
   if (!usable.ok()) return usable;
+  WarnOfOtherList(plan, ReadNote(path, kClusterNote));
   for (absl::StatusOr<bool> again = true; *again;) {
-    again = StartAndServe(plan, lock->get());
+    again = StartAndServe(plan, lock->get(), &locked);
+    if (!final_refusal_.empty()) {
+      return absl::FailedPreconditionError(final_refusal_);
+    }
     if (!again.ok()) return again.status();
-  }
-  if (!final_refusal_.empty()) {
-    Fail(final_refusal_);
-    return absl::OkStatus();
   }
   // A halted node keeps the lock. Otherwise each waiting process would in turn
   // run on a disk that has lost writes.
@@ -286,9 +385,10 @@ absl::Status EmbeddedNode::LockAndServe(const MemberPlan& plan) {
 }
 
 absl::StatusOr<bool> EmbeddedNode::StartAndServe(const MemberPlan& plan,
-                                                 const DirectoryLock* lock) {
+                                                 const DirectoryLock* lock,
+                                                 PosixVfs* locked) {
   RegistrydConfig config = plan.config;
-  absl::Status status = FinishLabel(config, /*locked=*/true);
+  absl::Status status = FinishLabel(locked, config);
   if (!status.ok()) return status;
   TakeIncarnation(&config);
   auto server = StartServer(config, lock);
@@ -296,13 +396,25 @@ absl::StatusOr<bool> EmbeddedNode::StartAndServe(const MemberPlan& plan,
     return absl::Status(server.status().code(),
                         ExplainFailedStart(config, server.status()));
   }
-  if (plan.default_directory) RecordHostName(config.data_dir, facts_.host_name);
-  Serve(server->get(), config);
+  if (plan.default_directory) {
+    WriteNote(locked, kHostNameNote, facts_.host_name);
+  }
+  if (plan.default_directory ||
+      !ReadNote(config.data_dir, kClusterNote).empty()) {
+    WriteNote(locked, kClusterNote, FormatCluster(plan.config.cluster));
+  }
+  lock->SetStarted();
+  status = Serve(server->get(), config);
   lock->SetReady(false);
+  if ((*server)->has_served()) may_switch_ = false;
+  if (absl::IsUnavailable(status)) return status;
+  if (!status.ok()) {
+    Fail(absl::StrCat("The node has halted: ", status.message()));
+  }
   const std::optional<registry::DirectoryLabel> label = (*server)->next_label();
   server->reset();
   if (!label.has_value()) return false;
-  status = ApplyLabel(config.data_dir, /*locked=*/true, *label, log_);
+  status = ApplyLabel(locked, *label, log_);
   if (!status.ok()) return status;
   return true;
 }
@@ -312,6 +424,10 @@ absl::StatusOr<std::unique_ptr<Server>> EmbeddedNode::StartServer(
   ServerOptions options = ServerOptionsOf(config);
   options.log = log_;
   options.embedded = true;
+  options.directory = PosixVfs::LockedBy(config.data_dir, lock->descriptor());
+  options.on_removed = [this](const std::string& text) {
+    Set({.kind = Kind::kFailed, .message = "The node is not serving: " + text});
+  };
   options.on_ready = [this, lock](bool ready) {
     lock->SetReady(ready);
     Set({.kind = Kind::kRuns, .ready = ready});
@@ -339,7 +455,8 @@ absl::StatusOr<std::unique_ptr<Server>> EmbeddedNode::StartServer(
   return Server::Start(options);
 }
 
-void EmbeddedNode::Serve(Server* server, const RegistrydConfig& config) {
+absl::Status EmbeddedNode::Serve(Server* server,
+                                 const RegistrydConfig& config) {
   WarnOfVersion(config, log_);
   WarnOfFolder(config, log_);
   WarnOfStrangers(config, log_);
@@ -363,7 +480,7 @@ void EmbeddedNode::Serve(Server* server, const RegistrydConfig& config) {
     ran = absl::InternalError(thrown.what());
   }
   publish(nullptr);
-  if (!ran.ok()) Fail(absl::StrCat("The node has halted: ", ran.message()));
+  return ran;
 }
 
 void EmbeddedNode::Fail(const std::string& message) {
@@ -398,8 +515,22 @@ bool EmbeddedNode::WaitUntilReady(
   return state_.ready;
 }
 
+void EmbeddedNode::WaitForStart() {
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, kDiskPatience,
+                    [this] { return start_decided_ || returned_; });
+  start_decided_ = true;
+}
+
+void EmbeddedNode::EndWaitForStart() {
+  const std::lock_guard lock(mutex_);
+  start_decided_ = true;
+  changed_.notify_all();
+}
+
 void EmbeddedNode::Set(MemberState state) {
   const std::lock_guard lock(mutex_);
+  if (state.kind != Kind::kWaits) start_decided_ = true;
   state_ = std::move(state);
   changed_.notify_all();
 }

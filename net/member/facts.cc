@@ -22,8 +22,6 @@
 namespace raregistry::net {
 namespace {
 
-constexpr char kHostNameFile[] = "host_name";
-
 // Removes and returns a value "memory:NAME", which is no list of nodes.
 std::string TakeMemoryCluster(const std::string& name,
                               std::map<std::string, std::string>* values) {
@@ -66,16 +64,6 @@ std::string HostName() {
   return gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
-std::string RecordedHostName(const std::string& data_dir) {
-  PosixVfs vfs;
-  const auto file = vfs.Open(absl::StrCat(data_dir, "/", kHostNameFile),
-                             raft::storage::OpenMode::kRead);
-  std::string name;
-  const bool read =
-      file.ok() && raft::storage::ReadWhole(file->get(), &name).ok();
-  return read ? name : "";
-}
-
 std::vector<NodeDirectory> NodeDirectories(const std::string& data_home) {
   PosixVfs vfs;
   const auto names = vfs.List(data_home);
@@ -85,20 +73,13 @@ std::vector<NodeDirectory> NodeDirectories(const std::string& data_home) {
     const std::string path = absl::StrCat(data_home, "/", name);
     if (name.starts_with("node-") && SharedFileSystem(path).empty() &&
         raft::storage::ReadIdentity(&vfs, path).ok()) {
-      directories.push_back({path, RecordedHostName(path)});
+      directories.push_back({path, ReadNote(path, kHostNameNote)});
     }
   }
   return directories;
 }
 
 }  // namespace
-
-void RecordHostName(const std::string& data_dir, const std::string& host_name) {
-  if (RecordedHostName(data_dir) == host_name) return;
-  PosixVfs vfs;
-  raft::storage::ReplaceFile(&vfs, data_dir, kHostNameFile, host_name)
-      .IgnoreError();
-}
 
 absl::StatusOr<MemberFacts> ReadMemberFacts(MemberSources sources) {
   MemberFacts facts{.endpoints = sources.endpoints,

@@ -28,9 +28,6 @@ struct MemberSources {
 // resolves no name. InvalidArgument names the setting that is wrong.
 absl::StatusOr<MemberFacts> ReadMemberFacts(MemberSources sources);
 
-// Records NodeDirectory::host_name. A failure leaves it unknown.
-void RecordHostName(const std::string& data_dir, const std::string& host_name);
-
 }  // namespace raregistry::net
 
 #endif  // RAREGISTRY_NET_MEMBER_FACTS_H_

@@ -173,6 +173,27 @@ bool AreEndpointsElsewhere(const RegistrydConfig& config,
   return !facts.endpoints.empty();
 }
 
+// Most unlisted machines are meant to be clients, and need no warning.
+std::vector<std::string> UnlistedWarnings(const MemberFacts& facts) {
+  const auto is_routable = [](const std::string& host) {
+    const bool numeric =
+        host.find(':') != std::string::npos ||
+        host.find_first_not_of("0123456789.") == std::string::npos;
+    return numeric && !IsLoopback(host) && !host.starts_with("fe80:");
+  };
+  const auto is_remote = [&](const MemberStatus& member) {
+    return is_routable(
+        ParseAddress(member.peer_address).value_or(Address()).host);
+  };
+  if (std::ranges::any_of(facts.own_hosts, is_routable) ||
+      !std::ranges::all_of(facts.config.cluster, is_remote)) {
+    return {};
+  }
+  return {
+      "This machine has no network address yet. It will start a node if it "
+      "gets an address that `cluster` lists."};
+}
+
 std::vector<raft::NodeId> CandidateNodes(const MemberFacts& facts) {
   const RegistrydConfig& config = facts.config;
   if (config.node.valid()) return {config.node};
@@ -207,6 +228,8 @@ MemberPlan PlanMember(const MemberFacts& facts) {
     if (!decided || !config.node.valid()) {
       return {.role = decided ? MemberRole::kClient : MemberRole::kResolve,
               .reason = "no peer address in `cluster` belongs to this machine",
+              .unlisted = decided,
+              .warnings = UnlistedWarnings(facts),
               .endpoints = LocalFirst(config)};
     }
     nodes = {config.node};

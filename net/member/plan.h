@@ -55,6 +55,10 @@ struct MemberPlan {
   bool endpoints_elsewhere = false;
   // For kClient: uses the other Member's endpoints.
   bool follows_member = false;
+  // For kClient: the machine may still get an address that `cluster` lists.
+  bool unlisted = false;
+  // For kNode: why the clients must not use `endpoints`. Usually empty.
+  std::string client_refusal = {};
   std::vector<std::string> warnings = {};
   // For clients: this machine's node first, then the others.
   std::vector<std::string> endpoints = {};

@@ -194,5 +194,14 @@ TEST(PlanMember, ADefaultDirectoryNamesTheNodeIfNoAddressDoes) {
   }
 }
 
+TEST(PlanMember, WarnsOnAnUnlistedMachineOnlyIfItHasNoAddress) {
+  MemberFacts facts = FactsOf({"--cluster=1=10.0.0.1:1/10.0.0.1:2"},
+                              {"z", "127.0.0.1", "::1", "fe80::1"});
+  EXPECT_EQ(PlanMember(facts).warnings.size(), 1U);
+  facts.own_hosts.emplace_back("10.0.0.2");
+  EXPECT_EQ(PlanMember(facts).warnings, Strings{});
+  EXPECT_TRUE(PlanMember(facts).unlisted);
+}
+
 }  // namespace
 }  // namespace raregistry::net

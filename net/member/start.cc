@@ -8,7 +8,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "net/config/cluster_list.h"
 #include "net/config/development.h"
+#include "net/setup/first_steps.h"
 #include "raft/founding/enrollment.h"
 
 namespace raregistry::net {
@@ -85,6 +87,42 @@ absl::Status JudgeDirectory(const MemberPlan& plan,
       seen_formatted ? " was moved or emptied" : " is not formatted",
       "; this process will not format it, and is waiting for you to run "
       "`registryd format` or `registryd restore`"));
+}
+
+absl::Status JudgeLockHolder(const MemberPlan& plan,
+                             const std::string& recorded) {
+  const auto list = ParseCluster(recorded);
+  if (!plan.default_directory || !list.ok()) return absl::OkStatus();
+  const auto same = [](const std::string& a, const std::string& b) {
+    return a == b || IsSameAddress(a, b);
+  };
+  const registry::MemberStatus& own = *OwnMember(plan.config);
+  for (const registry::MemberStatus& holder : *list) {
+    if (holder.node.slot == own.node.slot &&
+        !(same(holder.peer_address, own.peer_address) &&
+          same(holder.client_address, own.client_address))) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          plan.config.data_dir, " is in use by the node ",
+          FormatCluster({holder}), ", but this node is ", FormatCluster({own}),
+          ". If these are two clusters, give this one its own "
+          "RAREGISTRY_DATA_DIR. If the address has changed, stop the other "
+          "process, then restart this one"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+std::string OtherListWarning(const MemberPlan& plan,
+                             const std::string& recorded) {
+  if (!plan.default_directory || recorded.empty() ||
+      recorded == FormatCluster(plan.config.cluster)) {
+    return "";
+  }
+  return absl::StrCat(
+      plan.config.data_dir,
+      " was last used with another `cluster` setting: ", recorded,
+      ". If that is a different cluster, stop this program, and give it its "
+      "own RAREGISTRY_DATA_DIR.");
 }
 
 DirectoryKind KindOfDirectory(const MemberPlan& plan,

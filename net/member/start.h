@@ -27,6 +27,17 @@ absl::Status JudgeDirectory(
     const std::optional<raft::storage::Identity>& identity,
     bool seen_formatted);
 
+// `recorded` is the `cluster` setting with which the data directory was last
+// used, or empty. Both functions apply only to a default directory, which
+// unrelated applications may share by accident.
+//
+// Returns FailedPrecondition if the running node has other addresses.
+absl::Status JudgeLockHolder(const MemberPlan& plan,
+                             const std::string& recorded);
+// Returns a warning if the lists differ, and otherwise an empty string.
+std::string OtherListWarning(const MemberPlan& plan,
+                             const std::string& recorded);
+
 // What the data directory was before a start.
 enum class DirectoryKind : uint8_t {
   kBlank,

@@ -130,5 +130,19 @@ TEST(Explanations, SuitAMember) {
             "use RAREGISTRY_ABSENT=N, then");
 }
 
+TEST(JudgeLockHolder, OnlyTheOwnAddressesMustMatch) {
+  const MemberPlan plan = PlanOf({kTwo});
+  for (const char* same : {"", "1=b:1/b:2,2=a:1/a:2"}) {
+    EXPECT_TRUE(JudgeLockHolder(plan, same).ok());
+    EXPECT_EQ(OtherListWarning(plan, same), "");
+  }
+  EXPECT_TRUE(JudgeLockHolder(plan, "2=A:1/a:2,3=c:1/c:2").ok());
+  EXPECT_NE(OtherListWarning(plan, "2=a:1/a:2,3=c:1/c:2"), "");
+  for (const char* other : {"2=x:1/a:2", "2=a:1/a:3"}) {
+    EXPECT_FALSE(JudgeLockHolder(plan, other).ok());
+    EXPECT_TRUE(JudgeLockHolder(PlanOf({kTwo, "--data_dir=/d"}), other).ok());
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::net

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/name_lookup.h"
 #include "net/runtime/ready_set.h"
 #include "raft/base/check.h"
@@ -141,7 +142,10 @@ void EventLoop::WaitForSignal() {
   });
 }
 
-EventLoop::EventLoop() : impl_(std::make_unique<Impl>(this)) {}
+EventLoop::EventLoop() {
+  ReserveStandardDescriptors();
+  impl_ = std::make_unique<Impl>(this);
+}
 
 EventLoop::~EventLoop() { CHECK(impl_->participants.empty()); }
 

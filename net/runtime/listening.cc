@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 
 namespace raregistry::net {
 namespace {
@@ -72,8 +73,10 @@ asio::error_code BindOne(const tcp::endpoint& endpoint, bool one_of_several,
   asio::error_code error;
   // Asio would leave it open in programs that this one starts: they would keep
   // the port after its end.
-  const int descriptor =
-      ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int descriptor = NewDescriptor([&] {
+    return ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC,
+                    0);
+  });
   if (descriptor < 0) {
     return {errno, asio::error::get_system_category()};
   }

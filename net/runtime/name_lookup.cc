@@ -7,12 +7,15 @@
 #include <thread>
 #include <utility>
 
+#include "net/runtime/descriptors.h"
+
 namespace raregistry::net {
 namespace {
 
 using asio::ip::tcp;
 
 NameLookup::Endpoints Resolve(const Address& address) {
+  ReserveStandardDescriptors();
   asio::io_context io;
   asio::error_code error;
   NameLookup::Endpoints found;

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "net/runtime/descriptors.h"
 #include "net/runtime/listening.h"
 #include "raft/base/check.h"
 
 namespace raregistry::net {
 
 absl::Status ReadySet::Open() {
-  const int set = epoll_create1(EPOLL_CLOEXEC);
+  const int set = NewDescriptor([&] { return epoll_create1(EPOLL_CLOEXEC); });
   asio::error_code error;
   if (set < 0) {
     error.assign(errno, asio::error::get_system_category());

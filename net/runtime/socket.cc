@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "net/runtime/descriptors.h"
 #include "net/runtime/inherited.h"
 
 namespace raregistry::net {
@@ -51,8 +52,9 @@ Socket& Socket::operator=(Socket&& other) noexcept {
 // Closed on exec from its first moment: else a program that a service has
 // started would keep the connection open after the service died.
 Socket Socket::Accept(int listener) {
-  return Socket(
-      accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+  return Socket(NewDescriptor([&] {
+    return accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  }));
 }
 
 bool Socket::GiveUpAfter(unsigned ms) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/inherited.h"
 #include "net/runtime/listening.h"
 #include "net/runtime/tcp_transport_impl.h"
@@ -204,8 +205,10 @@ void TcpTransport::Impl::Dial(const ConnectionPtr& connection,
   const tcp::endpoint& endpoint = endpoints[next];
   asio::error_code error;
   connection->StopDialling();
-  const int socket =
-      ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int socket = NewDescriptor([&] {
+    return ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC,
+                    0);
+  });
   if (socket < 0) return Dial(connection, endpoints, next + 1);
   connection->dialled.assign(endpoint.protocol(), socket, error);
   if (error) {

@@ -30,6 +30,7 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
   }
   audit_.Look(now);
   LookAtTrouble(*replica, now);
+  LookAtRemoval(replica->node().raft(), now);
   LookAtConnections(now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
@@ -47,6 +48,26 @@ void ClusterLogger::LookAtTrouble(const registry::Replica& replica,
     if (!text.empty() && text != told_) options_->log.Warn(text);
     told_ = std::move(text);
   }
+}
+
+// A new node is not a member either until it has caught up, but it has an empty
+// log or hears from a leader. The delay lets an election finish.
+void ClusterLogger::LookAtRemoval(const raft::Raft& raft, raft::Time now) {
+  const bool outside = !raft.leader().valid() &&
+                       raft.members_index() > raft::Index(0) &&
+                       raft.members().Find(raft.config().self) == nullptr;
+  if (std::exchange(outside_, outside) != outside) {
+    tell_removal_at_ =
+        outside ? now + raft::Duration(4 * raft.config().election.value())
+                : raft::Time::Never();
+  }
+  if (now < tell_removal_at_) return;
+  tell_removal_at_ = raft::Time::Never();
+  const std::string text =
+      "this node was removed from the cluster; stop it, or add it again with "
+      "`registryctl member add`";
+  options_->log.Warn(text);
+  if (options_->on_removed) options_->on_removed(text);
 }
 
 // The client only sees that its connection is closed, or is never taken.
@@ -108,9 +129,9 @@ void ClusterLogger::LookAtNode(const registry::Node& node) {
 }
 
 raft::Time ClusterLogger::NextDeadline() const {
-  return std::min(sessions_.NextDeadline(), trouble_.has_value()
-                                                ? tell_trouble_at_
-                                                : raft::Time::Never());
+  return std::min(
+      {sessions_.NextDeadline(), tell_removal_at_,
+       trouble_.has_value() ? tell_trouble_at_ : raft::Time::Never()});
 }
 
 void ClusterLogger::Hear(const registry::Event& event) {

@@ -49,6 +49,7 @@ class ClusterLogger {
   };
 
   void LookAtTrouble(const registry::Replica& replica, raft::Time now);
+  void LookAtRemoval(const raft::Raft& raft, raft::Time now);
   void LookAtConnections(raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtNode(const registry::Node& node);
@@ -66,6 +67,8 @@ class ClusterLogger {
   LogLimiter refusal_log_;
   std::string told_;  // the last message about it
   raft::Time tell_trouble_at_ = raft::Time::Never();
+  bool outside_ = false;
+  raft::Time tell_removal_at_ = raft::Time::Never();
   bool disputed_ = false;
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};

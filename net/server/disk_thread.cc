@@ -2,6 +2,7 @@
 
 #include <sys/resource.h>
 
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -16,6 +17,7 @@ namespace {
 
 // Loading a state takes a processor for a second; writes go first.
 constexpr int kBulkNice = 10;
+constexpr std::chrono::milliseconds kGuardInterval{500};
 
 struct Job {
   uint64_t id = 0;
@@ -26,6 +28,8 @@ struct Job {
 
 // Known to posted completions, which may outlive the DiskThread.
 struct DiskThread::Shared {
+  Guard guard;             // constant
+  bool failed = false;     // loop's thread
   OnDone on_done;          // loop's thread
   bool dropped = false;    // loop's thread
   size_t outstanding = 0;  // loop's thread
@@ -67,7 +71,13 @@ class DiskThread::Lane {
     }
     std::unique_lock<std::mutex> lock(mutex_);
     for (;;) {
-      changed_.wait(lock, [this] { return stop_ || !jobs_.empty(); });
+      const auto has_work = [this] { return stop_ || !jobs_.empty(); };
+      while (guards_ && !changed_.wait_for(lock, kGuardInterval, has_work)) {
+        lock.unlock();
+        CheckGuard();
+        lock.lock();
+      }
+      changed_.wait(lock, has_work);
       if (jobs_.empty()) return;
       const Job job = std::move(jobs_.front());
       jobs_.pop_front();
@@ -77,10 +87,23 @@ class DiskThread::Lane {
     }
   }
 
+  void CheckGuard() {
+    const absl::Status status = shared_->guard.check();
+    if (status.ok()) return;
+    guards_ = false;
+    loop_->Post([shared = shared_, code = status.code(),
+                 message = std::string(status.message())] {
+      if (shared->dropped) return;
+      shared->failed = true;
+      shared->guard.on_failed(absl::Status(code, message));
+    });
+  }
+
   void RunJob(const Job& job) {
     const raft::Time begun = times_ == nullptr ? raft::Time() : Now();
     const absl::Status status = job.work();
     if (times_ != nullptr) times_->Add(Now() - begun);
+    if (guards_) CheckGuard();
     // Taken apart: a status shared between two threads is counted by a library
     // that thread sanitizer cannot see into.
     loop_->Post([shared = shared_, id = job.id, code = status.code(),
@@ -88,7 +111,7 @@ class DiskThread::Lane {
                                        status.message().size())] {
       if (shared->dropped) return;
       --shared->outstanding;
-      shared->on_done(id, absl::Status(code, message));
+      if (!shared->failed) shared->on_done(id, absl::Status(code, message));
     });
   }
 
@@ -96,6 +119,7 @@ class DiskThread::Lane {
   EventLoop* const loop_;
   const std::shared_ptr<Shared> shared_;
   DurationHistogram* const times_;  // null: HTTP is off
+  bool guards_ = lane_ == registry::DiskLane::kWal && shared_->guard.check;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Job> jobs_;  // under mutex_
@@ -104,9 +128,10 @@ class DiskThread::Lane {
 };
 
 DiskThread::DiskThread(EventLoop* loop, OnDone on_done,
-                       DurationHistogram* syncs)
+                       DurationHistogram* syncs, Guard guard)
     : shared_(std::make_shared<Shared>()) {
   shared_->on_done = std::move(on_done);
+  shared_->guard = std::move(guard);
   for (const auto lane :
        {registry::DiskLane::kWal, registry::DiskLane::kBulk}) {
     lanes_[static_cast<size_t>(lane)] = std::make_unique<Lane>(

@@ -21,11 +21,19 @@ class DiskThread : public registry::DiskQueue {
   // Called inside a turn, on the loop's thread.
   using OnDone = std::function<void(uint64_t job, absl::Status status)>;
 
+  // `check` runs on the thread of kWal, after each job and twice a second, so a
+  // disk that hangs does not block the loop. Its first error goes to
+  // `on_failed` inside a turn, and no completion is delivered from then on.
+  struct Guard {
+    std::function<absl::Status()> check;
+    std::function<void(absl::Status)> on_failed;
+  };
+
   // `loop` outlives this; `on_done` is called for every job whose turn comes
   // before the destructor.
   // Null, or counts how long the jobs of kWal take.
   DiskThread(EventLoop* loop, OnDone on_done,
-             DurationHistogram* syncs = nullptr);
+             DurationHistogram* syncs = nullptr, Guard guard = {});
   // Runs what was submitted to its end, then joins; completions not yet
   // delivered are dropped.
   ~DiskThread() override;

@@ -119,5 +119,21 @@ TEST_F(DiskThreadTest, FinishesSubmittedJobsWhenDestroyed) {
   EXPECT_TRUE(done_.empty());
 }
 
+TEST(DiskGuard, FailsWithOrWithoutAJobAndHoldsBackTheCompletion) {
+  for (const bool idle : {false, true}) {
+    EventLoop loop;
+    absl::Status failure;
+    const auto check = [loop_thread = std::this_thread::get_id()] {
+      EXPECT_NE(std::this_thread::get_id(), loop_thread);
+      return absl::UnavailableError("gone");
+    };
+    DiskThread disk(&loop, [](uint64_t, absl::Status) { ADD_FAILURE(); },
+                    nullptr, {check, [&](absl::Status why) { failure = why; }});
+    if (!idle) disk.Submit(DiskLane::kWal, 1, [] { return absl::OkStatus(); });
+    loop.RunUntil([&] { return !failure.ok() && disk.outstanding() == 0; });
+    EXPECT_EQ(failure.message(), "gone");
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::net

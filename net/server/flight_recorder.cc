@@ -114,7 +114,7 @@ bool FlightRecorder::Save(std::string memory, std::string reason) {
   saver_ = std::thread([this, memory = std::move(memory),
                         reason = std::move(reason)] {
     const absl::StatusOr<RecordingFile> file = SaveRecordingFile(
-        memory, options_.data_dir, reason, options_.saved_bytes);
+        memory, options_.vfs, options_.data_dir, reason, options_.saved_bytes);
     if (file.ok()) {
       options_.log.Info("the flight recorder saved the last ",
                         file->length.value() / 1'000'000, " s of activity in ",

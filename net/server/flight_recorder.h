@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "net/server/log.h"
+#include "net/server/posix_vfs.h"
 #include "net/server/shared_memory.h"
 #include "raft/base/types.h"
 #include "registry/node/node.h"
@@ -25,6 +26,7 @@ namespace raregistry::net {
 class FlightRecorder {
  public:
   struct Options {
+    PosixVfs* vfs = nullptr;  // outlives the recorder
     std::string data_dir;
     uint64_t memory_bytes = 0;  // registry::kRecorderBytesMin at least
     uint64_t saved_bytes = 0;   // see SaveRecordingFile

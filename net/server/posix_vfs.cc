@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 
 namespace raregistry::net {
 namespace {
@@ -185,6 +186,7 @@ class PosixFile : public File {
 class PosixLock : public raft::storage::Vfs::Lock {
  public:
   explicit PosixLock(Descriptor fd) : fd_(std::move(fd)) {}
+  int descriptor() const { return fd_.get(); }
 
  private:
   const Descriptor fd_;  // closing it releases the lock
@@ -203,18 +205,97 @@ void WriteInPlace(int fd) {
   (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
-absl::StatusOr<Descriptor> OpenFolder(const std::string& path) {
-  Descriptor fd(Retrying(
-      [&] { return open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
-  if (fd.get() < 0) return Failed("open directory", path, errno);
+}  // namespace
+
+absl::StatusOr<PosixVfs> PosixVfs::Locked(const std::string& root) {
+  absl::StatusOr<std::unique_ptr<Lock>> lock = PosixVfs().LockDir(root);
+  if (!lock.ok()) return lock.status();
+  PosixVfs vfs = LockedBy(root, static_cast<PosixLock&>(**lock).descriptor());
+  vfs.lock_ = *std::move(lock);
+  return vfs;
+}
+
+PosixVfs PosixVfs::LockedBy(const std::string& root, int descriptor) {
+  PosixVfs vfs;
+  vfs.root_ = root;
+  vfs.root_descriptor_ = descriptor;
+  return vfs;
+}
+
+PosixVfs::Place PosixVfs::Locate(const std::string& path) const {
+  const size_t end = root_.size();
+  const bool inside =
+      end > 0 && path.starts_with(root_) &&
+      (path.size() == end || path[end] == '/' || root_.back() == '/');
+  if (!inside) return {AT_FDCWD, path.c_str()};
+  const size_t name = path.find_first_not_of('/', end);
+  return {root_descriptor_, name == std::string::npos ? "." : &path[name]};
+}
+
+int PosixVfs::OpenAt(const std::string& path, int flags, unsigned mode) {
+  const Place at = Locate(path);
+  const auto open = [&] {
+    return openat(at.directory, at.name, flags | O_CLOEXEC, mode);
+  };
+  return OpenPatiently(
+      [&] { return Retrying([&] { return NewDescriptor(open); }); });
+}
+
+absl::StatusOr<int> PosixVfs::OpenDescriptor(const std::string& path, int flags,
+                                             unsigned mode) {
+  const int fd = OpenAt(path, flags, mode);
+  if (fd < 0) return Failed("open", path, errno);
   return fd;
 }
 
-}  // namespace
+absl::StatusOr<FileId> PosixVfs::Identify(const std::string& path) const {
+  const Place at = Locate(path);
+  struct stat info;
+  if (fstatat(at.directory, at.name, &info, 0) != 0) {
+    return Failed("stat", path, errno);
+  }
+  return FileId{info.st_dev, info.st_ino};
+}
+
+absl::Status PosixVfs::CheckPath() const {
+  const absl::StatusOr<FileId> locked = Identify(root_);
+  return locked.ok() ? CheckLeadsTo(root_, *locked) : absl::OkStatus();
+}
+
+// Other errors, such as a lost permission, do not tell where the path leads.
+absl::Status PosixVfs::CheckLeadsTo(const std::string& path, FileId id) const {
+  const absl::StatusOr<FileId> found = PosixVfs().Identify(path);
+  if (found.ok() ? *found == id : !absl::IsNotFound(found.status())) {
+    return absl::OkStatus();
+  }
+  return absl::UnavailableError(
+      absl::StrCat("the data directory ", root_,
+                   " was moved, deleted or replaced while in use, for example "
+                   "by mounting a volume"));
+}
+
+absl::Status PosixVfs::RemoveTree(const std::string& path) {
+  const Place at = Locate(path);
+  struct stat info;
+  if (fstatat(at.directory, at.name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+    return errno == ENOENT ? absl::OkStatus() : Failed("remove", path, errno);
+  }
+  if (!S_ISDIR(info.st_mode)) return Remove(path);
+  const absl::StatusOr<std::vector<std::string>> names = List(path);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    const absl::Status removed = RemoveTree(absl::StrCat(path, "/", name));
+    if (!removed.ok()) return removed;
+  }
+  if (unlinkat(at.directory, at.name, AT_REMOVEDIR) != 0) {
+    return Failed("remove", path, errno);
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<std::unique_ptr<File>> PosixVfs::Open(const std::string& path,
                                                      OpenMode mode) {
-  int flags = O_CLOEXEC;
+  int flags = 0;
   switch (mode) {
     case OpenMode::kRead:
       flags |= O_RDONLY;
@@ -226,7 +307,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixVfs::Open(const std::string& path,
       flags |= O_RDWR | O_CREAT | O_EXCL;
       break;
   }
-  Descriptor fd(Retrying([&] { return open(path.c_str(), flags, 0640); }));
+  Descriptor fd(OpenAt(path, flags, 0640));
   if (fd.get() < 0) return Failed("open", path, errno);
   if (mode == OpenMode::kCreate) WriteInPlace(fd.get());
   return std::make_unique<PosixFile>(path, std::move(fd));
@@ -238,13 +319,17 @@ absl::Status PosixVfs::Rename(const std::string& from, const std::string& to) {
         absl::StrCat("rename ", from, " to ", to,
                      ": the paths are in different directories"));
   }
+  const Place source = Locate(from);
+  const Place target = Locate(to);
   // rename(2) moves folders too.
   struct stat info;
-  if (lstat(from.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) {
+  if (fstatat(source.directory, source.name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+      S_ISDIR(info.st_mode)) {
     return absl::UnknownError(
         absl::StrCat("rename ", from, ": is a directory"));
   }
-  if (rename(from.c_str(), to.c_str()) != 0) {
+  if (renameat(source.directory, source.name, target.directory, target.name) !=
+      0) {
     const int error = errno;
     return Failed("rename", absl::StrCat(from, " to ", to), error);
   }
@@ -252,15 +337,19 @@ absl::Status PosixVfs::Rename(const std::string& from, const std::string& to) {
 }
 
 absl::Status PosixVfs::Remove(const std::string& path) {
-  if (unlink(path.c_str()) != 0) return Failed("remove", path, errno);
+  const Place at = Locate(path);
+  if (unlinkat(at.directory, at.name, 0) != 0) {
+    return Failed("remove", path, errno);
+  }
   return absl::OkStatus();
 }
 
 absl::Status PosixVfs::MakeDir(const std::string& path) {
-  if (mkdir(path.c_str(), 0750) == 0) return absl::OkStatus();
+  const Place at = Locate(path);
+  if (mkdirat(at.directory, at.name, 0750) == 0) return absl::OkStatus();
   const int error = errno;
   struct stat info;
-  if (error == EEXIST && stat(path.c_str(), &info) == 0 &&
+  if (error == EEXIST && fstatat(at.directory, at.name, &info, 0) == 0 &&
       S_ISDIR(info.st_mode)) {
     return absl::OkStatus();
   }
@@ -269,8 +358,12 @@ absl::Status PosixVfs::MakeDir(const std::string& path) {
 
 absl::StatusOr<std::vector<std::string>> PosixVfs::List(
     const std::string& path) {
-  DIR* dir = opendir(path.c_str());
-  if (dir == nullptr) return Failed("list", path, errno);
+  const int fd = OpenAt(path, O_RDONLY | O_DIRECTORY);
+  DIR* dir = fd < 0 ? nullptr : fdopendir(fd);
+  if (dir == nullptr) {
+    const Descriptor unused(fd);
+    return Failed("list", path, errno);
+  }
   std::vector<std::string> names;
   for (;;) {
     errno = 0;
@@ -287,9 +380,9 @@ absl::StatusOr<std::vector<std::string>> PosixVfs::List(
 }
 
 absl::Status PosixVfs::SyncDir(const std::string& path) {
-  absl::StatusOr<Descriptor> fd = OpenFolder(path);
-  if (!fd.ok()) return fd.status();
-  if (fsync(fd->get()) == 0) return absl::OkStatus();
+  Descriptor fd(OpenAt(path, O_RDONLY | O_DIRECTORY));
+  if (fd.get() < 0) return Failed("open directory", path, errno);
+  if (fsync(fd.get()) == 0) return absl::OkStatus();
   const bool unknown_here = errno == EINVAL;  // to squashfs, for one
   const absl::Status failed = Failed("fsync directory", path, errno);
   return unknown_here ? absl::UnimplementedError(failed.message()) : failed;
@@ -297,9 +390,10 @@ absl::Status PosixVfs::SyncDir(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<PosixVfs::Lock>> PosixVfs::LockDir(
     const std::string& path) {
-  absl::StatusOr<Descriptor> fd = OpenFolder(path);
-  if (!fd.ok()) return fd.status();
-  if (Retrying([&] { return flock(fd->get(), LOCK_EX | LOCK_NB); }) != 0) {
+  if (!root_.empty() && path == root_) return std::make_unique<Lock>();
+  Descriptor fd(OpenAt(path, O_RDONLY | O_DIRECTORY));
+  if (fd.get() < 0) return Failed("open directory", path, errno);
+  if (Retrying([&] { return flock(fd.get(), LOCK_EX | LOCK_NB); }) != 0) {
     if (errno == EWOULDBLOCK) {
       return absl::FailedPreconditionError(
           absl::StrCat("lock ", path,
@@ -308,7 +402,7 @@ absl::StatusOr<std::unique_ptr<PosixVfs::Lock>> PosixVfs::LockDir(
     }
     return Failed("lock", path, errno);
   }
-  return std::make_unique<PosixLock>(*std::move(fd));
+  return std::make_unique<PosixLock>(std::move(fd));
 }
 
 }  // namespace raregistry::net

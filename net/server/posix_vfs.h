@@ -3,6 +3,8 @@
 #ifndef RAREGISTRY_NET_SERVER_POSIX_VFS_H_
 #define RAREGISTRY_NET_SERVER_POSIX_VFS_H_
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,7 +13,13 @@
 
 namespace raregistry::net {
 
-// Stateless; any number of threads may use one, each File from one at a time.
+struct FileId {
+  uint64_t device = 0;
+  uint64_t inode = 0;
+  bool operator==(const FileId&) const = default;
+};
+
+// Any number of threads may use one, each File from one at a time.
 // Sync is fdatasync, SyncDir is fsync of the folder, LockDir is flock on the
 // folder itself, so nothing is left behind by a process that was killed.
 //
@@ -21,6 +29,24 @@ namespace raregistry::net {
 // Messages name the call, the path and errno's text.
 class PosixVfs : public raft::storage::Vfs {
  public:
+  // Locks the directory `root`. The result resolves all paths in `root` through
+  // the descriptor of the lock, wherever `root` leads later. Otherwise a node
+  // would write into a volume that is mounted there after its start. Copies
+  // share the lock, and their LockDir(root) succeeds.
+  static absl::StatusOr<PosixVfs> Locked(const std::string& root);
+  // Likewise for a descriptor that the caller has locked, and keeps open.
+  static PosixVfs LockedBy(const std::string& root, int descriptor);
+
+  const std::string& root() const { return root_; }
+  // Unavailable if root() leads to another directory now, or to none.
+  absl::Status CheckPath() const;
+  absl::StatusOr<FileId> Identify(const std::string& path) const;
+  // Like open(2). The caller closes the descriptor.
+  absl::StatusOr<int> OpenDescriptor(const std::string& path, int flags,
+                                     unsigned mode);
+  // Removes a file, or a directory with its content. OK if it is missing.
+  absl::Status RemoveTree(const std::string& path);
+
   absl::StatusOr<std::unique_ptr<raft::storage::File>> Open(
       const std::string& path, raft::storage::OpenMode mode) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
@@ -31,6 +57,24 @@ class PosixVfs : public raft::storage::Vfs {
   absl::Status SyncDir(const std::string& path) override;
   absl::StatusOr<std::unique_ptr<Lock>> LockDir(
       const std::string& path) override;
+
+ protected:
+  // Calls `open`, which returns a descriptor or sets errno. May repeat it.
+  virtual int OpenPatiently(const std::function<int()>& open) { return open(); }
+  absl::Status CheckLeadsTo(const std::string& path, FileId id) const;
+
+ private:
+  // The arguments of openat(2) and its relatives.
+  struct Place {
+    int directory;
+    const char* name;  // may point into the path
+  };
+  Place Locate(const std::string& path) const;
+  int OpenAt(const std::string& path, int flags, unsigned mode = 0);
+
+  std::string root_;  // empty: no directory is locked
+  int root_descriptor_ = -1;
+  std::shared_ptr<Lock> lock_;
 };
 
 }  // namespace raregistry::net

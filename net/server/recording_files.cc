@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/trace_file.h"
 #include "raft/base/limits.h"
@@ -53,20 +54,21 @@ std::string Timestamp() {
   return text;
 }
 
-void RemoveOldest(const std::string& data_dir, uint64_t most) {
+void RemoveOldest(PosixVfs* vfs, const std::string& data_dir, uint64_t most) {
   std::vector<fs::path> files = Recordings(data_dir);
   uint64_t sum = 0;
   std::error_code ignored;
   for (const fs::path& file : files) sum += fs::file_size(file, ignored);
   for (size_t i = 0; i + 1 < files.size() && sum > most; ++i) {
     sum -= fs::file_size(files[i], ignored);
-    fs::remove(files[i], ignored);
+    vfs->Remove(files[i]).IgnoreError();
   }
 }
 
 }  // namespace
 
 absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
+                                                PosixVfs* vfs,
                                                 const std::string& data_dir,
                                                 std::string_view reason,
                                                 uint64_t saved_bytes) {
@@ -79,34 +81,31 @@ absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
         " are reserved for the Raft log; free up some disk space"));
   }
   const std::string folder = data_dir + "/traces";
-  mkdir(folder.c_str(), 0750);  // If this fails, so does the file below.
+  vfs->MakeDir(folder).IgnoreError();  // If this fails, so does the file below.
   const std::string path = absl::StrCat(folder, "/", Timestamp(), "-",
                                         std::string(reason), ".trace");
   const std::string part = path + ".part";
-  // It has what clients wrote: for the owner alone.
-  const int made = open(part.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
-  if (made >= 0) close(made);
   absl::StatusOr<registry::SavedRecording> saved =
       absl::UnavailableError("not tried");
-  PosixVfs vfs;
   for (int i = 0; i < kTries && !saved.ok(); ++i) {
-    absl::StatusOr<std::unique_ptr<TraceFile>> file = TraceFile::Create(part);
+    // Only the owner may read it, because it contains what clients wrote.
+    absl::StatusOr<std::unique_ptr<TraceFile>> file =
+        TraceFile::Create(vfs, part, 0600);
     if (!file.ok()) return file.status();
-    saved = registry::SaveRecording(memory, &vfs, data_dir, file->get());
+    saved = registry::SaveRecording(memory, vfs, data_dir, file->get());
     (*file)->Flush();
     if (saved.ok() && !(*file)->ok()) {
       saved = absl::ResourceExhaustedError(
           "not enough disk space for the recording");
     }
   }
-  if (saved.ok()) fs::rename(part, path, error);
-  if (!saved.ok() || error) {
-    std::error_code ignored;
-    fs::remove(part, ignored);
-    if (!saved.ok()) return saved.status();
-    return absl::UnknownError(absl::StrCat(path, ": ", error.message()));
+  const absl::Status status =
+      saved.ok() ? vfs->Rename(part, path) : saved.status();
+  if (!status.ok()) {
+    vfs->Remove(part).IgnoreError();
+    return status;
   }
-  RemoveOldest(data_dir, saved_bytes);
+  RemoveOldest(vfs, data_dir, saved_bytes);
   return RecordingFile{.path = path,
                        .bytes = fs::file_size(path, error),
                        .length = saved->end - saved->begin};
@@ -133,8 +132,9 @@ registry::FetchReply ReadRecording(const std::string& data_dir,
         .error = absl::StrCat("cannot read recording ", id, ": ", why)};
   };
   // A link could expose another file, and a pipe would block this thread.
-  const int file =
-      open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  const int file = NewDescriptor([&] {
+    return open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  });
   if (file < 0) return failure(std::generic_category().message(errno));
   registry::FetchReply piece;
   struct stat status {};

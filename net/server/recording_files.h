@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "net/server/posix_vfs.h"
 #include "raft/base/types.h"
 #include "registry/protocol/protocol.h"
 
@@ -24,6 +25,7 @@ struct RecordingFile {
 // are deleted first. Returns ResourceExhausted if the Raft log needs the
 // remaining space. Other errors come from registry::SaveRecording.
 absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
+                                                PosixVfs* vfs,
                                                 const std::string& data_dir,
                                                 std::string_view reason,
                                                 uint64_t saved_bytes);

@@ -110,7 +110,7 @@ struct Server::Impl {
   ServerOptions options;
   std::string peer_address;
   std::string client_address;
-  HostVfs vfs{options.embedded};
+  HostVfs vfs{options.log};
   EventLoop loop;
   ServedReplica served;
   std::unique_ptr<RivalGate> rival_gate;  // only before the first service
@@ -131,6 +131,8 @@ struct Server::Impl {
   std::unique_ptr<HttpFront> front;
 
   bool stopping = false;
+  bool has_served = false;
+  absl::Status replaced;  // the error of HostVfs::CheckLog
 
   void BeginStop();
   absl::Status Bind();
@@ -221,7 +223,8 @@ absl::Status Server::Impl::OpenTrace() {
   if (options.record_dir.empty()) {
     if (options.recorder_bytes > 0) {
       recorder = std::make_unique<FlightRecorder>(
-          FlightRecorder::Options{.data_dir = options.replica.data_dir,
+          FlightRecorder::Options{.vfs = &vfs,
+                                  .data_dir = options.replica.data_dir,
                                   .memory_bytes = options.recorder_bytes,
                                   .saved_bytes = options.recordings_bytes,
                                   .log = options.log});
@@ -233,7 +236,8 @@ absl::Status Server::Impl::OpenTrace() {
   const std::string path =
       absl::StrCat(options.record_dir, "/", ToString(options.self), "-",
                    absl::Hex(options.replica.boot, absl::kZeroPad16), ".trace");
-  absl::StatusOr<std::unique_ptr<TraceFile>> file = TraceFile::Create(path);
+  absl::StatusOr<std::unique_ptr<TraceFile>> file =
+      TraceFile::Create(&vfs, path, 0666);
   if (!file.ok()) return file.status();
   trace = *std::move(file);
   options.log.Info("recording all inputs of this node in ", path);
@@ -241,12 +245,20 @@ absl::Status Server::Impl::OpenTrace() {
 }
 
 absl::Status Server::Impl::Boot() {
+  const absl::StatusOr<PosixVfs> locked =
+      options.directory.has_value()
+          ? *options.directory
+          : PosixVfs::Locked(options.replica.data_dir);
+  if (locked.ok()) vfs.Adopt(*locked);
   disk = std::make_unique<DiskThread>(
       &loop,
       [this](uint64_t job, absl::Status status) {
         replica->OnDiskDone(job, std::move(status));
       },
-      front == nullptr ? nullptr : &syncs);
+      front == nullptr ? nullptr : &syncs,
+      DiskThread::Guard{
+          [this] { return vfs.CheckLog(); },
+          [this](absl::Status why) { replaced = std::move(why); }});
   registry::Ports ports{.vfs = &vfs,
                         .transport = &transport,
                         .disk = disk.get(),
@@ -269,6 +281,8 @@ absl::Status Server::Impl::Boot() {
   initial.members = registry::InitialMembers(initial.members, joiners);
   absl::StatusOr<std::unique_ptr<Replica>> booted =
       Replica::Boot(initial, ports, Now());
+  // The replica has the better explanation of a missing directory.
+  if (booted.ok() && !locked.ok()) booted = locked.status();
   if (!booted.ok()) {
     if (recorder != nullptr) recorder->NotStarted();
     return booted.status();
@@ -402,7 +416,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
 }
 
 Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Server::~Server() = default;
+Server::~Server() { impl_->vfs.StopWaiting(); }
 
 const std::string& Server::peer_address() const { return impl_->peer_address; }
 const std::string& Server::client_address() const {
@@ -415,13 +429,17 @@ const Replica& Server::replica() const { return *impl_->replica; }
 
 absl::Status Server::Run() {
   const Replica& replica = *impl_->replica;
-  impl_->loop.RunUntil([this, &replica] {
-    return replica.halted() || next_label().has_value() ||
+  const absl::Status& replaced = impl_->replaced;
+  impl_->vfs.BeginServing();
+  impl_->loop.RunUntil([&] {
+    impl_->has_served |= replica.node().raft().leader().valid();
+    return replica.halted() || !replaced.ok() || next_label().has_value() ||
            (impl_->stopping && !replica.HandingOver());
   });
   impl_->served.ShowTo(nullptr, nullptr);
   impl_->front.reset();
   if (!replica.halted()) impl_->Drain();
+  impl_->vfs.StopWaiting();
   // Even if the process does not end yet: one whose thread hangs in a sync
   // stays, with its sockets, also after _exit.
   impl_->transport.Shutdown();
@@ -438,8 +456,16 @@ absl::Status Server::Run() {
     return absl::FailedPreconditionError(replica.halt_reason());
   }
   if (replica.halted()) return absl::DataLossError(replica.halt_reason());
-  return absl::OkStatus();
+  if (impl_->stopping) return absl::OkStatus();
+  if (replaced.ok() || !has_served()) return replaced;
+  // On other data, the node could grant locks that its clients still hold.
+  return absl::DataLossError(absl::StrCat(
+      replaced.message(),
+      ". Put the right directory in place, then restart this process"));
 }
+
+bool Server::has_served() const { return impl_->has_served; }
+PosixVfs Server::directory() const { return impl_->vfs; }
 
 // Within a turn. The clients of a leader that just vanishes wait until its
 // followers notice; those of one that hands over, for about a round trip.
@@ -457,7 +483,8 @@ void Server::Impl::BeginStop() {
 void Server::Impl::Drain() {
   served.StopListening();
   const raft::Time give_up = Now() + kDrainMax;
-  while (disk->outstanding() > 0 && !replica->halted() && Now() < give_up) {
+  while (disk->outstanding() > 0 && !replica->halted() && replaced.ok() &&
+         !vfs.waiting() && Now() < give_up) {
     loop.Turn(give_up);
   }
 }
@@ -465,7 +492,8 @@ void Server::Impl::Drain() {
 bool Server::enrolling() const { return impl_->enrollment != nullptr; }
 
 std::optional<registry::DirectoryLabel> Server::next_label() const {
-  if (!enrolling() || impl_->stopping || impl_->replica->halted())
+  if (!enrolling() || impl_->stopping || impl_->replica->halted() ||
+      !impl_->replaced.ok())
     return std::nullopt;
   return impl_->enrollment->applicant().outcome();
 }

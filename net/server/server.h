@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "net/server/log.h"
+#include "net/server/posix_vfs.h"
 #include "net/server/server_gates.h"
 #include "raft/base/types.h"
 #include "registry/enrollment/applicant.h"
@@ -59,10 +60,14 @@ struct ServerOptions {
   // Called by that loop when the node becomes ready, which means that it knows
   // a leader and has caught up, and when that ends. May be null.
   std::function<void(bool ready)> on_ready;
+  // Called by that loop when the node finds that it is no longer a member. May
+  // be null.
+  std::function<void(const std::string& text)> on_removed;
   Log log;
-  // The node runs inside an application, which holds the lock of the data
-  // directory for it. The node leaves the limit of descriptors as it is, and
-  // gives at most half of them to clients.
+  // The data directory, if the host has locked it. Otherwise Start locks it.
+  std::optional<PosixVfs> directory;
+  // The node runs inside an application. The node leaves the limit of
+  // descriptors as it is, and gives at most half of them to clients.
   bool embedded = false;
 };
 
@@ -89,7 +94,13 @@ class Server {
   // disk jobs at hand, sends what is due for them and closes: OK. Returns the
   // reason when the node halted: Aborted if its state is not the others',
   // FailedPrecondition if it must not run on its disk, else what the disk did.
+  // Unavailable: the data directory was replaced before the node served, so the
+  // host may start a new server.
   absl::Status Run();
+  // Whether the node has known a leader, so that clients may hold leases.
+  bool has_served() const;
+  // The data directory. It stays locked as long as the result exists.
+  PosixVfs directory() const;
 
   // Whether Run may return because the node has enrolled.
   bool enrolling() const;

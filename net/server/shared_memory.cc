@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/inherited.h"
 #include "raft/base/digest.h"
 
@@ -60,7 +61,8 @@ bool Lock(int file) {
 // Opens the file and takes its lock. Another user could have made one of that
 // name.
 absl::StatusOr<int> OpenLocked(const std::string& path, int flags) {
-  const int file = open(path.c_str(), flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+  const int file = NewDescriptor(
+      [&] { return open(path.c_str(), flags | O_CLOEXEC | O_NOFOLLOW, 0600); });
   if (file < 0) return Failed("open", path);
   struct stat about = {};
   absl::Status status;

@@ -1,8 +1,9 @@
 #include "net/server/trace_file.h"
 
-#include <cerrno>
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <cstdint>
-#include <system_error>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -23,15 +24,14 @@ TraceFile::TraceFile(FILE* file)
 }
 
 absl::StatusOr<std::unique_ptr<TraceFile>> TraceFile::Create(
-    const std::string& path) {
-  FILE* file = std::fopen(path.c_str(), "wbe");
+    PosixVfs* vfs, const std::string& path, unsigned mode) {
+  const absl::StatusOr<int> opened =
+      vfs->OpenDescriptor(path, O_WRONLY | O_CREAT | O_TRUNC, mode);
+  if (!opened.ok()) return opened.status();
+  FILE* file = fdopen(*opened, "wb");
   if (file == nullptr) {
-    const int error = errno;
-    const std::string text = absl::StrCat(
-        "cannot create ", path, ": ", std::generic_category().message(error));
-    if (error == ENOENT) return absl::NotFoundError(text);
-    if (error == EACCES) return absl::PermissionDeniedError(text);
-    return absl::UnknownError(text);
+    close(*opened);
+    return absl::UnknownError(absl::StrCat("open ", path, ": out of memory"));
   }
   return std::unique_ptr<TraceFile>(new TraceFile(file));
 }

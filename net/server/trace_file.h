@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "net/server/posix_vfs.h"
 #include "registry/ports/ports.h"
 
 namespace raregistry::net {
@@ -22,10 +23,9 @@ namespace raregistry::net {
 // process, however it ends. Not thread-safe.
 class TraceFile : public registry::TraceSink {
  public:
-  // Creates `path`, replacing what was there. PermissionDenied, NotFound (the
-  // folder) or Unknown, naming the path.
+  // Creates `path`, replacing what was there. Errors are those of `vfs`.
   static absl::StatusOr<std::unique_ptr<TraceFile>> Create(
-      const std::string& path);
+      PosixVfs* vfs, const std::string& path, unsigned mode);
   ~TraceFile() override;
 
   void Append(std::string_view record) override;

@@ -13,7 +13,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/server/posix_vfs.h"
+#include "raft/storage/format/identity.h"
 
 namespace raregistry::net {
 namespace {
@@ -27,7 +29,8 @@ absl::Status Failed(const char* what, const std::string& path, int error) {
 
 // All that the file system of `path` has not written yet, names included.
 absl::Status SyncFileSystem(const std::string& path) {
-  const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int fd = NewDescriptor(
+      [&] { return open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
   if (fd < 0) return Failed("cannot open directory", path, errno);
   const int error = syncfs(fd) == 0 ? 0 : errno;
   close(fd);
@@ -133,6 +136,22 @@ bool IsEmptyFolder(const std::string& path) {
   return std::all_of(begin(files), end(files), [](const auto& file) {
     return file.path().filename() == "lost+found";
   });
+}
+
+std::string ReadNote(const std::string& data_dir, const char* name) {
+  const auto file = PosixVfs().Open(absl::StrCat(data_dir, "/", name),
+                                    raft::storage::OpenMode::kRead);
+  std::string text;
+  const bool read =
+      file.ok() && raft::storage::ReadWhole(file->get(), &text).ok();
+  return read ? text : "";
+}
+
+void WriteNote(PosixVfs* locked, const char* name, const std::string& text) {
+  const std::string& data_dir = locked->root();
+  if (ReadNote(data_dir, name) == text) return;
+  locked->Remove(absl::StrCat(data_dir, "/", name)).IgnoreError();
+  raft::storage::ReplaceFile(locked, data_dir, name, text).IgnoreError();
 }
 
 std::string SharedFileSystem(const std::string& path) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "net/server/posix_vfs.h"
 
 namespace raregistry::net {
 
@@ -28,6 +29,15 @@ absl::Status ActAsOwnerOf(const std::string& path);
 
 // Also true for a missing directory, and for the root of an empty file system.
 bool IsEmptyFolder(const std::string& path);
+
+// Notes are text files in the default directory of a Member, which say how the
+// directory was last used (raft/storage/FORMAT.md).
+inline constexpr char kHostNameNote[] = "host_name";
+inline constexpr char kClusterNote[] = "cluster_list";
+// Empty if the note is missing or cannot be read.
+std::string ReadNote(const std::string& data_dir, const char* name);
+// After a failure the note is missing, which is better than outdated.
+void WriteNote(PosixVfs* locked, const char* name, const std::string& text);
 
 // The name of the file system of `path` if its locks are not enforced across
 // machines, so that two machines could run the same node. Otherwise empty.

@@ -4,7 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "net/server/host_vfs.h"
+#include "net/server/posix_vfs.h"
 #include "net/setup/command_text.h"
 #include "net/setup/first_steps.h"
 #include "net/setup/new_directory.h"
@@ -73,11 +73,10 @@ registry::EnrollmentSettings EnrollmentSettingsOf(
   return settings;
 }
 
-absl::Status ApplyLabel(const std::string& data_dir, bool locked,
-                        const registry::DirectoryLabel& label, const Log& log) {
-  HostVfs vfs(locked);
-  absl::Status status =
-      raft::storage::Relabel(&vfs, data_dir, label.identity, label.disk);
+absl::Status ApplyLabel(PosixVfs* locked, const registry::DirectoryLabel& label,
+                        const Log& log) {
+  absl::Status status = raft::storage::Relabel(locked, locked->root(),
+                                               label.identity, label.disk);
   if (!status.ok()) return status;
   if (IsUnenrolled(label.identity.node)) {
     log.Info("the cluster exists already; this node will ask to rejoin it");
@@ -92,19 +91,18 @@ absl::Status ApplyLabel(const std::string& data_dir, bool locked,
   return status;
 }
 
-absl::Status FinishLabel(const RegistrydConfig& config, bool locked) {
-  HostVfs vfs(locked);
+absl::Status FinishLabel(PosixVfs* locked, const RegistrydConfig& config) {
   const std::string& dir = config.data_dir;
-  absl::Status status = raft::storage::FinishRelabel(&vfs, dir);
+  absl::Status status = raft::storage::FinishRelabel(locked, dir);
   if (!status.ok() || !UsesEnrollment(config)) return status;
-  const auto identity = raft::storage::ReadIdentity(&vfs, dir);
+  const auto identity = raft::storage::ReadIdentity(locked, dir);
   if (!identity.ok() || !IsUnenrolled(identity->node)) return status;
-  const auto disk = raft::storage::ReadDiskRecord(&vfs, dir);
+  const auto disk = raft::storage::ReadDiskRecord(locked, dir);
   if (!disk.ok()) return status;  // The boot explains the error.
   const registry::DirectoryLabel label = registry::UnenrolledLabel(
       ClusterIdOf(config.cluster_token), config.node.slot, disk->disk);
   if (label.identity == *identity) return status;
-  return raft::storage::Relabel(&vfs, dir, label.identity, *disk);
+  return raft::storage::Relabel(locked, dir, label.identity, *disk);
 }
 
 bool CountsAsEmpty(const RegistrydConfig& config) {

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "net/config/registryd_config.h"
 #include "net/server/log.h"
+#include "net/server/posix_vfs.h"
 #include "registry/enrollment/applicant.h"
 
 namespace raregistry::net {
@@ -15,14 +16,13 @@ namespace raregistry::net {
 registry::EnrollmentSettings EnrollmentSettingsOf(
     const RegistrydConfig& config);
 
-// Stores the outcome of an enrollment, and logs it. With `locked`, the caller
-// holds the lock of the data directory.
-absl::Status ApplyLabel(const std::string& data_dir, bool locked,
-                        const registry::DirectoryLabel& label, const Log& log);
+// Stores the outcome of an enrollment, and logs it.
+absl::Status ApplyLabel(PosixVfs* locked, const registry::DirectoryLabel& label,
+                        const Log& log);
 // Completes an ApplyLabel that a crash has interrupted, and lets an unenrolled
 // directory follow a corrected `node` or `cluster_token`. Call it before
 // TakeIncarnation.
-absl::Status FinishLabel(const RegistrydConfig& config, bool locked);
+absl::Status FinishLabel(PosixVfs* locked, const RegistrydConfig& config);
 
 // Whether the data directory counts as empty at startup. With `rejoin = auto`,
 // it may contain files that the operator has set aside.

@@ -92,14 +92,20 @@ std::string JoinCommands(const RegistrydConfig& config,
       MemberWord(other, next));
 }
 
-std::string WaitsFor(const raft::Founding::Waits& waits) {
+std::string WaitsFor(const RegistrydConfig& config,
+                     const raft::Founding::Waits& waits) {
   std::string text;
   if (!waits.silent.empty()) {
     absl::StrAppend(
         &text,
         "a new cluster starts only when all initial members are running; still "
         "waiting for ",
-        NodeNames(waits.silent),
+        NodeNames(waits.silent));
+  }
+  if (!waits.silent.empty() && !UsesEnrollment(config) &&
+      config.cluster.size() > 2) {
+    absl::StrAppend(
+        &text,
         ". If no cluster exists yet, you can start without the missing members "
         "by listing them in --absent=N, and add them later. Fewer than half of "
         "the members may be absent");
@@ -146,6 +152,36 @@ absl::Status WriteFirstFiles(raft::storage::Vfs* vfs,
   return raft::storage::Format(vfs, config.data_dir, identity, disk);
 }
 
+// A list with one node is also the setting of a node that joined a cluster.
+bool IsOnlyNode(const RegistrydConfig& config) {
+  PosixVfs vfs;
+  const auto identity = raft::storage::ReadIdentity(&vfs, config.data_dir);
+  return config.cluster.size() == 1 &&
+         (!identity.ok() || identity->initial_voters.size() == 1);
+}
+
+// The storage layer does not know the settings, so its message ends with the
+// steps of a manual rejoin.
+std::string ExplainCorruption(const RegistrydConfig& config,
+                              const std::string& message) {
+  const std::string cause =
+      message.substr(0, message.find(" Move the files out of "));
+  if (IsOnlyNode(config)) {
+    return absl::StrCat(
+        cause,
+        "\n  `cluster` lists no other node that has the data. Set the files "
+        "aside:",
+        MoveAway(config),
+        "\n  Then run `registryd restore` with a backup. `registryd format` "
+        "would instead create an empty cluster, which reuses fencing tokens. "
+        "If you have no backup, or have added members, see docs/recovery.md.");
+  }
+  return absl::StrCat(
+      config.rejoin == "auto" ? cause : message,
+      "\n  To replace this node's data and rejoin the cluster, run:",
+      LostDisk(config, /*moves=*/true));
+}
+
 std::string ExplainOtherDisk(const RegistrydConfig& config,
                              const registry::FoundingTrouble& trouble) {
   const std::string by = ToString(trouble.by);
@@ -171,7 +207,8 @@ std::string ExplainOtherDisk(const RegistrydConfig& config,
       by,
       " has a different disk on record for this node: this data directory "
       "is newly formatted or belongs to another node, so this node cannot "
-      "take part in the cluster. If the original disk is lost, the node "
+      "take part in the cluster. If the original disk is not mounted yet, "
+      "mount it and do nothing else. If the original disk is lost, the node "
       "must rejoin as a new member. Stop the node, then run:",
       LostDisk(config, /*moves=*/true));
 }
@@ -237,11 +274,11 @@ absl::Status CheckFormat(const RegistrydConfig& config) {
                    : read;
 }
 
-absl::Status FormatVacantDirectory(const RegistrydConfig& config, bool joins) {
-  return FillDirectory(config.data_dir, Creator::kFormat,
-                       [&](raft::storage::Vfs* vfs) {
-                         return WriteFirstFiles(vfs, config, joins);
-                       });
+absl::Status FormatVacantDirectory(const PosixVfs& locked,
+                                   const RegistrydConfig& config, bool joins) {
+  return FillDirectory(locked, Creator::kFormat, [&](raft::storage::Vfs* vfs) {
+    return WriteFirstFiles(vfs, config, joins);
+  });
 }
 
 absl::Status FormatDirectory(const RegistrydConfig& config, bool joins,
@@ -249,21 +286,19 @@ absl::Status FormatDirectory(const RegistrydConfig& config, bool joins,
   const std::string& path = config.data_dir;
   absl::Status made = MakeOwnFolder(path);
   if (!made.ok()) return made;
-  PosixVfs vfs;
-  auto lock = vfs.LockDir(path);
-  if (!lock.ok()) return lock.status();
+  absl::StatusOr<PosixVfs> locked = PosixVfs::Locked(path);
+  if (!locked.ok()) return locked.status();
   if (IsVacant(path, Creator::kFormat)) {
     before_write();
-    return FormatVacantDirectory(config, joins);
+    return FormatVacantDirectory(*locked, config, joins);
   }
   if (HasUnfinishedRestore(path)) {
     return absl::FailedPreconditionError(UnfinishedRestore(path));
   }
   // The directory has other files, so nothing in it may be deleted. Format
-  // takes the lock itself, and refuses a data directory.
-  lock->reset();
+  // refuses a data directory.
   if (CheckFormat(config).ok()) before_write();
-  return WriteFirstFiles(&vfs, config, joins);
+  return WriteFirstFiles(&*locked, config, joins);
 }
 
 void SetIncarnation(uint32_t incarnation, RegistrydConfig* config) {
@@ -380,11 +415,7 @@ std::string ExplainFailedStart(const RegistrydConfig& config,
                                const absl::Status& status) {
   std::string text(status.message());
   if (absl::IsNotFound(status)) text += WithoutData(config);
-  if (absl::IsDataLoss(status)) {
-    text += "\n  To replace this node's data and rejoin the cluster, run:" +
-            LostDisk(config, /*moves=*/true);
-  }
-  return text;
+  return absl::IsDataLoss(status) ? ExplainCorruption(config, text) : text;
 }
 
 std::string Explain(const RegistrydConfig& config,
@@ -392,7 +423,7 @@ std::string Explain(const RegistrydConfig& config,
   const std::string by = ToString(trouble.by);
   switch (trouble.refusal) {
     case Refusal::kNone:
-      if (!trouble.joins) return WaitsFor(trouble.waits);
+      if (!trouble.joins) return WaitsFor(config, trouble.waits);
       return absl::StrCat(
           "this node is waiting to be added to its cluster. If you have not "
           "added it yet, run:\n    ",

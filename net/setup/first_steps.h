@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "net/config/registryd_config.h"
 #include "net/server/log.h"
+#include "net/server/posix_vfs.h"
 #include "raft/base/disk.h"
 #include "registry/recovery/rival_check.h"
 #include "registry/replica/replica.h"
@@ -38,7 +39,8 @@ absl::Status FormatDirectory(const RegistrydConfig& config, bool joins,
                              const std::function<void()>& before_write);
 // Like FormatDirectory, for a caller that holds the lock and has checked
 // IsVacant under it.
-absl::Status FormatVacantDirectory(const RegistrydConfig& config, bool joins);
+absl::Status FormatVacantDirectory(const PosixVfs& locked,
+                                   const RegistrydConfig& config, bool joins);
 // Only reads. An error if the directory is formatted already, cannot be read,
 // cannot be created because a file or a dangling link is in the way, or holds
 // an unfinished restore.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
-#include <memory>
 #include <system_error>
 
 #include "absl/status/statusor.h"
@@ -37,15 +36,11 @@ bool HasMarker(const std::string& path, Creator creator) {
 // The disk, for a writer in a directory that is locked and marked.
 class MarkedVfs : public PosixVfs {
  public:
-  MarkedVfs(const std::string& path, Creator creator)
-      : path_(path),
-        identity_(path + "/identity"),
-        marker_(MarkerPath(path, creator)) {}
-
-  absl::StatusOr<std::unique_ptr<Lock>> LockDir(
-      const std::string& /*path*/) override {
-    return std::make_unique<Lock>();
-  }
+  MarkedVfs(const PosixVfs& locked, Creator creator)
+      : PosixVfs(locked),
+        path_(locked.root()),
+        identity_(path_ + "/identity"),
+        marker_(MarkerPath(path_, creator)) {}
 
   // The identity passes through the marker's name, so that one rename both
   // removes the marker and completes the directory.
@@ -79,13 +74,8 @@ class MarkedVfs : public PosixVfs {
  private:
   absl::Status RemoveRemains() {
     for (const char* name : kRemains) {
-      const std::string file = absl::StrCat(path_, "/", name);
-      std::error_code error;
-      std::filesystem::remove_all(file, error);
-      if (error) {
-        return absl::UnknownError(
-            absl::StrCat("cannot remove ", file, ": ", error.message()));
-      }
+      absl::Status removed = RemoveTree(absl::StrCat(path_, "/", name));
+      if (!removed.ok()) return removed;
     }
     return SyncDir(path_);
   }
@@ -118,10 +108,13 @@ bool HasUnfinishedRestore(const std::string& path) {
 }
 
 absl::Status FillDirectory(
-    const std::string& path, Creator creator,
+    const PosixVfs& locked, Creator creator,
     const std::function<absl::Status(raft::storage::Vfs*)>& write) {
-  MarkedVfs vfs(path, creator);
-  absl::Status status = vfs.Mark();
+  // IsVacant must have seen the locked directory.
+  absl::Status status = locked.CheckPath();
+  if (!status.ok()) return status;
+  MarkedVfs vfs(locked, creator);
+  status = vfs.Mark();
   if (status.ok()) status = write(&vfs);
   if (!status.ok()) vfs.Undo();
   return status;

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "net/server/posix_vfs.h"
 #include "raft/storage/format/vfs.h"
 
 namespace raregistry::net {
@@ -29,9 +30,9 @@ bool HasUnfinishedRestore(const std::string& path);
 
 // Removes any remains, and calls `write`, which must
 // write the identity file last. After an error the directory is empty again.
-// The caller holds the lock of `path`, and has checked IsVacant under it.
+// The caller has checked IsVacant under the lock.
 absl::Status FillDirectory(
-    const std::string& path, Creator creator,
+    const PosixVfs& locked, Creator creator,
     const std::function<absl::Status(raft::storage::Vfs*)>& write);
 
 }  // namespace raregistry::net

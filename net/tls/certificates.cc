@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <asio/ip/address.hpp>
+#include <cerrno>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
@@ -15,6 +16,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/descriptors.h"
 #include "net/tls/direct_mark.h"
 
 namespace raregistry::net {
@@ -39,7 +41,12 @@ absl::Status ReadFile(const std::filesystem::path& path, std::string* bytes,
   std::error_code error;
   *exists = std::filesystem::exists(path, error);
   if (!*exists && !error) return absl::OkStatus();
+  ReserveStandardDescriptors();
   std::ifstream file(path, std::ios::binary);
+  if (!file.is_open() && IsDescriptorShortage(errno)) {
+    return absl::UnavailableError(
+        path.string() + ": cannot be read, because no file descriptor is free");
+  }
   std::string text(kFileBytesMax + 1, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad() || !file.eof()) {

@@ -18,6 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/runtime/address.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/unproven_connections.h"
 #include "net/tls/call_policy.h"
@@ -413,8 +414,9 @@ void TlsGate::Impl::Connect(const asio::ip::tcp::endpoint& to,
                             const Done& done) {
   const auto socket = std::make_shared<asio::ip::tcp::socket>(io_);
   // Closed in programs that this one starts, from its first moment.
-  const int descriptor =
-      ::socket(to.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int descriptor = NewDescriptor([&] {
+    return ::socket(to.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+  });
   asio::error_code error;
   if (descriptor >= 0) socket->assign(to.protocol(), descriptor, error);
   if (descriptor < 0 || error) return done(Socket());
@@ -502,6 +504,7 @@ TlsFigures TlsGate::Impl::figures() const {
 
 absl::StatusOr<std::shared_ptr<TlsGate>> TlsGate::Open(
     const TlsOptions& options, std::shared_ptr<const Certificates> previous) {
+  ReserveStandardDescriptors();
   auto impl = std::make_shared<Impl>(options);
   absl::Status read = impl->files().ReadAfter(std::move(previous));
   if (!read.ok()) return read;
@@ -510,6 +513,7 @@ absl::StatusOr<std::shared_ptr<TlsGate>> TlsGate::Open(
 }
 
 std::shared_ptr<TlsGate> TlsGate::OpenLater(const TlsOptions& options) {
+  ReserveStandardDescriptors();
   auto impl = std::make_shared<Impl>(options);
   static_cast<void>(impl->files().Read());  // each dial says what is wrong
   impl->Start();

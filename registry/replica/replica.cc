@@ -119,7 +119,8 @@ absl::Status CheckIdentity(const ReplicaOptions& options,
         Names(identity.initial_voters) + ", but the configuration names " +
         Names(ids) +
         "; restore the original list, and change members with `registryctl "
-        "member`");
+        "member`. To grow the cluster, keep the new list, and name the new "
+        "nodes in `joiners`");
   }
   if (!std::binary_search(ids.begin(), ids.end(), identity.node)) {
     return absl::FailedPreconditionError(options.data_dir + " belongs to " +

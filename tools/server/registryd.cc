@@ -163,8 +163,9 @@ int RunSaveRecording(const net::RegistrydConfig& config) {
                              config.data_dir, "/traces"));
   }
   DeferStopSignals();
+  net::PosixVfs vfs;
   const absl::StatusOr<net::RecordingFile> file = net::SaveRecordingFile(
-      *left, config.data_dir, "killed",
+      *left, &vfs, config.data_dir, "killed",
       static_cast<uint64_t>(config.recorder_saved_mib) << 20);
   if (!file.ok()) {
     return Fail(kCannotStart, std::string(file.status().message()));
@@ -422,14 +423,25 @@ int Finish(const net::Server& server, const absl::Status& ran) {
   return code;
 }
 
-// Returns the exit code, or nullopt if the node has enrolled and must be
-// started again under its new identity. A reload changes `current`.
+absl::Status PrepareDirectory(const net::RegistrydConfig& config) {
+  auto locked = net::PosixVfs::Locked(config.data_dir);
+  if (!locked.ok()) return absl::OkStatus();  // The start explains the error.
+  // A Member that waits for the lock compares its addresses with this note.
+  if (!net::ReadNote(config.data_dir, net::kClusterNote).empty()) {
+    net::WriteNote(&*locked, net::kClusterNote,
+                   net::FormatCluster(config.cluster));
+  }
+  return net::FinishLabel(&*locked, config);
+}
+
+// Returns the exit code, or nullopt if the node must be started again, under a
+// new identity or on another directory. A reload changes `current`.
 std::optional<int> ServeOnce(const CommandLine& line,
                              const std::vector<std::string>& args,
                              net::RegistrydConfig* current,
                              std::optional<SignalRelay>* relay) {
   net::RegistrydConfig config = *current;
-  absl::Status status = net::FinishLabel(config, /*locked=*/false);
+  absl::Status status = PrepareDirectory(config);
   if (!status.ok()) return StartFailed(config, status);
   net::TakeIncarnation(&config);
   SetUpLog(config.node, config.log_level, config.log_format);
@@ -464,11 +476,16 @@ std::optional<int> ServeOnce(const CommandLine& line,
   TellServiceManager("READY=1\nSTATUS=running");
   status = (*server)->Run();
   running_server = nullptr;
+  if (absl::IsUnavailable(status) && !net::CountsAsEmpty(config)) {
+    NodeLog().Warn(status.message(), "; starting again");
+    if (!relay->has_value()) relay->emplace();
+    return std::nullopt;
+  }
   const std::optional<registry::DirectoryLabel> label = (*server)->next_label();
   if (!label.has_value()) return Finish(**server, status);
+  net::PosixVfs locked = (*server)->directory();
   server->reset();
-  status =
-      net::ApplyLabel(config.data_dir, /*locked=*/false, *label, NodeLog());
+  status = net::ApplyLabel(&locked, *label, NodeLog());
   if (!status.ok()) return StartFailed(config, status);
   return std::nullopt;
 }

@@ -59,6 +59,15 @@ int link(const char* from, const char* to) noexcept {
   return Step<int>("link", from, to);
 }
 int unlink(const char* name) noexcept { return Step<int>("unlink", name); }
+int mkdirat(int fd, const char* path, mode_t mode) noexcept {
+  return Step<int>("mkdirat", fd, path, mode);
+}
+int renameat(int oldfd, const char* from, int newfd, const char* to) noexcept {
+  return Step<int>("renameat", oldfd, from, newfd, to);
+}
+int unlinkat(int fd, const char* name, int flag) noexcept {
+  return Step<int>("unlinkat", fd, name, flag);
+}
 int fchmod(int fd, mode_t mode) noexcept {
   return Step<int>("fchmod", fd, mode);
 }

@@ -54,20 +54,35 @@ class App {
       member_.reset();
     } else if (command == "fork") {
       Fork();
+    } else if (command == "close") {
+      close(STDERR_FILENO);
+    } else if (command == "fill") {
+      return Fill();
     }
     return "ok";
   }
 
  private:
+  // Writes more than one segment of the Raft log.
+  std::string Fill() {
+    const std::string value(50'000, 'x');
+    std::string result = "ok";
+    for (int i = 0; i < 360 && result == "ok"; ++i) {
+      result = Text(client_->Unique("r").SetMetadata("fill", value));
+    }
+    return result;
+  }
+
   // The child runs the destructors, and lives until standard input is closed.
   void Fork() {
     std::cout.flush();
     if (fork() != 0) return;
     const bool ready = member_->Wait();
+    const std::string error = Text(member_->error());
     held_.clear();
     client_.reset();
     member_.reset();
-    std::cout << (ready ? "child has a node" : "child") << std::endl;
+    std::cout << (ready ? "child has a node" : error) << std::endl;
     pollfd input{.fd = STDIN_FILENO};
     poll(&input, 1, -1);
     _exit(0);

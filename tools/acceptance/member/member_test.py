@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import resource
+import shutil
 import signal
 import socket
 import subprocess
@@ -23,6 +24,12 @@ from http_test_cluster import free_ports, until
 APP, REGISTRYD, REGISTRYCTL = (os.path.abspath(path) for path in sys.argv[1:4])
 # glibc installs handlers for its own signals 32 and 33 with the first thread.
 STANDARD_SIGNALS = (1 << 31) - 1
+# Gives the loopback interface the address 192.0.2.1 (SIOCSIFADDR).
+ASSIGN_ADDRESS = """
+import fcntl, socket, struct
+request = struct.pack("16sH2x4B16x", b"lo", socket.AF_INET, 192, 0, 2, 1)
+fcntl.ioctl(socket.socket(), 0x8916, request)
+"""
 
 
 def cluster_of(count, host="127.0.0.1"):
@@ -97,6 +104,12 @@ class MemberTest(unittest.TestCase):
         until(lambda: app.ask("error") == "ok")
         self.ok(app, "wait")
 
+    def mount(self, volume):
+        """Atomically makes the returned path lead to the directory `volume`."""
+        (self.home / volume).mkdir(exist_ok=True)
+        (self.home / "link").symlink_to(volume)
+        return (self.home / "link").rename(self.home / "mounted")
+
     def test_the_lock_passes_on_after_an_exit_and_after_a_kill(self):
         first = self.app()
         self.ok(first, "wait", "error")
@@ -122,7 +135,8 @@ class MemberTest(unittest.TestCase):
     def test_a_forked_child_keeps_neither_the_lock_nor_a_socket(self):
         parent = self.app(recorder_mib=1, http_listen="127.0.0.1:7280")
         self.ok(parent, "wait", "hold parent")
-        self.assertEqual({parent.ask("fork"), parent.read()}, {"ok", "child"})
+        (of_child,) = {parent.ask("fork"), parent.read()} - {"ok"}
+        self.assertIn("after fork() or daemon()", of_child)
         self.ok(parent, "error", "lookup parent")
         with socket.create_connection(("127.0.0.1", 7280), timeout=60) as connection:
             connection.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -196,6 +210,126 @@ class MemberTest(unittest.TestCase):
         self.assertFalse(directory.exists())
         (self.home / "moved").rename(directory)
         self.takes_over(spare)
+
+    def test_a_late_volume_halts_the_processes_that_have_served(self):
+        settings = {"cluster": cluster_of(1), "data_dir": self.mount("volume")}
+        first = self.app(**settings)
+        self.ok(first, "hold name")
+        first.end()
+
+        def files():
+            return {p: p.stat().st_mtime_ns for p in self.home.glob("volume/**/*")}
+
+        before = files()
+        self.mount("below")
+        early = self.member(**settings)
+        self.ok(early, "wait")
+        spare = self.member(**settings)
+        self.ok(spare, "wait")
+        self.mount("volume")
+        for app in early, spare:
+            until(lambda: "restart this process" in app.ask("error"))
+            self.assertIn("not ready", app.ask("wait"))
+        self.assertEqual(files(), before)
+        self.ok(self.app(**settings), "lookup name")
+
+    def test_a_node_that_has_not_served_moves_to_its_late_volume(self):
+        cluster = cluster_of(2)
+        settings = {"cluster": cluster, "node": 2, "data_dir": self.mount("volume")}
+        other = self.member(cluster=cluster, node=1)
+        late = self.member(**settings)
+        self.ok(late, "wait", "leave")
+        self.mount("refused")
+        self.ok(late, "member")
+        self.assertIn("rejected this node", late.ask("wait"))
+        self.mount("volume")
+        self.takes_over(late)
+        late.end()
+        self.mount("enrolling")
+        late = self.member(**settings, rejoin="auto")
+        until(lambda: late.ask("error") == "ok")
+        self.mount("volume")
+        self.ok(late, "wait", "leave")
+        self.ok(other, "leave", "member")
+        self.mount("daemon")
+        self.registryd(**settings, cluster_token="default", format="if_empty")
+        self.mount("volume")
+        self.ok(other, "wait")
+
+    def test_a_deleted_directory_halts_registryd(self):
+        node = self.registryd()
+        app = self.start([APP], {})
+        self.ok(app, "client", "hold name")
+        shutil.rmtree(self.data)
+        self.assertEqual(node.wait(), 4)
+        self.assertFalse(self.data.exists())
+
+    def test_a_node_outlasts_a_lack_of_descriptors(self):
+        app = self.start([APP], {"cluster": cluster_of(1), "node": 1}, subprocess.PIPE)
+        self.ok(app, "nothing")
+        limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.prlimit(app.pid, resource.RLIMIT_NOFILE, (5, limit[1]))
+        self.ok(app, "member")
+        until(lambda: "Too many open files" in app.ask("error"))
+        resource.prlimit(app.pid, resource.RLIMIT_NOFILE, limit)
+        self.ok(app, "wait", "client", "hold name")
+        resource.prlimit(app.pid, resource.RLIMIT_NOFILE, (3, limit[1]))
+        print("fill", file=app.stdin, flush=True)
+        while "waiting for a free file" not in (line := app.stderr.readline()):
+            self.assertRegex(line, "^(?!.*halted).")
+        resource.prlimit(app.pid, resource.RLIMIT_NOFILE, limit)
+        self.assertEqual(app.read(), "ok")
+        self.ok(app, "error")
+
+    def test_a_closed_standard_descriptor_is_not_reused(self):
+        app = self.start([APP], {})
+        for commands in ["member", "wait"], ["client", "hold name"]:
+            self.ok(app, "close", *commands)
+            self.assertEqual(os.readlink(f"/proc/{app.pid}/fd/2"), "/dev/null")
+
+    def test_two_clusters_do_not_share_a_default_directory_unnoticed(self):
+        cluster = cluster_of(1)
+        other = {"cluster": cluster.replace("127.0.0.1", "127.0.0.2"), "node": 1}
+        first = self.member(cluster=cluster)
+        self.ok(first, "wait")
+        second = self.member(**other)
+        self.assertIn(f"in use by the node {cluster}", second.ask("wait"))
+        first.exit()
+        third = self.member(**other)
+        self.ok(third, "wait", "error")
+        self.ok(self.member(**other), "wait")
+        self.assertIn(f"another `cluster` setting: {cluster}", third.log())
+        self.assertIn("in use by", second.ask("error"))
+
+    def test_the_development_cluster_of_another_user_is_not_used(self):
+        self.ok(self.app(), "hold name")
+        self.home /= "other"
+        self.assertIn("Set RAREGISTRY_ENDPOINTS", self.app().ask("lookup name"))
+        self.ok(self.app(endpoints="127.0.0.1:7200"), "lookup name")
+
+    def test_a_late_address_starts_the_node(self):
+        unshare = ["unshare", "-Urn"]
+        if subprocess.call([*unshare, "true"]) != 0:
+            self.skipTest("cannot create a network namespace")
+        app = self.start([*unshare, APP], {"cluster": cluster_of(1, "192.0.2.1")})
+        self.ok(app, "member")
+        self.assertEqual(app.ask("error"), "not_found")
+        enter = ["nsenter", "-t", str(app.pid), "-U", "-n", "--preserve-credentials"]
+        subprocess.check_call([*enter, sys.executable, "-c", ASSIGN_ADDRESS])
+        self.takes_over(app)
+
+    def test_a_removed_node_says_so(self):
+        cluster = cluster_of(3)
+        apps = [self.member(cluster=cluster, node=node) for node in (1, 2, 3)]
+        for app in apps:
+            self.ok(app, "wait")
+        remove = [REGISTRYCTL, "member", "remove", "3"]
+        until(lambda: self.start(remove, {"cluster": cluster}).wait() == 0)
+        until(lambda: "was removed" in apps[2].ask("error"))
+        self.ok(apps[2], "leave", "member")
+        until(lambda: "was removed" in apps[2].ask("error"))
+        self.assertIn("was removed", apps[2].log())
+        self.ok(apps[0], "error")
 
     def test_clients_without_a_member_read_the_cluster_variable(self):
         cluster = cluster_of(1)
@@ -292,7 +426,7 @@ class MemberTest(unittest.TestCase):
         self.ok(app, "wait")
         self.assertEqual(app.exit(), 0)
         app = self.app(cluster=cluster, node=1)
-        self.assertIn("was formatted for the members", app.ask("wait"))
+        self.assertRegex(app.ask("wait"), "was formatted for the members.*`joiners`")
         self.assertEqual(len(os.listdir(self.data)), 1)
 
     def test_unlisted_machines_and_programs_with_endpoints_run_no_node(self):

@@ -212,16 +212,17 @@ absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
 }
 
 // The part of `recover --go` that writes.
-absl::Status BeginWith(Survivor survivor, const net::RegistrydConfig& config,
+absl::Status BeginWith(net::PosixVfs* locked, Survivor survivor,
+                       const net::RegistrydConfig& config,
                        const std::vector<MemberStatus>& unlisted) {
+  if (absl::Status same = locked->CheckPath(); !same.ok()) return same;
   const registry::NewCluster next = NewClusterOf(config, survivor.last.index);
   DeferStopSignals();
   const absl::StatusOr<std::string> aside =
       KeepAside(config.data_dir, next.unix_seconds);
   if (!aside.ok()) return aside.status();
-  net::PosixVfs vfs;
   const absl::Status status =
-      registry::BeginAnew(&vfs, config.data_dir, std::move(survivor), next);
+      registry::BeginAnew(locked, config.data_dir, std::move(survivor), next);
   if (!status.ok()) {
     return absl::Status(
         status.code(),
@@ -246,16 +247,14 @@ absl::Status RunRecover(net::RegistrydConfig config, const BeginOptions& how,
   }
   absl::Status status = net::ActAsOwnerOf(config.data_dir);
   if (!status.ok()) return status;
-  net::PosixVfs vfs;
-  const absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> lock =
-      vfs.LockDir(config.data_dir);
+  absl::StatusOr<net::PosixVfs> lock = net::PosixVfs::Locked(config.data_dir);
   if (absl::IsFailedPrecondition(lock.status())) {
     return absl::FailedPreconditionError(
         config.data_dir + ": this node is running; stop it first");
   }
   if (!lock.ok()) return lock.status();
   absl::StatusOr<Survivor> survivor =
-      registry::ReadSurvivor(&vfs, config.data_dir);
+      registry::ReadSurvivor(&*lock, config.data_dir);
   if (!survivor.ok()) return survivor.status();
   absl::Status addressed = TakeMembers(*survivor, &config);
   if (!addressed.ok() && (how.go || !absl::IsInvalidArgument(addressed))) {
@@ -293,7 +292,7 @@ absl::Status RunRecover(net::RegistrydConfig config, const BeginOptions& how,
   }
   net::WarnIfGroupCannotWrite(config.data_dir);
   if (!how.now) WaitForLeases(survivor->state);
-  return BeginWith(*std::move(survivor), config, unlisted);
+  return BeginWith(&*lock, *std::move(survivor), config, unlisted);
 }
 
 }  // namespace raregistry::tools

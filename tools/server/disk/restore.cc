@@ -68,8 +68,7 @@ absl::Status CheckVacant(const std::string& data_dir) {
 
 // Creates and locks the directory, as its owner. The lock keeps a node with
 // `format = if_empty`, and a second restore, out of it during the wait.
-absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> ClaimDirectory(
-    const std::string& data_dir) {
+absl::StatusOr<net::PosixVfs> ClaimDirectory(const std::string& data_dir) {
   absl::Status status = net::ActAsOwnerOf(data_dir);
   if (!status.ok()) return status;
   net::WarnIfGroupCannotWrite(data_dir);
@@ -80,7 +79,7 @@ absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> ClaimDirectory(
     return absl::PermissionDeniedError(
         absl::StrCat("cannot write to ", data_dir, ": ", reason));
   }
-  auto lock = net::PosixVfs().LockDir(data_dir);
+  auto lock = net::PosixVfs::Locked(data_dir);
   status = lock.ok() ? CheckVacant(data_dir) : lock.status();
   if (!status.ok()) return status;
   return lock;
@@ -166,7 +165,7 @@ absl::Status RunRestore(const net::RegistrydConfig& config,
   const registry::NewCluster next = NewClusterOf(config, read->state.applied());
   DeferStopSignals();
   status = net::FillDirectory(
-      config.data_dir, net::Creator::kRestore, [&](raft::storage::Vfs* vfs) {
+      *lock, net::Creator::kRestore, [&](raft::storage::Vfs* vfs) {
         return registry::BeginElsewhere(vfs, config.data_dir,
                                         net::IdentityOf(config),
                                         std::move(read->state), next);
