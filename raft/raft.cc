@@ -54,7 +54,9 @@ void Raft::Step(const Input& input, Outputs* outputs) {
 Time Raft::NextDeadline() const {
   if (commit_ < committable_) return now_;
   if (role_ == Role::kLeader) {
-    if (peers_.empty()) return Time::Never();
+    if (peers_.empty()) {
+      return SyncOverdueAt() > now_ ? SyncOverdueAt() : Time::Never();
+    }
     const Time transfer =
         transferring() ? leadership_.transfer.deadline : Time::Never();
     return std::min({leadership_.heartbeat_due, leadership_.commit_notice_due,
@@ -98,6 +100,9 @@ void Raft::On(const Receive& receive) {
 
 void Raft::On(const PersistDone& done) {
   CHECK_LE(done.token, issued_);
+  const bool stored_vote = StoresVote() && HardStateToken() <= done.token;
+  health_.sync.OnDone(now_);
+  if (stored_vote) OnVoteStored();
   persisted_ = std::max(persisted_, done.token);
   WatchDisk();
   log_.PersistDone(done.token);
@@ -199,6 +204,7 @@ void Raft::EmitPersist() {
 
 // It has begun, or finished, a Persist.
 void Raft::WatchDisk() {
+  health_.sync.begun = now_;
   disk_.due = now_ + config_.election;
   disk_.log_end = log_.last_index();
 }

@@ -12,9 +12,7 @@
 // State that only a leader has is in leadership.h; messages that wait for the
 // disk are in outbox.h.
 //
-// One class, eight files: raft.cc (Step, the turn's end, what goes to the
-// disk), raft_election.cc, raft_replication.cc, raft_read.cc, raft_transfer.cc,
-// raft_snapshot.cc, raft_members.cc, raft_version.cc.
+// README.md lists the files of this class.
 #ifndef RAREGISTRY_RAFT_RAFT_H_
 #define RAREGISTRY_RAFT_RAFT_H_
 
@@ -29,6 +27,7 @@
 #include "raft/base/version.h"
 #include "raft/io/membership.h"
 #include "raft/io/raft_io.h"
+#include "raft/parts/health.h"
 #include "raft/parts/leadership.h"
 #include "raft/parts/log.h"
 #include "raft/parts/outbox.h"
@@ -73,6 +72,7 @@ struct Peer {
   Standing after = Standing::kNone;
   std::string contact;              // see Member
   Ballot ballot = Ballot::kSilent;  // in this node's current campaign
+  bool voted = false;               // for this node, in its last real election
   // A connection with it closed, and it has neither spoken nor come back since.
   bool gone = false;
   Follower follower;  // used by a leader only
@@ -172,6 +172,13 @@ class Raft {
   size_t reads_forwarded() const { return forwarded_.size(); }
   // The node that a leader is handing over to; kNobody when it is not.
   NodeId transfer_to() const { return leadership_.transfer.to; }
+  Stall stall() const;
+  // The members that do not help to commit, as far as this node knows.
+  std::vector<NodeId> StalledMembers() const;
+  // This leader is low on disk space, and a majority of the voters is not.
+  bool HandsOverForSpace() const;
+  // How much longer to wait for something that needs `count` syncs in a row.
+  Duration TimeOfSyncs(int64_t count) const;
 
   // For checkpoints (registry/replica/checkpoint.cc): all that a node's future
   // depends on, but for its options and for the committed log, which `f` must
@@ -193,7 +200,8 @@ class Raft {
       hard_state_token_, issued_, persisted_, disk_, outbox_, role_, leader_,
       announced_, committable_, commit_limit_, peers_, election_deadline_,
       early_deadline_, sticky_until_, undecided_until_, attempt_, campaigns_,
-      campaign_, closed_hint_, leadership_, last_read_, asked_, forwarded_);
+      campaign_, closed_hint_, leadership_, last_read_, asked_, forwarded_,
+      health_, election_open_);
   }
 
  private:
@@ -228,6 +236,15 @@ class Raft {
     Time hand_over_at;
   };
 
+  struct Health {
+    SyncTimer sync;
+    LagTimer lag;
+    bool full = false;
+    // Until when this node reports low space; Never() while it is low.
+    std::optional<Time> low_until;
+    std::vector<NodeId> reported;  // the stalled members, by the leader
+  };
+
   // --- inputs: in raft.cc, or in the file of their subject
   void On(const Tick& tick);
   void On(const Receive& receive);
@@ -240,6 +257,7 @@ class Raft {
   void On(const TransferLeadership& transfer);
   void On(const ChangeMembers& change);
   void On(const Founded& founded);
+  void On(const DiskSpace& space);
   void On(const SnapshotTaken& taken);
   void On(const SnapshotRead& read);
   void On(const SnapshotStored& stored);
@@ -266,6 +284,9 @@ class Raft {
   void StartElection(bool transfer = false);
   void RequestVotes(const VoteRequest& request);
   void CountVotes();
+  bool StoresVote() const;
+  void OnVoteStored();
+  void ResumeElection();
   VoteResult CountVotesOf(Half half) const;
   void BecomeFollower(Term term, NodeId leader);
   void LoseLeadership();
@@ -313,10 +334,21 @@ class Raft {
   void Handle(NodeId from, const TimeoutNow& order);
   NodeId BestTarget() const;
   void HandOverIfDiskHangs();
+  void HandOverIfLowOnSpace();
   void HandOverIfBehind(const Peer& peer, Index applied);
   void OrderTarget();
   void EndTransfer();
   bool transferring() const { return leadership_.transfer.to.valid(); }
+
+  // --- raft_health.cc
+  bool tracks_health() const {
+    return config_.versions.understands >= kHealthVersion;
+  }
+  bool IsLowOnSpace() const { return health_.low_until == Time::Never(); }
+  Time SyncOverdueAt() const;
+  Heartbeat WithHealth(const Peer& to, Heartbeat heartbeat) const;
+  HeartbeatReply ReplyTo(const Heartbeat& heartbeat);
+  bool IsHealthy(const Peer& peer) const;
 
   // --- raft_members.cc
   void ConfigureAt(Index index, const std::optional<Membership>& members);
@@ -400,6 +432,7 @@ class Raft {
   PersistToken issued_;            // the last Persist
   PersistToken persisted_;         // durable up to here
   DiskWatch disk_;
+  Health health_;
   Outbox outbox_;
 
   Role role_ = Role::kFollower;
@@ -419,6 +452,8 @@ class Raft {
   uint32_t campaigns_ = 0;  // since there was a leader
   Campaign campaign_ = Campaign::kNone;  // the last one
   bool closed_hint_ = false;             // the leader's connection closed since
+  // This node has stood in term_ since its start, and knows of no winner.
+  bool election_open_ = false;
 
   // Used while this node leads; afterwards the values of the last leadership
   // stay, and are not read. LoseLeadership ends what others see of it.

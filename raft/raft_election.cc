@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <span>
+#include <utility>
 
 #include "raft/base/check.h"
 #include "raft/base/limits.h"
@@ -19,8 +20,10 @@ namespace raregistry::raft {
 //   n3 applies a part of its log meanwhile, and its own time to stand comes
 //   if n3 stood before it reads the request, each would have one vote of two
 void Raft::StandIfDue() {
+  if (role_ == Role::kCandidate && election_open_) CountVotes();
   if (role_ == Role::kLeader) return;
   if (now_ < std::min(election_deadline_, early_deadline_)) return;
+  if (StoresVote()) return ResetElectionTimer();
   if (may_campaign_) {
     StartPreVote();
     return;
@@ -57,7 +60,38 @@ void Raft::StartElection(bool transfer) {
   vote_ = config_.self;
   undecided_until_ = now_ + config_.election;
   ResetElectionTimer();
+  election_open_ = tracks_health();
+  for (Peer& peer : peers_) peer.voted = false;
   RequestVotes({.term = term_, .transfer = transfer});
+}
+
+// An election needs two syncs in a row: the candidate's and then a voter's. If
+// they counted toward the timeout, slow disks would never elect a leader. So a
+// node waits while it stores its vote, and then allows for the others' syncs.
+bool Raft::StoresVote() const {
+  return tracks_health() && !leader_.valid() && vote_.valid() &&
+         !HardStateDurable();
+}
+
+// The other node may have to finish an earlier sync first.
+void Raft::OnVoteStored() {
+  const Time stored_by_all = now_ + TimeOfSyncs(2);
+  undecided_until_ = stored_by_all + config_.election;
+  election_deadline_ =
+      stored_by_all + ElectionTimeout(config_.seed, config_.self, term_,
+                                      attempt_, config_.election);
+}
+
+// A vote has arrived after the timeout, because the voter's disk is slower than
+// this node's. The votes are still valid: a pre-vote changes neither the term,
+// the vote nor the log. StandIfDue counts them at the end of the turn.
+void Raft::ResumeElection() {
+  role_ = Role::kCandidate;
+  for (Peer& peer : peers_) {
+    peer.ballot = peer.voted ? Ballot::kGranted : Ballot::kSilent;
+  }
+  undecided_until_ = now_ + config_.election;
+  ResetElectionTimer();
 }
 
 void Raft::RequestVotes(const VoteRequest& request) {
@@ -167,6 +201,7 @@ void Raft::BecomeFollower(Term term, NodeId leader) {
   CHECK_GE(term, term_);
   const bool was_leader = role_ == Role::kLeader;
   const bool news = term != term_ || leader != leader_;
+  if (news) election_open_ = false;
   if (term > term_) {
     term_ = term;
     vote_ = kNobody;
@@ -205,6 +240,8 @@ void Raft::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = config_.self;
   campaigns_ = 0;
+  election_open_ = false;
+  health_.lag = {};
   leadership_ = Leadership(log_, commit_, now_, config_.heartbeat);
   for (Peer& peer : peers_) peer.follower = NewFollower();
   // Entries of earlier terms commit only below one of our own (thesis 3.6.2),
@@ -302,9 +339,8 @@ void Raft::Handle(NodeId from, const VoteRequest& request) {
 // This node waits for an election timeout at most, and not for a candidate whose
 // connection has closed.
 bool Raft::AwaitsOther(NodeId candidate) {
-  if (leader_.valid() || vote_ == candidate || now_ >= undecided_until_) {
-    return false;
-  }
+  if (leader_.valid() || vote_ == candidate) return false;
+  if (now_ >= undecided_until_ && !StoresVote()) return false;
   if (vote_ == config_.self) {
     return role_ == Role::kCandidate && !AllAnswered();
   }
@@ -350,6 +386,12 @@ void Raft::Handle(NodeId from, const VoteReply& reply) {
     if (stood) TryAgainSoon();
     return;
   }
+  Peer* peer = FindPeer(from);
+  if (peer != nullptr && election_open_ && reply.granted && !reply.pre_vote &&
+      reply.term == term_ && !std::exchange(peer->voted, true) &&
+      role_ != Role::kCandidate && may_campaign_) {
+    return ResumeElection();
+  }
   bool counts;
   if (reply.pre_vote) {
     // A refusal may come from any lower term.
@@ -361,7 +403,6 @@ void Raft::Handle(NodeId from, const VoteReply& reply) {
       EmitProbe(ProbeId::kVoteReplyTooLate);
     }
   }
-  Peer* peer = FindPeer(from);
   if (!counts || peer == nullptr) return;
   // A grant is not taken back by a refusal that was delayed or doubled.
   if (reply.granted) {

@@ -103,7 +103,7 @@ void Raft::Handle(NodeId from, const Heartbeat& heartbeat) {
   }
   if (heartbeat.commit > commit_) EmitProbe(ProbeId::kCommitByHeartbeat);
   CommitTo(heartbeat.commit);
-  QueueSend(from, HeartbeatReply{.term = term_, .round = heartbeat.round});
+  QueueSend(from, ReplyTo(heartbeat));
 }
 
 // --------------------------------------------------------------- leader
@@ -214,7 +214,10 @@ void Raft::PeerHas(Peer* peer, Index match) {
 
 void Raft::Handle(NodeId from, const HeartbeatReply& reply) {
   Peer* peer = PeerReplied(from, reply.term, reply.round);
-  if (peer != nullptr) peer->follower.progress.AskAgain();
+  if (peer == nullptr) return;
+  peer->follower.progress.AskAgain();
+  peer->follower.has_space = !reply.low_on_space;
+  peer->follower.stalled = reply.stalled;
 }
 
 void Raft::AdvanceCommit() {
@@ -267,6 +270,7 @@ void Raft::TickLeader() {
   // The target does not take over: clients must not wait for it any longer.
   if (transferring() && now_ >= leadership_.transfer.deadline) EndTransfer();
   HandOverIfDiskHangs();
+  HandOverIfLowOnSpace();
   ExpireAskedReads();
   leadership_.long_committed.Sample(commit_, now_, config_.election);
   if (now_ >= leadership_.heartbeat_due) {
@@ -293,10 +297,10 @@ void Raft::SendHeartbeat(Peer* peer) {
   Index commit = std::min(follower.progress.match(), commit_);
   if (!log_.KnowsTermAt(commit)) commit = Index(0);
   follower.commit_told = std::max(follower.commit_told, commit);
-  QueueSend(peer->id, Heartbeat{.term = term_,
-                                .commit = commit,
-                                .commit_term = log_.TermAt(commit),
-                                .round = leadership_.newest_round});
+  QueueSend(peer->id, WithHealth(*peer, {.term = term_,
+                                         .commit = commit,
+                                         .commit_term = log_.TermAt(commit),
+                                         .round = leadership_.newest_round}));
 }
 
 void Raft::PlanCommitNotice() {

@@ -1,5 +1,7 @@
 // Transfer of leadership (thesis 3.10): the leader brings the target's log to
 // its own, and asks it to campaign.
+#include <utility>
+
 #include "raft/base/check.h"
 #include "raft/raft.h"
 
@@ -25,23 +27,28 @@ void Raft::On(const TransferLeadership& transfer) {
   Emit(TransferBegun{to});
 }
 
+// The target needs up to two syncs to catch up, and one to store its vote. This
+// node's disk is no measure for them if the others commit without it.
 void Raft::BeginTransfer(NodeId to) {
-  leadership_.transfer = {.to = to, .deadline = now_ + config_.election};
+  const Duration syncs = TimeOfSyncs(commit_ > disk_.log_end ? 0 : 3);
+  leadership_.transfer = {.to = to,
+                          .deadline = now_ + config_.election + syncs};
 }
 
 // Of those that were heard within an election timeout, and that the log can
-// catch up, the one that needs the least; of equals the first.
+// catch up, the one that needs the least; of equals the first. Healthy voters
+// come before all others.
 NodeId Raft::BestTarget() const {
+  const auto rank = [this](const Peer& peer) {
+    return std::pair(IsHealthy(peer), peer.follower.progress.match());
+  };
   const Peer* best = nullptr;
   for (const Peer& peer : peers_) {
     if (peer.after != Standing::kVoter || peer.follower.needs_snapshot() ||
         now_ >= peer.follower.heard_at + config_.election) {
       continue;
     }
-    if (best == nullptr ||
-        best->follower.progress.match() < peer.follower.progress.match()) {
-      best = &peer;
-    }
+    if (best == nullptr || rank(*best) < rank(peer)) best = &peer;
   }
   return best == nullptr ? kNobody : best->id;
 }
@@ -65,6 +72,15 @@ void Raft::HandOverIfDiskHangs() {
   BeginTransfer(to);
   // If it fails, writes go on for a while before the next try holds them up.
   disk_.hand_over_at = now_ + Duration(3 * config_.election.value());
+}
+
+void Raft::HandOverIfLowOnSpace() {
+  if (!HandsOverForSpace() || now_ < disk_.hand_over_at) return;
+  if (transferring() || leadership_.leaving) return;
+  BeginTransfer(BestTarget());
+  // If it fails, commands that free space get their turn before the next try.
+  disk_.hand_over_at =
+      leadership_.transfer.deadline + Duration(2 * config_.election.value());
 }
 
 // A new leader serves nobody before it has applied its log, and a follower may

@@ -35,6 +35,9 @@ using Version = StrongNumber<struct VersionTag, uint32_t>;
 //   5  followers forward the requests of clients that cannot reach the leader
 inline constexpr Version kFirstVersion{1};
 inline constexpr Version kNewestVersion{5};
+// A node that understands this version reports its health and adapts to slow
+// disks, whatever the cluster version is.
+inline constexpr Version kHealthVersion{5};
 
 // The newest version that a member supports, and the newest that its operator
 // allows. An operator who may want to downgrade keeps `allows` at the older

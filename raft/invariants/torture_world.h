@@ -125,6 +125,7 @@ class TortureWorld : public TortureRules {
     if (i < voters_.size()) config.members = Membership::OfVoters(voters_);
     config.seed = seed_;
     config.boot = host.boot;
+    config.versions.understands = kNewestVersion;
     host.raft.emplace(config, host.disk, host.now);
   }
 

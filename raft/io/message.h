@@ -127,18 +127,38 @@ struct Heartbeat {
   Index commit;
   Term commit_term;
   Round round;
+  // Since release 1.4; see raft_health.cc.
+  Index leader_commit;          // 0 unless it is above `commit`
+  bool unheard = false;         // the receiver's responses do not arrive
+  std::vector<NodeId> stalled;  // Raft::StalledMembers
 
   bool operator==(const Heartbeat&) const = default;
-  RAREGISTRY_FIELDS(term, commit, commit_term, round)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("term", term), f("commit", commit), f("commit_term", commit_term),
+        f("round", round);
+    // Traces of earlier releases hold digests without these fields.
+    if (leader_commit != Index(0)) f("leader_commit", leader_commit);
+    if (unheard) f("unheard", unheard);
+    if (!stalled.empty()) f("stalled", stalled);
+  }
 };
 
 struct HeartbeatReply {
   static constexpr std::string_view kName = "HeartbeatReply";
   Term term;
   Round round;
+  // Since release 1.4.
+  bool low_on_space = false;
+  bool stalled = false;
 
   bool operator==(const HeartbeatReply&) const = default;
-  RAREGISTRY_FIELDS(term, round)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("term", term), f("round", round);
+    if (low_on_space) f("low_on_space", low_on_space);
+    if (stalled) f("stalled", stalled);
+  }
 };
 
 // A follower asks the leader for a read index (thesis 6.4) on behalf of every

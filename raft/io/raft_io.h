@@ -81,6 +81,15 @@ struct TransferLeadership {
   RAREGISTRY_FIELDS(to)
 };
 
+// The free space for the log has changed.
+struct DiskSpace {
+  static constexpr std::string_view kName = "DiskSpace";
+  bool low = false;   // as a leader, this node refuses most commands
+  bool full = false;  // the log cannot be written; implies `low`
+  bool operator==(const DiskSpace&) const = default;
+  RAREGISTRY_FIELDS(low, full)
+};
+
 // Changes who belongs to the cluster (membership.h). Answered at once by
 // ChangeBegun or ChangeRefused. It is done when Raft::changing() is false. If
 // the leader is lost before, the next leader completes the change, or does not
@@ -197,7 +206,7 @@ struct Flush {
 using Input = std::variant<Tick, Receive, PersistDone, Propose, ReadIndex,
                            PeerClosed, Flush, TransferLeadership, SnapshotTaken,
                            SnapshotRead, SnapshotStored, SnapshotReceived,
-                           ChangeMembers, Founded, PeerOpened>;
+                           ChangeMembers, Founded, PeerOpened, DiskSpace>;
 
 // --------------------------------------------------------------- outputs
 

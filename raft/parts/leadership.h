@@ -59,6 +59,9 @@ struct Follower {
   CatchUp catch_up;  // of a learner
   // The versions on the connection of its last reply; 0 before the first reply.
   Versions versions = {Version(0), Version(0)};
+  // As its last reply to a heartbeat reported.
+  bool has_space = false;
+  bool stalled = false;
 
   // Whether the follower needs entries that the leader's log no longer has.
   bool needs_snapshot() const {

@@ -24,6 +24,8 @@ bool Join(const AppendReply& next, AppendReply* known) {
 bool Join(const HeartbeatReply& next, HeartbeatReply* known) {
   if (known->term != next.term) return false;
   known->round = std::max(known->round, next.round);
+  known->low_on_space = next.low_on_space;
+  known->stalled = next.stalled;
   return true;
 }
 

@@ -66,6 +66,8 @@ std::vector<Message> Samples() {
       AppendReply{Term(8), true, Index(7), Index(6), Term(5), Round(4),
                   Index(3)},
       Heartbeat{Term(1), Index(2), Term(1), Round(3)},
+      Heartbeat{Term(1), Index(2), Term(1), Round(3), Index(9), true, {{3, 2}}},
+      HeartbeatReply{Term(1), Round(2), true, true},
       HeartbeatReply{Term(uint64_t{1} << 62), Round(UINT64_MAX)},
       ReadIndexRequest{Term(1), ReadId(2), 3},
       ReadIndexReply{Term(1), ReadId(2), UINT64_MAX, true, Index(9)},

@@ -29,7 +29,7 @@ uint32_t FrameCrc(std::string_view frame) {
 
 bool IsKnown(uint16_t type) {
   return type >= static_cast<uint16_t>(FrameType::kHello) &&
-         type <= static_cast<uint16_t>(FrameType::kFounder);
+         type <= static_cast<uint16_t>(FrameType::kForwarded);
 }
 
 // Heartbeats, answers and an append of one small entry fit in.
