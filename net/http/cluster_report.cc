@@ -25,8 +25,16 @@ const registry::StatusReply* ReportedLeader(
   return leader != nullptr && leader->term == latest ? leader : nullptr;
 }
 
-// A voter that responds but is cut off from the leader adds nothing to the
-// margin. During a change of members, both sets of voters need a majority.
+bool ReportsStall(const registry::StatusReply* status, raft::NodeId node) {
+  return status != nullptr &&
+         std::ranges::any_of(status->counters, [node](const auto& counter) {
+           return counter.first == "stalled." + ToString(node);
+         });
+}
+
+// A voter that responds but has stalled, or is cut off from the leader, adds
+// nothing to the margin. During a change of members, both sets of voters need a
+// majority.
 int64_t ReportedMargin(const std::vector<MemberReport>& reports,
                        const registry::StatusReply* leader) {
   std::optional<int64_t> smallest;
@@ -38,6 +46,8 @@ int64_t ReportedMargin(const std::vector<MemberReport>& reports,
       if (report.member.*standing != raft::Standing::kVoter) continue;
       ++voters;
       available += report.status &&
+                   !ReportsStall(&*report.status, report.member.node) &&
+                   !ReportsStall(leader, report.member.node) &&
                    (leader == nullptr || report.status->leader == leader->node);
     }
     if (voters == 0) continue;
@@ -58,6 +68,7 @@ std::vector<std::string_view> ReportedProblems(const MemberReport& report) {
   for (const auto& [name, count] : report.status->counters) {
     if (count == 0) continue;
     if (name == "behind") problems.emplace_back("behind");
+    if (name == "disk_stalled") problems.emplace_back("disk_stalled");
     if (name == "states_disputed") problems.emplace_back("states_differ");
   }
   return problems;

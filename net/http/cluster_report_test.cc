@@ -51,6 +51,14 @@ TEST_F(ClusterReportTest, AVoterThatIsCutOffAddsNoMargin) {
   Expect(R"("problems":["no_leader"])");
 }
 
+TEST_F(ClusterReportTest, AStalledVoterAddsNoMargin) {
+  reports_[2].status->counters = {{"disk_stalled", 1}, {"stalled.n3", 1}};
+  Expect(R"("quorum_margin":0)");
+  Expect(R"("problems":["disk_stalled"])");
+  reports_[0].status->counters = {{"stalled.n2", 1}};
+  Expect(R"("quorum_margin":-1)");
+}
+
 TEST_F(ClusterReportTest, BothSetsOfVotersNeedAMajority) {
   reports_[1].status.reset();
   Expect(R"("quorum_margin":0)");

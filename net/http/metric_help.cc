@@ -50,6 +50,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
     {"raregistry_disk_room",
      "The value is 2 if there is enough space, 1 if new names are refused, or "
      "0 if the node cannot write its Raft log."},
+    {"raregistry_forwarded_requests_total",
+     "Requests that this node forwarded for clients that cannot reach the "
+     "leader."},
     {"raregistry_has_leader", "Whether this node knows the current leader."},
     {"raregistry_leader", "Whether this node is the leader."},
     {"raregistry_leader_changes_total",

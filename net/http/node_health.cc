@@ -148,7 +148,8 @@ void AddMembers(const NodeMetrics& figures, bool running, Exposition* out) {
   for (const MemberStatus& member : status.members) {
     if (member.after != Standing::kVoter) continue;
     ++voters;
-    reached += running && Reaches(figures, member.node);
+    reached += running && Reaches(figures, member.node) &&
+               CounterOf(status, "stalled." + ToString(member.node)) == 0;
   }
   const auto majority =
       static_cast<int64_t>(raft::MajorityOf(static_cast<size_t>(voters)));
@@ -180,6 +181,8 @@ void AddListeners(const NodeMetrics& figures, Exposition* out) {
 void AddWork(const NodeMetrics& figures, Exposition* out) {
   out->Add("raregistry_registries", "gauge", figures.registries);
   out->Add("raregistry_waiting", "gauge", figures.waiting);
+  out->Add("raregistry_forwarded_requests_total", "counter",
+           CounterOf(figures.status, "requests_forwarded"));
   for (const char* name : {"records", "record_bytes", "records_full",
                            "receipts", "receipt_bytes"}) {
     out->Add(absl::StrCat("raregistry_", name), "gauge",
@@ -285,6 +288,8 @@ registry::HttpResponse NodeHealth::Ready(raft::Time now) const {
   add(status.room == registry::Room::kNone,
       "disk_full: there is no disk space for the Raft log; the node will "
       "resume when you free some space");
+  add(CounterOf(status, "disk_stalled") > 0,
+      "disk_stalled: a sync of the Raft log has taken more than 10 s");
   add(CounterOf(status, "behind") > 0,
       "behind: the node has not caught up, or is not a voter yet");
   add(CounterOf(status, "states_disputed") > 0,

@@ -82,6 +82,9 @@ TEST_F(SelfViewTest, SaysEachReasonForWhichItIsNotReady) {
   figures.status.counters.emplace_back("behind", 1);
   EXPECT_EQ(Ready(figures), "behind");
   figures = Well();
+  figures.status.counters.emplace_back("disk_stalled", 1);
+  EXPECT_EQ(Ready(figures), "disk_stalled");
+  figures = Well();
   figures.status.counters.emplace_back("states_disputed", 1);
   EXPECT_EQ(Ready(figures), "states_differ");
   figures = Well();
@@ -135,6 +138,13 @@ TEST_F(SelfViewTest, AMemberThatMovesNoMoreIsToBeStartedAgain) {
   EXPECT_EQ(view.Live(After(29'000)).status, 200);
   EXPECT_EQ(view.Live(After(30'000)).status, 503);
   EXPECT_THAT(view.Ready(After(30'000)).body, StartsWith("stuck: "));
+}
+
+TEST_F(SelfViewTest, AStalledVoterAddsNoMargin) {
+  NodeMetrics figures = Well();
+  figures.status.counters.emplace_back("stalled.n3", 1);
+  view.Hear(figures, kStart);
+  EXPECT_EQ(Metric("raregistry_quorum_margin"), 0);
 }
 
 TEST_F(SelfViewTest, MetricsTellHowFarTheClusterIsFromAStop) {

@@ -4,12 +4,41 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
+#include "registry/protocol/forwarded.h"
+
 namespace raregistry::net {
 namespace {
 
 constexpr raft::Duration kPatience = raft::Millis(500);
+constexpr raft::Duration kSlowSync = raft::Millis(300);
 // Between two lines about connections that found no room.
 constexpr raft::Duration kSilence = raft::Millis(60'000);
+
+// Limits the warnings about a lasting condition to one per kSilence.
+bool IsWarningDue(raft::Time now, raft::Time* next) {
+  if (now < *next) return false;
+  *next = now + kSilence;
+  return true;
+}
+
+const char* StallText(raft::Stall stall) {
+  switch (stall) {
+    case raft::Stall::kNone:
+      break;
+    case raft::Stall::kDiskFull:
+      return "this node is not ready, because its disk has no space for the "
+             "Raft log; it resumes when you free some space";
+    case raft::Stall::kSyncOverdue:
+      return "this node is not ready, because a sync of its Raft log has taken "
+             "more than 10 s; check the disk";
+    case raft::Stall::kBehind:
+      return "this node is not ready, because it stays behind the leader; if "
+             "it does not catch up, check its disk and its connection to the "
+             "leader's peer port";
+  }
+  return "this node keeps up with the cluster again";
+}
 
 }  // namespace
 
@@ -26,7 +55,12 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
     if (line.has_value()) options_->log.Warn(*line);
   }
   for (const registry::Audited& what : replica->TakeAudited()) {
-    audit_.Tell(what, transport_->WhoIs(what.connection).host, now);
+    audit_.Tell(
+        what,
+        registry::IsForwarded(what.connection)
+            ? absl::StrCat("n", int{registry::ForwarderOf(what.connection)})
+            : transport_->WhoIs(what.connection).host,
+        now);
   }
   audit_.Look(now);
   LookAtTrouble(*replica, now);
@@ -34,6 +68,36 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
   LookAtConnections(now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
+  LookAtHealth(replica->node(), now);
+  LookAtForwarding(now);
+}
+
+void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {
+  const raft::Raft& raft = node.raft();
+  if (std::exchange(stall_, raft.stall()) != raft.stall()) {
+    options_->log.Warn(StallText(stall_));
+  }
+  if (node.room() == registry::Room::kShort &&
+      IsWarningDue(now, &tell_space_at_)) {
+    options_->log.Warn(
+        "the disk is nearly full; free some space. Until then, this node leads "
+        "only if no majority has space, and then refuses writes that add data");
+  }
+  const raft::Duration sync = raft.TimeOfSyncs(1);
+  if (sync >= kSlowSync && IsWarningDue(now, &tell_slow_at_)) {
+    options_->log.Warn(
+        "the disk is slow: the last syncs of the Raft log took at least ",
+        sync.value() / 1000, " ms, which delays writes and elections");
+  }
+}
+
+void ClusterLogger::LookAtForwarding(raft::Time now) {
+  const int forwarder = std::exchange(forwarder_, 0);
+  if (forwarder == 0 || !IsWarningDue(now, &tell_forwarding_at_)) return;
+  options_->log.Warn(
+      "node ", forwarder,
+      " forwards requests of clients that cannot reach this node; if that "
+      "continues, check this node's client address and the network");
 }
 
 void ClusterLogger::LookAtTrouble(const registry::Replica& replica,
@@ -143,6 +207,10 @@ void ClusterLogger::Hear(const registry::Event& event) {
     bool& up = up_.at(closed->peer.slot);
     if (up) options_->log.Warn("peer ", ToString(closed->peer), " is down");
     up = false;
+  } else if (const auto* request =
+                 std::get_if<registry::ClientReceived>(&event);
+             request != nullptr && registry::IsForwarded(request->connection)) {
+    forwarder_ = registry::ForwarderOf(request->connection);
   }
 }
 

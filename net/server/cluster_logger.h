@@ -53,6 +53,8 @@ class ClusterLogger {
   void LookAtConnections(raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtNode(const registry::Node& node);
+  void LookAtHealth(const registry::Node& node, raft::Time now);
+  void LookAtForwarding(raft::Time now);
 
   const ServerOptions* const options_;
   const TcpCounters* const connections_;
@@ -70,6 +72,12 @@ class ClusterLogger {
   bool outside_ = false;
   raft::Time tell_removal_at_ = raft::Time::Never();
   bool disputed_ = false;
+  raft::Stall stall_ = raft::Stall::kNone;
+  uint8_t forwarder_ = 0;  // a node that has forwarded a request in this turn
+  // The earliest times at which these warnings are repeated.
+  raft::Time tell_space_at_;
+  raft::Time tell_slow_at_;
+  raft::Time tell_forwarding_at_;
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};
   uint64_t turned_away_ = 0;        // connections, as last told

@@ -92,7 +92,8 @@ void HealthMonitor::AddTimes(registry::ReadReply* reply) {
 }
 
 bool HealthMonitor::Behind() const {
-  return !catch_up_.caught_up() || AwaitsPromotion(node_->raft());
+  return !catch_up_.caught_up() || AwaitsPromotion(node_->raft()) ||
+         node_->raft().stall() == raft::Stall::kBehind;
 }
 
 void HealthMonitor::AddTo(registry::StatusReply* status) const {

@@ -117,7 +117,8 @@ class ServedReplica : public TurnHandler {
     replica_->OnTurnEnd();
     health_->OnTurnEnd(turn_begun_);
     if (on_ready_) {
-      const bool ready = leader().valid() && !health_->Behind();
+      const bool ready = leader().valid() && !health_->Behind() &&
+                         replica_->node().raft().stall() == raft::Stall::kNone;
       if (std::exchange(ready_, ready) != ready) on_ready_(ready);
     }
     secrets_.ForgetExpired(turn_begun_);

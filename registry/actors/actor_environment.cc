@@ -45,8 +45,8 @@ Failure CauseOf(const CallResult& result) {
   if (cause.error == Error::kNoSpace &&
       cause.detail.find(kTooManySessions) == std::string::npos) {
     cause.detail =
-        "the cluster has no memory or disk space left for it (see the metric "
-        "raregistry_records_full)";
+        "the cluster has no memory or disk space left for it (see `registryctl "
+        "status` and the metric raregistry_records_full)";
   } else if (cause.error == Error::kKindMismatch) {
     cause.detail =
         "the registry TYPE must be unique, and TYPE.hosts duplicate, but one "

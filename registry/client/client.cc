@@ -124,7 +124,7 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
-  if (lane == nullptr) return;  // given up in the meantime
+  if (lane == nullptr) return OnProbeOpened(event, effects);
   lane->route.OnOpened();
   if (!BelongsToCluster(lane, event.founding, effects)) {
     trouble_ = TroubleWith(lane->route.address(), WrongAddress::kOtherCluster);
@@ -140,12 +140,15 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
 }
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
+  TakeProbe(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
   trouble_ = TroubleWith(lane->route.address(), event.wrong);
   const std::string hint = lane->leave.has_value() ? lane->leave->hint : "";
   lane->leave.reset();
   if (hint.empty()) {
+    // A link that worked until it was closed says nothing about the path.
+    if (!lane->known) lane->route.NoteUnreachable(lane->route.address());
     lane->route.OnLost(now_, /*dead=*/true);
   } else {
     lane->route.OnHint(now_, hint);
@@ -204,7 +207,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     return Park(*lane, std::get<CallId>(attempt.asker), *failure);
   }
   if (failure != nullptr && Retryable(failure->error)) {
-    OnRefusal(lane, *failure);
+    OnRefusal(lane, *failure, response.forward_term);
   } else if (!std::holds_alternative<StatusReply>(response.body)) {
     lane->route.OnAnswered();
     // The client sends these two by itself on any link: see NarrowWindow.
@@ -332,6 +335,7 @@ void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
     lane.awaited.clear();
     lane.patient = 0;
     lane.leave.reset();
+    EndDetour(&lane, effects);
   }
 }
 
@@ -568,6 +572,7 @@ raft::Time Client::NextDeadline() const {
     next = std::min(next, lane.route.NextDeadline(now_, Wanted(lane)));
     next = std::min(next, SilenceLimit(lane));
     if (lane.leave.has_value()) next = std::min(next, lane.leave->until);
+    if (lane.detour.has_value()) next = std::min(next, lane.detour->probe_at);
     next = std::min(next, IdleUntil(lane));
   }
   return next;

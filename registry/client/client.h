@@ -371,6 +371,13 @@ class Client {
     std::string hint;  // empty: the next endpoint
   };
 
+  struct Detour {  // See client_detour.cc.
+    raft::Term term;
+    std::string leader;  // its address
+    LinkId probe;        // 0: none is being dialed
+    raft::Time probe_at;
+  };
+
   // One link at a time, what is outstanding on it, and what waits for it.
   // Request ids rise, so the first outstanding one is the oldest.
   struct LaneState {
@@ -393,6 +400,7 @@ class Client {
     bool stale = false;  // ... and does not any more, or never did
     raft::Time once_until;  // no other link because of that before this time
     std::optional<Leave> leave;
+    std::optional<Detour> detour;
   };
 
   enum class SessionPhase : uint8_t {
@@ -440,7 +448,7 @@ class Client {
   Failure CommandRefusalOf(Command* command, const SessionState& session) const;
   void OnCallResponse(LaneState* lane, CallId id, ClientResponse&& response,
                       ClientEffects* effects);
-  void OnRefusal(LaneState* lane, const Failure& failure);
+  void OnRefusal(LaneState* lane, const Failure& failure, raft::Term offer);
   void OnResponse(LaneState* lane, const Outstanding& attempt,
                   ClientResponse&& response, ClientEffects* effects);
   // Whether a member that knew the secret of this link does not any more.
@@ -497,6 +505,14 @@ class Client {
   LaneState* LaneOf(LinkId link);
   LaneState& command_lane() { return lanes_[0]; }
   size_t waiting() const;
+
+  // client_detour.cc: requests through a follower.
+  bool ChangeDetour(LaneState* lane, const std::string& leader,
+                    raft::Term offer);
+  static void EndDetour(LaneState* lane, ClientEffects* effects);
+  void ProbeIfDue(Detour* detour, ClientEffects* effects);
+  LaneState* TakeProbe(LinkId link);
+  void OnProbeOpened(const LinkOpened& event, ClientEffects* effects);
 
   // client_session.cc: the session's life.
   static bool Leased(const SessionState& session) {

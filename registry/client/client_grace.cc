@@ -47,6 +47,7 @@ bool Client::HasGrace(const SessionState& session) {
 }
 
 bool Client::NeedsGraceLink() const {
+  if (lanes_[0].detour.has_value()) return false;
   const auto ends_early = [this](const SessionState& session) {
     return HasGrace(session) && EndsEarly(*session.grace, options_);
   };

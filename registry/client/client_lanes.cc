@@ -38,12 +38,21 @@ Client::LaneState* Client::LaneOf(LinkId link) {
   return nullptr;
 }
 
-void Client::OnRefusal(LaneState* lane, const Failure& failure) {
+void Client::OnRefusal(LaneState* lane, const Failure& failure,
+                       raft::Term offer) {
   trouble_ = lane->route.address() + WordsFor(failure);
+  if (lane->route.IsUnreachable(failure.leader_address)) {
+    trouble_ +=
+        ", and the leader at " + failure.leader_address + " is unreachable";
+  }
   refusal_ = trouble_;
   if (lane->leave.has_value()) return;
-  const raft::Time until = now_ + options_.backoff_min;
   if (failure.error == Error::kNotLeader &&
+      ChangeDetour(lane, failure.leader_address, offer)) {
+    return;
+  }
+  const raft::Time until = now_ + options_.backoff_min;
+  if (failure.error == Error::kNotLeader && !lane->detour.has_value() &&
       lane->route.HintUsable(now_, failure.leader_address)) {
     lane->leave = Leave{until, failure.leader_address};
   } else if (failure.detail == kNotMember || lane->blank ||
@@ -113,6 +122,7 @@ raft::Time Client::IdleUntil(const LaneState& lane) const {
 
 void Client::ExpireLinks(ClientEffects* effects) {
   for (LaneState& lane : lanes_) {
+    if (lane.detour.has_value()) ProbeIfDue(&*lane.detour, effects);
     if (lane.route.DialTimedOut(now_)) {
       trouble_ = "no connection to " + lane.route.address();
       DropLink(&lane, {}, effects);
@@ -134,6 +144,7 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
   const bool dead = !lane->leave.has_value();
   lane->leave.reset();
   if (hint.empty()) {
+    if (dead) lane->route.NoteUnreachable(lane->route.address());
     lane->route.OnLost(now_, dead);
   } else {
     lane->route.OnHint(now_, hint);
@@ -142,6 +153,7 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
 }
 
 void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
+  EndDetour(lane, effects);
   lane->known = lane->stale = false;
   const auto cut = std::move(lane->outstanding);
   lane->outstanding.clear();
@@ -357,6 +369,7 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
       std::in_place_type<SendRequest>, DefaultInPlace<SendRequest>()));
   send.link = lane->route.link();
   send.request.id = request;
+  if (lane->detour.has_value()) send.request.forward_term = lane->detour->term;
   return send.request;
 }
 

@@ -73,6 +73,7 @@ void ClientRoute::OnOpened() {
   due_ = raft::Time();
   refusals_ = 0;
   if (dead_ == address_) dead_.clear();
+  std::erase(unreachable_, address_);
 }
 
 void ClientRoute::OnAnswered() {
@@ -80,6 +81,30 @@ void ClientRoute::OnAnswered() {
   refusals_ = 0;
   hints_ = 0;
   dead_.clear();
+  unreachable_.clear();
+  offered_for_.clear();
+}
+
+void ClientRoute::NoteUnreachable(const std::string& address) {
+  if (!IsUnreachable(address)) unreachable_.push_back(address);
+  if (address == address_ && address == offered_for_) {
+    hint_ = offered_by_;
+    offered_for_.clear();
+  }
+}
+
+bool ClientRoute::IsUnreachable(const std::string& address) const {
+  return std::ranges::find(unreachable_, address) != unreachable_.end();
+}
+
+void ClientRoute::OnOffer(const std::string& leader) {
+  offered_by_ = address_;
+  offered_for_ = leader;
+}
+
+void ClientRoute::OnDetour(raft::Time now) {
+  refusals_ = 0;
+  due_ = now + options_.backoff_min;
 }
 
 void ClientRoute::OnLost(raft::Time now, bool dead) {

@@ -102,6 +102,16 @@ class ClientRoute {
   // caller should close the link and call OnLost.
   bool OnRefused(raft::Time now);
 
+  // The addresses whose dials failed or whose links fell silent since the last
+  // answer. Only these justify a detour (client_detour.cc).
+  void NoteUnreachable(const std::string& address);
+  bool IsUnreachable(const std::string& address) const;
+  // The link's member offers to forward to `leader`. If that address turns out
+  // to be unreachable, the member is dialed next.
+  void OnOffer(const std::string& leader);
+  // Pauses briefly, so that the refusals of earlier requests can arrive.
+  void OnDetour(raft::Time now);
+
   // When something here becomes due: a dial, a dial's timeout, a pause's end.
   raft::Time NextDeadline(raft::Time now, bool wanted) const;
 
@@ -126,6 +136,9 @@ class ClientRoute {
   std::string hint_;       // dialled before the rotation goes on; may be empty
   std::string dead_;       // the address whose link failed last ...
   raft::Time dead_until_;  // ... believed until then
+  std::vector<std::string> unreachable_;
+  std::string offered_by_;  // see OnOffer
+  std::string offered_for_;
   raft::Time due_;  // kIdle: not before; kDialling: timeout; kOpen: pause's end
   uint32_t failures_ = 0;  // since the last answer
   uint32_t refusals_ = 0;  // on this link, since its last answer

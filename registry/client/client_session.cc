@@ -49,7 +49,17 @@ raft::Time Client::KeepAliveDue(const SessionState& session) const {
       lane.leave.has_value()) {
     return raft::Time::Never();  // or something else comes first
   }
-  return session.keep_alive_due;
+  if (session.unanswered.empty() || lane.outstanding.empty()) {
+    return session.keep_alive_due;
+  }
+  // A late command may be waiting for slow disks, and a retry would only start
+  // that wait again. A keep-alive needs no disk, and shows that the link works.
+  const raft::Time silent_since =
+      std::max(lane.outstanding.begin()->second.sent, lane.last_answer);
+  return std::min(
+      session.keep_alive_due,
+      silent_since +
+          raft::Duration((options_.attempt_timeout.value() + 1) / 2));
 }
 
 // On a new connection. A new leader counts the silence of everybody from its

@@ -1,11 +1,15 @@
 #include "registry/node/links.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "registry/protocol/forwarded.h"
 
 namespace raregistry::registry {
 
 void Links::Heard(SessionId session, ConnectionId connection,
                   std::optional<raft::Duration> grace) {
+  if (IsForwarded(connection)) return;
   auto found = links_.find(session);
   if (found == links_.end()) {
     if (!grace) return;
@@ -21,9 +25,25 @@ void Links::Heard(SessionId session, ConnectionId connection,
     SetDue(session, &link, raft::Time::Never());
     by_connection_.erase({link.connection, session});
     by_connection_.emplace(connection, session);
-    link = Link{.connection = connection};
+    link = Link{.connection = connection, .forwarded = link.forwarded};
   }
   if (grace) link.grace = grace;
+}
+
+void Links::OnKeepAlive(SessionId session, ConnectionId connection,
+                        uint64_t request, std::optional<raft::Duration> grace) {
+  const auto found = links_.find(session);
+  const bool known = found != links_.end();
+  if (!IsForwarded(connection)) {
+    if (known && request < found->second.forwarded) return;
+    return Heard(session, connection, grace);
+  }
+  if (!known && !grace) return;
+  Link& link = links_[session];
+  by_connection_.emplace(link.connection, session);
+  SetDue(session, &link, raft::Time::Never());
+  link = Link{.connection = link.connection,
+              .forwarded = std::max(link.forwarded, request)};
 }
 
 void Links::SetDue(SessionId session, Link* link, raft::Time due) {

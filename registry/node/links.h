@@ -22,6 +22,14 @@
 // A busy program therefore repeats its keep-alives on a newer connection. By
 // the second condition, its commands on the older connection do not displace
 // the newer one (registry/client/client_grace.cc).
+//
+// A keep-alive that a follower has forwarded cancels the grace period, and the
+// lease decides until the client returns. Otherwise:
+//   1. The client abandons a silent connection, and goes through a follower.
+//   2. A proxy closes the abandoned connection, and a living client loses its
+//      names.
+// A late keep-alive on that connection must not restore the grace period. Its
+// lower request id identifies it (tools/model/forwarding_model.py).
 #ifndef RAREGISTRY_REGISTRY_NODE_LINKS_H_
 #define RAREGISTRY_REGISTRY_NODE_LINKS_H_
 
@@ -46,6 +54,9 @@ class Links {
   // states one. Connections that were accepted later have higher ids.
   void Heard(SessionId session, ConnectionId connection,
              std::optional<raft::Duration> grace);
+  // Like Heard, for a keep-alive that may have been forwarded.
+  void OnKeepAlive(SessionId session, ConnectionId connection, uint64_t request,
+                   std::optional<raft::Duration> grace);
   // The client's side has closed the connection.
   void Ended(ConnectionId connection, raft::Time now);
   // The session is over.
@@ -87,6 +98,7 @@ class Links {
     std::optional<raft::Duration> grace;  // told on this connection
     bool ended = false;
     raft::Time due = raft::Time::Never();
+    uint64_t forwarded = 0;  // the highest id of a forwarded keep-alive
   };
 
   void SetDue(SessionId session, Link* link, raft::Time due);

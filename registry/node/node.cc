@@ -325,7 +325,7 @@ NodeSizes Node::sizes() const {
 // These counters are omitted while they are zero, because traces of earlier
 // releases have digests of the status.
 void Node::AddNonzeroCounters(StatusReply* status) const {
-  const auto add = [status](const char* name, uint64_t value) {
+  const auto add = [status](std::string_view name, uint64_t value) {
     if (value == 0) return;
     status->counters.emplace_back(name, value);
     std::ranges::sort(status->counters);
@@ -338,6 +338,10 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add("record_bytes", state_.record_bytes());
   add("records", state_.record_count());
   add("records_full", state_.record_count() > 0 && RecordsAreFull() ? 1 : 0);
+  add("disk_stalled", raft_.stall() == raft::Stall::kSyncOverdue ? 1 : 0);
+  for (const raft::NodeId member : raft_.StalledMembers()) {
+    add("stalled." + ToString(member), 1);
+  }
 }
 
 StatusReply Node::Status() const {

@@ -113,6 +113,7 @@ class Node {
   const CatchUpLog& catch_up_log() const { return catch_up_log_; }
   size_t watchers() const { return watchers_.size(); }
   const Limits& limits() const { return config_.limits; }
+  Room room() const { return room_; }
   NodeLoad load() const {
     return {.commands = batch_.size() + pending_.size(),
             .reads = reads_.size(),
@@ -231,6 +232,10 @@ class Node {
   void FreeEnded();
   void AddNonzeroCounters(StatusReply* status) const;
   bool is_leader() const { return role_ == raft::Role::kLeader; }
+  // Its state may be outdated, so the leader serves reads and watches better.
+  bool IsStalledFollower() const {
+    return !is_leader() && raft_.stall() != raft::Stall::kNone;
+  }
   // It has left the cluster, or was not let in yet.
   bool IsOutside() const {
     return raft_.members().Find(config_.raft.self) == nullptr;

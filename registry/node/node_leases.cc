@@ -103,7 +103,7 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
   // client may not know yet. Before its first entry is applied a leader cannot
   // tell.
   if (!leases_.leading() || state_.HasSession(body.session)) {
-    links_.Heard(body.session, connection, body.grace);
+    links_.OnKeepAlive(body.session, connection, request, body.grace);
   }
   // A client that goes on to send commands says it with them.
   if (state_.version() >= ForgetReplies::kSince &&

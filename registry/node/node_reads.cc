@@ -33,7 +33,9 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
   snapshots_.OnRead(now_);
   WaitingRead read{connection, request, body.operation, body.freshness,
                    body.identities};
-  if (!AnswerAtOnce(read, effects)) Wait(std::move(read), effects);
+  if (AnswerAtOnce(read, effects)) return;
+  if (IsStalledFollower()) return FailRead(read, effects);
+  Wait(std::move(read), effects);
 }
 
 bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {

@@ -5,10 +5,11 @@
 // short_of_room): without it the rest of the segment in use is all there is,
 // and it is kept for what makes room and for what ends by itself.
 //
-// Of disks, a leader judges by its own alone. A follower that is short of room
-// goes on as long as its log takes anything; then it falls silent, as one whose
-// disk has stopped, without harm to what it had acknowledged, and the others
-// get on.
+// A leader that is short of room hands over if a majority has room
+// (Raft::HandsOverForSpace), and otherwise refuses what grows. A follower that
+// is short of room goes on as long as its log takes anything; then it falls
+// silent, as one whose disk has stopped, without harm to what it had
+// acknowledged, and the others get on.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -62,6 +63,10 @@ Failure Node::RefusalForRoom(const Command& command) const {
   }
   if (RulesOf(command.operation).on_full_disk == OnFullDisk::kRefuse &&
       !state_.HasReply(command.session, command.sequence)) {
+    if (raft_.HandsOverForSpace() && !ShortOfMemory()) {
+      return {.error = Error::kUnavailable,
+              .detail = "the leader's disk is full, and it is handing over"};
+    }
     return {.error = Error::kNoSpace, .detail = std::string(kDiskFull)};
   }
   return {.error = Error::kOk};
@@ -120,6 +125,9 @@ void Node::FreeMemoryForSnapshot() {
 
 void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {
   const Room before = std::exchange(room_, tried.room);
+  StepRaft(raft::DiskSpace{.low = room_ != Room::kEnough,
+                           .full = room_ == Room::kNone},
+           effects);
   if (room_ == Room::kEnough) {
     early_ = {};
     if (before != room_) {

@@ -59,7 +59,9 @@ void Node::OnTransferBegun(const raft::TransferBegun& begun) {
     ++counters_.transfers;
     // The leader tries for one election timeout; a target that was asked in
     // time is elected within another, or else whoever times out.
-    transfers_until_ = now_ + raft::Duration(3 * config_.raft.election.value());
+    transfers_until_ = now_ +
+                       raft::Duration(3 * config_.raft.election.value()) +
+                       raft_.TimeOfSyncs(5);
   }
   if (transfer_asked_.connection == kSelf) return;
   transfer_asked_.to = begun.to;

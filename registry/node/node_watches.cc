@@ -223,6 +223,7 @@ raft::Time Node::WatchersDeadline() const {
 // A member that hears of no leader for an election timeout may have lost the
 // others, while names change there: its watchers must ask another member.
 bool Node::CutOff() const {
+  if (IsStalledFollower()) return true;
   return leader_lost_at_ != raft::Time::Never() &&
          now_ - leader_lost_at_ >= config_.raft.election;
 }

@@ -138,8 +138,15 @@ struct ClientRequest {
   std::variant<CommandRequest, ReadRequest, KeepAliveRequest, StatusRequest,
                TransferRequest, ChangeMembersRequest>
       body;
+  // Accepts the offer of ClientResponse::forward_term. The client's ids must
+  // then increase across its connections (registry/node/links.h).
+  raft::Term forward_term = {};
   bool operator==(const ClientRequest&) const = default;
-  RAREGISTRY_FIELDS(id, body)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("id", id), f("body", body);
+    if (forward_term != raft::Term()) f("forward_term", forward_term);
+  }
 };
 
 // The detail of a kUnavailable that a request gets when too many wait.
@@ -299,8 +306,14 @@ struct ClientResponse {
   std::variant<Failure, CommandReply, ReadReply, KeepAliveReply, StatusReply,
                TransferReply, ChangeMembersReply>
       body;
+  // With kNotLeader: the node offers to forward to the leader of this term.
+  raft::Term forward_term = {};
   bool operator==(const ClientResponse&) const = default;
-  RAREGISTRY_FIELDS(id, body)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("id", id), f("body", body);
+    if (forward_term != raft::Term()) f("forward_term", forward_term);
+  }
 };
 
 }  // namespace raregistry::registry

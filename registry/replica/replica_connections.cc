@@ -49,6 +49,8 @@ raft::Time ReplicaConnections::NextDeadline() const {
 
 void ReplicaConnections::Halt() {
   connections_.clear();
+  tunnels_.clear();
+  remote_clients_.clear();
   with_output_.clear();
   deadlines_.clear();
 }
@@ -73,6 +75,9 @@ void ReplicaConnections::AddCounters(StatusReply* status) const {
   counters.emplace_back("peer_messages_withheld",
                         counters_.peer_messages_withheld);
   counters.emplace_back("peer_queues_full", counters_.peer_queues_full);
+  if (counters_.requests_forwarded > 0) {
+    counters.emplace_back("requests_forwarded", counters_.requests_forwarded);
+  }
   for (const auto& [node, peer] : peers_) {
     if (peer.guest) continue;
     counters.emplace_back("peer_reached." + ToString(node), peer.ready);
@@ -211,6 +216,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   SetDeadline(id, &found->second, raft::Time::Never());
   connections_.erase(found);
   if (door == Kind::kClient) {
+    StopForwarding(id);
     if (greeted) replica_->Step(ClientClosed{id, ended});
   } else if (peer == nullptr) {
     return;  // it said no hello, or has left
@@ -301,9 +307,9 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
   connection->versions = hello.versions;
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
   if (!hello.secret_sha256.empty() || !hello.certificates.empty()) {
-    replica_->Step(ClientKnown{.connection = id,
-                               .caller = {std::move(hello.secret_sha256),
-                                          std::move(hello.certificates)}});
+    connection->caller = {std::move(hello.secret_sha256),
+                          std::move(hello.certificates)};
+    replica_->Step(ClientKnown{id, connection->caller});
   }
   if (connection->kind != Kind::kDialled) QueueHello(id, connection);
   if (connection->kind != Kind::kClient) PeerGreeted(id, connection, hello);

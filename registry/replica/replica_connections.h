@@ -35,6 +35,7 @@
 #include "registry/node/node_io.h"
 #include "registry/ports/ports.h"
 #include "registry/ports/trace.h"
+#include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_founding.h"
@@ -117,7 +118,7 @@ class ReplicaConnections {
     }
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
-      sent_to_clients_);
+      sent_to_clients_, tunnels_, remote_clients_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -142,6 +143,7 @@ class ReplicaConnections {
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
     std::string out;    // frames of this turn
     size_t queued = 0;  // bytes in the transport, as it said last
+    Caller caller;      // of a client
   };
   // Another node. Connection ids are 0 when there is none.
   struct Peer {
@@ -175,6 +177,18 @@ class ReplicaConnections {
     uint32_t short_lives = 0;  // connections since one that lasted
     raft::Time dial_at;        // when to dial, if nothing is dialled
   };
+  // The clients that are forwarded over one pair of connections with a peer.
+  struct Tunnel {
+    ConnectionId dialled;
+    ConnectionId accepted;
+    std::set<ConnectionId> local;  // this node's clients
+    // The peer's clients: from their IDs there to their IDs here.
+    std::map<ConnectionId, ConnectionId> remote;
+  };
+  struct RemoteClient {
+    raft::NodeId node;
+    ConnectionId connection;  // at that node
+  };
   // The status reports these counters by name.
   struct Counters {
     std::array<uint64_t, raft::kFrameErrors> frames_refused = {};
@@ -188,6 +202,8 @@ class ReplicaConnections {
     uint64_t clients_accepted = 0;
     uint64_t clients_overrun = 0;  // closed: did not read their replies
     uint64_t handshakes_timed_out = 0;
+    uint64_t requests_forwarded = 0;
+    uint64_t remote_clients = 0;
   };
 
   // replica_connections.cc: dialling, hello, who is connected.
@@ -233,6 +249,22 @@ class ReplicaConnections {
                            const raft::Hello& hello);
   bool IsAssignedToOtherDisk(const raft::Hello& hello) const;
 
+  // replica_forwarding.cc: clients that cannot reach the leader.
+  bool CanTunnelTo(const Peer* peer) const;
+  raft::Term ForwardingOffer();
+  bool IsQueueFullerThan(const Peer& peer, size_t quarters);
+  void QueueForwarded(raft::NodeId to, const Forwarded& message);
+  Tunnel& TunnelTo(const Peer& peer);
+  bool Forward(ConnectionId id, const ClientRequest& request,
+               std::string_view bytes);
+  void StopForwarding(ConnectionId id);
+  void OnForwarded(ConnectionId id, const Peer& peer, std::string_view payload);
+  void OnRemoteClient(const Peer& peer, Forwarded message);
+  void CloseRemoteClient(ConnectionId id);
+  void QueueToRemoteClient(Reply* reply);
+  bool IsIntact(raft::NodeId node, const Tunnel& tunnel);
+  void CloseBrokenTunnels();
+
   // replica_frames.cc: bytes in, bytes out.
   void WaitForRest(ConnectionId id, Connection* connection, bool anew);
   bool TellBrowser(ConnectionId id, Connection* connection,
@@ -260,6 +292,8 @@ class ReplicaConnections {
 
   std::map<raft::NodeId, Peer> peers_;  // connections_ point at them
   std::map<ConnectionId, Connection> connections_;
+  std::map<raft::NodeId, Tunnel> tunnels_;
+  std::map<ConnectionId, RemoteClient> remote_clients_;
   std::vector<ConnectionId> with_output_;  // of this turn
   // Reused between turns to avoid allocations.
   std::vector<ConnectionId> sending_;

@@ -136,15 +136,19 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
     } else {
       Refuse(id, raft::FrameError::kUndecodable);
     }
+  } else if (connection->kind == Kind::kAcceptedPeer &&
+             frame.type == raft::FrameType::kForwarded) {
+    OnForwarded(id, *connection->peer, frame.payload);
   } else if (connection->kind == Kind::kClient &&
              frame.type == raft::FrameType::kClientRequest) {
     Event event(std::in_place_type<ClientReceived>);
     auto& received = std::get<ClientReceived>(event);
     received.connection = id;
-    if (DecodeClientRequest(frame.payload, &received.request)) {
-      replica_->Step(event);
-    } else {
+    if (!DecodeClientRequest(frame.payload, &received.request)) {
       Refuse(id, raft::FrameError::kUndecodable);
+    } else if (received.request.forward_term == raft::Term() ||
+               !Forward(id, received.request, frame.payload)) {
+      replica_->Step(event);
     }
   } else {
     Refuse(id, raft::FrameError::kUnexpected);
@@ -282,6 +286,11 @@ void ReplicaConnections::QueueToFounders(const raft::FounderSays& says) {
 }
 
 void ReplicaConnections::QueueToClient(Reply* reply) {
+  if (IsForwarded(reply->connection)) return QueueToRemoteClient(reply);
+  const auto* failure = std::get_if<Failure>(&reply->response.body);
+  if (failure != nullptr && failure->error == Error::kNotLeader) {
+    reply->response.forward_term = ForwardingOffer();
+  }
   const auto found = connections_.find(reply->connection);
   if (found == connections_.end() || found->second.overrun) return;
   Connection* connection = &found->second;
@@ -349,6 +358,7 @@ void ReplicaConnections::LimitClientQueues() {
 }
 
 void ReplicaConnections::SendQueued() {
+  CloseBrokenTunnels();
   LimitClientQueues();
   sending_.swap(with_output_);
   for (const ConnectionId id : sending_) {
@@ -374,6 +384,8 @@ void ReplicaConnections::SendQueued() {
   }
   sending_.clear();
   host_bytes_.clear();
+  // Closing a forwarded client has queued a message for the leader.
+  if (!with_output_.empty()) SendQueued();
 }
 
 ConnectionsSizes ReplicaConnections::sizes() const {

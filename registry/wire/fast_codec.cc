@@ -183,6 +183,7 @@ bool FastDecode(std::string_view bytes, Command* command) {
 }
 
 bool FastEncode(const ClientRequest& request, std::string* out) {
+  if (request.forward_term != raft::Term()) return false;
   using Wire = wire::ClientRequest;
   ReverseFieldWriter message;
   if (const auto* command = std::get_if<CommandRequest>(&request.body)) {
@@ -208,6 +209,7 @@ bool FastDecode(std::string_view bytes, ClientRequest* request) {
   using Wire = wire::ClientRequest;
   FieldReader in(bytes);
   request->id = in.Number(Wire::kIdFieldNumber);
+  request->forward_term = raft::Term();
   if (in.Next(Wire::kCommandFieldNumber, &bytes)) {
     request->body = CommandRequest{raft::Bytes::Copy(bytes)};
     return in.done();
@@ -224,6 +226,7 @@ bool FastDecode(std::string_view bytes, ClientRequest* request) {
 }
 
 bool FastEncode(const ClientResponse& response, std::string* out) {
+  if (response.forward_term != raft::Term()) return false;
   ReverseFieldWriter message;
   const auto* command = std::get_if<CommandReply>(&response.body);
   const auto* read = std::get_if<ReadReply>(&response.body);
@@ -238,6 +241,7 @@ bool FastDecode(std::string_view bytes, ClientResponse* response) {
   using Wire = wire::ClientResponse;
   FieldReader in(bytes);
   response->id = in.Number(Wire::kIdFieldNumber);
+  response->forward_term = raft::Term();
   if (in.Next(Wire::kCommandFieldNumber, &bytes)) {
     return in.done() &&
            GetReply(bytes, &response->body.emplace<CommandReply>());

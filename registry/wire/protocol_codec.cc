@@ -510,6 +510,7 @@ bool Parse(std::string_view bytes, Message* message) {
 void GeneratedEncode(const ClientRequest& request, std::string* bytes) {
   wire::ClientRequest out;
   out.set_id(request.id);
+  out.set_forward_term(request.forward_term.value());
   std::visit([&](const auto& body) { ToWire(body, &out); }, request.body);
   out.AppendToString(bytes);
 }
@@ -517,6 +518,7 @@ void GeneratedEncode(const ClientRequest& request, std::string* bytes) {
 void GeneratedEncode(const ClientResponse& response, std::string* bytes) {
   wire::ClientResponse out;
   out.set_id(response.id);
+  out.set_forward_term(response.forward_term.value());
   std::visit([&](const auto& body) { ToWire(body, &out); }, response.body);
   out.AppendToString(bytes);
 }
@@ -525,6 +527,7 @@ bool GeneratedDecode(std::string_view bytes, ClientRequest* request) {
   wire::ClientRequest in;
   if (!Parse(bytes, &in)) return false;
   request->id = in.id();
+  request->forward_term = raft::Term(in.forward_term());
   switch (in.body_case()) {
     case wire::ClientRequest::kCommand:
       request->body = CommandRequest{
@@ -559,6 +562,7 @@ bool GeneratedDecode(std::string_view bytes, ClientResponse* response) {
   wire::ClientResponse in;
   if (!Parse(bytes, &in)) return false;
   response->id = in.id();
+  response->forward_term = raft::Term(in.forward_term());
   switch (in.body_case()) {
     case wire::ClientResponse::kFailure:
       return FromWire(in.mutable_failure(), &response->body.emplace<Failure>());

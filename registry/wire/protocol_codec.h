@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
 #include "registry/protocol/state_mark.h"
 
@@ -29,6 +30,10 @@ bool DecodeClientResponse(std::string_view bytes, ClientResponse* response);
 void EncodeStateMarks(const std::vector<StateMark>& marks, std::string* out);
 // Likewise false; also if the marks do not ascend.
 bool DecodeStateMarks(std::string_view bytes, std::vector<StateMark>* marks);
+
+// The same for the payload of a kForwarded frame.
+void EncodeForwarded(const Forwarded& message, std::string* out);
+bool DecodeForwarded(std::string_view bytes, Forwarded* message);
 
 }  // namespace raregistry::registry
 

@@ -49,6 +49,16 @@ constexpr int64_t kKeepAlives = 6;
 // Between two of them: less would give up members that are merely busy.
 constexpr raft::Duration kKeepAliveMin = raft::Millis(200);
 
+// Empty if the node is ready.
+std::string WhyNotReady(const registry::StatusReply& status) {
+  if (status.room == registry::Room::kNone) return " has a full disk";
+  for (const auto& [name, count] : status.counters) {
+    if (name == "behind") return " has not caught up, or is not a voter yet";
+    if (name == "disk_stalled") return " has a stalled disk";
+  }
+  return "";
+}
+
 // Waits until the only endpoint of `options` is not behind, by the rule of
 // /readyz. Returns why the node is not ready at `until`.
 std::optional<registry::Failure> AwaitCatchUp(
@@ -66,14 +76,10 @@ std::optional<registry::Failure> AwaitCatchUp(
       return registry::Failure{.detail = raft::ToString(status->node) +
                                          " is not a member of the cluster"};
     }
-    const bool behind = std::ranges::any_of(
-        status->counters,
-        [](const auto& counter) { return counter.first == "behind"; });
-    if (!behind) return std::nullopt;
+    const std::string why = WhyNotReady(*status);
+    if (why.empty()) return std::nullopt;
     if (net::Now() >= until) {
-      return registry::Failure{.detail =
-                                   raft::ToString(status->node) +
-                                   " has not caught up, or is not a voter yet"};
+      return registry::Failure{.detail = raft::ToString(status->node) + why};
     }
     std::this_thread::sleep_for(kPollInterval);
   }

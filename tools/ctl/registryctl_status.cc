@@ -148,6 +148,21 @@ void PrintWithoutRoom(const std::vector<Answer>& answers) {
   }
 }
 
+void PrintStalled(const std::vector<Answer>& answers) {
+  for (const Answer& answer : answers) {
+    const StatusReply* status = answer.status();
+    if (status == nullptr || status->room == registry::Room::kNone) continue;
+    const std::string node = raft::ToString(status->node);
+    for (const auto& [name, count] : status->counters) {
+      if (name != "stalled." + node) continue;
+      std::printf(
+          "%s: this node does not keep up with the cluster, so do not stop "
+          "another voter; see its diagnostic log\n",
+          node.c_str());
+    }
+  }
+}
+
 void PrintWaitingToJoin(const std::vector<Answer>& answers) {
   for (const Answer& answer : answers) {
     const StatusReply* status = answer.status();
@@ -237,6 +252,7 @@ void PrintAsTable(const std::vector<Answer>& answers,
     }
   }
   PrintWithoutRoom(answers);
+  PrintStalled(answers);
   PrintVersionHeld(answers);
   PrintNotAsked(answers);
   for (const std::string& text : disagreements) {

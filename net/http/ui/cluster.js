@@ -8,6 +8,7 @@ const PROBLEMS = {
   denied: "Refuses this account",
   no_leader: "Has no leader",
   disk_full: "Disk full",
+  disk_stalled: "Disk stalled",
   behind: "Catching up",
   states_differ: "States differ",
 };

@@ -4,6 +4,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "registry/protocol/forwarded.h"
 
 namespace raregistry::registry {
 namespace {
@@ -31,6 +32,21 @@ TEST(LinksTest, ASessionIsDueWhenItsGraceIsOver) {
   EXPECT_THAT(links.TakeDue(Time() + Millis(20)), ElementsAre(kA));
   links.Remove(kA);
   EXPECT_EQ(links.size(), 0u);
+}
+
+TEST(LinksTest, AForwardedKeepAliveSuspendsTheGraceUntilTheClientReturns) {
+  Links links;
+  links.OnKeepAlive(kA, kOld, 1, Millis(5));
+  links.Ended(kOld, Time());
+  links.OnKeepAlive(kA, ForwardedConnection(2, 1), 3, Millis(5));
+  EXPECT_EQ(links.NextDeadline(), Time::Never());
+  links.OnKeepAlive(kA, kNew, 2, Millis(5));  // late, and abandoned too
+  links.Ended(kNew, Time());
+  EXPECT_EQ(links.NextDeadline(), Time::Never());
+  links.Heard(kA, ForwardedConnection(2, 1), std::nullopt);
+  links.OnKeepAlive(kA, kNew + 1, 5, Millis(5));
+  links.Ended(kNew + 1, Time());
+  EXPECT_THAT(links.TakeDue(Time() + Millis(5)), ElementsAre(kA));
 }
 
 TEST(LinksTest, OnlyTheNewestConnectionCounts) {

@@ -37,6 +37,16 @@ void FuzzStateMarks(std::string_view payload) {
   CHECK(again == marks);
 }
 
+void FuzzForwarded(std::string_view payload) {
+  Forwarded message;
+  if (!DecodeForwarded(payload, &message)) return;
+  std::string encoded;
+  EncodeForwarded(message, &encoded);
+  Forwarded again;
+  CHECK(DecodeForwarded(encoded, &again));
+  CHECK(again == message);
+}
+
 void FuzzRequest(std::string_view payload, const StateMachine& state) {
   ClientRequest request;
   if (!DecodeClientRequest(payload, &request)) return;
@@ -87,6 +97,7 @@ void FuzzPayloads(std::string_view bytes) {
     bytes.remove_prefix(1 + payload.size());
     FuzzResponse(payload);
     FuzzStateMarks(payload);
+    FuzzForwarded(payload);
     FuzzRequest(payload, state);
     FuzzCommand(payload, &state);
   }

@@ -1,0 +1,72 @@
+// A detour: the client cannot reach the leader, so the follower on its link
+// forwards its requests (registry/replica/replica_forwarding.cc).
+//
+// A detour begins only after the direct path has failed, and ends with its
+// link. Meanwhile the client keeps dialing the leader on a probe link, and
+// returns when the leader responds to a hello.
+#include <string>
+#include <utility>
+
+#include "registry/client/client.h"
+
+namespace raregistry::registry {
+
+// Handles a `not_leader` response. Returns false if the usual rules apply.
+bool Client::ChangeDetour(LaneState* lane, const std::string& leader,
+                          raft::Term offer) {
+  if (lane->detour.has_value()) {
+    if (offer == lane->detour->term) return false;
+    // Forwarded requests may wait at a leader that will never respond. A new
+    // link to the same member repeats them, and finds the new leader.
+    lane->leave = Leave{now_ + options_.backoff_min, lane->route.address()};
+    return true;
+  }
+  if (offer == raft::Term() || leader.empty()) return false;
+  if (!lane->route.IsUnreachable(leader)) {
+    lane->route.OnOffer(leader);
+    return false;
+  }
+  lane->detour = Detour{offer, leader, LinkId(), now_ + options_.backoff_max};
+  lane->route.OnDetour(now_);
+  return true;
+}
+
+void Client::EndDetour(LaneState* lane, ClientEffects* effects) {
+  if (!lane->detour.has_value()) return;
+  if (lane->detour->probe != LinkId()) {
+    effects->push_back(CloseLink{lane->detour->probe});
+  }
+  // If the follower has failed, the next one can forward at once.
+  lane->route.NoteUnreachable(lane->detour->leader);
+  lane->detour.reset();
+}
+
+void Client::ProbeIfDue(Detour* detour, ClientEffects* effects) {
+  if (now_ < detour->probe_at) return;
+  if (detour->probe != LinkId()) effects->push_back(CloseLink{detour->probe});
+  ++last_link_;
+  detour->probe = last_link_;
+  detour->probe_at = now_ + options_.dial_timeout + options_.backoff_max;
+  effects->push_back(OpenLink{detour->probe, detour->leader});
+}
+
+Client::LaneState* Client::TakeProbe(LinkId link) {
+  for (LaneState& lane : lanes_) {
+    if (link != LinkId() && lane.detour && lane.detour->probe == link) {
+      lane.detour->probe = LinkId();
+      return &lane;
+    }
+  }
+  return nullptr;
+}
+
+void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
+  LaneState* lane = TakeProbe(event.link);
+  if (lane == nullptr) return;
+  effects->push_back(CloseLink{event.link});
+  if (event.founding != founding_ || lane->leave.has_value()) return;
+  lane->route.OnOffer(lane->detour->leader);
+  lane->leave = Leave{now_ + options_.backoff_min, lane->detour->leader};
+}
+
+}  // namespace raregistry::registry
