@@ -100,7 +100,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: raregistry}
       containers:
         - name: registryd
-          image: registry.example.org/raregistry:1.3.0
+          image: registry.example.org/raregistry:1.4.0
           args: [--config=/etc/raregistry/registryd.conf]
           ports:
             - {name: peer, containerPort: 7101}

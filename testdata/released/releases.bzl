@@ -4,6 +4,7 @@ RELEASES = {
     "bc9533e": "c1baafdb95391e8d3c78f9f11a2a2eee4b366910d87d633f207e78e43e6810bf",
     "fc3cf09": "f2a0e105678d4936374a737ae46122dad3aa38f2b2e2fcdea1cb2b5311efae8c",
     "7cd5b43": "6fc512d21b78c3bf7c29a92f172166ecca7f684da7fa774b6127987589aebee4",
+    "ca17524": "1f78a6848b034b2a81786292f94c8ba835b1e8e3ebca44c01e07043da222526e",
 }
 
 # Likewise registryctl, which is linked with the client of its release.
@@ -11,4 +12,5 @@ CLIENTS = {
     "bc9533e": "4cbaedcc7e2a608b96c0bc45a43771c2b6447541ffa9508e5ba04774e11123c7",
     "fc3cf09": "4ecce38282967522fbbbbec0eeac481607a4b4c34b819c389db56f0758e1f4d2",
     "7cd5b43": "f40c6e174080ab97a0966fb3b5dfc5c656fd1ebe3c155479aa1147e9d2ec4541",
+    "ca17524": "3424c69b6a5212fced634c426aea572967a7174c8cd2e4d46d5877ac5be75730",
 }

@@ -37,5 +37,9 @@ TEST(ReleasedUpgrade, From7cd5b43) {
   ExpectUpgrade("7cd5b43", raft::Version(3));
 }
 
+TEST(ReleasedUpgrade, FromCa17524) {
+  ExpectUpgrade("ca17524", raft::Version(4));
+}
+
 }  // namespace
 }  // namespace raregistry::tools

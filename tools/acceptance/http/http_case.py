@@ -16,7 +16,7 @@ from http_test_cluster import PATIENCE, Cluster, until
 
 class HttpCase(unittest.TestCase):
     CONFIGURATION = ""
-    VERSION = 4
+    VERSION = 5
     cluster: Cluster
 
     @classmethod
