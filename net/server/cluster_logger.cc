@@ -54,6 +54,15 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
         refusal_log_.Filter(options_->explain_refused(refused), now);
     if (line.has_value()) options_->log.Warn(*line);
   }
+  for (const auto& [node, moved] : replica->TakeMoved()) {
+    options_->log.Warn(
+        ToString(node),
+        " responds at its configured address, but the membership "
+        "records ",
+        EscapeForLog(moved.recorded),
+        "; if it has moved, run: registryctl member add ",
+        ToString(node).substr(1), "=", moved.contact);
+  }
   for (const registry::Audited& what : replica->TakeAudited()) {
     audit_.Tell(
         what,

@@ -6,7 +6,14 @@ namespace raregistry::net {
 
 const std::string& HostOfPeer(const ClusterView& view, const PeerClaim& claim) {
   const auto member = view.member_hosts.find(claim.node);
-  return member == view.member_hosts.end() ? claim.host : member->second;
+  if (member == view.member_hosts.end()) {
+    return claim.host;
+  }
+  const auto listed = view.listed_hosts.find(claim.node.slot);
+  const bool moved =
+      listed != view.listed_hosts.end() &&
+      (member->second.empty() || claim.certifies(listed->second));
+  return moved ? listed->second : member->second;
 }
 
 PeerVerdict JudgeNewPeer(const ClusterView& view, const PeerClaim& claim) {

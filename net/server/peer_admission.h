@@ -19,6 +19,7 @@ struct ClusterView {
   std::map<raft::NodeId, std::string> member_hosts;
   // The peer hosts in the `cluster` setting.
   std::vector<std::string> configured_hosts;
+  std::map<uint8_t, std::string> listed_hosts;  // the same, by node number
   raft::NodeId leader;    // invalid if the node knows none
   std::string peer_name;  // the `peer_tls_name` setting; may be empty
   raft::FoundingId founding;
@@ -45,7 +46,8 @@ enum class PeerVerdict : uint8_t {
   kRefuseStranger,  // no member, and the certificate has no configured host
 };
 
-// The host of the member, or the stated host of a node that is no member.
+// The recorded or configured host of the member, or the stated host of a node
+// that is no member.
 const std::string& HostOfPeer(const ClusterView& view, const PeerClaim& claim);
 
 // Decides about a new TLS connection.

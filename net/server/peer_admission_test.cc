@@ -54,6 +54,19 @@ struct Situation {
   std::set<std::string> names;  // in the certificate
 };
 
+TEST(PeerAdmissionTest, AMovedMemberProvesTheHostThatIsListedForItsNumber) {
+  const ClusterView view{.member_hosts = {{{2, 3}, "old2"}},
+                         .configured_hosts = {"new1", "new2"},
+                         .listed_hosts = {{1, "new1"}, {2, "new2"}}};
+  for (const std::string host : {"old2", "new2", "new1", "other"}) {
+    const PeerClaim claim{
+        .node = {2, 3},
+        .host = host,
+        .certifies = [&host](const std::string& name) { return name == host; }};
+    EXPECT_EQ(Admits(JudgeNewPeer(view, claim)), host.ends_with('2')) << host;
+  }
+}
+
 TEST(PeerAdmissionTest, ANewPeerNeedsExactlyTheDocumentedProof) {
   std::map<PeerVerdict, int> seen;
   for (uint64_t seed = 0; seed < 20'000; ++seed) {

@@ -25,6 +25,7 @@ void PeerGuard::Configure(const TcpTransport* transport,
   enabled_ = !settings.peers.empty();
   view_.peer_name = settings.peer_name;
   view_.configured_hosts = settings.cluster_hosts;
+  view_.listed_hosts = settings.listed_hosts;
   view_changed_ = true;
 }
 
@@ -80,7 +81,8 @@ bool PeerGuard::Allows(registry::ConnectionId connection,
                   .host = HostOfAddress(hello.address),
                   .introduction = hello.introduction,
                   .certifies = [this, connection](const std::string& name) {
-                    return transport_->Certifies(connection, name);
+                    return !name.empty() &&
+                           transport_->Certifies(connection, name);
                   }};
   const PeerVerdict verdict = JudgeNewPeer(view_, claim);
   if (verdict == PeerVerdict::kRefuseStranger &&

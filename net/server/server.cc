@@ -32,6 +32,7 @@
 #include "net/server/trace_file.h"
 #include "net/tls/secrets.h"
 #include "raft/base/check.h"
+#include "registry/protocol/members.h"
 
 namespace raregistry::net {
 namespace {
@@ -278,7 +279,9 @@ absl::Status Server::Impl::Boot() {
     for (const raft::NodeId node : identity->initial_voters)
       std::erase(joiners, node.slot);
   }
-  initial.members = registry::InitialMembers(initial.members, joiners);
+  initial.listed = initial.members;
+  initial.members = registry::WithoutWildcards(
+      registry::InitialMembers(initial.members, joiners), options.self);
   absl::StatusOr<std::unique_ptr<Replica>> booted =
       Replica::Boot(initial, ports, Now());
   // The replica has the better explanation of a missing directory.
@@ -443,6 +446,13 @@ absl::Status Server::Run() {
   // Even if the process does not end yet: one whose thread hangs in a sync
   // stays, with its sockets, also after _exit.
   impl_->transport.Shutdown();
+  if (const absl::Status marked = replica.RecordHalt(&impl_->vfs);
+      !marked.ok()) {
+    impl_->options.log.Error(
+        "cannot mark the data directory as rolled back, so "
+        "do not start this node on it again: ",
+        marked.message());
+  }
   FlushTrace();
   if (impl_->recorder != nullptr) {
     if (replica.halted()) {

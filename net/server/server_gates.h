@@ -3,7 +3,9 @@
 #ifndef RAREGISTRY_NET_SERVER_SERVER_GATES_H_
 #define RAREGISTRY_NET_SERVER_SERVER_GATES_H_
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -26,6 +28,7 @@ struct TlsSettings {
   std::string peer_host, client_host;
   // The peer hosts of all nodes in the `cluster` setting.
   std::vector<std::string> cluster_hosts;
+  std::map<uint8_t, std::string> listed_hosts;  // the same, by node number
   // The node serves HTTP, and so is a client of the client port itself.
   bool serves_http = false;
   // A name that every member's certificate must have, instead of its host.

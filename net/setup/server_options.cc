@@ -1,6 +1,7 @@
 #include "net/setup/server_options.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,15 +21,21 @@ TlsSettings TlsSettingsOf(const RegistrydConfig& config) {
     return parsed.ok() ? parsed->host : std::string();
   };
   std::vector<std::string> cluster_hosts;
+  std::map<uint8_t, std::string> listed_hosts;
   for (const registry::MemberStatus& member : config.cluster) {
     const auto address = ParseAddress(member.peer_address);
-    if (address.ok()) cluster_hosts.push_back(address->host);
+    if (!address.ok()) {
+      continue;
+    }
+    cluster_hosts.push_back(address->host);
+    listed_hosts[member.node.slot] = address->host;
   }
   return {.peers = config.peer_tls,
           .clients = config.client_tls,
           .peer_host = host(&registry::MemberStatus::peer_address),
           .client_host = host(&registry::MemberStatus::client_address),
           .cluster_hosts = cluster_hosts,
+          .listed_hosts = listed_hosts,
           .serves_http = !config.http_listen.empty(),
           .peer_name = config.peer_tls_name,
           .certificates_required = config.client_certificates == "required",

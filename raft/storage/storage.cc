@@ -321,6 +321,7 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
   if (!identity.ok())
     return ExplainDamagedIdentity(vfs, dir, identity.status());
   absl::StatusOr<DiskRecord> disk = ReadDiskRecord(vfs, dir);
+  if (auto marked = CheckNoRollback(vfs, dir); !marked.ok()) disk = marked;
   if (absl::IsDataLoss(disk.status())) {
     return absl::DataLossError(absl::StrCat(
         disk.status().message(), ". ", HowToComeBack(dir, identity->node)));

@@ -74,6 +74,13 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
   for (raft::MemberChange& change : resolved.changes) {
     change.node = raft_.members().Resolve(change.node);
     change.replaces = raft_.members().Resolve(change.replaces);
+    const MemberStatus asked = MemberOf(change.node, change.contact);
+    const MemberStatus usable = WithoutWildcards({asked}, config_.raft.self)[0];
+    // Traces of earlier releases record wildcards.
+    if (usable != asked &&
+        config_.raft.versions.understands >= raft::Version(5)) {
+      change.contact = ContactOf(usable);
+    }
   }
   StepRaft(resolved, effects);
   const Failure result = FailureAmong(*effects, connection, request);

@@ -1,5 +1,7 @@
 #include "registry/protocol/members.h"
 
+#include <algorithm>
+
 namespace raregistry::registry {
 
 std::string ContactOf(const MemberStatus& member) {
@@ -14,6 +16,29 @@ MemberStatus MemberOf(raft::NodeId node, std::string_view contact) {
     member.client_address = std::string(contact.substr(slash + 1));
   }
   return member;
+}
+
+bool IsWildcard(std::string_view address) {
+  const size_t colon = address.rfind(':');
+  return colon != std::string_view::npos && colon > 0 &&
+         address.find_first_not_of("0.:[]") > colon;
+}
+
+std::vector<MemberStatus> WithoutWildcards(std::vector<MemberStatus> members,
+                                           raft::NodeId self) {
+  for (const auto field :
+       {&MemberStatus::peer_address, &MemberStatus::client_address}) {
+    const bool local = std::ranges::any_of(members, [&](const auto& member) {
+      return member.node != self && IsWildcard(member.*field);
+    });
+    for (MemberStatus& member : members) {
+      std::string& address = member.*field;
+      if (!IsWildcard(address)) continue;
+      const std::string host = address[0] == '[' ? "[::1]" : "127.0.0.1";
+      address = local ? host + address.substr(address.rfind(':')) : "";
+    }
+  }
+  return members;
 }
 
 raft::Membership FirstMembers(const std::vector<MemberStatus>& members) {

@@ -16,6 +16,15 @@ std::string ContactOf(const MemberStatus& member);
 // A contact without a slash is a peer address alone.
 MemberStatus MemberOf(raft::NodeId node, std::string_view contact);
 
+// Whether the host of `address` means all interfaces, as 0.0.0.0 and [::] do.
+bool IsWildcard(std::string_view address);
+// The addresses to record for `members`. A wildcard of `self` says nothing
+// about how others reach it, and becomes empty. A wildcard of another member
+// works only within one machine, so all such wildcards become loopback
+// addresses.
+std::vector<MemberStatus> WithoutWildcards(std::vector<MemberStatus> members,
+                                           raft::NodeId self);
+
 // What a cluster begins with: all of them vote.
 raft::Membership FirstMembers(const std::vector<MemberStatus>& members);
 // In order of id.

@@ -128,6 +128,15 @@ TEST_F(RecoveryTest, AClusterGoesOnWithOneDisk) {
   EXPECT_EQ(world.Leader(), 0u);
 }
 
+TEST_F(RecoveryTest, ARolledBackDiskServesOnlyAfterARecovery) {
+  KillAll();
+  ASSERT_TRUE(raft::storage::RecordRollback(&world.vfs(0), "data").ok());
+  EXPECT_TRUE(absl::IsDataLoss(world.Boot(0)));
+  ASSERT_TRUE(BeginAnew(&world.vfs(0), "data", Read(0), Next(0)).ok());
+  ASSERT_TRUE(world.Boot(0).ok());
+  ExpectServes(0);
+}
+
 // From the wrong disk first, then from the right one.
 TEST_F(RecoveryTest, ASecondRecoveryGivesOutOtherNumbers) {
   KillAll();

@@ -70,8 +70,8 @@ absl::Status Begin(SnapshotStore* store, raft::NodeId self, raft::Term term,
       .last = {.index = state.applied(), .term = std::max(term, raft::Term(1))},
       .digest = state.snapshot_digest(),
       .origin = self};
-  const std::string members =
-      EncodeMembership(FirstMembers({MemberOf(self, next.contact)}));
+  const std::string members = EncodeMembership(
+      FirstMembers(WithoutWildcards({MemberOf(self, next.contact)}, self)));
   return WriteState(store, std::move(state), name, members);
 }
 
@@ -198,8 +198,11 @@ absl::Status BeginAnew(Vfs* vfs, const std::string& dir, Survivor survivor,
   status = raft::storage::WriteDiskRecord(
       vfs, dir, RecordOf(self, next, survivor.disk.cluster));
   if (!status.ok()) return status;
-  return Begin(store->get(), self, survivor.term, std::move(survivor.state),
-               next);
+  status =
+      Begin(store->get(), self, survivor.term, std::move(survivor.state), next);
+  if (!status.ok()) return status;
+  // The new cluster relies on nothing that this disk has lost.
+  return raft::storage::ForgetRollback(vfs, dir);
 }
 
 // The identity, which Format writes last, makes it a data directory.

@@ -67,14 +67,22 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   }
 }
 
-ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
-  ReplicaOptions options;
-  options.cluster = raft::ClusterId(header.cluster());
-  for (const wire::Member& member : header.members()) {
-    options.members.push_back(MemberStatus{
+std::vector<MemberStatus> TracedMembers(
+    const google::protobuf::RepeatedPtrField<wire::Member>& traced) {
+  std::vector<MemberStatus> members;
+  for (const wire::Member& member : traced) {
+    members.push_back(MemberStatus{
         raft::NodeId{static_cast<uint8_t>(member.slot()), member.incarnation()},
         member.peer_address(), member.client_address()});
   }
+  return members;
+}
+
+ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
+  ReplicaOptions options;
+  options.cluster = raft::ClusterId(header.cluster());
+  options.members = TracedMembers(header.members());
+  options.listed = TracedMembers(header.listed());
   options.heartbeat = raft::Duration(header.heartbeat());
   options.election = raft::Duration(header.election());
   options.session_ttl_max = raft::Duration(header.session_ttl_max());

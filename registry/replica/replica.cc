@@ -155,6 +155,17 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_sessions_per_account(options.limits.sessions_per_account);
 }
 
+void TellMembers(const std::vector<MemberStatus>& members,
+                 google::protobuf::RepeatedPtrField<wire::Member>* told) {
+  for (const MemberStatus& member : members) {
+    wire::Member* added = told->Add();
+    added->set_slot(member.node.slot);
+    added->set_incarnation(member.node.incarnation);
+    added->set_peer_address(member.peer_address);
+    added->set_client_address(member.client_address);
+  }
+}
+
 // Before the recovered log is moved into the node.
 TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
                        const BootState& boot, raft::Time now) {
@@ -165,15 +176,10 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_cluster(recovered.identity.cluster.value());
   header.mutable_node()->set_slot(recovered.identity.node.slot);
   header.mutable_node()->set_incarnation(recovered.identity.node.incarnation);
-  const bool first = !recovered.identity.initial_voters.empty();
-  for (const MemberStatus& member :
-       first ? options.members : std::vector<MemberStatus>()) {
-    wire::Member* added = header.add_members();
-    added->set_slot(member.node.slot);
-    added->set_incarnation(member.node.incarnation);
-    added->set_peer_address(member.peer_address);
-    added->set_client_address(member.client_address);
+  if (!recovered.identity.initial_voters.empty()) {
+    TellMembers(options.members, header.mutable_members());
   }
+  TellMembers(options.listed, header.mutable_listed());
   header.set_heartbeat(options.heartbeat.value());
   header.set_election(options.election.value());
   header.set_session_ttl_max(options.session_ttl_max.value());
@@ -504,7 +510,13 @@ void Replica::Leave(std::string reason) {
   Halt(std::move(reason));
 }
 
+absl::Status Replica::RecordHalt(raft::storage::Vfs* vfs) const {
+  return rolled_back_ ? raft::storage::RecordRollback(vfs, options_.data_dir)
+                      : absl::OkStatus();
+}
+
 void Replica::Halt(const raft::Halt& halt) {
+  rolled_back_ = true;
   Halt(
       "the disk lost data that was already synced: this node acknowledged the "
       "Raft log entry at index " +

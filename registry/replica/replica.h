@@ -114,10 +114,14 @@ class Replica : public TransportHandler, private ReplicaCore {
   bool disk_refused() const { return disk_refused_; }
   // It halted because its state differs from the majority's. The disk is fine.
   bool state_differs() const { return state_differs_; }
+  // The host calls this after a halt; it blocks. If the disk has lost synced
+  // data, it marks the directory, so that the node never starts on it again.
+  absl::Status RecordHalt(raft::storage::Vfs* vfs) const;
 
   const Node& node() const { return node_; }
   // The nodes that were refused since the last call, once for each reason.
   std::vector<RefusedPeer> TakeRefused() { return connections_.TakeRefused(); }
+  MovedMembers TakeMoved() { return connections_.TakeMoved(); }
   std::vector<Audited> TakeAudited() { return node_.TakeAudited(); }
   LostSessions TakeLostSessions() { return node_.TakeLostSessions(); }
   // Why this node is not taking part in its cluster; nullopt if it is.
@@ -185,6 +189,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   std::string halt_reason_;
   bool disk_refused_ = false;
   bool state_differs_ = false;
+  bool rolled_back_ = false;
   bool members_changed_ = false;  // in this step
   Effects effects_;               // scratch of Step, empty between steps
 };

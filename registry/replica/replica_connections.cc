@@ -6,7 +6,6 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
-#include "registry/protocol/members.h"
 
 namespace raregistry::registry {
 namespace {
@@ -56,6 +55,7 @@ void ReplicaConnections::Halt() {
 }
 
 void ReplicaConnections::AddCounters(StatusReply* status) const {
+  for (MemberStatus& member : status->members) member = Locate(member);
   auto& counters = status->counters;
   for (int i = 1; i < raft::kFrameErrors; ++i) {
     counters.emplace_back(
@@ -225,6 +225,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
     if (!greeted) founding_->Missed(peer->node);
     peer->dialled = kNoConnection;
     peer->ready = false;
+    OnDialEnded(peer);
     if (greeted) {
       const bool lasted =
           replica_->now() - peer->ready_since >= DialBackoffMax();
@@ -471,32 +472,6 @@ bool ReplicaConnections::Welcome(const raft::Hello& hello) {
   return guests < kGuestsMax;
 }
 
-void ReplicaConnections::MeetMembers(const std::vector<raft::Peer>& members) {
-  std::vector<raft::NodeId> left;
-  for (const auto& [node, peer] : peers_) {
-    if (!peer.guest) left.push_back(node);
-  }
-  for (const raft::Peer& member : members) {
-    std::erase(left, member.id);
-    const std::string address =
-        MemberOf(member.id, member.contact).peer_address;
-    auto [at, added] = peers_.try_emplace(member.id);
-    Peer& peer = at->second;
-    peer.guest = false;
-    if (!added && peer.address == address) continue;
-    peer.node = member.id;
-    peer.address = address;
-    peer.dial_at = replica_->now();
-    if (peer.dialled != kNoConnection) Drop(peer.dialled);
-  }
-  // The last word to who leaves, that it does, is still to be sent.
-  for (const raft::NodeId node : left) {
-    Peer& peer = peers_.at(node);
-    peer.guest = peer.accepted != kNoConnection || peer.ready;
-    if (!peer.guest) Forget(node);
-  }
-}
-
 // Its connections end without a word to the node, which does not count it any
 // more.
 void ReplicaConnections::Forget(raft::NodeId node) {
@@ -521,6 +496,7 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   }
   if (connection->kind == Kind::kDialled) {
     ++counters_.peer_connects;
+    OnPeerFound(connection->peer);
     connection->peer->introduction = hello.introduction;
     connection->peer->ready = true;
     connection->peer->ready_since = replica_->now();
@@ -534,8 +510,12 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   auto [at, guest] = peers_.try_emplace(hello.node);
   Peer* peer = &at->second;
   if (guest) {
-    *peer = {.node = hello.node, .address = hello.address, .guest = true};
+    *peer = {.node = hello.node,
+             .address = hello.address,
+             .recorded = hello.address,
+             .guest = true};
   }
+  if (peer->address.empty()) peer->address = peer->recorded = hello.address;
   connection->peer = peer;
   // It takes no connection from the member, and has time to say something.
   connection->copy = peer->copy_boot != 0 && peer->copy_boot == hello.boot;

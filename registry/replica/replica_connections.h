@@ -11,8 +11,7 @@
 // oversized or unexpected frame. The reason is counted in the status
 // ("frames_refused.<reason>"), and nothing else is affected.
 //
-// The methods are in replica_connections.cc (opening and closing connections),
-// replica_frames.cc (reading and writing) and replica_enrollment.cc.
+// The private section says which file has which methods.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_REPLICA_CONNECTIONS_H_
 #define RAREGISTRY_REGISTRY_REPLICA_REPLICA_CONNECTIONS_H_
 
@@ -21,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -54,6 +54,14 @@ struct RefusedPeer {
   bool other_token = false;  // it states another cluster token
   bool wrong_port = false;   // a client at the peer port, or the reverse
 };
+
+// Members that were found at their configured addresses, for the diagnostic
+// log.
+struct MovedMember {
+  std::string recorded;  // the peer address in the membership
+  std::string contact;   // ContactOf the configured addresses
+};
+using MovedMembers = std::map<raft::NodeId, MovedMember>;
 
 // The sizes of the containers between event-loop iterations, for checkers.
 struct ConnectionsSizes {
@@ -94,6 +102,7 @@ class ReplicaConnections {
   void QueueToClient(Reply* reply, const std::function<void()>& extend);
 
   std::vector<RefusedPeer> TakeRefused() { return std::exchange(refused_, {}); }
+  MovedMembers TakeMoved() { return std::exchange(moved_, {}); }
 
   // Call this at the start of a turn. It closes connections that have timed
   // out, and starts the dials that are due.
@@ -148,7 +157,10 @@ class ReplicaConnections {
   // Another node. Connection ids are 0 when there is none.
   struct Peer {
     raft::NodeId node;
-    std::string address;
+    std::string address;   // to dial: `recorded`, or the configured address
+    std::string recorded;  // in the membership, or in a guest's hello
+    bool found = false;    // it has responded to the current dial
+    bool moved = false;    // it last responded at the configured address
     // Not a known member, but it has sent a hello. It may be a member that this
     // node has not learned of yet, so it must get responses.
     bool guest = false;
@@ -242,6 +254,14 @@ class ReplicaConnections {
   void Lost(ConnectionId id, bool ended = false);
   Peer* FindPeer(raft::NodeId node);
 
+  // replica_addresses.cc: recorded and configured addresses.
+  const MemberStatus* FindListed(raft::NodeId node) const;
+  void OnPeerFound(Peer* peer);
+  void OnDialEnded(Peer* peer);
+  MemberStatus Locate(MemberStatus member) const;
+  std::optional<MemberStatus> LocateLeader() const;
+  void AddDirections(ClientResponse* response);
+
   // replica_enrollment.cc: hellos from and to nodes without an incarnation.
   bool HandleEnrollment(ConnectionId id, Connection* connection,
                         const raft::Hello& hello);
@@ -303,6 +323,7 @@ class ReplicaConnections {
   std::map<ConnectionId, size_t> host_bytes_;  // empty between turns
   Counters counters_;
   std::vector<RefusedPeer> refused_;
+  MovedMembers moved_;
   std::array<raft::Refusal, 256> refused_why_ = {};  // by slot, the last one
   // By slot: the boot id of a voter that appeared to have a blank disk.
   std::array<uint64_t, 256> doubted_ = {};

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "registry/enrollment/assignment.h"
+#include "registry/protocol/members.h"
 #include "registry/replica/replica_connections.h"
 
 namespace raregistry::registry {
@@ -19,6 +20,9 @@ bool ReplicaConnections::HandleEnrollment(ConnectionId id,
   if (connection->kind == Kind::kDialled) {
     const bool unenrolled = IsUnenrolled(hello.node);
     connection->peer->unenrolled_boot = unenrolled ? hello.boot : 0;
+    if (unenrolled && hello.node.slot == connection->peer->node.slot) {
+      OnPeerFound(connection->peer);
+    }
     if (unenrolled) Drop(id);
     return unenrolled;
   }
@@ -55,12 +59,16 @@ void ReplicaConnections::OnEnrollmentRequest(ConnectionId id,
       return hello.boot != 0 && one.second.unenrolled_boot == hello.boot &&
              one.second.address == hello.address;
     });
-    decision =
-        DecideEnrollment(EnrollmentViewOf(replica_->consensus(),
-                                          replica_->version(), replica_->now()),
-                         {.request = hello.enrollment,
-                          .address = hello.address,
-                          .reached = reached});
+    EnrollmentView view = EnrollmentViewOf(
+        replica_->consensus(), replica_->version(), replica_->now());
+    for (raft::Member& member : view.members.members) {
+      member.contact = ContactOf(Locate(MemberOf(member.node, member.contact)));
+    }
+    if (const auto leader = LocateLeader())
+      view.leader_address = leader->peer_address;
+    decision = DecideEnrollment(view, {.request = hello.enrollment,
+                                       .address = hello.address,
+                                       .reached = reached});
   } else {
     // An initial member's cluster id is only a proposal until it has an entry.
     const bool blank = own.stage == raft::Stage::kFounder ||

@@ -183,6 +183,7 @@ void ReplicaConnections::QueueToRemoteClient(Reply* reply) {
     remote_clients_.erase(found);
     return QueueForwarded(node, {Forwarded::Kind::kReset, client});
   }
+  reply->response.forward_term = raft::Term();  // The client is not here.
   std::string bytes = EncodeClientResponse(reply->response);
   if (bytes.size() > kForwardedBytesMax) {
     reply->response.body = Failure{.error = Error::kTooLarge,

@@ -286,11 +286,8 @@ void ReplicaConnections::QueueToFounders(const raft::FounderSays& says) {
 }
 
 void ReplicaConnections::QueueToClient(Reply* reply) {
+  AddDirections(&reply->response);
   if (IsForwarded(reply->connection)) return QueueToRemoteClient(reply);
-  const auto* failure = std::get_if<Failure>(&reply->response.body);
-  if (failure != nullptr && failure->error == Error::kNotLeader) {
-    reply->response.forward_term = ForwardingOffer();
-  }
   const auto found = connections_.find(reply->connection);
   if (found == connections_.end() || found->second.overrun) return;
   Connection* connection = &found->second;

@@ -25,6 +25,8 @@ struct ReplicaOptions {
   // The initial members and their addresses. Ignored by a node that joined
   // later, and wherever the log has newer information.
   std::vector<MemberStatus> members;
+  // All nodes in the configuration; see replica_addresses.cc.
+  std::vector<MemberStatus> listed;
   // The initial members without which the cluster is founded. They must be a
   // minority.
   std::vector<raft::NodeId> absent;

@@ -21,6 +21,9 @@ constexpr size_t kBytesMax = kDiskFixedBytes + kFounderBytes * kVotersMax;
 constexpr uint32_t kFounded = 1;  // a flag
 
 std::string DiskRecordPath(const std::string& dir) { return dir + "/disk"; }
+std::string RollbackPath(const std::string& dir) {
+  return dir + "/rolled_back";
+}
 
 }  // namespace
 
@@ -90,6 +93,29 @@ absl::StatusOr<DiskRecord> ReadDiskRecord(Vfs* vfs, const std::string& dir) {
 absl::Status WriteDiskRecord(Vfs* vfs, const std::string& dir,
                              const DiskRecord& record) {
   return ReplaceFile(vfs, dir, "disk", EncodeDiskRecord(record));
+}
+
+absl::Status RecordRollback(Vfs* vfs, const std::string& dir) {
+  const auto file = vfs->Open(RollbackPath(dir), OpenMode::kCreate);
+  const absl::Status status = file.ok() ? (*file)->Sync() : file.status();
+  return status.ok() ? vfs->SyncDir(dir) : status;
+}
+
+absl::Status ForgetRollback(Vfs* vfs, const std::string& dir) {
+  if (CheckNoRollback(vfs, dir).ok()) return absl::OkStatus();
+  const absl::Status status = RemoveIfThere(vfs, RollbackPath(dir));
+  return status.ok() ? vfs->SyncDir(dir) : status;
+}
+
+absl::Status CheckNoRollback(Vfs* vfs, const std::string& dir) {
+  const auto file = vfs->Open(RollbackPath(dir), OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  if (!file.ok()) return file.status();
+  return absl::DataLossError(
+      dir +
+      " was rolled back: this node found earlier that it lacks writes "
+      "that it had acknowledged, for example after a disk snapshot was "
+      "restored. If no majority is left, `registryd recover` still accepts it");
 }
 
 }  // namespace raregistry::raft::storage

@@ -25,6 +25,14 @@ absl::StatusOr<DiskRecord> ReadDiskRecord(Vfs* vfs, const std::string& dir);
 absl::Status WriteDiskRecord(Vfs* vfs, const std::string& dir,
                              const DiskRecord& record);
 
+// The file `rolled_back` marks a directory that lacks entries which its node
+// has acknowledged. That node's vote could elect a leader without those
+// entries. The file is empty, so that a full disk can store it.
+absl::Status RecordRollback(Vfs* vfs, const std::string& dir);
+absl::Status ForgetRollback(Vfs* vfs, const std::string& dir);
+// Returns DataLoss if the directory is marked.
+absl::Status CheckNoRollback(Vfs* vfs, const std::string& dir);
+
 }  // namespace raregistry::raft::storage
 
 #endif  // RAREGISTRY_RAFT_STORAGE_FORMAT_DISK_RECORD_H_

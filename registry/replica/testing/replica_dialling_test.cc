@@ -66,6 +66,13 @@ TEST_F(DiallingTest, ALostCopyEndsEverything) {
   EXPECT_EQ(world.replica(0).NextDeadline(), raft::Time::Never());
   EXPECT_EQ(world.disk(0).waiting(), 0u) << "the term of 3 is not stored";
   EXPECT_EQ(PeerFramesTo(leader), 0u);
+  // It does not vote after a restart either, even if the disk is full.
+  world.vfs(0).capacity = 0;
+  ASSERT_TRUE(world.replica(0).RecordHalt(&world.vfs(0)).ok());
+  world.Kill(0);
+  const absl::Status restart = world.Boot(0);
+  EXPECT_TRUE(absl::IsDataLoss(restart)) << restart;
+  EXPECT_NE(restart.message().find("rolled back"), std::string::npos);
 }
 
 // A machine was copied with its disk. The member at the known address goes on,

@@ -200,6 +200,9 @@ class ReplicaHarness {
     const raft::storage::Identity identity{kCluster, Id(i), std::move(members)};
     EXPECT_TRUE(raft::storage::Format(&host.vfs, "data", identity, disk).ok());
   }
+  void Move(size_t i, const std::string& place) {
+    members_[i] = {Id(i), "peer" + place, "client" + place};
+  }
   const std::vector<raft::NodeId>& voters() const { return voters_; }
 
   static constexpr raft::ClusterId kCluster{4711};
@@ -222,6 +225,7 @@ class ReplicaHarness {
     options.members.assign(
         members_.begin(),
         members_.begin() + static_cast<ptrdiff_t>(voters_.size()));
+    options.listed = members_;
     options.peer_address = members_[i].peer_address;
     options.cluster = kCluster;
     options.seed = 3;

@@ -1,0 +1,133 @@
+// Where the other members are.
+//
+// The membership records an address for each member, and the configuration may
+// list another. A node dials the two in turn, the recorded address first, and
+// directs clients to the member where it has found it. Otherwise a cluster
+// whose machines have all moved could never elect the leader that records the
+// move. The hello identifies the member at either address.
+//
+// Only an operator changes the record, because the configuration may be
+// outdated or valid for this machine alone.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "registry/protocol/members.h"
+#include "registry/replica/replica_connections.h"
+
+namespace raregistry::registry {
+namespace {
+
+bool NamesMachine(const std::string& address) {
+  return !address.empty() && !IsWildcard(address);
+}
+
+}  // namespace
+
+void ReplicaConnections::MeetMembers(const std::vector<raft::Peer>& members) {
+  std::vector<raft::NodeId> left;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.guest) left.push_back(node);
+  }
+  for (const raft::Peer& member : members) {
+    std::erase(left, member.id);
+    std::string address = MemberOf(member.id, member.contact).peer_address;
+    const MemberStatus* listed = FindListed(member.id);
+    if (listed != nullptr && !NamesMachine(address)) {
+      address = listed->peer_address;
+    }
+    auto [at, added] = peers_.try_emplace(member.id);
+    Peer& peer = at->second;
+    peer.guest = false;
+    if (!added && (peer.recorded == address || address.empty())) continue;
+    peer.node = member.id;
+    peer.recorded = address;
+    peer.moved = false;
+    if (!added && peer.address == address) continue;
+    peer.dial_at = replica_->now();
+    if (peer.dialled != ConnectionId()) Drop(peer.dialled);
+    peer.address = address;
+  }
+  // A removed member must still be told of its removal.
+  for (const raft::NodeId node : left) {
+    Peer& peer = peers_.at(node);
+    peer.guest = peer.accepted != ConnectionId() || peer.ready;
+    if (!peer.guest) Forget(node);
+  }
+}
+
+// The configuration does not follow the incarnations of a node.
+const MemberStatus* ReplicaConnections::FindListed(raft::NodeId node) const {
+  for (const MemberStatus& listed : options_->listed) {
+    if (listed.node.slot == node.slot) return &listed;
+  }
+  return nullptr;
+}
+
+void ReplicaConnections::OnPeerFound(Peer* peer) {
+  peer->found = true;
+  const MemberStatus* listed = FindListed(peer->node);
+  const bool moved =
+      listed != nullptr && !peer->guest && peer->address != peer->recorded;
+  if (!std::exchange(peer->moved, moved) && moved) {
+    moved_[peer->node] = {peer->recorded, ContactOf(*listed)};
+  }
+}
+
+void ReplicaConnections::OnDialEnded(Peer* peer) {
+  const MemberStatus* listed = FindListed(peer->node);
+  if (std::exchange(peer->found, false) || listed == nullptr) return;
+  const std::string& other =
+      peer->address == peer->recorded ? listed->peer_address : peer->recorded;
+  // A second hello would displace this node's connection to that member.
+  const bool taken = std::ranges::any_of(peers_, [&other](const auto& one) {
+    return one.second.ready && one.second.address == other;
+  });
+  if (taken || other == peer->address) return;
+  peer->address = other;
+  peer->unenrolled_boot = 0;
+}
+
+// This node assumes that it has moved together with the others.
+MemberStatus ReplicaConnections::Locate(MemberStatus member) const {
+  const MemberStatus* listed = FindListed(member.node);
+  if (listed == nullptr) return member;
+  const bool moved = std::ranges::any_of(peers_, [&](const auto& one) {
+    return one.second.moved &&
+           (one.first == member.node || member.node == self_);
+  });
+  for (const auto address :
+       {&MemberStatus::peer_address, &MemberStatus::client_address}) {
+    if (!NamesMachine(member.*address) ||
+        (moved && NamesMachine(listed->*address))) {
+      member.*address = listed->*address;
+    }
+  }
+  return member;
+}
+
+std::optional<MemberStatus> ReplicaConnections::LocateLeader() const {
+  const raft::Raft& raft = replica_->consensus();
+  for (const raft::Peer& peer : raft.peers()) {
+    if (peer.id == raft.leader())
+      return Locate(MemberOf(peer.id, peer.contact));
+  }
+  return std::nullopt;
+}
+
+// The node knows only the recorded addresses.
+void ReplicaConnections::AddDirections(ClientResponse* response) {
+  if (auto* changed = std::get_if<ChangeMembersReply>(&response->body)) {
+    for (MemberStatus& member : changed->members) member = Locate(member);
+  }
+  auto* failure = std::get_if<Failure>(&response->body);
+  if (failure == nullptr || failure->error != Error::kNotLeader) return;
+  response->forward_term = ForwardingOffer();
+  if (options_->listed.empty()) return;
+  if (const auto leader = LocateLeader()) {
+    failure->leader_address = leader->client_address;
+  }
+}
+
+}  // namespace raregistry::registry

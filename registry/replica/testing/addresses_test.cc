@@ -1,0 +1,88 @@
+// Members whose recorded addresses do not lead to them.
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/protocol/members.h"
+#include "registry/replica/testing/replica_harness.h"
+
+namespace raregistry::registry {
+namespace {
+
+class AddressesTest : public testing::Test {
+ protected:
+  // Any change of members records all addresses.
+  void AddLearner(const std::string& contact = "learner/learner") {
+    const ChangeMembersRequest add{{{.node = ReplicaHarness::Id(8),
+                                     .to = raft::Standing::kLearner,
+                                     .contact = contact}}};
+    cluster.Ask<ChangeMembersReply>(cluster.Client(cluster.Leader()), add);
+  }
+  void MoveAllTo(const std::vector<std::string>& places) {
+    for (size_t i = 0; i < 3; ++i) {
+      cluster.Kill(i);
+      cluster.Move(i, places[i]);
+    }
+    cluster.BootAll();
+  }
+  void ExpectFollowersToNameTheLeader() {
+    cluster.Run(raft::Millis(2'000));
+    const size_t leader = cluster.Leader();
+    const MemberStatus expected = cluster.Options(0).listed[leader];
+    for (const size_t i : {(leader + 1) % 3, (leader + 2) % 3}) {
+      EXPECT_EQ(cluster.Ask<Failure>(cluster.Client(i), KeepAliveRequest{})
+                    .leader_address,
+                expected.client_address);
+      EXPECT_EQ(cluster.replica(i).Status().members[leader], expected);
+    }
+  }
+
+  ReplicaHarness cluster{3};
+};
+
+TEST_F(AddressesTest, MembersFindEachOtherAfterAllHaveMoved) {
+  cluster.BootAll();
+  AddLearner();
+  MoveAllTo({"a", "b", "c"});
+  ExpectFollowersToNameTheLeader();
+  const MovedMembers moved = cluster.replica(0).TakeMoved();
+  ASSERT_EQ(moved.size(), 2U);
+  EXPECT_EQ(moved.begin()->second.recorded, "peer1");
+  EXPECT_EQ(moved.begin()->second.contact, "peerb/clientb");
+}
+
+TEST_F(AddressesTest, MembersCanSwapTheirAddresses) {
+  cluster.BootAll();
+  AddLearner();
+  MoveAllTo({"1", "2", "0"});
+  ExpectFollowersToNameTheLeader();
+}
+
+TEST_F(AddressesTest, AWildcardIsNotRecorded) {
+  for (size_t i = 0; i < 3; ++i) {
+    ReplicaOptions options = cluster.Options(i);
+    options.listed[i].peer_address = options.peer_address = "0.0.0.0:1";
+    options.listed[i].client_address = "[::]:2";
+    options.members = WithoutWildcards(options.listed, ReplicaHarness::Id(i));
+    ASSERT_TRUE(cluster.Boot(i, options).ok());
+  }
+  AddLearner("0.0.0.0:3/[::]:4");
+  ExpectFollowersToNameTheLeader();
+  const auto& recorded = cluster.replica(0).node().raft().members().members;
+  EXPECT_EQ(recorded.at(cluster.Leader()).contact, "/");
+  EXPECT_EQ(recorded.back().contact, "127.0.0.1:3/[::1]:4");
+}
+
+TEST_F(AddressesTest, AWildcardThatAnEarlierReleaseRecordedIsIgnored) {
+  for (size_t i = 0; i < 3; ++i) {
+    ReplicaOptions options = cluster.Options(i);
+    options.members[i].peer_address = "0.0.0.0:1";
+    ASSERT_TRUE(cluster.Boot(i, options).ok());
+  }
+  AddLearner();
+  ExpectFollowersToNameTheLeader();
+  EXPECT_EQ(cluster.dials("0.0.0.0:1"), 0U);
+}
+
+}  // namespace
+}  // namespace raregistry::registry
