@@ -20,7 +20,10 @@ namespace raregistry::raft {
 //   n3 applies a part of its log meanwhile, and its own time to stand comes
 //   if n3 stood before it reads the request, each would have one vote of two
 void Raft::StandIfDue() {
-  if (role_ == Role::kCandidate && election_open_) CountVotes();
+  if (role_ == Role::kCandidate && election_open_ &&
+      CountVotesOf(Half::kAfter) == VoteResult::kWon) {
+    CountVotes();
+  }
   if (role_ == Role::kLeader) return;
   if (now_ < std::min(election_deadline_, early_deadline_)) return;
   if (StoresVote()) return ResetElectionTimer();

@@ -82,7 +82,7 @@ HeartbeatReply Raft::ReplyTo(const Heartbeat& heartbeat) {
         std::min(heartbeat.commit, commit_) >= health_.lag.goal;
     health_.lag.OnHeartbeat(
         term_, std::max(heartbeat.commit, heartbeat.leader_commit),
-        reached_goal, now_, LagLimit(config_) + TimeOfSyncs(2).value());
+        reached_goal, now_, LagLimit(config_) + TimeOfSyncs(4).value());
     health_.reported = heartbeat.stalled;
   }
   return {.term = term_,

@@ -308,7 +308,7 @@ bool Raft::KeepsUp(const Follower& learner) const {
   return Answers(learner) && progress.state() == Progress::State::kReplicate &&
          (progress.match() == log_.last_index() ||
           (learner.catch_up.done &&
-           now_ < learner.catch_up.since + config_.election));
+           now_ < learner.catch_up.since + config_.election + TimeOfSyncs(4)));
 }
 
 }  // namespace raregistry::raft

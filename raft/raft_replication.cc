@@ -205,7 +205,7 @@ void Raft::PeerHas(Peer* peer, Index match) {
   }
   if (peer->after == Standing::kLearner) {
     peer->follower.catch_up.Reached(progress.match(), log_.last_index(), now_,
-                                    config_.election);
+                                    config_.election + TimeOfSyncs(4).value());
   }
   if (!news) return;
   AdvanceCommit();

@@ -55,13 +55,17 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
     if (line.has_value()) options_->log.Warn(*line);
   }
   for (const auto& [node, moved] : replica->TakeMoved()) {
+    const raft::Member* member = replica->node().raft().members().Find(node);
+    const bool learns = member != nullptr && !member->promote &&
+                        member->after == raft::Standing::kLearner;
     options_->log.Warn(
         ToString(node),
         " responds at its configured address, but the membership "
         "records ",
         EscapeForLog(moved.recorded),
         "; if it has moved, run: registryctl member add ",
-        ToString(node).substr(1), "=", moved.contact);
+        ToString(node).substr(1), "=", moved.contact,
+        learns ? " --learner" : "");
   }
   for (const registry::Audited& what : replica->TakeAudited()) {
     audit_.Tell(
@@ -93,7 +97,8 @@ void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {
         "only if no majority has space, and then refuses writes that add data");
   }
   const raft::Duration sync = raft.TimeOfSyncs(1);
-  if (sync >= kSlowSync && IsWarningDue(now, &tell_slow_at_)) {
+  if (sync >= kSlowSync && raft.load().persists > 0 &&
+      IsWarningDue(now, &tell_slow_at_)) {
     options_->log.Warn(
         "the disk is slow: the last syncs of the Raft log took at least ",
         sync.value() / 1000, " ms, which delays writes and elections");

@@ -32,8 +32,11 @@ struct SyncTimer {
     last = now - begun;
     begun = now;
   }
+  // A write that begins a new segment has four more syncs.
   Time overdue_at() const {
-    return usual >= kSyncOverdue ? begun : begun + kSyncOverdue;
+    if (usual >= kSyncOverdue) return begun;
+    return begun + kSyncOverdue +
+           Duration(4 * std::min(usual, kSlowestSync).value());
   }
 };
 

@@ -401,6 +401,7 @@ class Client {
     raft::Time once_until;  // no other link because of that before this time
     std::optional<Leave> leave;
     std::optional<Detour> detour;
+    std::pair<raft::Term, uint32_t> probes;  // in the detours of that term
   };
 
   enum class SessionPhase : uint8_t {
@@ -510,7 +511,8 @@ class Client {
   bool ChangeDetour(LaneState* lane, const std::string& leader,
                     raft::Term offer);
   static void EndDetour(LaneState* lane, ClientEffects* effects);
-  void ProbeIfDue(Detour* detour, ClientEffects* effects);
+  void ProbeIfDue(LaneState* lane, ClientEffects* effects);
+  void LeaveDetour(LaneState* lane, const std::string& address) const;
   LaneState* TakeProbe(LinkId link);
   void OnProbeOpened(const LinkOpened& event, ClientEffects* effects);
 

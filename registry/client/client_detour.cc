@@ -4,6 +4,7 @@
 // A detour begins only after the direct path has failed, and ends with its
 // link. Meanwhile the client keeps dialing the leader on a probe link, and
 // returns when the leader responds to a hello.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -27,6 +28,7 @@ bool Client::ChangeDetour(LaneState* lane, const std::string& leader,
     return false;
   }
   lane->detour = Detour{offer, leader, LinkId(), now_ + options_.backoff_max};
+  if (lane->probes.first != offer) lane->probes = {offer, 0};
   lane->route.OnDetour(now_);
   return true;
 }
@@ -41,13 +43,32 @@ void Client::EndDetour(LaneState* lane, ClientEffects* effects) {
   lane->detour.reset();
 }
 
-void Client::ProbeIfDue(Detour* detour, ClientEffects* effects) {
+void Client::ProbeIfDue(LaneState* lane, ClientEffects* effects) {
+  Detour* detour = &*lane->detour;
   if (now_ < detour->probe_at) return;
   if (detour->probe != LinkId()) effects->push_back(CloseLink{detour->probe});
   ++last_link_;
   detour->probe = last_link_;
   detour->probe_at = now_ + options_.dial_timeout + options_.backoff_max;
   effects->push_back(OpenLink{detour->probe, detour->leader});
+  // Behind NAT or a load balancer, the leader's own address never works, but an
+  // endpoint may lead to it. Trying one interrupts the detour, so the client
+  // does that often only at first.
+  const auto& endpoints = options_.endpoints;
+  const uint32_t count = ++lane->probes.second;
+  const uint32_t period = count <= 16 ? 2 : 16;
+  if (count % period == 0 &&
+      std::ranges::count(endpoints, detour->leader) == 0) {
+    LeaveDetour(lane, endpoints[count / period % endpoints.size()]);
+  }
+}
+
+void Client::LeaveDetour(LaneState* lane, const std::string& address) const {
+  // If slow disks caused the detour, leaving would restart the first request.
+  const bool waits = !lane->answered && !lane->outstanding.empty();
+  if (waits || lane->leave.has_value()) return;
+  lane->route.OnOffer(address);
+  lane->leave = Leave{now_ + options_.backoff_min, address};
 }
 
 Client::LaneState* Client::TakeProbe(LinkId link) {
@@ -64,9 +85,7 @@ void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
   LaneState* lane = TakeProbe(event.link);
   if (lane == nullptr) return;
   effects->push_back(CloseLink{event.link});
-  if (event.founding != founding_ || lane->leave.has_value()) return;
-  lane->route.OnOffer(lane->detour->leader);
-  lane->leave = Leave{now_ + options_.backoff_min, lane->detour->leader};
+  if (event.founding == founding_) LeaveDetour(lane, lane->detour->leader);
 }
 
 }  // namespace raregistry::registry

@@ -43,15 +43,26 @@ TEST_F(DetourTest, TheClientReturnsWhenTheLeaderResponds) {
   EXPECT_EQ(hand.ResultOf(1), Error::kOk);
   const LinkId detour = hand.link;
   hand.RunTo(hand.now + Millis(1'000));
-  hand.Cut();  // the first probe
-  hand.RunTo(hand.now + Millis(2'000));
   EXPECT_EQ(hand.client.session_link(), detour);
-  hand.Open();  // the second probe
+  hand.Open();  // the probe
   hand.RunTo(hand.now + Millis(10));
   hand.Open();
   EXPECT_EQ(hand.dials.back().address, "leader:1");
   EXPECT_EQ(hand.client.session_link(), hand.link);
   EXPECT_TRUE(std::holds_alternative<KeepAliveRequest>(hand.last().body));
+  EXPECT_EQ(hand.last().forward_term, raft::Term());
+}
+
+TEST_F(DetourTest, TheClientAlsoLooksForTheLeaderBehindItsEndpoints) {
+  hand.Answer(hand.requests.at(0), KeepAliveReply{});
+  hand.Answer(hand.requests.at(1), CommandReply{});
+  const LinkId detour = hand.link;
+  hand.RunTo(hand.now + Millis(1'000));
+  hand.Cut();  // the first probe
+  EXPECT_EQ(hand.client.session_link(), detour);
+  hand.RunTo(hand.now + Millis(2'010));
+  EXPECT_EQ(hand.dials.back().address, "b:2");
+  hand.Open();
   EXPECT_EQ(hand.last().forward_term, raft::Term());
 }
 

@@ -122,7 +122,7 @@ raft::Time Client::IdleUntil(const LaneState& lane) const {
 
 void Client::ExpireLinks(ClientEffects* effects) {
   for (LaneState& lane : lanes_) {
-    if (lane.detour.has_value()) ProbeIfDue(&*lane.detour, effects);
+    if (lane.detour.has_value()) ProbeIfDue(&lane, effects);
     if (lane.route.DialTimedOut(now_)) {
       trouble_ = "no connection to " + lane.route.address();
       DropLink(&lane, {}, effects);

@@ -33,9 +33,11 @@ struct Forwarded {
 };
 
 // The leader gives each forwarded client a connection ID that no transport
-// uses: the highest bit, the follower's node number, and a counter.
+// uses: the highest bit, the follower's node number, and a counter. Bit 31 is
+// set too, because Backups identifies a reader by the lower half.
 constexpr ConnectionId ForwardedConnection(uint8_t follower, uint64_t count) {
-  return ConnectionId(uint64_t{1} << 63 | uint64_t{follower} << 55 | count);
+  return ConnectionId(uint64_t{1} << 63 | uint64_t{follower} << 55 |
+                      ((uint64_t{1} << 31) + count));
 }
 constexpr bool IsForwarded(ConnectionId id) { return id.value() >> 63 != 0; }
 constexpr uint8_t ForwarderOf(ConnectionId id) {

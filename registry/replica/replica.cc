@@ -425,7 +425,8 @@ void Replica::HandOver(raft::NodeId to) {
   if (halted()) return;
   trace_.HandOver(to);
   if (node_.raft().role() != raft::Role::kLeader) return;
-  hand_over_until_ = now_ + raft::Duration(2 * options_.election.value());
+  hand_over_until_ = now_ + raft::Duration(2 * options_.election.value()) +
+                     node_.raft().TimeOfSyncs(2);
   Step(raft::TransferLeadership{to});
 }
 

@@ -100,8 +100,9 @@ class Replica : public TransportHandler, private ReplicaCore {
   // Sets the configured hash of the administrator's secret (TakeAdminSecret).
   void SetAdminSecret(const std::string& sha256);
   // True from HandOver until another node leads or the transfer is abandoned,
-  // for at most two election timeouts. A stopping host keeps serving meanwhile,
-  // because its vote may be needed and its clients must be redirected.
+  // for at most two election timeouts and two syncs. A stopping host keeps
+  // serving meanwhile, because its vote may be needed and its clients must be
+  // redirected.
   bool HandingOver() const;
   // When the next turn must begin at the latest.
   raft::Time NextDeadline() const;
