@@ -22,6 +22,7 @@ constexpr uint64_t kEventsPerSecondMax = 2'000'000;
 // After the run's length, until all is answered and equal.
 constexpr int64_t kPatienceUs = 8 * kSecond;
 constexpr int64_t kPollUs = 20'000;
+constexpr int64_t kServicePollUs = 250'000;
 // The state of the nodes becomes part of the digest, and that of the disks.
 constexpr uint64_t kEventsPerStateDigest = 1024;
 // A long run has large disks: they are read ever less often.
@@ -46,7 +47,8 @@ enum Phase : uint64_t {
   kEnd,
   kSilent,
   kStill,
-  kCaughtUp
+  kCaughtUp,
+  kService
 };
 
 class World : public NetworkSink {
@@ -84,6 +86,7 @@ class World : public NetworkSink {
   void OnSilent();
   void CheckStill();
   void CheckCaughtUp();
+  void CheckService();
   void OnLeaderDue();
   void SeeLeader();
   bool SickLeaderHasLeft();
@@ -117,6 +120,7 @@ class World : public NetworkSink {
   bool sick_is_needed_ = false;
   std::vector<PointsPassed> points_passed_;
   uint64_t terms_at_heal_ = 0;
+  uint64_t leaders_before_faults_ = 0;
   uint64_t transfers_at_heal_ = 0;
   uint64_t configurations_at_heal_ = 0;
   bool hands_over_for_ever_ = false;  // did, when progress was asked
@@ -151,6 +155,10 @@ void World::SchedulePhases() {
     scheduler_.At(Instant(scenario_.config.caught_up_us),
                   {SimEvent::Kind::kPhase, 0, kCaughtUp});
   }
+  if (scenario_.config.degraded_sync_us > 0) {
+    scheduler_.At(Instant(kDegradedFromUs),
+                  {SimEvent::Kind::kPhase, 0, kService});
+  }
   scheduler_.At(Instant(scenario_.EndUs()), {SimEvent::Kind::kPhase, 0, kEnd});
 }
 
@@ -161,7 +169,8 @@ SimulationResult World::Run() {
       [this](registry::SessionId session, raft::Term term) {
         return checker_.LeaseBeyond(session, term);
       });
-  if (scenario_.config.lease_us > 0 && LeadersCommit(scenario_)) {
+  if (scenario_.config.lease_us > 0 && scenario_.config.degraded_sync_us == 0 &&
+      LeadersCommit(scenario_)) {
     checker_.JudgeLeaseBound();
   }
   cluster_.Start();
@@ -266,6 +275,8 @@ void World::OnPhase(uint64_t phase) {
       transfers_at_heal_ = cluster_.effects().transfers_begun;
       configurations_at_heal_ = checker_.configurations();
       return injector_.Heal();
+    case kService:
+      return CheckService();
     case kSilent:
       return OnSilent();
     case kLeaderDue:
@@ -366,6 +377,33 @@ void World::CheckCaughtUp() {
                std::to_string(catch_up_goal_->value()) + ": " +
                cluster_.Describe());
   }
+}
+
+void World::CheckService() {
+  const int64_t now_us = scheduler_.now().value();
+  if (now_us >= scenario_.plan.heal_at_us) {
+    return;
+  }
+  for (uint32_t client = 0; client < workload_.clients(); ++client) {
+    if (!injector_.ReachesHealthyMajority(client)) {
+      workload_.Exempt(client);
+    }
+    workload_.CheckService(client);
+  }
+  if (now_us == kDegradedFromUs) {
+    leaders_before_faults_ = checker_.leaders();
+  }
+  // Each fault of a node may cost one leader. One more change is the scenario's
+  // own transfer, and one is allowed for a contested election.
+  const uint64_t allowed =
+      2 +
+      std::ranges::count_if(scenario_.plan.faults, [](const TimedFault& timed) {
+        return !std::holds_alternative<ClientCut>(timed.fault) &&
+               !std::holds_alternative<ClientCrash>(timed.fault);
+      });
+  Demand(checker_.leaders() - leaders_before_faults_ <= allowed, "leader_stays",
+         "the leader changed more than " + std::to_string(allowed) + " times");
+  scheduler_.After(kServicePollUs, {SimEvent::Kind::kPhase, 0, kService});
 }
 
 void World::OnLeaderDue() {
@@ -506,49 +544,7 @@ void World::CountFaults(SimulationResult* result) const {
   NetworkEffects network = network_.effects();
   const ClusterEffects cluster = cluster_.effects();
   const WorkloadEffects workload = workload_.effects();
-  result->faults = {
-      {"frames_dropped", network.frames_dropped},
-      {"frames_duplicated", network.frames_duplicated},
-      {"frames_on_a_later_connection", network.frames_stale},
-      {"frames_reordered", network.frames_reordered},
-      {"frames_cut", network.frames_cut},
-      {"frames_lost_to_partition", network.lost_to_partition},
-      {"messages_held", network.held},
-      {"messages_of_the_tail", network.delayed},
-      {"bytes_corrupted", network.bytes_corrupted},
-      {"reads_split", network.reads_split},
-      {"connections_reset", network.connections_reset},
-      {"connections_half_open", network.connections_half_open},
-      {"connections_silenced", network.black_holes},
-      {"connections_stalled", network.connections_stalled},
-      {"messages_after_a_close", network.after_close},
-      {"dials_failed", network.dials_failed},
-      {"processes_killed", cluster.kills},
-      {"power_losses", cluster.power_losses},
-      {"crashes_between_effects", cluster.crashes_between_effects},
-      {"effects_suppressed", cluster.effects_suppressed},
-      {"crashes_in_disk_jobs", cluster.crashes_in_disk_jobs},
-      {"crashes_in_boot", cluster.crashes_in_boot},
-      {"leaders_crashed", cluster.leaders_crashed},
-      {"leaders_lost", result->leaders_lost()},
-      {"turns_late", cluster.turns_late},
-      {"turns_slow", cluster.turns_slow},
-      {"turns_ended_early", cluster.turns_ended_early},
-      {"windows_filled", cluster.windows_filled},
-      {"overloads_told", cluster.overloads_told},
-      {"peer_queues_full", cluster.peer_queues_full},
-      {"client_queues_full", cluster.client_queues_full},
-      {"clocks_changed", cluster.clocks_changed},
-      {"clients_crashed", workload.client_crashes},
-      {"clients_paused", workload.turns_late},
-      {"sessions_expired", workload.sessions_expired},
-      {"sessions_lost", workload.sessions_lost},
-      {"requests_repeated", workload.requests_repeated},
-      {"sessions_expired_together", workload.expired_together},
-      {"asked_by_two_sessions", workload.asked_by_two_sessions},
-      {"leases_not_judged", workload.leases_not_judged},
-      {"outcomes_unknown", workload.outcome_unknown},
-  };
+  SetCountsOfFaults(network, cluster, workload, result);
   for (const Count& effect : injector_.Effects()) {
     result->faults.push_back(effect);
   }

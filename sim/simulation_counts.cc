@@ -4,6 +4,55 @@
 
 namespace raregistry::sim {
 
+void SetCountsOfFaults(const NetworkEffects& network,
+                       const ClusterEffects& cluster,
+                       const WorkloadEffects& workload,
+                       SimulationResult* result) {
+  result->faults = {
+      {"frames_dropped", network.frames_dropped},
+      {"frames_duplicated", network.frames_duplicated},
+      {"frames_on_a_later_connection", network.frames_stale},
+      {"frames_reordered", network.frames_reordered},
+      {"frames_cut", network.frames_cut},
+      {"frames_lost_to_partition", network.lost_to_partition},
+      {"messages_held", network.held},
+      {"messages_of_the_tail", network.delayed},
+      {"bytes_corrupted", network.bytes_corrupted},
+      {"reads_split", network.reads_split},
+      {"connections_reset", network.connections_reset},
+      {"connections_half_open", network.connections_half_open},
+      {"connections_silenced", network.black_holes},
+      {"connections_stalled", network.connections_stalled},
+      {"messages_after_a_close", network.after_close},
+      {"dials_failed", network.dials_failed},
+      {"processes_killed", cluster.kills},
+      {"power_losses", cluster.power_losses},
+      {"crashes_between_effects", cluster.crashes_between_effects},
+      {"effects_suppressed", cluster.effects_suppressed},
+      {"crashes_in_disk_jobs", cluster.crashes_in_disk_jobs},
+      {"crashes_in_boot", cluster.crashes_in_boot},
+      {"leaders_crashed", cluster.leaders_crashed},
+      {"leaders_lost", result->leaders_lost()},
+      {"turns_late", cluster.turns_late},
+      {"turns_slow", cluster.turns_slow},
+      {"turns_ended_early", cluster.turns_ended_early},
+      {"windows_filled", cluster.windows_filled},
+      {"overloads_told", cluster.overloads_told},
+      {"peer_queues_full", cluster.peer_queues_full},
+      {"client_queues_full", cluster.client_queues_full},
+      {"clocks_changed", cluster.clocks_changed},
+      {"clients_crashed", workload.client_crashes},
+      {"clients_paused", workload.turns_late},
+      {"sessions_expired", workload.sessions_expired},
+      {"sessions_lost", workload.sessions_lost},
+      {"requests_repeated", workload.requests_repeated},
+      {"sessions_expired_together", workload.expired_together},
+      {"asked_by_two_sessions", workload.asked_by_two_sessions},
+      {"leases_not_judged", workload.leases_not_judged},
+      {"outcomes_unknown", workload.outcome_unknown},
+  };
+}
+
 void AddCountsOfDisks(const Cluster& of, bool unrecoverable,
                       SimulationResult* result) {
   const ClusterEffects cluster = of.effects();

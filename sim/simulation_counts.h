@@ -9,6 +9,10 @@
 
 namespace raregistry::sim {
 
+void SetCountsOfFaults(const NetworkEffects& network,
+                       const ClusterEffects& cluster,
+                       const WorkloadEffects& workload,
+                       SimulationResult* result);
 // Counts the events of disks and releases.
 void AddCountsOfDisks(const Cluster& of, bool unrecoverable,
                       SimulationResult* result);

@@ -174,5 +174,13 @@ TEST(SmokeTest, FortySeedsOfLeases) {
       [](const SimulationResult&) {});
 }
 
+TEST(SmokeTest, FortyDegradedSeeds) {
+  RunFew(Profile::kDegraded,
+         {"operations_without_room", "disk_jobs_delayed", "leaders_crashed",
+          "links_cut_by_topology", "client_links_cut", "connections_reset",
+          "watch_changes", "sessions_closed", "accounts_changed"},
+         [](const SimulationResult&) {});
+}
+
 }  // namespace
 }  // namespace raregistry::sim

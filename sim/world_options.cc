@@ -55,7 +55,8 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .watch = raft::Micros(config.watch_us),
       .accounts = config.accounts,
       .judge_ages = std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
-                    std::ranges::none_of(scenario.plan.lingering, IsOfClocks)};
+                    std::ranges::none_of(scenario.plan.lingering, IsOfClocks),
+      .degraded_sync_us = config.degraded_sync_us};
   for (uint32_t i = 0; i < config.nodes; ++i) {
     options.endpoints.push_back(ClientAddress(i));
   }

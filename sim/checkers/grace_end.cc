@@ -1,5 +1,6 @@
 #include "sim/checkers/grace_end.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
@@ -18,6 +19,20 @@ void GraceEnd::OnRequest(uint32_t node,
   if (heard.term != *leads_in) heard = Heard{.term = *leads_in};
   const auto* alive =
       std::get_if<registry::KeepAliveRequest>(&received.request.body);
+  // A forwarded request has the highest bit set, and never becomes the link.
+  if (received.connection.value() >> 63 != 0) {
+    if (alive != nullptr) {
+      heard.grace.reset();
+      heard.due.reset();
+      heard.late = false;
+      heard.forwarded = std::max(heard.forwarded, received.request.id);
+    }
+    return;
+  }
+  if (alive != nullptr && alive->grace &&
+      received.request.id < heard.forwarded) {
+    return;  // It was sent before the client turned to a follower.
+  }
   // A keep-alive on an older connection cancels a grace period that has begun.
   const bool outlived = heard.due.has_value() && alive != nullptr &&
                         alive->grace > raft::Duration(0);
@@ -26,7 +41,8 @@ void GraceEnd::OnRequest(uint32_t node,
     // An end that is proposed stays so.
     heard = Heard{.term = *leads_in,
                   .connection = received.connection,
-                  .proposed = heard.proposed};
+                  .proposed = heard.proposed,
+                  .forwarded = heard.forwarded};
   }
   if (alive != nullptr && alive->grace) heard.grace = alive->grace;
 }

@@ -51,7 +51,8 @@ class GraceEnd {
     std::optional<raft::Duration> grace;
     std::optional<raft::Time> due;
     bool proposed = false;
-    bool late = false;  // it was due in the turn before already
+    bool late = false;       // it was due in the turn before already
+    uint64_t forwarded = 0;  // the highest id of a forwarded keep-alive
   };
   struct View {
     raft::Time now;

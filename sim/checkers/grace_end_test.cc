@@ -76,5 +76,21 @@ TEST_F(GraceEndTest, KeepAliveOnAnOlderConnectionCancelsTheGracePeriod) {
   EXPECT_TRUE(MaySleep());
 }
 
+TEST_F(GraceEndTest, ForwardedKeepAliveCancelsTheGracePeriodUntilADirectOne) {
+  const registry::KeepAliveRequest alive{.session = kClient,
+                                         .grace = raft::Millis(0)};
+  const auto send_and_close = [&](uint64_t connection, uint64_t request) {
+    grace.OnRequest(0, {registry::ConnectionId(connection), {request, alive}},
+                    kTerm);
+    grace.OnEnded(0, registry::ConnectionId(connection));
+  };
+  send_and_close(5, 1);
+  send_and_close(uint64_t{1} << 63, 3);
+  send_and_close(6, 2);
+  EXPECT_TRUE(MaySleep());
+  send_and_close(7, 4);
+  EXPECT_FALSE(MaySleep());
+}
+
 }  // namespace
 }  // namespace raregistry::sim

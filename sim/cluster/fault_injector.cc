@@ -1,6 +1,7 @@
 #include "sim/cluster/fault_injector.h"
 
 #include <algorithm>
+#include <bit>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -92,6 +93,36 @@ uint32_t FaultInjector::Resolve(const Victim& victim) const {
   return victim.Resolve(cluster_->leader(), cluster_->size());
 }
 
+uint32_t FaultInjector::MarkUnhealthy(const Victim& victim) {
+  const uint32_t node = Resolve(victim);
+  unhealthy_ |= 1U << node;
+  return node;
+}
+
+bool FaultInjector::ReachesHealthyMajority(uint32_t client) const {
+  const uint32_t nodes = cluster_->size();
+  const auto reached_by = [&](Process from) {
+    uint32_t reached = 0;
+    for (Process to = 0; to < nodes; ++to) {
+      if (!network_->Blocked(from, to) && !network_->Blocked(to, from)) {
+        reached |= 1U << to;
+      }
+    }
+    return reached & ~unhealthy_;
+  };
+  for (uint32_t set = (1U << nodes) - 1; set > 0; --set) {
+    bool serves = static_cast<uint32_t>(std::popcount(set)) > nodes / 2 &&
+                  (set & reached_by(nodes + client)) != 0;
+    for (Process node = 0; serves && node < nodes; ++node) {
+      serves = (set >> node & 1) == 0 || (set & ~reached_by(node)) == 0;
+    }
+    if (serves) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // Names the victim by its number. Gives a bit for each node that the fault
 // touches.
 template <typename T>
@@ -154,6 +185,9 @@ void FaultInjector::End(Active* active) {
   }
   UnblockLinks(active);
   network_->EndStalls(active->stalled);
+  for (const auto& [from, to] : active->refused) {
+    network_->ChangeRefusals(from, to, -1);
+  }
   if (std::holds_alternative<SlowNode>(*active->fault)) {
     cluster_->SetSlowness(active->node, 100);
   } else if (std::holds_alternative<SlowDisk>(*active->fault)) {
@@ -204,7 +238,7 @@ void FaultInjector::SetLinks() {
 // ------------------------------------------------------------------ faults
 
 void FaultInjector::Do(const Crash& fault) {
-  cluster_->Crash(Resolve(fault.victim), fault.power, fault.down_us,
+  cluster_->Crash(MarkUnhealthy(fault.victim), fault.power, fault.down_us,
                   fault.crashes_in_boot);
 }
 
@@ -219,7 +253,7 @@ void FaultInjector::Do(const CrashInDiskJob& fault) {
 }
 
 void FaultInjector::Do(const CleanStop& fault) {
-  cluster_->CleanStop(Resolve(fault.victim), fault.down_us);
+  cluster_->CleanStop(MarkUnhealthy(fault.victim), fault.down_us);
 }
 
 void FaultInjector::Do(const ReplaceDisk& fault) {
@@ -255,7 +289,7 @@ void FaultInjector::Do(const SlowDisk& fault) {
 }
 
 void FaultInjector::Do(const DiskStall& fault) {
-  cluster_->StallDisk(Resolve(fault.victim), fault.length_us);
+  cluster_->StallDisk(MarkUnhealthy(fault.victim), fault.length_us);
 }
 
 void FaultInjector::Do(const SyncError& fault) {
@@ -328,7 +362,7 @@ void FaultInjector::Do(const DiskFailure& fault) {
 }
 
 void FaultInjector::Do(const DiskFull& fault) {
-  const uint32_t node = Resolve(fault.victim);
+  const uint32_t node = MarkUnhealthy(fault.victim);
   cluster_->FillDisk(node, fault.room);
   Last({.node = node}, fault.length_us);
 }

@@ -43,6 +43,9 @@ class FaultInjector {
   std::optional<uint32_t> leader_at_fault() const { return leader_at_fault_; }
   // The faults that Heal began.
   const std::vector<Fault>& lingering() const { return lingering_; }
+  // Whether the client reaches a node of a fully connected majority in which no
+  // node has been stopped, or has had a full or hung disk.
+  bool ReachesHealthyMajority(uint32_t client) const;
 
  private:
   // Something that lasts, and is to be taken back.
@@ -52,11 +55,13 @@ class FaultInjector {
     std::vector<std::pair<Process, Process>> blocked;
     SimNetwork::Block block = SimNetwork::Block::kHold;
     std::vector<uint32_t> stalled;  // connections
+    std::vector<std::pair<Process, Process>> refused;
     bool over = false;
     uint64_t steps = 0;  // of a fault that happens again and again
   };
 
   uint32_t Resolve(const Victim& victim) const;
+  uint32_t MarkUnhealthy(const Victim& victim);
   template <typename T>
   uint32_t Pin(T* fault) const;
   size_t Last(Active active, int64_t length_us);
@@ -128,6 +133,7 @@ class FaultInjector {
   std::optional<uint32_t> leader_at_fault_;
   uint64_t happened_ = 0;
   bool healed_ = false;
+  uint32_t unhealthy_ = 0;  // a bit for each node; see ReachesHealthyMajority
   uint32_t sick_ = 0;
   bool restless_ = false;
   uint64_t upsets_ = 0;

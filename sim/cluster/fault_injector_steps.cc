@@ -53,6 +53,12 @@ void FaultInjector::Do(const ClientCut& fault) {
   for (Process node = 0; node < cluster_->size(); ++node) {
     if ((fault.members >> node & 1) == 0) continue;
     client_links_cut_ += cluster_->up(node);
+    if (fault.refuse) {
+      active.refused.emplace_back(client, node);
+      network_->ChangeRefusals(client, node, 1);
+      network_->ResetConnections(client, node, SimNetwork::Reset::kBoth, false);
+      continue;
+    }
     if (fault.way != Way::kIn) active.blocked.push_back({client, node});
     if (fault.way != Way::kOut) active.blocked.push_back({node, client});
   }

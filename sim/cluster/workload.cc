@@ -46,6 +46,24 @@ std::string RegistryOf(const std::variant<Ts...>& operation) {
       operation);
 }
 
+void DrawLimits(const WorkloadOptions& world, Draws* draws,
+                registry::ClientOptions* options) {
+  if (world.degraded_sync_us > 0) {
+    // The rules are promised for the default timeouts, and calls that can wait.
+    options->deadline = raft::Micros(options->deadline.value() +
+                                     kSyncsPerLease * world.degraded_sync_us);
+    return;
+  }
+  options->deadline = world.deadline;
+  options->attempt_timeout = raft::Millis(draws->Between(150, 800));
+  if (world.watch > raft::Duration(0)) {
+    options->attempt_timeout = world.deadline;
+  }
+  options->dial_timeout = raft::Millis(draws->Between(150, 800));
+  options->backoff_max = raft::Millis(draws->Between(50, 500));
+  options->in_flight_max = static_cast<uint32_t>(draws->Between(1, 12));
+}
+
 }  // namespace
 
 Workload::Workload(const WorkloadOptions& options,
@@ -94,6 +112,8 @@ void Workload::Begin(uint32_t client) {
   Client& born = at(client);
   CHECK(born.link == nullptr);
   ++born.life;
+  born.has_written = false;
+  born.served_at = scheduler_->now();
   const Process process = options_.first_process + client;
   Draws draws(options_.seed, Stream::kClient, client, born.life);
   registry::ClientOptions options;
@@ -112,14 +132,7 @@ void Workload::Begin(uint32_t client) {
   }
   options.reopen = draws.Chance(300'000);
   options.read_any = draws.Chance(400'000);
-  options.deadline = options_.deadline;
-  options.attempt_timeout = raft::Millis(draws.Between(150, 800));
-  if (options_.watch > raft::Duration(0)) {
-    options.attempt_timeout = options_.deadline;
-  }
-  options.dial_timeout = raft::Millis(draws.Between(150, 800));
-  options.backoff_max = raft::Millis(draws.Between(50, 500));
-  options.in_flight_max = static_cast<uint32_t>(draws.Between(1, 12));
+  DrawLimits(options_, &draws, &options);
   options.seed = draws.Next();
   born.turns.NewLife();
   network_->StartProcess(process);
@@ -356,6 +369,7 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
   const Pending pending = std::move(found->second);
   caller.pending.erase(found);
   CheckTime(client, pending);
+  NoteService(&caller, pending, result);
   // That its session is no more is the cluster's answer as well, though such a
   // call may be told "unknown": an attempt of it was cut off before.
   //   client: EndSession, sent; Register, sent; the link is lost

@@ -51,6 +51,7 @@ struct WorkloadOptions {
   // The clocks of all members keep to the declared error: what they say of the
   // age of an answer counts.
   bool judge_ages = false;
+  int64_t degraded_sync_us = 0;  // see WorldConfig
 };
 
 struct WorkloadEffects {
@@ -125,6 +126,11 @@ class Workload : public ApplyWitness {
   void SetLeaseClocks(LeaseClocks clocks) { lease_clocks_ = std::move(clocks); }
   void Heal();
 
+  // Call this regularly in a degraded cluster. It keeps the client writing, and
+  // checks that the client is served, unless Exempt has been called for it.
+  void CheckService(uint32_t client);
+  void Exempt(uint32_t client);
+
   // Everybody makes one more call, which must be answered: see Unanswered().
   void AskForProgress();
   // What is wrong with the answers to AskForProgress, or empty.
@@ -184,6 +190,14 @@ class Workload : public ApplyWitness {
                     const registry::CallResult& result);
   void JudgeAge(const Pending& pending, const registry::ReadReply& reply);
   void Die(uint32_t client, bool power);
+
+  // workload_service.cc
+  void DemandService(const Client& client, std::string_view checker,
+                     const std::string& text);
+  void NoteService(Client* client, const Pending& pending,
+                   const registry::CallResult& result);
+  void CheckViewAge(const Client& client, std::string_view checker,
+                    Instant as_of);
 
   // workload_watch.cc
   void BeginWatch(uint32_t client);

@@ -67,6 +67,12 @@ struct Workload::Client {
   // The unanswered calls from before the client's restart, which it sends
   // again.
   std::vector<registry::CallBody> again;
+  // For workload_service.cc:
+  bool exempt = false;
+  bool has_written = false;  // in this life
+  Instant served_at;
+  std::string write_failure = "none";
+  TimedOperation probe;
 };
 
 }  // namespace raregistry::sim

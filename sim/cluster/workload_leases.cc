@@ -60,7 +60,12 @@ void Workload::CheckLease(registry::SessionId expired, raft::Term term) {
         scheduler_->now(),
         lease_clocks_ ? lease_clocks_(expired, term) : NodeClock::kNeverBeyond);
     effects_.leases_not_judged += verdict == LeaseVerdict::kNotJudged;
-    if (verdict != LeaseVerdict::kEarly) continue;
+    if (verdict != LeaseVerdict::kEarly) {
+      DemandService(
+          *client, "names_kept",
+          "its session " + std::to_string(expired.value()) + " expires");
+      continue;
+    }
     violations_->Add(
         Violation::Kind::kSafety, "lease",
         "session " + std::to_string(expired.value()) + " expires " +

@@ -152,6 +152,8 @@ void Workload::OnWatched(uint32_t client, const registry::CallResult& result) {
                          " is shown an older revision than before");
   }
   watching.shown = news->revision;
+  // Each such response makes a view of the library count as current.
+  CheckViewAge(watcher, "views_recent", watching.asked_at);
   if (news->listed || !news->changes.empty()) {
     Report(order_.JudgeView(watching.registry, watching.range, watching.shown,
                             watching.view.registrations()));

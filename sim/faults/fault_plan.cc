@@ -233,6 +233,8 @@ std::string_view ToString(Profile profile) {
       return "corners";
     case Profile::kAccounts:
       return "accounts";
+    case Profile::kDegraded:
+      return "degraded";
   }
   return "?";
 }
@@ -244,6 +246,7 @@ FaultPlan DrawFaultPlan(const FaultPlanOptions& options) {
   if (options.profile == Profile::kHealthy ||
       options.profile == Profile::kQuiet ||
       options.profile == Profile::kLeases ||
+      options.profile == Profile::kDegraded ||
       options.profile == Profile::kCorners) {
     return plan;
   }

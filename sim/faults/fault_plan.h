@@ -293,12 +293,15 @@ enum class Profile : uint8_t {
   // As kAll, and clients have accounts, whose rights change
   // (scenario/accounts.h).
   kAccounts,
+  // Faults last, and clients must be served meanwhile (scenario/degraded.cc).
+  kDegraded,
 };
 inline constexpr Profile kProfiles[] = {
-    Profile::kAll,    Profile::kNet,        Profile::kDisk,
-    Profile::kClock,  Profile::kProcess,    Profile::kHealthy,
-    Profile::kStorm,  Profile::kMembership, Profile::kQuiet,
-    Profile::kLeases, Profile::kCorners,    Profile::kAccounts};
+    Profile::kAll,     Profile::kNet,        Profile::kDisk,
+    Profile::kClock,   Profile::kProcess,    Profile::kHealthy,
+    Profile::kStorm,   Profile::kMembership, Profile::kQuiet,
+    Profile::kLeases,  Profile::kCorners,    Profile::kAccounts,
+    Profile::kDegraded};
 std::string_view ToString(Profile profile);
 
 struct FaultPlanOptions {

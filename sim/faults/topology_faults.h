@@ -104,8 +104,11 @@ struct ClientCut {
   uint32_t members = 0;
   Way way = Way::kBoth;  // seen from the client
   int64_t length_us = 0;
+  // Instead, its connections are reset and its dials refused, whatever `way`
+  // is.
+  bool refuse = false;
   bool operator==(const ClientCut&) const = default;
-  RAREGISTRY_FIELDS(client, members, way, length_us)
+  RAREGISTRY_FIELDS(client, members, way, length_us, refuse)
 };
 
 }  // namespace raregistry::sim

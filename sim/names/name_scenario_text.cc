@@ -113,9 +113,10 @@ std::string WhyInvalid(const NameScenario& scenario) {
   if (names.broken_leases && !names.actors) return "broken_leases needs actors";
   if (!scenario.plan.lingering.empty() || config.answer_us != 0 ||
       config.lease_us != 0 || config.watch_us != 0 || config.watches ||
-      config.still_from_us != 0 || config.caught_up_us != 0) {
+      config.still_from_us != 0 || config.caught_up_us != 0 ||
+      config.degraded_sync_us != 0) {
     return "a world of names has no `then` lines, answer_us, lease_us, "
-           "watch_us, watches, still_from_us or caught_up_us";
+           "watch_us, watches, degraded_sync_us, still_from_us or caught_up_us";
   }
   const int64_t heal_us = scenario.plan.heal_at_us;
   const int64_t recovery_us = RecoveryUs(scenario.names.way_back);

@@ -179,6 +179,9 @@ Scenario DrawScenario(const SeedOptions& options) {
   if (IsQuiet(options)) return DrawQuiet(options, scenario.config);
   if (IsOfLeases(options)) return DrawLeases(options, scenario.config);
   if (IsOfCorners(options)) return DrawCorner(options, scenario.config);
+  if (options.profile == Profile::kDegraded && !options.plan.has_value()) {
+    return DrawDegraded(options, scenario.config);
+  }
   const Walk walk = options.nodes.value_or(kWalkNodes) == kWalkNodes
                         ? DrawWalk(options.seed)
                         : Walk::kRandom;

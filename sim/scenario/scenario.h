@@ -56,6 +56,9 @@ struct WorldConfig {
   // At the heal, every node has applied what was committed at this time,
   // although its link is still slow (corners_snapshots.cc); 0: not demanded.
   int64_t caught_up_us = 0;
+  // If positive, clients must be served before the heal too, within limits that
+  // allow for syncs of this length (degraded.cc). LeaseBound does not apply.
+  int64_t degraded_sync_us = 0;
   Bounds bounds;
   CutPoint cut;
   // Clients watch the registries all the time. Not in quiet worlds, which they
@@ -75,8 +78,8 @@ struct WorldConfig {
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, unfounded, clients,
                     length_us, heartbeat_us, election_us, segment_bytes, disk,
                     links, call_deadline_us, answer_us, lease_us, watch_us,
-                    still_from_us, caught_up_us, bounds, cut, watches, accounts,
-                    lying_disks, beyond_minority)
+                    still_from_us, caught_up_us, degraded_sync_us, bounds, cut,
+                    watches, accounts, lying_disks, beyond_minority)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.
@@ -163,6 +166,12 @@ Scenario DrawLeases(const SeedOptions& options, const WorldConfig& usual);
 // And for the small worlds of corners.h.
 bool IsOfCorners(const SeedOptions& options);
 Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual);
+
+// Profile::kDegraded. Its rules assume that the cluster has formed before the
+// first fault, and that a lease outlasts several syncs.
+Scenario DrawDegraded(const SeedOptions& options, const WorldConfig& usual);
+inline constexpr int64_t kDegradedFromUs = 2'000'000;
+inline constexpr int64_t kSyncsPerLease = 5;
 
 // The registries that every client creates when its life begins.
 inline constexpr char kUniqueRegistry[] = "unique";

@@ -62,7 +62,7 @@ class Knobs {
   static bool IsKnob(std::string_view name) {
     for (const std::string_view other :
          {"nodes", "clients", "length_us", "answer_us", "lease_us", "watch_us",
-          "caught_up_us", "lying_disks"}) {
+          "caught_up_us", "degraded_sync_us", "lying_disks"}) {
       if (name == other) return false;
     }
     return true;

@@ -527,6 +527,10 @@ absl::Status Validate(const Scenario& scenario) {
   const Process processes = config.nodes + config.clients;
   for (const TimedFault& timed : scenario.plan.faults) {
     if (timed.at_us < 0) return Refuse("a fault is before the start");
+    if (config.degraded_sync_us > 0 && timed.at_us < kDegradedFromUs) {
+      return Refuse("with degraded_sync_us, no fault may begin before " +
+                    std::to_string(kDegradedFromUs));
+    }
     const absl::Status status = ValidateFault(timed.fault, processes);
     if (!status.ok()) return status;
   }

@@ -431,7 +431,9 @@ void SimNetwork::DeliverDial(const Flight& flight) {
   Side& door = connection.sides[1];
   const ProcessState& host = processes_[door.process];
   if (!host.machine_on) return;  // the dialler's patience will end
-  if (!host.up) return AnswerWithReset(flight.connection, 1);
+  if (!host.up || LinkOf(From(connection, 0), door.process).refusals > 0) {
+    return AnswerWithReset(flight.connection, 1);
+  }
   door.state = State::kOpen;
   sink_->OnNetworkInput(door.process, {.kind = NetworkInput::Kind::kAccepted,
                                        .connection = IdOf(flight.connection, 1),

@@ -154,6 +154,8 @@ class SimNetwork {
   // Blocks of one direction add up: each needs its own Unblock.
   void AddBlock(Process from, Process to, Block block);
   void RemoveBlock(Process from, Process to, Block block);
+  // Dials are refused while the sum of the changes is positive.
+  void ChangeRefusals(Process from, Process to, int change);
   bool Blocked(Process from, Process to) const;
   // How many messages wait because the link holds them.
   size_t HeldOn(Process from, Process to) const;
@@ -232,6 +234,7 @@ class SimNetwork {
     Instant free_at;  // bandwidth: when the wire is free again
     int holds = 0;
     int losses = 0;
+    int refusals = 0;
     std::vector<uint32_t> held;  // flights, in order of arrival
   };
   struct ProcessState {

@@ -88,9 +88,13 @@ void SimNetwork::RemoveBlock(Process from, Process to, Block block) {
   if (link.holds + link.losses == 0) ReleaseHeld(&link);
 }
 
+void SimNetwork::ChangeRefusals(Process from, Process to, int change) {
+  LinkOf(from, to).refusals += change;
+}
+
 bool SimNetwork::Blocked(Process from, Process to) const {
   const Link& link = LinkOf(from, to);
-  return link.holds + link.losses > 0;
+  return link.holds + link.losses + link.refusals > 0;
 }
 
 size_t SimNetwork::HeldOn(Process from, Process to) const {

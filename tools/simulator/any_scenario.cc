@@ -42,10 +42,10 @@ std::string WhyNotDrawn(std::string_view world,
     return "--operations, --standard, --crash_points and --disk_life need "
            "--world=cluster";
   }
-  // These profiles draw a workload, and no faults of their own.
+  // These profiles depend on the clients of the cluster world.
   for (const sim::Profile profile :
        {sim::Profile::kQuiet, sim::Profile::kLeases, sim::Profile::kCorners,
-        sim::Profile::kAccounts}) {
+        sim::Profile::kAccounts, sim::Profile::kDegraded}) {
     if (options.profile != profile) continue;
     return "--profile=" + std::string(sim::ToString(profile)) +
            " needs --world=cluster";

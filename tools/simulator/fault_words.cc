@@ -270,6 +270,9 @@ class FaultWords {
   }
   std::string operator()(const sim::ClientCut& f) const {
     if (Nodes(f.members).empty()) return kNoLinkCut;
+    if (f.refuse) {
+      return For(Client(f.client) + " is refused by " + Nodes(f.members));
+    }
     return For(CutWords(Client(f.client), Nodes(f.members), f.way));
   }
   std::string operator()(const sim::ClientClock& f) const {

@@ -1,0 +1,105 @@
+// The rules of a degraded cluster (scenario/degraded.cc): while the faults
+// last, every client that reaches a healthy majority is served.
+#include <algorithm>
+#include <string>
+#include <variant>
+
+#include "sim/cluster/workload_internal.h"
+#include "sim/world/durations.h"
+
+namespace raregistry::sim {
+namespace {
+
+// The cluster needs a few election timeouts to replace a leader. A client
+// leaves a silent node after at most 4 s, and spends up to 1 s on each node
+// that it cannot dial. An election, the leader's first entry, a new session and
+// the write take five syncs in a row, and each may wait for an earlier sync.
+int64_t WriteGapMaxUs(int64_t sync_us) { return 10 * (kSecond + sync_us); }
+
+// A follower has 5 s and two syncs to reach a commit index that it has noted.
+// It may just succeed, so only the next measurement reveals that it is behind.
+int64_t ViewAgeMaxUs(int64_t sync_us) {
+  return 2 * (5 * kSecond + 2 * sync_us);
+}
+
+// Only these writes count, because a full disk still accepts removals.
+bool IsRegistration(const registry::CallBody& body) {
+  const auto* operation = std::get_if<registry::Operation>(&body);
+  return operation != nullptr &&
+         std::holds_alternative<registry::Register>(*operation);
+}
+
+}  // namespace
+
+void Workload::DemandService(const Client& client, std::string_view checker,
+                             const std::string& text) {
+  if (options_.degraded_sync_us > 0 && !client.exempt) {
+    violations_->Add(Violation::Kind::kLiveness, checker,
+                     client.link->client().options().nonce +
+                         " reaches a healthy majority, but " + text);
+  }
+}
+
+void Workload::Exempt(uint32_t client) { at(client).exempt = true; }
+
+void Workload::CheckService(uint32_t client) {
+  Client& served = at(client);
+  if (served.link == nullptr) {
+    return;
+  }
+  const Instant now = scheduler_->now();
+  const int64_t gap_us = WriteGapMaxUs(options_.degraded_sync_us);
+  if (now - served.served_at > gap_us) {
+    DemandService(served, "writes_commit",
+                  "could not write for " + std::to_string(gap_us) +
+                      " us; last failure: " + served.write_failure);
+  }
+  // A watcher that is sent away finds another node as fast as a writer.
+  if (served.watching.has_value() && served.has_written &&
+      served.watching->shown > registry::Revision()) {
+    CheckViewAge(served, "views_catch_up", now - gap_us);
+  }
+  const bool writes = std::ranges::any_of(served.pending, [](const auto& call) {
+    return IsRegistration(call.second.body);
+  });
+  if (!writes && !served.rebirth) {
+    served.probe.body = registry::Operation(registry::Register{
+        kUniqueRegistry, "probe-" + std::to_string(client), now.value()});
+    served.due.push_back(&served.probe);
+    served.turns.Request();
+  }
+}
+
+void Workload::NoteService(Client* client, const Pending& pending,
+                           const registry::CallResult& result) {
+  if (options_.degraded_sync_us == 0 || !IsRegistration(pending.body)) {
+    return;
+  }
+  const bool denied =
+      registry::ErrorOf(result) == registry::Error::kPermissionDenied;
+  const bool committed =
+      !denied && std::holds_alternative<registry::CommandReply>(result);
+  client->has_written |= committed;
+  // Some clients have a wrong secret, but a valid secret must stay valid.
+  if (committed || (denied && options_.accounts && !client->has_written)) {
+    client->served_at = scheduler_->now();
+    client->write_failure = "none";
+  } else {
+    client->write_failure = raft::Describe(result);
+  }
+}
+
+void Workload::CheckViewAge(const Client& client, std::string_view checker,
+                            Instant as_of) {
+  const auto missing = committed_at_.upper_bound(client.watching->shown);
+  if (missing != committed_at_.end() &&
+      as_of - missing->second > ViewAgeMaxUs(options_.degraded_sync_us)) {
+    DemandService(
+        client, checker,
+        "its view lacks revision " + std::to_string(missing->first.value()) +
+            ", which was committed " +
+            std::to_string(scheduler_->now() - missing->second) + " us ago");
+  }
+}
+
+}  // namespace raregistry::sim

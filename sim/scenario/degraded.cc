@@ -1,0 +1,219 @@
+// Scenarios in which nodes keep running while something stays wrong with them.
+// The faults last until the workload ends, and cluster/workload_service.cc
+// checks that clients are served meanwhile. The heal only precedes the final
+// comparison of the nodes.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "sim/faults/fault_plan.h"
+#include "sim/scenario/accounts.h"
+#include "sim/scenario/scenario.h"
+#include "sim/world/durations.h"
+#include "sim/world/random.h"
+
+namespace raregistry::sim {
+namespace {
+
+class DegradedDraw {
+ public:
+  DegradedDraw(const SeedOptions& options, const WorldConfig& usual)
+      : options_(options),
+        draws_(options.seed, Stream::kShape, kKey),
+        nodes_(usual.nodes),
+        scenario_{.seed = options.seed, .config = usual} {}
+
+  Scenario Draw() && {
+    WorldConfig& config = scenario_.config;
+    config.bounds = {};
+    if (draws_.Chance(300'000)) {
+      config.bounds.node.snapshot_bytes = 16'000;
+    }
+    // SlowDisk multiplies the jitter and the tail as well.
+    config.disk = {.job_us = kMillisecond, .jitter_us = 10};
+    config.degraded_sync_us = kMillisecond;
+    config.watches = true;
+    // Two thirds of a lease must cover a request and a dial that both time out.
+    config.lease_us = draws_.Between(4, 10) * kSecond;
+    DrawFaults();
+    config.lease_us =
+        std::max(config.lease_us, kSyncsPerLease * config.degraded_sync_us);
+    // Every rule has time to fail after the last fault has begun.
+    config.length_us = scenario_.plan.heal_at_us =
+        at_us_ + (10 + options_.seconds) * kSecond +
+        10 * config.degraded_sync_us;
+    DrawWorkload();
+    std::ranges::stable_sort(scenario_.plan.faults, {}, &TimedFault::at_us);
+    std::ranges::stable_sort(scenario_.operations, {}, &TimedOperation::at_us);
+    return std::move(scenario_);
+  }
+
+ private:
+  static constexpr uint64_t kKey = 30;
+  static constexpr int64_t kForever = 10'000 * kSecond;
+
+  void Add(const Fault& fault) {
+    scenario_.plan.faults.push_back({at_us_, fault});
+  }
+
+  // Consecutive seeds take the situations in turn, so a few seeds cover all.
+  void DrawFaults() {
+    at_us_ += draws_.Between(kSecond, 3 * kSecond);
+    switch (options_.seed % 8) {
+      case 0:
+        return FillDisks(nodes_, 0);
+      case 1:
+        return OnMinority([this](Victim one) { FillDisks(1, one.node); });
+      case 2:
+        return OnMinority([this](Victim one) {
+          Add(DiskStall{one, kForever});
+        });
+      case 3:
+        return OnMinority([this](Victim one) { SlowDown(one, DrawSync()); });
+      case 4:
+        return SlowDownAll();
+      case 5:
+        return OnMinority([this](Victim one) { CutOneWay(one); });
+      case 6:
+        return CutClientsFromLeader();
+      default:
+        return CutClientsAtRandom();
+    }
+  }
+
+  template <typename F>
+  void OnMinority(const F& add) {
+    const uint32_t first = draws_.Chance(600'000) ? 0 : 1;
+    const int64_t count = draws_.Between(1, (nodes_ - 1) / 2);
+    for (uint32_t i = 0; i < count; ++i) {
+      add(Victim{first + i});
+    }
+  }
+
+  uint32_t DrawFollower() {
+    return 1 + static_cast<uint32_t>(draws_.Below(nodes_ - 1));
+  }
+
+  void FillDisks(uint32_t count, uint32_t first) {
+    for (uint32_t i = 0; i < count; ++i) {
+      const auto room = static_cast<uint32_t>(draws_.Below(3) * 2'000);
+      Add(DiskFull{{first + i}, room, kForever});
+    }
+  }
+
+  int64_t DrawSync() { return draws_.Between(2, 40) * 50 * kMillisecond; }
+
+  void SlowDown(Victim victim, int64_t sync_us) {
+    WorldConfig& config = scenario_.config;
+    config.degraded_sync_us = std::max(config.degraded_sync_us, sync_us);
+    Add(SlowDisk{victim, 100 * sync_us / config.disk.job_us, kForever});
+  }
+
+  void SlowDownAll() {
+    const int64_t sync_us = DrawSync();
+    const bool equal = draws_.Chance(600'000);
+    for (uint32_t node = 0; node < nodes_; ++node) {
+      SlowDown({node}, equal ? sync_us : DrawSync());
+    }
+    StopLater({Victim::kLeader});
+  }
+
+  void StopLater(Victim victim) {
+    at_us_ += draws_.Between(0, 8 * kSecond);
+    const int64_t down_us =
+        draws_.Chance(300'000) ? kForever : draws_.Between(1, 3 * kSecond);
+    if (draws_.Chance(300'000)) {
+      Add(CleanStop{victim, down_us});
+    } else {
+      Add(Crash{victim, draws_.Chance(500'000), down_us});
+    }
+  }
+
+  // Cuts one direction of one link of the victim, or of all its links.
+  void CutOneWay(Victim victim) {
+    const bool out = draws_.Chance(500'000);
+    const auto block = draws_.Chance(500'000) ? SimNetwork::Block::kHold
+                                              : SimNetwork::Block::kLose;
+    if (draws_.Chance(500'000)) {
+      Add(Partition{0, victim, out ? Way::kOut : Way::kIn, block, kForever});
+    } else {
+      const uint32_t bit = DrawFollower() * (out ? 1 : 8);
+      Add(Topology{victim, uint64_t{1} << bit, block, kForever});
+    }
+  }
+
+  void CutClient(uint32_t client, uint32_t members) {
+    Add(ClientCut{client, members, static_cast<Way>(draws_.Below(3)), kForever,
+                  draws_.Chance(400'000)});
+  }
+
+  void CutClientsFromLeader() {
+    for (uint32_t client = 0; client < scenario_.config.clients; ++client) {
+      CutClient(client, 1);
+    }
+    const uint32_t follower = DrawFollower();
+    const uint64_t what = draws_.Below(4);
+    if (what == 0) {
+      // The clients' machine has an embedded node, which loses the leader too.
+      const uint64_t cuts =
+          (uint64_t{1} << follower) | (uint64_t{1} << (8 * follower));
+      Add(Topology{{0}, cuts, SimNetwork::Block::kHold, kForever});
+    } else if (what < 3) {
+      // The follower probably forwards for some of the clients.
+      scenario_.config.lease_us = 10 * kSecond;
+      StopLater({follower});
+    }
+  }
+
+  // A client may have to dial every node in vain, for a second each.
+  void CutClientsAtRandom() {
+    scenario_.config.lease_us = 2 * kSecond * (nodes_ + 1);
+    for (uint32_t client = 0; client < scenario_.config.clients; ++client) {
+      CutClient(client,
+                static_cast<uint32_t>(draws_.Below((1U << nodes_) - 1)));
+    }
+    if (draws_.Chance(300'000)) {
+      StopLater({Victim::kLeader});
+    }
+  }
+
+  void DrawWorkload() {
+    WorldConfig& config = scenario_.config;
+    std::vector<TimedOperation>& all = scenario_.operations;
+    std::vector<TimedFault>& faults = scenario_.plan.faults;
+    const int64_t rate = options_.operations_per_second.value_or(8);
+    all = DrawOperations(options_.seed, config.clients,
+                         rate * config.length_us / kSecond, config.length_us);
+    // The faults assume that the first node leads.
+    all.push_back(
+        {.at_us = kDegradedFromUs,
+         .body = registry::TransferRequest{{.slot = 1, .incarnation = 1}}});
+    // One client dies, and another must open its session despite the faults.
+    faults.push_back({draws_.Between(at_us_, config.length_us - 1),
+                      ClientCrash{config.clients - 1, kSecond}});
+    config.accounts = draws_.Chance(250'000);
+    if (!config.accounts) {
+      return;
+    }
+    // The accounts never change. The clients restart once the accounts exist.
+    const auto create = DrawAccountChanges(options_.seed, config.clients, 0);
+    all.insert(all.end(), create.begin(), create.end());
+    for (uint32_t client = 1; client < config.clients; ++client) {
+      faults.push_back({kDegradedFromUs, ClientCrash{client, kMillisecond}});
+    }
+  }
+
+  const SeedOptions& options_;
+  Draws draws_;
+  const uint32_t nodes_;
+  Scenario scenario_;
+  int64_t at_us_ = kDegradedFromUs;
+};
+
+}  // namespace
+
+Scenario DrawDegraded(const SeedOptions& options, const WorldConfig& usual) {
+  return DegradedDraw(options, usual).Draw();
+}
+
+}  // namespace raregistry::sim
