@@ -52,7 +52,7 @@ void Raft::Step(const Input& input, Outputs* outputs) {
 }
 
 Time Raft::NextDeadline() const {
-  if (commit_ < committable_) return now_;
+  if (commit_ < committable_ || election_resumed_) return now_;
   if (role_ == Role::kLeader) {
     if (peers_.empty()) {
       return SyncOverdueAt() > now_ ? SyncOverdueAt() : Time::Never();
@@ -75,6 +75,9 @@ void Raft::On(const Tick& tick) {
     TickLeader();
   } else {
     ExpireForwardedReads();
+  }
+  if (std::exchange(election_resumed_, false) && role_ == Role::kCandidate) {
+    CountVotes();
   }
 }
 

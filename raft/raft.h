@@ -201,7 +201,7 @@ class Raft {
       announced_, committable_, commit_limit_, peers_, election_deadline_,
       early_deadline_, sticky_until_, undecided_until_, attempt_, campaigns_,
       campaign_, closed_hint_, leadership_, last_read_, asked_, forwarded_,
-      health_, election_open_);
+      health_, election_open_, election_resumed_);
   }
 
  private:
@@ -454,6 +454,7 @@ class Raft {
   bool closed_hint_ = false;             // the leader's connection closed since
   // This node has stood in term_ since its start, and knows of no winner.
   bool election_open_ = false;
+  bool election_resumed_ = false;  // since the last tick
 
   // Used while this node leads; afterwards the values of the last leadership
   // stay, and are not read. LoseLeadership ends what others see of it.

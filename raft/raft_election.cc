@@ -20,10 +20,6 @@ namespace raregistry::raft {
 //   n3 applies a part of its log meanwhile, and its own time to stand comes
 //   if n3 stood before it reads the request, each would have one vote of two
 void Raft::StandIfDue() {
-  if (role_ == Role::kCandidate && election_open_ &&
-      CountVotesOf(Half::kAfter) == VoteResult::kWon) {
-    CountVotes();
-  }
   if (role_ == Role::kLeader) return;
   if (now_ < std::min(election_deadline_, early_deadline_)) return;
   if (StoresVote()) return ResetElectionTimer();
@@ -87,8 +83,9 @@ void Raft::OnVoteStored() {
 
 // A vote has arrived after the timeout, because the voter's disk is slower than
 // this node's. The votes are still valid: a pre-vote changes neither the term,
-// the vote nor the log. StandIfDue counts them at the end of the turn.
+// the vote nor the log. The next tick counts them.
 void Raft::ResumeElection() {
+  election_resumed_ = true;
   role_ = Role::kCandidate;
   for (Peer& peer : peers_) {
     peer.ballot = peer.voted ? Ballot::kGranted : Ballot::kSilent;

@@ -54,6 +54,8 @@ TEST_F(RaftHealthTest, TheLateVoteOfASlowDiskCountsOnlyOnce) {
   ASSERT_EQ(node.raft().role(), Role::kPreCandidate);
   const VoteReply vote{.term = Term(1), .granted = true};
   node.Get(2, vote);
+  EXPECT_EQ(node.raft().NextDeadline(), node.now());
+  node.TimeOut();
   EXPECT_EQ(node.raft().role(), Role::kLeader);
   node.Pass(Millis(300));  // Without a quorum, it steps down.
   node.Get(2, vote);
@@ -68,6 +70,7 @@ TEST_F(RaftHealthTest, APreVoteIsNoLateVote) {
   node.Pass(Millis(600));
   node.Get(2, VoteReply{Term(2), true, true});
   node.Get(3, VoteReply{.term = Term(1), .granted = true});
+  node.Pass(Millis(0));
   EXPECT_EQ(node.raft().role(), Role::kCandidate);
 }
 

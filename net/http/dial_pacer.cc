@@ -24,7 +24,7 @@ void DialPacer::OnStep(uint64_t client, const registry::ClientEvent& event,
   }
   for (const registry::ClientEffect& effect : effects) {
     if (const auto* open = std::get_if<registry::OpenLink>(&effect)) {
-      dials_.emplace(client, open->link);
+      if (!open->probe) dials_.emplace(client, open->link);
     } else if (const auto* close = std::get_if<registry::CloseLink>(&effect)) {
       dials_.erase({client, close->link});
     }

@@ -281,12 +281,11 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> EmbeddedNode::AwaitLock(
       "Another process is running the node in " + path +
       "; this process will take over when that process exits.";
   bool ready_before = false;
-  std::optional<FileId> served_on;
   for (bool first = true;; first = false) {
     absl::Status usable = CheckDirectory(plan);
     if (!usable.ok()) return usable;
     // The clients of this process may hold leases from the earlier directory.
-    if (served_on.value_or(checked_) != checked_) {
+    if (served_on_.value_or(checked_) != checked_) {
       may_switch_ = false;
       return absl::FailedPreconditionError(
           path +
@@ -319,7 +318,7 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> EmbeddedNode::AwaitLock(
     if (first) log_.Info(text);
     // A single "not ready" can be a mistake.
     const bool ready = formatted && attempt->holder_ready;
-    if (ready) served_on = checked_;
+    if (ready) served_on_ = checked_;
     Set({.message = text,
          .ready = std::exchange(ready_before, ready) || ready});
     if (!Pause(kLockPoll)) return nullptr;

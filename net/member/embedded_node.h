@@ -105,9 +105,10 @@ class EmbeddedNode {
   // Only the thread of Run uses these.
   DirectoryKind directory_ = DirectoryKind::kBlank;  // at the last check
   bool seen_formatted_ = false;
-  FileId checked_;          // the directory of the last check
-  FileId formatted_;        // the directory that this process has formatted
-  bool may_switch_ = true;  // to another directory at the same path
+  FileId checked_;    // the directory of the last check
+  FileId formatted_;  // the directory that this process has formatted
+  std::optional<FileId> served_on_;  // by the node of another process
+  bool may_switch_ = true;           // to another directory at the same path
   bool warned_of_list_ = false;
   std::string final_refusal_;
 

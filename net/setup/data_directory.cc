@@ -149,8 +149,12 @@ std::string ReadNote(const std::string& data_dir, const char* name) {
 
 void WriteNote(PosixVfs* locked, const char* name, const std::string& text) {
   const std::string& data_dir = locked->root();
-  if (ReadNote(data_dir, name) == text) return;
-  locked->Remove(absl::StrCat(data_dir, "/", name)).IgnoreError();
+  const std::string before = ReadNote(data_dir, name);
+  if (before == text) return;
+  // A note that could not be read may be correct.
+  if (!before.empty()) {
+    locked->Remove(absl::StrCat(data_dir, "/", name)).IgnoreError();
+  }
   raft::storage::ReplaceFile(locked, data_dir, name, text).IgnoreError();
 }
 

@@ -50,7 +50,7 @@ void Client::ProbeIfDue(LaneState* lane, ClientEffects* effects) {
   ++last_link_;
   detour->probe = last_link_;
   detour->probe_at = now_ + options_.dial_timeout + options_.backoff_max;
-  effects->push_back(OpenLink{detour->probe, detour->leader});
+  effects->push_back(OpenLink{detour->probe, detour->leader, /*probe=*/true});
   // Behind NAT or a load balancer, the leader's own address never works, but an
   // endpoint may lead to it. Trying one interrupts the detour, so the client
   // does that often only at first.

@@ -23,6 +23,7 @@ struct OpenLink {
   static constexpr std::string_view kName = "OpenLink";
   LinkId link;
   std::string address;
+  bool probe = false;  // no request waits for it; see client_detour.cc
   bool operator==(const OpenLink&) const = default;
   RAREGISTRY_FIELDS(link, address)
 };

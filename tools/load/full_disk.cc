@@ -249,7 +249,7 @@ class Run {
     const registry::SessionId session = keeper->client().session();
     goner = nullptr;  // without a word
     Say("n1, that leads, is short of room");
-    done = RefusesWhatGrows(keeper.get());
+    done = AnotherNodeServes(keeper.get(), "first");
     if (!done.ok()) return done;
     done = WaitFor("a session does not expire on a full disk",
                    [&] { return Lookup("gone") == Error::kNotFound; });
@@ -262,7 +262,7 @@ class Run {
       return absl::UnknownError("a session was lost that was kept alive");
     }
     Say("those of one that is there are kept, three times its TTL later");
-    done = RefusesWhatGrows(keeper.get());
+    done = AnotherNodeServes(keeper.get(), "second");
     if (!done.ok()) return done;
 
     EmptyDisk();
@@ -270,15 +270,15 @@ class Run {
       return registry::ErrorOf(Ask(keeper.get(), Name("new"))) == Error::kOk;
     });
     if (!done.ok()) return done;
-    Say("names are registered again, and n1 %s",
+    Say("the disk has room again, and n1 %s",
         Status(kFull).role == raft::Role::kLeader ? "leads as before"
                                                   : "does not lead any more");
     return load_->WaitForAcks(2000);
   }
 
-  absl::Status RefusesWhatGrows(net::AsyncClient* client) {
-    const CallResult grows = Ask(client, Name("new"));
-    if (registry::ErrorOf(grows) != Error::kNoSpace) {
+  absl::Status AnotherNodeServes(net::AsyncClient* client, const char* key) {
+    const CallResult grows = Ask(client, Name(key));
+    if (registry::ErrorOf(grows) != Error::kOk) {
       return absl::UnknownError("register: " + raft::Describe(grows));
     }
     const CallResult shrinks =
@@ -288,7 +288,7 @@ class Run {
       return absl::UnknownError("unregister: " + raft::Describe(shrinks));
     }
     if (Lookup("kept") != Error::kOk) return absl::UnknownError("lookup fails");
-    Say("register: no_space; unregister and lookup: as always");
+    Say("register, unregister and lookup work");
     return absl::OkStatus();
   }
 
