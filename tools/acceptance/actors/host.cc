@@ -57,7 +57,19 @@ void RunRoomHost() {
     host = rooms.Host(RoomType());
     return ready();
   };
-  ServeCommands({{"status", status}, {"ready", ready}, {"reset", reset}});
+  Held held;
+  const auto locked = [&] { return Figures{{"held", held ? 1 : 0}}; };
+  const auto lock = [&] {
+    held = {};
+    held = cluster.Unique("locks").Lock(std::to_string(getpid()), {},
+                                        kLongTimeout);
+    return locked();
+  };
+  ServeCommands({{"status", status},
+                 {"ready", ready},
+                 {"reset", reset},
+                 {"lock", lock},
+                 {"locked", locked}});
 }
 
 }  // namespace raregistry::tools

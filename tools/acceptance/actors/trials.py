@@ -31,8 +31,8 @@ SIZES = {
     "kills": (100, 2, "further SIGKILLs"),
     "freezes": (20, 1, "SIGSTOPs, of which every other one outlasts the lease"),
     "restarts": (5, 1, "rolling restarts of all hosts"),
-    "leader_cut": (8, 0, "seconds without the link from the leader to a follower"),
-    "cut": (15, 5, "seconds without the link between the followers"),
+    "leader_cut": (60, 0, "seconds without each link from the leader to a follower"),
+    "cut": (60, 5, "seconds without the link between the followers"),
     "saturate": (60, 1, "seconds with two busy loops per core"),
 }
 
@@ -56,7 +56,8 @@ class Trials:
         if self._args.failovers:
             self._time_failovers("the leader", 0)
             self._time_failovers("a follower", 1)
-        self._cut("the leader and a follower", slice(0, 2), self._args.leader_cut)
+        for ranks in slice(0, 2), slice(0, 3, 2):
+            self._cut("the leader and a follower", ranks, self._args.leader_cut)
         self._inject_faults()
         # The host list stays the same from here on, so rebalancing runs meanwhile.
         self._cut("the followers", slice(1, 3), self._args.cut)
@@ -166,7 +167,7 @@ class Trials:
         )
 
     @contextlib.contextmanager
-    def _without_eviction(self, condition: str) -> Iterator[None]:
+    def _without_eviction(self, condition: str, may_expire: bool) -> Iterator[None]:
         before = self._fleet.host_entries()
         yield
         self._progress()
@@ -174,6 +175,8 @@ class Trials:
         for token in removed:
             if not self._caller.ask("removal", token)["expired"]:
                 raise Failure(f"{condition}: the session of a living host was ended")
+        if removed and not may_expire:
+            raise Failure(f"{condition}: {len(removed)} leases expired")
         self._report(f"{condition}: no eviction, {len(removed)} expired leases")
 
     def _cut(self, ends: str, ranks: slice, seconds: int) -> None:
@@ -183,17 +186,30 @@ class Trials:
         if not isinstance(network, Namespaces):
             self._report(f"SKIPPED the cut between {ends}: no network namespaces")
             return
-        with self._without_eviction(f"Link between {ends} cut for {seconds} s"):
+        condition = f"Link between {ends} cut for {seconds} s"
+        # CI shares its machine, where a starved host can lose its lease anyway.
+        may_expire = self._args.short
+
+        def expect_locks(command: str) -> None:
+            for node, host in self._fleet.hosts.items():
+                if not host.ask(command)["held"] and not may_expire:
+                    raise Failure(f"{condition}: host {node} does not hold its lock")
+
+        with self._without_eviction(condition, may_expire):
+            expect_locks("lock")
             a, b = (self._fleet.addresses[n] for n in self._fleet.roles()[ranks])
             network.cut([(a, b), (b, a)])
             time.sleep(seconds)
+            expect_locks("locked")
+            expect_locks("lock")
             network.heal([(a, b), (b, a)])
 
     def _saturate(self) -> None:
         cores, seconds = len(os.sched_getaffinity(0)), self._args.saturate
         if not seconds:
             return
-        with self._without_eviction(f"{cores} cores saturated for {seconds} s"):
+        condition = f"{cores} cores saturated for {seconds} s"
+        with self._without_eviction(condition, may_expire=True):
             argv = ["sh", "-c", "while :; do :; done"]
             loops = [subprocess.Popen(argv) for _ in range(2 * cores)]
             time.sleep(seconds)
