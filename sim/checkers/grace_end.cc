@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "registry/protocol/forwarded.h"
 #include "sim/checkers/lease_checkers.h"
 #include "sim/checkers/log/checker_text.h"
 #include "sim/checkers/session_text.h"
@@ -19,8 +20,8 @@ void GraceEnd::OnRequest(uint32_t node,
   if (heard.term != *leads_in) heard = Heard{.term = *leads_in};
   const auto* alive =
       std::get_if<registry::KeepAliveRequest>(&received.request.body);
-  // A forwarded request has the highest bit set, and never becomes the link.
-  if (received.connection.value() >> 63 != 0) {
+  // A forwarded request never becomes the link.
+  if (registry::IsForwarded(received.connection)) {
     if (alive != nullptr) {
       heard.grace.reset();
       heard.due.reset();

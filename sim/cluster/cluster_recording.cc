@@ -55,13 +55,15 @@ void Cluster::CheckRecording(uint32_t node) {
   ++effects_.recordings;
   const absl::StatusOr<registry::ReplayReport> report =
       registry::ReplayTrace(trace.file);
+  // An oversized record suspends the recorder until its next checkpoint.
+  const bool reaches_present = recorded.recorder->kept().bytes > 0;
   std::string why;
   if (!report.ok()) {
     why = report.status().ToString();
   } else if (report->mismatch.has_value()) {
     why = "step " + std::to_string(report->mismatch->step) + ": " +
           report->mismatch->what;
-  } else if (recorded.replica != nullptr &&
+  } else if (recorded.replica != nullptr && reaches_present &&
              report->digest != recorded.replica->node().state().digest()) {
     why = "another state comes of it";
   }

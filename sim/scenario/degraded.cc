@@ -110,6 +110,10 @@ class DegradedDraw {
   }
 
   void SlowDownAll() {
+    // A sync stores only a part of a segment. With tiny segments, the workload
+    // would exceed the throughput of the disks, and no majority would be
+    // healthy.
+    scenario_.config.segment_bytes = 256 << 10;
     const int64_t sync_us = DrawSync();
     const bool equal = draws_.Chance(600'000);
     for (uint32_t node = 0; node < nodes_; ++node) {
