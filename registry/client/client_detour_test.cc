@@ -101,5 +101,18 @@ TEST(SlowCommandTest, IsNotRepeatedWhileTheLeaderConfirmsKeepAlives) {
   EXPECT_EQ(hand.dials.size(), 1U);
 }
 
+TEST(SlowCommandTest, NorIsTheOpeningOfASession) {
+  Hand hand;
+  hand.TickTo(hand.now);
+  hand.Open();
+  for (int i = 0; i < 8; ++i) {
+    hand.RunTo(hand.now + Millis(500));
+    hand.Answer(hand.last(), KeepAliveReply{Error::kSessionExpired});
+  }
+  hand.Answer(hand.requests[0], CommandReply{.session = SessionId(100)});
+  EXPECT_EQ(hand.client.session(), SessionId(100));
+  EXPECT_EQ(hand.dials.size(), 1U);
+}
+
 }  // namespace
 }  // namespace raregistry::registry::client_test

@@ -44,22 +44,22 @@ raft::Duration Client::KeepAliveInterval(const SessionState& session) const {
 
 raft::Time Client::KeepAliveDue(const SessionState& session) const {
   const LaneState& lane = lanes_[0];
-  if (session.phase != SessionPhase::kOpen || !Leased(session) ||
-      session.keep_alive_outstanding || !lane.route.Ready(now_) ||
+  if (session.keep_alive_outstanding || !lane.route.Ready(now_) ||
       lane.leave.has_value()) {
     return raft::Time::Never();  // or something else comes first
   }
-  if (session.unanswered.empty() || lane.outstanding.empty()) {
-    return session.keep_alive_due;
-  }
+  const bool renews = session.phase == SessionPhase::kOpen && Leased(session);
+  const raft::Time due = renews ? session.keep_alive_due : raft::Time::Never();
+  const bool writes =
+      session.phase == SessionPhase::kOpening || !session.unanswered.empty();
+  if (!writes || lane.outstanding.empty()) return due;
   // A late command may be waiting for slow disks, and a retry would only start
   // that wait again. A keep-alive needs no disk, and shows that the link works.
   const raft::Time silent_since =
       std::max(lane.outstanding.begin()->second.sent, lane.last_answer);
-  return std::min(
-      session.keep_alive_due,
-      silent_since +
-          raft::Duration((options_.attempt_timeout.value() + 1) / 2));
+  if (session.keep_alive_sent > silent_since) return due;
+  const raft::Duration wait((options_.attempt_timeout.value() + 1) / 2);
+  return std::min(due, silent_since + wait);
 }
 
 // On a new connection. A new leader counts the silence of everybody from its
@@ -108,8 +108,13 @@ void Client::PumpSessions(ClientEffects* effects) {
       Emit(&command_lane(), OpenAttempt{which},
            CommandRequest{raft::Bytes(EncodeCommand(open))}, effects);
     } else if (KeepAliveDue(session) <= now_) {
-      session.keep_alive_outstanding = true;
       session.keep_alive_sent = now_;
+      if (session.phase != SessionPhase::kOpen || !Leased(session)) {
+        // It names no session, because it only tests the link.
+        Emit(&command_lane(), KeepAliveAttempt{}, KeepAliveRequest{}, effects);
+        continue;
+      }
+      session.keep_alive_outstanding = true;
       Emit(&command_lane(), KeepAliveAttempt{session.id},
            KeepAliveRequest{.session = session.id,
                             .acknowledged = LowWater(session),
