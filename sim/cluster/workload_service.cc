@@ -16,8 +16,8 @@ namespace {
 // the write take five syncs in a row, and each may wait for an earlier sync.
 int64_t WriteGapMaxUs(int64_t sync_us) { return 10 * (kSecond + sync_us); }
 
-// A follower has 5 s and two syncs to reach a commit index that it has noted.
-// It may just succeed, so only the next measurement reveals that it is behind.
+// A follower has 5 s and four syncs to reach a commit index that it has noted.
+// The previous measurement, before its disk became slow, can add another 5 s.
 int64_t ViewAgeMaxUs(int64_t sync_us) {
   return 2 * (5 * kSecond + 2 * sync_us);
 }

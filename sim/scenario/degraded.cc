@@ -195,7 +195,13 @@ class DegradedDraw {
     // One client dies, and another must open its session despite the faults.
     faults.push_back({draws_.Between(at_us_, config.length_us - 1),
                       ClientCrash{config.clients - 1, kSecond}});
-    config.accounts = draws_.Chance(250'000);
+    // An administrator with a wrong secret would create no accounts, and would
+    // rightly lose a session that it opened before secrets were checked.
+    config.accounts = true;
+    for (uint32_t node = 0; node < nodes_; ++node) {
+      config.accounts &= ConfiguredSecret(options_.seed, node, 1) ==
+                         SecretOfClient(options_.seed, 0, 1);
+    }
     if (!config.accounts) {
       return;
     }
