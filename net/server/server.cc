@@ -442,7 +442,6 @@ absl::Status Server::Run() {
   impl_->served.ShowTo(nullptr, nullptr);
   impl_->front.reset();
   if (!replica.halted()) impl_->Drain();
-  impl_->vfs.StopWaiting();
   // Even if the process does not end yet: one whose thread hangs in a sync
   // stays, with its sockets, also after _exit.
   impl_->transport.Shutdown();
@@ -453,6 +452,7 @@ absl::Status Server::Run() {
         "do not start this node on it again: ",
         marked.message());
   }
+  impl_->vfs.StopWaiting();
   FlushTrace();
   if (impl_->recorder != nullptr) {
     if (replica.halted()) {

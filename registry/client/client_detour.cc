@@ -22,8 +22,8 @@ bool Client::ChangeDetour(LaneState* lane, const std::string& leader,
     lane->leave = Leave{now_ + options_.backoff_min, lane->route.address()};
     return true;
   }
-  if (offer == raft::Term() || leader.empty()) return false;
-  if (!lane->route.IsUnreachable(leader)) {
+  if (offer == raft::Term()) return false;
+  if (!leader.empty() && !lane->route.IsUnreachable(leader)) {
     lane->route.OnOffer(leader);
     return false;
   }
@@ -47,10 +47,12 @@ void Client::ProbeIfDue(LaneState* lane, ClientEffects* effects) {
   Detour* detour = &*lane->detour;
   if (now_ < detour->probe_at) return;
   if (detour->probe != LinkId()) effects->push_back(CloseLink{detour->probe});
-  ++last_link_;
-  detour->probe = last_link_;
   detour->probe_at = now_ + options_.dial_timeout + options_.backoff_max;
-  effects->push_back(OpenLink{detour->probe, detour->leader, /*probe=*/true});
+  if (!detour->leader.empty()) {
+    ++last_link_;
+    detour->probe = last_link_;
+    effects->push_back(OpenLink{detour->probe, detour->leader, /*probe=*/true});
+  }
   // Behind NAT or a load balancer, the leader's own address never works, but an
   // endpoint may lead to it. Trying one interrupts the detour, so the client
   // does that often only at first.

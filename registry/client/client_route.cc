@@ -86,6 +86,7 @@ void ClientRoute::OnAnswered() {
 }
 
 void ClientRoute::NoteUnreachable(const std::string& address) {
+  if (address.empty()) return;
   if (!IsUnreachable(address)) unreachable_.push_back(address);
   if (address == address_ && address == offered_for_) {
     hint_ = offered_by_;

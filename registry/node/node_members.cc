@@ -1,5 +1,6 @@
 // Changing who belongs to the cluster, at a client's request. What Raft does of
 // it is in raft/raft_members.cc; here is who is told what.
+#include <set>
 #include <string>
 #include <utility>
 
@@ -52,6 +53,23 @@ std::string KindOf(const raft::MemberChange& change) {
                                                                : "learner";
 }
 
+// A wildcard means the loopback address only if all members share a machine.
+void ReplaceWildcards(const raft::Membership& members,
+                      raft::MemberChange* change) {
+  const MemberStatus asked = MemberOf(change->node, change->contact);
+  std::vector<MemberStatus> all = StatusOf(members);
+  all.push_back(asked);
+  std::set<std::string> hosts;
+  for (const MemberStatus& member : all) {
+    const std::string& address = member.peer_address;
+    if (address.empty() || IsWildcard(address)) continue;
+    hosts.insert(address.substr(0, address.rfind(':')));
+  }
+  const MemberStatus usable = WithoutWildcards(
+      {asked}, hosts.size() > 1 ? change->node : raft::kNobody)[0];
+  if (usable != asked) change->contact = ContactOf(usable);
+}
+
 }  // namespace
 
 void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
@@ -74,12 +92,9 @@ void Node::OnChangeMembers(ConnectionId connection, uint64_t request,
   for (raft::MemberChange& change : resolved.changes) {
     change.node = raft_.members().Resolve(change.node);
     change.replaces = raft_.members().Resolve(change.replaces);
-    const MemberStatus asked = MemberOf(change.node, change.contact);
-    const MemberStatus usable = WithoutWildcards({asked}, config_.raft.self)[0];
     // Traces of earlier releases record wildcards.
-    if (usable != asked &&
-        config_.raft.versions.understands >= raft::Version(5)) {
-      change.contact = ContactOf(usable);
+    if (config_.raft.versions.understands >= raft::Version(5)) {
+      ReplaceWildcards(raft_.members(), &change);
     }
   }
   StepRaft(resolved, effects);

@@ -84,7 +84,7 @@ void ReplicaConnections::OnDialEnded(Peer* peer) {
   const bool taken = std::ranges::any_of(peers_, [&other](const auto& one) {
     return one.second.ready && one.second.address == other;
   });
-  if (taken || other == peer->address) return;
+  if (taken || other == peer->address || IsWildcard(other)) return;
   peer->address = other;
   peer->unenrolled_boot = 0;
 }

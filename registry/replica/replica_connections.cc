@@ -497,6 +497,10 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   if (connection->kind == Kind::kDialled) {
     ++counters_.peer_connects;
     OnPeerFound(connection->peer);
+    if (hello.address == connection->peer->recorded) {  // It has an alias.
+      connection->peer->moved = false;
+      moved_.erase(hello.node);
+    }
     connection->peer->introduction = hello.introduction;
     connection->peer->ready = true;
     connection->peer->ready_since = replica_->now();
@@ -539,12 +543,17 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
     Drop(peer->dialled);
     peer->dial_at = replica_->now();
   }
+  if (peer->dialled == kNoConnection && hello.address == peer->recorded) {
+    peer->address = peer->recorded;
+  }
   PeerReached(*peer);
 }
 
 // Another life than the one that spoke before has answered at the member's own
 // address.
 void ReplicaConnections::NoteCopy(Peer* peer) {
+  // An outdated configuration may lead to the copy itself.
+  if (peer->moved) return;
   const uint64_t known = peer->dialled_knowing;
   if (known != 0 && known != peer->boot) peer->copy_boot = known;
   if (peer->copy_boot == peer->boot) peer->copy_boot = 0;

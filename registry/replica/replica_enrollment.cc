@@ -6,6 +6,14 @@
 #include "registry/replica/replica_connections.h"
 
 namespace raregistry::registry {
+namespace {
+
+// Where a dial to `address` leads.
+std::string DialedAddress(const std::string& address) {
+  return WithoutWildcards({{{1, 1}, address}}, raft::kNobody)[0].peer_address;
+}
+
+}  // namespace
 
 // Returns false if the hello has nothing to do with enrollment.
 bool ReplicaConnections::HandleEnrollment(ConnectionId id,
@@ -20,7 +28,8 @@ bool ReplicaConnections::HandleEnrollment(ConnectionId id,
   if (connection->kind == Kind::kDialled) {
     const bool unenrolled = IsUnenrolled(hello.node);
     connection->peer->unenrolled_boot = unenrolled ? hello.boot : 0;
-    if (unenrolled && hello.node.slot == connection->peer->node.slot) {
+    if (unenrolled && hello.node.slot == connection->peer->node.slot &&
+        connection->peer->address == connection->peer->recorded) {
       OnPeerFound(connection->peer);
     }
     if (unenrolled) Drop(id);
@@ -57,17 +66,22 @@ void ReplicaConnections::OnEnrollmentRequest(ConnectionId id,
   } else if (own.stage == raft::Stage::kMember) {
     const bool reached = std::ranges::any_of(peers_, [&hello](const auto& one) {
       return hello.boot != 0 && one.second.unenrolled_boot == hello.boot &&
-             one.second.address == hello.address;
+             DialedAddress(one.second.address) == DialedAddress(hello.address);
     });
     EnrollmentView view = EnrollmentViewOf(
         replica_->consensus(), replica_->version(), replica_->now());
     for (raft::Member& member : view.members.members) {
-      member.contact = ContactOf(Locate(MemberOf(member.node, member.contact)));
+      // An empty disk proves no identity, so a recorded address is binding.
+      const MemberStatus recorded = MemberOf(member.node, member.contact);
+      if (recorded.peer_address.empty() || IsWildcard(recorded.peer_address)) {
+        member.contact =
+            ContactOf(WithoutWildcards({Locate(recorded)}, self_)[0]);
+      }
     }
     if (const auto leader = LocateLeader())
       view.leader_address = leader->peer_address;
     decision = DecideEnrollment(view, {.request = hello.enrollment,
-                                       .address = hello.address,
+                                       .address = DialedAddress(hello.address),
                                        .reached = reached});
   } else {
     // An initial member's cluster id is only a proposal until it has an entry.

@@ -33,9 +33,10 @@ bool ReplicaConnections::CanTunnelTo(const Peer* peer) const {
 
 raft::Term ReplicaConnections::ForwardingOffer() {
   const raft::Raft& raft = replica_->consensus();
+  const Peer* leader = FindPeer(raft.leader());
   const bool offers = raft.needs() >= Forwarded::kSince &&
                       raft.members().Find(self_) != nullptr &&
-                      CanTunnelTo(FindPeer(raft.leader()));
+                      CanTunnelTo(leader) && !leader->guest;
   return offers ? raft.term() : raft::Term();
 }
 

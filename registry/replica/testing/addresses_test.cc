@@ -70,7 +70,32 @@ TEST_F(AddressesTest, AWildcardIsNotRecorded) {
   ExpectFollowersToNameTheLeader();
   const auto& recorded = cluster.replica(0).node().raft().members().members;
   EXPECT_EQ(recorded.at(cluster.Leader()).contact, "/");
-  EXPECT_EQ(recorded.back().contact, "127.0.0.1:3/[::1]:4");
+  EXPECT_EQ(recorded.back().contact, "/");
+}
+
+TEST_F(AddressesTest, AWildcardMeansLoopbackOnASingleMachine) {
+  const auto members = WithoutWildcards({MemberOf({1, 1}, "0.0.0.0:1/[::]:2"),
+                                         MemberOf({2, 1}, "0.0.0.0:3/[::]:4")},
+                                        {1, 1});
+  EXPECT_EQ(ContactOf(members[0]), "127.0.0.1:1/[::1]:2");
+}
+
+TEST_F(AddressesTest, AnOutdatedListDoesNotKeepTheRealMemberOut) {
+  cluster.BootAll();
+  AddLearner();
+  for (size_t i = 0; i < 3; ++i) cluster.Kill(i);
+  ReplicaOptions options = cluster.Options(0);
+  options.listed[1].peer_address = "outdated";
+  cluster.Listen("outdated");
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Run(raft::Millis(50));
+  ASSERT_NE(cluster.Caller("outdated"), nullptr);
+  cluster.Write(cluster.Caller("outdated"),
+                ReplicaHarness::HelloFrame(cluster.HelloOf(1, 7)));
+  cluster.Settle();
+  ASSERT_TRUE(cluster.Boot(1).ok());
+  cluster.Leader();
+  EXPECT_EQ(cluster.dials("outdated"), 1U);
 }
 
 TEST_F(AddressesTest, AWildcardThatAnEarlierReleaseRecordedIsIgnored) {

@@ -157,7 +157,7 @@ void MakeClosedFolder(const std::filesystem::path& path) {
 void KeepFiles(const std::filesystem::path& from,
                const std::filesystem::path& to) {
   MakeClosedFolder(to);
-  for (const char* file : {"identity", "disk", "recovery"}) {
+  for (const char* file : {"identity", "disk", "rolled_back", "recovery"}) {
     if (std::filesystem::exists(from / file)) {
       std::filesystem::copy_file(from / file, to / file);
     }
