@@ -247,6 +247,9 @@ void Raft::BecomeLeader() {
   // Entries of earlier terms commit only below one of our own (thesis 3.6.2),
   // and reads wait for it (6.4): do not wait for a client to write it.
   AppendOwn(EntryKind::kNoop, Bytes());
+  for (const NodeId id : std::exchange(health_.reported, {})) {
+    if (Peer* peer = FindPeer(id)) peer->follower.stalled = true;
+  }
 }
 
 // Of whom this node knows nothing yet: it may well have the whole log.
@@ -279,6 +282,9 @@ void Raft::ResetElectionTimer() {
   early_deadline_ = Time::Never();
   election_deadline_ = now_ + ElectionTimeout(config_.seed, config_.self, term_,
                                               attempt_, config_.election);
+  // A node with space should be elected first.
+  if (IsLowOnSpace())
+    election_deadline_ = election_deadline_ + config_.election;
 }
 
 // Whether this node refuses to help `candidate` because it knows a leader that
@@ -421,7 +427,7 @@ void Raft::LeaderConnectionClosed() {
   // There are two connections, one each way; the second changes nothing.
   if (!may_campaign_ || closed_hint_) return;
   closed_hint_ = true;
-  CampaignAt(AppliedAt() +
+  CampaignAt(AppliedAt() + (IsLowOnSpace() ? config_.heartbeat : Duration(0)) +
              ClosedTimeout(config_.seed, config_.self, term_, attempt_));
 }
 

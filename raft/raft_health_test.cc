@@ -84,6 +84,32 @@ TEST_F(RaftHealthTest, ALeaderHandsOverOnlyIfAMajorityHasSpace) {
   EXPECT_EQ(node.raft().transfer_to(), N(2));
 }
 
+TEST_F(RaftHealthTest, AFullLeaderWaitsForASlowTargetButNotForever) {
+  node.LeadAndCommit();
+  node.Do(DiskSpace{.low = true});
+  LeadFor(1'000, {}, {});
+  for (int ms = 0; ms < 6'500; ms += 100) {
+    EXPECT_TRUE(ms > 6'000 || node.raft().transfer_to() == N(2)) << ms;
+    node.Acknowledge(3);
+    node.Pass(Millis(100));
+  }
+  EXPECT_EQ(node.raft().transfer_to(), kNobody);
+}
+
+TEST_F(RaftHealthTest, ANodeThatIsLowOnSpaceStandsLast) {
+  node.Do(DiskSpace{.low = true});
+  Follow(100, {.term = Term(1)});
+  EXPECT_GE(node.raft().NextDeadline(), node.now() + Millis(600));
+  node.Do(PeerClosed{N(2)});
+  EXPECT_GT(node.raft().NextDeadline(), node.now() + Millis(15));
+}
+
+TEST_F(RaftHealthTest, ANewLeaderKnowsWhichMemberHasStalled) {
+  Follow(100, {.term = Term(1), .stalled = {N(3)}});
+  node.Lead();
+  EXPECT_EQ(node.raft().StalledMembers(), std::vector{N(3)});
+}
+
 TEST_F(RaftHealthTest, ATransferAvoidsAStalledFollower) {
   node.LeadAndCommit();
   LeadFor(100, {.stalled = true}, {});

@@ -1,5 +1,6 @@
 // Transfer of leadership (thesis 3.10): the leader brings the target's log to
 // its own, and asks it to campaign.
+#include <algorithm>
 #include <utility>
 
 #include "raft/base/check.h"
@@ -68,19 +69,35 @@ void Raft::HandOverIfDiskHangs() {
   if (transferring() || leadership_.leaving) return;
   const NodeId to = BestTarget();
   if (!to.valid()) return;
+  // A slow leader serves better than a full one, which would hand back.
+  const Follower& target = FindPeer(to)->follower;
+  if (tracks_health() && target.versions.understands >= kHealthVersion &&
+      !target.has_space && stall() == Stall::kNone) {
+    return;
+  }
   EmitProbe(ProbeId::kDiskHung);
   BeginTransfer(to);
   // If it fails, writes go on for a while before the next try holds them up.
   disk_.hand_over_at = now_ + Duration(3 * config_.election.value());
 }
 
+// The target's disk may be much slower than this node's. Giving up early would
+// repeat this forever:
+//   1. n2 stores its vote, while n1 gives up and appends an entry.
+//   2. n1 refuses n2's shorter log, and wins the next election.
 void Raft::HandOverIfLowOnSpace() {
-  if (!HandsOverForSpace() || now_ < disk_.hand_over_at) return;
-  if (transferring() || leadership_.leaving) return;
-  BeginTransfer(BestTarget());
-  // If it fails, commands that free space get their turn before the next try.
-  disk_.hand_over_at =
-      leadership_.transfer.deadline + Duration(2 * config_.election.value());
+  if (!IsLowOnSpace() || leadership_.leaving) return;
+  // After a failure, commands that free space get their turn.
+  const Duration pause(3 * config_.election.value());
+  if (transferring()) {
+    Transfer& transfer = leadership_.transfer;
+    if (now_ + pause < disk_.hand_over_at && !FindPeer(transfer.to)->gone) {
+      transfer.deadline = std::max(transfer.deadline, now_ + config_.election);
+    }
+  } else if (now_ >= disk_.hand_over_at && HandsOverForSpace()) {
+    BeginTransfer(BestTarget());
+    disk_.hand_over_at = now_ + Duration(3 * kSlowestSync.value()) + pause;
+  }
 }
 
 // A new leader serves nobody before it has applied its log, and a follower may

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "net/server/health_monitor.h"
 #include "registry/protocol/forwarded.h"
 
 namespace raregistry::net {
@@ -55,13 +56,18 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
     if (line.has_value()) options_->log.Warn(*line);
   }
   for (const auto& [node, moved] : replica->TakeMoved()) {
+    if (moved.contact.empty()) {
+      options_->log.Warn("cannot connect to ", ToString(node),
+                         ", whose own address is a wildcard; list its real "
+                         "address in this node's `cluster` setting");
+      continue;
+    }
     const raft::Member* member = replica->node().raft().members().Find(node);
     const bool learns = member != nullptr && !member->promote &&
                         member->after == raft::Standing::kLearner;
     options_->log.Warn(
         ToString(node),
-        " responds at its configured address, but the membership "
-        "records ",
+        " is listed in `cluster` with another address than the recorded ",
         EscapeForLog(moved.recorded),
         "; if it has moved, run: registryctl member add ",
         ToString(node).substr(1), "=", moved.contact,
@@ -96,12 +102,20 @@ void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {
         "the disk is nearly full; free some space. Until then, this node leads "
         "only if no majority has space, and then refuses writes that add data");
   }
+  if (raft.role() == raft::Role::kLeader && MajorityHasStalled(raft) &&
+      IsWarningDue(now, &tell_majority_at_)) {
+    options_->log.Warn(
+        "no write can commit, because too many voters have stalled; see "
+        "`registryctl status`");
+  }
   const raft::Duration sync = raft.TimeOfSyncs(1);
   if (sync >= kSlowSync && raft.load().persists > 0 &&
       IsWarningDue(now, &tell_slow_at_)) {
     options_->log.Warn(
         "the disk is slow: the last syncs of the Raft log took at least ",
-        sync.value() / 1000, " ms, which delays writes and elections");
+        sync.value() / 1000,
+        " ms, which delays writes and elections. To outlast a failover, a "
+        "lease needs ten sync times");
   }
 }
 

@@ -77,6 +77,7 @@ class ClusterLogger {
   // The earliest times at which these warnings are repeated.
   raft::Time tell_space_at_;
   raft::Time tell_slow_at_;
+  raft::Time tell_majority_at_;
   raft::Time tell_forwarding_at_;
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};

@@ -34,6 +34,17 @@ bool ExpectsMessages(const raft::Raft& raft, const raft::Peer& peer) {
 
 }  // namespace
 
+bool MajorityHasStalled(const raft::Raft& raft) {
+  const raft::Membership& members = raft.members();
+  const size_t stalled =
+      std::ranges::count_if(raft.StalledMembers(), [&](raft::NodeId node) {
+        const raft::Member* member = members.Find(node);
+        return member != nullptr && member->after == raft::Standing::kVoter;
+      });
+  return stalled > 0 && 2 * stalled >= members.Count(raft::Half::kAfter,
+                                                     raft::Standing::kVoter);
+}
+
 HealthMonitor::HealthMonitor(const registry::Node* node)
     : node_(node),
       catch_up_(LongestNormalSilence(node->raft().config())),
@@ -97,8 +108,10 @@ bool HealthMonitor::Behind() const {
 }
 
 void HealthMonitor::AddTo(registry::StatusReply* status) const {
-  if (!Behind()) return;
-  status->counters.emplace_back("behind", 1);
+  if (Behind()) status->counters.emplace_back("behind", 1);
+  if (MajorityHasStalled(node_->raft())) {
+    status->counters.emplace_back("majority_stalled", 1);
+  }
   std::ranges::sort(status->counters);
 }
 

@@ -13,6 +13,9 @@
 
 namespace raregistry::net {
 
+// Whether so many voters have stalled that no write can commit.
+bool MajorityHasStalled(const raft::Raft& raft);
+
 class HealthMonitor {
  public:
   // `node` must outlive the monitor.
@@ -24,7 +27,7 @@ class HealthMonitor {
 
   // The node has not caught up, or is to become a voter and is not one yet.
   bool Behind() const;
-  // Adds the counter `behind` if the node is behind.
+  // Adds the counters `behind` and `majority_stalled` if they apply.
   void AddTo(registry::StatusReply* status) const;
   // Call it regularly, and whenever the leader changes.
   std::vector<raft::NodeId> CheckSilentPeers(raft::Time now);

@@ -71,6 +71,16 @@ class HostVfsTest : public testing::Test {
   rlimit limit_{};
 };
 
+TEST_F(HostVfsTest, AWriteToADeletedSegmentFails) {
+  const auto names = vfs_.List(dir_ + "/wal");
+  for (const std::string& name : names.value()) {
+    ASSERT_TRUE(vfs_.Remove(dir_ + "/wal/" + name).ok());
+  }
+  const raft::Persist vote{.token = raft::PersistToken(1),
+                           .term = raft::Term(1)};
+  EXPECT_FALSE(storage_->Append({vote}).ok());
+}
+
 TEST_F(HostVfsTest, WritesOnlyToTheLockedDirectory) {
   EXPECT_TRUE(vfs_.CheckLog().ok());
   std::filesystem::rename(dir_, dir_ + "-old");

@@ -138,6 +138,13 @@ class PosixFile : public File {
     // No retry on EINTR either: Linux does not interrupt fdatasync, and any
     // failure at all means that the state of the dirty pages is unknown.
     if (fdatasync(fd_.get()) != 0) return Failed("fdatasync", path_, errno);
+    // A restart would not find what was written to a deleted segment.
+    struct stat info;
+    if (path_.find("/wal/") != std::string::npos &&
+        fstat(fd_.get(), &info) == 0 && info.st_nlink == 0) {
+      return absl::UnknownError(path_ +
+                                " was deleted or replaced while in use");
+    }
     return absl::OkStatus();
   }
 

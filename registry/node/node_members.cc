@@ -129,7 +129,8 @@ void Node::OnChangeBegun(const raft::ChangeBegun& begun) {
   change_asked_.term = term_;
   change_asked_.index = begun.index;
   change_asked_.until =
-      now_ + raft::Duration(kChangePatience * config_.raft.election.value());
+      now_ + raft::Duration(kChangePatience * config_.raft.election.value()) +
+      raft_.TimeOfSyncs(4);
   if (change_asked_.connection != kSelf) changes_.push_back(change_asked_);
 }
 

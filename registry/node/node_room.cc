@@ -63,7 +63,11 @@ Failure Node::RefusalForRoom(const Command& command) const {
   }
   if (RulesOf(command.operation).on_full_disk == OnFullDisk::kRefuse &&
       !state_.HasReply(command.session, command.sequence)) {
-    if (raft_.HandsOverForSpace() && !ShortOfMemory()) {
+    const bool hands_over =
+        raft_.HandsOverForSpace() ||
+        (room_ == Room::kShort && raft_.transfer_to().valid() &&
+         config_.raft.versions.understands >= raft::kHealthVersion);
+    if (hands_over && !ShortOfMemory()) {
       return {.error = Error::kUnavailable,
               .detail = "the leader's disk is full, and it is handing over"};
     }

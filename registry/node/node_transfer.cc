@@ -39,6 +39,12 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
     return refuse(
         {.error = Error::kUnavailable, .detail = std::string(kOverloaded)});
   }
+  for (const raft::Peer& peer : raft_.peers()) {
+    if (peer.id == to && peer.follower.stalled && peer.follower.answered) {
+      return refuse({.error = Error::kUnavailable,
+                     .detail = raft::ToString(to) + " has stalled"});
+    }
+  }
   RequestTransfer({connection, request, to}, effects);
   const Failure result = FailureAmong(*effects, connection, request);
   access_.Audit(state_, connection,

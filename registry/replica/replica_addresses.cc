@@ -73,11 +73,31 @@ void ReplicaConnections::OnPeerFound(Peer* peer) {
   if (!std::exchange(peer->moved, moved) && moved) {
     moved_[peer->node] = {peer->recorded, ContactOf(*listed)};
   }
+  // No dial shows which client address is right, so the operator must decide.
+  const raft::Member* member = replica_->members().Find(peer->node);
+  if (listed == nullptr || member == nullptr ||
+      peer->address != peer->recorded || peer->boot != 0) {
+    return;
+  }
+  const std::string client =
+      MemberOf(peer->node, member->contact).client_address;
+  if (NamesMachine(client) && NamesMachine(listed->client_address) &&
+      client != listed->client_address) {
+    moved_[peer->node] = {client, ContactOf(*listed)};
+  }
 }
 
 void ReplicaConnections::OnDialEnded(Peer* peer) {
   const MemberStatus* listed = FindListed(peer->node);
-  if (std::exchange(peer->found, false) || listed == nullptr) return;
+  if (std::exchange(peer->found, false)) return;
+  if (listed == nullptr) {
+    // It is running, because it has connected. No contact is known for it.
+    if (peer->failures == 3 && peer->accepted != ConnectionId() &&
+        !NamesMachine(peer->address)) {
+      moved_[peer->node] = {peer->address, ""};
+    }
+    return;
+  }
   const std::string& other =
       peer->address == peer->recorded ? listed->peer_address : peer->recorded;
   // A second hello would displace this node's connection to that member.

@@ -497,7 +497,9 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   if (connection->kind == Kind::kDialled) {
     ++counters_.peer_connects;
     OnPeerFound(connection->peer);
-    if (hello.address == connection->peer->recorded) {  // It has an alias.
+    // The listed address may be an alias of the recorded address.
+    if (connection->peer->moved &&
+        hello.address == connection->peer->recorded) {
       connection->peer->moved = false;
       moved_.erase(hello.node);
     }

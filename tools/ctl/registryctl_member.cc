@@ -89,6 +89,7 @@ const MemberStatus* AddressHolder(const MemberChange& change,
                                   const std::string& address,
                                   const std::vector<MemberStatus>& members) {
   const MemberStatus* holder = nullptr;
+  if (registry::IsWildcard(address)) return holder;
   for (const MemberStatus& member : members) {
     if (!net::IsSameAddress(member.peer_address, address)) continue;
     if (member.node == change.node) return nullptr;  // The change is repeated.
@@ -185,6 +186,14 @@ void SayWhoDoesNotVote(const registry::ChangeMembersReply& reply) {
   }
 }
 
+// These requests wait for several syncs, and are never repeated after a
+// silence.
+registry::ClientOptions PatientOptions(const Invocation& ctl) {
+  registry::ClientOptions options = ctl.ReadOptions();
+  options.attempt_timeout = raft::Millis(12'000);
+  return options;
+}
+
 // To change nothing is to ask: the leader answers when nothing is under way.
 registry::CallResult AskUntilSettled(net::BlockingClient* client,
                                      raft::Time until) {
@@ -234,7 +243,7 @@ int RunMember(Invocation* ctl) {
     request.changes = *std::move(changes);
   }
   const raft::Time until = net::Now() + ctl->timeout();
-  net::BlockingClient client({.client = ctl->ReadOptions()});
+  net::BlockingClient client({.client = PatientOptions(*ctl)});
   if (added.has_value()) {
     const std::optional<registry::Failure> refusal =
         CheckAddressIsFree(&client, request.changes.front(), *added);
@@ -274,7 +283,7 @@ int RunTransfer(Invocation* ctl) {
     if (!to.ok()) return ctl->Usage(std::string(to.status().message()));
     request.to = *to;
   }
-  net::BlockingClient client({.client = ctl->ReadOptions()});
+  net::BlockingClient client({.client = PatientOptions(*ctl)});
   const registry::CallResult result = client.Call(request);
   if (const auto* failure = std::get_if<registry::Failure>(&result)) {
     return ctl->Report(failure->error, failure->detail);

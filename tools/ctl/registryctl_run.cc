@@ -59,6 +59,17 @@ std::string WhyNotReady(const registry::StatusReply& status) {
   return "";
 }
 
+// Lookups work without any disk, so they do not show this.
+bool ReportsStalledMajority(net::BlockingClient* client) {
+  const registry::CallResult result =
+      client->Call(registry::CallBody(registry::StatusRequest{}));
+  const auto* status = std::get_if<registry::StatusReply>(&result);
+  return status != nullptr &&
+         std::ranges::any_of(status->counters, [](const auto& counter) {
+           return counter.first == "majority_stalled";
+         });
+}
+
 // Waits until the only endpoint of `options` is not behind, by the rule of
 // /readyz. Returns why the node is not ready at `until`.
 std::optional<registry::Failure> AwaitCatchUp(
@@ -278,6 +289,11 @@ int RunHealth(Invocation* ctl) {
   if (!member && options.endpoints.size() == 1 &&
       !std::holds_alternative<registry::Failure>(result)) {
     if (auto unready = AwaitCatchUp(options, until)) result = *unready;
+  }
+  if (!member && !std::holds_alternative<registry::Failure>(result) &&
+      ReportsStalledMajority(&client)) {
+    result = registry::Failure{
+        .detail = "too many voters have stalled, so no write can commit"};
   }
   const auto* failure = std::get_if<registry::Failure>(&result);
   if (ctl->json()) {

@@ -51,6 +51,18 @@ TEST_F(AddressesTest, MembersFindEachOtherAfterAllHaveMoved) {
   EXPECT_EQ(moved.begin()->second.contact, "peerb/clientb");
 }
 
+TEST_F(AddressesTest, ANewClientAddressIsReported) {
+  cluster.BootAll();
+  AddLearner();
+  cluster.Kill(0);
+  ReplicaOptions options = cluster.Options(0);
+  options.listed[1].client_address = "new";
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Run(raft::Millis(100));
+  EXPECT_EQ(cluster.replica(0).TakeMoved()[ReplicaHarness::Id(1)].contact,
+            "peer1/new");
+}
+
 TEST_F(AddressesTest, MembersCanSwapTheirAddresses) {
   cluster.BootAll();
   AddLearner();

@@ -33,10 +33,9 @@ std::vector<MemberStatus> UnlistedMembers(const net::RegistrydConfig& config,
                                           const raft::Membership& members) {
   std::vector<MemberStatus> unlisted = registry::StatusOf(members);
   std::erase_if(unlisted, [&](const MemberStatus& member) {
-    return member.peer_address.empty() ||
-           std::ranges::any_of(config.cluster, [&](const MemberStatus& listed) {
-             return listed.node.slot == member.node.slot;
-           });
+    return std::ranges::any_of(config.cluster, [&](const MemberStatus& listed) {
+      return listed.node.slot == member.node.slot;
+    });
   });
   return unlisted;
 }
