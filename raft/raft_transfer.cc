@@ -28,10 +28,10 @@ void Raft::On(const TransferLeadership& transfer) {
   Emit(TransferBegun{to});
 }
 
-// The target needs up to two syncs to catch up, and one to store its vote. This
-// node's disk is no measure for them if the others commit without it.
+// The target needs up to two syncs to catch up, and one to store its vote. If
+// the others commit without this node, their syncs are shorter than its own.
 void Raft::BeginTransfer(NodeId to) {
-  const Duration syncs = TimeOfSyncs(commit_ > disk_.log_end ? 0 : 3);
+  const Duration syncs = TimeOfSyncs(commit_ > disk_.log_end ? 1 : 3);
   leadership_.transfer = {.to = to,
                           .deadline = now_ + config_.election + syncs};
 }
@@ -78,7 +78,8 @@ void Raft::HandOverIfDiskHangs() {
   EmitProbe(ProbeId::kDiskHung);
   BeginTransfer(to);
   // If it fails, writes go on for a while before the next try holds them up.
-  disk_.hand_over_at = now_ + Duration(3 * config_.election.value());
+  disk_.hand_over_at =
+      now_ + Duration(3 * config_.election.value()) + TimeOfSyncs(3);
 }
 
 // The target's disk may be much slower than this node's. Giving up early would

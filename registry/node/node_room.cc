@@ -45,6 +45,18 @@ bool SavesWithoutGrowth(const StateMachine& state, const Command& command) {
   return growth <= 0 && growth + state.ReceiptGrowth(*save) <= 0;
 }
 
+// After an election, a follower on a slow disk reports its space only when it
+// has stored the new term.
+bool MayHandOver(const raft::Raft& raft, raft::Time now) {
+  if (raft.config().versions.understands < raft::kHealthVersion) return false;
+  return raft.HandsOverForSpace() || raft.transfer_to().valid() ||
+         std::ranges::any_of(raft.peers(), [now](const raft::Peer& peer) {
+           return !peer.gone && !peer.follower.answered &&
+                  now < peer.follower.heard_at + raft::kSlowestSync +
+                            raft::kSlowestSync;
+         });
+}
+
 }  // namespace
 
 // Before the log, so it is certain that nothing of the command happens. One
@@ -63,11 +75,7 @@ Failure Node::RefusalForRoom(const Command& command) const {
   }
   if (RulesOf(command.operation).on_full_disk == OnFullDisk::kRefuse &&
       !state_.HasReply(command.session, command.sequence)) {
-    const bool hands_over =
-        raft_.HandsOverForSpace() ||
-        (room_ == Room::kShort && raft_.transfer_to().valid() &&
-         config_.raft.versions.understands >= raft::kHealthVersion);
-    if (hands_over && !ShortOfMemory()) {
+    if (room_ == Room::kShort && !ShortOfMemory() && MayHandOver(raft_, now_)) {
       return {.error = Error::kUnavailable,
               .detail = "the leader's disk is full, and it is handing over"};
     }

@@ -152,7 +152,10 @@ TEST_F(RecordMemoryTest, AFullMemoryTakesOnlySavesThatNeedNoMore) {
 
 TEST_F(RecordMemoryTest, AFullDiskTakesOnlyDeletions) {
   ASSERT_EQ(Write(Put(0, 10)), "");
-  world.Step(leader, RoomTried{.room = Room::kShort});
+  for (size_t i = 0; i < 3; ++i) world.Step(i, RoomTried{.room = Room::kShort});
+  EXPECT_EQ(Write(Put(0, 10)),
+            "the leader's disk is full, and it is handing over");
+  world.Run(raft::Millis(100));  // The followers report that they are full too.
   EXPECT_EQ(Write(Put(0, 10)), kDiskFull);
   EXPECT_EQ(Write(Put(0, 0)), "");
 }
