@@ -130,8 +130,9 @@ MemberStatus ReplicaConnections::Locate(MemberStatus member) const {
 std::optional<MemberStatus> ReplicaConnections::LocateLeader() const {
   const raft::Raft& raft = replica_->consensus();
   for (const raft::Peer& peer : raft.peers()) {
-    if (peer.id == raft.leader())
+    if (peer.id == raft.leader()) {
       return Locate(MemberOf(peer.id, peer.contact));
+    }
   }
   return std::nullopt;
 }

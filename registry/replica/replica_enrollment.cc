@@ -78,8 +78,9 @@ void ReplicaConnections::OnEnrollmentRequest(ConnectionId id,
             ContactOf(WithoutWildcards({Locate(recorded)}, self_)[0]);
       }
     }
-    if (const auto leader = LocateLeader())
+    if (const auto leader = LocateLeader()) {
       view.leader_address = leader->peer_address;
+    }
     decision = DecideEnrollment(view, {.request = hello.enrollment,
                                        .address = DialedAddress(hello.address),
                                        .reached = reached});
