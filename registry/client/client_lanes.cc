@@ -98,6 +98,14 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
       lane.awaited.empty()
           ? std::max(oldest.sent, lane.last_answer) + oldest.waits + limit
           : std::max(lane.awaited.begin()->first, lane.last_answer) + limit;
+  // A message between members can be lost while later messages arrive. Its
+  // request would otherwise occupy the window forever.
+  if (lane.detour.has_value()) {
+    const raft::Time due = lane.awaited.empty() ? oldest.sent + oldest.waits
+                                                : lane.awaited.begin()->first;
+    end = std::min(end,
+                   due + std::max(options_.attempt_timeout, options_.deadline));
+  }
   if (&lane != &lanes_[0]) return end;
   // A dead link must not cost the session. Keep-alives alone are so urgent:
   // they wait for no disk. A command may take longer than a third of a short
