@@ -75,6 +75,12 @@ void Workload::NoteService(Client* client, const Pending& pending,
   if (options_.degraded_sync_us == 0 || !IsRegistration(pending.body)) {
     return;
   }
+  // The workload has ended this client's session, and only the retry of that
+  // command got a response. The client needs a restart, as after any such end.
+  const auto* failure = std::get_if<registry::Failure>(&result);
+  if (failure != nullptr && failure->detail == "the session was ended") {
+    client->rebirth = true;
+  }
   const bool denied =
       registry::ErrorOf(result) == registry::Error::kPermissionDenied;
   const bool committed =
