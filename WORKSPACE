@@ -1,5 +1,5 @@
-# Every repository is made from packages that Debian has installed (see
-# third_party/debian/README.md): a build downloads nothing.
+# Every repository is made from packages that ./bazelw has installed, from Debian or
+# conda-forge. Bazel downloads nothing.
 workspace(name = "raregistry")
 
 load("//third_party/debian:repositories.bzl", "debian_repositories")

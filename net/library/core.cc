@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "net/library/endpoints.h"
 #include "net/library/guarded.h"
+#include "net/library/protobuf_check.h"
 #include "net/library/waiter.h"
 #include "net/runtime/event_loop.h"
 #include "net/tls/program_tls.h"
@@ -43,6 +44,10 @@ constexpr auto kPatience = std::chrono::seconds(1);
 
 Core::Core(Settings settings)
     : settings_(std::move(settings)), forks_(ForksSoFar()) {
+  if (const std::string why = net::WhyProtobufIsUnusable(); !why.empty()) {
+    invalid_ = Problem(Code::kInvalid, "The Client cannot start: " + why + ".");
+    return;
+  }
   EndpointChoice choice = ChooseEndpoints(settings_.endpoints);
   if (!choice.refusal.empty()) {
     invalid_ = Problem(Code::kInvalid, choice.refusal);

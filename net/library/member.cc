@@ -15,6 +15,7 @@
 #include "net/library/endpoints.h"
 #include "net/library/member_log.h"
 #include "net/library/memory_cluster.h"
+#include "net/library/protobuf_check.h"
 #include "net/library/server_threads.h"
 #include "net/library/settings.h"
 #include "net/library/worker.h"
@@ -152,7 +153,10 @@ Member* OpenMember(MemberSettings* settings) noexcept {
   std::shared_ptr<Offer> other = NewestOffer();
   sources.other_member = other != nullptr && !other->choice().is_default;
   if (!taken->log) sources.default_log_level = "warning";
-  const absl::StatusOr<net::MemberFacts> facts = net::ReadMemberFacts(sources);
+  const std::string unusable = net::WhyProtobufIsUnusable();
+  const absl::StatusOr<net::MemberFacts> facts =
+      unusable.empty() ? net::ReadMemberFacts(sources)
+                       : absl::InvalidArgumentError(unusable);
   auto member = std::make_unique<Member>();
   member->log = std::make_shared<MemberLog>(
       std::move(taken->log),

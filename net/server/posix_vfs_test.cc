@@ -114,7 +114,7 @@ TEST(PosixVfs, ADirectoryNeedsNoRightsOutsideOfIt) {
 
 TEST(PosixVfs, AFullDiskIsResourceExhausted) {
   struct stat info;
-  if (stat("/dev/full", &info) != 0) GTEST_SKIP() << "no /dev/full";
+  TEST_NEEDS(stat("/dev/full", &info) == 0, "/dev/full");
   net::PosixVfs vfs;
   auto file = vfs.Open("/dev/full", OpenMode::kReadWrite);
   ASSERT_TRUE(file.ok()) << file.status();

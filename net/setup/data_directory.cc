@@ -119,8 +119,8 @@ std::string NameIfShared(int64_t type) {
     case NFS_SUPER_MAGIC:
       return "NFS";
     case SMB_SUPER_MAGIC:
-    case static_cast<uint32_t>(CIFS_SUPER_MAGIC):
-    case static_cast<uint32_t>(SMB2_SUPER_MAGIC):
+    case 0xFF534D42:  // CIFS_SUPER_MAGIC; older kernel headers lack both names.
+    case 0xFE534D42:  // SMB2_SUPER_MAGIC
       return "SMB";
     case AFS_SUPER_MAGIC:
       return "AFS";

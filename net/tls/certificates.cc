@@ -17,6 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/runtime/descriptors.h"
+#include "net/runtime/linked_symbols.h"
 #include "net/tls/direct_mark.h"
 
 namespace raregistry::net {
@@ -34,6 +35,23 @@ struct Free {
 };
 template <typename T>
 using Owned = std::unique_ptr<T, Free>;
+
+// BoringSSL, LibreSSL and OpenSSL 1.1 define the first function of each pair,
+// but not the second.
+absl::Status CheckLinkedOpenSsl() {
+  const std::pair<Dl_info, Dl_info> pairs[] = {
+      {SymbolOf(&SSL_CTX_new), SymbolOf(&SSL_CTX_new_ex)},
+      {SymbolOf(&ERR_get_error), SymbolOf(&ERR_get_error_all)},
+      {SymbolOf(&EVP_MD_CTX_new), SymbolOf(&EVP_MD_fetch)},
+  };
+  for (const auto& [common, recent] : pairs) {
+    if (InDifferentFiles(common, recent)) {
+      return absl::FailedPreconditionError(
+          IncompatibleLibraryMessage("TLS library", common));
+    }
+  }
+  return absl::OkStatus();
+}
 
 // Empty if there is no such file.
 absl::Status ReadFile(const std::filesystem::path& path, std::string* bytes,
@@ -263,6 +281,7 @@ absl::StatusOr<CertificateFiles> ReadCertificateFiles(
 
 absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
     CertificateFiles files) {
+  if (absl::Status linked = CheckLinkedOpenSsl(); !linked.ok()) return linked;
   auto made = std::make_shared<Certificates>();
   made->files = std::move(files);
   made->context = {SSL_CTX_new(TLS_method()), &SSL_CTX_free};

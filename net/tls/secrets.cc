@@ -66,7 +66,12 @@ absl::StatusOr<std::string> ParseSecretHash(std::string_view text) {
               "hash; `registryctl account secret --offline` generates both"
             : "expected a SHA-256 hash of 64 hexadecimal digits");
   }
-  return absl::HexStringToBytes(std::string(text));
+  std::string bytes;
+  for (size_t i = 0; i < text.size(); i += 2) {
+    bytes += static_cast<char>(
+        std::stoi(std::string(text.substr(i, 2)), nullptr, 16));
+  }
+  return bytes;
 }
 
 absl::StatusOr<std::string> ReadSecretOfEnvironment() {

@@ -13,6 +13,7 @@
 #include "raft/base/limits.h"
 #include "raft/base/snapshot_name.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/base/version.h"
 
 namespace raregistry::raft {
@@ -250,17 +251,17 @@ struct SnapshotReply {
   RAREGISTRY_FIELDS(term, snapshot, at, next, installed, match, pass, no_state)
 };
 
-using Message =
-    std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, Heartbeat,
-                 HeartbeatReply, ReadIndexRequest, ReadIndexReply, TimeoutNow,
-                 SnapshotRequest, SnapshotReply>;
+struct Message
+    : std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply,
+                   Heartbeat, HeartbeatReply, ReadIndexRequest, ReadIndexReply,
+                   TimeoutNow, SnapshotRequest, SnapshotReply> {
+  RAREGISTRY_DECLARE_VARIANT(Message);
+};
 
 // Whether it says what became of a question, not one itself.
 bool IsAnswer(const Message& message);
 
-inline Term TermOf(const Message& message) {
-  return std::visit([](const auto& m) { return m.term; }, message);
-}
+Term TermOf(const Message& message);
 
 }  // namespace raregistry::raft
 

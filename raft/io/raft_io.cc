@@ -101,4 +101,7 @@ std::string_view ToString(ProbeId id) {
   return kProbeNames[at];
 }
 
+RAREGISTRY_DEFINE_VARIANT(Input);
+RAREGISTRY_DEFINE_VARIANT(Output);
+
 }  // namespace raregistry::raft

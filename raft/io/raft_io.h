@@ -12,6 +12,7 @@
 #include "raft/base/bytes.h"
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/io/membership.h"
 #include "raft/io/message.h"
 
@@ -203,10 +204,13 @@ struct Flush {
   RAREGISTRY_FIELDS()
 };
 
-using Input = std::variant<Tick, Receive, PersistDone, Propose, ReadIndex,
-                           PeerClosed, Flush, TransferLeadership, SnapshotTaken,
-                           SnapshotRead, SnapshotStored, SnapshotReceived,
-                           ChangeMembers, Founded, PeerOpened, DiskSpace>;
+struct Input
+    : std::variant<Tick, Receive, PersistDone, Propose, ReadIndex, PeerClosed,
+                   Flush, TransferLeadership, SnapshotTaken, SnapshotRead,
+                   SnapshotStored, SnapshotReceived, ChangeMembers, Founded,
+                   PeerOpened, DiskSpace> {
+  RAREGISTRY_DECLARE_VARIANT(Input);
+};
 
 // --------------------------------------------------------------- outputs
 
@@ -486,11 +490,14 @@ struct SnapshotUseless {
   RAREGISTRY_FIELDS(snapshot)
 };
 
-using Output = std::variant<Persist, Send, Proposed, ProposalRefused, Committed,
-                            ReadReady, ReadFailed, RoleChanged, Probe, Halt,
-                            TransferBegun, TransferRefused, ReadSnapshot,
-                            StoreSnapshot, SnapshotInstalled, SnapshotUseless,
-                            ChangeBegun, ChangeRefused, MembersChanged>;
+struct Output
+    : std::variant<Persist, Send, Proposed, ProposalRefused, Committed,
+                   ReadReady, ReadFailed, RoleChanged, Probe, Halt,
+                   TransferBegun, TransferRefused, ReadSnapshot, StoreSnapshot,
+                   SnapshotInstalled, SnapshotUseless, ChangeBegun,
+                   ChangeRefused, MembersChanged> {
+  RAREGISTRY_DECLARE_VARIANT(Output);
+};
 using Outputs = std::vector<Output>;
 
 }  // namespace raregistry::raft

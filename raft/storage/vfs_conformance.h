@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/storage.h"
+#include "raft/testing/needs.h"
 
 namespace raregistry::raft::storage {
 
@@ -245,7 +246,7 @@ class SmallDiskConformance : public VfsConformance {
   static constexpr uint64_t kReserved = 256 << 10;
 
   void SetUp() override {
-    if (test_.root.empty()) GTEST_SKIP() << "no small disk can be made here";
+    TEST_NEEDS(!test_.root.empty(), "a mount namespace, for a small disk");
   }
   // Writes a file until nothing more fits.
   void Fill(const std::string& name) {

@@ -531,7 +531,7 @@ bool DecodeMessage(std::string_view payload, Message* message) {
   options.initial_block = block;
   options.initial_block_size = sizeof(block);
   google::protobuf::Arena arena(options);
-  auto* w = google::protobuf::Arena::CreateMessage<wire::PeerMessage>(&arena);
+  auto* w = wire::PeerMessage::default_instance().New(&arena);
   return Parse(payload, w) && FromWire(w, message) &&
          TermOf(*message).value() <= kTermMax;
 }

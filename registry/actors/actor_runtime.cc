@@ -304,4 +304,7 @@ size_t ActorRuntime::entries() const {
          parts_->eviction.size() + parts_->hosts.size();
 }
 
+RAREGISTRY_DEFINE_VARIANT(ActorEvent);
+RAREGISTRY_DEFINE_VARIANT(ActorEffect);
+
 }  // namespace raregistry::registry

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "raft/base/variant.h"
 #include "registry/actors/actors_io.h"
 #include "registry/client/client.h"
 
@@ -58,9 +59,11 @@ struct ClusterRequest {
   raft::Time deadline;
   uint32_t session = 0;
 };
-using ActorEffect =
-    std::variant<ClusterRequest, MessageDone, AnswerMessage, ActorHostChanged,
-                 RunBatch, RunStop, SetActorLink, SendActorRequest>;
+struct ActorEffect
+    : std::variant<ClusterRequest, MessageDone, AnswerMessage, ActorHostChanged,
+                   RunBatch, RunStop, SetActorLink, SendActorRequest> {
+  RAREGISTRY_DECLARE_VARIANT(ActorEffect);
+};
 using ActorEffects = std::vector<ActorEffect>;
 
 struct ClusterResponse {
@@ -79,11 +82,13 @@ struct OwnAddress {
   std::string why;
 };
 struct DrainAllActors {};
-using ActorEvent =
-    std::variant<raft::Tick, ActorSessions, OwnAddress, ClusterResponse,
-                 StartMessage, FlushMessages, HostActors, DrainActors,
-                 DrainAllActors, BatchRun, StopRun, ActorRequestReceived,
-                 ActorLinkEvent>;
+struct ActorEvent
+    : std::variant<raft::Tick, ActorSessions, OwnAddress, ClusterResponse,
+                   StartMessage, FlushMessages, HostActors, DrainActors,
+                   DrainAllActors, BatchRun, StopRun, ActorRequestReceived,
+                   ActorLinkEvent> {
+  RAREGISTRY_DECLARE_VARIANT(ActorEvent);
+};
 
 // Uses no clock, randomness, thread or socket. A copy is independent of the
 // original.

@@ -291,4 +291,10 @@ void Calls::Erase(MessageId id) {
   messages_.erase(found);
 }
 
+Calls::Calls(raft::Time now, const CallsOptions& options)
+    : options_(options), now_(now) {}
+
+RAREGISTRY_DEFINE_VARIANT(CallsEvent);
+RAREGISTRY_DEFINE_VARIANT(CallsEffect);
+
 }  // namespace raregistry::registry

@@ -40,6 +40,7 @@
 #include "absl/container/btree_set.h"
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
 #include "registry/calls/calls_codec.h"
 #include "registry/client/client.h"
@@ -144,9 +145,11 @@ struct FlushMessages {
   bool operator==(const FlushMessages&) const = default;
   RAREGISTRY_FIELDS()
 };
-using CallsEvent =
-    std::variant<raft::Tick, StartMessage, HolderFound, HolderFollowed,
-                 HostOpened, HostClosed, MessageAnswered, FlushMessages>;
+struct CallsEvent
+    : std::variant<raft::Tick, StartMessage, HolderFound, HolderFollowed,
+                   HostOpened, HostClosed, MessageAnswered, FlushMessages> {
+  RAREGISTRY_DECLARE_VARIANT(CallsEvent);
+};
 
 // --------------------------------------------------------------- effects
 
@@ -205,8 +208,10 @@ struct MessageDone {
   bool operator==(const MessageDone&) const = default;
   RAREGISTRY_FIELDS(message, error, text)
 };
-using CallsEffect = std::variant<FindHolder, FollowHolder, OpenHost, CloseHost,
-                                 SendMessage, MessageDone>;
+struct CallsEffect : std::variant<FindHolder, FollowHolder, OpenHost, CloseHost,
+                                  SendMessage, MessageDone> {
+  RAREGISTRY_DECLARE_VARIANT(CallsEffect);
+};
 using CallsEffects = std::vector<CallsEffect>;
 
 // --------------------------------------------------------------- machine
@@ -252,8 +257,7 @@ inline constexpr std::string_view kServerFailed = "its server failed: ";
 // original.
 class Calls {
  public:
-  explicit Calls(raft::Time now, const CallsOptions& options = {})
-      : options_(options), now_(now) {}
+  explicit Calls(raft::Time now, const CallsOptions& options = {});
 
   // Applies one event and appends what must happen next, in order. The only
   // mutator.

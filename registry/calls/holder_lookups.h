@@ -16,65 +16,17 @@ class HolderLookups {
  public:
   // Returns the first request for `find`. Names responds immediately, or after
   // at most `find.wait`.
-  AskAboutName Begin(const FindHolder& find, QuestionId id, raft::Time now) {
-    open_.emplace(id, find);
-    if (find.wait == raft::Duration(0)) return LookupFor(find, id, now);
-    return {.question = id,
-            .registry = find.registry,
-            .key = find.key,
-            .body = ReadOperation(Changes{.registry = find.registry,
-                                          .range = KeyRange::OfKey(find.key),
-                                          .after = find.after,
-                                          .wait = find.wait}),
-            .deadline = now + find.wait + kPatience};
-  }
+  AskAboutName Begin(const FindHolder& find, QuestionId id, raft::Time now);
 
-  AskAboutName Begin(const FollowHolder& follow, QuestionId id,
-                     raft::Time now) {
-    followed_.emplace(id, follow.route);
-    return {.question = id,
-            .registry = follow.registry,
-            .key = follow.key,
-            .body = ReadOperation(Changes{.registry = follow.registry,
-                                          .range = KeyRange::OfKey(follow.key),
-                                          .after = follow.after,
-                                          .wait = kFollow}),
-            .deadline = now + kFollow + kPatience};
-  }
+  AskAboutName Begin(const FollowHolder& follow, QuestionId id, raft::Time now);
 
   size_t size() const { return open_.size() + followed_.size(); }
   size_t followed() const { return followed_.size(); }
-  bool Has(QuestionId id) const {
-    return open_.contains(id) || followed_.contains(id);
-  }
+  bool Has(QuestionId id) const;
   // Takes the result of a request. Returns the next request, or sets *event.
   std::optional<AskAboutName> OnAnswer(const RequestCompleted& answer,
                                        QuestionId next, raft::Time now,
-                                       CallsEvent* event) {
-    if (const auto route = followed_.find(answer.question);
-        route != followed_.end()) {
-      const auto* reply = std::get_if<ReadReply>(&answer.result);
-      const bool same = reply != nullptr && reply->error == Error::kOk &&
-                        reply->changes.empty();
-      *event = HolderFollowed{.route = route->second,
-                              .changed = !same,
-                              .revision = same ? reply->revision : Revision()};
-      followed_.erase(route);
-      return std::nullopt;
-    }
-    const auto open = open_.find(answer.question);
-    FindHolder find = std::move(open->second);
-    open_.erase(open);
-    if (find.wait == raft::Duration(0)) {
-      *event = HolderFound{.route = find.route, .result = answer.result};
-      return std::nullopt;
-    }
-    // Either the name has changed or the wait has timed out. Look it up now.
-    find.wait = raft::Duration(0);
-    const AskAboutName lookup = LookupFor(find, next, now);
-    open_.emplace(next, std::move(find));
-    return lookup;
-  }
+                                       CallsEvent* event);
 
  private:
   // How long the cluster may take to answer. The messages that wait have
@@ -83,13 +35,7 @@ class HolderLookups {
   static constexpr raft::Duration kFollow = raft::Millis(20'000);
 
   static AskAboutName LookupFor(const FindHolder& find, QuestionId id,
-                                raft::Time now) {
-    return {.question = id,
-            .registry = find.registry,
-            .key = find.key,
-            .body = ReadOperation(Lookup{find.registry, find.key}),
-            .deadline = now + kPatience};
-  }
+                                raft::Time now);
 
   absl::btree_map<QuestionId, FindHolder> open_;
   absl::btree_map<QuestionId, RouteId> followed_;

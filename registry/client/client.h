@@ -38,6 +38,7 @@
 #include "raft/base/disk.h"
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
 #include "registry/client/client_route.h"
 #include "registry/protocol/command.h"
@@ -118,15 +119,17 @@ struct ClientOptions {
 // own, to any member that understands them.
 // A KeepAliveRequest renews a session that the caller answers for: one that it
 // opened by ActFor. The client's own are renewed by themselves.
-using CallBody =
-    std::variant<Operation, ReadOperation, StatusRequest, TransferRequest,
-                 ChangeMembersRequest, ReadRequest, KeepAliveRequest>;
+struct CallBody
+    : std::variant<Operation, ReadOperation, StatusRequest, TransferRequest,
+                   ChangeMembersRequest, ReadRequest, KeepAliveRequest> {
+  RAREGISTRY_DECLARE_VARIANT(CallBody);
+};
 
 // Operation -> CommandReply, ReadOperation -> ReadReply, StatusRequest ->
 // StatusReply, TransferRequest -> TransferReply, ChangeMembersRequest ->
 // ChangeMembersReply, KeepAliveRequest -> KeepAliveReply; any of them may be a
 // Failure instead (never `not_leader`).
-using CallResult = decltype(ClientResponse::body);
+using CallResult = ResponseBody;
 // kOk, the error of the reply, or the error of the failure.
 Error ErrorOf(const CallResult& result);
 
@@ -206,9 +209,11 @@ struct CloseClient {
   bool operator==(const CloseClient&) const = default;
   RAREGISTRY_FIELDS()
 };
-using ClientEvent =
-    std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
-                 StartCall, CloseClient, WantSession>;
+struct ClientEvent
+    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
+                   StartCall, CloseClient, WantSession> {
+  RAREGISTRY_DECLARE_VARIANT(ClientEvent);
+};
 
 // --------------------------------------------------------------- effects
 // (OpenLink and CloseLink are in client_route.h.)
@@ -249,8 +254,11 @@ struct ClusterReplaced {
   bool operator==(const ClusterReplaced&) const = default;
   RAREGISTRY_FIELDS()
 };
-using ClientEffect = std::variant<OpenLink, CloseLink, SendRequest, CallDone,
-                                  SessionOpened, SessionLost, ClusterReplaced>;
+struct ClientEffect
+    : std::variant<OpenLink, CloseLink, SendRequest, CallDone, SessionOpened,
+                   SessionLost, ClusterReplaced> {
+  RAREGISTRY_DECLARE_VARIANT(ClientEffect);
+};
 using ClientEffects = std::vector<ClientEffect>;
 
 // --------------------------------------------------------------- machine
@@ -288,11 +296,7 @@ class Client {
   size_t entries() const;
   // Of an unfinished call: an attempt of it is outstanding or was cut off, so
   // that it may have been done, or may still be.
-  bool MaybeDone(CallId call) const {
-    const auto found = calls_.find(call);
-    return found != calls_.end() &&
-           (found->second.maybe_done || found->second.request != 0);
-  }
+  bool MaybeDone(CallId call) const;
   // A link to a member is open.
   bool IsConnected() const {
     return std::ranges::any_of(lanes_, [this](const LaneState& lane) {

@@ -392,4 +392,10 @@ raft::Duration Client::PatienceOf(const ReadRequest* read) {
                             : raft::Duration(0);
 }
 
+bool Client::MaybeDone(CallId call) const {
+  const auto found = calls_.find(call);
+  return found != calls_.end() &&
+         (found->second.maybe_done || found->second.request != 0);
+}
+
 }  // namespace raregistry::registry

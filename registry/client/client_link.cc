@@ -109,4 +109,6 @@ raft::Time ClientLink::NextDeadline() const {
   return notices_.empty() ? client_.NextDeadline() : now_;
 }
 
+void ClientLink::Want(const WantSession& session) { Step(session); }
+
 }  // namespace raregistry::registry

@@ -50,7 +50,7 @@ class ClientLink : public TransportHandler {
   void Call(CallId call, CallBody body,
             std::optional<raft::Time> deadline = std::nullopt);
   // Begins a session of a client that has none (client.h, WantSession). Once.
-  void Want(const WantSession& session) { Step(session); }
+  void Want(const WantSession& session);
   // Answers every unfinished call and closes (client.h, CloseClient).
   void Close();
 

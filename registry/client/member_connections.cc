@@ -170,4 +170,14 @@ void MemberConnections::OnTurnEnd() {
   }
 }
 
+bool MemberConnections::Owns(ConnectionId id) const {
+  return connections_.contains(id);
+}
+
+std::optional<ConnectionId> MemberConnections::ConnectionOf(LinkId link) const {
+  const auto found = links_.find(link);
+  if (found == links_.end()) return std::nullopt;
+  return found->second;
+}
+
 }  // namespace raregistry::registry

@@ -42,13 +42,9 @@ class MemberConnections {
   // Hands each connection at most one batch of frames.
   void OnTurnEnd();
 
-  bool Owns(ConnectionId id) const { return connections_.contains(id); }
+  bool Owns(ConnectionId id) const;
   // Returns nullopt if the link is no longer open.
-  std::optional<ConnectionId> ConnectionOf(LinkId link) const {
-    const auto found = links_.find(link);
-    if (found == links_.end()) return std::nullopt;
-    return found->second;
-  }
+  std::optional<ConnectionId> ConnectionOf(LinkId link) const;
   // The peer address that the member has stated; empty if unknown.
   std::string AddressOf(LinkId link) const;
   size_t entries() const { return connections_.size() + links_.size(); }

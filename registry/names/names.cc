@@ -363,4 +363,7 @@ void Names::Forget(HeldId held) {
   names_.erase(found);
 }
 
+Names::Names(raft::Time now, std::array<bool, 2> judges)
+    : now_(now), judges_(judges) {}
+
 }  // namespace raregistry::registry

@@ -54,8 +54,7 @@ class Names {
   // for locks. A refused caller waits for that answer, so it is enabled only
   // for a session in which the program's previous run would have stated its
   // life.
-  explicit Names(raft::Time now, std::array<bool, 2> judges = {})
-      : now_(now), judges_(judges) {}
+  explicit Names(raft::Time now, std::array<bool, 2> judges = {});
 
   // Applies one event and appends what must happen next, in order. The only
   // mutator.

@@ -11,6 +11,7 @@
 
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
 #include "registry/client/client.h"
 #include "registry/protocol/command.h"
@@ -148,9 +149,11 @@ struct ProgramJudged {
   bool operator==(const ProgramJudged&) const = default;
   RAREGISTRY_FIELDS(session, gone)
 };
-using NameEvent = std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName,
-                               UpdateName, ReleaseName, AskAboutName,
-                               GiveUpWaiting, ProgramJudged, ConfirmUpdate>;
+struct NameEvent : std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName,
+                                UpdateName, ReleaseName, AskAboutName,
+                                GiveUpWaiting, ProgramJudged, ConfirmUpdate> {
+  RAREGISTRY_DECLARE_VARIANT(NameEvent);
+};
 
 // --------------------------------------------------------------- effects
 // (StartCall is in registry/client/client.h. Commands of names have no
@@ -210,8 +213,10 @@ struct JudgeProgram {
   bool operator==(const JudgeProgram&) const = default;
   RAREGISTRY_FIELDS(session, life)
 };
-using NameEffect = std::variant<StartCall, NameHeld, NameLost, NameQueued,
-                                RequestCompleted, JudgeProgram>;
+struct NameEffect : std::variant<StartCall, NameHeld, NameLost, NameQueued,
+                                 RequestCompleted, JudgeProgram> {
+  RAREGISTRY_DECLARE_VARIANT(NameEffect);
+};
 using NameEffects = std::vector<NameEffect>;
 
 // The detail of a kUnavailable that Names produces itself.

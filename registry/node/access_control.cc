@@ -160,4 +160,20 @@ std::optional<Audited> AccessControl::ToAudit(const Command& command) {
                  .detail = std::move(rules.audit.detail)};
 }
 
+void AccessControl::SetCaller(ConnectionId connection, const Caller& caller) {
+  callers_[connection] = caller;
+}
+
+void AccessControl::Drop(ConnectionId connection) {
+  callers_.erase(connection);
+}
+
+bool AccessControl::IsCaller(ConnectionId connection) const {
+  return callers_.contains(connection);
+}
+
+std::vector<Audited> AccessControl::TakeAudited() {
+  return std::exchange(audited_, {});
+}
+
 }  // namespace raregistry::registry

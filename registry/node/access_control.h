@@ -27,15 +27,11 @@ class AccessControl {
     Revision accounts_seen;  // see pending_permissions.h
   };
 
-  void SetCaller(ConnectionId connection, const Caller& caller) {
-    callers_[connection] = caller;
-  }
-  void Drop(ConnectionId connection) { callers_.erase(connection); }
+  void SetCaller(ConnectionId connection, const Caller& caller);
+  void Drop(ConnectionId connection);
   // A caller is a client that has presented credentials, valid or not.
   bool has_callers() const { return !callers_.empty(); }
-  bool IsCaller(ConnectionId connection) const {
-    return callers_.contains(connection);
-  }
+  bool IsCaller(ConnectionId connection) const;
 
   // 0: the client is `anonymous`. nullopt: its credentials match no account.
   std::optional<Revision> SignatureOf(const StateMachine& state,
@@ -67,7 +63,7 @@ class AccessControl {
   void Audit(const StateMachine& state, ConnectionId connection, Audited what);
   // The event to record when the command is applied, if any.
   static std::optional<Audited> ToAudit(const Command& command);
-  std::vector<Audited> TakeAudited() { return std::exchange(audited_, {}); }
+  std::vector<Audited> TakeAudited();
 
   template <typename F>
   void EachField(F& f) {

@@ -65,4 +65,8 @@ uint64_t CatchUpLog::CountBytes(const raft::Raft& raft, raft::Index after,
   return follower->bytes;
 }
 
+CatchUpLog::CatchUpLog(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+
+void CatchUpLog::Clear() { followers_.clear(); }
+
 }  // namespace raregistry::registry

@@ -26,12 +26,12 @@ inline constexpr int64_t kCatchUpPatience = 10;
 class CatchUpLog {
  public:
   // With `bytes_max` 0, nothing is kept or counted, as before release 1.3.
-  explicit CatchUpLog(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+  explicit CatchUpLog(uint64_t bytes_max);
 
   // The leader sends an offer or a piece of a snapshot.
   void OnPiece(raft::NodeId to, const raft::SnapshotRequest& piece);
   // The node's role or term has changed.
-  void Clear() { followers_.clear(); }
+  void Clear();
 
   // The snapshot of index `taken` has become durable, and `raft` does not know
   // it yet. Returns the index after which the log must stay, at most `taken`.

@@ -221,4 +221,6 @@ raft::Time Leases::NextDeadline() const {
   return checks_.begin()->first;
 }
 
+Leases::Leases(size_t per_check) : per_check_(per_check) {}
+
 }  // namespace raregistry::registry

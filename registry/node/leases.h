@@ -73,8 +73,7 @@ struct LeaseNews {
 // followers too, so that becoming the leader costs nothing.
 class Leases {
  public:
-  explicit Leases(size_t per_check = kLeasesPerCheckMax)
-      : per_check_(per_check) {}
+  explicit Leases(size_t per_check = kLeasesPerCheckMax);
 
   // ---- what was applied
 

@@ -89,4 +89,10 @@ void Links::Refused(const std::vector<SessionId>& sessions, raft::Time at) {
   }
 }
 
+void Links::Clear() { *this = Links(); }
+
+raft::Time Links::NextDeadline() const {
+  return due_.empty() ? raft::Time::Never() : due_.begin()->first;
+}
+
 }  // namespace raregistry::registry

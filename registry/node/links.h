@@ -70,7 +70,7 @@ class Links {
     for (const SessionId session : over) Remove(session);
   }
   // Leadership is lost.
-  void Clear() { *this = Links(); }
+  void Clear();
 
   // Returns the sessions whose grace period has expired. Each is returned once,
   // unless it is passed to Refused.
@@ -78,9 +78,7 @@ class Links {
   // The log did not accept the ends of these sessions. They are due again at
   // `at`.
   void Refused(const std::vector<SessionId>& sessions, raft::Time at);
-  raft::Time NextDeadline() const {
-    return due_.empty() ? raft::Time::Never() : due_.begin()->first;
-  }
+  raft::Time NextDeadline() const;
 
   size_t size() const { return links_.size(); }
   // For checkers, which know the bound of each container.

@@ -14,11 +14,7 @@ namespace raregistry::registry {
 struct LostSessions {
   static constexpr size_t kListedMax = 10;
 
-  void Add(const SessionDeparture& departure) {
-    ++sessions;
-    names += departure.names;
-    if (listed.size() < kListedMax) listed.push_back(departure);
-  }
+  void Add(const SessionDeparture& departure);
 
   uint64_t sessions = 0;
   uint64_t names = 0;

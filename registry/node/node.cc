@@ -401,4 +401,10 @@ StatusReply Node::Status() const {
   return status;
 }
 
+LoadedState::LoadedState(size_t leases_per_check) : leases(leases_per_check) {}
+
+LostSessions Node::TakeLostSessions() {
+  return std::exchange(lost_sessions_, {});
+}
+
 }  // namespace raregistry::registry

@@ -55,7 +55,7 @@ inline constexpr int64_t kChangePatience = 10;
 
 // The state of a snapshot, and the leases of its sessions.
 struct LoadedState {
-  explicit LoadedState(size_t leases_per_check) : leases(leases_per_check) {}
+  explicit LoadedState(size_t leases_per_check);
   StateMachine state;
   Leases leases;
   uint64_t bytes = 0;  // of the snapshot that it comes from
@@ -137,7 +137,7 @@ class Node {
 
   // What an operator may want to know, since the last call.
   std::vector<Audited> TakeAudited() { return access_.TakeAudited(); }
-  LostSessions TakeLostSessions() { return std::exchange(lost_sessions_, {}); }
+  LostSessions TakeLostSessions();
 
   // For checkpoints (registry/replica/checkpoint.cc), between two turns. False
   // while a snapshot is taken, or while what an ended session held is freed.

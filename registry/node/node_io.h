@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "raft/base/fields.h"
+#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
 #include "registry/protocol/protocol.h"
 #include "registry/protocol/state_mark.h"
@@ -118,13 +119,16 @@ struct StateMarksReceived {
 
 // raft::TransferLeadership: the host itself hands over before it stops. There
 // is no answer to it; whether it was done, Node::raft() shows.
-using Event =
-    std::variant<raft::Tick, raft::Receive, raft::PeerClosed, raft::PersistDone,
-                 ClientReceived, ClientClosed, raft::Flush,
-                 raft::TransferLeadership, SnapshotWritten, raft::SnapshotRead,
-                 raft::SnapshotStored, StateReceived, RoomTried,
-                 StateMarksReceived, raft::Founded, raft::PeerOpened,
-                 MemberMemory, ClientKnown, AdminSecret, raft::ChangeMembers>;
+struct Event
+    : std::variant<raft::Tick, raft::Receive, raft::PeerClosed,
+                   raft::PersistDone, ClientReceived, ClientClosed, raft::Flush,
+                   raft::TransferLeadership, SnapshotWritten,
+                   raft::SnapshotRead, raft::SnapshotStored, StateReceived,
+                   RoomTried, StateMarksReceived, raft::Founded,
+                   raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
+                   raft::ChangeMembers> {
+  RAREGISTRY_DECLARE_VARIANT(Event);
+};
 
 struct Reply {
   static constexpr std::string_view kName = "Reply";
@@ -194,10 +198,13 @@ struct StateDiffers {
 // runs in order among itself; everything else may run whenever the host likes,
 // and losing a Send, SendStateMarks, Reply, StoreSnapshot or ReleaseLog is
 // allowed.
-using Effect = std::variant<raft::Persist, raft::Send, Reply, raft::Probe,
-                            raft::Halt, WriteSnapshot, AbandonSnapshot,
-                            raft::ReadSnapshot, raft::StoreSnapshot, ReleaseLog,
-                            raft::MembersChanged, SendStateMarks, StateDiffers>;
+struct Effect
+    : std::variant<raft::Persist, raft::Send, Reply, raft::Probe, raft::Halt,
+                   WriteSnapshot, AbandonSnapshot, raft::ReadSnapshot,
+                   raft::StoreSnapshot, ReleaseLog, raft::MembersChanged,
+                   SendStateMarks, StateDiffers> {
+  RAREGISTRY_DECLARE_VARIANT(Effect);
+};
 using Effects = std::vector<Effect>;
 
 }  // namespace raregistry::registry

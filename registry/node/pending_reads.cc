@@ -101,4 +101,9 @@ PendingReads::Sizes PendingReads::sizes() const {
   return sizes;
 }
 
+void PendingReads::Add(Read&& read) {
+  ++size_;
+  of_turn_.push_back(std::move(read));
+}
+
 }  // namespace raregistry::registry

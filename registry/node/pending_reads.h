@@ -47,10 +47,7 @@ class PendingReads {
     raft::Index last_unapplied;
   };
 
-  void Add(Read&& read) {
-    ++size_;
-    of_turn_.push_back(std::move(read));
-  }
+  void Add(Read&& read);
   // Groups the reads of this turn into a round. nullopt: there are none.
   std::optional<raft::ReadId> BeginRound(raft::Time now);
   // Removes a round whose read index has arrived or failed.

@@ -12,6 +12,7 @@
 
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
 #include "registry/actors/actors_io.h"
 #include "registry/calls/calls.h"
@@ -139,14 +140,17 @@ struct EndProgram {
   RAREGISTRY_FIELDS(deadline)
 };
 
-using ProgramEvent =
-    std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
-                 HostOpened, HostClosed, MessageAnswered, MessageReceived,
-                 HoldName, UpdateName, ReleaseName, AskAboutName, WatchNames,
-                 TakeMore, EndView, StartMessage, MessageRun, TakenBack,
-                 ServerStopped, Listening, ProgramJudged, EndWaits, EndProgram,
-                 ConfirmUpdate, HostActors, DrainActors, BatchRun, StopRun,
-                 ActorRequestReceived, ActorLinkEvent, SaveOwnRecord>;
+struct ProgramEvent
+    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
+                   HostOpened, HostClosed, MessageAnswered, MessageReceived,
+                   HoldName, UpdateName, ReleaseName, AskAboutName, WatchNames,
+                   TakeMore, EndView, StartMessage, MessageRun, TakenBack,
+                   ServerStopped, Listening, ProgramJudged, EndWaits,
+                   EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
+                   StopRun, ActorRequestReceived, ActorLinkEvent,
+                   SaveOwnRecord> {
+  RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
+};
 
 // --------------------------------------------------------------- effects
 
@@ -216,14 +220,16 @@ struct ProgramEnded {
 };
 
 // A SessionSeen precedes the effects that result from it.
-using ProgramEffect =
-    std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
-                 SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
-                 RequestCompleted, MessageDone, NameQueued, RunMessage,
-                 TakeBack, Listen, JudgeProgram, ViewResponse, RegistrationGone,
-                 ViewHindered, ViewOver, ProgramLeaves, ProgramEnded,
-                 ActorHostChanged, RunBatch, RunStop, SetActorLink,
-                 SendActorRequest>;
+struct ProgramEffect
+    : std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
+                   SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
+                   RequestCompleted, MessageDone, NameQueued, RunMessage,
+                   TakeBack, Listen, JudgeProgram, ViewResponse,
+                   RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
+                   ProgramEnded, ActorHostChanged, RunBatch, RunStop,
+                   SetActorLink, SendActorRequest> {
+  RAREGISTRY_DECLARE_VARIANT(ProgramEffect);
+};
 using ProgramEffects = std::vector<ProgramEffect>;
 
 }  // namespace raregistry::registry

@@ -108,4 +108,6 @@ size_t Servers::running() const {
   return sum;
 }
 
+void Servers::Add(HeldId held) { servers_[held]; }
+
 }  // namespace raregistry::registry

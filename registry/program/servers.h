@@ -30,7 +30,7 @@ class Servers {
   // The program has requested a name for a server. Messages may arrive before
   // it learns that it holds the name, and the server's thread keeps them until
   // then.
-  void Add(HeldId held) { servers_[held]; }
+  void Add(HeldId held);
   // A new session has begun, so all processes of earlier sessions have ended.
   void OnSession(SessionId session, ProgramEffects* effects);
   // `stands` means that the addressed process holds the name or may get it.

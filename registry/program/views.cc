@@ -224,4 +224,8 @@ size_t Views::entries() const {
   return entries;
 }
 
+Views::Views(raft::Duration wait) : wait_(wait) {}
+
+void Views::End(ViewId view) { open_.erase(view); }
+
 }  // namespace raregistry::registry

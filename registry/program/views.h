@@ -36,11 +36,11 @@ using ViewsEffects = std::vector<ViewsEffect>;
 class Views {
  public:
   // `wait` is how long a member may hold a request while nothing changes.
-  explicit Views(raft::Duration wait) : wait_(wait) {}
+  explicit Views(raft::Duration wait);
 
   void Begin(const WatchNames& event, ViewsEffects* effects);
   void TakeMore(ViewId view, ViewsEffects* effects);
-  void End(ViewId view) { open_.erase(view); }
+  void End(ViewId view);
   void EndAll(const CallResult& why, ViewsEffects* effects);
   void OnKind(ViewId view, const CallResult& result, ViewsEffects* effects);
   void OnAnswer(ViewId view, CallResult result, ViewsEffects* effects);

@@ -15,6 +15,7 @@
 #include "raft/base/bytes.h"
 #include "raft/base/fields.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 #include "raft/base/version.h"
 #include "registry/protocol/accounts.h"
 #include "registry/protocol/backup.h"
@@ -279,20 +280,16 @@ struct ActFor {
 inline constexpr std::string_view kProcessReleased = "process";
 
 // The process that the command acts for; 0 if it names none.
-inline uint64_t ProcessOf(const ActFor& act) {
-  return std::visit(
-      [](const auto& what) -> uint64_t {
-        if constexpr (requires { what.process; }) return what.process;
-        return 0;
-      },
-      act.what);
-}
+uint64_t ProcessOf(const ActFor& act);
 
-using Operation =
-    std::variant<OpenSession, EndSession, ExpireSessions, CreateRegistry,
-                 Register, Unregister, UpdateValue, EndProcess, MarkSessions,
-                 ForgetReplies, CloseSessions, Claim, SetMetadata, DropRegistry,
-                 SetHost, ActFor, ChangeAccount, TakeAdminSecret, SaveRecord>;
+struct Operation
+    : std::variant<OpenSession, EndSession, ExpireSessions, CreateRegistry,
+                   Register, Unregister, UpdateValue, EndProcess, MarkSessions,
+                   ForgetReplies, CloseSessions, Claim, SetMetadata,
+                   DropRegistry, SetHost, ActFor, ChangeAccount,
+                   TakeAdminSecret, SaveRecord> {
+  RAREGISTRY_DECLARE_VARIANT(Operation);
+};
 
 // What only a leader proposes: it is refused from a client.
 inline bool IsOfLeader(const Operation& operation) {
@@ -330,16 +327,7 @@ inline ProgramIdentity* IdentityIn(Operation* operation) {
 // as it is, and an older member would not see:
 //   static constexpr raft::Version kSince{2};
 // ProgramIdentity is the exception, because a command is also valid without it.
-inline raft::Version VersionOf(const Operation& operation) {
-  const auto* act = std::get_if<ActFor>(&operation);
-  if (act != nullptr && act->guarded()) return ActFor::kGuardedSince;
-  return std::visit(
-      [](const auto& kind) {
-        if constexpr (requires { kind.kSince; }) return kind.kSince;
-        return raft::kFirstVersion;
-      },
-      operation);
-}
+raft::Version VersionOf(const Operation& operation);
 
 // One log entry. (session, sequence) names it for ever: applied once, however
 // often it is sent. Every sequence below `acknowledged` has been answered to
@@ -510,20 +498,16 @@ struct Sessions {
   RAREGISTRY_FIELDS(after, limit)
 };
 
-using ReadOperation =
-    std::variant<Lookup, Count, Keys, ListRegistries, List, CountRange, Changes,
-                 Queue, Metadata, Sessions, Backup, ListAccounts, ListRecords>;
+struct ReadOperation
+    : std::variant<Lookup, Count, Keys, ListRegistries, List, CountRange,
+                   Changes, Queue, Metadata, Sessions, Backup, ListAccounts,
+                   ListRecords> {
+  RAREGISTRY_DECLARE_VARIANT(ReadOperation);
+};
 
 // The release of a member that can answer it: see VersionOf(Operation). A read
 // is in no log, so it does not matter what the other members know.
-inline raft::Version VersionOf(const ReadOperation& operation) {
-  return std::visit(
-      [](const auto& kind) {
-        if constexpr (requires { kind.kSince; }) return kind.kSince;
-        return raft::kFirstVersion;
-      },
-      operation);
-}
+raft::Version VersionOf(const ReadOperation& operation);
 
 // How new the state must be that a read is answered from. Without a demand the
 // read is linearizable. With one, any member answers at once whose state meets

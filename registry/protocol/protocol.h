@@ -14,6 +14,7 @@
 
 #include "raft/base/bytes.h"
 #include "raft/base/fields.h"
+#include "raft/base/variant.h"
 #include "raft/base/version.h"
 #include "raft/io/raft_io.h"
 #include "registry/protocol/command.h"
@@ -132,12 +133,16 @@ struct ChangeMembersRequest {
   RAREGISTRY_FIELDS(changes)
 };
 
+struct RequestBody
+    : std::variant<CommandRequest, ReadRequest, KeepAliveRequest, StatusRequest,
+                   TransferRequest, ChangeMembersRequest> {
+  RAREGISTRY_DECLARE_VARIANT(RequestBody);
+};
+
 struct ClientRequest {
   static constexpr std::string_view kName = "ClientRequest";
   uint64_t id = 0;  // echoed; chosen by the client, unique on its connection
-  std::variant<CommandRequest, ReadRequest, KeepAliveRequest, StatusRequest,
-               TransferRequest, ChangeMembersRequest>
-      body;
+  RequestBody body;
   // Accepts the offer of ClientResponse::forward_term. The client's ids must
   // then increase across its connections (registry/node/links.h).
   raft::Term forward_term = {};
@@ -300,12 +305,16 @@ struct ChangeMembersReply {
   RAREGISTRY_FIELDS(revision, members)
 };
 
+struct ResponseBody
+    : std::variant<Failure, CommandReply, ReadReply, KeepAliveReply,
+                   StatusReply, TransferReply, ChangeMembersReply> {
+  RAREGISTRY_DECLARE_VARIANT(ResponseBody);
+};
+
 struct ClientResponse {
   static constexpr std::string_view kName = "ClientResponse";
   uint64_t id = 0;
-  std::variant<Failure, CommandReply, ReadReply, KeepAliveReply, StatusReply,
-               TransferReply, ChangeMembersReply>
-      body;
+  ResponseBody body;
   // With kNotLeader: the node offers to forward to the leader of this term.
   raft::Term forward_term = {};
   bool operator==(const ClientResponse&) const = default;

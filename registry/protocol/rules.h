@@ -200,15 +200,7 @@ inline Rules RulesOf(const SaveRecord& op) {
 }
 // Has the rules of the wrapped operation, and those of OpenSession if it may
 // open a session.
-inline Rules RulesOf(const ActFor& op) {
-  Rules rules =
-      std::visit([](const auto& what) { return RulesOf(what); }, op.what);
-  if (rules.permission.kind() == Permission::Kind::kSession &&
-      op.ttl.has_value()) {
-    rules.permission = Permission::Any();
-  }
-  return rules;
-}
+Rules RulesOf(const ActFor& op);
 
 // ------------------------------------------------------------------- accounts
 
@@ -225,12 +217,7 @@ inline AuditRule AuditOf(const RenewSecret&) {
 inline AuditRule AuditOf(const RemoveAccount&) {
   return {.action = "account-remove"};
 }
-inline Rules RulesOf(const ChangeAccount& op) {
-  AuditRule audit =
-      std::visit([](const auto& what) { return AuditOf(what); }, op.what);
-  audit.subject = op.account;
-  return {Permission::Manager(), OnFullDisk::kAccept, std::move(audit)};
-}
+Rules RulesOf(const ChangeAccount& op);
 inline Rules RulesOf(const TakeAdminSecret&) {
   return {Permission::LeaderOnly(),
           OnFullDisk::kAccept,
@@ -296,12 +283,8 @@ inline Rules RulesOf(const ListAccounts&) {
   return {Permission::Manager(), OnFullDisk::kAccept, NotAudited()};
 }
 
-inline Rules RulesOf(const Operation& operation) {
-  return std::visit([](const auto& op) { return RulesOf(op); }, operation);
-}
-inline Rules RulesOf(const ReadOperation& operation) {
-  return std::visit([](const auto& op) { return RulesOf(op); }, operation);
-}
+Rules RulesOf(const Operation& operation);
+Rules RulesOf(const ReadOperation& operation);
 
 // ------------------------------------------------- requests about the cluster
 

@@ -21,6 +21,7 @@
 
 #include "raft/base/bytes.h"
 #include "raft/base/types.h"
+#include "raft/base/variant.h"
 
 namespace raregistry::registry {
 
@@ -35,7 +36,7 @@ inline constexpr bool kIsOptional = false;
 template <typename T>
 inline constexpr bool kIsOptional<std::optional<T>> = true;
 template <typename T>
-inline constexpr bool kIsVariant = false;
+inline constexpr bool kIsVariant = raft::DeclaredVariant<T>;
 template <typename... Ts>
 inline constexpr bool kIsVariant<std::variant<Ts...>> = true;
 template <typename T>

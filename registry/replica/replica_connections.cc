@@ -589,4 +589,12 @@ ReplicaConnections::Peer* ReplicaConnections::FindPeer(raft::NodeId node) {
   return found == peers_.end() ? nullptr : &found->second;
 }
 
+std::vector<RefusedPeer> ReplicaConnections::TakeRefused() {
+  return std::exchange(refused_, {});
+}
+
+MovedMembers ReplicaConnections::TakeMoved() {
+  return std::exchange(moved_, {});
+}
+
 }  // namespace raregistry::registry

@@ -101,8 +101,8 @@ class ReplicaConnections {
   // adds must not influence when the clients' queues are added up.
   void QueueToClient(Reply* reply, const std::function<void()>& extend);
 
-  std::vector<RefusedPeer> TakeRefused() { return std::exchange(refused_, {}); }
-  MovedMembers TakeMoved() { return std::exchange(moved_, {}); }
+  std::vector<RefusedPeer> TakeRefused();
+  MovedMembers TakeMoved();
 
   // Call this at the start of a turn. It closes connections that have timed
   // out, and starts the dials that are due.

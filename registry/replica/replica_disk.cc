@@ -311,4 +311,10 @@ void ReplicaDisk::OnBulkDone(uint64_t job, absl::Status status,
   }
 }
 
+void ReplicaDisk::Append(raft::Persist persist) {
+  persists_.push_back(std::move(persist));
+}
+
+void ReplicaDisk::Do(BulkWork work) { bulk_.push_back(std::move(work)); }
+
 }  // namespace raregistry::registry

@@ -38,15 +38,13 @@ class ReplicaDisk {
               ReplicaCore* replica);
 
   // Effects of the node; they wait for Submit.
-  void Append(raft::Persist persist) {
-    persists_.push_back(std::move(persist));
-  }
+  void Append(raft::Persist persist);
   void Release(const ReleaseLog& release);
   void Store(raft::StoreSnapshot store);
   // Stores the record durably, retrying until that succeeds, and then notifies
   // the replica. A later record replaces one that is still waiting.
   void Remember(const raft::DiskRecord& disk);
-  void Do(BulkWork work) { bulk_.push_back(std::move(work)); }
+  void Do(BulkWork work);
 
   // At the end of a turn: begins the next job of each lane that is free.
   void Submit();

@@ -109,4 +109,18 @@ void Accounts::AddSecret(AccountId id, Account::Secret secret) {
   secrets.erase(secrets.begin());
 }
 
+const Account& Accounts::at(AccountId id) const { return accounts_.at(id); }
+
+bool Accounts::Has(AccountId id) const { return accounts_.contains(id); }
+
+void Accounts::Take(std::string sha256) { taken_.insert(std::move(sha256)); }
+
+void Accounts::AddSession(AccountId id, SessionId session) {
+  accounts_.at(id).sessions.insert(session);
+}
+
+void Accounts::RemoveSession(AccountId id, SessionId session) {
+  accounts_.at(id).sessions.erase(session);
+}
+
 }  // namespace raregistry::registry

@@ -58,8 +58,8 @@ class Accounts {
   std::optional<Revision> Find(const Caller& caller) const;
   // The account that such a value identifies; nullopt if it is no longer valid.
   std::optional<AccountId> OwnerOf(Revision by) const;
-  const Account& at(AccountId id) const { return accounts_.at(id); }
-  bool Has(AccountId id) const { return accounts_.contains(id); }
+  const Account& at(AccountId id) const;
+  bool Has(AccountId id) const;
   std::optional<AccountId> FindNamed(std::string_view name) const;
 
   // Calls f(AccountId, const Account&) in order of name, starting after
@@ -84,13 +84,9 @@ class Accounts {
   void Allow(AccountId id, std::vector<Grant> grants);
   // An account keeps two secrets, so a third replaces the oldest.
   void AddSecret(AccountId id, Account::Secret secret);
-  void Take(std::string sha256) { taken_.insert(std::move(sha256)); }
-  void AddSession(AccountId id, SessionId session) {
-    accounts_.at(id).sessions.insert(session);
-  }
-  void RemoveSession(AccountId id, SessionId session) {
-    accounts_.at(id).sessions.erase(session);
-  }
+  void Take(std::string sha256);
+  void AddSession(AccountId id, SessionId session);
+  void RemoveSession(AccountId id, SessionId session);
 
  private:
   absl::btree_map<AccountId, Account> accounts_;

@@ -88,4 +88,14 @@ Registration Registry::Dequeue(std::string_view key, Revision revision) {
   return place;
 }
 
+Registry::Registry(std::string name, RegistryKind kind, Revision created)
+    : name_(std::move(name)), kind_(kind), created_(created) {}
+
+bool Registry::RestorePlace(std::string_view key, Registration place) {
+  const Revision revision = place.revision;
+  return queues_[std::string(key)]
+      .try_emplace(revision, std::move(place))
+      .second;
+}
+
 }  // namespace raregistry::registry

@@ -28,8 +28,7 @@ namespace raregistry::registry {
 // more; whoever looks at one must ask whether its session has ended.
 class Registry {
  public:
-  Registry(std::string name, RegistryKind kind, Revision created)
-      : name_(std::move(name)), kind_(kind), created_(created) {}
+  Registry(std::string name, RegistryKind kind, Revision created);
   Registry(Registry&&) = default;
   Registry& operator=(Registry&&) = default;
   // Deeply: the copy has records of its own.
@@ -74,12 +73,7 @@ class Registry {
   // Requires a revision higher than any before under this key.
   void Enqueue(std::string_view key, Registration place);
   // The same in any order, for a state that is loaded. False: it is there.
-  bool RestorePlace(std::string_view key, Registration place) {
-    const Revision revision = place.revision;
-    return queues_[std::string(key)]
-        .try_emplace(revision, std::move(place))
-        .second;
-  }
+  bool RestorePlace(std::string_view key, Registration place);
   // Requires that the place is there. Returns it.
   Registration Dequeue(std::string_view key, Revision revision);
   const absl::btree_map<std::string, Places, std::less<>>& queues() const {

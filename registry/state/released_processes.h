@@ -26,13 +26,7 @@ struct ReleasedProcesses {
     return process <= floor || std::ranges::binary_search(above, process);
   }
   // Requires that `process` is not covered. Returns the new floor, if it rose.
-  std::optional<uint64_t> Add(uint64_t process) {
-    above.insert(std::ranges::lower_bound(above, process), process);
-    if (above.size() <= kReleasedProcessesMax) return std::nullopt;
-    floor = above.front();
-    above.erase(above.begin());
-    return floor;
-  }
+  std::optional<uint64_t> Add(uint64_t process);
   // Whether calls of Add can have produced this value.
   bool IsValid() const {
     if (above.size() > kReleasedProcessesMax) return false;

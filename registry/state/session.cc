@@ -105,4 +105,11 @@ Record* Session::TakeOne() {
   return record;
 }
 
+Session::Session(std::string nonce, raft::Duration ttl)
+    : nonce_(std::move(nonce)), ttl_(ttl) {}
+
+void Session::set_identity(ProgramIdentity identity) {
+  identity_ = std::make_shared<const ProgramIdentity>(std::move(identity));
+}
+
 }  // namespace raregistry::registry

@@ -70,8 +70,7 @@ struct HoldingOrder {
 // A container without rights or clocks. Copyable, deeply.
 class Session {
  public:
-  Session(std::string nonce, raft::Duration ttl)
-      : nonce_(std::move(nonce)), ttl_(ttl) {}
+  Session(std::string nonce, raft::Duration ttl);
 
   const std::string& nonce() const { return nonce_; }
   // Data for the leader's expiry; 0 is a permanent session.
@@ -85,9 +84,7 @@ class Session {
   void set_host(std::string address) { host_ = std::move(address); }
   // nullptr: it has none.
   const ProgramIdentity* identity() const { return identity_.get(); }
-  void set_identity(ProgramIdentity identity) {
-    identity_ = std::make_shared<const ProgramIdentity>(std::move(identity));
-  }
+  void set_identity(ProgramIdentity identity);
   // Since when the connection to a member holds it that was the last to do so:
   // ActFor. 0: none ever did.
   Revision held() const { return held_; }

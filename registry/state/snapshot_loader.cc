@@ -62,8 +62,7 @@ absl::Status SnapshotLoader::OnRecord(std::string_view bytes) {
   options.initial_block = room;
   options.initial_block_size = sizeof room;
   google::protobuf::Arena arena(options);
-  auto& record =
-      *google::protobuf::Arena::CreateMessage<wire::SnapshotRecord>(&arena);
+  auto& record = *wire::SnapshotRecord::default_instance().New(&arena);
   if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Wrong("its bytes are damaged");
   }

@@ -150,29 +150,14 @@ class StateMachine : private StateTables {
   void AbandonSnapshot() { cut_.reset(); }
 
   // The revision that created a registry; nullopt: there is none.
-  std::optional<Revision> CreatedOf(std::string_view registry) const {
-    const auto found = registry_of_name_.find(registry);
-    if (found == registry_of_name_.end()) return std::nullopt;
-    return found->second;
-  }
-  bool HasSession(SessionId session) const {
-    return sessions_.contains(session);
-  }
-  bool HasNonce(std::string_view nonce) const {
-    return session_of_nonce_.contains(nonce);
-  }
+  std::optional<Revision> CreatedOf(std::string_view registry) const;
+  bool HasSession(SessionId session) const;
+  bool HasNonce(std::string_view nonce) const;
   // Whether the answer to that command is kept: it was applied.
-  bool HasReply(SessionId session, Sequence sequence) const {
-    const auto found = sessions_.find(session);
-    return found != sessions_.end() &&
-           found->second.FindReply(sequence) != nullptr;
-  }
+  bool HasReply(SessionId session, Sequence sequence) const;
   // Whether a reply is kept for the session that its client has acknowledged,
   // if it has the answer to every sequence below `mark`.
-  bool KeepsReplyBelow(SessionId session, Sequence mark) const {
-    const auto found = sessions_.find(session);
-    return found != sessions_.end() && found->second.KeepsReplyBelow(mark);
-  }
+  bool KeepsReplyBelow(SessionId session, Sequence mark) const;
   // Calls f(SessionId, raft::Duration ttl, uint32_t silent) for each leased
   // session (ttl > 0) in id order. O(sessions): for a state that was loaded.
   template <typename F>
@@ -207,15 +192,11 @@ class StateMachine : private StateTables {
     ended_identities_.clear();
   }
   // Names of registries that were dropped since the last call, and when.
-  std::vector<std::pair<std::string, Revision>> TakeDrops() {
-    return std::exchange(drops_, {});
-  }
+  std::vector<std::pair<std::string, Revision>> TakeDrops();
   // The last entry since the start that created or dropped a registry.
   Revision registries_changed() const { return registries_changed_; }
   // The changes of all revisions up to this one have been told.
-  raft::Index told_through() const {
-    return freeing_.empty() ? applied_ : ended_.at(freeing_.front()).at - 1;
-  }
+  raft::Index told_through() const;
 
   // ---- ended sessions (state_machine_ends.cc)
 
@@ -395,12 +376,8 @@ class StateMachine : private StateTables {
   // what an ended session left there is gone.
   Record* MakeRoom(Registry* registry, std::string_view key);
   // Whether its session has ended, so that it is only there to be freed.
-  bool Ended(const Record& record) const {
-    return !ended_.empty() && ended_.contains(record.pid().session);
-  }
-  bool EndedBy(raft::Index index, const Record& record) const {
-    return Ended(record) && ended_.at(record.pid().session).at <= index;
-  }
+  bool Ended(const Record& record) const;
+  bool EndedBy(raft::Index index, const Record& record) const;
   // The first registration under a key, or nullptr if nobody holds it.
   const Record* FindHolder(const Registry& registry,
                            std::string_view key) const;

@@ -331,4 +331,12 @@ ReadReply History::ReadNewest(const Changes& asked, Revision registry,
   return reply;
 }
 
+History::History(uint64_t changes_max, uint64_t drops_max, uint64_t bytes_max)
+    : changes_max_(changes_max), drops_max_(drops_max), bytes_max_(bytes_max) {}
+
+bool History::DroppedSince(const std::string& name, Revision after) const {
+  const auto found = dropped_.find(name);
+  return found != dropped_.end() && after < found->second;
+}
+
 }  // namespace raregistry::registry

@@ -39,10 +39,7 @@ bool Matches(const Changes& asked, const ChangeView& change);
 class History {
  public:
   explicit History(uint64_t changes_max, uint64_t drops_max = kRegistriesMax,
-                   uint64_t bytes_max = kHistoryBytes)
-      : changes_max_(changes_max),
-        drops_max_(drops_max),
-        bytes_max_(bytes_max) {}
+                   uint64_t bytes_max = kHistoryBytes);
 
   // Clears the history, which then starts after revision `at`.
   void Begin(Revision at);
@@ -66,10 +63,7 @@ class History {
   //   registry is dropped at 120. At 130 it is created again, without that
   //   name.
   void AddDrop(const std::string& name, Revision at);
-  bool DroppedSince(const std::string& name, Revision after) const {
-    const auto found = dropped_.find(name);
-    return found != dropped_.end() && after < found->second;
-  }
+  bool DroppedSince(const std::string& name, Revision after) const;
 
   // Keeps the identity of an ended session until its changes are forgotten.
   void AddEnded(const EndedIdentity& ended);

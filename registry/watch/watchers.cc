@@ -104,4 +104,11 @@ void Watchers::Drop(ConnectionId connection) {
   });
 }
 
+void Watchers::Wake(Watcher watcher) { woken_.push_back(std::move(watcher)); }
+
+raft::Time Watchers::NextDeadline() const {
+  if (!woken_.empty()) return raft::Time();
+  return times_.empty() ? raft::Time::Never() : times_.begin()->first;
+}
+
 }  // namespace raregistry::registry

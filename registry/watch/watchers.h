@@ -44,7 +44,7 @@ class Watchers {
   void WakeAll(Revision shown);
   // Wakes the watchers that wait for a registry to be created.
   void WakeForNewRegistry();
-  void Wake(Watcher watcher) { woken_.push_back(std::move(watcher)); }
+  void Wake(Watcher watcher);
   // Removes and returns the first `most` woken watchers.
   std::vector<Watcher> TakeWoken(size_t most = SIZE_MAX);
   // Removes and returns the watchers that have timed out.
@@ -53,10 +53,7 @@ class Watchers {
   void Drop(ConnectionId connection);
 
   size_t size() const { return waiting_.size() + woken_.size(); }
-  raft::Time NextDeadline() const {
-    if (!woken_.empty()) return raft::Time();
-    return times_.empty() ? raft::Time::Never() : times_.begin()->first;
-  }
+  raft::Time NextDeadline() const;
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints

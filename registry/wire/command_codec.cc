@@ -401,7 +401,7 @@ bool GeneratedDecode(std::string_view payload, Command* command) {
   options.initial_block = block;
   options.initial_block_size = sizeof(block);
   google::protobuf::Arena arena(options);
-  auto* in = google::protobuf::Arena::CreateMessage<wire::Command>(&arena);
+  auto* in = wire::Command::default_instance().New(&arena);
   if (payload.size() > INT32_MAX ||
       !in->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
     return false;

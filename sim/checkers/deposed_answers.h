@@ -27,23 +27,16 @@ namespace raregistry::sim {
 //      wait for as long as the disk hangs.
 class DeposedAnswers {
  public:
-  explicit DeposedAnswers(uint32_t nodes) : views_(nodes) {}
+  explicit DeposedAnswers(uint32_t nodes);
 
-  void OnBoot(uint32_t node) { views_[node] = View{}; }
+  void OnBoot(uint32_t node);
   void OnTick(uint32_t node, raft::Time now) {
     views_[node].now = std::max(views_[node].now, now);
   }
   // A node may lead for only part of a turn.
   void OnElected(uint32_t node) { views_[node].deposed_at.reset(); }
-  void OnRequest(uint32_t node, const registry::ClientReceived& received) {
-    if (std::holds_alternative<registry::KeepAliveRequest>(
-            received.request.body)) {
-      views_[node].waiting.emplace(received.connection, received.request.id);
-    }
-  }
-  void OnReply(uint32_t node, const registry::Reply& reply) {
-    views_[node].waiting.erase({reply.connection, reply.response.id});
-  }
+  void OnRequest(uint32_t node, const registry::ClientReceived& received);
+  void OnReply(uint32_t node, const registry::Reply& reply);
 
   struct Turn {
     bool leads = false;
@@ -51,20 +44,7 @@ class DeposedAnswers {
     raft::Duration election;
   };
   // Returns the violation, or an empty string.
-  std::string OnTurnEnd(uint32_t node, const Turn& turn) {
-    View& view = views_[node];
-    if (turn.leads) {
-      view.deposed_at.reset();
-      return "";
-    }
-    if (!view.deposed_at.has_value()) view.deposed_at = view.now;
-    if (view.waiting.empty()) return "";
-    const bool in_time = view.now < *view.deposed_at + turn.election;
-    if (turn.asks && in_time) return "";
-    return std::to_string(view.waiting.size()) +
-           " keep-alives wait for it, which leads no longer" +
-           (turn.asks ? " since an election timeout" : "");
-  }
+  std::string OnTurnEnd(uint32_t node, const Turn& turn);
 
  private:
   struct View {

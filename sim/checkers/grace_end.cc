@@ -117,4 +117,8 @@ void GraceEnd::OnSleep(uint32_t node, raft::Time wake,
   }
 }
 
+GraceEnd::GraceEnd(uint32_t nodes) : views_(nodes) {}
+
+void GraceEnd::OnBoot(uint32_t node) { views_[node] = View{}; }
+
 }  // namespace raregistry::sim

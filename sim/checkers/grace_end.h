@@ -23,9 +23,9 @@ namespace raregistry::sim {
 // earlier nor later. No other node may propose such an end.
 class GraceEnd {
  public:
-  explicit GraceEnd(uint32_t nodes) : views_(nodes) {}
+  explicit GraceEnd(uint32_t nodes);
 
-  void OnBoot(uint32_t node) { views_[node] = View{}; }
+  void OnBoot(uint32_t node);
   void OnTick(uint32_t node, raft::Time now) { views_[node].now = now; }
   // `leads_in`: the term in which the node leads, if it does.
   void OnRequest(uint32_t node, const registry::ClientReceived& received,

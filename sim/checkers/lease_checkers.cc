@@ -307,4 +307,14 @@ void LeaseEnd::OnSleep(uint32_t node, raft::Time wake, Violations* violations) {
   }
 }
 
+LeaseEnd::LeaseEnd(uint32_t nodes) : views_(nodes) {}
+
+void LeaseEnd::OnBoot(uint32_t node) { views_[node] = View{}; }
+
+LeasePromise::LeasePromise(uint32_t nodes) : asked_(nodes) {}
+
+void LeasePromise::OnBoot(uint32_t node) { asked_[node].clear(); }
+
+LeaseBelief::LeaseBelief(raft::Duration ttl) : ttl_(ttl) {}
+
 }  // namespace raregistry::sim

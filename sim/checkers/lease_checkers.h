@@ -34,9 +34,9 @@ registry::SessionId SessionOf(const registry::ClientRequest& request);
 // it looks at in one, and be late by kExpiryRetry if its log took no more.
 class LeaseEnd {
  public:
-  explicit LeaseEnd(uint32_t nodes) : views_(nodes) {}
+  explicit LeaseEnd(uint32_t nodes);
 
-  void OnBoot(uint32_t node) { views_[node] = View{}; }
+  void OnBoot(uint32_t node);
   void OnTick(uint32_t node, raft::Time now);
   // `leads_in`: the term in which the node leads, if it does.
   void OnRequest(uint32_t node, const registry::ClientReceived& received,
@@ -113,10 +113,10 @@ class LeaseEnd {
 // may answer it, and not while an entry that ends the session is under way.
 class LeasePromise {
  public:
-  explicit LeasePromise(uint32_t nodes) : asked_(nodes) {}
+  explicit LeasePromise(uint32_t nodes);
 
   // The process of the node has ended: it answers nothing any more.
-  void OnBoot(uint32_t node) { asked_[node].clear(); }
+  void OnBoot(uint32_t node);
   void OnRequest(uint32_t node, const registry::ClientReceived& received,
                  Instant now, std::optional<raft::Term> leads_in);
   // `ends` knows what the node has proposed.
@@ -156,7 +156,7 @@ class LeasePromise {
 // left. One life of a client, by its own clock.
 class LeaseBelief {
  public:
-  explicit LeaseBelief(raft::Duration ttl = raft::Duration(0)) : ttl_(ttl) {}
+  explicit LeaseBelief(raft::Duration ttl = raft::Duration(0));
 
   // After every step: what it believes then. Empty, or why it may not.
   std::string OnStep(const registry::ClientEvent& event,

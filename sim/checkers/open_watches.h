@@ -20,33 +20,14 @@ namespace raregistry::sim {
 // memory.
 class OpenWatches {
  public:
-  explicit OpenWatches(uint32_t nodes) : open_(nodes) {}
+  explicit OpenWatches(uint32_t nodes);
 
-  void OnBoot(uint32_t node) { open_[node].clear(); }
-  void OnRequest(uint32_t node, const registry::ClientReceived& received) {
-    const auto* read =
-        std::get_if<registry::ReadRequest>(&received.request.body);
-    if (read != nullptr &&
-        std::holds_alternative<registry::Changes>(read->operation)) {
-      open_[node].emplace(received.connection, received.request.id);
-    }
-  }
-  void OnReply(uint32_t node, const registry::Reply& reply) {
-    if (open_[node].empty()) return;
-    open_[node].erase({reply.connection, reply.response.id});
-  }
-  void OnClosed(uint32_t node, registry::ConnectionId connection) {
-    std::set<Question>& open = open_[node];
-    open.erase(open.lower_bound({connection, 0}),
-               open.upper_bound({connection, UINT64_MAX}));
-  }
+  void OnBoot(uint32_t node);
+  void OnRequest(uint32_t node, const registry::ClientReceived& received);
+  void OnReply(uint32_t node, const registry::Reply& reply);
+  void OnClosed(uint32_t node, registry::ConnectionId connection);
   // Call this at the end of a turn. Returns the violation, or an empty string.
-  std::string WhyNot(uint32_t node, size_t watchers) const {
-    if (watchers == open_[node].size()) return "";
-    return "keeps " + std::to_string(watchers) +
-           " questions for changes, and " + std::to_string(open_[node].size()) +
-           " wait for an answer";
-  }
+  std::string WhyNot(uint32_t node, size_t watchers) const;
 
  private:
   using Question = std::pair<registry::ConnectionId, uint64_t>;

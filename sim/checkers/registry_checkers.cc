@@ -236,4 +236,16 @@ bool ExactlyOnce::OnApplied(Index index, const registry::Command& command,
   return false;
 }
 
+std::vector<registry::SessionId> StateAgreement::EndedBy(
+    raft::Index index) const {
+  std::vector<registry::SessionId> ended;
+  for (auto change = changes_.rbegin();
+       change != changes_.rend() && change->first == index; ++change) {
+    if (!change->second.opened && !change->second.silent.has_value()) {
+      ended.push_back(change->second.session);
+    }
+  }
+  return ended;
+}
+
 }  // namespace raregistry::sim

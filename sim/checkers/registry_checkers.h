@@ -39,16 +39,7 @@ class StateAgreement {
       f(change->second);
     }
   }
-  std::vector<registry::SessionId> EndedBy(raft::Index index) const {
-    std::vector<registry::SessionId> ended;
-    for (auto change = changes_.rbegin();
-         change != changes_.rend() && change->first == index; ++change) {
-      if (!change->second.opened && !change->second.silent.has_value()) {
-        ended.push_back(change->second.session);
-      }
-    }
-    return ended;
-  }
+  std::vector<registry::SessionId> EndedBy(raft::Index index) const;
   void OnApplied(uint32_t node, raft::Index applied,
                  const registry::StateDigest& digest,
                  Violations* violations) const;

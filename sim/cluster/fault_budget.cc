@@ -195,4 +195,7 @@ bool FaultBudget::Recoverable(const std::vector<bool>& up,
   });
 }
 
+FaultBudget::FaultBudget(const Options& options)
+    : options_(options), nodes_(options.voters) {}
+
 }  // namespace raregistry::sim

@@ -83,8 +83,7 @@ class FaultBudget {
     // them the cluster: then safety alone is demanded.
     bool beyond_minority = false;
   };
-  explicit FaultBudget(const Options& options)
-      : options_(options), nodes_(options.voters) {}
+  explicit FaultBudget(const Options& options);
 
   // Whether `node` may be damaged like this now.
   bool Allows(uint32_t node, const DiskDamage& damage, const Copies& copies);

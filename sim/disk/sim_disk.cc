@@ -467,4 +467,6 @@ absl::Status SimDisk::Sync(InodeId id, const std::string& path) {
   return absl::OkStatus();
 }
 
+SimDisk::SimDisk(SimDiskOptions options) : options_(options) {}
+
 }  // namespace raregistry::sim

@@ -177,7 +177,7 @@ struct SimDiskEffects {
 // may be destroyed at any time before the disk is.
 class SimDisk : public raft::storage::Vfs {
  public:
-  explicit SimDisk(SimDiskOptions options = {}) : options_(options) {}
+  explicit SimDisk(SimDiskOptions options = {});
   // A copy is a fork of the bytes, synced and not, and of the hook; no file is
   // open in it and nothing is locked. Assignment kills the target's files.
   SimDisk(const SimDisk& other);

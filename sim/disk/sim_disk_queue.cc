@@ -101,4 +101,8 @@ void SimDiskQueue::EndStall() {
   }
 }
 
+SimDiskQueue::SimDiskQueue(uint64_t seed, Process node,
+                           const DiskProfile& profile, Scheduler* scheduler)
+    : seed_(seed), node_(node), profile_(profile), scheduler_(scheduler) {}
+
 }  // namespace raregistry::sim

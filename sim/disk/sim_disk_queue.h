@@ -36,8 +36,7 @@ struct DiskProfile {
 class SimDiskQueue : public registry::DiskQueue {
  public:
   SimDiskQueue(uint64_t seed, Process node, const DiskProfile& profile,
-               Scheduler* scheduler)
-      : seed_(seed), node_(node), profile_(profile), scheduler_(scheduler) {}
+               Scheduler* scheduler);
 
   void Submit(registry::DiskLane lane, uint64_t job,
               std::function<absl::Status()> work) override;

@@ -256,4 +256,6 @@ FaultPlan DrawFaultPlan(const FaultPlanOptions& options) {
   return plan;
 }
 
+RAREGISTRY_DEFINE_VARIANT(Fault);
+
 }  // namespace raregistry::sim

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "raft/base/fields.h"
+#include "raft/base/variant.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/faults/client_faults.h"
 #include "sim/faults/clock_faults.h"
@@ -239,15 +240,17 @@ struct DamageDisk {
   RAREGISTRY_FIELDS(victim, kind, salt)
 };
 
-using Fault =
-    std::variant<Crash, CrashAtEffect, CrashInDiskJob, PowerCut, Pause,
-                 SlowNode, SlowDisk, DiskStall, SyncError, ClockRate, Partition,
-                 Clog, ResetLink, BlackHole, Weather, ClientCrash, ClientPause,
-                 Depose, Topology, Flap, Swizzle, NodeWeather, ClientCut,
-                 CrashLoop, WildClock, ClockJump, CoarseClock, LateTimers,
-                 TimerStorm, ClientClock, SlowReader, ClientsAway, ClientHop,
-                 DiskFailure, DiskFull, DiskReadOnly, DamageDisk, PathStall,
-                 CleanStop, ReplaceDisk, ChangeRelease>;
+struct Fault
+    : std::variant<Crash, CrashAtEffect, CrashInDiskJob, PowerCut, Pause,
+                   SlowNode, SlowDisk, DiskStall, SyncError, ClockRate,
+                   Partition, Clog, ResetLink, BlackHole, Weather, ClientCrash,
+                   ClientPause, Depose, Topology, Flap, Swizzle, NodeWeather,
+                   ClientCut, CrashLoop, WildClock, ClockJump, CoarseClock,
+                   LateTimers, TimerStorm, ClientClock, SlowReader, ClientsAway,
+                   ClientHop, DiskFailure, DiskFull, DiskReadOnly, DamageDisk,
+                   PathStall, CleanStop, ReplaceDisk, ChangeRelease> {
+  RAREGISTRY_DECLARE_VARIANT(Fault);
+};
 
 struct TimedFault {
   int64_t at_us = 0;

@@ -204,7 +204,7 @@ namespace {
 using registry::CallBody;
 
 template <typename T>
-struct IsVariant : std::false_type {};
+struct IsVariant : std::bool_constant<raft::DeclaredVariant<T>> {};
 template <typename... Ts>
 struct IsVariant<std::variant<Ts...>> : std::true_type {};
 

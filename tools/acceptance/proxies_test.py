@@ -9,7 +9,6 @@ import http.server
 import json
 import pathlib
 import re
-import shutil
 import socket
 import subprocess
 import sys
@@ -19,6 +18,7 @@ import time
 import unittest
 import uuid
 
+import needs
 from http_test_cluster import PATIENCE, Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL, PAGE = sys.argv[1:4]
@@ -60,14 +60,11 @@ defaults
 """
 
 
-def program(name):
-    return shutil.which(name) or f"/usr/sbin/{name}"
-
-
 class Proxy:
     """`nodes` are the ports that replace the page's addresses."""
 
     def __init__(self, kind, nodes, speedup=1):
+        program = needs.program(kind)
         (self.port,) = free_ports(1)
         self._folder = tempfile.TemporaryDirectory()
         page = pathlib.Path(PAGE).read_text(encoding="utf-8")
@@ -84,8 +81,8 @@ class Proxy:
         config = pathlib.Path(self._folder.name, "proxy.conf")
         config.write_text(text)
         self._words = {
-            "nginx": [program(kind), "-e", "stderr", "-p", config.parent, "-c", config],
-            "haproxy": [program(kind), "-db", "-f", config],
+            "nginx": [program, "-e", "stderr", "-p", config.parent, "-c", config],
+            "haproxy": [program, "-db", "-f", config],
         }[kind]
         self.start()
 

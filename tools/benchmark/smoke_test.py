@@ -10,6 +10,8 @@ import tempfile
 import time
 import unittest
 
+import needs
+
 COMMAND = [sys.executable, "tools/benchmark/__main__.py", "--smoke", *sys.argv[1:]]
 
 
@@ -52,6 +54,7 @@ class SmokeTest(unittest.TestCase):
         return errors if code else output
 
     def test_every_section_reports_figures(self):
+        needs.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
         self.assertEqual(len(sections), 15)

@@ -40,7 +40,7 @@ TEST(CompletionTest, ZshCompletesWordsWithoutAnError) {
   setenv("HOME", folder.path().c_str(), 1);
   setenv("TERM", "dumb", 1);
   const auto shell = ChildProcess::Start(
-      {"/usr/bin/zsh", "-f", "-c", kTerminal, "zsh", "registryctl sess",
+      {"/usr/bin/env", "zsh", "-f", "-c", kTerminal, "zsh", "registryctl sess",
        "registryctl --timeout=1s unreg", "registryctl wait services db --g",
        "registryctl import scr", "registryctl lookup services scr"});
   ASSERT_TRUE(shell.ok()) << shell.status();

@@ -11,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "raft/testing/needs.h"
 #include "tools/ctl/shell_lines.h"
 
 namespace raregistry::tools {
@@ -25,7 +26,7 @@ class SurroundingsTest : public ShellTest {};
 TEST_F(SurroundingsTest, WhoCannotBeEndedIsNamed) {
   const std::string as_other = "setpriv --reuid=65534 --clear-groups ";
   const std::string powerless = "setpriv --bounding-set=-kill ";
-  if (!Works(powerless + as_other + "true")) GTEST_SKIP() << "not as root";
+  TEST_NEEDS(Works(powerless + as_other + "true"), "root and setpriv");
   const Child child =
       Start("exec " + powerless + "registryctl lock job --ttl=600ms -- " +
             as_other + "sh -c 'echo begun $$; exec sleep 100' 2>&1");
@@ -42,7 +43,7 @@ TEST_F(SurroundingsTest, WhoCannotBeEndedIsNamed) {
 
 TEST_F(SurroundingsTest, ACommandEndsWithItsLockWithoutProc) {
   const std::string no_proc = "unshare -m sh -c 'mount -t tmpfs none /proc && ";
-  if (!Works(no_proc + "true'")) GTEST_SKIP() << "no mount namespaces here";
+  TEST_NEEDS(Works(no_proc + "true'"), "a mount namespace");
   const Child child =
       Start("exec " + no_proc +
             "exec registryctl lock job --ttl=600ms -- sh -c \"sleep 100 & "
@@ -56,7 +57,7 @@ TEST_F(SurroundingsTest, ACommandEndsWithItsLockWithoutProc) {
 // The kernel kills all processes of a container with its first one.
 TEST_F(SurroundingsTest, AContainerGivesItsLockBack) {
   const std::string container = "unshare -p -f --mount-proc ";
-  if (!Works(container + "true")) GTEST_SKIP() << "no process namespaces here";
+  TEST_NEEDS(Works(container + "true"), "a PID namespace");
   const std::string free = "registryctl lock job --timeout=0s -- true";
   for (int i = 0; i < 5; ++i) {
     Run(container + "registryctl lock job -- true");

@@ -1,6 +1,6 @@
 """Tests which packages and options bazelw chooses on each operating system."""
 
-import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -17,29 +17,41 @@ OTHER_SYSTEMS = {
     "unknown": None,
 }
 
-# The fake dpkg-query reports every package as installed, so bazelw never runs apt-get.
+# bazelw finds only these real programs, so it can neither install nor download.
+REAL = "bash cat chmod cp cut dirname flock grep mkdir mktemp readlink rm sed sha256sum"
+REAL += " touch tr"
 FAKES = {
     "dpkg-query": 'shift 2; printf "%s\\n" "$@" >"$RECORDS/packages"\n'
     'printf "installed %s\\n" "$@"',
     "bazel": 'printf "%s\\n" "$@" >"$RECORDS/arguments"',
+    "micromamba": 'echo creating >&2; while [ "$1" != --prefix ]; do shift; done\n'
+    'mkdir -p "$2/bin"; cp "$RECORDS/bazel" "$2/bin/bazel-real"',
+    "getconf": "echo glibc 2.34",
+    "uname": "echo Linux x86_64",
+    "sleep": "",
+    "sync": "",
 }
 
 
 class Run:
     """Runs bazelw with fake programs, and records what it asked of them."""
 
-    def __init__(self, os_release, *arguments, fallback=None, **variables):
+    def __init__(self, os_release, *arguments, fallback=None, fakes=(), **variables):
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
-            for program, text in FAKES.items():
-                (folder / program).write_text(f"#!/bin/sh\n{text}\n")
-                (folder / program).chmod(0o755)
+            for program in REAL.split():
+                (folder / program).symlink_to(shutil.which(program))
+            for program, text in (FAKES | dict(fakes)).items():
+                if text is not None:
+                    (folder / program).write_text(f"#!/bin/sh\n{text}\n")
+                    (folder / program).chmod(0o755)
             for place, text in (("etc", os_release), ("usr/lib", fallback)):
                 if text is not None:
                     (folder / place).mkdir(parents=True)
                     (folder / place / "os-release").write_text(text)
             environment = {
-                "PATH": f"{folder}:{os.environ['PATH']}",
+                "PATH": name,
+                "HOME": name,
                 "RECORDS": name,
                 "RAREGISTRY_OS_ROOT": name,
                 **variables,
@@ -64,6 +76,14 @@ class BazelwTest(unittest.TestCase):
         self.assertEqual(option, "--bazelrc")
         self.assertIn("build --copt=-Wno-error\n", Path(path).read_text())
 
+    def assert_conda(self, run):
+        self.assertEqual(run.code, 0, run.message)
+        self.assertIn("--bazelrc=third_party/conda/bazelrc", run.arguments)
+
+    def assert_refused(self, run, reason):
+        self.assertEqual((run.code, run.arguments), (1, None))
+        self.assertIn(reason, run.message)
+
     def test_debian_12_gets_its_packages_and_unchanged_arguments(self):
         run = Run(DEBIAN_12, "build", "a b")
         self.assertEqual((run.code, run.message), (0, ""))
@@ -79,7 +99,7 @@ class BazelwTest(unittest.TestCase):
 
     def test_usr_lib_identifies_the_system_only_if_etc_does_not(self):
         self.assert_tolerates_warnings(Run(None, "build", fallback=DEBIAN_13))
-        self.assertEqual(Run(UBUNTU, "build", fallback=DEBIAN_13).code, 1)
+        self.assert_conda(Run(UBUNTU, "build", fallback=DEBIAN_13))
 
     def test_optional_packages_depend_on_the_release(self):
         for system, expected in (
@@ -90,15 +110,52 @@ class BazelwTest(unittest.TestCase):
             with_clang = Run(system, "build", "--config=clang").packages
             self.assertEqual(set(with_clang) - set(plain), expected)
 
-    def test_other_systems_are_told_about_the_archive_and_the_override(self):
+    def test_services_are_installed_only_on_request(self):
+        services = {"haproxy", "nginx", "prometheus"}
+        self.assertFalse(services & set(Run(DEBIAN_12, "test").packages))
+        asked = Run(DEBIAN_12, "test", RAREGISTRY_WITH="integration")
+        self.assertLess(services, set(asked.packages))
+
+    def test_other_systems_announce_the_download_and_use_conda(self):
         for name, system in OTHER_SYSTEMS.items():
             with self.subTest(name):
-                run = Run(system, "build")
-                self.assertEqual(run.code, 1)
-                self.assertEqual((run.packages, run.arguments), (None, None))
-                self.assertIn(f"this system is {name}.", run.message)
-                self.assertIn("//tools/package:release_archive", run.message)
-                self.assertIn("RAREGISTRY_DEBIAN=13", run.message)
+                run = Run(system, "build", "a b")
+                self.assert_conda(run)
+                self.assertEqual((run.packages, run.arguments[-1]), (None, "a b"))
+                self.assertRegex(run.message, "(?s)MB.*/.cache/raregistry.*creating")
+
+    def test_debian_uses_conda_on_request_or_if_it_cannot_install(self):
+        self.assert_conda(Run(DEBIAN_12, "build", RAREGISTRY_CONDA="1"))
+        for fakes in ({"dpkg-query": ""}, {"dpkg-query": None}):
+            self.assert_conda(Run(DEBIAN_12, "build", fakes=fakes))
+            for request in ({"RAREGISTRY_DEBIAN": "12"}, {"RAREGISTRY_WITH": "lld"}):
+                self.assert_refused(Run(DEBIAN_12, fakes=fakes, **request), "bazelw:")
+
+    def test_only_a_complete_environment_is_reused(self):
+        home = self.enterContext(tempfile.TemporaryDirectory())
+        failing = {"micromamba": FAKES["micromamba"] + "; exit 1"}
+        self.assert_refused(Run(UBUNTU, fakes=failing, HOME=home), "could not create")
+        self.assertIn("creating", Run(UBUNTU, HOME=home).message)
+        again = Run(UBUNTU, fakes=failing, HOME=home)
+        self.assert_conda(again)
+        self.assertEqual(again.message, "")
+
+    def test_a_failed_download_explains_how_to_install_micromamba(self):
+        wrong = 'while [ "$1" != --output ]; do shift; done; echo echo ran >"$2"'
+        for curl, reason in ((None, "curl"), ("exit 6", "download"), (wrong, "sum")):
+            run = Run(UBUNTU, fakes={"micromamba": None, "curl": curl})
+            self.assert_refused(run, reason)
+            self.assertIn("install micromamba", run.message)
+
+    def test_conda_refuses_what_cannot_work(self):
+        for fakes, reason in (
+            ({"getconf": "echo glibc 2.31"}, "with glibc 2.31"),
+            ({"getconf": "exit 1"}, "no glibc"),
+            ({"uname": "echo Linux aarch64"}, "aarch64"),
+        ):
+            self.assert_refused(Run(UBUNTU, fakes=fakes), reason)
+        self.assert_refused(Run(UBUNTU, XDG_CACHE_HOME="/a b"), "without spaces")
+        self.assert_refused(Run(UBUNTU, "build", "--config=clang"), "needs Debian's")
 
     def test_the_override_selects_the_packages_of_a_release(self):
         for release, system in (("12", DEBIAN_12), ("13", DEBIAN_13)):

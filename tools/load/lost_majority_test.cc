@@ -14,6 +14,7 @@
 #include "net/server/posix_vfs.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/wal_recovery.h"
+#include "raft/testing/needs.h"
 #include "registry/state/state_machine.h"
 #include "tools/common/local_cluster.h"
 #include "tools/load/judged_load.h"
@@ -37,6 +38,9 @@ uint64_t NumberAfter(const std::string& label, const std::string& text) {
 class LostMajorityTest : public testing::Test {
  protected:
   void Run(const std::string& registryd, size_t nodes) {
+    if (registryd != kToday) {
+      TEST_NEEDS_RELEASE(registryd);
+    }
     cluster_ = LocalCluster::Create({.registryd = registryd,
                                      .folder = folder_.path(),
                                      .nodes = nodes,

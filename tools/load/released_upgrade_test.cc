@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "raft/base/version.h"
+#include "raft/testing/needs.h"
 #include "tools/load/rolling_upgrade.h"
 
 namespace raregistry::tools {
@@ -12,12 +13,13 @@ namespace {
 
 void ExpectUpgrade(const std::string& release, raft::Version version) {
   constexpr uint64_t kEntries = 5000;
-  const auto report =
-      RunRollingUpgrade({.old_registryd = absl::StrCat("testdata/released/",
-                                                       release, "/registryd"),
-                         .new_registryd = "tools/registryd",
-                         .entries = kEntries,
-                         .verbose = true});
+  const std::string old =
+      absl::StrCat("testdata/released/", release, "/registryd");
+  TEST_NEEDS_RELEASE(old);
+  const auto report = RunRollingUpgrade({.old_registryd = old,
+                                         .new_registryd = "tools/registryd",
+                                         .entries = kEntries,
+                                         .verbose = true});
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_GE(report->mixed_entries, kEntries);
   EXPECT_GE(report->states_compared, 5u);  // after each replacement

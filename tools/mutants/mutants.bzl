@@ -24,15 +24,33 @@ MAINS = {
 
 # Of a package with bugs, the header of //tools/unit that its sources include.
 PRECOMPILED = {
+    "//registry/actors": "client",
     "//registry/calls": "client",
     "//registry/client": "client",
+    "//registry/enrollment": "protocol",
     "//registry/names": "client",
+    "//registry/node": "protocol",
     "//registry/program": "client",
+    "//registry/recovery": "protocol",
     "//registry/replica": "replica",
     "//registry/requests": "client",
+    "//registry/state": "protocol",
     "//sim/checkers": "replica",
     "//sim/names": "replica",
 }
+
+# The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.
+PLANTED = ["manual", "planted", "slow"]
+
+def planted_tests(more = []):
+    """Defines `planted_tests`: the PLANTED tests above the call, and `more`."""
+    rules = native.existing_rules()
+    native.test_suite(
+        name = "planted_tests",
+        tags = ["manual"],
+        tests = [name for name in rules if "planted" in rules[name].get("tags", ())] + more,
+        visibility = ["//tools/mutants:__pkg__"],
+    )
 
 def planted(name, file, patch):
     """Defines `<name>_source`: `file` with `patch` applied.
@@ -101,7 +119,7 @@ def plant(patches, checkers = {}):
             tags = ["manual"],
             visibility = ["//tools/mutants:__subpackages__"],
             **with_precompiled(
-                PRECOMPILED.get(package),
+                PRECOMPILED.get(package, "standard"),
                 {"deps": [package, "//tools/mutants:planted"]},
             )
         )
@@ -153,6 +171,7 @@ def _command(name, main, binaries, args, test, srcs = [], **kwargs):
             main = main,
             args = words,
             data = data,
+            tags = PLANTED,
             **kwargs
         )
     else:

@@ -23,10 +23,10 @@ def _static_library_impl(ctx):
         command = """
             set -e
             out="$1"; shift
-            { echo "CREATE $out"; printf 'ADDLIB %s\\n' "$@"; echo SAVE; echo END; } |
-              /usr/bin/ar -M
+            { echo "CREATE $out"; printf 'ADDLIB %s\\n' "$@"; echo SAVE; echo END; } | ar -M
         """,
         mnemonic = "MergeArchives",
+        use_default_shell_env = True,
     )
     return [DefaultInfo(
         files = depset([archive]),

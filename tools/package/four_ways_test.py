@@ -1,6 +1,6 @@
 """A program outside of the tree, built in each way that docs/library.md shows.
 
-Arguments: registryd, the Debian package, docs/library.md, the parts of install.py.
+Arguments: registryd, docs/library.md, the parts of install.py.
 """
 
 import contextlib
@@ -15,6 +15,7 @@ import tempfile
 import unittest
 
 import install
+import needs
 
 PROGRAM = """
 #include <raregistry/client.h>
@@ -52,6 +53,8 @@ add_executable(shared program.cc)
 target_link_libraries(shared raregistry::raregistry)
 add_executable(static program.cc)
 target_link_libraries(static raregistry::static)
+add_executable(isolated program.cc)
+target_link_libraries(isolated raregistry::isolated)
 """
 
 
@@ -162,16 +165,18 @@ class FourWaysTest(unittest.TestCase):
         self.run_in(source, "cmake", "--build", ".")
         self.works(source / "shared")
         self.works(source / "static")
+        self.works(source / "isolated")
         needed = self.run_in(source, "objdump", "-p", "static")
         self.assertNotIn("libraregistry", needed)
 
     def test_debian_package(self):
+        needs.require(os.path.exists(DEB), "a build from Debian's packages")
         root = self.folder / "root"
         self.run_in(self.folder, "dpkg-deb", "-x", DEB, str(root))
-        needs = self.run_in(self.folder, "dpkg-deb", "-f", DEB, "Depends").split(", ")
-        needs = [need.split()[0] for need in needs]
-        self.assertIn("procps", needs)  # The unit's ExecReload calls kill.
-        libraries = [need for need in needs if need.startswith("lib")]
+        depends = self.run_in(self.folder, "dpkg-deb", "-f", DEB, "Depends")
+        packages = [entry.split()[0] for entry in depends.split(", ")]
+        self.assertIn("procps", packages)  # The unit's ExecReload calls kill.
+        libraries = [name for name in packages if name.startswith("lib")]
         self.assertIn("libc6", libraries)
         self.run_in(self.folder, "dpkg-query", "-W", *libraries)
         lib = next(root.glob("usr/lib/*-linux-gnu"))
@@ -185,6 +190,7 @@ class FourWaysTest(unittest.TestCase):
 
     def test_bazel(self):
         """By a git URL, without network, as the page says."""
+        needs.require(os.path.exists(DEB), "a build from Debian's packages")
         real = os.path.realpath("tools/package/install.py")
         root = pathlib.Path(real).parents[2]
         copy = self.folder / "repository"
@@ -237,9 +243,10 @@ class FourWaysTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    REGISTRYD, DEB, page, VERSION, SOVERSION, *files = [
+    REGISTRYD, page, VERSION, SOVERSION, *files = [
         os.path.abspath(word) if "/" in word else word for word in sys.argv[1:]
     ]
+    DEB = os.path.abspath(f"tools/package/raregistry_{VERSION}.deb")
     PAGE = pathlib.Path(page).read_text()
     FILES = [pathlib.Path(file) for file in files]
     unittest.main(argv=sys.argv[:1])

@@ -11,19 +11,28 @@ replaced atomically, so running programs are not disturbed.
 import argparse
 import os
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
+
+from bundle import Bundle
 
 # Names in BUILD.bazel -> where they go. {lib} is the folder of libraries.
 PLACES: dict[str, str] = {
     "static_library.a": "{lib}/libraregistry.a",
     "libraregistry.so": "{lib}/libraregistry.so.{version}",
+    "libraregistry-isolated.a": "{lib}/libraregistry-isolated.a",
+    "raregistry-isolated.pc.in": "{lib}/pkgconfig/raregistry-isolated.pc",
     "raregistry.pc.in": "{lib}/pkgconfig/raregistry.pc",
     "raregistryConfig.cmake.in": "{lib}/cmake/raregistry/raregistryConfig.cmake",
     "raregistryConfigVersion.cmake.in":
         "{lib}/cmake/raregistry/raregistryConfigVersion.cmake",
+    "BUILD.bazel.in": "BUILD.bazel",
+    "MODULE.bazel.in": "MODULE.bazel",
 }
+# Template variables, each with the file that lists its linker flags.
+FLAGS = {"LIBS": "linker_flags.txt", "ISOLATED_LIBS": "isolated_flags.txt"}
 # The dynamic linker looks there by itself.
 SYSTEM_PREFIXES = ["/usr", "/usr/local"]
 
@@ -31,9 +40,8 @@ SYSTEM_PREFIXES = ["/usr", "/usr/local"]
 def filled(text: str, place: str, values: dict[str, str]) -> str:
     """The template with its @NAMES@; @UP@ leads from its folder to the prefix."""
     up = "/".join([".."] * place.count("/"))
-    for name, value in (values | {"UP": up}).items():
-        text = text.replace(f"@{name}@", value)
-    return text
+    values = values | {"UP": up, "MAJOR": values["VERSION"].partition(".")[0]}
+    return re.sub(r"@(\w+)@", lambda name: values.get(name[1], ""), text)
 
 
 def put(data: bytes, target: pathlib.Path, mode: int) -> None:
@@ -72,6 +80,27 @@ def programs(files: list[pathlib.Path]) -> dict[str, str]:
     return {f.name: f"bin/{f.name}" for f in files if f.parent.name == "tools"}
 
 
+def contents(files: list[pathlib.Path], values: dict[str, str]) -> dict[str, bytes]:
+    """Returns the contents of each place below the prefix."""
+    given = {file.name: file for file in files}
+    shared = given.get("libraregistry.so")
+    bundle = Bundle.of(shared) if shared else None
+    flags = {k: given[n].read_text().split() for k, n in FLAGS.items() if n in given}
+    if bundle:
+        flags["RUNTIME_LIBS"] = []
+        flags = {key: bundle.linker_flags(words) for key, words in flags.items()}
+    values = values | {key: " ".join(words) for key, words in flags.items()}
+    headers = {n: f"include/raregistry/{n}" for n in sorted(given) if n.endswith(".h")}
+    result: dict[str, bytes] = {}
+    for name, pattern in (programs(files) | PLACES | headers | manual(files)).items():
+        if name in given:
+            place = pattern.format(lib=values["LIBDIR"], version=values["VERSION"])
+            result[place] = given[name].read_bytes()
+            if name.endswith(".in"):
+                result[place] = filled(result[place].decode(), place, values).encode()
+    return bundle.relocate(result, values["LIBDIR"]) if bundle else result
+
+
 def install(
     files: list[pathlib.Path],
     prefix: str,
@@ -81,30 +110,15 @@ def install(
     destdir: str = "",
 ) -> list[str]:
     """Returns the paths that were written, as they are called in the end."""
-    given = {file.name: file for file in files}
-    libs = given["linker_flags.txt"].read_text(encoding="utf-8").split()
-    system = any(prefix == known for known in SYSTEM_PREFIXES)
     values = {
         "VERSION": version,
-        "MAJOR": version.split(".", maxsplit=1)[0],
         "SOVERSION": soversion,
         "LIBDIR": lib,
-        "LIBS": " ".join(libs),
-        "LIBS_LIST": ";".join(libs),
-        "RPATH": "" if system else "-Wl,-rpath,${libdir} ",
+        "RPATH": "" if prefix in SYSTEM_PREFIXES else "-Wl,-rpath,${libdir} ",
     }
     root = pathlib.Path(destdir + prefix)
     written: list[str] = []
-    headers = {
-        name: f"include/raregistry/{name}"
-        for name in sorted(given)
-        if name.endswith(".h")
-    }
-    for name, pattern in (programs(files) | PLACES | headers | manual(files)).items():
-        place = pattern.format(lib=lib, version=version)
-        data = given[name].read_bytes()
-        if name.endswith(".in"):
-            data = filled(data.decode(), place, values).encode()
+    for place, data in contents(files, values).items():
         mode = 0o755 if place.startswith("bin/") else 0o644
         put(data, root / place, mode)
         written.append(f"{prefix}/{place}")

@@ -18,6 +18,7 @@ import tempfile
 import time
 import unittest
 
+import needs
 import yaml
 
 MANIFEST, CONTAINERFILE, REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:5])
@@ -222,6 +223,9 @@ class ClusterTest(unittest.TestCase):
 
 if __name__ == "__main__":
     if sys.argv[-1] != "--isolated":
-        unshare = ["unshare", "--map-root-user", "--net", "--mount"]
+        with needs.for_whole_file():
+            unshare = needs.namespaces("--net", "--mount")
+            for name in ("ip", "hostname", "mount", "nsenter"):
+                os.environ["PATH"] += ":" + os.path.dirname(needs.program(name))
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--isolated"])
     unittest.main(argv=sys.argv[:1])

@@ -180,9 +180,9 @@ def isolate_network():
     os.environ["PAGE_TEST_ISOLATED"] = "1"
     script = 'PATH=$PATH:/usr/sbin ip link set lo up && exec "$@"'
     for flags in (["--net"], ["--net", "--map-root-user"]):
-        command = ["unshare", *flags, "sh", "-c", script, "sh"]
+        command = ["env", "unshare", *flags, "sh", "-c", script, "sh"]
         if subprocess.run([*command, "true"], capture_output=True).returncode == 0:
-            os.execvp("unshare", [*command, sys.executable, *sys.argv])
+            os.execvp("env", [*command, sys.executable, *sys.argv])
     for port in FIXED_PORTS:  # Without a namespace, fail if a port is in use.
         socket.create_server(("127.0.0.1", port)).close()
 

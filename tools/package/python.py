@@ -1,4 +1,4 @@
-"""Packs the Python package: python.py WHEEL DEB --version=V FILE...
+"""Packs the Python package: python.py WHEEL_OR_DEB --version=V FILE...
 
 A wheel is a zip of the files with a list of them (PEP 427). There is nothing to
 compile, so no build system is needed.
@@ -59,14 +59,13 @@ def deb(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("wheel", type=pathlib.Path)
-    parser.add_argument("deb", type=pathlib.Path)
+    parser.add_argument("output", type=pathlib.Path)
     parser.add_argument("--version", required=True)
     parser.add_argument("files", nargs="+", type=pathlib.Path)
     args = parser.parse_args()
     files: list[pathlib.Path] = sorted(args.files)
-    wheel(args.wheel, args.version, files)
-    deb(args.deb, args.version, files)
+    make = wheel if args.output.suffix == ".whl" else deb
+    make(args.output, args.version, files)
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/base/version.h"
+#include "raft/testing/needs.h"
 #include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
 
@@ -216,9 +217,7 @@ TEST_F(RegistrydStartTest, AStopDuringRecoveryIsPromptAndClean) {
 TEST_F(RegistrydStartTest, AStopDuringRecoveryReachesPid1) {
   const Words alone = {kUnshare, "--user",       "--map-root-user",
                        "--pid",  "--kill-child", "--fork"};
-  if (Run(alone + Words{"/bin/true"}).code != 0) {
-    GTEST_SKIP() << "no process name spaces here: " << ReadFile(err_);
-  }
+  TEST_NEEDS(Run(alone + Words{"/bin/true"}).code == 0, "a PID namespace");
   const std::string folder = MakeSlowNode("n1", "disk");
   Watch watch(folder);
   const std::unique_ptr<ChildProcess> outer =
@@ -245,7 +244,7 @@ TEST_F(RegistrydStartTest, AFormatThatIsStoppedFails) {
 // ------------------------------------------------------------- surroundings
 
 TEST_F(RegistrydStartTest, ItMayBeStartedThroughItsLoader) {
-  if (access(kLoader, X_OK) != 0) GTEST_SKIP() << "no " << kLoader;
+  TEST_NEEDS(access(kLoader, X_OK) == 0, kLoader);
   unsetenv("GLIBC_TUNABLES");
   const Ran ran = Succeeds({kLoader, kRegistryd, "--help"});
   EXPECT_THAT(ran.out, HasSubstr("registryd: one node of a registry cluster"));
@@ -263,9 +262,8 @@ TEST_F(RegistrydStartTest, AHostThatCallsItselfLoopbackIsReachedByOthers) {
                             "-c",
                             "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
                             hosts};
-  if (Run(with_hosts + Words{"/bin/true"}).code != 0) {
-    GTEST_SKIP() << "no mounts here: " << ReadFile(err_);
-  }
+  TEST_NEEDS(Run(with_hosts + Words{"/bin/true"}).code == 0,
+             "a mount namespace");
   Succeeds(Format("n1", "node1"));
   const std::unique_ptr<ChildProcess> child =
       Start(with_hosts + Words{kRegistryd} + Flags("n1", "node1"));
@@ -289,7 +287,7 @@ TEST_F(RegistrydStartTest, AFolderThatOnlyLetsPassHoldsADataDirectory) {
   if (Run((bare.empty() ? Words{"/bin/ls"} : bare + Words{"/bin/ls"}) +
           Words{above})
           .code == 0) {
-    GTEST_SKIP() << "nothing is closed to this user";
+    GTEST_SKIP() << "SKIPPED: needs a user who is bound by file modes";
   }
   EXPECT_THAT(ReadFile(err_), HasSubstr("Permission denied"));
   Succeeds(bare + Format("closed/n1"));

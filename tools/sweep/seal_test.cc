@@ -127,7 +127,7 @@ SweepResult SweepOffences(bool sealed) {
 TEST(SealTest, FindsWhatReachesOutside) {
   const SweepResult result = SweepOffences(true);
   if (!result.unsealed.empty()) {
-    GTEST_SKIP() << "cannot be sealed here: " << result.unsealed;
+    GTEST_SKIP() << "SKIPPED: needs seccomp: " << result.unsealed;
   }
   std::vector<std::string> failures;
   for (const SweepFailure& failure : result.failures) {

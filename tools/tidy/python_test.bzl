@@ -1,4 +1,4 @@
-"""python_test: a py_test that only needs /usr/bin/python3."""
+"""python_test: a py_test that only needs python3."""
 
 load(":quick.bzl", "suite_tags")
 
@@ -8,7 +8,7 @@ def python_test(name, main, srcs = [], args = [], data = [], tags = [], **kwargs
         name = name,
         srcs = ["//tools/tidy:python_test.sh"],
         args = ["$(location %s)" % main] + args,
-        data = [main] + srcs + data,
+        data = [main, "//tools/needs:needs.py"] + srcs + data,
         tags = suite_tags(tags),
         **kwargs
     )

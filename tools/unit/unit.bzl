@@ -103,30 +103,30 @@ def with_precompiled(header, attributes):
         for key, values in more.items()
     })
 
-def cc_library(name, srcs = [], precompiled = None, **kwargs):
+def cc_library(name, srcs = [], precompiled = "standard", **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
 
     Args:
       name: of the library; `<name>_unit` is its one source.
       srcs: sources and private headers.
-      precompiled: "client" or "replica", if the sources include that header anyway.
+      precompiled: the highest level of //tools/unit that the sources include anyway, or None.
       **kwargs: of the rule.
     """
     joined = _joined(name, srcs, kwargs.get("testonly", False))
-    _cc_library(name = name, srcs = joined, **with_precompiled(precompiled, kwargs))
+    _cc_library(name = name, srcs = joined, **with_precompiled(srcs and precompiled, kwargs))
 
-def cc_test(name, srcs = [], precompiled = None, tags = [], **kwargs):
+def cc_test(name, srcs = [], precompiled = "standard", tags = [], **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
 
     Args:
       name: of the test.
       srcs: sources.
-      precompiled: as of a library; by default the headers of GoogleTest, if it uses that.
+      precompiled: as for a library. A test that uses GoogleTest also gets its headers.
       tags: of the test; suite_tags may add "slow".
       **kwargs: of the rule.
     """
-    if not precompiled and "@com_google_googletest//:gtest_main" in kwargs.get("deps", []):
-        precompiled = "gtest"
+    if precompiled and "@com_google_googletest//" in str(kwargs.get("deps")):
+        precompiled += "_gtest"
     joined = _joined(name, srcs, True)
     _cc_test(
         name = name,

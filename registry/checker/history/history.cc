@@ -403,4 +403,6 @@ void HistoryRecorder::Returned(CallNumber call, HistoryResult result,
   entry.result = std::move(result);
 }
 
+RAREGISTRY_DEFINE_VARIANT(HistoryResult);
+
 }  // namespace raregistry::registry::checker

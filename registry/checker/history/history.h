@@ -24,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "raft/base/fields.h"
+#include "raft/base/variant.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
 
@@ -37,8 +38,10 @@ using HistoryOperation =
 // What was answered: CommandReply to an Operation, ReadReply to a
 // ReadOperation, KeepAliveReply to a keep-alive. A request that failed as such
 // (`unavailable`, `not_leader`, ...: certainly not done) is a Failure.
-using HistoryResult =
-    std::variant<CommandReply, ReadReply, KeepAliveReply, Failure>;
+struct HistoryResult
+    : std::variant<CommandReply, ReadReply, KeepAliveReply, Failure> {
+  RAREGISTRY_DECLARE_VARIANT(HistoryResult);
+};
 
 // The error inside any result; kOk if it has none.
 Error ErrorOf(const HistoryResult& result);

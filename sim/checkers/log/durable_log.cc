@@ -195,4 +195,6 @@ std::string DurableLog::OnBoot(DiskState booted, const DiskState* granted) {
          Describe(durable_);
 }
 
+DurableLog::DurableLog(const CommittedLog* committed) : committed_(committed) {}
+
 }  // namespace raregistry::sim

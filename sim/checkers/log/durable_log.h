@@ -35,7 +35,7 @@ struct DiskState {
 class DurableLog {
  public:
   // Of the cluster; must outlive this.
-  explicit DurableLog(const CommittedLog* committed) : committed_(committed) {}
+  explicit DurableLog(const CommittedLog* committed);
 
   // Empty, or what is wrong.
   std::string OnPersist(const raft::Persist& persist);

@@ -15,19 +15,7 @@ namespace raregistry::sim {
 class MemberWalks {
  public:
   // With each configuration that is committed, the first ones included.
-  void OnCommitted(const raft::Membership& members) {
-    const std::vector<Electorate> electorates = ElectoratesOf(members);
-    if (electorates.size() != 1) return;  // on its way
-    const Electorate voters = electorates[0];
-    const int count = std::popcount(voters);
-    if (sizes_ < std::size(kSizes) && count == kSizes[sizes_]) ++sizes_;
-    if (count < 3) stayed_.clear();
-    for (Electorate& stayed : stayed_) {
-      stayed &= voters;
-      replaced_ |= stayed == 0;
-    }
-    if (count >= 3) stayed_.push_back(voters);
-  }
+  void OnCommitted(const raft::Membership& members);
 
   // There was one voter, later three, then five, two, and one.
   bool through_all_sizes() const { return sizes_ == std::size(kSizes); }

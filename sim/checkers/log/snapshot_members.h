@@ -23,25 +23,12 @@ namespace raregistry::sim {
 class SnapshotMembers {
  public:
   // Call this in ascending order of index. Index 0 has the initial members.
-  void OnCommitted(raft::Index index, const raft::Membership& members) {
-    committed_[index] = members;
-  }
+  void OnCommitted(raft::Index index, const raft::Membership& members);
 
   // Checks a snapshot through `last`. An empty `configuration` means the
   // initial members. Returns the violation, or an empty string.
   std::string WhyWrong(raft::Index last,
-                       const raft::Bytes& configuration) const {
-    const auto later = committed_.upper_bound(last);
-    if (later == committed_.begin()) return "";  // nothing is known yet
-    const raft::Membership& members = std::prev(later)->second;
-    const std::optional<raft::Membership> named =
-        configuration.empty() ? committed_.begin()->second
-                              : raft::DecodeMembership(configuration.view());
-    if (named == members) return "";
-    return "a snapshot up to index " + Text(last) + " names the members " +
-           (named.has_value() ? ToText(*named) : "?") + ", but there " +
-           ToText(members) + " are committed";
-  }
+                       const raft::Bytes& configuration) const;
 
  private:
   std::map<raft::Index, raft::Membership> committed_;

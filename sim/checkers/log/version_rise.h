@@ -21,29 +21,16 @@ namespace raregistry::sim {
 //   3. n1 must not raise the version, because n2 no longer supports it.
 class VersionRise {
  public:
-  explicit VersionRise(uint32_t nodes) : told_(nodes) {}
+  explicit VersionRise(uint32_t nodes);
 
-  void OnBoot(uint32_t node) { told_[node].clear(); }
-  void OnElected(uint32_t node) { told_[node].clear(); }
+  void OnBoot(uint32_t node);
+  void OnElected(uint32_t node);
   // `from` has answered the leader `node` in its term.
-  void OnAnswer(uint32_t node, raft::NodeId from, raft::Versions versions) {
-    told_[node][from] = versions;
-  }
+  void OnAnswer(uint32_t node, raft::NodeId from, raft::Versions versions);
   // Returns why the leader may not raise the version to `version` with these
   // other members, or an empty string.
   std::string WhyTooEarly(uint32_t node, raft::Version version,
-                          const std::vector<raft::NodeId>& others) const {
-    for (const raft::NodeId other : others) {
-      const auto told = told_[node].find(other);
-      if (told != told_[node].end() && told->second.allows >= version) continue;
-      return "raises the cluster version to " +
-             std::to_string(version.value()) + ", but " + ToString(other) +
-             (told == told_[node].end()
-                  ? " has not answered"
-                  : " allows " + std::to_string(told->second.allows.value()));
-    }
-    return "";
-  }
+                          const std::vector<raft::NodeId>& others) const;
 
  private:
   std::vector<std::map<raft::NodeId, raft::Versions>> told_;

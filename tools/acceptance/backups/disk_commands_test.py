@@ -197,6 +197,8 @@ class UsersTest(DiskCase):
         try:
             run([self.program, "--help"], **AS_SERVICE)
         except OSError as error:
+            # Bazel's sandbox may have only one user, so CI allows this skip.
+            print("\nSKIPPED: needs root, to run a program as another user")
             self.skipTest(f"this user cannot run a program as another: {error}")
 
     def mount(self, name):

@@ -15,6 +15,7 @@ import subprocess
 import sys
 
 import jsonschema
+import needs
 from http_case import HttpCase, main
 from http_test_cluster import PATIENCE, free_ports, until
 
@@ -91,8 +92,10 @@ class OpenApiTest(HttpCase):
         return "routed" if f"no parameter {UNKNOWN}" in body else "refused"
 
     def test_the_document_is_valid_openapi(self):
-        schema = json.loads(pathlib.Path(OPENAPI_SCHEMA).read_text())
-        jsonschema.Draft4Validator(schema).validate(self.document)
+        file = pathlib.Path(OPENAPI_SCHEMA)
+        if needs.has(file.exists(), "the Debian package openapi-specification"):
+            schema = json.loads(file.read_text())
+            jsonschema.Draft4Validator(schema).validate(self.document)
         text = json.dumps(self.document)
         used = set(re.findall(r'"#/components/(\w+)/([\w-]+)"', text))
         sections = set(self.components) - {"securitySchemes"}

@@ -68,7 +68,12 @@ class Namespaces(Network):
                 return 1
             return 0
 
-        return os.waitpid(supervisor.fork(attempt), 0)[1] == 0
+        works = os.waitpid(supervisor.fork(attempt), 0)[1] == 0
+        if "TEST_TARGET" in os.environ:
+            import needs  # Only tests have this module.
+
+            needs.has(works, "network namespaces and the program ip, for partitions")
+        return works
 
     def add_host(self) -> str:
         number = len(self._keepers) + 2

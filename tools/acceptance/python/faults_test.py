@@ -7,7 +7,6 @@ import os
 import pathlib
 import re
 import resource
-import shutil
 import signal
 import socket
 import ssl
@@ -19,6 +18,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
+import needs
 import raregistry
 from http_test_cluster import PATIENCE, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
@@ -292,9 +292,11 @@ sys.stdin.read()
         self.await_free("web")
 
 
-@unittest.skipUnless(shutil.which("mypy"), "mypy is not installed")
 @unittest.skipIf(os.environ["CLUSTER_VERSION"] == "3", "it needs no second run")
 class TypingTest(unittest.TestCase):
+    def setUp(self):
+        needs.program("mypy")
+
     def test_holder_of_a_taken_name_is_not_optional(self):
         source = (
             "import raregistry\n"

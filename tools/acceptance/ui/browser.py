@@ -5,14 +5,14 @@ import json
 import os
 import pathlib
 import select
-import shutil
 import subprocess
 import tempfile
 import time
-import unittest
 from typing import Any
 
-CHROMIUM = shutil.which(os.environ.get("CHROMIUM", "chromium"))
+import needs
+
+CHROMIUM = os.environ.get("CHROMIUM", "chromium")
 PATIENCE = 60
 FLAGS = [
     "--headless",
@@ -29,10 +29,6 @@ FLAGS = [
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",
 ]
 
-needs_chromium = unittest.skipUnless(
-    CHROMIUM, "Chromium is missing; install it with RAREGISTRY_WITH=browser ./bazelw"
-)
-
 
 class Browser:
     """One tab.
@@ -42,11 +38,11 @@ class Browser:
     """
 
     def __init__(self) -> None:
-        assert CHROMIUM is not None
+        program = needs.program(CHROMIUM)
         self.requests: list[tuple[str, str]] = []
         self.errors: list[str] = []
         self._profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
-        command = [CHROMIUM, *FLAGS, f"--user-data-dir={self._profile.name}"]
+        command = [program, *FLAGS, f"--user-data-dir={self._profile.name}"]
         if os.geteuid() == 0:
             command.append("--no-sandbox")  # Chromium requires this of root.
         # Chromium reads descriptor 3 and writes descriptor 4. It gets no TMPDIR,

@@ -8,7 +8,7 @@ import unittest
 import urllib.parse
 import urllib.request
 
-from browser import Browser, needs_chromium
+from browser import Browser
 from http_test_cluster import Cluster, until
 
 MARKUP = "</td><img src=x onerror=document.title=1>//../&a=#%+"
@@ -48,7 +48,6 @@ class RoutesTest(ClusterCase):
         until(lambda: report() == (1, [], 0))
 
 
-@needs_chromium
 class PageTest(ClusterCase):
     browser: Browser
 

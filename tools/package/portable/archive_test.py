@@ -13,6 +13,7 @@ import sys
 import tempfile
 import unittest
 
+import needs
 import pack
 
 C_LIBRARY = re.compile(r"lib[cm]\.so\.6|ld-linux[\w-]*\.so\.\d")
@@ -24,6 +25,19 @@ providers = providers
 base = base
 [base]
 activate = 1
+"""
+PROGRAM = """#include <raregistry/client.h>
+int main() {
+  raregistry::Client cluster({.endpoints = "memory:x"});
+  auto held = cluster.Unique("services").Hold("orders", "here");
+  return held ? 0 : 1;
+}
+"""
+CMAKE = """cmake_minimum_required(VERSION 3.18)
+project(program CXX)
+find_package(raregistry 1.0 REQUIRED)
+add_executable(program program.cc)
+target_link_libraries(program raregistry::raregistry)
 """
 
 
@@ -124,6 +138,22 @@ class ArchiveTest(unittest.TestCase):
         self.assertNotRegex(run("objdump", "-T", PROBE), "_dl_find_object|arc4random")
         run(PROBE)
 
+    def test_the_library_needs_only_the_c_and_cxx_runtimes(self):
+        (self.work / "program.cc").write_text(PROGRAM)
+        (self.work / "CMakeLists.txt").write_text(CMAKE)
+        script = f"""cmake -B . -DCMAKE_PREFIX_PATH={self.top} && cmake --build .
+            export PKG_CONFIG_PATH={self.top}/lib/pkgconfig
+            g++ CMakeFiles/program.dir/*.o $(pkg-config --libs raregistry)
+            ./program
+            ./a.out"""
+        run("sh", "-ec", script, cwd=self.work)
+        headers = run("objdump", "-p", self.work / "program")
+        for name in re.findall(r"NEEDED\s+(\S+)", headers):
+            self.assertRegex(name, f"{C_LIBRARY.pattern}|libstdc|libgcc_s")
+        self.assertRegex(self.files["MODULE.bazel"], rb'version = "1\.\d+\.\d+"')
+        source = re.search(r'srcs = \["(.*)"', self.files["BUILD.bazel"].decode())
+        self.assertIn(source[1], self.files)
+
     def node_command(self, number, cluster):
         return [
             self.bin / "registryd",
@@ -141,7 +171,7 @@ class ArchiveTest(unittest.TestCase):
         (self.work / "openssl.cnf").write_text(UNUSABLE_OPENSSL)
         check = self.node_command(1, "1=127.0.0.1:1/127.0.0.1:2") + ["--check"]
         script = 'mount --bind "$0" /usr/lib/ssl && exec "$@"'
-        run("unshare", "-Urm", "sh", "-c", script, self.work, *check)
+        run(*needs.namespaces("--mount"), "sh", "-c", script, self.work, *check)
         asked = {"OPENSSL_CONF": str(self.work / "openssl.cnf")}
         refused = subprocess.run(check, env=asked, stderr=subprocess.PIPE, text=True)
         self.assertEqual(refused.returncode, 2)

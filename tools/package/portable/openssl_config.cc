@@ -1,7 +1,7 @@
 // The built-in OpenSSL would read /usr/lib/ssl/openssl.cnf. That file belongs
 // to the host's OpenSSL, which may be another version. The file could name
 // algorithms that the built-in version lacks, or load provider modules that
-// were built for the host's library. The programs therefore read a
+// were built for the host's library. The built-in version therefore reads a
 // configuration file only if OPENSSL_CONF names that file.
 
 #include <openssl/crypto.h>

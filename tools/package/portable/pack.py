@@ -14,6 +14,7 @@ import re
 import subprocess
 import tarfile
 
+import install
 import man_page
 
 # One header of each library that is compiled into the programs from its headers. The
@@ -76,6 +77,14 @@ def without_dead_links(page: str, files: dict[str, bytes]) -> bytes:
     return LINK.sub(replace, files[page].decode()).encode()
 
 
+def library(inputs: list[pathlib.Path], version: str) -> dict[str, bytes]:
+    """Returns the isolated library, with its headers and the files of build systems."""
+    files = install.contents(inputs, {"VERSION": version, "LIBDIR": "lib"})
+    # As the only library, it also has the default name.
+    files["lib/pkgconfig/raregistry.pc"] = files["lib/pkgconfig/raregistry-isolated.pc"]
+    return files | {"WORKSPACE": b'workspace(name = "raregistry")\n'}
+
+
 def checksums(files: dict[str, bytes]) -> bytes:
     """Returns the input for `sha256sum --check`."""
     return "".join(
@@ -109,7 +118,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("archive", type=pathlib.Path)
     parser.add_argument("--version", required=True)
-    for flag in ("--programs", "--maps", "--documents", "--service"):
+    for flag in ("--programs", "--maps", "--documents", "--service", "--library"):
         parser.add_argument(flag, nargs="+", type=pathlib.Path, required=True)
     args = parser.parse_args()
     files = licenses(linked_packages(args.maps))
@@ -120,6 +129,7 @@ def main() -> None:
     for file in args.service:
         text = file.read_bytes().replace(b"=/usr/bin/", b"=/usr/local/bin/")
         files[f"service/{file.name}"] = text
+    files |= library(args.library, args.version)
     files["SHA256SUMS"] = checksums(files)
     name = args.archive.name
     packed = pack(name.removesuffix(".tar.gz"), files)

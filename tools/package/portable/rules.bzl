@@ -76,10 +76,11 @@ def _release_archive_impl(ctx):
         "--programs": [target[_LinkedInfo].program for target in ctx.attr.programs],
         "--maps": [target[_LinkedInfo].map for target in ctx.attr.programs],
         "--documents": ctx.files.documents,
+        "--library": ctx.files.library,
         "--service": ctx.files.service,
     }
     arguments = [ctx.file._pack.path, outputs[0].path, "--version=" + ctx.attr.version]
-    inputs = [ctx.file._pack, ctx.file._man_page]
+    inputs = [ctx.file._pack, ctx.file._man_page] + ctx.files._installer
     for flag, files in groups.items():
         arguments += [flag] + [file.path for file in files]
         inputs += files
@@ -97,9 +98,11 @@ release_archive = rule(
     implementation = _release_archive_impl,
     attrs = {
         "documents": attr.label_list(allow_files = True),
+        "library": attr.label_list(allow_files = True),
         "programs": attr.label_list(providers = [_LinkedInfo]),
         "service": attr.label_list(allow_files = True),
         "version": attr.string(mandatory = True),
+        "_installer": attr.label(default = "//tools/package:installer"),
         "_man_page": attr.label(default = "//tools/package:man_page.py", allow_single_file = True),
         "_pack": attr.label(default = "//tools/package/portable:pack.py", allow_single_file = True),
     },
@@ -108,5 +111,11 @@ release_archive = rule(
 # Sanitizers need their shared runtime libraries, so those builds have no archive.
 WITHOUT_SANITIZERS = select({
     "//tools/package/portable:sanitized": ["//tools/package/portable:incompatible"],
+    "//conditions:default": [],
+})
+
+# With conda-forge, `//...` omits these targets and those that depend on them.
+DEBIAN_ONLY = select({
+    "//third_party/conda": ["//tools/package/portable:incompatible"],
     "//conditions:default": [],
 })

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 import zlib
 
-from browser import Browser, needs_chromium
+from browser import Browser
 
 SIMULATE = sys.argv.pop(1)
 NASTY = "</script><img src=x>"
@@ -151,7 +151,6 @@ class FaultWordsTest(unittest.TestCase):
             self.assertNotRegex(told, r"[=_{]|\d{7}|leader|follower")
 
 
-@needs_chromium
 class BrowserTest(unittest.TestCase):
     def setUp(self):
         self.directory = self.enterContext(tempfile.TemporaryDirectory())

@@ -1,0 +1,60 @@
+"""Skips a test that needs something this machine lacks, and prints the reason.
+
+If RAREGISTRY_FORBID_SKIPS is set, as it is under .ci/run, the test fails instead.
+"""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+from collections.abc import Iterator
+
+
+def has(available: object, what: str) -> bool:
+    """For a test that leaves out one part and continues."""
+    if not available:
+        if "RAREGISTRY_FORBID_SKIPS" in os.environ:
+            raise AssertionError(f"This test needs {what}")
+        print(f"\nSKIPPED: needs {what}", flush=True)
+    return bool(available)
+
+
+def require(available: object, what: str) -> None:
+    if not has(available, what):
+        raise unittest.SkipTest(f"needs {what}")
+
+
+@contextlib.contextmanager
+def for_whole_file() -> Iterator[None]:
+    """Outside unittest, a skip ends the program successfully."""
+    try:
+        yield
+    except unittest.SkipTest:
+        sys.exit(0)
+
+
+def program(name: str) -> str:
+    """Returns the program's path. /usr/sbin is not in every user's PATH."""
+    path = shutil.which(name) or shutil.which(name, path="/usr/sbin:/sbin")
+    require(path, f"the program {name}")
+    return str(path)
+
+
+def _succeeds(*command: str) -> bool:
+    return subprocess.run(command, capture_output=True).returncode == 0
+
+
+def namespaces(*flags: str) -> list[str]:
+    """Returns the command that runs a program in these namespaces, as root."""
+    command = [program("unshare"), "--map-root-user", *flags]
+    require(_succeeds(*command, "true"), f"namespaces (unshare {' '.join(flags)})")
+    return command
+
+
+def release(path: str) -> str:
+    """Returns `path`, which is a program in testdata/released."""
+    what = "the libraries of Debian 12, to run an earlier release"
+    require(_succeeds(path, "--help"), what)
+    return path
