@@ -191,7 +191,11 @@ void TlsGate::Impl::Start() {
 // A forked child has the object, but not its thread.
 void TlsGate::Impl::Stop() {
   if (!thread_.joinable()) return;
-  if (getpid() != process_) return thread_.detach();
+  if (getpid() != process_) {
+    // Forget the handle, which may now denote one of the child's own threads.
+    std::construct_at(&thread_);
+    return;
+  }
   io_.stop();
   thread_.join();
 }

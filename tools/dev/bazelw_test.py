@@ -19,7 +19,7 @@ OTHER_SYSTEMS = {
 
 # bazelw finds only these real programs, so it can neither install nor download.
 REAL = "bash cat chmod cp cut dirname flock grep mkdir mktemp readlink rm sed sha256sum"
-REAL += " touch tr"
+REAL += " tr"
 FAKES = {
     "dpkg-query": 'shift 2; printf "%s\\n" "$@" >"$RECORDS/packages"\n'
     'printf "installed %s\\n" "$@"',
@@ -135,10 +135,14 @@ class BazelwTest(unittest.TestCase):
         home = self.enterContext(tempfile.TemporaryDirectory())
         failing = {"micromamba": FAKES["micromamba"] + "; exit 1"}
         self.assert_refused(Run(UBUNTU, fakes=failing, HOME=home), "could not create")
+        undone = Run(UBUNTU, fakes={"micromamba": "exit 0"}, HOME=home)
+        self.assert_refused(undone, "interrupted")
         self.assertIn("creating", Run(UBUNTU, HOME=home).message)
         again = Run(UBUNTU, fakes=failing, HOME=home)
         self.assert_conda(again)
         self.assertEqual(again.message, "")
+        moved = shutil.move(f"{home}/.cache", f"{home}/moved")
+        self.assertIn("creating", Run(UBUNTU, XDG_CACHE_HOME=moved).message)
 
     def test_a_failed_download_explains_how_to_install_micromamba(self):
         wrong = 'while [ "$1" != --output ]; do shift; done; echo echo ran >"$2"'

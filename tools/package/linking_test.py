@@ -16,6 +16,8 @@ import install
 
 PROGRAM = """
 #include <raregistry/client.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <iostream>
 
@@ -30,11 +32,21 @@ int main(int argc, char** argv) {
   }
   raregistry::Client secure({.endpoints = "memory:x", .tls = argv[1], .mutual_tls = 1});
   auto other = secure.Unique("services").Hold("billing", "there");
+  if (int status = 0; argc == 3) {
+    if (fork() > 0) return wait(&status) < 0 || status != 0;
+    for (int i = 0; i < 8; ++i) {
+      new raregistry::Client(
+          {.endpoints = "memory:y", .tls = argv[1], .mutual_tls = 1});
+    }
+    std::exit(0);
+  }
   std::cout << (other ? "held" : other.error().message);
 }
 """
 # These functions stand in for other releases. A call to one ends the program.
 PROTOBUF = "_ZN6google8protobuf11MessageLite14ParseFromArrayEPKvi"
+# Our Protobuf calls this function of the other release while it loads.
+LOADER = "_ZN6google8protobuf8internal20AddDescriptorsRunnerC1EPKNS1_15DescriptorTableE"
 STAND_INS = {"libprotobuf.so.999": PROTOBUF, "libssl.so.0": "SSL_CTX_new"}
 
 
@@ -69,7 +81,10 @@ def setUpModule():
     (work / "program.cc").write_text(PROGRAM)
     shell("g++ -std=c++20 -fPIC -c program.cc $(pkg-config --cflags raregistry)")
     for name, symbol in STAND_INS.items():
-        (work / f"{name}.c").write_text(f"void {symbol}(void) {{ __builtin_trap(); }}")
+        source = f"void {symbol}(void) {{ __builtin_trap(); }}"
+        if symbol == PROTOBUF:
+            source += f"void {LOADER}(void) {{}}"
+        (work / f"{name}.c").write_text(source)
         shell(f"gcc -c {name}.c; gcc -shared {name}.o -o {name} -Wl,-soname,{name}")
 
 
@@ -105,6 +120,10 @@ class LinkingTest(unittest.TestCase):
         for own in ("-lprotobuf -lssl", "-lprotobuf-lite", static):
             link("raregistry", own)
             self.assertEqual(shell("./program tls"), "held")
+
+    def test_a_forked_child_with_tls_exits_normally(self):
+        link("raregistry")
+        self.assertEqual(shell("./program tls fork && echo exited"), "exited\n")
 
     def test_the_static_library_links_into_a_shared_library(self):
         flags = shell("pkg-config --static --libs raregistry").strip()

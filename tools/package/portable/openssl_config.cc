@@ -11,11 +11,13 @@
 namespace raregistry::portable {
 namespace {
 
-[[gnu::constructor]] void IgnoreHostConfiguration() {
+[[gnu::constructor]] void ConfigureOpenSsl() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no second thread exists yet.
-  if (std::getenv("OPENSSL_CONF") == nullptr) {
-    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
-  }
+  const bool requested = std::getenv("OPENSSL_CONF") != nullptr;
+  // A cleanup at exit would free what other threads may still use.
+  OPENSSL_init_crypto(
+      OPENSSL_INIT_NO_ATEXIT | (requested ? 0 : OPENSSL_INIT_NO_LOAD_CONFIG),
+      nullptr);
 }
 
 }  // namespace
