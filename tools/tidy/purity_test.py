@@ -84,6 +84,9 @@ def main():
     undefined, defined = symbols(archives)
     if not undefined:
         sys.exit("nm found no symbol: the check would see nothing")
+    # Recent releases of Protobuf read their arena's thread-local cache inline.
+    if "google::protobuf::internal::ThreadSafeArena::thread_cache_" in undefined:
+        undefined.discard("__tls_get_addr")
     violations = [
         f"symbol: {name}"
         for name in unlisted(undefined - defined, read_patterns(args.symbols))
