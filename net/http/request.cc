@@ -216,9 +216,11 @@ std::optional<HttpResponse> RequestReader::Parse() {
   while (!bytes_.empty() && !parser.is_done()) {
     const bool had_header = parser.is_header_done();
     // Beast asserts that it is given as many bytes as the shortest end of a
-    // chunked body has, "0\r\n\r\n", once it has seen the first three.
+    // chunked body has, "0\r\n\r\n", once it has seen the first three. Recent
+    // releases consume those three, and must then get the rest.
     constexpr size_t kLastChunkBytes = 5;
-    if (had_header && parser.chunked() && bytes_.size() < kLastChunkBytes) {
+    if (had_header && parser.chunked() && bytes_.size() < kLastChunkBytes &&
+        bytes_.starts_with('0')) {
       break;
     }
     boost::beast::error_code error;

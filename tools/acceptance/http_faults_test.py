@@ -13,6 +13,7 @@ import struct
 import subprocess
 import unittest
 
+import needs
 from http_test_cluster import Cluster, until
 
 ME, OTHER = "session=11111111-aaaa", "session=22222222-bbbb"
@@ -23,7 +24,10 @@ def lose_power(link):
     so_attach_filter, return_constant = 26, 6
     program = ctypes.create_string_buffer(struct.pack("HBBI", return_constant, 0, 0, 0))
     whole = struct.pack("HP", 1, ctypes.addressof(program))
-    link.sock.setsockopt(socket.SOL_SOCKET, so_attach_filter, whole)
+    try:
+        link.sock.setsockopt(socket.SOL_SOCKET, so_attach_filter, whole)
+    except PermissionError:
+        needs.require(False, "the permission to filter a socket")
 
 
 def events(stream):
