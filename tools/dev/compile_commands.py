@@ -43,7 +43,8 @@ def main():
     directory = bazel("info", "execution_root").strip()
     actions = json.loads(
         bazel("aquery", "--config=apart", *options, "--output=jsonproto",
-              'mnemonic("CppCompile", //...)')).get("actions", [])
+              'mnemonic("CppCompile", //... + //tools/mutants:met_on_a_cluster_test)')
+    ).get("actions", [])
     entries = {}
     for action in actions:
         arguments = action["arguments"]
