@@ -25,6 +25,7 @@ class Authority:
         self.openssl(
             *("req", "-x509", *NEW_KEY, "-days", "90", *signer),
             *("-subj", f"/CN={subject or name}"),
+            *("-addext", "keyUsage=critical,keyCertSign,cRLSign"),
             *("-keyout", f"{self.path}.key", "-out", f"{self.path}.crt"),
         )
         self.pem = pathlib.Path(f"{self.path}.crt").read_text()
