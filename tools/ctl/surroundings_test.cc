@@ -26,7 +26,10 @@ class SurroundingsTest : public ShellTest {};
 TEST_F(SurroundingsTest, WhoCannotBeEndedIsNamed) {
   const std::string as_other = "setpriv --reuid=65534 --clear-groups ";
   const std::string powerless = "setpriv --bounding-set=-kill ";
-  TEST_NEEDS(Works(powerless + as_other + "true"), "root and setpriv");
+  // Bazel's sandbox may have only one user, so CI allows this skip.
+  if (!Works(powerless + as_other + "true")) {
+    GTEST_SKIP() << "SKIPPED: needs root, to run a program as another user";
+  }
   const Child child =
       Start("exec " + powerless + "registryctl lock job --ttl=600ms -- " +
             as_other + "sh -c 'echo begun $$; exec sleep 100' 2>&1");
