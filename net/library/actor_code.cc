@@ -12,6 +12,8 @@ namespace {
 
 using registry::ActorResult;
 
+thread_local raft::Time call_deadline = raft::Time::Never();
+
 StopReason PublicStopReason(registry::ActorStopReason reason) {
   switch (reason) {
     case registry::ActorStopReason::kIdle:
@@ -89,8 +91,14 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
   if (found == code_->methods.end()) {
     return {ActorResult::Status::kNotRun, NoSuchMethod(*code_, request.method)};
   }
-  return Invoke(found->second, {.input = *request.text, .request = &request});
+  call_deadline = request.deadline;
+  ActorResult result =
+      Invoke(found->second, {.input = *request.text, .request = &request});
+  call_deadline = raft::Time::Never();
+  return result;
 }
+
+raft::Time RunningActor::CallDeadline() { return call_deadline; }
 
 void RunningActor::Stop(registry::ActorStopReason reason) {
   stop_result_ = Invoke(code_->stop, {.reason = PublicStopReason(reason)});

@@ -73,6 +73,9 @@ class RunningActor : public registry::ActorObject {
   raft::Time Now() override;
   raft::Time LeaseEnd(const registry::RunBatch& batch) override;
 
+  // The deadline of the call whose handler runs on this thread, or Never.
+  static raft::Time CallDeadline();
+
   const registry::ActorResult& stop_result() const { return stop_result_; }
 
  private:

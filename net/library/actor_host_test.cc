@@ -132,6 +132,30 @@ TEST_F(ActorHostTest, AFullHostLeavesActorsToOthers) {
   EXPECT_EQ(large.active(), 19U);
 }
 
+TEST_F(ActorHostTest, OnlyDurableActorsMakeRoom) {
+  const ActorHost host = actors_.Host(Notes(), {.max_active = 1});
+  for (const char* key : {"a", "b", "c", "a"}) {
+    EXPECT_EQ(TextOf(actors_.Call(key, "get")), "");
+  }
+  Actors others(cluster_, "volatile");
+  const ActorHost other = others.Host(Notes<false>(), {.max_active = 1});
+  EXPECT_EQ(TextOf(others.Call("a", "get")), "");
+  EXPECT_FALSE(others.Call("b", "get", "", std::chrono::milliseconds(100)));
+}
+
+TEST_F(ActorHostTest, ANestedCallEndsAtItsCallersDeadline) {
+  Options options = InMemory();
+  options.timeout = std::chrono::hours(1);
+  Client patient(options);
+  const ActorHost host = actors_.Host(Notes().Write("ask", [&](auto&, auto&) {
+    const auto response = Actors(patient, "unhosted").Call("k", "get");
+    entered_.Put(response ? "succeeded" : "failed");
+  }));
+  ASSERT_EQ(TextOf(actors_.Call("k", "get")), "");
+  actors_.CallThen("k", "ask", "", responses_.Sink(), std::chrono::seconds(1));
+  EXPECT_EQ(entered_.Take(), "failed");
+}
+
 // Three types share the ten seconds for which the host list must be stable.
 TEST_F(ActorHostTest, VolatileActorsMoveOnlyOnRequest) {
   const ActorHost hosts[] = {

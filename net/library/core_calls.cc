@@ -117,9 +117,12 @@ Answer Core::Call(const NameText& name, std::string_view text,
   const LibraryWait waiting;
   if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<WaiterFor<MessageDone>>();
+  const raft::Time deadline =
+      timeout_ms == INT64_MAX
+          ? std::min(Deadline(), RunningActor::CallDeadline())
+          : DeadlineAfter(timeout_ms);
   if (!StartCall(
-          name, text, DeadlineAfter(timeout_ms), CallerDoes::kWait,
-          std::nullopt,
+          name, text, deadline, CallerDoes::kWait, std::nullopt,
           [waiter](const MessageDone& done) { waiter->Answer(done); },
           method)) {
     return TheClientHasEnded();

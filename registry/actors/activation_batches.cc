@@ -43,16 +43,16 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
                        "actor is never repeated");
   }
   const size_t bytes = text.size() + kOverheadBytes;
-  Request request{
-      .ticket = ticket,
-      .call = {std::move(header.method), read_only,
-               std::make_shared<const std::string>(std::move(text)),
-               header.founding, header.session, header.sequence},
-      .slot = header.slot,
-      .retry = header.retry,
-      .round = header.round,
-      .deadline =
-          env->now + std::clamp(header.timeout, raft::Duration(0), kTtlMax)};
+  Request request{.ticket = ticket,
+                  .call = {std::move(header.method), read_only,
+                           std::make_shared<const std::string>(std::move(text)),
+                           header.founding, header.session, header.sequence,
+                           env->now + std::clamp(header.timeout,
+                                                 raft::Duration(0), kTtlMax)},
+                  .slot = header.slot,
+                  .retry = header.retry,
+                  .round = header.round,
+                  .arrived = env->now};
   if (FollowsRefusal(*actor, request)) {
     env->Answer(ticket, CallOutcome::kNoProcess);
   } else if (actor->queue.size() >= env->options.queue_max ||
@@ -64,6 +64,7 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
     env->Answer(ticket, CallOutcome::kFull,
                 "too many calls wait for the actor");
   } else {
+    CheckQueueBy(actor, LatestStart(*actor, request));
     queued_bytes_ += bytes;
     actor->queue.push_back(std::move(request));
     actor->nested |= header.nested;
@@ -97,13 +98,16 @@ bool Activations::FollowsRefusal(const Actor& actor, const Request& request) {
 
 void Activations::FormBatch(Actor* actor, Env* env) {
   Requests& batch = actor->batch;
+  int64_t expected_us = 0;
   while (!actor->queue.empty() && batch.size() < kSavedCallsMax) {
     const auto next = actor->queue.begin();
-    if (next->deadline <= env->now || FollowsRefusal(*actor, *next)) {
-      NoteRefusal(actor, *next);
-      Answer(&actor->queue, next, CallOutcome::kNoProcess, "", env);
+    next->call.begin_by = LatestStart(*actor, *next);
+    if (next->call.begin_by <= env->now || FollowsRefusal(*actor, *next)) {
+      ShedQueue(actor, env);
       continue;
     }
+    expected_us += DurationsOf(*actor, *next).first.value();
+    if (expected_us > kBatchTime.value() && !batch.empty()) return;
     // A retry is likely to be a duplicate, which would undo the whole batch.
     const bool alone = next->retry && !next->call.read_only;
     const bool repeats_slot =
@@ -174,7 +178,9 @@ void Activations::StartBatch(Actor* actor, Env* env) {
 
 void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   Actor* actor = &actors_.at(run.activation);
-  --hosts_.at(actor->host).running;
+  HostedType& host = hosts_.at(actor->host);
+  --host.running;
+  actor->last_run = env->now;
   actor->phase = Phase::kIdle;
   actor->dirty = run.state.has_value();
   if (run.broken.has_value()) {
@@ -187,12 +193,21 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   bool writes = false;
   auto request = actor->batch.begin();
   for (ActorResult& result : run.results) {
+    // Unknown methods must not fill the map.
+    if (result.status != ActorResult::Status::kNotRun) {
+      Durations& durations = host.durations[request->call.method];
+      durations = Durations(result.took, durations.first);
+    }
     writes |= !request->call.read_only;
     (request++)->result = std::move(result);
   }
+  for (auto rest = request; rest != actor->batch.end(); ++rest) {
+    CheckQueueBy(actor,
+                 std::max(rest->call.begin_by, env->now + raft::Millis(1)));
+  }
   actor->queue.splice(actor->queue.begin(), actor->batch, request,
                       actor->batch.end());
-  if (!actor->durable) return CompleteBatch(actor, env);
+  if (!actor->durable || actor->batch.empty()) return CompleteBatch(actor, env);
   if (!writes) {
     actor->phase = Phase::kConfirming;
     return env->Read({Env::Purpose::kConfirm, actor->id.value()},
@@ -244,6 +259,12 @@ void Activations::OnSaved(Actor* actor, const CallResult& result, Env* env) {
     OnConflict(actor, reply->conflicts, env);
   } else if (error == Error::kNoSpace || error == Error::kPermissionDenied ||
              error == Error::kTooLarge) {
+    // The reads may have seen the refused changes, so they run again.
+    const auto queued = actor->queue.begin();
+    for (auto next = actor->batch.begin(); next != actor->batch.end();) {
+      const auto one = next++;
+      if (one->call.read_only) actor->queue.splice(queued, actor->batch, one);
+    }
     for (const Request& request : actor->batch) NoteRefusal(actor, request);
     AnswerAll(
         &actor->batch, CallOutcome::kFull,

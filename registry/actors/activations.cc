@@ -36,7 +36,7 @@ Activations::Actor* Activations::Find(ActivationId id) {
 }
 
 void Activations::Activate(ActorHostId id, const std::string& key,
-                           const CallTicket& ticket, Env* env) {
+                           const CallTicket& ticket, Env* env, bool make_room) {
   HostedType& host = hosts_.at(id);
   if (const auto found = host.keys.find(key); found != host.keys.end()) {
     Actor& actor = actors_.at(found->second);
@@ -55,7 +55,8 @@ void Activations::Activate(ActorHostId id, const std::string& key,
     }
     return;
   }
-  if (host.keys.size() >= host.settings.max_active) {
+  if (host.keys.size() >= host.settings.max_active &&
+      !(make_room && EvictIdleActor(&host, env))) {
     return env->Answer(
         ticket, CallOutcome::kFull,
         absl::StrCat("no host has room for another actor (max_active is ",
@@ -145,10 +146,7 @@ void Activations::MakeRoom(Env* env) {
   for (const auto& [time, id] : idle_checks_) {
     if (++examined > kDrainWindow) break;
     const Actor& actor = actors_.at(ActivationId(id));
-    if (actor.durable && actor.has_object && actor.phase == Phase::kIdle &&
-        actor.queue.empty()) {
-      idle.push_back(actor.id);
-    }
+    if (actor.CanMakeRoom()) idle.push_back(actor.id);
   }
   for (const ActivationId id : idle) Stop(id, ActorStopReason::kIdle, env);
 }
@@ -313,6 +311,7 @@ void Activations::SendReleases(Env* env) {
 void Activations::Erase(Actor* actor) {
   const ActivationId id = actor->id;
   idle_checks_.erase({actor->idle_check, id.value()});
+  queue_checks_.erase({actor->queue_check, id.value()});
   hosts_.at(actor->host).keys.erase(actor->key);
   actors_.erase(id);
 }
@@ -352,6 +351,7 @@ void Activations::OnTick(Env* env) {
       if (host.session == session) StopAll(id, ActorStopReason::kLost, env);
     }
   }
+  CheckQueues(env);
   while (!idle_checks_.empty() && idle_checks_.begin()->first <= env->now) {
     Actor* actor = &actors_.at(ActivationId(idle_checks_.begin()->second));
     idle_checks_.erase(idle_checks_.begin());
@@ -368,6 +368,9 @@ void Activations::OnTick(Env* env) {
 raft::Time Activations::NextDeadline(const Env& env) const {
   raft::Time next =
       idle_checks_.empty() ? raft::Time::Never() : idle_checks_.begin()->first;
+  if (!queue_checks_.empty()) {
+    next = std::min(next, queue_checks_.begin()->first);
+  }
   for (const uint32_t session : {kVolatileSession, kHostSession}) {
     if (leased_[session] == SessionId()) continue;
     next = std::min(next, env.sessions.valid_until[session]);

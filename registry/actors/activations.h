@@ -44,8 +44,9 @@ class Activations {
 
   // Responds with kReplied once the name is registered, and with kRetry if it
   // is held already. After any other outcome, the caller tries another host.
+  // With `make_room`, a full host stops an idle durable actor.
   void Activate(ActorHostId id, const std::string& key,
-                const CallTicket& ticket, Env* env);
+                const CallTicket& ticket, Env* env, bool make_room = false);
   void OnRequest(const CallTicket& ticket, const Pid& process,
                  ActorHeader header, std::string text, Env* env);
   // Lets the current batch finish, unless the reason is kLost.
@@ -72,7 +73,8 @@ class Activations {
                                          Revision token) const;
   size_t entries() const {
     return hosts_.size() + actors_.size() + idle_checks_.size() +
-           to_register_.size() + to_save_.size() + saves_.size();
+           queue_checks_.size() + to_register_.size() + to_save_.size() +
+           saves_.size();
   }
 
  private:
@@ -80,6 +82,8 @@ class Activations {
   // name.
   static constexpr raft::Duration kVerifyInterval = raft::Millis(2'000);
 
+  // The durations of a method's last two runs.
+  using Durations = std::pair<raft::Duration, raft::Duration>;
   struct HostedType {
     HostActors settings;
     uint32_t session = 0;  // the number of the session that holds the names
@@ -89,6 +93,8 @@ class Activations {
     std::list<ActivationId> deferred;         // because of batches_max
     size_t stopping = 0;                      // outstanding RunStop effects
     std::optional<std::string> drain_cursor;  // the last key that was stopped
+    std::string eviction_cursor;
+    std::map<std::string, Durations> durations;
   };
   struct Request {
     CallTicket ticket;
@@ -96,7 +102,7 @@ class Activations {
     uint32_t slot = 0;
     bool retry = false;
     uint64_t round = 0;
-    raft::Time deadline;
+    raft::Time arrived;
     ActorResult result;
   };
   using Requests = std::list<Request>;
@@ -137,12 +143,17 @@ class Activations {
     raft::Time idle_at;
     raft::Time idle_check;  // its entry in idle_checks_
     raft::Time verify_at;
+    raft::Time queue_check = raft::Time::Never();  // its entry in queue_checks_
+    raft::Time last_run;  // when its last batch returned
     std::vector<CallTicket> activators;
     Requests queue;
     Requests batch;
     std::map<ConnectionId, Refusal> refusals;
 
     Pid process() const { return {session, id.value()}; }
+    bool CanMakeRoom() const {
+      return durable && has_object && phase == Phase::kIdle && queue.empty();
+    }
   };
 
   // activations.cc: the lifecycle.
@@ -179,9 +190,18 @@ class Activations {
   static void NoteRefusal(Actor* actor, const Request& request);
   static bool FollowsRefusal(const Actor& actor, const Request& request);
 
+  // activation_overload.cc: what gives way when there is too much work.
+  Durations DurationsOf(const Actor& actor, const Request& request) const;
+  raft::Time LatestStart(const Actor& actor, const Request& request) const;
+  void CheckQueueBy(Actor* actor, raft::Time time);
+  void CheckQueues(Env* env);
+  void ShedQueue(Actor* actor, Env* env);
+  bool EvictIdleActor(HostedType* host, Env* env);
+
   std::map<ActorHostId, HostedType> hosts_;
   std::map<ActivationId, Actor> actors_;
   std::set<std::pair<raft::Time, uint64_t>> idle_checks_;
+  std::set<std::pair<raft::Time, uint64_t>> queue_checks_;
   std::list<ActivationId> to_register_;
   size_t registering_ = 0;
   std::list<ActivationId> to_release_;

@@ -50,6 +50,10 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
                     env->calls.bytes_max >> 20, " MiB)")};
   }
   if (problem) {
+    if (start.relayed.has_value() && start.relayed->repeat &&
+        problem->error == Error::kUnavailable) {
+      problem->error = Error::kOutcomeUnknown;
+    }
     return env->Emit(
         MessageDone{start.message, problem->error, problem->detail});
   }
@@ -58,9 +62,17 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
   const bool nested = start.from != Pid();
   if (nested) ++routes_.at(id).nested;
   bytes_ += start.text.size();
-  calls_.emplace_hint(calls_.end(), number,
-                      Call{start.message, id, std::move(method),
-                           std::move(start.text), start.deadline, nested});
+  const auto added = calls_.emplace_hint(
+      calls_.end(), number,
+      Call{start.message, id, std::move(method), std::move(start.text),
+           env->now, start.deadline, nested});
+  if (start.relayed.has_value()) {
+    Call& call = added->second;
+    call.relayed_for = start.relayed->session;
+    call.slot = start.relayed->slot;
+    call.sequence = start.relayed->sequence;
+    call.in_doubt = start.relayed->repeat;
+  }
   deadlines_.emplace_hint(deadlines_.end(), start.deadline, number);
   routes_.at(id).waiting.insert(number);
   Pump(id, env);
@@ -70,6 +82,7 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
 void ActorCalls::Pump(RouteId id, Env* env) {
   Route* route = FindRoute(id);
   if (route == nullptr) return;
+  if (route->sent.empty()) ShedWaiting(route, env);
   if (route->waiting.empty() && route->sent.empty()) {
     if (route->phase != Phase::kLocated) return EraseRoute(id);
     links_.Detach(route->at.address, id);
@@ -86,6 +99,7 @@ void ActorCalls::Pump(RouteId id, Env* env) {
         {.id = route->activation,
          .process = route->at.process,
          .actor = ActorHeader{.activate = route->key,
+                              .retry = route->all_hosts_refused,
                               .founding = env->sessions.founding}}});
   }
 }
@@ -116,6 +130,10 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
       call.founding = env->sessions.founding;
       call.sequence = ++last_sequence_;
     }
+    const bool relayed = call.relayed_for != SessionId();
+    if (relayed && call.founding == raft::FoundingId()) {
+      call.founding = env->sessions.founding;
+    }
     call.attempt = ++last_number_;
     attempts_.emplace_hint(attempts_.end(), call.attempt, Attempt{id, number});
     route->sent.insert(route->waiting.extract(number));
@@ -124,7 +142,8 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
                        .retry = call.in_doubt,
                        .timeout = call.deadline - env->now,
                        .founding = call.founding,
-                       .session = env->sessions.ids[kCallerSession],
+                       .session = relayed ? call.relayed_for
+                                          : env->sessions.ids[kCallerSession],
                        .slot = call.slot,
                        .sequence = call.sequence,
                        .round = route->round,
@@ -156,8 +175,10 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   EndAttempt(attempt.call, outcome == CallOutcome::kRetry);
   if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     route.phase = Phase::kDraining;
-    route.trouble =
-        "the actor is stopping or moving, and a handler may still be running";
+    if (route.trouble.empty()) {
+      route.trouble =
+          "the actor is stopping or moving, and a handler may still be running";
+    }
     return Pump(attempt.route, env);
   }
   route.failures = 0;
@@ -167,6 +188,12 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
     Finish(attempt.call, Error::kInvalid, std::move(text), env);
   } else if (outcome == CallOutcome::kFull) {
     route.phase = Phase::kDraining;
+    route.trouble = text;
+    if (text == kActorOverloaded) {
+      const Call& call = calls_.at(attempt.call);
+      route.shed_before =
+          env->now + raft::Duration((env->now - call.started).value() / 2);
+    }
     Fail(attempt.call, Error::kUnavailable, std::move(text), env);
   } else {
     if (text == kCallerSessionEnded) CheckSession(env);
@@ -192,7 +219,9 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   Route& route = routes_.at(call.route);
   route.waiting.erase(number);
   if (call.nested) --route.nested;
-  if (call.sequence != Sequence()) types_.at(route.type).slots.Free(call.slot);
+  if (call.sequence != Sequence() && call.relayed_for == SessionId()) {
+    types_.at(route.type).slots.Free(call.slot);
+  }
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.text.size();
   env->Emit(MessageDone{call.message, error, std::move(text)});
@@ -211,6 +240,23 @@ void ActorCalls::FailWaiting(RouteId id, const Failure& why, Env* env) {
     Fail(*route.waiting.begin(), why.error, why.detail, env);
   }
   Pump(id, env);
+}
+
+// After a refusal, the oldest calls would reach the host just before their
+// deadlines, and each would end another round. Dropping those with little time
+// left lets the actor work undisturbed on the others.
+void ActorCalls::ShedWaiting(Route* route, Env* env) {
+  const raft::Time before = std::exchange(route->shed_before, raft::Time());
+  if (before <= env->now) return;
+  for (auto next = route->waiting.begin(); next != route->waiting.end();) {
+    const uint64_t number = *next++;
+    const Call& call = calls_.at(number);
+    // A call in doubt may still get its result from a receipt.
+    if (!call.in_doubt && call.deadline < before &&
+        call.deadline - env->now < env->now - call.started) {
+      Fail(number, Error::kUnavailable, std::string(kActorOverloaded), env);
+    }
+  }
 }
 
 void ActorCalls::FailAll(Env* env) {
@@ -237,7 +283,10 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
     cause = "the call waited behind earlier calls until the timeout";
   }
   // An operator may have removed the name of an actor whose handler hangs.
-  if (call.attempt != 0) route.phase = Phase::kDraining;
+  if (call.attempt != 0) {
+    route.phase = Phase::kDraining;
+    route.trouble = cause;
+  }
   Fail(number, route.error, std::move(cause), env);
 }
 
@@ -272,6 +321,7 @@ void ActorCalls::OnSession(SessionId before, Env* env) {
   std::vector<RouteId> changed;
   for (auto next = calls_.begin(); next != calls_.end();) {
     auto& [number, call] = *next++;
+    if (call.relayed_for != SessionId()) continue;
     if (call.attempt != 0 || call.in_doubt) {
       changed.push_back(call.route);
       Fail(number, Error::kOutcomeUnknown, std::string(kCallerSessionEnded),

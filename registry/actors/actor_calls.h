@@ -60,6 +60,7 @@ class ActorCalls {
     RouteId route;
     std::string method;
     std::string text;
+    raft::Time started;
     raft::Time deadline;
     bool nested = false;  // a handler of this program waits for it
     raft::FoundingId founding;
@@ -67,6 +68,7 @@ class ActorCalls {
     uint32_t slot = 0;
     uint64_t attempt = 0;   // 0: none is outstanding
     bool in_doubt = false;  // an attempt has ended with an unknown result
+    SessionId relayed_for;  // if set, that session owns the slot and sequence
   };
   enum class Phase : uint8_t {
     kLookingUp,   // or pausing before the lookup
@@ -84,6 +86,8 @@ class ActorCalls {
     uint32_t failures = 0;  // since the last completed call
     ProcessAt at;
     raft::Time located;
+    raft::Time shed_before;          // see ShedWaiting
+    bool all_hosts_refused = false;  // to activate the actor
     uint64_t round = 0;
     uint64_t activation = 0;            // the outstanding attempt to activate
     std::vector<Pid> tried;             // hosts that did not activate the actor
@@ -118,6 +122,7 @@ class ActorCalls {
   // Reports `error` only if no attempt can have an effect.
   void Fail(uint64_t number, Error error, std::string text, Env* env);
   void FailWaiting(RouteId id, const Failure& why, Env* env);
+  void ShedWaiting(Route* route, Env* env);
   void Expire(uint64_t number, Env* env);
   void CheckSession(Env* env);
   void OnSessionChecked(const CallResult& result, Env* env);

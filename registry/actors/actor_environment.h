@@ -47,6 +47,10 @@ raft::Duration RetryDelay(uint32_t failures, raft::Duration limit);
 // Returns the response if it says who holds the name, or that nobody does.
 const ReadReply* LookupReplyIn(const CallResult& result);
 
+// The text of a kFull response, which callers recognize.
+inline constexpr std::string_view kActorOverloaded =
+    "the actor or its host is overloaded, or a handler hangs";
+
 // The error of a failed request, with its cause in plain words.
 Failure CauseOf(const CallResult& result);
 

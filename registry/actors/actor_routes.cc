@@ -95,6 +95,7 @@ void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
   route->phase = Phase::kLocated;
   route->at = std::move(at);
   route->located = env->now;
+  route->all_hosts_refused = false;
   route->round = ++last_number_;
   route->error = Error::kUnavailable;
   route->trouble.clear();
@@ -201,6 +202,7 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
     route->at = {host->process, host->address};
     return Pump(id, env);
   }
+  route->all_hosts_refused = !route->tried.empty();
   if (type.hosts.empty()) {
     route->trouble = "no program hosts this type";
   } else if (route->tried.empty()) {

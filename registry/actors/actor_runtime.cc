@@ -179,7 +179,9 @@ void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
     }
     for (const auto& [id, host] : hosts) {
       if (host.entry.process() == request.process && host.entry.IsReady(env)) {
-        return activations.Activate(id, header.activate, received.ticket, &env);
+        // A caller marks an activation as a retry after all hosts have refused.
+        return activations.Activate(id, header.activate, received.ticket, &env,
+                                    /*make_room=*/header.retry);
       }
     }
   }

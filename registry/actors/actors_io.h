@@ -92,9 +92,10 @@ struct ActorResult {
   };
   Status status = Status::kOk;
   std::string text;  // the output, or the cause of the failure
+  raft::Duration took;  // set by ExecuteBatch
   bool ok() const { return status == Status::kOk; }
   bool operator==(const ActorResult&) const = default;
-  RAREGISTRY_FIELDS(status, text)
+  RAREGISTRY_FIELDS(status, text, took)
 };
 // The response to RunBatch, as ExecuteBatch (batch_execution.h) returns it.
 struct BatchRun {
@@ -147,10 +148,15 @@ struct ActorRequest {
   raft::FoundingId founding;
   SessionId session;
   Sequence sequence;
+  raft::Time deadline = raft::Time::Never();  // the caller's
+  raft::Time begin_by = raft::Time::Never();  // later, it could not finish
   // Is the same in every execution of a call, and differs between calls.
   std::string CallIdText() const;
   RAREGISTRY_FIELDS(method, read_only, session, sequence)
 };
+// Responses wait for their whole batch, so it starts no handler after this
+// time.
+inline constexpr raft::Duration kBatchTime = raft::Millis(50);
 // Asks for ExecuteBatch on any thread. An activation has at most one RunBatch
 // or RunStop outstanding.
 struct RunBatch {

@@ -53,15 +53,15 @@ class ActorsTest : public testing::Test {
   }
 
   void Activate() {
-    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
+    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
     activations_.Activate(ActorHostId(1), "r", {}, &env_);
     activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
     activations_.OnResponse(Respond(ReadReply{}), &env_);
     Answers();
   }
-  void Receive(uint32_t id, uint64_t round) {
+  void Receive(uint32_t id, uint64_t round, const char* method = "add") {
     activations_.OnRequest({ConnectionId(1), id}, holder_.pid,
-                           {.method = "add",
+                           {.method = method,
                             .timeout = raft::Millis(1'000),
                             .session = SessionId(9),
                             .slot = id,
@@ -121,6 +121,17 @@ TEST_F(ActorsTest, RefusedSaveRollsBackAndRefusesTheRestOfTheRound) {
   EXPECT_EQ(
       Answers(),
       (Outcomes{{1, kFull}, {2, kNoProcess}, {3, kNoProcess}, {4, kReplied}}));
+}
+
+TEST_F(ActorsTest, AReadRunsAgainAfterARefusedSave) {
+  Activate();
+  Receive(1, 1);
+  Receive(2, 1, "get");
+  Receive(3, 1);
+  RunAndSave(CommandReply{});
+  RunAndSave(Failure{Error::kNoSpace});
+  EXPECT_TRUE(RunAndSave(ReadReply{.registrations = {holder_}}).reload);
+  EXPECT_EQ(Answers(), (Outcomes{{1, kReplied}, {3, kFull}, {2, kReplied}}));
 }
 
 TEST_F(ActorsTest, OneConflictDropsAllCallsOfAnEndedSession) {

@@ -84,15 +84,20 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
     return run;
   }
   size_t bytes = 0;
+  const raft::Time start = object->Now();
+  raft::Time now = start;
   for (const ActorRequest& request : batch.requests) {
     if (bytes >= kBatchResponseBytes || run.broken.has_value() || too_late()) {
       break;
     }
+    if (now >= request.begin_by || now - start >= kBatchTime) break;
     run.results.push_back(
         batch.durable && !request.read_only
             ? RunDurableWrite(batch, request, object, &run)
             : Limited(object->Handle(request), "response", kMessageBytesMax));
     bytes += run.results.back().text.size();
+    const raft::Time before = std::exchange(now, object->Now());
+    run.results.back().took = now - before;
   }
   if (run.state == BytesOf(batch.state)) run.state.reset();
   return run;

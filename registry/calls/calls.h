@@ -65,6 +65,17 @@ struct ProcessAt {
   RAREGISTRY_FIELDS(process, address)
 };
 
+// Identifies an actor call that a node relays for the owner of a session. The
+// owner may repeat the call through any node.
+struct RelayedCall {
+  SessionId session;
+  uint32_t slot = 0;
+  Sequence sequence;
+  bool repeat = false;  // an earlier attempt may have committed
+  bool operator==(const RelayedCall&) const = default;
+  RAREGISTRY_FIELDS(session, slot, sequence, repeat)
+};
+
 // ---------------------------------------------------------------- events
 
 // Sends a message to the current holder of the name or, if `only` is set, to
@@ -80,8 +91,9 @@ struct StartMessage {
   Pid from;               // the process whose function sends it; 0: none
   bool promised = false;  // it is sent even if its program ends: see BringOut
   // If set, Program treats this as a call to the actor `key` of the type
-  // `registry` (registry/actors), and ignores `only` and `promised`.
+  // `registry` (registry/actors), and ignores `only`.
   std::optional<std::string> method = std::nullopt;
+  std::optional<RelayedCall> relayed = std::nullopt;  // only with `method`
   bool operator==(const StartMessage&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -89,6 +101,7 @@ struct StartMessage {
         f("only", only), f("text", text), f("deadline", deadline),
         f("from", from), f("promised", promised);
     if (method.has_value()) f("method", method);
+    if (relayed.has_value()) f("relayed", relayed);
   }
 };
 // The answer to a FindHolder.

@@ -30,6 +30,11 @@ class HandlerThreads::Object : public registry::ActorObject {
     if (request.method == kUnknownMethod) {
       return {Result::Status::kNotRun, "no such method"};
     }
+    if (Now() >= request.deadline) {
+      threads_->context_->world->violations->Add(
+          Violation::Kind::kSafety, "starts_in_time",
+          "call " + *request.text + " starts after its deadline");
+    }
     if (!durable_) threads_->context_->hosts.OnVolatileHandler(key_, token_);
     threads_->thread_clock_ = Now() + threads_->DrawDuration();
     const uint64_t call = std::stoull(*request.text);

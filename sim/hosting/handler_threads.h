@@ -3,6 +3,7 @@
 // results after the time that the handlers took.
 //   object_lifecycle  an object is created once, has one job at a time, and is
 //                     stopped before its host reports kStopped
+//   starts_in_time    no handler starts after its call's deadline
 #ifndef RAREGISTRY_SIM_HOSTING_HANDLER_THREADS_H_
 #define RAREGISTRY_SIM_HOSTING_HANDLER_THREADS_H_
 

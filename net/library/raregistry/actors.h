@@ -144,7 +144,8 @@ struct HostOptions {
   // `threads`, if that is more) are running or waiting.
   // One more thread is reserved for stop hooks.
   size_t threads = 16;
-  // Actors beyond this number are activated on other hosts.
+  // Actors beyond this number are activated on other hosts. If all hosts are
+  // full, a new durable actor replaces an idle one.
   size_t max_active = 100'000;
   // How many actors move to other hosts per second after the set of hosts has
   // changed. With 0, this host does not rebalance.
