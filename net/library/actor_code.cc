@@ -82,7 +82,11 @@ ActorResult RunningActor::Load(std::string_view bytes) {
   return std::move(invocation.result);
 }
 
-ActorResult RunningActor::Encode() { return Invoke(code_->encode, {}); }
+ActorResult RunningActor::Encode() {
+  ActorResult result = Invoke(code_->encode, {});
+  emptied_ |= result.ok() && result.text.empty();
+  return result;
+}
 
 ActorResult RunningActor::Start() { return Invoke(code_->start, {}); }
 
@@ -91,6 +95,7 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
   if (found == code_->methods.end()) {
     return {ActorResult::Status::kNotRun, NoSuchMethod(*code_, request.method)};
   }
+  progress_->request.store(&request, std::memory_order_release);
   call_deadline = request.deadline;
   ActorResult result =
       Invoke(found->second, {.input = *request.text, .request = &request});
@@ -104,7 +109,12 @@ void RunningActor::Stop(registry::ActorStopReason reason) {
   stop_result_ = Invoke(code_->stop, {.reason = PublicStopReason(reason)});
 }
 
-raft::Time RunningActor::Now() { return net::Now(); }
+// ExecuteBatch reads the clock before every handler.
+raft::Time RunningActor::Now() {
+  const raft::Time now = net::Now();
+  progress_->since.store(now.micros(), std::memory_order_relaxed);
+  return now;
+}
 
 raft::Time RunningActor::LeaseEnd(const registry::RunBatch& /*batch*/) {
   return lease_ == nullptr ? raft::Time() : raft::Time(lease_->load());

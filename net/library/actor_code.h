@@ -5,6 +5,7 @@
 
 #include <raregistry/actors.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -51,6 +52,12 @@ struct HostSettings {
 // Returns kOk, or the mistake in the definition of the type or in its options.
 Answer CheckHost(const HostSettings& settings);
 
+// What a task is running. The background thread reads it.
+struct TaskProgress {
+  std::atomic<int64_t> since = 0;  // microseconds of net::Now(); 0: nothing
+  std::atomic<const registry::ActorRequest*> request = nullptr;
+};
+
 // Exists only during one batch or stop. An idle actor consists of `*state`.
 class RunningActor : public registry::ActorObject {
  public:
@@ -58,12 +65,13 @@ class RunningActor : public registry::ActorObject {
   // actor's session, or null if that session has ended.
   RunningActor(const ActorCode* code, std::shared_ptr<void>* state,
                std::string_view key, registry::Revision token,
-               const SessionClock* lease)
+               const SessionClock* lease, TaskProgress* progress)
       : code_(code),
         state_(state),
         key_(key),
         token_(token.value()),
-        lease_(lease) {}
+        lease_(lease),
+        progress_(progress) {}
 
   registry::ActorResult Load(std::string_view bytes) override;
   registry::ActorResult Encode() override;
@@ -77,6 +85,8 @@ class RunningActor : public registry::ActorObject {
   static raft::Time CallDeadline();
 
   const registry::ActorResult& stop_result() const { return stop_result_; }
+  // Whether a write has left a state that encodes to no bytes.
+  bool emptied() const { return emptied_; }
 
  private:
   registry::ActorResult Invoke(const StateFunction& function,
@@ -87,6 +97,8 @@ class RunningActor : public registry::ActorObject {
   const std::string_view key_;
   const uint64_t token_;
   const SessionClock* const lease_;
+  TaskProgress* const progress_;
+  bool emptied_ = false;
   registry::ActorResult stop_result_;
 };
 

@@ -44,6 +44,11 @@ Answer OfActorCall(const NameText& name, std::string_view method,
   const std::string call =
       "The call " + Quoted(method) + " to " + ActorText(name);
   const std::string cause = ActorCauseText(done);
+  if (done.from_handler) {
+    return {.code = Code::kInvalid,
+            .message = call + " failed: " + cause,
+            .refusal = done.text};
+  }
   switch (done.error) {
     case registry::Error::kOutcomeUnknown:
       return Problem(
@@ -84,7 +89,8 @@ Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {
                        "than this cluster allows. Use a shorter lease.");
   }
   if (why.error == registry::Error::kInvalid &&
-      why.detail.find("cluster version") != std::string::npos) {
+      (why.detail.find("cluster version") != std::string::npos ||
+       why.detail == registry::kVolatileBesideDurable)) {
     return Problem(Code::kInvalid, what + ": " + why.detail + ".");
   }
   if (why.error == registry::Error::kUnavailable && why.detail.ends_with('.')) {
@@ -125,6 +131,37 @@ Answer StillDraining(const std::string& type, registry::ActorHostState state,
                ? "the cluster has not yet released its names"
                : "a handler, a stop hook or a commit has not finished") +
           TroubleSuffix(trouble));
+}
+
+Answer OfActorReport(const std::string& type,
+                     const registry::ActorReport& report) {
+  std::string text =
+      report.key.empty() ? HostText(type) : ActorText({type, report.key});
+  if (!report.method.empty())
+    text = "The call " + Quoted(report.method) + " to " + text;
+  text[0] = 'T';
+  text += " " + report.text + (report.text.ends_with('.') ? "" : ".");
+  if (report.omitted > 0) {
+    text += " Similar reports omitted: " + std::to_string(report.omitted) + ".";
+  }
+  return Problem(Code::kWaiting, text);
+}
+
+Answer DroppedAtExit(const NameText& name, std::string_view method,
+                     const registry::MessageDone& done) {
+  return Problem(Code::kWaiting,
+                 "The client ended before all of its calls had completed. The "
+                 "first of them was " +
+                     Quoted(method) + " to " + ActorText(name) + ": " +
+                     ActorCauseText(done));
+}
+
+Answer EmptiedStateReturns(const NameText& name) {
+  return Problem(Code::kWaiting,
+                 "The state of " + ActorText(name) +
+                     " was encoded as no bytes, so it was reset to State(), "
+                     "which is not empty. If that is not intended, let the "
+                     "codec write at least one byte.");
 }
 
 }  // namespace internal

@@ -31,6 +31,13 @@ Answer OfHostState(const std::string& type, registry::ActorHostState state,
 Answer StillDraining(const std::string& type, registry::ActorHostState state,
                      const std::string& trouble);
 
+// These are notices for Options::report.
+Answer OfActorReport(const std::string& type,
+                     const registry::ActorReport& report);
+Answer DroppedAtExit(const NameText& name, std::string_view method,
+                     const registry::MessageDone& done);
+Answer EmptiedStateReturns(const NameText& name);
+
 }  // namespace internal
 }  // namespace v1
 }  // namespace raregistry

@@ -78,6 +78,7 @@ TEST_F(ActorHostTest, ExceptionsOfHooksReachTheCallerOrTheReport) {
   ActorHost host = actors_.Host(type);
   EXPECT_TRUE(Has(actors_.Call("bad", "add", "a").error(), Code::kUnavailable,
                   "no database"));
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "no database"));
   EXPECT_EQ(Records(cluster_, "notes").Load("bad")->value, "");
   EXPECT_EQ(TextOf(actors_.Call("good", "get")), "");
   EXPECT_TRUE(Has(host.Drain(), Code::kOk));
@@ -157,6 +158,93 @@ TEST_F(ActorHostTest, ANestedCallEndsAtItsCallersDeadline) {
 }
 
 // Three types share the ten seconds for which the host list must be stable.
+TEST_F(ActorHostTest, AHandlersRefusalIsReturnedReportedAndCounted) {
+  ActorHost host = actors_.Host(Notes().Write(
+      "pay\"", [](auto&, auto&) { throw std::runtime_error("no funds"); }));
+  EXPECT_EQ(actors_.Call("k", "pay\"").error().refusal, "no funds");
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting,
+                  R"("k" of the type "notes" failed: no funds)"));
+  EXPECT_FALSE(actors_.Call("k", "other").error().refusal);
+  EXPECT_FALSE(
+      actors_.Call("k", "add", std::string(70'000, 'x')).error().refusal);
+  EXPECT_TRUE(actors_.Call("k", "add"));
+  const MethodStats add = host.Stats().at(1);
+  EXPECT_EQ(std::tuple(add.method, add.succeeded, add.failed, add.queued),
+            std::tuple("add", 1U, 1U, 0U));
+  EXPECT_NE(host.Metrics().find(
+                R"(_bucket{type="notes",method="pay%22",le="+Inf"} 1)"),
+            std::string::npos);
+  EXPECT_TRUE(Has(host.Drain(), Code::kOk));
+  EXPECT_EQ(host.Metrics(), "");
+}
+
+TEST_F(ActorHostTest, AStuckHostSaysSoAndPassesOnAWaitingCall) {
+  const ActorHost stuck = actors_.Host(Observed(), {.threads = 1});
+  EXPECT_TRUE(actors_.Call("other", "add", "a"));
+  actors_.CallThen("hung", "block", "", responses_.Sink());
+  entered_.Take();
+  Client second(InMemory());
+  const ActorHost healthy = Actors(second, "notes").Host(Notes());
+  EXPECT_EQ(TextOf(actors_.Call("other", "add", "b")), "ab");
+  EXPECT_TRUE(
+      Has(reports_.Take(), Code::kWaiting, R"("block" to the actor "hung")"));
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "takes no new actors"));
+  resume_.Put("c");
+  EXPECT_EQ(TextOf(responses_.Take()), "c");
+}
+
+TEST_F(ActorHostTest, CallsWithoutACallbackAreCompletedOrReportedAtExit) {
+  const ActorHost host = actors_.Host(Notes());
+  EXPECT_TRUE(actors_.Call("k", "get"));
+  {
+    Client leaving(Reporting());
+    for (const char* text : {"a", "b"})
+      Actors(leaving, "notes").CallThen("k", "add", text, {});
+    Actors(leaving, "unhosted").CallThen("k", "add", "", {});
+  }
+  EXPECT_EQ(TextOf(actors_.Call("k", "get")), "ab");
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "unhosted"));
+}
+
+TEST_F(ActorHostTest, TheLastHostsStopHookDoesNotWaitForAnotherHost) {
+  ActorHost host = actors_.Host(Notes().OnStop([this](auto&, auto&, auto) {
+    responses_.Put(actors_.Call("lobby", "add", "", std::chrono::hours(1)));
+  }));
+  EXPECT_TRUE(actors_.Call("k", "get"));
+  host = {};
+  EXPECT_TRUE(Has(responses_.Take().error(), Code::kNotFound));
+}
+
+TEST_F(ActorHostTest, CallEachFreesItsThreadAndThreadsHaveNames) {
+  const ActorHost host = actors_.Host(
+      Notes().Read("both",
+                   [this](auto&, auto&) {
+                     std::array<char, 16> name{};
+                     pthread_getname_np(pthread_self(), name.data(),
+                                        name.size());
+                     const auto all = actors_.CallEach(
+                         "add", {{"a", "1"}, {"", ""}, {"b", "2"}});
+                     EXPECT_TRUE(Has(all[1].error(), Code::kInvalid));
+                     return name.data() + TextOf(all[0]) + TextOf(all[2]);
+                   }),
+      {.threads = 1});
+  EXPECT_EQ(TextOf(actors_.Call("k", "both")), "rareg-actor12");
+}
+
+TEST(ActorIdTest, CallIdsDifferBetweenClustersInMemory) {
+  const auto first_id = [] {
+    Client cluster(InMemory());
+    const Actors actors(cluster, "t");
+    const ActorHost host = actors.Host(
+        Notes().Read("id", [](auto&, auto&, const ActorContext& context) {
+          return std::string(
+              context.call_id.substr(0, context.call_id.find('-')));
+        }));
+    return TextOf(actors.Call("k", "id"));
+  };
+  EXPECT_NE(first_id(), first_id());
+}
+
 TEST_F(ActorHostTest, VolatileActorsMoveOnlyOnRequest) {
   const ActorHost hosts[] = {
       Actors(cluster_, "stays").Host(Notes<false>()),

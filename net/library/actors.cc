@@ -2,11 +2,13 @@
 #include <raregistry/actors.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "net/library/actor_code.h"
+#include "net/library/actor_metrics.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
 #include "net/library/hosted_actors.h"
@@ -75,6 +77,7 @@ void AddMethod(HostSettings* settings, std::string_view name, bool read_only,
   if (!settings->code.methods.emplace(name, std::move(run)).second) {
     settings->repeated_method = name;
   }
+  settings->event.methods.emplace_back(name);
   if (read_only) settings->event.reads.emplace_back(name);
 }
 void SetStartHook(HostSettings* settings, StateFunction run) noexcept {
@@ -134,6 +137,33 @@ size_t ActiveActorsOf(const ActorHost* host) noexcept {
   return IsUsableHost(host) ? host->actors->active() : 0;
 }
 
+void VisitStats(const ActorHost* host,
+                const std::function<void(std::string_view, const uint64_t*)>&
+                    visit) noexcept {
+  if (!IsUsableHost(host)) return;
+  for (const auto& one : host->core->CountsOf(*host->actors)) {
+    const std::array<uint64_t, 6> numbers = {
+        one.succeeded,
+        one.failed,
+        one.refused,
+        one.queued,
+        static_cast<uint64_t>(one.handler_us),
+        static_cast<uint64_t>(one.latency_us)};
+    visit(one.method, numbers.data());
+  }
+}
+
+const Answer* MetricsOf(const ActorHost* const* hosts, size_t count) noexcept {
+  CountsByType counts;
+  for (size_t i = 0; i < count; ++i) {
+    if (!IsUsableHost(hosts[i])) continue;
+    const HostedActors& actors = *hosts[i]->actors;
+    auto methods = hosts[i]->core->CountsOf(actors);
+    if (!methods.empty()) counts[actors.type()] = std::move(methods);
+  }
+  return Give({.message = ActorMetrics(counts)});
+}
+
 const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept {
   if (host == nullptr) return Give({});
   if (!IsUsableHost(host)) return ErrorOfHost(host);
@@ -151,10 +181,25 @@ const Answer* CallActor(Registry* registry, std::string_view key,
                                    std::string(method)));
 }
 
+const Answer* CallActors(
+    Registry* registry, std::string_view method,
+    const std::vector<std::pair<std::string, std::string>>& calls,
+    int64_t timeout) noexcept {
+  if (registry == nullptr) return Give(MovedFrom());
+  if (registry->core->InForkedChild()) return Give(InAForkedChild());
+  return Give(registry->core->CallEach(registry->name, std::string(method),
+                                       calls, timeout));
+}
+
 void CallActorThen(Registry* registry, std::string_view key,
                    std::string_view method, std::string_view request,
                    int64_t timeout, void (*then)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept {
+  if (then == nullptr) {
+    if (registry == nullptr || registry->core->InForkedChild()) return;
+    return registry->core->CallAndForget(NameOf(registry, key), request,
+                                         timeout, std::string(method));
+  }
   Core::Each each = EachOf(then, std::move(context));
   if (registry == nullptr) return each(MovedFrom());
   if (registry->core->InForkedChild()) return each(InAForkedChild());

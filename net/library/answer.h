@@ -41,6 +41,7 @@ struct Answer {
   raft::NodeId leader;
   bool permission_denied = false;
   bool bypasses_report = false;  // of a notice: it goes to std::cerr
+  std::optional<std::string> refusal = {};  // by an actor's handler
 };
 
 // A name and its registry, for use in messages.
@@ -77,7 +78,7 @@ Answer InAForkedChild();
 // The error of a call whose LibraryWait was refused.
 inline constexpr std::string_view kTooManyWaits =
     "too many handlers of this actor host are already waiting in library "
-    "calls; use CallThen, or make fewer nested calls";
+    "calls; make fewer levels of nested calls";
 Answer TooManyWaits();
 
 // These return kOk, or the limit that the name or value exceeds.

@@ -398,7 +398,8 @@ void Background::On(registry::RunMessage message) {
   Admission caller = AdmissionOf(message.ticket.connection);
   const std::shared_ptr<HostedServer>& server = servers_.at(message.held);
   if (!caller.admitted || !server->Put({message.ticket, std::move(message.text),
-                                        std::move(caller.names)})) {
+                                        std::move(caller.names),
+                                        message.arrived, message.deadline})) {
     return link_.Do(registry::MessageRun{
         .held = message.held,
         .ticket = message.ticket,

@@ -137,6 +137,8 @@ class Background {
   void Ask(registry::ConfirmUpdate update, Answered answered);
   void Ask(registry::SaveOwnRecord save, Answered answered);
   void Host(registry::HostActors event, std::shared_ptr<HostedActors> host);
+  std::vector<registry::MethodCounts> CountsOf(
+      registry::ActorHostId host) const;
   void Call(registry::StartMessage start, Told told);
   void Watch(registry::WatchNames watch, std::shared_ptr<ViewState> state,
              std::shared_ptr<Watcher> watcher);
@@ -183,6 +185,9 @@ class Background {
   void On(const registry::ActorHostChanged& changed);
   void On(registry::RunBatch batch);
   void On(registry::RunStop stop);
+  void On(const registry::RecallBatch& recall);
+  void On(const registry::InspectHandlers& inspect);
+  void On(const registry::ActorReport& report);
 
   // Reports who holds the name, in the error for a server that cannot start.
   void TellWhoRunsIt(const std::shared_ptr<HeldState>& state,

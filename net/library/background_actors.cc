@@ -38,6 +38,27 @@ void Background::On(registry::RunStop stop) {
   host.Add(std::move(stop), nullptr);
 }
 
+void Background::On(const registry::RecallBatch& recall) {
+  if (!actor_hosts_.at(recall.host)->Recall(recall.activation)) return;
+  link_.Do(
+      registry::BatchRun{.activation = recall.activation, .recalled = true});
+}
+
+void Background::On(const registry::InspectHandlers& inspect) {
+  link_.Do(actor_hosts_.at(inspect.host)->Inspect());
+}
+
+void Background::On(const registry::ActorReport& report) {
+  report_(OfActorReport(actor_hosts_.at(report.host)->type(), report));
+}
+
+std::vector<registry::MethodCounts> Background::CountsOf(
+    registry::ActorHostId host) const {
+  const auto& actors = link_.program().actors();
+  if (!actors.has_value() || !actor_hosts_.contains(host)) return {};
+  return actors->CountsOf(host);
+}
+
 void Background::Ask(registry::SaveOwnRecord save, Answered answered) {
   save.question = registry::QuestionId(++last_question_);
   questions_.emplace(save.question,

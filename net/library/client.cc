@@ -57,6 +57,9 @@ std::string_view MessageOf(const Answer* answer) noexcept {
 bool IsPermissionDenied(const Answer* answer) noexcept {
   return answer->permission_denied;
 }
+const std::string* RefusalOf(const Answer* answer) noexcept {
+  return answer->refusal.has_value() ? &*answer->refusal : nullptr;
+}
 int64_t NumberOf(const Answer* answer) noexcept { return answer->number; }
 size_t SizeOf(const Answer* answer) noexcept { return answer->entries.size(); }
 std::string_view KeyAt(const Answer* answer, size_t i) noexcept {
@@ -115,6 +118,9 @@ void SetLease(Settings* settings, int64_t milliseconds) noexcept {
 }
 void SetActorLease(Settings* settings, int64_t milliseconds) noexcept {
   settings->actor_lease_ms = milliseconds;
+}
+void SetMaxHostCrashes(Settings* settings, size_t crashes) noexcept {
+  settings->max_host_crashes = crashes;
 }
 void SetTimeout(Settings* settings, int64_t milliseconds) noexcept {
   settings->timeout_ms = milliseconds;
@@ -184,6 +190,7 @@ Held* Hold(Registry* registry, std::string_view key, Data value) noexcept {
   if (registry->core->InForkedChild()) return held.release();
   held->state =
       registry->core->Hold(NameOf(registry, key), ToValue(value), &held->id);
+  held->core->held_objects().Add(held->state.get());
   return held.release();
 }
 
@@ -191,6 +198,7 @@ void GiveBack(Held* held) noexcept {
   if (held == nullptr) return;
   if (held->core != nullptr) {
     if (held->core->InForkedChild()) return;
+    held->core->held_objects().Remove(held->state.get());
     if (held->id != registry::HeldId()) held->core->GiveBack(held->id);
   }
   delete held;
@@ -233,6 +241,7 @@ Held* Lock(Registry* registry, std::string_view key, Data value,
   held->core = registry->core;
   held->state = registry->core->Lock(NameOf(registry, key), ToValue(value),
                                      timeout, &held->id);
+  held->core->held_objects().Add(held->state.get());
   return held.release();
 }
 
@@ -338,6 +347,7 @@ Held* StartPlan(Registry* registry, std::string_view key, bool waits,
   held->core = registry->core;
   held->state = registry->core->Start(NameOf(registry, key), waits,
                                       std::move(*taken), &held->id);
+  held->core->held_objects().Add(held->state.get());
   return held.release();
 }
 

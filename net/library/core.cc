@@ -85,15 +85,17 @@ Core::Core(Settings settings)
     background_ = std::make_unique<Background>(
         registry::ProgramOptions{
             .client = ClientOptionsOf(settings_, std::move(endpoints)),
-            .actors = {.lease = raft::Millis(settings_.actor_lease_ms)}},
+            .actors = {.lease = raft::Millis(settings_.actor_lease_ms),
+                       .host_crashes_max = settings_.max_host_crashes}},
         ListenOf(settings_), tls,
         memory_ == nullptr ? SecretOf(settings_) : nullptr,
         [this](const Answer& what) { Report(what); });
     // It takes none of the program's signals.
     sigset_t all;
     sigfillset(&all);
-    thread_ = StartThread(
-        all, [background = background_.get()] { background->Run(); });
+    thread_ =
+        StartThread("rareg-client", all,
+                    [background = background_.get()] { background->Run(); });
   } catch (const std::exception&) {
     // Out of descriptors, say: told below.
   }
@@ -165,7 +167,7 @@ std::function<void()> Core::SayWhatRunsLong() {
   const auto state = std::make_shared<State>();
   sigset_t all;
   sigfillset(&all);
-  state->says = StartThread(all, [this, state = state.get()] {
+  state->says = StartThread("rareg-exit", all, [this, state = state.get()] {
     std::unique_lock<std::mutex> lock(state->mutex);
     if (!state->finished.wait_for(lock, kPatience,
                                   [state] { return state->over; })) {

@@ -66,6 +66,7 @@ class Core {
   void Update(const HeldState& state, registry::HeldId held,
               registry::Value value);
   void GiveBack(registry::HeldId held);
+  HeldObjects& held_objects() { return held_objects_; }
   Answer Lookup(const NameText& name);
   Answer Add(const NameText& name, int64_t difference);
 
@@ -85,6 +86,13 @@ class Core {
                  int64_t timeout_ms);
   Answer SendAll(const NameText& name, std::string_view text);
 
+  // The result of each call, a key and a request, is in `each`.
+  Answer CallEach(const std::string& type, const std::string& method,
+                  const std::vector<std::pair<std::string, std::string>>& calls,
+                  int64_t timeout_ms);
+  void CallAndForget(const NameText& name, std::string_view text,
+                     int64_t timeout_ms, const std::string& method);
+  std::vector<registry::MethodCounts> CountsOf(const HostedActors& host);
   std::shared_ptr<HostedActors> Host(HostSettings settings);
   Answer Drain(HostedActors& host, int64_t timeout_ms);
   // Drains the host, and waits for its handlers and hooks.
@@ -134,6 +142,8 @@ class Core {
                                   registry::HoldName hold,
                                   registry::HeldId* held);
   raft::Time Deadline() const;
+  // In an actor's handler, the default is limited by its caller's deadline.
+  raft::Time DeadlineOfWait(int64_t timeout_ms) const;
   // Returns kOk, or why the call is invalid.
   Answer CheckCall(const NameText& name, std::string_view text) const;
   // Like Lookup, and also returns the addresses of the holders that run
@@ -172,8 +182,10 @@ class Core {
   std::shared_ptr<MemoryCluster> memory_;
   Worker worker_;    // for reports
   Workers workers_;  // for watch callbacks
-  Threads threads_;  // for servers and reply callbacks
-  Threads actor_threads_;
+  Threads threads_{"rareg-server"};  // for servers and reply callbacks
+  Threads actor_threads_{"rareg-actor"};
+  HeldObjects held_objects_;
+  std::atomic<bool> reported_dropped_call_ = false;
   const std::shared_ptr<ServerThreads> server_threads_ =
       std::make_shared<ServerThreads>(&threads_, settings_.max_server_threads);
   std::mutex mutex_;

@@ -1,4 +1,5 @@
-// The part of Core that starts and ends actor hosts.
+// The part of Core that starts and ends actor hosts, and makes the kinds of
+// calls that only actors have.
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -37,6 +38,60 @@ std::shared_ptr<HostedActors> Core::Host(HostSettings settings) {
     host->SetState(ActorHostState::kDrained, TheClientHasEnded());
   }
   return host;
+}
+
+Answer Core::CallEach(
+    const std::string& type, const std::string& method,
+    const std::vector<std::pair<std::string, std::string>>& calls,
+    int64_t timeout_ms) {
+  const LibraryWait waiting;
+  if (waiting.refused()) return TooManyWaits();
+  const raft::Time deadline = DeadlineOfWait(timeout_ms);
+  std::vector<std::shared_ptr<WaiterFor<Answer>>> waiters;
+  for (const auto& [key, request] : calls) {
+    const NameText name{type, key, /*unique=*/true};
+    const auto waiter =
+        waiters.emplace_back(std::make_shared<WaiterFor<Answer>>());
+    const auto told = [waiter, name,
+                       method](const registry::MessageDone& done) {
+      waiter->Answer(OfActorCall(name, method, done));
+    };
+    if (const Answer wrong = CheckCall(name, request);
+        wrong.code != Code::kOk) {
+      waiter->Answer(wrong);
+    } else if (!StartCall(name, request, deadline, CallerDoes::kWait,
+                          std::nullopt, told, method)) {
+      waiter->Answer(TheClientHasEnded());
+    }
+  }
+  Answer all;
+  for (const auto& waiter : waiters) all.each.push_back(waiter->Wait());
+  return all;
+}
+
+void Core::CallAndForget(const NameText& name, std::string_view text,
+                         int64_t timeout_ms, const std::string& method) {
+  if (CheckCall(name, text).code != Code::kOk) return;
+  const auto told = [this, name, method](const registry::MessageDone& done) {
+    if (closing_ && done.error != registry::Error::kOk &&
+        done.error != registry::Error::kInvalid &&
+        !reported_dropped_call_.exchange(true)) {
+      Report(DroppedAtExit(name, method, done));
+    }
+  };
+  StartCall(name, text, DeadlineAfter(timeout_ms), CallerDoes::kForget,
+            std::nullopt, told, method);
+}
+
+std::vector<registry::MethodCounts> Core::CountsOf(const HostedActors& host) {
+  using Counts = std::vector<registry::MethodCounts>;
+  const auto waiter = std::make_shared<WaiterFor<Counts>>();
+  if (!Post([waiter, id = host.id()](Background* background) {
+        waiter->Answer(background->CountsOf(id));
+      })) {
+    return {};
+  }
+  return waiter->Wait();
 }
 
 Answer Core::Drain(HostedActors& host, int64_t timeout_ms) {

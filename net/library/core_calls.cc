@@ -79,6 +79,11 @@ raft::Time Core::DeadlineAfter(int64_t timeout_ms) const {
          raft::Millis(std::clamp<int64_t>(timeout_ms, 0, kTimeoutMaxMs));
 }
 
+raft::Time Core::DeadlineOfWait(int64_t timeout_ms) const {
+  if (timeout_ms != INT64_MAX) return DeadlineAfter(timeout_ms);
+  return std::min(Deadline(), RunningActor::CallDeadline());
+}
+
 Answer Core::CheckCall(const NameText& name, std::string_view text) const {
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
@@ -117,10 +122,7 @@ Answer Core::Call(const NameText& name, std::string_view text,
   const LibraryWait waiting;
   if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<WaiterFor<MessageDone>>();
-  const raft::Time deadline =
-      timeout_ms == INT64_MAX
-          ? std::min(Deadline(), RunningActor::CallDeadline())
-          : DeadlineAfter(timeout_ms);
+  const raft::Time deadline = DeadlineOfWait(timeout_ms);
   if (!StartCall(
           name, text, deadline, CallerDoes::kWait, std::nullopt,
           [waiter](const MessageDone& done) { waiter->Answer(done); },
@@ -205,7 +207,7 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
   }
   const LibraryWait waiting;
   if (waiting.refused()) return TooManyWaits();
-  const raft::Time deadline = DeadlineAfter(timeout_ms);
+  const raft::Time deadline = DeadlineOfWait(timeout_ms);
   std::vector<registry::ProcessAt> holders;
   Answer all = LookupServers(name, &holders);
   const auto replies = std::make_shared<Replies>();

@@ -61,6 +61,29 @@ uint64_t HeldState::token() const {
   return token_;
 }
 
+// A token never returns to 0, so a state that has one is not kept.
+void HeldObjects::Add(const HeldState* state) {
+  if (!state->name().unique || state->token() != 0) return;
+  const std::lock_guard lock(mutex_);
+  by_key_.emplace(state->name().key, state);
+}
+
+void HeldObjects::Remove(const HeldState* state) {
+  const std::lock_guard lock(mutex_);
+  by_key_.erase({state->name().key, state});
+}
+
+bool HeldObjects::HasOneWithoutToken(const NameText& name) const {
+  const std::lock_guard lock(mutex_);
+  for (auto next = by_key_.lower_bound({name.key, nullptr});
+       next != by_key_.end() && next->first == name.key; ++next) {
+    const HeldState& state = *next->second;
+    if (state.name().registry == name.registry && state.token() == 0)
+      return true;
+  }
+  return false;
+}
+
 }  // namespace internal
 }  // namespace v1
 }  // namespace raregistry

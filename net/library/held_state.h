@@ -8,7 +8,9 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "net/library/answer.h"
@@ -54,6 +56,19 @@ class HeldState {
   uint64_t token_ = 0;
   bool queued_ = false;  // queued again since it held the name
   std::optional<Answer> over_;
+};
+
+// The states of a client's existing Held objects in unique registries.
+// Thread-safe.
+class HeldObjects {
+ public:
+  void Add(const HeldState* state);
+  void Remove(const HeldState* state);
+  bool HasOneWithoutToken(const NameText& name) const;
+
+ private:
+  mutable std::mutex mutex_;
+  std::set<std::pair<std::string_view, const HeldState*>> by_key_;
 };
 
 }  // namespace internal

@@ -1,5 +1,6 @@
 #include "net/library/hosted_actors.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -23,12 +24,13 @@ class HostedActors::Task {
  public:
   Task(std::shared_ptr<HostedActors> host, Work work, Lease lease)
       : host_(std::move(host)),
+        activation_(std::visit([](auto& one) { return one.activation; }, work)),
         work_(std::move(work)),
         lease_(std::move(lease)) {}
   Task(const Task&) = delete;
   Task& operator=(const Task&) = delete;
   ~Task() {
-    if (ran_) return;
+    if (taken_) return;
     if (const auto* stop = std::get_if<registry::RunStop>(&work_)) {
       host_->owner_.done(registry::StopRun{stop->activation});
     } else if (const auto* batch = std::get_if<registry::RunBatch>(&work_)) {
@@ -39,20 +41,45 @@ class HostedActors::Task {
   }
 
   void Run() {
-    ran_ = true;
+    if (taken_.exchange(true)) return;
     running_actor = std::visit([](auto& work) { return work.process; }, work_);
     const auto* batch = std::get_if<registry::RunBatch>(&work_);
-    host_->owner_.done(batch != nullptr
-                           ? host_->Run(*batch, lease_.get())
-                           : host_->Run(std::get<registry::RunStop>(work_)));
+    ActorTaskDone done =
+        batch != nullptr
+            ? host_->Run(*batch, lease_.get(), &progress_)
+            : host_->Run(std::get<registry::RunStop>(work_), &progress_);
+    progress_.since.store(0, std::memory_order_relaxed);
+    host_->owner_.done(std::move(done));
     running_actor = {};
+  }
+
+  // The job stays in the pool's queue, but holds no requests and does nothing.
+  bool Recall(registry::ActivationId activation) {
+    auto* batch = std::get_if<registry::RunBatch>(&work_);
+    if (activation != activation_ || batch == nullptr ||
+        taken_.exchange(true)) {
+      return false;
+    }
+    *batch = {};
+    return true;
+  }
+
+  void AddIfRunning(registry::HandlersSeen* seen) const {
+    const registry::ActorRequest* request = progress_.request;
+    const int64_t since = progress_.since;
+    if (since == 0) return;
+    seen->running.push_back({activation_,
+                             request == nullptr ? "" : request->method,
+                             raft::Time(since)});
   }
 
  private:
   const std::shared_ptr<HostedActors> host_;
-  const Work work_;
+  const registry::ActivationId activation_;
+  Work work_;
   const Lease lease_;
-  bool ran_ = false;
+  std::atomic<bool> taken_ = false;  // by a thread, or by Recall
+  TaskProgress progress_;
 };
 
 HostedActors::HostedActors(HostSettings settings, Threads* threads, Owner owner)
@@ -69,11 +96,33 @@ void HostedActors::Add(Work work, Lease lease) {
   const bool is_stop = std::holds_alternative<registry::RunStop>(work);
   auto task = std::make_shared<Task>(shared_from_this(), std::move(work),
                                      std::move(lease));
+  if (tasks_.size() >= prune_at_) {
+    std::erase_if(tasks_, [](const auto& one) { return one.expired(); });
+    prune_at_ = 2 * tasks_.size() + 1;
+  }
+  tasks_.push_back(task);
   added_.push_back({[task = std::move(task)] { task->Run(); }, is_stop});
 }
 
 void HostedActors::HandOver() {
   if (!added_.empty()) threads_->QueueAll(std::exchange(added_, {}));
+}
+
+bool HostedActors::Recall(registry::ActivationId activation) {
+  return std::ranges::any_of(tasks_, [&](const std::weak_ptr<Task>& one) {
+    const std::shared_ptr<Task> task = one.lock();
+    return task != nullptr && task->Recall(activation);
+  });
+}
+
+registry::HandlersSeen HostedActors::Inspect() {
+  registry::HandlersSeen seen{.host = id_};
+  for (const std::weak_ptr<Task>& one : tasks_) {
+    if (const std::shared_ptr<Task> task = one.lock())
+      task->AddIfRunning(&seen);
+  }
+  seen.has_free_thread = threads_->HasFreeSlot(seen.running.size());
+  return seen;
 }
 
 std::shared_ptr<void>* HostedActors::StateOf(
@@ -83,15 +132,26 @@ std::shared_ptr<void>* HostedActors::StateOf(
 }
 
 ActorTaskDone HostedActors::Run(const registry::RunBatch& batch,
-                                const SessionClock* lease) {
+                                const SessionClock* lease,
+                                TaskProgress* progress) {
   RunningActor actor(&code_, StateOf(batch.activation), batch.key, batch.token,
-                     lease);
-  return registry::ExecuteBatch(batch, &actor);
+                     lease, progress);
+  registry::BatchRun run = registry::ExecuteBatch(batch, &actor);
+  if (actor.emptied() && !checked_default_state_.exchange(true)) {
+    std::shared_ptr<void> state;
+    RunningActor fresh(&code_, &state, batch.key, batch.token, lease, progress);
+    if (fresh.Load("").ok() && fresh.Encode().ok() && !fresh.emptied()) {
+      owner_.report(EmptiedStateReturns({type_, batch.key}));
+    }
+  }
+  return run;
 }
 
-ActorTaskDone HostedActors::Run(const registry::RunStop& stop) {
+ActorTaskDone HostedActors::Run(const registry::RunStop& stop,
+                                TaskProgress* progress) {
+  progress->since = net::Now().micros();
   std::shared_ptr<void>* state = StateOf(stop.activation);
-  RunningActor actor(&code_, state, stop.key, stop.token, nullptr);
+  RunningActor actor(&code_, state, stop.key, stop.token, nullptr, progress);
   registry::ExecuteStop(stop, &actor);
   if (!actor.stop_result().ok()) {
     owner_.report(ThrewIt("the stop hook of " + ActorText({type_, stop.key}),

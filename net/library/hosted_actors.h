@@ -4,6 +4,7 @@
 #ifndef RAREGISTRY_NET_LIBRARY_HOSTED_ACTORS_H_
 #define RAREGISTRY_NET_LIBRARY_HOSTED_ACTORS_H_
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -47,10 +48,13 @@ class HostedActors : public std::enable_shared_from_this<HostedActors> {
   bool RunsOnThisThread() const { return threads_->RunsOnThisThread(); }
   bool busy() const { return threads_->HasJobs(); }
 
-  // Only the background thread calls these two. Work begins at HandOver, so
+  // Only the background thread calls these four. Work begins at HandOver, so
   // that threads are woken once per turn.
   void Add(Work work, Lease lease);
   void HandOver();
+  // Returns whether the batch was still waiting for a thread.
+  bool Recall(registry::ActivationId activation);
+  registry::HandlersSeen Inspect();
 
   // `cause` is kOk if there is none.
   void SetState(registry::ActorHostState state, const Answer& cause);
@@ -67,8 +71,9 @@ class HostedActors : public std::enable_shared_from_this<HostedActors> {
   class Task;
   using States = std::map<registry::ActivationId, std::shared_ptr<void>>;
 
-  ActorTaskDone Run(const registry::RunBatch& batch, const SessionClock* lease);
-  ActorTaskDone Run(const registry::RunStop& stop);
+  ActorTaskDone Run(const registry::RunBatch& batch, const SessionClock* lease,
+                    TaskProgress* progress);
+  ActorTaskDone Run(const registry::RunStop& stop, TaskProgress* progress);
   std::shared_ptr<void>* StateOf(registry::ActivationId activation);
 
   const registry::ActorHostId id_;
@@ -77,6 +82,9 @@ class HostedActors : public std::enable_shared_from_this<HostedActors> {
   const std::shared_ptr<ServerThreads> threads_;
   ActorCode code_;  // constant while any task can run
   std::vector<ServerThreads::NewJob> added_;
+  std::vector<std::weak_ptr<Task>> tasks_;  // of the background thread
+  size_t prune_at_ = 0;                     // a size of tasks_
+  std::atomic<bool> checked_default_state_ = false;
 
   mutable std::mutex mutex_;
   Condition changed_;

@@ -219,6 +219,9 @@ void HostedServer::Stop(const Step& step) {
 }
 
 void HostedServer::Run(const registry::Mailbox::Item& message, uint64_t token) {
+  if (message.late) {
+    return owner_.answered(message.ticket, registry::CallOutcome::kFull, "");
+  }
   std::string reply;
   bool returned = false;
   if (copy_ == nullptr) {

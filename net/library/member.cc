@@ -113,10 +113,11 @@ void StartMember(Member* member) {
     // become errors of the calls that cause them.
     sigset_t all;
     sigfillset(&all);
-    member->thread = StartThread(all, [node = member->node,
-                                       offer = member->offer] {
-      node->Run([&](const net::MemberPlan& now) { offer->Set(ChoiceOf(now)); });
-    });
+    member->thread = StartThread(
+        "rareg-node", all, [node = member->node, offer = member->offer] {
+          node->Run(
+              [&](const net::MemberPlan& now) { offer->Set(ChoiceOf(now)); });
+        });
     if (!member->thread.joinable()) {
       member->node->Fail(
           "The node could not create its thread. Check the limits of the "

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <random>
 #include <thread>
 #include <utility>
 
@@ -76,8 +77,11 @@ absl::Status MemoryCluster::Impl::Start() {
         *taken;
   }
   options.members = {{self, options.peer_address, endpoint}};
-  absl::Status done =
-      raft::storage::Format(&vfs, kFolder, {options.cluster, self, {self}});
+  // The disk's ID decides the founding ID, which is part of every call_id.
+  std::random_device random;
+  const raft::DiskId id(uint64_t{random()} << 32 | random() | 1);
+  absl::Status done = raft::storage::Format(
+      &vfs, kFolder, {options.cluster, self, {self}}, {.disk = id});
   if (!done.ok()) return done;
   auto booted = registry::Replica::Boot(
       options, {.vfs = &vfs, .transport = &transport, .disk = &disk},
@@ -120,7 +124,7 @@ std::shared_ptr<MemoryCluster> MemoryCluster::Open(const std::string& endpoints,
   }
   sigset_t all;
   sigfillset(&all);
-  impl->thread = StartThread(all, [impl] { impl->loop.Run(); });
+  impl->thread = StartThread("rareg-node", all, [impl] { impl->loop.Run(); });
   if (!impl->thread.joinable()) {
     *trouble = "a thread could not be created";
     return nullptr;

@@ -93,6 +93,13 @@ Answer OfRecordSave(const NameText& name, uint64_t token,
   return WhyRecordFailed(name, what, result);
 }
 
+Answer NeverHeld(const NameText& name) {
+  return Problem(Code::kNotFound,
+                 "The record " + QuotedName(name) +
+                     " was not saved: this client's Held object has not "
+                     "acquired the name, so its token is 0.");
+}
+
 }  // namespace
 
 const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept {
@@ -124,6 +131,9 @@ const Answer* StoreRecord(Registry* registry, std::string_view key,
   wrong = CheckValue(name, std::string(value));
   if (wrong.code != Code::kOk) return Give(std::move(wrong));
   Core& core = *registry->core;
+  if (token == 0 && core.held_objects().HasOneWithoutToken(name)) {
+    return Give(NeverHeld(name));
+  }
   const registry::CallResult result =
       token == 0 ? SaveUnderFreeName(*registry, key, value)
                  : core.Save({.registry = name.registry,
@@ -132,6 +142,27 @@ const Answer* StoreRecord(Registry* registry, std::string_view key,
                               .value = std::string(value),
                               .deadline = core.DeadlineAfter(INT64_MAX)});
   return Give(OfRecordSave(name, token, result));
+}
+
+const Answer* StoreHeldRecord(Registry* registry, const Held* held,
+                              std::string_view value) noexcept {
+  Answer wrong = CheckPrefix(registry, {});
+  if (wrong.code != Code::kOk) return Give(std::move(wrong));
+  if (held == nullptr) {
+    return Give(
+        Problem(Code::kNotFound,
+                "The record was not saved: the Held object holds no name."));
+  }
+  if (held->core != registry->core ||
+      held->state->name().registry != registry->name) {
+    return Give(Problem(Code::kInvalid,
+                        "The record was not saved: the Held object belongs to "
+                        "another registry or client."));
+  }
+  const NameText& name = held->state->name();
+  const uint64_t token = held->state->token();
+  if (token == 0) return Give(NeverHeld(name));
+  return StoreRecord(registry, name.key, token, value);
 }
 
 }  // namespace internal

@@ -26,6 +26,20 @@ TEST_F(RecordsTest, AMissingRecordIsEmpty) {
   EXPECT_TRUE(Has(records_.Save("k", 0, ""), Code::kOk));
 }
 
+TEST_F(RecordsTest, ALockThatWasNeverAcquiredSavesNothing) {
+  Held won = names_.Lock("k");
+  Held lost = names_.Lock("k", {}, std::chrono::milliseconds(0));
+  EXPECT_TRUE(Has(records_.Save(won, "500"), Code::kOk));
+  EXPECT_TRUE(Has(Records(cluster_, "other").Save(won, "1"), Code::kInvalid));
+  won = {};
+  EXPECT_TRUE(Has(records_.Save(won, "1"), Code::kNotFound));
+  EXPECT_TRUE(Has(records_.Save(lost, "1"), Code::kNotFound));
+  EXPECT_TRUE(Has(records_.Save("k", lost.token(), "1"), Code::kNotFound));
+  EXPECT_EQ(records_.Load("k")->value, "500");
+  lost = {};
+  EXPECT_TRUE(Has(records_.Save("k", 0, "2"), Code::kOk));
+}
+
 TEST_F(RecordsTest, OnlyTheCurrentHolderWrites) {
   Held held = names_.Lock("k");
   const uint64_t old = held.token();

@@ -42,6 +42,11 @@ bool ServerThreads::HasJobs() {
   return slots_.size() > 0;
 }
 
+bool ServerThreads::HasFreeSlot(size_t running) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return running <= waiting_ || running - waiting_ < slots_.bound();
+}
+
 bool ServerThreads::RunNow(std::function<void()> work, bool is_short) {
   return is_short ? threads_->RunShort(std::move(work))
                   : threads_->Run(std::move(work));

@@ -36,6 +36,8 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
   bool bounded() const { return bounded_; }
   bool RunsOnThisThread() const;
   bool HasJobs();
+  // Whether `running` jobs leave a thread free. Those in a LibraryWait do.
+  bool HasFreeSlot(size_t running);
 
   // For use without a limit. Returns false if no thread is available.
   bool RunNow(std::function<void()> work, bool is_short);

@@ -24,6 +24,7 @@ struct Settings {
   std::string endpoints;
   int64_t lease_ms = 10'000;
   int64_t actor_lease_ms = 3'000;
+  size_t max_host_crashes = 3;
   std::optional<int64_t> grace_ms;  // of locks; empty: the lease
   int64_t timeout_ms = 5'000;
   size_t max_server_threads = 0;  // 0: no bound

@@ -37,6 +37,7 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   std::vector<std::thread> threads;
   std::vector<std::thread::id> over;  // they have ended, and can be joined
   sigset_t mask;                      // of the threads
+  const char* name = nullptr;
 
   std::deque<std::function<void()>> short_ones;  // that wait
   size_t short_runners = 0;
@@ -46,8 +47,8 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   // Under the lock. The caller notifies `changed`.
   bool Queue(std::function<void()> work) {
     if (free <= waiting.size()) {
-      std::thread thread =
-          StartThread(mask, [self = shared_from_this()] { self->RunAll(); });
+      std::thread thread = StartThread(
+          name, mask, [self = shared_from_this()] { self->RunAll(); });
       if (thread.joinable()) {
         threads.push_back(std::move(thread));
       } else if (threads.empty()) {
@@ -148,7 +149,8 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   }
 };
 
-Threads::Threads() : state_(std::make_shared<State>()) {
+Threads::Threads(const char* name) : state_(std::make_shared<State>()) {
+  state_->name = name;
   pthread_sigmask(SIG_SETMASK, nullptr, &state_->mask);
 }
 

@@ -18,8 +18,8 @@ namespace internal {
 // Thread-safe.
 class Threads {
  public:
-  // The threads inherit the caller's signal mask.
-  Threads();
+  // The threads inherit the caller's signal mask. `name` has at most 15 bytes.
+  explicit Threads(const char* name);
   ~Threads();  // calls Finish
   Threads(const Threads&) = delete;
   Threads& operator=(const Threads&) = delete;

@@ -47,7 +47,8 @@ bool Worker::Run(std::function<void()> work) {
   const std::lock_guard<std::mutex> lock(queue_->mutex);
   if (queue_->finish) return false;
   if (!thread_.joinable()) {
-    thread_ = StartThread(mask_, [queue = queue_] { queue->RunAll(); });
+    thread_ = StartThread("rareg-callback", mask_,
+                          [queue = queue_] { queue->RunAll(); });
     queue_->ended = !thread_.joinable();
   }
   queue_->waiting.push_back(std::move(work));
@@ -95,12 +96,16 @@ void Workers::Finish() {
   for (const std::shared_ptr<Worker>& worker : all) worker->Finish();
 }
 
-std::thread StartThread(const sigset_t& mask, std::function<void()> body) {
+std::thread StartThread(const char* name, const sigset_t& mask,
+                        std::function<void()> body) {
   sigset_t before;
   pthread_sigmask(SIG_SETMASK, &mask, &before);
   std::thread thread;
   try {
-    thread = std::thread(std::move(body));
+    thread = std::thread([name, body = std::move(body)] {
+      pthread_setname_np(pthread_self(), name);
+      body();
+    });
   } catch (const std::system_error&) {
     // The caller sees a thread that is not joinable.
   }

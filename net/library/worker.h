@@ -57,7 +57,8 @@ class Workers {
 };
 
 // The result is not joinable if no thread could be created.
-std::thread StartThread(const sigset_t& mask, std::function<void()> body);
+std::thread StartThread(const char* name, const sigset_t& mask,
+                        std::function<void()> body);
 
 }  // namespace internal
 }  // namespace v1

@@ -34,9 +34,9 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
   if (!IsWellFormed(header)) {
     return env->Answer(ticket, CallOutcome::kRejected, "the call is malformed");
   }
-  const bool read_only =
-      std::ranges::count(hosts_.at(actor->host).settings.reads, header.method) >
-      0;
+  HostedType& host = hosts_.at(actor->host);
+  const size_t method = FindMethod(host, header.method);
+  const bool read_only = host.methods[method].read_only;
   if (!actor->durable && header.retry && !read_only) {
     return env->Answer(ticket, CallOutcome::kFailed,
                        "the connection was lost, and a write to a volatile "
@@ -52,7 +52,9 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
                   .slot = header.slot,
                   .retry = header.retry,
                   .round = header.round,
-                  .arrived = env->now};
+                  .arrived = env->now,
+                  .host = actor->host,
+                  .method = method};
   if (FollowsRefusal(*actor, request)) {
     env->Answer(ticket, CallOutcome::kNoProcess);
   } else if (actor->queue.size() >= env->options.queue_max ||
@@ -61,10 +63,12 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
              (!actor->queue.empty() &&
               queued_bytes_ + bytes > env->options.queued_bytes_max)) {
     NoteRefusal(actor, request);
+    ++host.methods[method].counts.refused;
     env->Answer(ticket, CallOutcome::kFull,
                 "too many calls wait for the actor");
   } else {
-    CheckQueueBy(actor, LatestStart(*actor, request));
+    CheckQueueBy(actor, LatestStart(request));
+    ++host.methods[method].counts.queued;
     queued_bytes_ += bytes;
     actor->queue.push_back(std::move(request));
     actor->nested |= header.nested;
@@ -98,16 +102,28 @@ bool Activations::FollowsRefusal(const Actor& actor, const Request& request) {
 
 void Activations::FormBatch(Actor* actor, Env* env) {
   Requests& batch = actor->batch;
+  const HostedType& host = hosts_.at(actor->host);
   int64_t expected_us = 0;
-  while (!actor->queue.empty() && batch.size() < kSavedCallsMax) {
-    const auto next = actor->queue.begin();
-    next->call.begin_by = LatestStart(*actor, *next);
+  for (auto rest = actor->queue.begin();
+       rest != actor->queue.end() && batch.size() < kSavedCallsMax;) {
+    const auto next = rest++;
+    next->call.begin_by = LatestStart(*next);
     if (next->call.begin_by <= env->now || FollowsRefusal(*actor, *next)) {
       ShedQueue(actor, env);
+      rest = actor->queue.begin();
       continue;
     }
-    expected_us += DurationsOf(*actor, *next).first.value();
-    if (expected_us > kBatchTime.value() && !batch.empty()) return;
+    if (const auto slow = congested_.find(next->ticket.connection);
+        slow != congested_.end()) {
+      slow->second.insert(actor->id);
+      continue;
+    }
+    if (MovesForMethod(actor, *next, env)) return;
+    expected_us += host.methods[next->method].times.last().value();
+    if (expected_us > kBatchTime.value() && !batch.empty() &&
+        expected_us > BatchTime(*actor, env->now).value()) {
+      return;
+    }
     // A retry is likely to be a duplicate, which would undo the whole batch.
     const bool alone = next->retry && !next->call.read_only;
     const bool repeats_slot =
@@ -124,24 +140,25 @@ void Activations::FormBatch(Actor* actor, Env* env) {
 // Returns whether the actor must wait for its turn.
 bool Activations::Defer(Actor* actor) {
   if (actor->queue.empty()) actor->nested = false;
-  if (actor->queue.empty() || actor->nested) return false;
+  if (actor->queue.empty()) return false;
   HostedType& host = hosts_.at(actor->host);
-  if (host.deferred.empty() && host.running < host.settings.batches_max) {
-    return false;
-  }
+  const bool has_turn =
+      host.deferred.empty() && host.running < host.settings.batches_max;
+  // A recalled batch leaves a job behind, so a stuck host must not queue more.
+  if (!host.stuck && (has_turn || actor->nested)) return false;
   if (!std::exchange(actor->deferred, true)) host.deferred.push_back(actor->id);
   return true;
 }
 
 void Activations::StartDeferred(HostedType* host, Env* env) {
-  while (!host->deferred.empty() &&
+  while (!host->deferred.empty() && !host->stuck &&
          host->running < host->settings.batches_max) {
     Actor* actor = Find(host->deferred.front());
     host->deferred.pop_front();
     if (actor == nullptr) continue;
     actor->deferred = false;
     if (actor->phase == Phase::kIdle) StartBatch(actor, env);
-    Advance(actor, env);
+    if (actor->stop.has_value()) Advance(actor, env);
   }
 }
 
@@ -156,13 +173,17 @@ void Activations::StartBatch(Actor* actor, Env* env) {
                .token = actor->token,
                .durable = actor->durable,
                .first = !std::exchange(actor->has_object, true),
-               .reload = std::exchange(actor->dirty, false),
-               .state = actor->state};
+               .reload = actor->dirty,
+               .state = actor->state,
+               .time = BatchTime(*actor, env->now)};
   if (run.first) ++host.objects;
   ++host.running;
+  InspectSoon(&host, *env);
+  actor->last_start = env->now;
   run.requests.reserve(actor->batch.size());
   for (const Request& request : actor->batch) {
     run.requests.push_back(request.call);
+    CheckQueueBy(actor, request.call.begin_by);
   }
   if (!actor->durable) {
     run.begin_by = env->sessions.valid_until[kVolatileSession];
@@ -182,31 +203,26 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   --host.running;
   actor->last_run = env->now;
   actor->phase = Phase::kIdle;
-  actor->dirty = run.state.has_value();
-  if (run.broken.has_value()) {
-    actor->broken = true;
-    AnswerAll(&actor->batch, CallOutcome::kFull, *run.broken, env);
-    AnswerAll(&actor->queue, CallOutcome::kFull, *run.broken, env);
-    return Stop(actor->id, ActorStopReason::kLost, env);
+  if (run.recalled) {
+    actor->has_object = actor->started;
+    if (!actor->started) --host.objects;
+    actor->last_start = env->now;
+    Requeue(actor, actor->batch.begin(), env);
+    return Advance(actor, env);
   }
+  host.stuck = false;
+  actor->dirty = run.state.has_value();
+  if (run.broken.has_value()) return OnBroken(actor, *run.broken, env);
+  if (!std::exchange(actor->started, true)) host.failed_starts.clear();
   if (actor->batch.empty()) return Advance(actor, env);  // The name was lost.
   bool writes = false;
   auto request = actor->batch.begin();
   for (ActorResult& result : run.results) {
-    // Unknown methods must not fill the map.
-    if (result.status != ActorResult::Status::kNotRun) {
-      Durations& durations = host.durations[request->call.method];
-      durations = Durations(result.took, durations.first);
-    }
     writes |= !request->call.read_only;
-    (request++)->result = std::move(result);
+    request->result = std::move(result);
+    OnHandled(*actor, *request++, env);
   }
-  for (auto rest = request; rest != actor->batch.end(); ++rest) {
-    CheckQueueBy(actor,
-                 std::max(rest->call.begin_by, env->now + raft::Millis(1)));
-  }
-  actor->queue.splice(actor->queue.begin(), actor->batch, request,
-                      actor->batch.end());
+  Requeue(actor, request, env);
   if (!actor->durable || actor->batch.empty()) return CompleteBatch(actor, env);
   if (!writes) {
     actor->phase = Phase::kConfirming;
@@ -222,6 +238,16 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   }
   actor->phase = Phase::kWaitingToSave;
   to_save_.push_back(actor->id);
+}
+
+// Returns the batch's requests from `first` on to the front of the queue.
+void Activations::Requeue(Actor* actor, Requests::iterator first, Env* env) {
+  for (auto rest = first; rest != actor->batch.end(); ++rest) {
+    CheckQueueBy(actor,
+                 std::max(rest->call.begin_by, env->now + raft::Millis(1)));
+  }
+  actor->queue.splice(actor->queue.begin(), actor->batch, first,
+                      actor->batch.end());
 }
 
 void Activations::SendSave(Actor* actor, Env* env) {
@@ -260,16 +286,16 @@ void Activations::OnSaved(Actor* actor, const CallResult& result, Env* env) {
   } else if (error == Error::kNoSpace || error == Error::kPermissionDenied ||
              error == Error::kTooLarge) {
     // The reads may have seen the refused changes, so they run again.
-    const auto queued = actor->queue.begin();
     for (auto next = actor->batch.begin(); next != actor->batch.end();) {
-      const auto one = next++;
-      if (one->call.read_only) actor->queue.splice(queued, actor->batch, one);
+      const auto request = next++;
+      if (request->call.read_only) continue;
+      NoteRefusal(actor, *request);
+      Answer(
+          &actor->batch, request, CallOutcome::kFull,
+          "the host cannot save the actor's state: " + CauseOf(result).detail,
+          env);
     }
-    for (const Request& request : actor->batch) NoteRefusal(actor, request);
-    AnswerAll(
-        &actor->batch, CallOutcome::kFull,
-        "the host cannot save the actor's state: " + CauseOf(result).detail,
-        env);
+    Requeue(actor, actor->batch.begin(), env);
   } else {
     // A delayed save could overwrite a newer one that has the same token.
     return Stop(actor->id, ActorStopReason::kLost, env);
@@ -292,6 +318,11 @@ void Activations::OnConflict(Actor* actor,
       Answer(&actor->batch, request,
              conflict->failed ? CallOutcome::kRejected : CallOutcome::kReplied,
              conflict->response, env);
+    } else if (conflict->kind == CallConflict::Kind::kNoSession &&
+               !conflict->response.empty()) {
+      NoteRefusal(actor, *request);
+      Answer(&actor->batch, request, CallOutcome::kFull,
+             std::string(kCallerDenied) + conflict->response, env);
     } else if (conflict->kind == CallConflict::Kind::kNoSession) {
       ended.insert(request->call.session.value());
     } else {
@@ -300,7 +331,7 @@ void Activations::OnConflict(Actor* actor,
     }
     ++conflict;
   }
-  actor->queue.splice(actor->queue.begin(), actor->batch);
+  Requeue(actor, actor->batch.begin(), env);
   if (ended.empty()) return;
   for (auto next = actor->queue.begin(); next != actor->queue.end();) {
     const auto request = next++;
@@ -311,6 +342,9 @@ void Activations::OnConflict(Actor* actor,
 }
 
 void Activations::CompleteBatch(Actor* actor, Env* env) {
+  if (actor->phase == Phase::kSaving) {
+    hosts_.at(actor->host).commits.Add(env->now - actor->last_run);
+  }
   while (!actor->batch.empty()) {
     const auto request = actor->batch.begin();
     CallOutcome outcome =
@@ -331,6 +365,7 @@ void Activations::CompleteBatch(Actor* actor, Env* env) {
 void Activations::Answer(Requests* list, Requests::iterator request,
                          CallOutcome outcome, std::string text, Env* env) {
   queued_bytes_ -= request->call.text->size() + kOverheadBytes;
+  Count(*request, outcome, env->now);
   env->Answer(request->ticket, outcome, std::move(text));
   list->erase(request);
 }

@@ -5,8 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
-
 namespace raregistry::registry {
 namespace {
 
@@ -28,6 +26,13 @@ void Activations::AddHost(const HostActors& settings) {
   host.settings = settings;
   host.settings.idle = std::clamp(settings.idle, raft::Millis(1), kIdleMax);
   host.session = settings.durable ? kHostSession : kVolatileSession;
+  std::set<std::string> names(settings.methods.begin(), settings.methods.end());
+  names.insert(settings.reads.begin(), settings.reads.end());
+  names.insert("");
+  for (const std::string& name : names) {
+    host.methods.push_back(
+        {{name}, std::ranges::count(settings.reads, name) > 0});
+  }
 }
 
 Activations::Actor* Activations::Find(ActivationId id) {
@@ -35,8 +40,9 @@ Activations::Actor* Activations::Find(ActivationId id) {
   return found == actors_.end() ? nullptr : &found->second;
 }
 
-void Activations::Activate(ActorHostId id, const std::string& key,
-                           const CallTicket& ticket, Env* env, bool make_room) {
+void Activations::Activate(ActorHostId id, const ActorHeader& header,
+                           const CallTicket& ticket, Env* env) {
+  const std::string& key = header.activate;
   HostedType& host = hosts_.at(id);
   if (const auto found = host.keys.find(key); found != host.keys.end()) {
     Actor& actor = actors_.at(found->second);
@@ -55,20 +61,24 @@ void Activations::Activate(ActorHostId id, const std::string& key,
     }
     return;
   }
-  if (host.keys.size() >= host.settings.max_active &&
-      !(make_room && EvictIdleActor(&host, env))) {
-    return env->Answer(
-        ticket, CallOutcome::kFull,
-        absl::StrCat("no host has room for another actor (max_active is ",
-                     host.settings.max_active, ")"));
+  if (!host.outranked && !MayServe(id))
+    return env->Answer(ticket, CallOutcome::kRetry);
+  if (std::string why = WhyRefused(&host, header, env); !why.empty()) {
+    return env->Answer(ticket, CallOutcome::kFull, std::move(why));
   }
+  // The hosts that have the method have refused the actor.
+  const bool stays = header.retry && FindMethod(host, header.method) == 0;
   const ActivationId activation(++env->last_process);
   host.keys.emplace(key, activation);
-  actors_.emplace(activation, Actor{.id = activation,
-                                    .host = id,
-                                    .key = key,
-                                    .durable = host.settings.durable,
-                                    .activators = {ticket}});
+  actors_.emplace(
+      activation,
+      Actor{.id = activation,
+            .host = id,
+            .key = key,
+            .durable = host.settings.durable,
+            .last_resort = header.retry,
+            .stays_until = stays ? env->now + kFirstRequestWait : raft::Time(),
+            .activators = {ticket}});
   to_register_.push_back(activation);
 }
 
@@ -146,7 +156,7 @@ void Activations::MakeRoom(Env* env) {
   for (const auto& [time, id] : idle_checks_) {
     if (++examined > kDrainWindow) break;
     const Actor& actor = actors_.at(ActivationId(id));
-    if (actor.CanMakeRoom()) idle.push_back(actor.id);
+    if (actor.CanMakeRoom(env->now)) idle.push_back(actor.id);
   }
   for (const ActivationId id : idle) Stop(id, ActorStopReason::kIdle, env);
 }
@@ -215,6 +225,7 @@ void Activations::Advance(Actor* actor, Env* env) {
   if (!actor->has_object) return Release(actor);
   actor->phase = Phase::kStopping;
   ++hosts_.at(actor->host).stopping;
+  InspectSoon(&hosts_.at(actor->host), *env);
   env->Emit(RunStop{.host = actor->host,
                     .activation = actor->id,
                     .process = actor->process(),
@@ -352,6 +363,7 @@ void Activations::OnTick(Env* env) {
     }
   }
   CheckQueues(env);
+  for (auto& [id, host] : hosts_) CheckHealth(&host, env);
   while (!idle_checks_.empty() && idle_checks_.begin()->first <= env->now) {
     Actor* actor = &actors_.at(ActivationId(idle_checks_.begin()->second));
     idle_checks_.erase(idle_checks_.begin());
@@ -368,6 +380,9 @@ void Activations::OnTick(Env* env) {
 raft::Time Activations::NextDeadline(const Env& env) const {
   raft::Time next =
       idle_checks_.empty() ? raft::Time::Never() : idle_checks_.begin()->first;
+  for (const auto& [id, host] : hosts_) {
+    next = std::min({next, host.inspect_at, host.prune_at, host.forgiven_at});
+  }
   if (!queue_checks_.empty()) {
     next = std::min(next, queue_checks_.begin()->first);
   }
@@ -392,6 +407,13 @@ bool Activations::IsSelfCall(const StartMessage& call) const {
   const Actor& actor = found->second;
   return actor.process() == call.from && actor.key == call.key &&
          hosts_.at(actor.host).settings.type == call.registry;
+}
+
+bool Activations::IsDraining(const Pid& process) const {
+  if (process == Pid()) return false;
+  const auto found = actors_.find(ActivationId(process.local));
+  return found != actors_.end() &&
+         hosts_.at(found->second.host).drain_cursor.has_value();
 }
 
 std::optional<uint32_t> Activations::SessionHolding(const std::string& type,

@@ -30,6 +30,8 @@
 #include <vector>
 
 #include "registry/actors/actor_environment.h"
+#include "registry/actors/host_list.h"
+#include "registry/calls/run_times.h"
 
 namespace raregistry::registry {
 
@@ -44,9 +46,8 @@ class Activations {
 
   // Responds with kReplied once the name is registered, and with kRetry if it
   // is held already. After any other outcome, the caller tries another host.
-  // With `make_room`, a full host stops an idle durable actor.
-  void Activate(ActorHostId id, const std::string& key,
-                const CallTicket& ticket, Env* env, bool make_room = false);
+  void Activate(ActorHostId id, const ActorHeader& header,
+                const CallTicket& ticket, Env* env);
   void OnRequest(const CallTicket& ticket, const Pid& process,
                  ActorHeader header, std::string text, Env* env);
   // Lets the current batch finish, unless the reason is kLost.
@@ -56,6 +57,9 @@ class Activations {
   void Drain(ActorHostId host);
   void OnBatchRun(BatchRun&& run, Env* env);
   void OnStopRun(ActivationId id);
+  void OnHandlersSeen(const HandlersSeen& seen, Env* env);
+  void OnCongestion(CallerCongested change, Env* env);
+  void OnHostList(ActorHostId id, HostList list, const Pid& own, Env* env);
   void OnResponse(ClusterResponse&& response, Env* env);
   // The time or a session has changed.
   void OnTick(Env* env);
@@ -68,6 +72,14 @@ class Activations {
   bool HasStopped(ActorHostId id) const;
   size_t objects_in(uint32_t session) const;
   bool IsSelfCall(const StartMessage& call) const;
+  // Whether the process is an actor of a host that is draining.
+  bool IsDraining(const Pid& process) const;
+  // Whether the host is volatile, and another host of its type is durable.
+  bool IsOutranked(ActorHostId id) const { return hosts_.at(id).outranked; }
+  // A volatile host must know that it is not outranked.
+  bool MayServe(ActorHostId id) const;
+  HostHealth HealthOf(ActorHostId id) const;
+  std::vector<MethodCounts> CountsOf(ActorHostId id) const;
   std::optional<uint32_t> SessionHolding(const std::string& type,
                                          const std::string& key,
                                          Revision token) const;
@@ -82,8 +94,25 @@ class Activations {
   // name.
   static constexpr raft::Duration kVerifyInterval = raft::Millis(2'000);
 
-  // The durations of a method's last two runs.
-  using Durations = std::pair<raft::Duration, raft::Duration>;
+  static constexpr std::string_view kHostStuck =
+      "the handlers on all threads of the host are slow or hang";
+
+  struct Method {
+    MethodCounts counts;
+    bool read_only = false;
+    RunTimes times;
+  };
+  // Why the host leaves a key to other hosts for a while.
+  struct Declined {
+    raft::Time until;
+    std::string why;
+    bool lacks_method = false;
+  };
+  struct ReportLimit {
+    raft::Time resets;
+    uint32_t sent = 0;
+    uint64_t omitted = 0;
+  };
   struct HostedType {
     HostActors settings;
     uint32_t session = 0;  // the number of the session that holds the names
@@ -94,7 +123,18 @@ class Activations {
     size_t stopping = 0;                      // outstanding RunStop effects
     std::optional<std::string> drain_cursor;  // the last key that was stopped
     std::string eviction_cursor;
-    std::map<std::string, Durations> durations;
+    std::vector<Method> methods;  // sorted; the first stands for unknown ones
+    RunTimes commits;
+    HostList peers;  // the other hosts that take actors
+    bool knows_peers = false;
+    bool outranked = false;
+    bool stuck = false;
+    raft::Time inspect_at = raft::Time::Never();
+    std::set<std::string> failed_starts;  // keys, since the last good start
+    raft::Time forgiven_at = raft::Time::Never();  // `failed_starts`
+    std::map<std::string, Declined> declined;
+    raft::Time prune_at = raft::Time::Never();  // `declined`
+    std::map<ActorReport::Kind, ReportLimit> reports;
   };
   struct Request {
     CallTicket ticket;
@@ -103,6 +143,8 @@ class Activations {
     bool retry = false;
     uint64_t round = 0;
     raft::Time arrived;
+    ActorHostId host;
+    size_t method = 0;  // in HostedType::methods
     ActorResult result;
   };
   using Requests = std::list<Request>;
@@ -144,15 +186,22 @@ class Activations {
     raft::Time idle_check;  // its entry in idle_checks_
     raft::Time verify_at;
     raft::Time queue_check = raft::Time::Never();  // its entry in queue_checks_
-    raft::Time last_run;  // when its last batch returned
+    raft::Time last_start;                         // of a batch
+    raft::Time last_run;       // when its last batch returned
+    bool started = false;      // a batch has run
+    bool last_resort = false;  // all hosts had refused it
+    raft::Time stays_until;    // although another host has the called method
+    raft::Time reported_hung;  // the start of that handler
     std::vector<CallTicket> activators;
     Requests queue;
     Requests batch;
     std::map<ConnectionId, Refusal> refusals;
 
     Pid process() const { return {session, id.value()}; }
-    bool CanMakeRoom() const {
-      return durable && has_object && phase == Phase::kIdle && queue.empty();
+    // A new activation first gets time to receive its call.
+    bool CanMakeRoom(raft::Time now) const {
+      return durable && (has_object || now >= verify_at) &&
+             phase == Phase::kIdle && queue.empty();
     }
   };
 
@@ -179,6 +228,7 @@ class Activations {
   bool Defer(Actor* actor);
   void StartDeferred(HostedType* host, Env* env);
   void SendSave(Actor* actor, Env* env);
+  void Requeue(Actor* actor, Requests::iterator first, Env* env);
   void OnSaved(Actor* actor, const CallResult& result, Env* env);
   void OnConflict(Actor* actor, const std::vector<CallConflict>& conflicts,
                   Env* env);
@@ -191,17 +241,37 @@ class Activations {
   static bool FollowsRefusal(const Actor& actor, const Request& request);
 
   // activation_overload.cc: what gives way when there is too much work.
-  Durations DurationsOf(const Actor& actor, const Request& request) const;
-  raft::Time LatestStart(const Actor& actor, const Request& request) const;
+  raft::Time LatestStart(const Request& request) const;
+  raft::Duration BatchTime(const Actor& actor, raft::Time now) const;
+  std::string_view WhyLate(const Actor& actor, const Request& request,
+                           raft::Time now) const;
   void CheckQueueBy(Actor* actor, raft::Time time);
   void CheckQueues(Env* env);
   void ShedQueue(Actor* actor, Env* env);
   bool EvictIdleActor(HostedType* host, Env* env);
 
+  // activation_health.cc: broken hosts, reports and counts.
+  static size_t FindMethod(const HostedType& host, const std::string& name);
+  // Returns an empty string if the host may activate the actor.
+  std::string WhyRefused(HostedType* host, const ActorHeader& header, Env* env);
+  static void Decline(HostedType* host, const std::string& key,
+                      Declined declined);
+  bool MovesForMethod(Actor* actor, const Request& request, Env* env);
+  void OnBroken(Actor* actor, const std::string& why, Env* env);
+  void OnHandled(const Actor& actor, const Request& request, Env* env);
+  static void InspectSoon(HostedType* host, const Env& env);
+  static void CheckHealth(HostedType* host, Env* env);
+  void ReleaseBlockedActors(HostedType* host, const HandlersSeen& seen,
+                            Env* env);
+  bool Report(ActorReport report, Env* env);
+  void Count(const Request& request, CallOutcome outcome, raft::Time now);
+
   std::map<ActorHostId, HostedType> hosts_;
   std::map<ActivationId, Actor> actors_;
   std::set<std::pair<raft::Time, uint64_t>> idle_checks_;
   std::set<std::pair<raft::Time, uint64_t>> queue_checks_;
+  // The actors that have requests from each congested connection.
+  std::map<ConnectionId, std::set<ActivationId>> congested_;
   std::list<ActivationId> to_register_;
   size_t registering_ = 0;
   std::list<ActivationId> to_release_;

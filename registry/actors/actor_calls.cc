@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/batch_execution.h"
 
 namespace raregistry::registry {
 namespace {
@@ -35,14 +36,29 @@ std::optional<Failure> CheckActorName(const char* what, const std::string& name,
                               " bytes, and the limit is ", limit)};
 }
 
-void ActorCalls::Start(StartMessage&& start, Env* env) {
+// Keys without open calls may exceed the limits by an eighth, so that a hot key
+// does not lock them out.
+bool ActorCalls::HasRoomFor(const StartMessage& start, const Env& env) const {
+  const auto fits = [&](size_t eighths) {
+    return calls_.size() * 8 < env.calls.messages_max * eighths &&
+           (bytes_ + start.text.size()) * 8 <= env.calls.bytes_max * eighths;
+  };
+  if (fits(8) || !fits(9)) return fits(8);
+  const auto type = types_.find(start.registry);
+  if (type == types_.end() || !type->second.routes.contains(start.key)) {
+    return true;
+  }
+  const Route& route = routes_.at(type->second.routes.at(start.key));
+  return route.waiting.empty() && route.sent.empty();
+}
+
+void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
   std::string method = std::move(start.method).value_or("");
   std::optional<Failure> problem = CheckActorCall(start, method);
   if (!problem && start.deadline <= env->now) {
     problem = Failure{.detail = "the timeout passed before the call was sent"};
   }
-  if (!problem && (calls_.size() >= env->calls.messages_max ||
-                   bytes_ + start.text.size() > env->calls.bytes_max)) {
+  if (!problem && !HasRoomFor(start, *env)) {
     problem =
         Failure{.detail = absl::StrCat(
                     "this program has too many unanswered calls (at most ",
@@ -65,7 +81,7 @@ void ActorCalls::Start(StartMessage&& start, Env* env) {
   const auto added = calls_.emplace_hint(
       calls_.end(), number,
       Call{start.message, id, std::move(method), std::move(start.text),
-           env->now, start.deadline, nested});
+           env->now, start.deadline, nested, start.promised, delays_exit});
   if (start.relayed.has_value()) {
     Call& call = added->second;
     call.relayed_for = start.relayed->session;
@@ -98,9 +114,11 @@ void ActorCalls::Pump(RouteId id, Env* env) {
         route->at.address,
         {.id = route->activation,
          .process = route->at.process,
-         .actor = ActorHeader{.activate = route->key,
-                              .retry = route->all_hosts_refused,
-                              .founding = env->sessions.founding}}});
+         .actor =
+             ActorHeader{.activate = route->key,
+                         .method = calls_.at(*route->waiting.begin()).method,
+                         .retry = route->all_hosts_refused,
+                         .founding = env->sessions.founding}}});
   }
 }
 
@@ -108,6 +126,14 @@ void ActorCalls::Pump(RouteId id, Env* env) {
 void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
                              Env* env) {
   if (route->waiting.empty() || !links_.Attach(route->at.address, id, env)) {
+    return;
+  }
+  // Lifetimes differ, so that the routes of a burst do not expire together.
+  const int64_t lifetime = env->options.route_lifetime.value() / 256 *
+                           static_cast<int64_t>(256 - id.value() % 61);
+  if ((env->now - route->located).value() > lifetime) {
+    route->phase = Phase::kDraining;
+    if (route->sent.empty()) Relocate(id, route, env);
     return;
   }
   Type& type = types_.at(route->type);
@@ -124,7 +150,9 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
           has_turn || route->nested > 0 || type.blocked.empty();
       if (!may_pass || !HasSlotFor(*route, type, *env)) {
         if (env->sessions.ids[kCallerSession] == SessionId()) CheckSession(env);
-        return Block(id, route, &type);
+        // Otherwise the end of one of its calls resumes the route.
+        if (route->sent.empty() || route->nested > 0) Block(id, route, &type);
+        return;
       }
       call.slot = type.slots.Take();
       call.founding = env->sessions.founding;
@@ -135,6 +163,7 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
       call.founding = env->sessions.founding;
     }
     call.attempt = ++last_number_;
+    call.cut_off = SessionId();
     attempts_.emplace_hint(attempts_.end(), call.attempt, Attempt{id, number});
     route->sent.insert(route->waiting.extract(number));
     route->sent_bytes += call.text.size();
@@ -185,16 +214,21 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   if (outcome == CallOutcome::kReplied) {
     Finish(attempt.call, Error::kOk, std::move(text), env);
   } else if (outcome == CallOutcome::kRejected) {
-    Finish(attempt.call, Error::kInvalid, std::move(text), env);
+    const bool from_handler = IsHandlersOwnFailure(text);
+    Finish(attempt.call, Error::kInvalid, std::move(text), env, from_handler);
   } else if (outcome == CallOutcome::kFull) {
     route.phase = Phase::kDraining;
     route.trouble = text;
     if (text == kActorOverloaded) {
       const Call& call = calls_.at(attempt.call);
-      route.shed_before =
-          env->now + raft::Duration((env->now - call.started).value() / 2);
+      const Shedding shedding{env->now - call.started,
+                              call.deadline - env->now};
+      route.shedding = route.shedding.value_or(shedding);
     }
-    Fail(attempt.call, Error::kUnavailable, std::move(text), env);
+    const bool denied = text.starts_with(kCallerDenied);
+    if (denied) text.erase(0, kCallerDenied.size());
+    Fail(attempt.call, denied ? Error::kPermissionDenied : Error::kUnavailable,
+         std::move(text), env);
   } else {
     if (text == kCallerSessionEnded) CheckSession(env);
     Finish(attempt.call, Error::kOutcomeUnknown, std::move(text), env);
@@ -213,7 +247,7 @@ void ActorCalls::EndAttempt(uint64_t number, bool in_doubt) {
 }
 
 void ActorCalls::Finish(uint64_t number, Error error, std::string text,
-                        Env* env) {
+                        Env* env, bool from_handler) {
   const auto node = calls_.extract(number);
   const Call& call = node.mapped();
   Route& route = routes_.at(call.route);
@@ -224,7 +258,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   }
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.text.size();
-  env->Emit(MessageDone{call.message, error, std::move(text)});
+  env->Emit(MessageDone{call.message, error, std::move(text), from_handler});
 }
 
 void ActorCalls::Fail(uint64_t number, Error error, std::string text,
@@ -242,29 +276,30 @@ void ActorCalls::FailWaiting(RouteId id, const Failure& why, Env* env) {
   Pump(id, env);
 }
 
-// After a refusal, the oldest calls would reach the host just before their
-// deadlines, and each would end another round. Dropping those with little time
-// left lets the actor work undisturbed on the others.
 void ActorCalls::ShedWaiting(Route* route, Env* env) {
-  const raft::Time before = std::exchange(route->shed_before, raft::Time());
-  if (before <= env->now) return;
+  const auto shedding = std::exchange(route->shedding, std::nullopt);
+  if (!shedding.has_value()) return;
   for (auto next = route->waiting.begin(); next != route->waiting.end();) {
     const uint64_t number = *next++;
     const Call& call = calls_.at(number);
     // A call in doubt may still get its result from a receipt.
-    if (!call.in_doubt && call.deadline < before &&
-        call.deadline - env->now < env->now - call.started) {
+    if (!call.in_doubt &&
+        shedding->Covers(call.started, call.deadline, env->now)) {
       Fail(number, Error::kUnavailable, std::string(kActorOverloaded), env);
     }
   }
 }
 
-void ActorCalls::FailAll(Env* env) {
-  while (!calls_.empty()) {
-    Fail(calls_.begin()->first, Error::kUnavailable, std::string(kProgramEnds),
-         env);
+void ActorCalls::FailAll(bool promised_too, Env* env) {
+  std::set<RouteId> changed;
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    auto& [number, call] = *next++;
+    call.delays_exit = true;
+    if (call.promised && !promised_too) continue;
+    changed.insert(call.route);
+    Fail(number, Error::kUnavailable, std::string(kProgramEnds), env);
   }
-  while (!routes_.empty()) EraseRoute(routes_.begin()->first);
+  for (const RouteId id : changed) Pump(id, env);
 }
 
 // Program replaces an empty cause with the state of its connection to the
@@ -279,7 +314,9 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
     cause = "the actor did not respond before the timeout";
   } else if (route.phase == Phase::kActivating) {
     cause = "the actor was not activated before the timeout";
-  } else if (route.phase == Phase::kLocated && env->HasLease(kCallerSession)) {
+  } else if ((route.phase == Phase::kLocated ||
+              (route.phase == Phase::kDraining && cause.empty())) &&
+             env->HasLease(kCallerSession)) {
     cause = "the call waited behind earlier calls until the timeout";
   }
   // An operator may have removed the name of an actor whose handler hangs.
@@ -353,14 +390,17 @@ void ActorCalls::OnSessionChecked(const CallResult& result, Env* env) {
 
 // A program that hosts actors reserves a quarter of the slots for nested calls.
 // Otherwise its own calls could take all slots, and their handlers would
-// deadlock.
+// deadlock. An eighth is reserved for keys without a call in flight, so that
+// hung actors cannot take all slots.
 bool ActorCalls::HasSlotFor(const Route& route, const Type& type,
                             const Env& env) {
   const bool reserves =
       env.last_process > kFirstActorProcess && route.nested == 0;
   const uint32_t slots = env.options.slots;
   return env.HasLease(kCallerSession) &&
-         type.slots.used() < slots - (reserves ? slots / 4 : 0);
+         type.slots.used() <
+             slots - (reserves ? slots / 4 : 0) -
+                 (route.sent.empty() || route.nested > 0 ? 0 : slots / 8);
 }
 
 void ActorCalls::Block(RouteId id, Route* route, Type* type) {
@@ -378,7 +418,8 @@ void ActorCalls::Unblock(Type* type, Env* env) {
   while (!type->blocked.empty()) {
     const RouteId id = type->blocked.front();
     Route* route = FindRoute(id);
-    if (route != nullptr && !HasSlotFor(*route, *type, *env)) {
+    if (route != nullptr && (route->sent.empty() || route->nested > 0) &&
+        !HasSlotFor(*route, *type, *env)) {
       return;
     }
     type->blocked.pop_front();

@@ -35,9 +35,10 @@ class ActorCalls {
  public:
   using Env = ActorEnvironment;
 
-  void Start(StartMessage&& start, Env* env);
-  // Fails all calls, because the program exits.
-  void FailAll(Env* env);
+  // A call that `delays_exit` does not wait for a host to appear.
+  void Start(StartMessage&& start, Env* env, bool delays_exit = false);
+  // Fails the calls, because the program exits.
+  void FailAll(bool promised_too, Env* env);
   void OnTick(Env* env);
   // The caller's session, which was `before`, or its lease has changed.
   void OnSession(SessionId before, Env* env);
@@ -51,6 +52,7 @@ class ActorCalls {
   void Settle(Env* env);
 
   raft::Time NextDeadline() const;
+  size_t size() const { return calls_.size(); }
   size_t entries() const;
 
  private:
@@ -63,12 +65,16 @@ class ActorCalls {
     raft::Time started;
     raft::Time deadline;
     bool nested = false;  // a handler of this program waits for it
+    bool promised = false;
+    bool delays_exit = false;
     raft::FoundingId founding;
     Sequence sequence;  // 0: the call has no slot yet
     uint32_t slot = 0;
     uint64_t attempt = 0;   // 0: none is outstanding
     bool in_doubt = false;  // an attempt has ended with an unknown result
     SessionId relayed_for;  // if set, that session owns the slot and sequence
+    SessionId cut_off;  // the host whose connection closed during its attempt
+    uint32_t crashes = 0;
   };
   enum class Phase : uint8_t {
     kLookingUp,   // or pausing before the lookup
@@ -86,8 +92,10 @@ class ActorCalls {
     uint32_t failures = 0;  // since the last completed call
     ProcessAt at;
     raft::Time located;
-    raft::Time shed_before;          // see ShedWaiting
-    bool all_hosts_refused = false;  // to activate the actor
+    std::optional<Shedding> shedding;  // when its attempts have ended
+    bool cut_off = false;              // one of its calls is
+    uint8_t without_address = 0;       // consecutive lookups
+    bool all_hosts_refused = false;    // to activate the actor
     uint64_t round = 0;
     uint64_t activation = 0;            // the outstanding attempt to activate
     std::vector<Pid> tried;             // hosts that did not activate the actor
@@ -118,11 +126,13 @@ class ActorCalls {
   void OnOutcome(Attempt attempt, CallOutcome outcome, std::string text,
                  Env* env);
   void EndAttempt(uint64_t number, bool in_doubt);
-  void Finish(uint64_t number, Error error, std::string text, Env* env);
+  void Finish(uint64_t number, Error error, std::string text, Env* env,
+              bool from_handler = false);
   // Reports `error` only if no attempt can have an effect.
   void Fail(uint64_t number, Error error, std::string text, Env* env);
   void FailWaiting(RouteId id, const Failure& why, Env* env);
   void ShedWaiting(Route* route, Env* env);
+  bool HasRoomFor(const StartMessage& start, const Env& env) const;
   void Expire(uint64_t number, Env* env);
   void CheckSession(Env* env);
   void OnSessionChecked(const CallResult& result, Env* env);
@@ -142,6 +152,11 @@ class ActorCalls {
   void OnLookup(RouteId id, const CallResult& result, Env* env);
   void OnHostList(uint64_t request, const CallResult& result, Env* env);
   void ChooseHost(RouteId id, Route* route, Env* env);
+  const ListedHost* NextHost(const Route& route, const HostList& hosts,
+                             Env* env);
+  void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);
+  void OnNoAddress(RouteId id, Route* route, Env* env);
+  void CountCrashes(Route* route, SessionId holder, Env* env);
   void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
   void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
   void CheckLink(const std::string& address, Env* env);

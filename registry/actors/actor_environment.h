@@ -47,9 +47,24 @@ raft::Duration RetryDelay(uint32_t failures, raft::Duration limit);
 // Returns the response if it says who holds the name, or that nobody does.
 const ReadReply* LookupReplyIn(const CallResult& result);
 
-// The text of a kFull response, which callers recognize.
+// FORMAT: callers recognize this text of a kFull response, and this prefix.
 inline constexpr std::string_view kActorOverloaded =
-    "the actor or its host is overloaded, or a handler hangs";
+    "the actor or its host is overloaded";
+inline constexpr std::string_view kCallerDenied =
+    "the caller lacks a permission: ";
+
+// After an overloaded actor has refused a call, the next oldest calls would
+// each end another round, just before their deadlines. Refusing the older half
+// of the backlog instead lets the actor work undisturbed on the rest.
+struct Shedding {
+  raft::Duration waited;  // by the refused call
+  raft::Duration left;    // until its deadline
+  bool Covers(raft::Time started, raft::Time deadline, raft::Time now) const {
+    const int64_t half = waited.value() / 2;
+    return (now - started).value() > half &&
+           (deadline - now).value() < left.value() + half;
+  }
+};
 
 // The error of a failed request, with its cause in plain words.
 Failure CauseOf(const CallResult& result);

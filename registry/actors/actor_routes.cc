@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "registry/actors/actor_calls.h"
 
 namespace raregistry::registry {
@@ -12,7 +13,10 @@ constexpr raft::Duration kHostListLifetime = raft::Millis(1'000);
 // Applies instead when the list has proved to be wrong or useless.
 constexpr raft::Duration kDoubtedListLifetime = raft::Millis(50);
 constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
-// The call is retried, because a host may not have published its address yet.
+// A host whose session was just replaced has no address for a moment. So many
+// lookups take about half a second.
+constexpr uint8_t kLookupsWithoutAddress = 9;
+constexpr char kNoHosts[] = "no program hosts this type";
 constexpr char kNoHostAddress[] =
     "the cluster gave no address for the actor's host; a caller needs the "
     "permission `call` on the type and on TYPE.hosts";
@@ -96,6 +100,7 @@ void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
   route->at = std::move(at);
   route->located = env->now;
   route->all_hosts_refused = false;
+  route->without_address = 0;
   route->round = ++last_number_;
   route->error = Error::kUnavailable;
   route->trouble.clear();
@@ -136,6 +141,12 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   const ReadReply* reply = ReplyOrRetry(id, result, env);
   if (reply == nullptr) return;
   Route* route = &routes_.at(id);
+  CountCrashes(route,
+               reply->registrations.empty()
+                   ? SessionId()
+                   : reply->registrations.front().pid.session,
+               env);
+  if (route->waiting.empty()) return EraseRoute(id);
   if (reply->registrations.empty()) return ChooseHost(id, route, env);
   const Registration& holder = reply->registrations.front();
   // An ordinary server would ignore the ActorHeader, and execute every retry.
@@ -150,9 +161,37 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   if (!address.empty()) {
     return Locate(id, route, {holder.pid, std::move(address)}, env);
   }
+  OnNoAddress(id, route, env);
+}
+
+void ActorCalls::OnNoAddress(RouteId id, Route* route, Env* env) {
+  if (++route->without_address == kLookupsWithoutAddress) {
+    return FailWaiting(id, {Error::kPermissionDenied, kNoHostAddress}, env);
+  }
   route->error = Error::kPermissionDenied;
   route->trouble = kNoHostAddress;
   Relocate(id, route, env);
+}
+
+// A host counts as crashed if it dropped the connection and lost the actor. A
+// call cannot know whether it was the cause.
+void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
+  if (!std::exchange(route->cut_off, false)) return;
+  for (auto next = route->waiting.begin(); next != route->waiting.end();) {
+    const uint64_t number = *next++;
+    Call& call = calls_.at(number);
+    if (call.cut_off == SessionId()) continue;
+    if (call.cut_off == holder) {
+      route->cut_off = true;
+      continue;
+    }
+    call.cut_off = SessionId();
+    if (++call.crashes != env->options.host_crashes_max) continue;
+    Fail(number, Error::kOutcomeUnknown,
+         absl::StrCat("its host has crashed ", call.crashes,
+                      " times during the call, which may be the cause"),
+         env);
+  }
 }
 
 void ActorCalls::OnHostList(uint64_t request, const CallResult& result,
@@ -187,12 +226,7 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
     return env->Read({Env::Purpose::kListHosts, last_number_},
                      LookupOfHosts(route->type));
   }
-  const ListedHost* host =
-      BestHost(type.hosts, route->key, [&](const ListedHost& one) {
-        return !one.address.empty() &&
-               std::ranges::count(route->tried, one.process) == 0 &&
-               !links_.Avoid(one.address, env);
-      });
+  const ListedHost* host = NextHost(*route, type.hosts, env);
   route->error = type.hosts.empty() ? Error::kNotFound : Error::kUnavailable;
   if (host == nullptr || !route->tried.empty()) {
     type.list_expires = type.listed + kDoubtedListLifetime;
@@ -202,14 +236,47 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
     route->at = {host->process, host->address};
     return Pump(id, env);
   }
+  OnNoHost(id, route, type.hosts, env);
+}
+
+// An unsuitable host is asked last, because its refusal names the cause.
+const ListedHost* ActorCalls::NextHost(const Route& route,
+                                       const HostList& hosts, Env* env) {
+  const auto untried = [&](const ListedHost& host) {
+    return !host.address.empty() &&
+           std::ranges::count(route.tried, host.process) == 0 &&
+           !links_.Avoid(host.address, env);
+  };
+  const std::string method =
+      route.waiting.empty() ? "" : calls_.at(*route.waiting.begin()).method;
+  const bool is_new = std::ranges::any_of(
+      hosts, [&](const ListedHost& host) { return host.Lacks(method); });
+  const bool durable = HasDurableHost(hosts);
+  const ListedHost* best =
+      BestHost(hosts, route.key, [&](const ListedHost& host) {
+        return TakesActors(host, durable) && (!is_new || host.Offers(method)) &&
+               untried(host);
+      });
+  return best != nullptr ? best : BestHost(hosts, route.key, untried);
+}
+
+void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,
+                          Env* env) {
   route->all_hosts_refused = !route->tried.empty();
-  if (type.hosts.empty()) {
-    route->trouble = "no program hosts this type";
+  if (hosts.empty()) {
+    route->trouble = kNoHosts;
+    for (auto next = route->waiting.begin(); next != route->waiting.end();) {
+      const uint64_t number = *next++;
+      if (calls_.at(number).delays_exit)
+        Fail(number, Error::kNotFound, kNoHosts, env);
+    }
+    if (route->waiting.empty()) return EraseRoute(id);
   } else if (route->tried.empty()) {
-    const std::string& address = type.hosts.front().address;
-    if (address.empty()) route->error = Error::kPermissionDenied;
-    route->trouble = address.empty() ? kNoHostAddress
-                                     : std::string(kHostUnreachable) + address;
+    if (hosts.front().address.empty()) {
+      route->phase = Phase::kLookingUp;
+      return OnNoAddress(id, route, env);
+    }
+    route->trouble = std::string(kHostUnreachable) + hosts.front().address;
   }
   Relocate(id, route, env);
 }
@@ -238,6 +305,14 @@ void ActorCalls::OnLink(const HostOpened& event, Env* env) {
 
 void ActorCalls::OnLink(const HostClosed& event, Env* env) {
   links_.OnClosed(event.address, env->now);
+  for (const RouteId id : links_.RoutesOf(event.address)) {
+    Route& route = routes_.at(id);
+    if (event.nothing_begun || route.sent.empty()) continue;
+    route.cut_off = true;
+    for (const uint64_t number : route.sent) {
+      calls_.at(number).cut_off = route.at.process.session;
+    }
+  }
   OnLinkLost(event.address, !event.nothing_begun, env);
 }
 

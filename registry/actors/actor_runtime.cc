@@ -41,7 +41,8 @@ struct ActorRuntime::Parts {
   void On(OwnAddress own);
   void On(ClusterResponse&& response);
   void On(StartMessage&& start);
-  void On(FlushMessages) { calls.FailAll(&env); }
+  void On(FlushMessages) { calls.FailAll(/*promised_too=*/false, &env); }
+  void On(AbandonActorCalls) { calls.FailAll(/*promised_too=*/true, &env); }
   void On(const HostActors& settings);
   void On(DrainActors drain);
   void On(DrainAllActors);
@@ -49,6 +50,8 @@ struct ActorRuntime::Parts {
   void On(StopRun run) { activations.OnStopRun(run.activation); }
   void On(ActorRequestReceived&& received);
   void On(ActorLinkEvent&& event);
+  void On(const HandlersSeen& seen) { activations.OnHandlersSeen(seen, &env); }
+  void On(CallerCongested change) { activations.OnCongestion(change, &env); }
 
   void OnHostList(const ClusterResponse& response);
   void AdvanceHosts();
@@ -126,10 +129,15 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
 void ActorRuntime::Parts::OnHostList(const ClusterResponse& response) {
   lists_changed = true;
   for (auto& [id, host] : hosts) {
-    if (host.placement.has_value() &&
-        host.placement->entry().local == response.tag.id &&
-        !host.placement->OnResponse(response.result, &env)) {
+    if (!host.placement.has_value() ||
+        host.placement->entry().local != response.tag.id) {
+      continue;
+    }
+    if (!host.placement->OnResponse(response.result, &env)) {
       host.entry.OnEntryMissing();
+    } else if (!host.placement->hosts().empty()) {
+      activations.OnHostList(id, host.placement->hosts(),
+                             host.placement->entry(), &env);
     }
   }
 }
@@ -139,7 +147,8 @@ void ActorRuntime::Parts::On(StartMessage&& start) {
     return env.Emit(MessageDone{start.message, Error::kInvalid,
                                 "an actor cannot call itself"});
   }
-  calls.Start(std::move(start), &env);
+  const bool delays_exit = activations.IsDraining(start.from);
+  calls.Start(std::move(start), &env, delays_exit);
 }
 
 void ActorRuntime::Parts::On(const HostActors& settings) {
@@ -179,9 +188,7 @@ void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
     }
     for (const auto& [id, host] : hosts) {
       if (host.entry.process() == request.process && host.entry.IsReady(env)) {
-        // A caller marks an activation as a retry after all hosts have refused.
-        return activations.Activate(id, header.activate, received.ticket, &env,
-                                    /*make_room=*/header.retry);
+        return activations.Activate(id, header, received.ticket, &env);
       }
     }
   }
@@ -203,7 +210,8 @@ ActorHostState ActorRuntime::Parts::StateOf(const Hosted& host) const {
   using enum ActorHostState;
   const ActorHostId id = host.settings.host;
   if (!host.entry.withdrawn()) {
-    return host.entry.IsReady(env) ? kAccepting : kWaiting;
+    return host.entry.IsReady(env) && activations.MayServe(id) ? kAccepting
+                                                               : kWaiting;
   }
   if (!activations.HasStopped(id)) return kDraining;
   return host.entry.removed() && activations.keys(id).empty() ? kDrained
@@ -214,6 +222,7 @@ void ActorRuntime::Parts::AdvanceHosts() {
   for (auto next = hosts.begin(); next != hosts.end();) {
     const auto current = next++;
     auto& [id, host] = *current;
+    host.entry.SetHealth(activations.HealthOf(id));
     host.entry.Advance(&env);
     const Pid entry = host.entry.process();
     if (entry !=
@@ -225,6 +234,9 @@ void ActorRuntime::Parts::AdvanceHosts() {
     ActorHostChanged status{id, StateOf(host)};
     if (status.state == ActorHostState::kWaiting) {
       status.why = host.entry.trouble();
+      if (activations.IsOutranked(id)) {
+        status.why = {Error::kInvalid, std::string(kVolatileBesideDurable)};
+      }
     }
     if (status == host.reported) continue;
     host.reported = status;
@@ -263,10 +275,12 @@ void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
   std::visit([this](auto& one) { parts_->On(std::move(one)); }, event);
   parts_->calls.Settle(&parts_->env);
   parts_->activations.Settle(&parts_->env);
-  const auto drains = [](const auto& host) {
-    return host.second.entry.withdrawn();
+  const auto changes = [this](const auto& host) {
+    return host.second.entry.withdrawn() ||
+           host.second.entry.health() !=
+               parts_->activations.HealthOf(host.first);
   };
-  if (std::ranges::any_of(parts_->hosts, drains)) parts_->AdvanceHosts();
+  if (std::ranges::any_of(parts_->hosts, changes)) parts_->AdvanceHosts();
   effects->clear();
   effects->swap(parts_->env.effects);
 }
@@ -295,6 +309,13 @@ std::optional<uint32_t> ActorRuntime::SessionHolding(const std::string& type,
 
 bool ActorRuntime::hosting() const {
   return !parts_->hosts.empty() && parts_->env.HasLease(kHostSession);
+}
+
+bool ActorRuntime::calling() const { return parts_->calls.size() > 0; }
+
+std::vector<MethodCounts> ActorRuntime::CountsOf(ActorHostId host) const {
+  if (!parts_->hosts.contains(host)) return {};
+  return parts_->activations.CountsOf(host);
 }
 
 size_t ActorRuntime::objects(uint32_t session) const {

@@ -61,7 +61,8 @@ struct ClusterRequest {
 };
 struct ActorEffect
     : std::variant<ClusterRequest, MessageDone, AnswerMessage, ActorHostChanged,
-                   RunBatch, RunStop, SetActorLink, SendActorRequest> {
+                   RunBatch, RunStop, SetActorLink, SendActorRequest,
+                   RecallBatch, InspectHandlers, ActorReport> {
   RAREGISTRY_DECLARE_VARIANT(ActorEffect);
 };
 using ActorEffects = std::vector<ActorEffect>;
@@ -82,11 +83,14 @@ struct OwnAddress {
   std::string why;
 };
 struct DrainAllActors {};
+// Ends the promised calls, which FlushMessages has left open.
+struct AbandonActorCalls {};
 struct ActorEvent
     : std::variant<raft::Tick, ActorSessions, OwnAddress, ClusterResponse,
                    StartMessage, FlushMessages, HostActors, DrainActors,
                    DrainAllActors, BatchRun, StopRun, ActorRequestReceived,
-                   ActorLinkEvent> {
+                   ActorLinkEvent, HandlersSeen, CallerCongested,
+                   AbandonActorCalls> {
   RAREGISTRY_DECLARE_VARIANT(ActorEvent);
 };
 
@@ -107,6 +111,9 @@ class ActorRuntime {
   const ActorSessions& sessions() const;
   // Whether a host has not drained yet, and still has its lease.
   bool hosting() const;
+  bool calling() const;
+  // Is empty once the host has drained.
+  std::vector<MethodCounts> CountsOf(ActorHostId host) const;
   // The session of the activation with this token, if it is in this program.
   std::optional<uint32_t> SessionHolding(const std::string& type,
                                          const std::string& key,

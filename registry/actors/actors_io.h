@@ -5,12 +5,13 @@
 //   kNotFound          no program hosted the type before the deadline
 //   kInvalid           the handler threw, or the call is malformed
 //   kTooLarge          the type, key, method or request exceeds its limit
-//   kPermissionDenied  the cluster denied a lookup or a session
+//   kPermissionDenied  the cluster denied a lookup, a session or the commit
 //   kUnavailable       any other failure without an effect
 //   kOutcomeUnknown    the call took effect once or not at all
 #ifndef RAREGISTRY_REGISTRY_ACTORS_ACTORS_IO_H_
 #define RAREGISTRY_REGISTRY_ACTORS_ACTORS_IO_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -34,6 +35,8 @@ inline constexpr size_t kActorTypeBytesMax =
 // The beginning of a MessageDone's text. The address follows.
 inline constexpr std::string_view kHostUnreachable =
     "the actor's host cannot be reached at ";
+inline constexpr std::string_view kVolatileBesideDurable =
+    "this host's actors are volatile, but another host of the type is durable";
 
 // Identifies one hosting of a type. The application chooses it, and never
 // reuses it.
@@ -52,6 +55,12 @@ struct ActorsOptions {
   size_t queued_bytes_max = 256 << 20;  // of the requests for all actors
   uint32_t slots = kCallSlots;          // calls in flight to one type
   size_t routes_max = 100'000;          // actors whose location is cached
+  // A location is looked up again within this time, which checks the caller's
+  // permission. Program uses its session's lease.
+  raft::Duration route_lifetime = raft::Millis(10'000);
+  // A call ends when so many hosts have died with it. 0 means no limit.
+  uint64_t host_crashes_max = 3;
+  raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
 };
 
 // ------------------------------------------------- events of the application
@@ -71,9 +80,10 @@ struct HostActors {
   // With so many batches outstanding, only nested calls start another batch.
   // Otherwise a burst would start more handlers than the thread pool lets wait.
   uint64_t batches_max = 128;
+  std::vector<std::string> methods = {};  // the reads and the writes
   bool operator==(const HostActors&) const = default;
   RAREGISTRY_FIELDS(host, type, durable, reads, idle, max_active,
-                    moves_per_second, move_volatile, batches_max)
+                    moves_per_second, move_volatile, batches_max, methods)
 };
 // May be repeated, also after the host has drained.
 struct DrainActors {
@@ -106,8 +116,9 @@ struct BatchRun {
   std::optional<std::string> state;  // absent: unchanged
   // If set, the object could not be loaded or started, for this reason.
   std::optional<std::string> broken;
+  bool recalled = false;  // by RecallBatch; no object was created or touched
   bool operator==(const BatchRun&) const = default;
-  RAREGISTRY_FIELDS(activation, results, state, broken)
+  RAREGISTRY_FIELDS(activation, results, state, broken, recalled)
 };
 // The response to RunStop, after the object has been destroyed.
 struct StopRun {
@@ -115,6 +126,23 @@ struct StopRun {
   ActivationId activation;
   bool operator==(const StopRun&) const = default;
   RAREGISTRY_FIELDS(activation)
+};
+
+struct RunningHandler {
+  ActivationId activation;
+  std::string method;  // empty for a hook
+  raft::Time since;
+  bool operator==(const RunningHandler&) const = default;
+  RAREGISTRY_FIELDS(activation, method, since)
+};
+// The response to InspectHandlers.
+struct HandlersSeen {
+  static constexpr std::string_view kName = "HandlersSeen";
+  ActorHostId host;
+  std::vector<RunningHandler> running;
+  bool has_free_thread = false;
+  bool operator==(const HandlersSeen&) const = default;
+  RAREGISTRY_FIELDS(host, running, has_free_thread)
 };
 
 // ----------------------------------------------- effects for the application
@@ -155,7 +183,7 @@ struct ActorRequest {
   RAREGISTRY_FIELDS(method, read_only, session, sequence)
 };
 // Responses wait for their whole batch, so it starts no handler after this
-// time.
+// time. Slow commits allow a longer one.
 inline constexpr raft::Duration kBatchTime = raft::Millis(50);
 // Asks for ExecuteBatch on any thread. An activation has at most one RunBatch
 // or RunStop outstanding.
@@ -172,7 +200,57 @@ struct RunBatch {
   SharedText state;     // the committed state; null if it is empty
   raft::Time begin_by = raft::Time::Never();  // no handler begins from then on
   std::vector<ActorRequest> requests;
+  raft::Duration time = kBatchTime;
   RAREGISTRY_FIELDS(host, activation, key, token, first, reload, requests)
+};
+
+// If the batch still waits for a thread, asks for a BatchRun with `recalled`.
+struct RecallBatch {
+  static constexpr std::string_view kName = "RecallBatch";
+  ActorHostId host;
+  ActivationId activation;
+  RAREGISTRY_FIELDS(host, activation)
+};
+// Asks for HandlersSeen. Polling costs less than an event for every handler.
+struct InspectHandlers {
+  static constexpr std::string_view kName = "InspectHandlers";
+  ActorHostId host;
+  RAREGISTRY_FIELDS(host)
+};
+// A message for the operator. Each kind has its own rate limit.
+struct ActorReport {
+  static constexpr std::string_view kName = "ActorReport";
+  enum class Kind : uint8_t {
+    kSlow,
+    kHung,
+    kFailed,
+    kNotStarted,
+    kOverloaded,
+    kHost
+  };
+  ActorHostId host;
+  Kind kind = Kind::kHost;
+  std::string key;       // empty: it is about the host
+  std::string method;    // empty: it is about the actor
+  std::string text;      // continues a sentence that begins with that subject
+  uint64_t omitted = 0;  // reports of this kind since the previous one
+  RAREGISTRY_FIELDS(host, kind, key, method, text, omitted)
+};
+
+inline constexpr std::array<int64_t, 13> kActorLatencyBoundsUs = {
+    100,    500,     1'000,   2'500,     5'000,     10'000,    25'000,
+    50'000, 100'000, 250'000, 1'000'000, 2'500'000, 10'000'000};
+// What a host has done for one method since it started.
+struct MethodCounts {
+  std::string method;  // empty for all unknown methods
+  uint64_t succeeded = 0;
+  uint64_t failed = 0;
+  uint64_t refused = 0;
+  uint64_t queued = 0;  // waiting, running or committing now
+  int64_t handler_us = 0;
+  // From arrival to response, of the calls that succeeded or failed.
+  int64_t latency_us = 0;
+  std::array<uint64_t, kActorLatencyBoundsUs.size() + 1> latencies = {};
 };
 
 enum class ActorStopReason : uint8_t { kIdle, kRebalance, kShutdown, kLost };

@@ -11,6 +11,7 @@
 #include "registry/actors/actor_calls.h"
 #include "registry/actors/batch_execution.h"
 #include "registry/actors/eviction.h"
+#include "registry/actors/host_entry.h"
 #include "registry/actors/placement.h"
 
 namespace raregistry::registry {
@@ -54,7 +55,7 @@ class ActorsTest : public testing::Test {
 
   void Activate() {
     activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
-    activations_.Activate(ActorHostId(1), "r", {}, &env_);
+    activations_.Activate(ActorHostId(1), {"r"}, {}, &env_);
     activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
     activations_.OnResponse(Respond(ReadReply{}), &env_);
     Answers();
@@ -134,6 +135,43 @@ TEST_F(ActorsTest, AReadRunsAgainAfterARefusedSave) {
   EXPECT_EQ(Answers(), (Outcomes{{1, kReplied}, {3, kFull}, {2, kReplied}}));
 }
 
+TEST_F(ActorsTest, ARevokedCallIsRefusedWithTheRestOfItsRound) {
+  Activate();
+  Receive(1, 1);
+  Receive(2, 1);
+  RunAndSave(CommandReply{.error = Error::kConflict,
+                          .conflicts = {{.kind = CallConflict::Kind::kNoSession,
+                                         .response = "no"}}});
+  EXPECT_EQ(Answers(), (Outcomes{{1, kFull}, {2, kNoProcess}}));
+}
+
+TEST_F(ActorsTest, FailedConnectionsDoNotMakeANewClusterLookOld) {
+  HostEntry entry({.type = "rooms", .durable = true});
+  for (int i = 0; i <= 20; ++i) {
+    entry.Advance(&env_);
+    entry.OnResponse(i < 20 ? CallResult(Failure{}) : StatusReply{}, &env_);
+    env_.now = entry.NextDeadline();
+  }
+  EXPECT_EQ(entry.trouble().error, Error::kUnavailable);
+}
+
+TEST(HostListTest, RanksLikeRelease13AndExcludesNoUnmarkedHost) {
+  const std::string marked = "a" + HostMarks(true, {"add"}) + " future";
+  const HostList hosts =
+      HostListIn({.registrations = {{.value = marked + " stuck"},
+                                    {.value = std::string("b")}},
+                  .hosts = {{SessionId(), "x"}}});
+  EXPECT_TRUE(hosts[0].Offers("add") && hosts[0].Lacks("get"));
+  EXPECT_FALSE(TakesActors(hosts[0], true));
+  EXPECT_TRUE(TakesActors(hosts[1], true) && !hosts[1].Lacks("get"));
+  const HostList old = {{marked}, {"b"}};
+  const auto any = [](const ListedHost&) { return true; };
+  for (std::string key = "k"; key.size() < 50; key += "k") {
+    EXPECT_EQ(BestHost(hosts, key, any) - hosts.data(),
+              BestHost(old, key, any) - old.data());
+  }
+}
+
 TEST_F(ActorsTest, OneConflictDropsAllCallsOfAnEndedSession) {
   Activate();
   for (uint32_t id = 1; id <= 200; ++id) Receive(id, 1);
@@ -145,7 +183,7 @@ TEST_F(ActorsTest, OneConflictDropsAllCallsOfAnEndedSession) {
 
 TEST_F(ActorsTest, NameOfARegistrationWithUnknownResultIsReleasedWhenCalled) {
   activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
-  activations_.Activate(ActorHostId(1), "r", {}, &env_);
+  activations_.Activate(ActorHostId(1), {"r"}, {}, &env_);
   activations_.OnResponse(Respond(Failure{Error::kOutcomeUnknown}), &env_);
   activations_.OnResponse(Respond(CommandReply{}), &env_);
   Receive(1, 1);
@@ -157,7 +195,7 @@ TEST_F(ActorsTest, IdleActorMakesRoomInAFullCluster) {
   Activate();
   Receive(1, 1);
   RunAndSave(CommandReply{});
-  activations_.Activate(ActorHostId(1), "other", {}, &env_);
+  activations_.Activate(ActorHostId(1), {"other"}, {}, &env_);
   activations_.OnResponse(Respond(Failure{Error::kNoSpace}), &env_);
   EXPECT_EQ(Take<RunStop>().at(0).key, "r");
 }
@@ -191,7 +229,7 @@ TEST_F(ActorsTest, KeysTakeSlotsInTurn) {
     order += sent.request.text;
     Reply(sent, kReplied);
   }
-  EXPECT_EQ(order, "aabaa");
+  EXPECT_EQ(order, "abaaa");
 }
 
 TEST_F(ActorsTest, NestedCallGetsAReservedSlot) {
@@ -227,7 +265,7 @@ TEST_F(ActorsTest, SuspendedCallerReadsItsResponseBeforeItTimesOut) {
 TEST_F(ActorsTest, ActorServesUntilTheDrainReachesIt) {
   Activate();
   for (int i = 0; i < 1'000; ++i) {
-    activations_.Activate(ActorHostId(1), std::to_string(i), {}, &env_);
+    activations_.Activate(ActorHostId(1), {std::to_string(i)}, {}, &env_);
     activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
     activations_.OnResponse(Respond(ReadReply{}), &env_);
     Answers();

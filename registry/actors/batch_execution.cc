@@ -1,5 +1,7 @@
 #include "registry/actors/batch_execution.h"
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -67,6 +69,7 @@ std::string ActorRequest::CallIdText() const {
 
 BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
   BatchRun run{.activation = batch.activation};
+  const raft::Time taken = object->Now();
   const auto too_late = [&] {
     return batch.begin_by != raft::Time::Never() &&
            object->Now() >= object->LeaseEnd(batch);
@@ -90,7 +93,10 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
     if (bytes >= kBatchResponseBytes || run.broken.has_value() || too_late()) {
       break;
     }
-    if (now >= request.begin_by || now - start >= kBatchTime) break;
+    // The start hook does not count as waiting.
+    const bool late = now >= request.deadline ||
+                      (run.results.empty() ? taken : now) >= request.begin_by;
+    if (late || now - start >= batch.time) break;
     run.results.push_back(
         batch.durable && !request.read_only
             ? RunDurableWrite(batch, request, object, &run)
@@ -101,6 +107,22 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
   }
   if (run.state == BytesOf(batch.state)) run.state.reset();
   return run;
+}
+
+// Receipts and hosts of release 1.3 have only the text to tell them apart.
+bool IsHandlersOwnFailure(std::string_view text) {
+  const auto exceeds = [&](std::string_view prefix) {
+    return text.starts_with(prefix) &&
+           text.find(" bytes, and the limit is ") != std::string_view::npos;
+  };
+  constexpr std::array<std::string_view, 6> kOthers = {
+      "there is no method \"",         "the call is malformed",
+      "the request cannot be decoded", "the response cannot be encoded",
+      "the state cannot be encoded",   "the state cannot be decoded"};
+  return !exceeds("the response has ") && !exceeds("the state has ") &&
+         std::ranges::none_of(kOthers, [&](std::string_view other) {
+           return text.starts_with(other);
+         });
 }
 
 void ExecuteStop(const RunStop& stop, ActorObject* object) {

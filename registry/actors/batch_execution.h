@@ -29,6 +29,9 @@ class ActorObject {
 BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object);
 void ExecuteStop(const RunStop& stop, ActorObject* object);
 
+// Whether the text of a rejected call is the application's, not the library's.
+bool IsHandlersOwnFailure(std::string_view text);
+
 }  // namespace raregistry::registry
 
 #endif  // RAREGISTRY_REGISTRY_ACTORS_BATCH_EXECUTION_H_

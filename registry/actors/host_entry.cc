@@ -29,6 +29,10 @@ void HostEntry::Advance(ActorEnvironment* env) {
   }
   if (withdrawn_ || retry_at_ <= env->now) retry_at_ = raft::Time::Never();
   if (pending_.has_value() || retry_at_ != raft::Time::Never()) return;
+  if (replaced_ != 0) {
+    return Send(Step::kRemove, kHostSession,
+                EndProcess{std::exchange(replaced_, 0)}, env);
+  }
   if (process_ == Pid() && last_registered_ != 0) {
     return Send(Step::kRemove, kHostSession,
                 EndProcess{std::exchange(last_registered_, 0)}, env);
@@ -52,14 +56,18 @@ void HostEntry::Advance(ActorEnvironment* env) {
     publishing_ = {session, {env->sessions.ids[session], env->own.address}};
     return Send(Step::kPublish, session, SetHost{env->own.address}, env);
   }
-  if (process_ != Pid()) {
+  if (process_ != Pid() && listed_health_ == health_) {
     trouble_ = {Error::kOk};
     return;
   }
-  last_registered_ = ++env->last_process;
+  replaced_ = std::exchange(last_registered_, ++env->last_process);
+  listed_health_ = health_;
   const Lookup list = LookupOfHosts(type_);
   Send(Step::kRegister, kHostSession,
-       Register{list.registry, list.key, env->identity, last_registered_}, env);
+       Register{list.registry, list.key,
+                env->identity + marks_ + std::string(HealthMark(health_)),
+                last_registered_},
+       env);
 }
 
 // A change of the entry has no deadline, so that its result becomes known.
@@ -90,13 +98,17 @@ Failure HostEntry::Apply(Step step, const CallResult& result) {
   const bool tolerated = step == Step::kRemove ||
                          (step == Step::kCreate && error == Error::kNoSpace);
   if (error == Error::kNotFound) registries_ = 0;
+  if (error != Error::kOk && step == Step::kRegister && replaced_ != 0) {
+    std::swap(replaced_, last_registered_);  // The earlier entry stays.
+    listed_health_.reset();
+  }
   if (error != Error::kOk && !tolerated) return CauseOf(result);
   if (const auto* status = std::get_if<StatusReply>(&result)) {
     checks_version_ = status->version < SaveRecord::kSince;
     if (checks_version_) {
       // After about three seconds, the application is told that someone must
       // act.
-      return {failures_ < 6 ? Error::kUnavailable : Error::kInvalid,
+      return {++old_versions_ <= 6 ? Error::kUnavailable : Error::kInvalid,
               absl::StrCat("durable actors need cluster version 4, and the "
                            "cluster has version ",
                            status->version.value(), "; upgrade all nodes")};

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "registry/actors/actor_environment.h"
+#include "registry/actors/host_list.h"
 
 namespace raregistry::registry {
 
@@ -19,6 +20,7 @@ class HostEntry {
   explicit HostEntry(const HostActors& settings)
       : host_(settings.host),
         type_(settings.type),
+        marks_(HostMarks(settings.durable, settings.methods)),
         durable_(settings.durable),
         checks_version_(settings.durable) {}
 
@@ -30,6 +32,8 @@ class HostEntry {
   void OnRegistryMissing() {
     if (registries_ == 2) registries_ = 0;
   }
+  void SetHealth(HostHealth health) { health_ = health; }
+  HostHealth health() const { return health_; }
   // Removes the entry for good.
   void Withdraw() { withdrawn_ = true; }
   raft::Time NextDeadline() const { return retry_at_; }
@@ -54,6 +58,9 @@ class HostEntry {
 
   ActorHostId host_;
   std::string type_;
+  std::string marks_;
+  HostHealth health_ = HostHealth::kHealthy;
+  std::optional<HostHealth> listed_health_;
   bool durable_;
   bool checks_version_;
   bool withdrawn_ = false;
@@ -62,6 +69,8 @@ class HostEntry {
   std::pair<uint32_t, Publication> publishing_;
   Pid process_;
   uint64_t last_registered_ = 0;  // a process that may have an entry
+  uint64_t replaced_ = 0;  // its entry is removed after the next one is added
+  uint32_t old_versions_ = 0;  // responses with a version that is too low
   std::optional<Step> pending_;
   uint32_t failures_ = 0;
   raft::Time retry_at_ = raft::Time::Never();

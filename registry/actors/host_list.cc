@@ -3,9 +3,79 @@
 #include <algorithm>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "raft/base/digest.h"
 
 namespace raregistry::registry {
+namespace {
+
+constexpr std::string_view kMethodsMark = " methods=";
+constexpr size_t kMethodHashDigits = 8;
+// Keeps the list of 1,000 hosts within one response.
+constexpr size_t kListedMethodsMax = 80;
+
+std::string MethodHash(std::string_view method) {
+  raft::Digest digest;
+  digest.AddText(method);
+  return absl::StrCat(
+      absl::Hex(raft::Mix(digest.value()) >> 32, absl::kZeroPad8));
+}
+
+void ParseHostEntry(std::string_view value, ListedHost* host) {
+  host->identity = value.substr(0, value.find(' '));
+  value.remove_prefix(host->identity.size());
+  while (!value.empty()) {
+    const std::string_view word = value.substr(0, value.find(' ', 1));
+    value.remove_prefix(word.size());
+    if (word == HealthMark(HostHealth::kStuck)) {
+      host->health = HostHealth::kStuck;
+    } else if (word == HealthMark(HostHealth::kFailing)) {
+      host->health = HostHealth::kFailing;
+    } else {
+      host->marks += word;
+    }
+    if (word == " durable" || word == " volatile") {
+      host->durable = word == " durable";
+    } else if (word.starts_with(kMethodsMark)) {
+      host->methods = word.substr(kMethodsMark.size());
+    }
+  }
+}
+
+}  // namespace
+
+bool ListedHost::Offers(std::string_view method) const {
+  if (!methods.has_value()) return false;
+  const std::string hash = MethodHash(method);
+  for (size_t i = 0; i < methods->size(); i += kMethodHashDigits) {
+    if (methods->compare(i, kMethodHashDigits, hash) == 0) return true;
+  }
+  return false;
+}
+
+std::string HostMarks(bool durable, const std::vector<std::string>& methods) {
+  std::string marks = durable ? " durable" : " volatile";
+  if (methods.size() > kListedMethodsMax) return marks;
+  marks += kMethodsMark;
+  for (const std::string& method : methods) marks += MethodHash(method);
+  return marks;
+}
+
+std::string_view HealthMark(HostHealth health) {
+  if (health == HostHealth::kHealthy) return "";
+  return health == HostHealth::kStuck ? " stuck" : " failing";
+}
+
+bool HasDurableHost(const HostList& hosts) {
+  return std::ranges::any_of(hosts, [](const ListedHost& host) {
+    return host.durable.value_or(false);
+  });
+}
+
+bool TakesActors(const ListedHost& host, bool type_is_durable) {
+  return !host.address.empty() && host.health != HostHealth::kStuck &&
+         (!type_is_durable || host.durable.value_or(true));
+}
 
 Lookup LookupOfHosts(const std::string& type) {
   return {type + std::string(kActorHostsSuffix), std::string(kActorHostsKey)};
@@ -21,9 +91,9 @@ std::string HostAddressIn(const ReadReply& reply, SessionId session) {
 HostList HostListIn(const ReadReply& reply) {
   HostList hosts;
   for (const Registration& entry : reply.registrations) {
-    if (const auto* identity = std::get_if<std::string>(&entry.value)) {
-      hosts.push_back(
-          {*identity, entry.pid, HostAddressIn(reply, entry.pid.session)});
+    if (const auto* value = std::get_if<std::string>(&entry.value)) {
+      hosts.push_back({"", entry.pid, HostAddressIn(reply, entry.pid.session)});
+      ParseHostEntry(*value, &hosts.back());
     }
   }
   return hosts;
@@ -38,7 +108,7 @@ const ListedHost* BestHost(
   uint64_t highest = 0;
   for (const ListedHost& host : hosts) {
     raft::Digest digest = of_key;
-    digest.AddText(host.identity);
+    digest.AddText(host.identity + host.marks);
     const uint64_t score = raft::Mix(digest.value());
     if (score >= highest && usable(host)) {
       best = &host;

@@ -1,9 +1,14 @@
 // The hosts of an actor type, and their ranking for a key.
+//
+// FORMAT: the value of a host's entry is a list of words:
+//   IDENTITY [durable|volatile] [methods=HASHES] [stuck|failing]
+// Release 1.3 writes only the first, and takes the whole value as the identity.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_HOST_LIST_H_
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_LIST_H_
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,13 +17,37 @@
 
 namespace raregistry::registry {
 
+enum class HostHealth : uint8_t {
+  kHealthy,
+  kFailing,  // its latest actors have failed to start
+  kStuck,    // the handlers on all of its threads hang
+};
+
 struct ListedHost {
   std::string identity;  // survives the loss of the host's session
   Pid process;           // of its entry
   std::string address;   // empty if the reader lacks the permission `call`
+  // What follows the identity, without the health, which must not affect ranks.
+  std::string marks = {};
+  std::optional<bool> durable = {};
+  std::optional<std::string> methods = {};  // their hashes
+  HostHealth health = HostHealth::kHealthy;
+
+  // Both are false if the host does not list its methods.
+  bool Offers(std::string_view method) const;
+  bool Lacks(std::string_view method) const {
+    return methods.has_value() && !Offers(method);
+  }
   bool operator==(const ListedHost&) const = default;
 };
 using HostList = std::vector<ListedHost>;  // in order of registration
+
+std::string HostMarks(bool durable, const std::vector<std::string>& methods);
+std::string_view HealthMark(HostHealth health);
+// If so, the volatile hosts serve nothing, because they ignore stored states.
+bool HasDurableHost(const HostList& hosts);
+// Whether the host can be expected to activate an actor.
+bool TakesActors(const ListedHost& host, bool type_is_durable);
 
 Lookup LookupOfHosts(const std::string& type);
 HostList HostListIn(const ReadReply& reply);

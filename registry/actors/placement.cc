@@ -48,14 +48,17 @@ std::vector<ActivationId> Placement::OnTick(
   std::vector<ActivationId> moves;
   if (env->now < move_at_) return moves;
   const uint64_t moves_max = std::max<uint64_t>(rate_ / 20, 1);
+  const auto usable = [&, durable =
+                              HasDurableHost(hosts_)](const ListedHost& host) {
+    return host.process == entry_ ||
+           (TakesActors(host, durable) && host.health == HostHealth::kHealthy);
+  };
   auto next = active.upper_bound(cursor_);
   for (size_t work = 0; next != active.end() && moves.size() < moves_max &&
                         work < kRankingsPerStep;
        ++next, work += hosts_.size()) {
     cursor_ = next->first;
-    const ListedHost* best =
-        BestHost(hosts_, cursor_,
-                 [](const ListedHost& host) { return !host.address.empty(); });
+    const ListedHost* best = BestHost(hosts_, cursor_, usable);
     if (best != nullptr && best->identity != env->identity) {
       moves.push_back(next->second);
     }

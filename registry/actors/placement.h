@@ -35,6 +35,7 @@ class Placement {
   raft::Time NextDeadline() const { return std::min(read_at_, move_at_); }
 
   const Pid& entry() const { return entry_; }
+  const HostList& hosts() const { return hosts_; }  // empty until it is read
   // Appends the next two other hosts in the list, which this host monitors.
   void AddSuccessors(const std::string& identity, HostList* successors) const;
 

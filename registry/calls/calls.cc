@@ -189,8 +189,10 @@ void Calls::SendWaiting(RouteId id, Route* route, CallsEffects* effects) {
     route->waiting.erase(route->waiting.begin());
     route->sent.emplace(message.order, next);
     route->sent_bytes += bytes;
-    effects->push_back(SendMessage{route->at->address, next, route->at->process,
-                                   message.text});
+    effects->push_back(SendMessage{
+        route->at->address, next, route->at->process, message.text,
+        message.promised ? raft::Duration()
+                         : std::max(message.deadline - now_, raft::Micros(1))});
   }
   if (ends_) AskWhatArrived(route->at->address, effects);
 }

@@ -209,6 +209,7 @@ struct SendMessage {
   MessageId message;
   Pid process;
   std::string text;
+  raft::Duration timeout = {};  // as in CallRequest
   bool operator==(const SendMessage&) const = default;
   RAREGISTRY_FIELDS(address, message, process, text)
 };
@@ -218,6 +219,7 @@ struct MessageDone {
   MessageId message;
   Error error = Error::kOk;
   std::string text;
+  bool from_handler = false;  // `text` is what an actor's handler threw
   bool operator==(const MessageDone&) const = default;
   RAREGISTRY_FIELDS(message, error, text)
 };

@@ -32,6 +32,7 @@ std::string EncodeCallRequest(const CallRequest& request) {
   out.set_session(request.process.session.value());
   out.set_process(request.process.local);
   out.set_text(request.text);
+  out.set_timeout_us(request.timeout.value());
   if (request.actor.has_value()) {
     const ActorHeader& header = *request.actor;
     wire::ActorHeader* actor = out.mutable_actor();
@@ -78,6 +79,7 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
   request->process = {.session = SessionId(in.session()),
                       .local = in.process()};
   request->text = std::move(*in.mutable_text());
+  request->timeout = raft::Micros(in.timeout_us());
   request->actor.reset();
   if (in.has_actor()) {
     const wire::ActorHeader& actor = in.actor();

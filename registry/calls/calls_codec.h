@@ -39,6 +39,8 @@ struct CallsHello {
 // The additional fields of a request to an actor or to a host of actors.
 struct ActorHeader {
   // If not empty, the request asks the addressed host to activate this key.
+  // Then `method` is that of the first waiting call, and `retry` says that all
+  // hosts have refused.
   std::string activate;
   std::string method;
   bool retry = false;  // an earlier attempt may have run
@@ -63,6 +65,8 @@ struct CallRequest {
   Pid process;
   std::string text;
   std::optional<ActorHeader> actor = std::nullopt;
+  // How long the caller of a server waits. With 0, the message never expires.
+  raft::Duration timeout = {};
   bool operator==(const CallRequest&) const = default;
   RAREGISTRY_FIELDS(id, process, text, actor)
 };

@@ -13,8 +13,13 @@ constexpr size_t kProgramNameBytesMax = 64;
 constexpr raft::Duration kHelloWithin = raft::Millis(10'000);
 // Of the sentence that says why a server failed.
 constexpr size_t kFailureBytesMax = 10'000;
-// Answers that a caller has not read.
-constexpr size_t kUnreadBytesMax = 64 << 20;
+// With so many unsent bytes, a connection's requests to actors must wait.
+constexpr size_t kCongestedBytes = 8 << 20;
+constexpr raft::Duration kCongestionPoll = raft::Millis(5);
+// A congested connection is closed if its caller reads nothing for this long,
+// or if it exceeds the size of a response for each of a caller's slots.
+constexpr raft::Duration kUnreadTimeMax = raft::Millis(30'000);
+constexpr size_t kUnreadBytesMax = 1 << 30;
 
 }  // namespace
 
@@ -39,7 +44,9 @@ void CallsReceiver::OnTime(raft::Time now) {
 }
 
 raft::Time CallsReceiver::NextDeadline() const {
-  return silent_.empty() ? raft::Time::Never() : silent_.begin()->first;
+  if (!congestion_.empty()) return now_;
+  return silent_.empty() ? poll_at_
+                         : std::min(poll_at_, silent_.begin()->first);
 }
 
 void CallsReceiver::OnAccepted(ConnectionId id, Listener) {
@@ -124,6 +131,7 @@ void CallsReceiver::OnClosed(ConnectionId id) {
     program->second.connection = ConnectionId();
     program->second.left = now_;
   }
+  if (found->second->congested) congestion_.push_back({id, false});
   connections_.erase(found);
 }
 
@@ -158,11 +166,22 @@ void CallsReceiver::Finish() {
 
 void CallsReceiver::OnTurnEnd() {
   std::vector<ConnectionId> full;
+  poll_at_ = raft::Time::Never();
   for (const auto& [id, connection] : connections_) {
-    if (connection->out.empty()) continue;
-    const size_t unread =
+    if (connection->out.empty() && !connection->congested) continue;
+    const size_t offered = connection->unsent + connection->out.size();
+    const size_t unsent = connection->unsent =
         transport_->Send(id, std::exchange(connection->out, {}));
-    if (unread > kUnreadBytesMax) full.push_back(id);
+    if (!connection->congested || unsent < offered) connection->progress = now_;
+    const bool congested = unsent > kCongestedBytes;
+    if (std::exchange(connection->congested, congested) != congested) {
+      congestion_.push_back({id, congested});
+    }
+    if (congested) poll_at_ = now_ + kCongestionPoll;
+    if (unsent > kUnreadBytesMax ||
+        now_ - connection->progress > kUnreadTimeMax) {
+      full.push_back(id);
+    }
   }
   for (const ConnectionId id : full) Close(id);
 }

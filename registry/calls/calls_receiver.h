@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
@@ -47,6 +48,15 @@ struct AnswerMessage {
   std::string text;
   bool operator==(const AnswerMessage&) const = default;
   RAREGISTRY_FIELDS(ticket, outcome, text)
+};
+
+// The responses for a connection are piling up, or have stopped doing so.
+struct CallerCongested {
+  static constexpr std::string_view kName = "CallerCongested";
+  ConnectionId connection;
+  bool congested = false;
+  bool operator==(const CallerCongested&) const = default;
+  RAREGISTRY_FIELDS(connection, congested)
 };
 
 // Driven by the event loop like ClientLink, on a single thread.
@@ -78,6 +88,10 @@ class CallsReceiver : public TransportHandler {
   void OnBytes(ConnectionId connection, std::string_view bytes) override;
   void OnClosed(ConnectionId connection) override;
   void OnTurnEnd();
+  // Returns the changes since the last call. NextDeadline says when to ask.
+  std::vector<CallerCongested> TakeCongestion() {
+    return std::exchange(congestion_, {});
+  }
   raft::Time NextDeadline() const;
   // The total size of the containers: at most a few entries for each
   // connection, and one for each program that disconnected recently.
@@ -90,6 +104,9 @@ class CallsReceiver : public TransportHandler {
     std::string program;  // empty: it has not said hello
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
     std::string out;  // frames of this turn
+    size_t unsent = 0;    // in the transport, at the end of the last turn
+    raft::Time progress;  // when `unsent` last shrank or was small
+    bool congested = false;
   };
   struct Program {
     uint64_t newest = 0;  // of its connections
@@ -110,6 +127,8 @@ class CallsReceiver : public TransportHandler {
   raft::ClusterId cluster_;
   std::string identity_;
   bool finished_ = false;
+  std::vector<CallerCongested> congestion_;
+  raft::Time poll_at_ = raft::Time::Never();
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;
   absl::btree_map<std::string, Program> programs_;
   // Connections that have not sent a hello, by deadline.

@@ -34,7 +34,8 @@ void HostConnections::Perform(const CloseHost& close) {
 void HostConnections::Perform(SendMessage send) {
   Send(send.address, {.id = send.message.value(),
                       .process = send.process,
-                      .text = std::move(send.text)});
+                      .text = std::move(send.text),
+                      .timeout = send.timeout});
 }
 
 void HostConnections::Send(const std::string& address,

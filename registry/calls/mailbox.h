@@ -13,6 +13,7 @@
 
 #include "raft/base/types.h"
 #include "registry/calls/calls_receiver.h"
+#include "registry/calls/run_times.h"
 
 namespace raregistry::registry {
 
@@ -28,6 +29,10 @@ class Mailbox {
     std::string text;
     // The names that the host has verified for the caller; may be null.
     std::shared_ptr<const std::vector<std::string>> caller_names = nullptr;
+    raft::Time arrived = {};
+    raft::Time deadline = raft::Time::Never();  // the caller's
+    // Set by Begin. The host responds with kFull instead of running it.
+    bool late = false;
   };
 
   // Returns false if the queue is full. The host then responds with kFull.
@@ -52,9 +57,20 @@ class Mailbox {
     Item next = std::move(items_.front());
     items_.pop_front();
     bytes_ -= next.text.size();
+    if (began_.has_value()) times_.Add(now - *began_);
+    next.late =
+        next.deadline != raft::Time::Never() &&
+        now >= (backlog_ ? times_.LatestStart(next.arrived, next.deadline)
+                         : next.deadline);
+    began_ = next.late ? std::nullopt : std::optional(now);
     return next;
   }
-  void End() { running_ = false; }
+  // With a backlog, the next Begin shows how long this message has taken.
+  void End() {
+    running_ = false;
+    backlog_ = !items_.empty();
+    if (!backlog_) began_.reset();
+  }
   bool running() const { return running_; }
   bool empty() const { return items_.empty(); }
 
@@ -69,6 +85,9 @@ class Mailbox {
   std::deque<Item> items_;
   size_t bytes_ = 0;
   bool running_ = false;
+  bool backlog_ = false;
+  std::optional<raft::Time> began_;
+  RunTimes times_;
 };
 
 }  // namespace raregistry::registry

@@ -371,7 +371,7 @@ void Program::OnEvent(MessageReceived event, ProgramEffects* effects) {
     return;
   }
   const bool stands = names_.MayHoldAs(event.process.local);
-  servers_.OnReceived(std::move(event), stands, effects);
+  servers_.OnReceived(std::move(event), stands, now_, effects);
 }
 
 void Program::OnEvent(StartMessage event, ProgramEffects* effects) {

@@ -10,7 +10,11 @@ namespace raregistry::registry {
 
 void Program::UseActors(ProgramEffects* effects) {
   if (actors_.has_value()) return;
-  actors_.emplace(options_.actors, options_.calls,
+  ActorsOptions options = options_.actors;
+  if (options_.client.session_ttl > raft::Duration()) {
+    options.route_lifetime = options_.client.session_ttl;
+  }
+  actors_.emplace(options, options_.calls,
                   HostIdentityOf(options_.client.nonce), now_);
   ToActors(OwnAddress{address_}, effects);
   SeeActorSessions(effects);
@@ -81,6 +85,12 @@ void Program::OnEvent(BatchRun event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 void Program::OnEvent(StopRun event, ProgramEffects* effects) {
+  ToActors(event, effects);
+}
+void Program::OnEvent(HandlersSeen event, ProgramEffects* effects) {
+  ToActors(std::move(event), effects);
+}
+void Program::OnEvent(CallerCongested event, ProgramEffects* effects) {
   ToActors(event, effects);
 }
 void Program::OnEvent(ActorLinkEvent event, ProgramEffects* effects) {

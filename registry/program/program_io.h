@@ -35,6 +35,7 @@ struct MessageReceived {
   CallTicket ticket;
   Pid process;
   std::string text;
+  raft::Duration timeout = {};  // as in CallRequest
   bool operator==(const MessageReceived&) const = default;
   RAREGISTRY_FIELDS(ticket, process, text)
 };
@@ -147,8 +148,8 @@ struct ProgramEvent
                    TakeMore, EndView, StartMessage, MessageRun, TakenBack,
                    ServerStopped, Listening, ProgramJudged, EndWaits,
                    EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
-                   StopRun, ActorRequestReceived, ActorLinkEvent,
-                   SaveOwnRecord> {
+                   StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
+                   HandlersSeen, CallerCongested> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 
@@ -161,6 +162,8 @@ struct RunMessage {
   HeldId held;
   CallTicket ticket;
   std::string text;
+  raft::Time arrived = {};
+  raft::Time deadline = raft::Time::Never();  // the caller's
   bool operator==(const RunMessage&) const = default;
   RAREGISTRY_FIELDS(held, ticket, text)
 };
@@ -221,13 +224,13 @@ struct ProgramEnded {
 
 // A SessionSeen precedes the effects that result from it.
 struct ProgramEffect
-    : std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
-                   SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
-                   RequestCompleted, MessageDone, NameQueued, RunMessage,
-                   TakeBack, Listen, JudgeProgram, ViewResponse,
-                   RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
-                   ProgramEnded, ActorHostChanged, RunBatch, RunStop,
-                   SetActorLink, SendActorRequest> {
+    : std::variant<
+          OpenLink, CloseLink, SendRequest, OpenHost, CloseHost, SendMessage,
+          AnswerMessage, SessionSeen, NameHeld, NameLost, RequestCompleted,
+          MessageDone, NameQueued, RunMessage, TakeBack, Listen, JudgeProgram,
+          ViewResponse, RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
+          ProgramEnded, ActorHostChanged, RunBatch, RunStop, SetActorLink,
+          SendActorRequest, RecallBatch, InspectHandlers, ActorReport> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEffect);
 };
 using ProgramEffects = std::vector<ProgramEffect>;

@@ -51,8 +51,8 @@ void ProgramLink::SetActorAdmission(ActorAdmission admission) {
 
 void ProgramLink::OnRequest(const CallTicket& ticket, CallRequest&& request) {
   if (!request.actor.has_value()) {
-    return Do(
-        MessageReceived{ticket, request.process, std::move(request.text)});
+    return Do(MessageReceived{ticket, request.process, std::move(request.text),
+                              request.timeout});
   }
   std::string refusal = admission_ ? admission_(ticket.connection) : "";
   if (!refusal.empty()) {
@@ -152,6 +152,7 @@ void ProgramLink::OnTime(raft::Time now) {
   receiver_.set_cluster(members_.cluster());
   receiver_.OnTime(now);
   Do(raft::Tick{now});
+  for (const CallerCongested& change : receiver_.TakeCongestion()) Do(change);
 }
 
 void ProgramLink::OnAccepted(ConnectionId connection, Listener listener) {

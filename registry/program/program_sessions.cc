@@ -138,7 +138,8 @@ void Program::OnEvent(EndProgram event, ProgramEffects* effects) {
 
 void Program::GoOnToEnd(ProgramEffects* effects) {
   if (stage_ == Stage::kSends &&
-      (now_ >= send_until_ || calls_.unanswered() == 0) &&
+      (now_ >= send_until_ || (calls_.unanswered() == 0 &&
+                               !(actors_.has_value() && actors_->calling()))) &&
       (now_ >= run_until_ || servers_.size() + ActorObjects() == 0)) {
     Leave(effects);
   }
@@ -155,6 +156,7 @@ void Program::GoOnToEnd(ProgramEffects* effects) {
 // of servers and locks stay for the lease, as after a kill: the next server
 // must not begin beside it.
 void Program::Leave(ProgramEffects* effects) {
+  ToActors(AbandonActorCalls{}, effects);
   stage_ = Stage::kLeaves;
   effects->push_back(ProgramLeaves{});
   const raft::Time deadline =

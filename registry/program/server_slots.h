@@ -63,6 +63,7 @@ class ServerSlots {
     in_reserve_.erase(job);
   }
 
+  size_t bound() const { return bound_; }
   // The jobs that have not finished.
   size_t size() const { return queued_.size() + in_reserve_.size(); }
 

@@ -30,7 +30,7 @@ void Servers::OnQueued(HeldId held, ProgramEffects* effects) {
   TakeAllBack(held, found->second, effects);
 }
 
-void Servers::OnReceived(MessageReceived event, bool stands,
+void Servers::OnReceived(MessageReceived event, bool stands, raft::Time now,
                          ProgramEffects* effects) {
   const HeldId held(event.process.local % kSecondProcess);
   const auto found = servers_.find(held);
@@ -39,7 +39,11 @@ void Servers::OnReceived(MessageReceived event, bool stands,
     return Refuse(event.ticket, effects);
   }
   ++found->second.handed_over;
-  effects->push_back(RunMessage{held, event.ticket, std::move(event.text)});
+  effects->push_back(
+      RunMessage{held, event.ticket, std::move(event.text), now,
+                 event.timeout > raft::Duration() && event.timeout <= kTtlMax
+                     ? now + event.timeout
+                     : raft::Time::Never()});
 }
 
 void Servers::Stop(HeldId held, ProgramEffects* effects) {

@@ -34,7 +34,8 @@ class Servers {
   // A new session has begun, so all processes of earlier sessions have ended.
   void OnSession(SessionId session, ProgramEffects* effects);
   // `stands` means that the addressed process holds the name or may get it.
-  void OnReceived(MessageReceived event, bool stands, ProgramEffects* effects);
+  void OnReceived(MessageReceived event, bool stands, raft::Time now,
+                  ProgramEffects* effects);
   // Another program holds the name now, so the process that held it has ended.
   // Its queued messages go to the new holder.
   void OnQueued(HeldId held, ProgramEffects* effects);

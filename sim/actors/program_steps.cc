@@ -57,7 +57,8 @@ void RecordProgramStep(const ActorContext& context, Process process,
   for (const registry::ProgramEffect& effect : effects) {
     NarrateIf<registry::NameHeld, registry::NameLost, registry::MessageDone,
               registry::ActorHostChanged, registry::RunBatch, registry::RunStop,
-              registry::SendActorRequest>(context, process, effect);
+              registry::SendActorRequest, registry::ActorReport>(
+        context, process, effect);
   }
 }
 

@@ -33,12 +33,16 @@ inline constexpr char kFlaky[] = "flaky";
 // Leaves a state that cannot be loaded.
 inline constexpr char kCorrupt[] = "corrupt";
 inline constexpr char kUnknownMethod[] = "unknown";
+// Appends. Only some hosts have it, as during a rolling upgrade.
+inline constexpr char kNewMethod[] = "new";
 // Stands for a direct write of a record, which replaces the list.
 inline constexpr char kPut[] = "put";
 
 // This must exceed the time for which callers cache the host list.
 inline constexpr raft::Duration kStableAfter = raft::Millis(1'500);
 inline constexpr char kOperatorNonce[] = "record-operator";
+// The last program uses this account once it exists. It is also the secret.
+inline constexpr char kRevocableAccount[] = "rr_revocable";
 // Nothing listens at this address.
 inline constexpr char kRefusingAddress[] = "firewall:1";
 

@@ -27,7 +27,7 @@ uint64_t CallHistory::Begin(const std::string& caller, const std::string& type,
 }
 
 void CallHistory::OnAttempt(const registry::CallRequest& request) {
-  if (!request.actor.has_value() || request.actor->method.empty()) return;
+  if (!request.actor.has_value() || !request.actor->activate.empty()) return;
   const uint64_t number = std::stoull(request.text);
   counts_.retried += request.actor->retry;
   if (calls_.at(number).type != kDurableType) return;

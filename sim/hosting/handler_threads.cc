@@ -23,11 +23,13 @@ class HandlerThreads::Object : public registry::ActorObject {
   }
   Result Encode() override { return {.text = state_}; }
   Result Start() override {
-    const bool fails = !threads_->rests_ && threads_->draws_.Chance(20'000);
+    const bool fails = !threads_->rests_ && (threads_->cannot_start_ ||
+                                             threads_->draws_.Chance(20'000));
     return fails ? Threw("cannot start") : Result();
   }
   Result Handle(const registry::ActorRequest& request) override {
-    if (request.method == kUnknownMethod) {
+    if (request.method == kUnknownMethod ||
+        (request.method == kNewMethod && !threads_->has_new_method_)) {
       return {Result::Status::kNotRun, "no such method"};
     }
     if (Now() >= request.deadline) {
@@ -37,6 +39,9 @@ class HandlerThreads::Object : public registry::ActorObject {
     }
     if (!durable_) threads_->context_->hosts.OnVolatileHandler(key_, token_);
     threads_->thread_clock_ = Now() + threads_->DrawDuration();
+    if (!threads_->rests_ && threads_->draws_.Chance(3'000)) {
+      threads_->thread_clock_ = Now() + raft::Millis(2'000);
+    }
     const uint64_t call = std::stoull(*request.text);
     ApplyMethod(request.method, call, &state_);
     if (request.method == kCorrupt) state_ += '!';
@@ -101,12 +106,54 @@ void HandlerThreads::OnHostStopped(registry::ActorHostId host) {
   }
 }
 
+void HandlerThreads::Recall(registry::ActivationId id,
+                            registry::ProgramLink* link) {
+  for (auto job = jobs_.begin(); job != jobs_.end(); ++job) {
+    const auto* batch = std::get_if<registry::RunBatch>(&job->second);
+    if (batch == nullptr || batch->activation != id) continue;
+    context_->hosts.OnRecalled(*batch);
+    activations_.at(id).busy = false;
+    if (batch->first) activations_.erase(id);
+    jobs_.erase(job);
+    return link->Do(registry::BatchRun{.activation = id, .recalled = true});
+  }
+}
+
+registry::HandlersSeen HandlerThreads::Inspect(
+    registry::ActorHostId host) const {
+  registry::HandlersSeen seen{.host = host};
+  for (const auto& [end, job] : jobs_) {
+    const auto* run = std::get_if<registry::BatchRun>(&job);
+    if (run == nullptr || activations_.at(run->activation).host != host)
+      continue;
+    seen.running.push_back(
+        {run->activation, "", activations_.at(run->activation).since});
+  }
+  seen.has_free_thread = seen.running.size() < threads_;
+  return seen;
+}
+
+raft::Time HandlerThreads::NextFreeThread(registry::ActorHostId host) const {
+  for (const auto& [end, job] : jobs_) {
+    const auto* run = std::get_if<registry::BatchRun>(&job);
+    if (run != nullptr && activations_.at(run->activation).host == host)
+      return end;
+  }
+  return raft::Time();
+}
+
 void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
   while (NextDeadline() <= now) {
     Job job = std::move(jobs_.begin()->second);
     jobs_.erase(jobs_.begin());
     thread_clock_ = now;
     if (const auto* batch = std::get_if<registry::RunBatch>(&job)) {
+      if (!Inspect(batch->host).has_free_thread) {
+        const raft::Time retry = NextFreeThread(batch->host);
+        jobs_.emplace(retry, std::move(job));
+        continue;
+      }
+      activations_.at(batch->activation).since = now;
       registry::BatchRun run =
           ExecuteBatch(*batch, activations_.at(batch->activation).object.get());
       jobs_.emplace(thread_clock_, std::move(run));

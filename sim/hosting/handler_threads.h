@@ -1,6 +1,7 @@
 // HandlerThreads simulates the client library's thread pool. It runs the
 // production ExecuteBatch and ExecuteStop after a delay, and reports their
-// results after the time that the handlers took.
+// results after the time that the handlers took. Some handlers hang for
+// seconds, and some programs have few threads or start hooks that always fail.
 //   object_lifecycle  an object is created once, has one job at a time, and is
 //                     stopped before its host reports kStopped
 //   starts_in_time    no handler starts after its call's deadline
@@ -32,6 +33,9 @@ class HandlerThreads {
     if (seen.of_locks) lease_ = seen;
   }
   void OnHostStopped(registry::ActorHostId host);
+  void Recall(registry::ActivationId id, registry::ProgramLink* link);
+  registry::HandlersSeen Inspect(registry::ActorHostId host) const;
+  bool has_new_method() const { return has_new_method_; }
   // Runs the jobs that are due, and passes their results to `link`.
   void Work(raft::Time now, registry::ProgramLink* link);
   raft::Time NextDeadline() const {
@@ -46,16 +50,21 @@ class HandlerThreads {
     registry::ActorHostId host;
     std::unique_ptr<Object> object;
     bool busy = false;
+    raft::Time since = {};  // of the batch that has a thread
   };
   using Job =
       std::variant<registry::RunBatch, registry::RunStop, registry::BatchRun>;
 
   void Schedule(registry::ActivationId id, Job job, raft::Time now);
   raft::Duration DrawDuration();
+  raft::Time NextFreeThread(registry::ActorHostId host) const;
   void Fail(registry::ActivationId id, const std::string& text);
 
   HostingContext* const context_;
   Draws draws_;
+  const size_t threads_ = draws_.Chance(300'000) ? 2 : 16;  // for each type
+  const bool cannot_start_ = draws_.Chance(50'000);
+  const bool has_new_method_ = draws_.Chance(500'000);
   std::map<registry::ActivationId, Activation> activations_;
   std::multimap<raft::Time, Job> jobs_;
   raft::Time thread_clock_;      // as the running job sees it

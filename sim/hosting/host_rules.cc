@@ -19,6 +19,11 @@ void HostRules::OnBatch(const registry::RunBatch& batch) {
   }
 }
 
+void HostRules::OnRecalled(const registry::RunBatch& batch) {
+  ++counts_.recalls;
+  if (batch.first) unstopped_.erase(batch.process);
+}
+
 void HostRules::OnVolatileHandler(const std::string& key,
                                   registry::Revision token) {
   if (!leases_hold_) return;

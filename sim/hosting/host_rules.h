@@ -28,10 +28,11 @@ struct HostCounts {
   uint64_t shutdown_stops = 0;
   uint64_t lost_activations = 0;
   uint64_t rollbacks = 0;
+  uint64_t recalls = 0;
   uint64_t evictions = 0;
   uint64_t sessions_ended_alive = 0;  // by the operator
   RAREGISTRY_FIELDS(activations, idle_stops, moves, shutdown_stops,
-                    lost_activations, rollbacks, evictions,
+                    lost_activations, rollbacks, recalls, evictions,
                     sessions_ended_alive)
 };
 
@@ -43,6 +44,7 @@ class HostRules {
   void OnStarted(const std::string& instance) { living_.insert(instance); }
   void OnExited(const std::string& instance) { living_.erase(instance); }
   void OnBatch(const registry::RunBatch& batch);
+  void OnRecalled(const registry::RunBatch& batch);
   void OnVolatileHandler(const std::string& key, registry::Revision token);
   void OnStopped(const registry::RunStop& stop);
   // Call this after the first execution of each command.

@@ -4,6 +4,8 @@
 #define RAREGISTRY_SIM_HOSTING_HOSTING_CONTEXT_H_
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "registry/protocol/command.h"
 #include "sim/actors/actor.h"
@@ -40,6 +42,14 @@ struct HostingContext {
     if (world->state().not_executed() != registry::NotExecuted::kNo) return;
     records.OnApply(command, reply);
     hosts.OnApply(command, reply);
+  }
+  std::optional<registry::AccountInfo> FindAccount(
+      std::string_view name) const {
+    for (const auto& one :
+         world->state().Read(registry::ListAccounts{}).accounts) {
+      if (one.name == name) return one;
+    }
+    return std::nullopt;
   }
   void Count(Counters* counters) const {
     AddCounters("calls_", history.counts(), counters);

@@ -48,6 +48,11 @@ void HostingProgram::Begin() {
   Draws draws(world_->seed, Stream::kClient, process_, ++life_);
   turns_.NewLife();
   world_->network->StartProcess(process_);
+  if (process_ + 1U ==
+          context_->options.first_program + context_->options.programs &&
+      context_->FindAccount(kRevocableAccount).has_value()) {
+    world_->network->SetSecret(process_, kRevocableAccount);
+  }
   context_->hosts.OnStarted(Name());
   run_.unreachable = draws.Chance(50'000) && !rests_;
   counts_.unreachable += run_.unreachable;
@@ -149,6 +154,11 @@ void HostingProgram::OnEffect(registry::ProgramEffect effect) {
     run_.threads->Add(std::move(*batch), turns_.Read());
   } else if (auto* stop = std::get_if<registry::RunStop>(&effect)) {
     run_.threads->Add(std::move(*stop), turns_.Read());
+  } else if (const auto* recall = std::get_if<registry::RecallBatch>(&effect)) {
+    run_.threads->Recall(recall->activation, run_.link.get());
+  } else if (const auto* inspect =
+                 std::get_if<registry::InspectHandlers>(&effect)) {
+    run_.link->Do(run_.threads->Inspect(inspect->host));
   } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
     if (run_.deadlines.erase(done->message.value()) == 0) {
       Late("gets a second result");

@@ -14,6 +14,7 @@ const char* DrawMethod(bool durable, Draws* draws) {
   if (what < 45) return kFlaky;
   if (what < 48) return kClear;
   if (what < 50) return kUnknownMethod;
+  if (what >= 97) return kNewMethod;
   return what < 52 && durable ? kCorrupt : kAppend;
 }
 
@@ -37,6 +38,7 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   registry::ActorsOptions& actors = options.actors;
   actors.lease = raft::Millis(draws->Between(400, 1'500));
   actors.stable_after = kStableAfter;
+  actors.hung_after = raft::Millis(200);
   actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
   actors.slots = context_->options.slots();
   if (!context_->options.small_limits) return options;
@@ -65,11 +67,14 @@ void HostingProgram::UpdateHosts() {
             .limited = context_->options.small_limits &&
                        process_ != context_->options.first_program &&
                        draws.Chance(500'000)};
-    registry::HostActors event{.host = host.id,
-                               .type = durable ? kDurableType : kVolatileType,
-                               .durable = durable,
-                               .reads = {kGet},
-                               .move_volatile = draws.Chance(300'000)};
+    registry::HostActors event{
+        .host = host.id,
+        .type = durable ? kDurableType : kVolatileType,
+        .durable = durable,
+        .reads = {kGet},
+        .move_volatile = draws.Chance(300'000),
+        .methods = {kGet, kAppend, kClear, kFlaky, kCorrupt}};
+    if (run_.threads->has_new_method()) event.methods.emplace_back(kNewMethod);
     if (draws.Chance(400'000)) {
       event.idle = raft::Millis(draws.Between(20, 500));
     }
@@ -127,6 +132,7 @@ void HostingProgram::Call(const char* type, uint64_t key, const char* method,
                                        .key = ActorKey(key),
                                        .text = std::to_string(call),
                                        .deadline = deadline,
+                                       .promised = call % 4 == 0,
                                        .method = method});
 }
 

@@ -29,6 +29,10 @@ registry::ChangeAccount RestrictPrograms(bool receipts) {
   return {std::string(registry::kAnonymous), allow};
 }
 
+registry::ChangeAccount SetRevocable(registry::Right right) {
+  return {kRevocableAccount, registry::AllowAccount{{{.right = right}}}};
+}
+
 registry::SaveRecord Ballast(uint64_t bytes) {
   return {
       .registry = kJobs, .key = kBallastKey, .value = std::string(bytes, 'x')};
@@ -74,9 +78,7 @@ void RecordOperator::Connect() {
 // The configured secret of `admin` changes when nodes restart. The operator
 // therefore creates an account with which it can always undo a restriction.
 void RecordOperator::Authenticate() {
-  const auto accounts = world_->state().Read(registry::ListAccounts{}).accounts;
-  if (std::ranges::count(accounts, kOperatorNonce,
-                         &registry::AccountInfo::name) == 0) {
+  if (!context_->FindAccount(kOperatorNonce).has_value()) {
     planned_.emplace_back(registry::ChangeAccount{
         kOperatorNonce,
         registry::CreateAccount{{{.right = registry::Right::kAdmin},
@@ -134,6 +136,14 @@ void RecordOperator::RunTurn() {
 void RecordOperator::Plan(Draws* draws) {
   const HostingOptions& options = context_->options;
   if (options.accounts && !authenticated_) return Authenticate();
+  if (options.accounts &&
+      !context_->FindAccount(kRevocableAccount).has_value()) {
+    planned_.emplace_back(registry::ChangeAccount{
+        kRevocableAccount,
+        registry::CreateAccount{{{.right = registry::Right::kWrite}},
+                                HashOfSecret(kRevocableAccount)}});
+    return;
+  }
   if (draws->Chance(600'000) && PlanRepair()) return;
   const uint64_t what = draws->Below(100);
   const uint64_t number = draws->Below(1 + draws->Below(kActorKeys));
@@ -157,6 +167,8 @@ void RecordOperator::Plan(Draws* draws) {
     }
   } else if (what < 70) {
     PlanBallast();
+  } else if (what < 80 && options.accounts) {
+    planned_.emplace_back(SetRevocable(registry::Right::kRead));
   } else if (options.broken_leases) {
     const std::vector<registry::SessionId> sessions =
         context_->hosts.SessionsOfPrograms();
@@ -223,6 +235,10 @@ bool RecordOperator::PlanRepair() {
                                 .registry = kDurableType};
   if (!state.WhyDenied(registry::Revision(), receipts).empty()) {
     planned_.emplace_back(RestrictPrograms(/*receipts=*/true));
+  }
+  const auto revocable = context_->FindAccount(kRevocableAccount);
+  if (revocable.has_value() && !Allows(revocable->grants, receipts)) {
+    planned_.emplace_back(SetRevocable(registry::Right::kWrite));
   }
   return !planned_.empty();
 }

@@ -13,6 +13,9 @@ void RecordRules::OnApply(const registry::Command& command,
     reply.error == registry::Error::kOk ? OnAccepted(command, *save)
                                         : OnRefused(reply);
   }
+  if (std::holds_alternative<registry::OpenSession>(command.operation)) {
+    opened_by_[reply.session] = command.by;
+  }
   const registry::StateMachine& state = context_->state();
   std::erase_if(receipts_, [&state](const auto& entry) {
     return !state.HasSession(entry.first);
@@ -48,6 +51,12 @@ void RecordRules::OnAccepted(const registry::Command& command,
     registry::Sequence& last = receipts_[call.session][call.slot];
     if (call.sequence < last || !state.HasSession(call.session)) {
       Fail("obsolete_is_refused", command, "is accepted with an obsolete call");
+    }
+    const registry::Need need{registry::Right::kCall, save.registry,
+                              registry::KeyRange::OfKey(save.key)};
+    if (state.version() >= raft::Version(5) &&
+        !state.WhyDenied(opened_by_[call.session], need).empty()) {
+      Fail("save_is_permitted", command, "is accepted for a revoked caller");
     }
     if (call.slot >= slots_) {
       Fail("receipts_bounded", command, "exceeds its caller's slots");

@@ -61,6 +61,7 @@ class RecordRules {
   std::map<registry::SessionId, std::map<uint32_t, registry::Sequence>>
       receipts_;
   SaveCounts counts_;
+  std::map<registry::SessionId, registry::Revision> opened_by_;
 };
 
 }  // namespace raregistry::sim

@@ -83,7 +83,8 @@ void SimulatedServers::Add(HeldId held, const std::string& key) {
 void SimulatedServers::OnRunMessage(registry::RunMessage message) {
   Server& server = servers_.at(message.held);
   const registry::CallTicket ticket = message.ticket;
-  if (!server.life.mailbox().Put({ticket, std::move(message.text)})) {
+  if (!server.life.mailbox().Put({ticket, std::move(message.text), nullptr,
+                                  message.arrived, message.deadline})) {
     tell_(registry::MessageRun{message.held, ticket, CallOutcome::kFull, ""});
   }
 }
@@ -136,7 +137,11 @@ void SimulatedServers::Begin(HeldId held, Server* server) {
     rules_->servers().Begin({process_, life_, held.value()}, server->key,
                             *step);
     Run run{.held = held, .step = *step, .began_in = session_.session};
-    if (step->action == ServerAction::kMessage) {
+    if (step->message.late) {
+      server->life.Finish();
+      tell_(registry::MessageRun{held, step->message.ticket, CallOutcome::kFull,
+                                 ""});
+    } else if (step->action == ServerAction::kMessage) {
       run.reply = rules_->Begin(step->message.text, process_, step->token);
       const uint64_t number = ++last_run_;
       Schedule(std::move(run), number,

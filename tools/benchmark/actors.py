@@ -1,9 +1,10 @@
-"""Durable actors: activations, reads, writes, and the cost of an idle actor."""
+"""Durable actors: activations, reads, writes, idle actors and overload."""
 
 import contextlib
 import json
 import os
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
@@ -132,3 +133,49 @@ def durable(settings: Settings) -> None:
     )
     header = ["State", "Idle actors", "Threads", "Resident", "Heap", "Overhead"]
     report.table(header, idle)
+
+
+def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str]:
+    seconds, timeout = (0.05, 1) if cluster.settings.smoke else (10, 5)
+    capacity = 1_000 / handler_ms
+    with _app(cluster, "host") as host, _app(cluster, "load") as caller:
+
+        def latency_ms() -> float:
+            return 1_000 * caller.ask("run", "sleep", handler_ms, 1, 1, 0)["seconds"]
+
+        def period() -> dict[str, float]:
+            rate = factor * capacity
+            result = caller.ask("offer", handler_ms, rate, seconds, timeout)
+            files = (f"{app.process.pid}/status" for app in (host, caller))
+            resident = sum(processes.proc_bytes(file, "VmRSS") for file in files)
+            return result | {"mib": resident / 2**20}
+
+        host.ask("ready")
+        _, before = latency_ms(), latency_ms()
+        periods = [period() for _ in range(4)]
+        time.sleep(timeout)
+        after = latency_ms()
+    worst = min(one["succeeded"] / one["seconds"] for one in periods)
+    return [
+        f"{handler_ms} ms",
+        f"{factor:g} ×",
+        f"{worst / capacity:.0%}",
+        f"{sum(one['unknown'] for one in periods):,.0f}",
+        ", ".join(f"{one['mib']:.0f}" for one in periods),
+        f"{before:.1f} → {after:.1f}",
+    ]
+
+
+def overload(settings: Settings) -> None:
+    cases = [(ms, factor) for ms in (1, 100) for factor in (1.2, 2, 10)]
+    with Deployment(settings) as cluster:
+        chosen = cases[:1] if settings.smoke else cases
+        rows = [_overloaded(cluster, *case) for case in chosen]
+    report.paragraph(
+        "One durable actor gets writes with a timeout of 5 s, for four periods of "
+        "10 s. Its capacity is one call per handler time. Successes are those of the "
+        "worst period, with a target of 80% of capacity. Memory is that of host and "
+        "caller after each period. Latency is measured before the load and 5 s after."
+    )
+    header = ["Handler", "Load", "Successes", "Unknown outcomes", "MiB", "Latency, ms"]
+    report.table(header, rows)

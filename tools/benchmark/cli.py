@@ -30,6 +30,7 @@ SECTIONS = {
     "lookups": Section("Lookups", throughput.lookups),
     "calls": Section("Calls by name", throughput.calls),
     "actors": Section("Actors", actors.durable),
+    "overload": Section("An overloaded actor", actors.overload),
     "bulk": Section("Import, backup and memory", bulk.import_and_backup),
     "backup": Section("Writes during a backup", bulk.backup_latency),
     "latency": Section("A single client", latency.single_client, short_samples=True),
@@ -131,6 +132,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
+    programs["overload"] = programs["actors"]
     for section, program in programs.items():
         if section in sections:
             settings.program(program)

@@ -19,6 +19,7 @@
 #define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_H_
 
 #include <raregistry/client.h>
+#include <raregistry/codec.h>
 
 #include <chrono>
 #include <concepts>
@@ -43,22 +44,19 @@ struct Handler {
   bool read_only;
   std::function<void(void* state, Invocation*)> run;
 };
-// Recognized by its interface, so that this header needs no protobuf header.
-template <typename T>
-concept ProtobufMessage = requires(T message, std::string* bytes) {
-  { message.SerializeToString(bytes) } -> std::same_as<bool>;
-  { message.ParseFromArray(bytes->data(), 0) } -> std::same_as<bool>;
-};
+template <typename R, typename First, typename... Rest>
+std::type_identity<First> FirstParameter(
+    const std::function<R(First, Rest...)>&);
+// The parameters of a generic lambda cannot be examined. A copy of a pointer
+// still reaches the state.
+template <typename F, typename State>
+concept CopiesState = requires(F handler) {
+  {
+    internal::FirstParameter(std::function(handler))
+    } -> std::same_as<std::type_identity<State>>;
+}
+&&!std::is_empty_v<State> && !requires { typename State::element_type; };
 }  // namespace internal
-
-// Converts requests, responses and durable state to and from bytes. Provided
-// for std::string and for protobuf messages; specialize it for other types:
-//   static bool Encode(const T& value, std::string* bytes);
-//   static bool Decode(std::string_view bytes, T* value);
-// A new actor's state is T(). State that encodes to no bytes is not stored and
-// is read back as T(), so `state = {}` deletes a string or protobuf state.
-template <typename T>
-struct Codec;
 
 // Declares a method's types once, for both callers and hosts:
 //   inline constexpr raregistry::Method<Edit, EditResult> kEdit{"edit"};
@@ -82,7 +80,8 @@ struct ActorContext {
 // A handler is `Response(State&, const Request&)`, optionally with a third
 // parameter `const ActorContext&`. One actor runs one handler at a time.
 // Different actors call the same function object concurrently, so it cannot be
-// `mutable`. A handler that returns nothing responds with Response().
+// `mutable`. A handler that returns nothing responds with Response(). It must
+// not call pthread_exit, which aborts the program.
 template <typename State, bool kDurable>
 class ActorType {
  public:
@@ -95,7 +94,9 @@ class ActorType {
   // caller gets kInvalid with the reason. A volatile actor keeps the changes
   // made before an exception, and the caller gets kOutcomeUnknown.
   template <typename Request, typename Response, typename F>
-  ActorType& Write(Method<Request, Response> method, F handler);
+  ActorType& Write(Method<Request, Response> method, F handler) {
+    return AddWrite(method, std::move(handler));
+  }
   // Adds a method whose handler gets `const State&`. A read of a durable actor
   // is linearizable, and adds no entry to the Raft log. Do not turn a Read into
   // a Write, or the reverse, in a rolling upgrade.
@@ -103,13 +104,30 @@ class ActorType {
   ActorType& Read(Method<Request, Response> method, F handler);
   // These overloads use std::string for requests and responses.
   template <typename F>
-  ActorType& Write(std::string_view method, F handler);
+  ActorType& Write(std::string_view method, F handler) {
+    return AddWrite(Method<std::string, std::string>{method},
+                    std::move(handler));
+  }
   template <typename F>
   ActorType& Read(std::string_view method, F handler);
+  // These overloads only add a warning.
+  template <typename Request, typename Response, internal::CopiesState<State> F>
+  [[deprecated(
+      "the handler changes a copy; take the state as State&")]] ActorType&
+  Write(Method<Request, Response> method, F handler) {
+    return AddWrite(method, std::move(handler));
+  }
+  template <internal::CopiesState<State> F>
+  [[deprecated(
+      "the handler changes a copy; take the state as State&")]] ActorType&
+  Write(std::string_view method, F handler) {
+    return AddWrite(Method<std::string, std::string>{method},
+                    std::move(handler));
+  }
 
   // Runs before an activation's first handler. If it throws, or the stored
-  // state cannot be decoded, the activation ends, its waiting calls get
-  // kUnavailable with the reason, and the stored state is left unchanged.
+  // state cannot be decoded, the next host tries. If all fail, the waiting
+  // calls get kUnavailable with the reason. The stored state is left unchanged.
   ActorType& OnStart(std::function<void(HookState&, const ActorContext&)> hook);
   // Runs after the last handler and, except for kLost, before the name is
   // released. Does not run after a crash. Exceptions go to Options::report.
@@ -119,6 +137,9 @@ class ActorType {
 
  private:
   friend class Actors;
+  template <typename Request, typename Response, typename F>
+  ActorType& AddWrite(Method<Request, Response> method, F handler);
+
   std::vector<internal::Handler> handlers_;
   std::function<void(HookState&, const ActorContext&)> start_;
   std::function<void(HookState&, const ActorContext&, StopReason)> stop_;
@@ -154,6 +175,18 @@ struct HostOptions {
   bool move_volatile = false;
 };
 
+// What one host has done for a method since it started.
+struct MethodStats {
+  std::string method = {};  // empty for calls of unknown methods
+  uint64_t succeeded = 0;
+  uint64_t failed = 0;   // for example, the handler threw
+  uint64_t refused = 0;  // without effect, for example because of overload
+  uint64_t queued = 0;   // the calls that wait, run or commit now
+  std::chrono::microseconds handler_time = {};  // the sum of all runs
+  // The sum of the times from arrival to response, without refused calls.
+  std::chrono::microseconds latency = {};
+};
+
 // Hosts one actor type for as long as it exists. If the Client is destroyed
 // first, the Client drains the host.
 class [[nodiscard]] ActorHost {
@@ -172,6 +205,11 @@ class [[nodiscard]] ActorHost {
   Error error() const;
   // Returns the number of actors that are active on this host.
   size_t active() const;
+  // Both are empty after the host has drained. The text has Prometheus's
+  // format, and adds latency histograms. `others` are hosts of further types to
+  // include.
+  std::vector<MethodStats> Stats() const;
+  std::string Metrics(const std::vector<const ActorHost*>& others = {}) const;
   // Stops accepting activations, and deactivates each actor after its current
   // batch. Calls that have not started go to other hosts. Returns kUnavailable
   // if the timeout expires first; the drain then continues.
@@ -198,8 +236,9 @@ class Actors {
   // timeout. Errors:
   // - kNotFound: No process hosted this type before the timeout.
   // - kUnavailable: The call had no effect, and may be repeated.
-  // - kInvalid: The call had no effect. The handler threw, the method does not
-  //   exist, the request cannot be decoded, or an actor called itself.
+  // - kInvalid: The call had no effect. The handler threw (see Error::refusal),
+  //   the method does not exist, the request cannot be decoded, or an actor
+  //   called itself.
   // - kOutcomeUnknown: The call took effect once or not at all, and may still
   //   take effect, so a new Call would be a second call. A response that cannot
   //   be decoded has this code too.
@@ -211,7 +250,8 @@ class Actors {
                            std::string_view request = {},
                            Timeout timeout = {}) const;
   // Like Call, but these return immediately and pass the result to `then`,
-  // exactly once. An empty `then` discards the result.
+  // exactly once. With an empty `then`, ~Client completes the call or reports
+  // that it could not.
   template <typename Request, typename Response>
   void CallThen(
       std::string_view key, Method<Request, Response> method,
@@ -222,6 +262,19 @@ class Actors {
                 std::string_view request,
                 std::function<void(Result<std::string>)> then,
                 Timeout timeout = {}) const;
+  // Makes the calls, each a key and a request, in parallel, and waits for all.
+  // A handler should use this instead of waiting for CallThen, which would keep
+  // its thread from the actors that it calls.
+  template <typename Request, typename Response>
+  std::vector<Result<Response>> CallEach(
+      Method<Request, Response> method,
+      const std::vector<std::pair<std::string, std::type_identity_t<Request>>>&
+          calls,
+      Timeout timeout = {}) const;
+  std::vector<Result<std::string>> CallEach(
+      std::string_view method,
+      const std::vector<std::pair<std::string, std::string>>& calls,
+      Timeout timeout = {}) const;
 
  private:
   std::shared_ptr<internal::Registry> registry_;
@@ -243,10 +296,15 @@ class Records {
 
   // The read is linearizable. Acquire the name before you load its record.
   Result<Record> Load(std::string_view key) const;
-  // Stores up to 64 KiB, and waits for the commit. An empty value deletes the
-  // record. Token 0 writes only while the name is free, needs the `admin`
-  // permission, and creates the registry if necessary. The errors include:
-  // - kNotFound: This client does not hold the name with this token.
+  // Stores up to 64 KiB under the name that `held` holds, and waits for the
+  // commit. An empty value deletes the record. Fails with kNotFound if the name
+  // is not held.
+  Error Save(const Held& held, std::string_view value) const;
+  // The same, with a token. Token 0 writes only while the name is free, needs
+  // the `admin` permission, and creates the registry if necessary. The errors
+  // include:
+  // - kNotFound: This client does not hold the name with this token. Or the
+  //   token is 0, and it has a Held for the key that never got the name.
   // - kInvalid: The token belongs to a durable actor.
   // - kAlreadyRegistered: The token is 0, and the name is held.
   Error Save(std::string_view key, uint64_t token,

@@ -10,7 +10,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace raregistry {
 inline namespace v1 {
@@ -57,6 +60,12 @@ void Close(ActorHost* host) noexcept;
 const Answer* ErrorOfHost(const ActorHost* host) noexcept;
 size_t ActiveActorsOf(const ActorHost* host) noexcept;
 const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept;
+// Passes each method's name, and its numbers in the order of MethodStats.
+void VisitStats(const ActorHost* host,
+                const std::function<void(std::string_view, const uint64_t*)>&
+                    visit) noexcept;
+// The Answer's message is the text.
+const Answer* MetricsOf(const ActorHost* const* hosts, size_t count) noexcept;
 
 // The Answer's message is the actor's response.
 const Answer* CallActor(Registry* registry, std::string_view key,
@@ -66,6 +75,11 @@ void CallActorThen(Registry* registry, std::string_view key,
                    std::string_view method, std::string_view request,
                    int64_t timeout, void (*then)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept;
+// Unless the Answer is an error, ReplyAt gives the result of each call.
+const Answer* CallActors(
+    Registry* registry, std::string_view method,
+    const std::vector<std::pair<std::string, std::string>>& calls,
+    int64_t timeout) noexcept;
 
 // The Answer lists records as registrations with a key, a value and a revision.
 const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept;
@@ -73,6 +87,8 @@ const Answer* LoadRecords(Registry* registry, std::string_view prefix,
                           std::string_view after) noexcept;
 const Answer* StoreRecord(Registry* registry, std::string_view key,
                           uint64_t token, std::string_view value) noexcept;
+const Answer* StoreHeldRecord(Registry* registry, const Held* held,
+                              std::string_view value) noexcept;
 
 #pragma GCC visibility pop
 

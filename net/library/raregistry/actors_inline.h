@@ -22,28 +22,6 @@
 namespace raregistry {
 inline namespace v1 {
 
-template <>
-struct Codec<std::string> {
-  static bool Encode(const std::string& value, std::string* bytes) {
-    *bytes = value;
-    return true;
-  }
-  static bool Decode(std::string_view bytes, std::string* value) {
-    *value = bytes;
-    return true;
-  }
-};
-
-template <internal::ProtobufMessage T>
-struct Codec<T> {
-  static bool Encode(const T& value, std::string* bytes) {
-    return value.SerializeToString(bytes);
-  }
-  static bool Decode(std::string_view bytes, T* value) {
-    return value->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-  }
-};
-
 namespace internal {
 
 // No exception crosses the library boundary.
@@ -69,17 +47,38 @@ inline ActorContext ContextOf(const Invocation* invocation) {
 }
 
 template <typename T>
+inline constexpr const char* kCodecHint =
+    HasStreams<T> ? " (required fields must be set, and strings must be UTF-8)"
+                  : "";
+
+// Protobuf encodes a string that is not UTF-8, but cannot decode it. With
+// `kVerify`, such a response fails its write before the commit.
+template <bool kVerify, typename T>
 void Output(Invocation* invocation, const T& value, std::string_view failure) {
   if constexpr (std::same_as<T, std::string>) {
     SetOutput(invocation, value);
-  } else if (std::string bytes; Codec<T>::Encode(value, &bytes)) {
-    SetOutput(invocation, bytes);
   } else {
-    SetFailed(invocation, failure);
+    std::string bytes;
+    bool valid = Codec<T>::Encode(value, &bytes);
+    if constexpr (kVerify && HasStreams<T> &&
+                  std::is_base_of_v<BuiltInCodec, Codec<T>>) {
+      T copy;
+      valid = valid && Codec<T>::Decode(bytes, &copy);
+    }
+    if (valid) return SetOutput(invocation, bytes);
+    SetFailed(invocation, std::string(failure) + kCodecHint<T>);
   }
 }
 
-template <typename Response, typename F, typename... Arguments>
+template <typename State>
+void OutputState(Invocation* invocation, const State& state) {
+  if constexpr (std::is_base_of_v<BuiltInCodec, Codec<State>>) {
+    if (Codec<State>::IsDefault(state)) return SetOutput(invocation, "");
+  }
+  internal::Output<false>(invocation, state, "the state cannot be encoded");
+}
+
+template <typename Response, bool kWrites, typename F, typename... Arguments>
 void Respond(Invocation* invocation, const F& handler,
              Arguments&... arguments) {
   static_assert(std::invocable<const F&, Arguments&...>,
@@ -89,10 +88,10 @@ void Respond(Invocation* invocation, const F& handler,
   constexpr std::string_view kFailure = "the response cannot be encoded";
   if constexpr (std::is_void_v<std::invoke_result_t<const F&, Arguments&...>>) {
     std::invoke(handler, arguments...);
-    internal::Output(invocation, Response(), kFailure);
+    internal::Output<false>(invocation, Response(), kFailure);
   } else {
-    internal::Output<Response>(invocation, std::invoke(handler, arguments...),
-                               kFailure);
+    internal::Output<kWrites, Response>(
+        invocation, std::invoke(handler, arguments...), kFailure);
   }
 }
 
@@ -104,15 +103,18 @@ StateFunction WrapHandler(F handler) {
       State& state = *static_cast<State*>(erased);
       Request request{};
       if (!Codec<Request>::Decode(InputOf(invocation), &request)) {
-        return SetNotRun(invocation, "the request cannot be decoded");
+        return SetNotRun(
+            invocation,
+            std::string("the request cannot be decoded") + kCodecHint<Request>);
       }
       if constexpr (std::invocable<const F&, State&, Request&,
                                    const ActorContext&>) {
         const ActorContext context = ContextOf(invocation);
-        internal::Respond<Response>(invocation, handler, state, request,
-                                    context);
+        internal::Respond<Response, !std::is_const_v<State>>(
+            invocation, handler, state, request, context);
       } else {
-        internal::Respond<Response>(invocation, handler, state, request);
+        internal::Respond<Response, !std::is_const_v<State>>(
+            invocation, handler, state, request);
       }
     });
   };
@@ -126,7 +128,8 @@ std::shared_ptr<void> MakeState(Invocation* invocation) {
     if constexpr (kDurable) {
       const std::string_view bytes = InputOf(invocation);
       if (!bytes.empty() && !Codec<State>::Decode(bytes, state.get())) {
-        SetFailed(invocation, "the state cannot be decoded");
+        SetFailed(invocation, std::string("the state cannot be decoded") +
+                                  kCodecHint<State>);
       }
     }
   });
@@ -138,16 +141,22 @@ Result<Response> DecodeResponse(const Result<std::string>& bytes) {
   if (!bytes) return bytes.error();
   Response response{};
   if (Codec<Response>::Decode(*bytes, &response)) return response;
-  return Error{.code = Code::kOutcomeUnknown,
-               .message =
-                   "The call ran, but its response cannot be decoded. Check "
-                   "that the caller and the host declare the same Method."};
+  return Error{
+      .code = Code::kOutcomeUnknown,
+      .message =
+          std::string("The call ran, but its response cannot be decoded") +
+          kCodecHint<Response> +
+          ". Check that the caller and the host declare the same Method."};
 }
 
-inline Error CannotEncode() {
-  return {.code = Code::kInvalid,
-          .message =
-              "The call was not sent, because its request cannot be encoded."};
+template <typename Request>
+Error CannotEncode() {
+  return {
+      .code = Code::kInvalid,
+      .message =
+          std::string(
+              "The call was not sent, because its request cannot be encoded") +
+          kCodecHint<Request> + "."};
 }
 
 inline std::shared_ptr<Registry> OpenUnique(Client* client,
@@ -166,8 +175,8 @@ inline Record RecordAt(const Answer* answer, size_t i) {
 
 template <typename State, bool kDurable>
 template <typename Request, typename Response, typename F>
-auto ActorType<State, kDurable>::Write(Method<Request, Response> method,
-                                       F handler) -> ActorType& {
+auto ActorType<State, kDurable>::AddWrite(Method<Request, Response> method,
+                                          F handler) -> ActorType& {
   handlers_.push_back(
       {std::string(method.name), false,
        internal::WrapHandler<State, Request, Response>(std::move(handler))});
@@ -182,13 +191,6 @@ auto ActorType<State, kDurable>::Read(Method<Request, Response> method,
                        internal::WrapHandler<const State, Request, Response>(
                            std::move(handler))});
   return *this;
-}
-
-template <typename State, bool kDurable>
-template <typename F>
-auto ActorType<State, kDurable>::Write(std::string_view method, F handler)
-    -> ActorType& {
-  return Write(Method<std::string, std::string>{method}, std::move(handler));
 }
 
 template <typename State, bool kDurable>
@@ -220,10 +222,8 @@ ActorHost Actors::Host(ActorType<State, kDurable> type,
   internal::StateFunction encode;
   if constexpr (kDurable) {
     encode = [](void* state, Invocation* i) {
-      internal::Catching(i, [&] {
-        internal::Output(i, *static_cast<State*>(state),
-                         "the state cannot be encoded");
-      });
+      internal::Catching(
+          i, [&] { internal::OutputState(i, *static_cast<State*>(state)); });
     };
   }
   auto* settings = internal::NewHostSettings(
@@ -262,7 +262,9 @@ Result<Response> Actors::Call(std::string_view key,
                               const std::type_identity_t<Request>& request,
                               Timeout timeout) const {
   std::string bytes;
-  if (!Codec<Request>::Encode(request, &bytes)) return internal::CannotEncode();
+  if (!Codec<Request>::Encode(request, &bytes)) {
+    return internal::CannotEncode<Request>();
+  }
   return internal::DecodeResponse<Response>(
       Call(key, method.name, bytes, timeout));
 }
@@ -273,17 +275,56 @@ void Actors::CallThen(
     const std::type_identity_t<Request>& request,
     std::type_identity_t<std::function<void(Result<Response>)>> then,
     Timeout timeout) const {
-  if (!then) then = [](const Result<Response>&) {};
   std::string bytes;
   if (!Codec<Request>::Encode(request, &bytes)) {
-    return then(internal::CannotEncode());
+    if (then) then(internal::CannotEncode<Request>());
+    return;
   }
+  if (!then) return CallThen(key, method.name, bytes, nullptr, timeout);
   CallThen(
       key, method.name, bytes,
       [then = std::move(then)](const Result<std::string>& response) {
         then(internal::DecodeResponse<Response>(response));
       },
       timeout);
+}
+
+template <typename Request, typename Response>
+std::vector<Result<Response>> Actors::CallEach(
+    Method<Request, Response> method,
+    const std::vector<std::pair<std::string, std::type_identity_t<Request>>>&
+        calls,
+    Timeout timeout) const {
+  std::vector<std::pair<std::string, std::string>> encoded;
+  std::vector<size_t> positions;
+  std::vector<Result<Response>> results;
+  for (const auto& [key, request] : calls) {
+    if (std::string bytes; Codec<Request>::Encode(request, &bytes)) {
+      encoded.emplace_back(key, std::move(bytes));
+      positions.push_back(results.size());
+    }
+    results.emplace_back(internal::CannotEncode<Request>());
+  }
+  const auto responses = CallEach(method.name, encoded, timeout);
+  for (size_t i = 0; i < responses.size(); ++i) {
+    results[positions[i]] = internal::DecodeResponse<Response>(responses[i]);
+  }
+  return results;
+}
+
+inline std::vector<Result<std::string>> Actors::CallEach(
+    std::string_view method,
+    const std::vector<std::pair<std::string, std::string>>& calls,
+    Timeout timeout) const {
+  const auto all = internal::Own(internal::CallActors(
+      registry_.get(), method, calls, internal::Milliseconds(timeout)));
+  std::vector<Result<std::string>> results;
+  results.reserve(calls.size());
+  for (size_t i = 0; i < calls.size(); ++i) {
+    results.push_back(internal::ToReply(
+        internal::IsOk(all) ? internal::ReplyAt(all.get(), i) : all.get()));
+  }
+  return results;
 }
 
 inline Actors::Actors(Client& client, std::string_view type)
@@ -302,9 +343,9 @@ inline void Actors::CallThen(std::string_view key, std::string_view method,
                              std::string_view request,
                              std::function<void(Result<std::string>)> then,
                              Timeout timeout) const {
-  if (!then) then = [](const Result<std::string>&) {};
+  const auto tell = then ? &internal::TellThen : nullptr;
   internal::CallActorThen(registry_.get(), key, method, request,
-                          internal::Milliseconds(timeout), &internal::TellThen,
+                          internal::Milliseconds(timeout), tell,
                           std::make_shared<internal::Then>(std::move(then)));
 }
 
@@ -315,6 +356,30 @@ inline Error ActorHost::error() const {
 
 inline size_t ActorHost::active() const {
   return internal::ActiveActorsOf(host_.get());
+}
+
+inline std::vector<MethodStats> ActorHost::Stats() const {
+  std::vector<MethodStats> all;
+  internal::VisitStats(
+      host_.get(), [&](std::string_view method, const uint64_t* numbers) {
+        all.push_back({.method = std::string(method),
+                       .succeeded = numbers[0],
+                       .failed = numbers[1],
+                       .refused = numbers[2],
+                       .queued = numbers[3],
+                       .handler_time = std::chrono::microseconds(numbers[4]),
+                       .latency = std::chrono::microseconds(numbers[5])});
+      });
+  return all;
+}
+
+inline std::string ActorHost::Metrics(
+    const std::vector<const ActorHost*>& others) const {
+  std::vector<const internal::ActorHost*> hosts = {host_.get()};
+  for (const ActorHost* other : others) hosts.push_back(other->host_.get());
+  const auto answer =
+      internal::Own(internal::MetricsOf(hosts.data(), hosts.size()));
+  return std::string(internal::MessageOf(answer.get()));
 }
 
 inline Error ActorHost::Drain(Timeout timeout) {
@@ -332,6 +397,12 @@ inline Result<Record> Records::Load(std::string_view key) const {
   if (internal::SizeOf(answer.get()) == 0)
     return Record{.key = std::string(key)};
   return internal::RecordAt(answer.get(), 0);
+}
+
+inline Error Records::Save(const Held& held, std::string_view value) const {
+  const auto answer = internal::Own(
+      internal::StoreHeldRecord(registry_.get(), held.held_.get(), value));
+  return internal::ToError(answer.get());
 }
 
 inline Error Records::Save(std::string_view key, uint64_t token,

@@ -136,6 +136,7 @@ class [[nodiscard]] Held {
  private:
   friend class UniqueRegistry;
   friend class DuplicateRegistry;
+  friend class Records;
   explicit Held(std::shared_ptr<internal::Held> held) noexcept
       : held_(std::move(held)) {}
 
@@ -440,6 +441,9 @@ struct Options {
   // the program is paused or unreachable for this long, other hosts take over
   // its durable actors. A lease that expires too early loses no state.
   std::chrono::milliseconds actor_lease = std::chrono::seconds(3);
+  // A call to an actor ends with kOutcomeUnknown when so many hosts have
+  // crashed while they had it, because it may be the cause. 0 means no limit.
+  size_t max_host_crashes = 3;
 };
 
 // A connection to a cluster. Objects that a Client has returned may outlive it,

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <iosfwd>
 #include <memory>
+#include <string>
 #include <string_view>
 
 namespace raregistry {
@@ -37,6 +38,7 @@ void Free(const Answer* answer) noexcept;
 int CodeOf(const Answer* answer) noexcept;
 std::string_view MessageOf(const Answer* answer) noexcept;
 bool IsPermissionDenied(const Answer* answer) noexcept;
+const std::string* RefusalOf(const Answer* answer) noexcept;  // or nullptr
 int64_t NumberOf(const Answer* answer) noexcept;
 size_t SizeOf(const Answer* answer) noexcept;
 std::string_view KeyAt(const Answer* answer, size_t i) noexcept;
@@ -54,6 +56,7 @@ Settings* NewSettings() noexcept;
 void SetEndpoints(Settings* settings, std::string_view endpoints) noexcept;
 void SetLease(Settings* settings, int64_t milliseconds) noexcept;
 void SetActorLease(Settings* settings, int64_t milliseconds) noexcept;
+void SetMaxHostCrashes(Settings* settings, size_t crashes) noexcept;
 void SetTimeout(Settings* settings, int64_t milliseconds) noexcept;
 void SetGrace(Settings* settings, int64_t milliseconds) noexcept;
 void SetListen(Settings* settings, std::string_view address) noexcept;

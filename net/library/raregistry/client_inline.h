@@ -241,6 +241,7 @@ inline Client::Client(Options options) {
   internal::SetEndpoints(settings, options.endpoints);
   internal::SetLease(settings, options.lease.count());
   internal::SetActorLease(settings, options.actor_lease.count());
+  internal::SetMaxHostCrashes(settings, options.max_host_crashes);
   internal::SetTimeout(settings, options.timeout.count());
   internal::SetListen(settings, options.listen);
   internal::SetTls(settings, options.tls);

@@ -92,6 +92,9 @@ struct Error {
   // True if the account lacks a permission or its secret is wrong. `code` is
   // then kInvalid, or kUnavailable if Start could not open a session.
   bool permission_denied = false;
+  // If an actor's handler refused the call, the text of its exception. `code`
+  // is then kInvalid.
+  std::optional<std::string> refusal = {};
   // Prints one line. Special bytes in a name are escaped.
   friend std::ostream& operator<<(std::ostream&, const Error&);
 };

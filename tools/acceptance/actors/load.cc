@@ -1,9 +1,10 @@
-// A closed-loop load for the benchmark.
+// Closed-loop and open-loop loads for the benchmark.
 #include <raregistry/actors.h>
 
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 
 #include "tools/acceptance/actors/app.h"
 
@@ -30,6 +31,29 @@ class RoomLoad {
             {"seconds", MonotonicSeconds() - start}};
   }
 
+  // Calls one room at a fixed rate, and counts the results that arrive
+  // meanwhile.
+  Figures Offer() {
+    const auto handler_ms = NextArgument<std::string>();
+    const auto rate = NextArgument<double>();
+    const auto calls = static_cast<int>(rate * NextArgument<double>());
+    const std::chrono::seconds timeout(NextArgument<int>());
+    const auto then = [this](const Result<std::string>& response) {
+      if (response) ++succeeded_;
+      if (response.error().code == Code::kOutcomeUnknown) ++unknown_;
+    };
+    succeeded_ = unknown_ = 0;
+    const double start = MonotonicSeconds();
+    for (int i = 1; i <= calls; ++i) {
+      rooms_.CallThen(RoomKey(0), "sleep", handler_ms, then, timeout);
+      std::this_thread::sleep_for(
+          std::chrono::duration<double>(start + i / rate - MonotonicSeconds()));
+    }
+    return {{"succeeded", succeeded_},
+            {"unknown", unknown_},
+            {"seconds", MonotonicSeconds() - start}};
+  }
+
  private:
   void CallNext() {
     const size_t number = next_++;
@@ -50,6 +74,8 @@ class RoomLoad {
   size_t room_count_ = 0;
   double end_ = 0;
   std::atomic<size_t> next_ = 0;
+  std::atomic<size_t> succeeded_ = 0;
+  std::atomic<size_t> unknown_ = 0;
   std::mutex mutex_;
   std::condition_variable stopped_;
   size_t running_ = 0;
@@ -61,7 +87,8 @@ class RoomLoad {
 
 void RunRoomLoad() {
   RoomLoad load;
-  ServeCommands({{"run", [&] { return load.Run(); }}});
+  ServeCommands({{"run", [&] { return load.Run(); }},
+                 {"offer", [&] { return load.Offer(); }}});
 }
 
 }  // namespace raregistry::tools

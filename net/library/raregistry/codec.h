@@ -1,0 +1,162 @@
+// Codec converts the requests, responses and durable states of actors to and
+// from bytes. <raregistry/actors.h> includes this header.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_CODEC_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_CODEC_H_
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <climits>
+#include <concepts>
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <type_traits>
+#include <utility>
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+// Marks the codecs of this header, which have IsDefault.
+struct BuiltInCodec {};
+
+// Protobuf's types are recognized by their interfaces, so that this header
+// needs no Protobuf header.
+template <typename T>
+concept ProtobufMessage = requires(T message, std::string* bytes) {
+  { message.SerializeToString(bytes) } -> std::same_as<bool>;
+  { message.ParseFromArray(bytes->data(), 0) } -> std::same_as<bool>;
+};
+template <typename Message, typename Stream>
+std::type_identity<Stream> StreamIn(bool (Message::*)(Stream*) const);
+template <typename T>
+using CodedStream =
+    typename decltype(internal::StreamIn(&T::SerializeToCodedStream))::type;
+template <typename T>
+using RawStream =
+    typename decltype(internal::StreamIn(&T::SerializeToZeroCopyStream))::type;
+template <typename T>
+concept HasStreams = requires {
+  sizeof(CodedStream<T>) + sizeof(RawStream<T>);
+};
+
+// A ZeroCopyOutputStream that fills a string of the right size.
+template <typename Stream>
+class SizedOutput final : public Stream {
+ public:
+  explicit SizedOutput(std::string* bytes) : bytes_(bytes) {}
+  bool Next(void** data, int* size) override {
+    *data = bytes_->data() + used_;
+    *size = static_cast<int>(bytes_->size()) - used_;
+    used_ += *size;
+    return *size > 0;
+  }
+  void BackUp(int count) override { used_ -= count; }
+  decltype(std::declval<Stream&>().ByteCount()) ByteCount() const override {
+    return used_;
+  }
+
+ private:
+  std::string* const bytes_;
+  int used_ = 0;
+};
+
+}  // namespace internal
+
+// Strings, numbers and Protobuf messages have codecs. For another type, or
+// another encoding, specialize this template with the functions Encode and
+// Decode.
+//
+// A new actor's state is T(). A state that encodes to no bytes is not stored,
+// and is read back as T(). With the built-in codecs, `state = {}` thus deletes
+// the state.
+//
+// Numbers are decimal text, so that HTTP callers can write them.
+template <typename T>
+struct Codec : internal::BuiltInCodec {
+  static_assert(std::is_arithmetic_v<T>,
+                "This type has no codec. Use std::string, a number or a "
+                "Protobuf message, or specialize raregistry::Codec<T> with "
+                "`static bool Encode(const T&, std::string*)` and `static bool "
+                "Decode(std::string_view, T*)`.");
+
+  static bool IsDefault(const T& value) {
+    return std::equal_to<>()(value, T());
+  }
+  static bool Encode(const T& value, std::string* bytes) {
+    if constexpr (std::is_arithmetic_v<T>) {
+      std::array<char, 64> text{};
+      bytes->assign(
+          text.data(),
+          std::to_chars(text.data(), text.data() + text.size(), +value).ptr);
+    }
+    return true;
+  }
+  static bool Decode(std::string_view bytes, T* value) {
+    constexpr std::string_view kSpace = " \t\r\n";
+    bytes = bytes.substr(0, bytes.find_last_not_of(kSpace) + 1);
+    bytes.remove_prefix(
+        std::min(bytes.find_first_not_of(kSpace), bytes.size()));
+    if (bytes.starts_with('+') && !bytes.starts_with("+-"))
+      bytes.remove_prefix(1);
+    if constexpr (std::same_as<T, bool>) {
+      *value = bytes == "1" || bytes == "true";
+      return *value || bytes == "0" || bytes == "false";
+    } else if constexpr (std::is_arithmetic_v<T>) {
+      const char* const end = bytes.data() + bytes.size();
+      const auto parsed = std::from_chars(bytes.data(), end, *value);
+      return parsed.ec == std::errc() && parsed.ptr == end;
+    }
+    return false;
+  }
+};
+
+template <>
+struct Codec<std::string> {
+  static bool Encode(const std::string& value, std::string* bytes) {
+    *bytes = value;
+    return true;
+  }
+  static bool Decode(std::string_view bytes, std::string* value) {
+    *value = bytes;
+    return true;
+  }
+};
+
+template <internal::ProtobufMessage T>
+struct Codec<T> : internal::BuiltInCodec {
+  // Other empty messages encode to no bytes anyway.
+  static bool IsDefault([[maybe_unused]] const T& value) {
+    if constexpr (internal::HasStreams<T>) {
+      return !value.IsInitialized() && value.ByteSizeLong() == 0;
+    }
+    return false;
+  }
+  // Maps are sorted, so that an unchanged state is not stored again.
+  static bool Encode(const T& value, std::string* bytes) {
+    if constexpr (internal::HasStreams<T>) {
+      const size_t size = value.ByteSizeLong();
+      if (!value.IsInitialized() || size > INT_MAX) return false;
+      bytes->resize(size);
+      if (size == 0) return true;
+      internal::SizedOutput<internal::RawStream<T>> output(bytes);
+      internal::CodedStream<T> coded(&output);
+      coded.SetSerializationDeterministic(true);
+      value.SerializeWithCachedSizes(&coded);
+      return true;
+    } else {
+      return value.SerializeToString(bytes);
+    }
+  }
+  static bool Decode(std::string_view bytes, T* value) {
+    return value->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  }
+};
+
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_CODEC_H_
