@@ -72,7 +72,8 @@ void Caller::Call(CallTarget target, std::string message,
                              .key = std::move(target.key),
                              .text = std::move(message),
                              .deadline = Now() + timeout,
-                             .method = std::move(target.method)});
+                             .method = std::move(target.method),
+                             .relayed = target.relayed});
   transport_.Wake();
 }
 

@@ -35,9 +35,10 @@ struct CallTarget {
   std::string registry;
   std::string key;
   std::optional<std::string> method;
+  std::optional<registry::RelayedCall> relayed = std::nullopt;
 };
 
-// The first actor call opens a session, which stores the receipts of its calls.
+// The first actor call without `relayed` opens a session for the receipts.
 // The session ends with Close, with its connection, or when its lease expires.
 //
 // Use a Caller only on the loop's thread. Create and destroy it between

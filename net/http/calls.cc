@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "net/tls/secrets.h"
+#include "registry/actors/actor_environment.h"
 #include "registry/requests/exchange.h"
 #include "registry/requests/parameters.h"
 
@@ -13,23 +14,27 @@ namespace {
 
 constexpr raft::Duration kRelayedCallTimeoutMax = raft::Millis(60'000);
 
-// The response to a call that the node's copy of the accounts denies for the
+// The failure of a call that the node's copy of the accounts denies for the
 // reason `why`, given a lookup with the caller's secret. nullopt: the member
 // has revealed the server's address, so the copy is outdated.
-std::optional<registry::HttpResponse> ConfirmDenial(
+std::optional<registry::Failure> ConfirmDenial(
     const registry::CallResult& lookup, const std::string& why, bool to_actor) {
   using registry::Error;
   if (const auto* failure = std::get_if<registry::Failure>(&lookup)) {
-    return registry::ErrorResponse(failure->error, failure->detail);
+    return *failure;
   }
   const auto& reply = std::get<registry::ReadReply>(lookup);
   if (!reply.hosts.empty()) return std::nullopt;
   // An actor can be called while its name is free.
   if (reply.error == Error::kOk ||
       (to_actor && reply.error == Error::kNotFound)) {
-    return registry::ErrorResponse(Error::kPermissionDenied, why);
+    return registry::Failure{Error::kPermissionDenied, why};
   }
-  return registry::ErrorResponse(reply.error, reply.detail);
+  return registry::Failure{reply.error, reply.detail};
+}
+
+raft::Duration TimeLeftUntil(raft::Time deadline) {
+  return std::max<raft::Duration>(deadline - Now(), raft::Millis(1));
 }
 
 }  // namespace
@@ -37,7 +42,8 @@ std::optional<registry::HttpResponse> ConfirmDenial(
 std::variant<HttpCall, registry::HttpResponse> ParseCall(
     const registry::HttpRequest& request, const registry::HttpTarget& target) {
   registry::Parameters parameters(&target);
-  parameters.Know({"registry", "key", "method", "timeout"});
+  parameters.Know({"registry", "key", "method", "timeout", "session",
+                   "session_number", "sequence", "slot", "first"});
   const std::vector<std::string>& path = target.path;
   const std::string* name = parameters.Text("registry");
   const std::string* key = parameters.Text("key");
@@ -62,6 +68,7 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
     if (method->empty()) parameters.Refuse("the `method` parameter is empty");
     call.target.method = *method;
   }
+  call.identity = registry::ReadCallIdentity(request.secret, &parameters);
   if (parameters.refusal().has_value()) return *parameters.refusal();
   return call;
 }
@@ -85,56 +92,100 @@ std::string HttpCalls::WhyDenied(const std::string& secret,
 }
 
 void HttpCalls::Call(HttpCall call, Respond respond) {
-  const CallTarget& target = call.target;
+  const raft::Time deadline = Now() + call.timeout;
+  const auto running = std::make_shared<Running>(
+      Running{std::move(call), std::move(respond), deadline});
+  ++unfinished_;
+  if (stopping_) {
+    return Finish(*running, {.error = registry::Error::kUnavailable,
+                             .text = std::string(registry::kNotRelayed) +
+                                     "it is shutting down"});
+  }
+  const CallTarget& target = running->target;
   std::vector<registry::Lookup> names;
   if (target.method.has_value()) {
     names.push_back({target.registry + std::string(registry::kActorHostsSuffix),
                      std::string(registry::kActorHostsKey)});
   }
   names.push_back({target.registry, target.key});
-  Authorize(std::move(call), std::move(names), std::move(respond));
+  Authorize(running, std::move(names));
 }
 
 // A Caller remembers the address of a server, even after its account has lost
 // the permission. So a call that looks forbidden begins with a new lookup.
-void HttpCalls::Authorize(HttpCall call, std::vector<registry::Lookup> names,
-                          Respond respond) {
-  while (!names.empty() && WhyDenied(call.secret, names.back()).empty()) {
+void HttpCalls::Authorize(const CallPtr& call,
+                          std::vector<registry::Lookup> names) {
+  while (!names.empty() && WhyDenied(call->secret, names.back()).empty()) {
     names.pop_back();
   }
-  if (names.empty()) return Send(std::move(call), std::move(respond));
-  const std::string secret = call.secret;
+  if (names.empty()) {
+    const auto& identity = call->identity;
+    if (!identity.has_value()) return Send(call);
+    return CheckSession(call, *identity, sessions_.Begin(*identity, Now()));
+  }
   const registry::Lookup name = std::move(names.back());
   names.pop_back();
   clients_->Start(
-      secret, /*in_session=*/false, registry::ReadOperation(name),
-      [this, name, names, call = std::move(call),
-       respond = std::move(respond)](const registry::CallResult& lookup) {
+      call->secret, /*in_session=*/false, registry::ReadOperation(name),
+      [this, name, names, call](const registry::CallResult& lookup) {
         // The copy may have caught up during the lookup.
-        const std::string why = WhyDenied(call.secret, name);
+        const std::string why = WhyDenied(call->secret, name);
         const auto refusal =
-            ConfirmDenial(lookup, why, call.target.method.has_value());
-        if (!why.empty() && refusal.has_value()) return respond(*refusal);
-        Authorize(call, names, respond);
+            ConfirmDenial(lookup, why, call->target.method.has_value());
+        if (why.empty() || !refusal.has_value()) return Authorize(call, names);
+        Finish(*call, {.error = refusal->error, .text = refusal->detail});
       },
       registry::kCallTimeout);
 }
 
-void HttpCalls::Send(HttpCall call, Respond respond) {
-  auto finish = [to_actor = call.target.method.has_value(),
-                 respond =
-                     std::move(respond)](const registry::MessageDone& done) {
-    if (done.error == registry::Error::kOk) {
-      return respond({.type = "application/octet-stream", .body = done.text});
-    }
-    respond(to_actor ? registry::ActorErrorResponse(done.error, done.text)
-                     : registry::ErrorResponse(done.error, done.text));
-  };
-  clients_->Send({.secret = std::move(call.secret),
-                  .target = std::move(call.target),
-                  .text = std::move(call.message),
-                  .timeout = call.timeout,
-                  .done = std::move(finish)});
+void HttpCalls::CheckSession(const CallPtr& call,
+                             const registry::CallIdentity& identity,
+                             registry::CallSessions::Step step) {
+  if (const auto* failure = std::get_if<registry::Failure>(&step)) {
+    return Finish(*call, {.error = failure->error, .text = failure->detail});
+  }
+  if (const auto* relayed = std::get_if<registry::RelayedCall>(&step)) {
+    call->target.relayed = *relayed;
+    return Send(call);
+  }
+  auto& body = std::get<registry::CallBody>(step);
+  const bool in_session = std::holds_alternative<registry::Operation>(body);
+  clients_->Start(
+      call->secret, in_session, std::move(body),
+      [this, call, identity](const registry::CallResult& result) {
+        CheckSession(call, identity,
+                     sessions_.Continue(identity, result, Now()));
+      },
+      std::min(TimeLeftUntil(call->deadline), registry::kCallTimeout));
+}
+
+void HttpCalls::Send(const CallPtr& call) {
+  clients_->Send({.secret = call->secret,
+                  .target = call->target,
+                  .text = std::move(call->message),
+                  .timeout = TimeLeftUntil(call->deadline),
+                  .done = [this, call](const registry::MessageDone& done) {
+                    Finish(*call, done);
+                  }});
+}
+
+void HttpCalls::Finish(const Running& call, const registry::MessageDone& done) {
+  --unfinished_;
+  registry::Error error = done.error;
+  if (error == registry::Error::kOk) {
+    return call.respond(
+        {.type = "application/octet-stream", .body = done.text});
+  }
+  if (!call.target.method.has_value()) {
+    return call.respond(registry::ServerErrorResponse(error, done.text));
+  }
+  if (call.identity.has_value()) {
+    const registry::RelayedCall& relayed = call.identity->call;
+    if (done.text == registry::kCallerSessionEnded)
+      sessions_.Forget(relayed.session);
+    if (relayed.repeat) error = registry::ErrorOfRepeat(error);
+  }
+  call.respond(registry::ActorErrorResponse(error, done.text));
 }
 
 }  // namespace raregistry::net

@@ -4,12 +4,14 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "net/http/clients.h"
+#include "registry/requests/call_sessions.h"
 #include "registry/requests/request.h"
 #include "registry/requests/response.h"
 #include "registry/state/accounts.h"
@@ -21,6 +23,7 @@ struct HttpCall {
   CallTarget target;
   std::string message;
   raft::Duration timeout;
+  std::optional<registry::CallIdentity> identity = std::nullopt;
 };
 // Returns the call, or the response that rejects the request.
 std::variant<HttpCall, registry::HttpResponse> ParseCall(
@@ -36,20 +39,36 @@ class HttpCalls {
     accounts_ = std::move(accounts);
   }
 
-  // `respond` is called once, inside a later turn.
+  // `respond` is called once, inside this turn or a later turn.
   using Respond = std::function<void(const registry::HttpResponse&)>;
   void Call(HttpCall call, Respond respond);
 
+  // The node is stopping. The calls that have begun continue.
+  void RefuseNewCalls() { stopping_ = true; }
+  bool stopping() const { return stopping_; }
+  size_t unfinished() const { return unfinished_; }
+
  private:
+  struct Running : HttpCall {
+    Respond respond;
+    raft::Time deadline;
+  };
+  using CallPtr = std::shared_ptr<Running>;
+
   std::string WhyDenied(const std::string& secret,
                         const registry::Lookup& name) const;
   // Sends the call if its account may call all of `names`.
-  void Authorize(HttpCall call, std::vector<registry::Lookup> names,
-                 Respond respond);
-  void Send(HttpCall call, Respond respond);
+  void Authorize(const CallPtr& call, std::vector<registry::Lookup> names);
+  void CheckSession(const CallPtr& call, const registry::CallIdentity& identity,
+                    registry::CallSessions::Step step);
+  void Send(const CallPtr& call);
+  void Finish(const Running& call, const registry::MessageDone& done);
 
   HttpClients* const clients_;
   std::shared_ptr<const registry::Accounts> accounts_;
+  registry::CallSessions sessions_;
+  size_t unfinished_ = 0;
+  bool stopping_ = false;
 };
 
 }  // namespace raregistry::net

@@ -12,6 +12,9 @@ namespace raregistry::net {
 namespace {
 
 constexpr raft::Duration kEvictEvery = raft::Millis(1'000);
+// The leader recognizes a relay session by this life, and opens it even if the
+// account is at its quota (registry/node/quotas.cc).
+constexpr char kRelaySessionLife[] = "http-relay";
 constexpr std::string_view kNoRoomForSecret =
     "too many secrets that this node cannot verify are in use";
 constexpr std::string_view kNotConnectedYet =
@@ -60,10 +63,8 @@ void HttpClients::Ask(Entry* entry, Waiting call) {
   // The first change opens the session with which this member acts: a caller
   // that only reads needs none.
   if (call.in_session && !std::exchange(entry->has_session, true)) {
-    // The leader recognizes a relay session by this life, and opens it even if
-    // the account is at its quota (registry/node/quotas.cc).
     entry->client->link().Want(
-        {.nonce = registry::WithLife(WithEntropy({}).nonce, "http-relay"),
+        {.nonce = registry::WithLife(WithEntropy({}).nonce, kRelaySessionLife),
          .grace = raft::Duration(0)});
   }
   entry->client->Start(std::move(call.body), std::move(call.done),
@@ -81,6 +82,8 @@ void HttpClients::SendNow(Message message) {
   if (entry->caller == nullptr) {
     registry::ClientOptions options = options_;
     options.identity.program = "http-actor-calls";
+    // Callers that the quota leaves without a session depend on this session.
+    options.life = kRelaySessionLife;
     entry->caller = std::make_unique<Caller>(
         loop_, std::move(options),
         Gates{.dialled = gate_, .programs = to_programs_},

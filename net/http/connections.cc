@@ -1,5 +1,6 @@
 #include "net/http/connections.h"
 
+#include <algorithm>
 #include <ctime>
 #include <optional>
 
@@ -225,6 +226,14 @@ void HttpConnections::RespondAndClose(RequestId id,
                                       const HttpResponse& response) {
   if (Connection* connection = Find(id)) connection->keep_alive = false;
   Respond(id, response);
+}
+
+bool HttpConnections::HasUnsentResponse() const {
+  return std::ranges::any_of(connections_, [this](const auto& entry) {
+    const State state = entry.second.state;
+    return state != State::kEvents && state != State::kHolding &&
+           transport_->Unsent(entry.first) > 0;
+  });
 }
 
 void HttpConnections::RefuseAndClose(Connection* connection,

@@ -74,6 +74,8 @@ class HttpConnections {
   // `refuses` returns true.
   void AbortRequests(const std::function<bool(const OtherSide&)>& refuses);
 
+  // Whether a complete response is still waiting to be written to its socket.
+  bool HasUnsentResponse() const;
   // Whether there are more connections than the limit allows.
   bool full() const { return places_.full(); }
 

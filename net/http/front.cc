@@ -90,6 +90,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       loop_.RunUntil([this] {
         clients_.Sweep();
         survey_.Sweep();
+        ReportFinishedCalls();
         return false;
       });
     });
@@ -97,6 +98,13 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void Stop() {
     loop_.Stop();
     thread_.join();
+  }
+  void FinishCalls(std::function<void()> done) {
+    loop_.Post([this, done = std::move(done)]() mutable {
+      calls_.RefuseNewCalls();
+      calls_finished_ = std::move(done);
+      finish_calls_by_ = Now() + registry::kCallTimeout;
+    });
   }
   void Tell(NodeMetrics figures) {
     loop_.Post([this, figures = std::move(figures)]() mutable {
@@ -149,10 +157,19 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   raft::Time NextDeadline() const override {
     return std::min({connections_.NextDeadline(), admission_.NextDeadline(),
                      dispatcher_.NextDeadline(), clients_.NextDeadline(),
-                     survey_.NextDeadline()});
+                     survey_.NextDeadline(), finish_calls_by_});
   }
 
  private:
+  void ReportFinishedCalls() {
+    if (calls_finished_ == nullptr) return;
+    const bool busy =
+        calls_.unfinished() > 0 || connections_.HasUnsentResponse();
+    if (busy && Now() < finish_calls_by_) return;
+    finish_calls_by_ = raft::Time::Never();
+    std::exchange(calls_finished_, nullptr)();
+  }
+
   void OnRequest(HttpRequestId id, const ReceivedRequest& received,
                  const OtherSide& who) override {
     const HttpRequest& request = received.request;
@@ -276,6 +293,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
                 [this, id, to_actor](const HttpResponse& response) {
                   if (to_actor) self_.CountActorCall(response.status);
                   self_.Count(response.status, std::nullopt);
+                  if (calls_.stopping()) {
+                    return connections_.RespondAndClose(id, response);
+                  }
                   connections_.Respond(id, response);
                 });
   }
@@ -293,6 +313,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   std::string address_;
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;
+  std::function<void()> calls_finished_;
+  raft::Time finish_calls_by_ = raft::Time::Never();
   std::thread thread_;
 };
 
@@ -313,6 +335,9 @@ void HttpFront::Tell(NodeMetrics figures) { impl_->Tell(std::move(figures)); }
 bool HttpFront::AwaitsFigures() const { return impl_->AwaitsFigures(); }
 void HttpFront::SetAccessPolicy(const HttpAccessPolicy& access) {
   impl_->SetAccessPolicy(access);
+}
+void HttpFront::FinishCalls(std::function<void()> done) {
+  impl_->FinishCalls(std::move(done));
 }
 void HttpFront::SetHosts(std::vector<std::string> hosts) {
   impl_->SetHosts(std::move(hosts));

@@ -5,6 +5,7 @@
 #define RAREGISTRY_NET_HTTP_FRONT_H_
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -57,6 +58,9 @@ class HttpFront {
   bool AwaitsFigures() const;
   void SetHosts(std::vector<std::string> hosts);  // see HttpFrontOptions
   void SetAccessPolicy(const HttpAccessPolicy& access);
+  // Refuses new calls to servers and actors. `done` runs on the front's thread
+  // when the other calls have their responses, or after 5 s.
+  void FinishCalls(std::function<void()> done);
 
  private:
   class Impl;

@@ -132,6 +132,8 @@ struct Server::Impl {
   std::unique_ptr<HttpFront> front;
 
   bool stopping = false;
+  bool finishing_calls =
+      false;  // that `front` relays, which may need this node
   bool has_served = false;
   absl::Status replaced;  // the error of HostVfs::CheckLog
 
@@ -437,7 +439,8 @@ absl::Status Server::Run() {
   impl_->loop.RunUntil([&] {
     impl_->has_served |= replica.node().raft().leader().valid();
     return replica.halted() || !replaced.ok() || next_label().has_value() ||
-           (impl_->stopping && !replica.HandingOver());
+           (impl_->stopping && !impl_->finishing_calls &&
+            !replica.HandingOver());
   });
   impl_->served.ShowTo(nullptr, nullptr);
   impl_->front.reset();
@@ -483,6 +486,11 @@ void Server::Impl::BeginStop() {
   if (stopping) return loop.Stop();
   stopping = true;
   served.TellThatItStops();
+  if (front != nullptr) {
+    finishing_calls = true;
+    front->FinishCalls(
+        [this] { loop.Post([this] { finishing_calls = false; }); });
+  }
   replica->HandOver(raft::kNobody);
   const raft::NodeId to = replica->node().raft().transfer_to();
   if (to.valid()) options.log.Info("transferring leadership to ", ToString(to));

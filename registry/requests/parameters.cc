@@ -62,6 +62,18 @@ std::optional<int64_t> Parameters::Count(const std::string& name) {
   return std::nullopt;
 }
 
+void Parameters::CheckSessionName(const std::string& name) {
+  if (!name.empty() && name.find_first_not_of("0123456789") == name.npos) {
+    Refuse(
+        "a session name must not consist only of digits; use a random "
+        "string, such as $(cat /proc/sys/kernel/random/uuid)");
+  } else if (name.size() < kNonceBytesMin || name.size() > kNonceBytesMax) {
+    Refuse(
+        "a session name must be 8 to 64 bytes long; use a random string, "
+        "such as $(cat /proc/sys/kernel/random/uuid)");
+  }
+}
+
 void Parameters::Know(const std::vector<std::string>& names) {
   for (const auto& [name, value] : target_->parameters) {
     if (std::ranges::find(names, name) != names.end()) continue;

@@ -33,6 +33,7 @@ class Parameters {
   std::optional<int64_t> Count(const std::string& name);
 
   void Refuse(std::string_view title);
+  void CheckSessionName(const std::string& name);
   // Refuses every parameter that is not in `names`, so that a typo such as
   // `tll=30s` is not silently ignored.
   void Know(const std::vector<std::string>& names);

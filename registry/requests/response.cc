@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "registry/calls/calls.h"
 #include "registry/protocol/protocol.h"
+#include "registry/requests/call_sessions.h"
 #include "registry/text/results.h"
 
 namespace raregistry::registry {
@@ -108,6 +109,9 @@ constexpr TitleRule kTitleRules[] = {
     {.error = Error::kUnavailable,
      .contains = "starting: ",
      .title = "this node is still starting; try again, or use another node"},
+    {.error = Error::kUnavailable,
+     .contains = kNotRelayed,
+     .title = "this node cannot relay calls right now; use another node"},
     {.error = Error::kUnavailable,
      .contains = "no majority answers",
      .title = "cannot change the membership, because a majority of the "
@@ -313,6 +317,21 @@ HttpResponse ErrorResponse(Error error, std::string_view detail, bool bare,
   return response;
 }
 
+HttpResponse ServerErrorResponse(Error error, std::string_view detail) {
+  if (error == Error::kUnavailable &&
+      detail.ends_with("it is an actor, so the call must name a method")) {
+    return Problem(400, ToString(Error::kInvalid), detail,
+                   "the `method` parameter is missing");
+  }
+  // The name of an inactive actor is free.
+  if (error == Error::kNotFound && detail == "key") {
+    return Problem(
+        404, ToString(error), detail,
+        "nobody holds this name; to call an actor, add the `method` parameter");
+  }
+  return ErrorResponse(error, detail);
+}
+
 HttpResponse ActorErrorResponse(Error error, std::string_view detail) {
   std::string_view title = "the actor call failed and had no effect";
   if (error == Error::kPermissionDenied) return ErrorResponse(error, detail);
@@ -320,7 +339,7 @@ HttpResponse ActorErrorResponse(Error error, std::string_view detail) {
   if (error == Error::kOutcomeUnknown) {
     title =
         "the actor call took effect once or not at all; repeating the request "
-        "would be a new call";
+        "is a new call unless it has `session` and `sequence`";
   }
   return Problem(StatusOf(error, detail), ToString(error), detail, title);
 }

@@ -40,6 +40,8 @@ HttpResponse ErrorResponse(
     const std::optional<Registration>& holder = std::nullopt,
     std::optional<raft::Duration> age = std::nullopt,
     const SessionIdentities& identities = {});
+// The response to a failed call without a method.
+HttpResponse ServerErrorResponse(Error error, std::string_view detail);
 // The response to a failed actor call. `detail` may be text from a handler.
 HttpResponse ActorErrorResponse(Error error, std::string_view detail);
 // The page that the `type` of an error response links to.

@@ -83,15 +83,7 @@ class WriteParser {
   }
 
   std::string CheckedSession(const std::string& name) {
-    if (IsDigits(name)) {
-      parameters_.Refuse(
-          "a session name must not consist only of digits; use a random "
-          "string, such as $(cat /proc/sys/kernel/random/uuid)");
-    } else if (name.size() < kNonceBytesMin || name.size() > kNonceBytesMax) {
-      parameters_.Refuse(
-          "a session name must be 8 to 64 bytes long; use a random string, "
-          "such as $(cat /proc/sys/kernel/random/uuid)");
-    }
+    parameters_.CheckSessionName(name);
     return name;
   }
 

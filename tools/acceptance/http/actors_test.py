@@ -64,6 +64,26 @@ class ActorsTest(HttpCase):
 
         self.assertEqual(asyncio.run(run()), keys)
 
+    def identity(self, name, **options):
+        number = self.ok("PUT", f"sessions/{name}?ttl=10m", **options)["session"]
+        return f"session={name}&session_number={number}"
+
+    def test_a_repeat_has_no_second_effect(self):
+        call = f"once?method=set&{self.identity('repeating')}&sequence="
+        self.assertEqual(self.post(call + "2", "old"), (200, "ok"))
+        self.users.call("once", "new", method="set")
+        self.assertEqual(self.post(call + "2", "old", node="3"), (200, "ok"))
+        self.assertEqual(self.post(call + "1", "old")[0], 504)
+        for invalid in ("0", "x", "3&slot=1024"):
+            self.assertEqual(self.post(call + invalid, "old")[0], 400)
+        self.assertEqual(self.post("once?method=set&sequence=3", "old")[0], 400)
+        self.ok("DELETE", "sessions/repeating")
+        self.identity("repeating")
+        for _ in ("refused by the cluster", "refused by the node"):
+            self.assertEqual(self.post(call + "2", "old")[0], 504)
+        self.assertEqual(self.post(call + "3&first", "old")[0], 409)
+        self.assertEqual(self.users.call("once", method="get"), b"new")
+
     def test_registryctl_leaves_no_session(self):
         before = self.ok("GET", "sessions")["revision"]
         self.cluster.ctl("call", "users", "bob", "Bob", "--method=set")
@@ -84,8 +104,10 @@ class ActorsTest(HttpCase):
             self.users.call("k", method="rename")
         self.refused(400, "invalid", "POST", "calls/users/k?method=")
         self.refused(413, "too_large", "POST", "calls/users/k?method=" + "m" * 65)
-        refusal = self.refused(503, "unavailable", "POST", "calls/users/k")
+        refusal = self.refused(400, "invalid", "POST", "calls/users/k")
         self.assertIn("actor", refusal["detail"])
+        with self.assertRaisesRegex(raregistry.NotFound, "`method`"):
+            self.users.call("inactive")
         absent = "calls/nobody/k?method=get&timeout=300ms"
         until(lambda: self.cluster.ask("POST", absent)[0] == 404)
 
@@ -100,6 +122,10 @@ class ActorsTest(HttpCase):
 
         enough = "call:users:web/,call:users.hosts"
         secret = allow(enough)["secret"]
+        own = f"web/own?method=set&{self.identity('of-the-web', secret=secret)}"
+        self.assertEqual(self.post(f"{own}&sequence=1", secret=secret), (200, "ok"))
+        self.assertEqual(self.post(f"{own}&sequence=1&first")[0], 403)
+        self.assertEqual(self.post(f"{own}&sequence=1")[0], 504)
         for too_few in ("call:users", "read:*,call:users", "read:*,call:users.hosts"):
             allow(enough)
             until(lambda: status("web/active") == 200)
