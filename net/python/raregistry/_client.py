@@ -340,7 +340,7 @@ class Registry:
         """Calls the C++ server that holds the name, and returns its reply.
 
         With `method`, calls the actor `key`, whose type is the name of this registry.
-        The message is sent at most once.
+        The call takes effect at most once, even if the client repeats it.
         """
         reply = _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply

@@ -18,16 +18,13 @@ from raregistry._endpoints import Credentials, environment, parse_endpoints
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
 from raregistry._requests import Parameters, Reply, Request
-from raregistry._requests import duration, lookup_request, value_request
+from raregistry._requests import lookup_request, value_request
 from raregistry._runner import Runner, now
 from raregistry._tasks import NEVER, Steps
 
 T = TypeVar("T")
 _SWITCHED_OFF = ("", "0", "false", "no", "off")
 _LEASE_MAX = 1e9  # the nodes have a much lower limit
-# The node must give up an actor call first, or the cause of a failure would be lost.
-_ACTOR_SHARE_OF_TIMEOUT = 0.9
-_ACTOR_TIMEOUT_MAX = 60  # the limit of the nodes
 
 
 @dataclasses.dataclass(frozen=True)
@@ -221,12 +218,11 @@ class RegistryCore:
             )
         where, body = self._where(key=key), _arguments.body(message)
         request = Request("POST", "/v1/calls", where, body, None, repeatable=False)
-        if method is not None:
-            timeout = self.runner.timeout * _ACTOR_SHARE_OF_TIMEOUT
-            limit = duration(min(timeout, _ACTOR_TIMEOUT_MAX))
-            where = self._where(key=key, method=method, timeout=limit)
-            request = dataclasses.replace(request, parameters=where, node_retries=True)
-        return _perform(request, lambda reply: reply.body)
+        if method is None:
+            return _perform(request, lambda reply: reply.body)
+        where = self._where(key=key, method=method)
+        request = dataclasses.replace(request, parameters=where)
+        return Operation(lambda machine: machine.actors.call(request), writes=True)
 
     def watch(self, prefix: str) -> WatchCore:
         return WatchCore(self.runner, _operations.Watch(self._where(prefix=prefix)))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Callable, Optional
 
+from raregistry._actors import ActorCalls
 from raregistry._answers import Error, OutcomeUnknown, Unavailable
 from raregistry._holds import Holds
 from raregistry._nodes import Nodes
@@ -52,6 +53,7 @@ class Machine:
         self.sessions = Sessions(self.nodes, lease, secret_prefix, identity)
         self.holds = Holds(self.nodes, self.sessions)
         self.counters = Counters(self.nodes, self.sessions)
+        self.actors = ActorCalls(self.nodes, self.sessions)
         self.calls: dict[Call, Task] = {}
 
     def start(self, call: Call) -> None:

@@ -22,6 +22,7 @@ _PROBE_INTERVAL_MIN = 0.25
 _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
+_NOT_RELAYED = "this node did not relay the call: "
 
 
 class Nodes:
@@ -82,6 +83,14 @@ class Nodes:
             deadline = yield from self.admission(ticket)
             return (yield from _Renewal(self, request, patience, adopt).run(deadline))
 
+    def relay(self, build: Callable[[], Request], deadline: float) -> Steps[Reply]:
+        """Like `send`, for an actor call that has passed its gate.
+
+        `build` returns a new request for each attempt.
+        """
+        yield from self._find_responsive_node(deadline)
+        return (yield from _ActorCall(self, build, self.patience).run(deadline))
+
     def poll(self, build: Callable[[float], Request], end: float) -> Steps[Reply]:
         """Sends a request that waits at the node, at most until `end`.
 
@@ -121,7 +130,8 @@ class Nodes:
     def start(self, node: int, request: Request, signal: Signal) -> Exchange:
         exchange = Exchange(node, request, self.scheduler.now, signal)
         self.effects.append(Send(exchange))
-        if request.wait > self.patience and len(self.addresses) > 1:
+        may_take_long = request.wait > self.patience or request.has_receipt
+        if may_take_long and len(self.addresses) > 1:
             self._waiting[node][exchange] = None
             if node not in self._monitors:
                 self._monitors[node] = self.scheduler.spawn(self._monitor(node))
@@ -142,7 +152,7 @@ class Nodes:
             self.current = (node + 1) % len(self.addresses)
 
     def _monitor(self, node: int) -> Steps[None]:
-        """Probes a node with long-polling requests, which cannot reveal a freeze."""
+        """Probes a node with long polls or actor calls, which cannot reveal a freeze."""
         clock = self.scheduler
         interval = max(self.patience, _PROBE_INTERVAL_MIN)
         while True:
@@ -232,11 +242,11 @@ class _Retries:
             len(self._open) >= self._open_max or not self._open[0].request.repeatable
         ):
             self._abandon(self._open.pop(0))
-        request = self._request
-        if not isinstance(request, Request):
-            request = request()
-        self._open.append(nodes.start(nodes.current, request, self._signal))
+        self._open.append(nodes.start(nodes.current, self._build(), self._signal))
         return self._open[-1]
+
+    def _build(self) -> Request:
+        return self._request if isinstance(self._request, Request) else self._request()
 
     def _abandon(self, exchange: Exchange) -> None:
         self._doubtful |= exchange.sent and exchange.request.writes
@@ -275,17 +285,17 @@ class _Retries:
         # A node's own explanation is more useful than another node's closed port.
         if error.name or self._error is None or not self._error.name:
             self._error = error
-        if isinstance(error, OutcomeUnknown):
-            self._doubtful = True
-            if not exchange.request.repeatable:
-                raise unknown_outcome(error)
-        if error.name and exchange.request.node_retries:
-            raise error
+        self._doubtful |= isinstance(error, OutcomeUnknown)
+        if self._is_final(exchange.request, error):
+            raise unknown_outcome(error) if self._doubtful else error
         self._failures += 1
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))
         if rest == 0:
             pause = min(_PAUSE * 2 ** min(rounds - 1, 8), _PAUSE_MAX, self._patience)
             self._not_before = self._clock.now + max(pause, 0.001)
+
+    def _is_final(self, request: Request, error: Error) -> bool:
+        return isinstance(error, OutcomeUnknown) and not request.repeatable
 
     def _give_up(self) -> Error:
         nodes, error = self._nodes, self._error
@@ -297,6 +307,28 @@ class _Retries:
             error = error or Unavailable(f"{address} did not respond in time")
         assert error is not None
         return unknown_outcome(error) if self._doubtful else error
+
+
+class _ActorCall(_Retries):
+    """The attempts of one call of `Nodes.relay`.
+
+    A slow call is not repeated while its node responds to probes, because every
+    attempt runs the handler.
+    """
+
+    def _build(self) -> Request:
+        request = super()._build()
+        if request.has_receipt and not self._doubtful:
+            request.parameters["first"] = "true"
+        return request
+
+    def _is_final(self, request: Request, error: Error) -> bool:
+        if not error.name:
+            return self._doubtful and not request.has_receipt
+        # A node that has relayed a repeat never reports it as unavailable.
+        turned_away = self._doubtful and isinstance(error, Unavailable)
+        # In all other cases, the node has retried the call as far as is useful.
+        return not (turned_away or error.detail.startswith(_NOT_RELAYED))
 
 
 class _Renewal(_Retries):

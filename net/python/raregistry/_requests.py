@@ -23,7 +23,7 @@ class Request:
     expects: Optional[str] = ""
     wait: float = 0  # the node may delay its response for so long
     repeatable: bool = True
-    node_retries: bool = False  # so even an "unavailable" from the node is final
+    has_receipt: bool = False  # so it can be repeated after the loss of its node
     stream: bool = False  # the connection stays open after the first line of the body
 
     @property

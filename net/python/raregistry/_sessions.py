@@ -33,7 +33,7 @@ RETRY_PAUSE = 0.2
 class Purpose(enum.Enum):
     LOCKS = enum.auto()
     HOLDS = enum.auto()
-    COUNTERS = enum.auto()  # the session only numbers the requests
+    COUNTERS = enum.auto()  # the session only numbers updates and actor calls
 
 
 class Session:
@@ -42,6 +42,7 @@ class Session:
         self.tied = tied
         self.name = ""
         self.number = 0  # 0 until the session is open
+        self.cluster_version = 0  # when the session was opened
         self.has_processes = False
         self.users = 0
         self.reserved = False  # for its first user, because it has no processes
@@ -91,7 +92,7 @@ class Sessions:
         # The numbers of the latest sessions whose end the cluster has not confirmed.
         self.abandoned: collections.deque[int] = collections.deque(maxlen=1024)
 
-    def join(self, purpose: Purpose) -> Steps[Session]:
+    def join(self, purpose: Purpose, until: float = NEVER) -> Steps[Session]:
         """Returns an open session, which the caller must `leave`."""
         deadline = self._clock.now + self._nodes.timeout
         while True:
@@ -101,7 +102,9 @@ class Sessions:
             joined = False
             try:
                 while not session.number and not session.ended:
-                    yield Wait(NEVER, session.changed)
+                    if self._clock.now >= until:
+                        raise Unavailable("the session did not open in time")
+                    yield Wait(until, session.changed)
                 if not session.ended and not session.reserved:
                     session.reserved = not _is_shared(session)
                     joined = True
@@ -211,7 +214,8 @@ class Sessions:
             return
         session.name = reply.exchange.request.path.rpartition("/")[2]
         session.number = fields["session"]
-        session.has_processes = fields.get("cluster_version", 0) >= _PROCESSES_SINCE
+        session.cluster_version = fields.get("cluster_version", 0)
+        session.has_processes = session.cluster_version >= _PROCESSES_SINCE
         self._has_processes = session.has_processes
         self._sends_identity |= session.has_processes  # the same cluster version
         if session.tied:

@@ -1,0 +1,119 @@
+"""When the client repeats an actor call, on virtual time with scripted nodes."""
+
+import json
+import unittest
+from typing import Any, Optional, Union
+
+from raregistry import Invalid, OutcomeUnknown, Unavailable
+from raregistry._machine import Call, Machine
+from raregistry._requests import PROBE, Exchange, Parameters, Request, Response, Send
+
+Result = Union[None, Response, Unavailable]  # None: no response
+
+
+def problem(status: int, error: str, detail: str = "cause") -> Response:
+    fields = {"error": error, "detail": detail, "title": ""}
+    return Response(status, json.dumps(fields).encode())
+
+
+def session(version: int) -> Response:
+    return Response(200, b'{"session":7,"cluster_version":%d}' % version)
+
+
+OK = Response(200, b"ok")
+LOST = Unavailable("connection reset")
+STOPPING = "this node did not relay the call: it is shutting down"
+
+
+class ActorCallsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.machine = Machine(["a", "b", "c"], 10, 5, "secret", {})
+        self.session = session(5)
+        self.freezes = False
+        self.attempts: list[Parameters] = []
+
+    def call(self, *script: Result) -> Any:
+        """Returns the result or the error. The call must use the whole script."""
+        self.attempts = []
+        outcome: list[Any] = []
+        request = Request("POST", "/v1/calls", {}, b"", None, repeatable=False)
+
+        def done(result: Any, error: Optional[Exception]) -> None:
+            outcome.append(error or result)
+
+        self.machine.start(Call(lambda machine: machine.actors.call(request), done))
+        now = self.machine.scheduler.now
+        while not outcome:
+            effects = self.machine.run(now)
+            for effect in effects:
+                if isinstance(effect, Send):
+                    self.respond(effect.exchange, script)
+            if not effects:
+                now = self.machine.next_time()
+        self.assertEqual(len(self.attempts), len(script))
+        return outcome[0]
+
+    def respond(self, exchange: Exchange, script: tuple[Result, ...]) -> None:
+        exchange.on_sending()
+        result: Result = self.session
+        if exchange.request is PROBE:
+            result = None if self.freezes else OK
+        elif exchange.request.path == "/v1/calls":
+            result = script[len(self.attempts)]
+            self.attempts.append(exchange.request.parameters)
+        if isinstance(result, Response):
+            exchange.on_response(result)
+        elif result is not None:
+            exchange.on_failure(result)
+
+    def sent(self, parameter: str) -> list[Any]:
+        return [attempt.get(parameter) for attempt in self.attempts]
+
+    def test_a_repeat_keeps_its_identity(self) -> None:
+        script = (
+            problem(503, "unavailable", STOPPING),
+            LOST,
+            problem(504, "outcome_unknown", STOPPING),
+            problem(503, "unavailable", "no room for more connections"),
+            Response(502, b"Bad Gateway"),
+        )
+        self.assertEqual(self.call(*script, OK), b"ok")
+        self.assertEqual(self.sent("first"), ["true"] * 2 + [None] * 4)
+        self.assertEqual(self.sent("sequence"), [1] * 6)
+        self.call(OK)
+        self.assertEqual((self.sent("slot"), self.sent("sequence")), ([0], [2]))
+
+    def test_the_result_of_a_relayed_call_is_final(self) -> None:
+        unknown = problem(504, "outcome_unknown")
+        self.assertIsInstance(self.call(unknown), OutcomeUnknown)
+        self.assertIsInstance(self.call(LOST, unknown), OutcomeUnknown)
+        self.assertIsInstance(self.call(problem(503, "unavailable")), Unavailable)
+        self.assertIsInstance(self.call(LOST, problem(400, "invalid")), Invalid)
+
+    def test_a_refused_repeat_never_falls_back(self) -> None:
+        for name in ("session_expired", "no_space", "permission_denied", "invalid"):
+            refusal = problem(400, name, "")
+            self.assertIsInstance(self.call(LOST, refusal), OutcomeUnknown)
+
+    def test_a_slow_call_is_not_repeated(self) -> None:
+        self.assertIsInstance(self.call(None), OutcomeUnknown)
+
+    def test_a_call_leaves_a_frozen_node(self) -> None:
+        self.freezes = True
+        self.assertEqual(self.call(None, OK), b"ok")
+        self.assertEqual(self.sent("first"), ["true", None])
+
+    def test_a_first_attempt_replaces_an_expired_session(self) -> None:
+        self.assertEqual(self.call(problem(409, "session_expired"), OK), b"ok")
+        self.assertEqual(self.sent("session"), ["secret-1", "secret-2"])
+
+    def test_a_call_without_a_session_is_sent_once(self) -> None:
+        for response in (session(4), problem(507, "no_space")):
+            self.setUp()
+            self.session = response
+            self.assertIsInstance(self.call(LOST), OutcomeUnknown)
+            self.assertEqual(set(self.attempts[0]), {"timeout"})
+
+
+if __name__ == "__main__":
+    unittest.main()
