@@ -265,13 +265,15 @@ HttpResponse Problem(int status, std::string_view error,
                      std::string_view detail, std::string_view title,
                      const std::optional<Registration>& holder = {},
                      std::optional<raft::Duration> age = {},
-                     const SessionIdentities& identities = {}) {
+                     const SessionIdentities& identities = {},
+                     bool from_handler = false) {
   JsonWriter json;
   json.BeginObject();
   WriteErrorFields(error, detail, holder, identities, &json);
   json.Key("title").Text(title);
   json.Key("status").Number(status);
   json.Key("type").Text(absl::StrCat("/errors/", std::string(error)));
+  if (from_handler) json.Key("from_handler").Bool(true);
   WriteAge(age, &json);
   json.EndObject();
   HttpResponse response{.status = status, .type = "application/problem+json"};
@@ -342,6 +344,12 @@ HttpResponse ActorErrorResponse(Error error, std::string_view detail) {
         "is a new call unless it has `session` and `sequence`";
   }
   return Problem(StatusOf(error, detail), ToString(error), detail, title);
+}
+
+HttpResponse HandlerRefusal(std::string_view text) {
+  return Problem(400, ToString(Error::kInvalid), text,
+                 "the actor refused the call", {}, {}, {},
+                 /*from_handler=*/true);
 }
 
 HttpResponse ExplainError(std::string_view name) {

@@ -42,8 +42,10 @@ HttpResponse ErrorResponse(
     const SessionIdentities& identities = {});
 // The response to a failed call without a method.
 HttpResponse ServerErrorResponse(Error error, std::string_view detail);
-// The response to a failed actor call. `detail` may be text from a handler.
+// The response to a failed actor call.
 HttpResponse ActorErrorResponse(Error error, std::string_view detail);
+// The response to a call that an actor's handler refused with `text`.
+HttpResponse HandlerRefusal(std::string_view text);
 // The page that the `type` of an error response links to.
 HttpResponse ExplainError(std::string_view name);
 // The response to an invalid request.

@@ -11,7 +11,7 @@ import heapq
 from typing import Optional
 
 from raregistry._answers import Error, NoSpace, OutcomeUnknown, Unavailable
-from raregistry._answers import unknown_outcome
+from raregistry._answers import Refused, unknown_outcome
 from raregistry._nodes import Nodes
 from raregistry._requests import Parameters, Reply, Request, duration
 from raregistry._sessions import Purpose, Session, Sessions
@@ -46,7 +46,9 @@ class ActorCalls:
         if error is None:
             return reply.body
         # An actor's refusal holds for all attempts. A node's refusal has no detail.
-        from_actor = error.name == "invalid" and error.detail
+        from_actor = isinstance(error, Refused) or (
+            error.name == "invalid" and error.detail
+        )
         raise unknown_outcome(error) if reply.doubtful and not from_actor else error
 
     def _send_in_session(

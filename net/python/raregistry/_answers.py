@@ -69,6 +69,10 @@ class Conflict(Invalid):
     """
 
 
+class Refused(Invalid):
+    """An actor's handler refused the call. `detail` is the handler's text."""
+
+
 class Denied(Error, PermissionError):
     """The account lacks a permission, or the secret is missing or wrong."""
 
@@ -232,7 +236,8 @@ def to_error(problem: Json, key: str) -> Error:
     if name not in ("not_found", "session_expired") and detail not in text:
         text += f" ({detail})"
     holder = problem.get("holder")
-    return _ERRORS.get(name, Invalid)(
+    kind = Refused if problem.get("from_handler") else _ERRORS.get(name, Invalid)
+    return kind(
         f"{key}: {text}" if key else text,
         name,
         to_registration(key, holder) if holder else None,
