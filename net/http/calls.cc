@@ -176,6 +176,9 @@ void HttpCalls::Finish(const Running& call, const registry::MessageDone& done) {
     return call.respond(
         {.type = "application/octet-stream", .body = done.text});
   }
+  if (done.from_handler) {
+    return call.respond(registry::HandlerRefusal(done.text));
+  }
   if (!call.target.method.has_value()) {
     return call.respond(registry::ServerErrorResponse(error, done.text));
   }

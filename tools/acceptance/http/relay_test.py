@@ -84,6 +84,13 @@ class RelayTest(HttpCase):
         self.refused(507, "no_space", "PUT", "sessions/one-more?ttl=10m")
         self.assertEqual(self.rooms.call("full", "x", method="append"), "x")
 
+    def test_a_refusal_by_the_handler_is_marked(self) -> None:
+        with self.assertRaises(raregistry.Refused) as refused:
+            self.rooms.call("k", method="throw")
+        self.assertEqual(refused.exception.detail, "thrown on request")
+        unknown = self.refused(400, "invalid", "POST", "calls/rooms/k?method=unknown")
+        self.assertNotIn("from_handler", unknown)
+
     def test_a_stopping_node_finishes_its_calls_and_refuses_others(self) -> None:
         path = "calls/rooms/stop?method=append&timeout=50s"
         self.assertEqual(self.ok("POST", path, "1"), 1)
