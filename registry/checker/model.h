@@ -36,6 +36,7 @@ class Model {
     version4_from_ = version < raft::Version(4)
                          ? raft::Index(UINT64_MAX)
                          : std::min(version4_from_, index);
+    checks_callers_ = version >= raft::Version(5);
   }
 
   // What a read that reflects the entries up to `at` must answer. Requires
@@ -158,7 +159,8 @@ class Model {
   CommandReply Do(raft::Index index, SessionId, const ChangeAccount& op);
   CommandReply Do(raft::Index index, SessionId, const TakeAdminSecret& op);
   CommandReply Do(raft::Index index, SessionId session, const SaveRecord& op);
-  std::optional<CommandReply> RefusedByReceipts(const SaveRecord& op) const;
+  std::optional<CommandReply> RefusedByReceipts(raft::Index index,
+                                                const SaveRecord& op) const;
   CommandReply ActIn(SessionId id, raft::Index index, const ActFor& op);
   // The refusal of `op` by its `fenced` or its `kind`, if there is one.
   std::optional<CommandReply> RefusedByGuards(SessionId id,
@@ -211,6 +213,7 @@ class Model {
   raft::Index applied_;
   raft::Index forgotten_;
   raft::Index version4_from_;
+  bool checks_callers_ = true;
   std::map<SessionId, SessionModel> sessions_;
   std::map<std::string, SessionId> nonces_;
   // Of all that ever were: the ttl, and the end.

@@ -28,7 +28,7 @@ CommandReply Model::Do(raft::Index index, SessionId session,
     reply.current = holder;
     return reply;
   }
-  if (auto refusal = RefusedByReceipts(op)) return *std::move(refusal);
+  if (auto refusal = RefusedByReceipts(index, op)) return *std::move(refusal);
   for (const SavedCall& call : op.calls) {
     sessions_.at(call.session).receipts[{op.registry, call.slot}] = call;
   }
@@ -45,9 +45,14 @@ CommandReply Model::Do(raft::Index index, SessionId session,
 }
 
 std::optional<CommandReply> Model::RefusedByReceipts(
-    const SaveRecord& op) const {
+    raft::Index index, const SaveRecord& op) const {
   using Kind = CallConflict::Kind;
   CommandReply reply = Refuse(Error::kConflict);
+  const auto allows_call = [&op](const Grant& grant) {
+    return grant.right >= Right::kCall &&
+           (grant.registry.empty() || grant.registry == op.registry) &&
+           op.key.starts_with(grant.prefix);
+  };
   size_t bytes = 0;
   for (uint32_t i = 0; i < op.calls.size(); ++i) {
     const SavedCall& call = op.calls[i];
@@ -59,7 +64,16 @@ std::optional<CommandReply> Model::RefusedByReceipts(
     }
     const auto& receipts = sessions_.at(call.session).receipts;
     const auto found = receipts.find({op.registry, call.slot});
-    if (found == receipts.end()) continue;
+    if (found == receipts.end() || found->second.sequence < call.sequence) {
+      const auto& grants = GrantsAt(OwnerAt(call.session, index), index);
+      if (checks_callers_ && std::ranges::none_of(grants, allows_call)) {
+        reply.detail = "obsolete";
+        reply.conflicts.push_back({i, Kind::kNoSession, false,
+                                   "the caller's account lacks the `call` "
+                                   "permission for this actor"});
+      }
+      continue;
+    }
     const SavedCall& last = found->second;
     if (last.sequence > call.sequence) {
       reply.detail = "obsolete";

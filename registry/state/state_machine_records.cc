@@ -19,6 +19,11 @@ namespace {
 constexpr int64_t kSavedEntryBytes = 192;
 constexpr uint64_t kBytesPerFreeingStep = 4 << 10;
 
+constexpr raft::Version kCallersCheckedSince{5};
+// The text names no key or permission, so that 64 copies stay small.
+constexpr std::string_view kCallerDenied =
+    "the caller's account lacks the `call` permission for this actor";
+
 // The memory of a record (key and value) or a receipt (registry and response).
 int64_t SavedBytes(std::string_view name, std::string_view content) {
   return kSavedEntryBytes + static_cast<int64_t>(name.size() + content.size());
@@ -34,6 +39,18 @@ Error CheckToken(const Record* holder, SessionId session, Revision token) {
   const bool holds = holder != nullptr && holder->revision() == token &&
                      holder->pid().session == session;
   return holds ? Error::kOk : Error::kNotOwner;
+}
+
+// A host does not know the accounts of its callers. The check prevents this:
+//   a caller connects to a host; its account loses the `call` permission
+//   the caller keeps writing through the open connection
+bool MayCall(const Accounts& accounts, AccountId caller,
+             const SaveRecord& save) {
+  const std::vector<Grant>& grants = accounts.at(caller).grants;
+  // A permission for the whole type is usual, and needs no copy of the key.
+  return Allows(grants, {Right::kCall, save.registry}) ||
+         Allows(grants,
+                {Right::kCall, save.registry, KeyRange::OfKey(save.key)});
 }
 
 CommandReply ConflictReply(raft::Index index,
@@ -99,7 +116,16 @@ std::vector<CallConflict> StateMachine::ConflictsOf(
     }
     const auto found =
         saved_.receipts.find(std::tie(call.session, save.registry, call.slot));
-    if (found == saved_.receipts.end()) continue;
+    // A committed call must get its receipt, because a denial means no effect.
+    const bool is_new = found == saved_.receipts.end() ||
+                        call.sequence > found->second.sequence;
+    if (is_new && version_ >= kCallersCheckedSince &&
+        !MayCall(accounts_, caller->second.account(), save)) {
+      conflicts.push_back({.index = i,
+                           .kind = Kind::kNoSession,
+                           .response = std::string(kCallerDenied)});
+    }
+    if (is_new) continue;
     const Receipt& receipt = found->second;
     if (call.sequence < receipt.sequence) {
       conflicts.push_back({.index = i, .kind = Kind::kObsolete});

@@ -20,15 +20,23 @@ class SaveHistory {
   // Counts the results of saves, and the snapshots, in `seen`.
   SaveHistory(uint64_t seed, std::map<std::string, int>* seen)
       : seed_(seed), seen_(seen) {
-    machine_.Apply(raft::Entry{
-        .index = raft::Index(1),
-        .kind = raft::EntryKind::kVersion,
-        .payload = raft::Bytes(raft::EncodeVersion(SaveRecord::kSince))});
+    const raft::Version version(seed % 2 == 0 ? 4 : 5);
+    model_.SetVersion(raft::Index(1), version);
+    machine_.Apply(
+        raft::Entry{.index = raft::Index(1),
+                    .kind = raft::EntryKind::kVersion,
+                    .payload = raft::Bytes(raft::EncodeVersion(version))});
     admin_by_ = Apply({.operation =
                            TakeAdminSecret{std::string(kSecretHashBytes, 's')}})
                     .revision;
     admin_ =
         Apply({.operation = OpenSession{"permanent"}, .by = admin_by_}).session;
+    const CreateAccount account{
+        .grants = {ParseGrant("call:*").value()},
+        .secret_sha256 = std::string(kSecretHashBytes, 'c')};
+    const Revision by = Run(admin_, ChangeAccount{"caller", account}).revision;
+    caller_ = Apply({.operation = OpenSession{"only-calls", kTtlMax}, .by = by})
+                  .session;
   }
 
   void Step() {
@@ -95,6 +103,12 @@ class SaveHistory {
       Run(session, Claim{registry, key, "actor"});
     } else if (choice < 16) {
       Apply(last_);
+    } else if (choice == 16) {
+      constexpr const char* kGrants[] = {"read:*", "call:rare", "call:usual:k",
+                                         "call:usual:k1", "write:*"};
+      Run(admin_,
+          ChangeAccount{"caller",
+                        AllowAccount{{ParseGrant(kGrants[Below(5)]).value()}}});
     } else {
       Save(session, {registry, key});
     }
@@ -116,6 +130,7 @@ class SaveHistory {
            .sequence = Sequence(sequence_.value() / 16 + Below(4)),
            .failed = Below(2) == 0,
            .response = std::string(Below(20), 'r')});
+      if (Below(4) == 0) save.calls.back().session = caller_;
     }
     const uint64_t records =
         machine_.record_bytes() + machine_.RecordGrowth(save);
@@ -129,6 +144,11 @@ class SaveHistory {
     ++(*seen_)[reply.error == Error::kConflict
                    ? reply.detail
                    : std::string(ToString(reply.error))];
+    for (const CallConflict& conflict : reply.conflicts) {
+      (*seen_)["denied call"] +=
+          conflict.kind == CallConflict::Kind::kNoSession &&
+          !conflict.response.empty();
+    }
     if (reply.error != Error::kOk) return;
     EXPECT_EQ(machine_.record_bytes(), records);
     EXPECT_EQ(machine_.receipt_bytes(), receipts);
@@ -167,6 +187,7 @@ class SaveHistory {
   checker::Model model_;
   Revision admin_by_;
   SessionId admin_;
+  SessionId caller_;  // of the account `caller`
   std::array<SessionId, 3> sessions_;
   Sequence sequence_;
   Command last_;
@@ -181,9 +202,10 @@ TEST(SaveModel, RepliesAndSnapshotsMatchTheModel) {
     SaveHistory history(seed, &seen);
     for (int step = 0; step < 1500 && !HasFailure(); ++step) history.Step();
   }
-  for (const char* result : {"ok", "duplicate", "obsolete", "not_owner",
-                             "already_registered", "not_found", "kind_mismatch",
-                             "invalid", "permission_denied", "snapshot"}) {
+  for (const char* result :
+       {"ok", "duplicate", "obsolete", "not_owner", "already_registered",
+        "not_found", "kind_mismatch", "invalid", "permission_denied",
+        "snapshot", "denied call"}) {
     EXPECT_GT(seen[result], 100) << result;
   }
 }

@@ -148,6 +148,45 @@ TEST_F(SaveTest, TheLargestConflictFitsASnapshot) {
   EXPECT_EQ(LoadError([](wire::SnapshotRecord*) {}), "");
 }
 
+TEST_F(SaveTest, FromVersionFiveANewCallNeedsTheCallPermission) {
+  const Revision by =
+      Apply({.operation = TakeAdminSecret{std::string(kSecretHashBytes, 's')}})
+          .revision;
+  const auto as_admin = [&](Operation operation) {
+    return Apply({a_, ++sequence_, {}, std::move(operation), by});
+  };
+  const auto allow_caller = [&](const char* grant) {
+    as_admin(
+        ChangeAccount{"anonymous", AllowAccount{{ParseGrant(grant).value()}}});
+  };
+  const auto save = [&](const char* value, std::vector<SavedCall> calls) {
+    return as_admin(SaveRecord{"u", "k", token_, value, std::move(calls)});
+  };
+  allow_caller("call:u:other");
+  EXPECT_EQ(save("one", {Call(0, 1, largest_), Call(1, 1, largest_)}),
+            Now(Error::kOk));
+  EXPECT_EQ(save("one", {Call(2, 1, "omitted")}), Now(Error::kOk));
+  machine_.Apply(raft::Entry{
+      .index = machine_.applied() + 1,
+      .kind = raft::EntryKind::kVersion,
+      .payload = raft::Bytes(raft::EncodeVersion(raft::Version(5)))});
+
+  std::vector<SavedCall> calls = Calls(0, 64);
+  calls.back().session = a_;
+  const Conflicts conflicts = save("two", calls).conflicts;
+  ASSERT_EQ(conflicts.size(), 62U);
+  EXPECT_EQ(conflicts[1].kind, Kind::kDuplicate);
+  EXPECT_EQ(
+      conflicts[2],
+      (CallConflict{
+          3, Kind::kNoSession, false,
+          "the caller's account lacks the `call` permission for this actor"}));
+  EXPECT_EQ(Stored(), "one");
+  EXPECT_EQ(LoadError([](wire::SnapshotRecord*) {}), "");
+  allow_caller("call:u:k");
+  EXPECT_EQ(save("two", {Call(3, 1)}), Now(Error::kOk));
+}
+
 TEST_F(SaveTest, ReceiptsSurviveADropOfTheRegistry) {
   Save(std::nullopt, {Call(0, 1)});
   Do(a_, Unregister{"u", "k"});
