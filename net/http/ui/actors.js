@@ -1,12 +1,18 @@
 // The actor types, and the number of active actors on each host of one type.
 
 import { formatQuery, get, parseQuery } from "./api.js";
-import { button, controls, holder, link, note, number, pagedTable, text } from "./dom.js";
+import { badge, button, controls, holder, link, note, number, pagedTable, text } from "./dom.js";
 
 // These are defined in registry/protocol/records.h.
 const ACTOR_VALUE = "actor";
 const HOSTS_SUFFIX = ".hosts";
 const HOSTS_KEY = "host";
+
+const PROBLEMS = {
+  Stuck: "All of its handler threads hang, so it takes no new actors.",
+  Failing: "Its actors fail to start.",
+  Unused: "It is volatile, but the type has durable hosts.",
+};
 
 const PAGES_MAX = 20;
 const LOOKUPS_MAX = 50;
@@ -74,11 +80,22 @@ function findHost(hosts, actor) {
     actor.host ? one.host === actor.host : identityOf(one) === identityOf(actor));
 }
 
+// The words after the identity in a host entry; see raft/storage/FORMAT.md.
+const marksOf = (entry) => text(entry.value).split(" ").slice(1);
+
+function stateOf(entry, typeIsDurable) {
+  const marks = marksOf(entry);
+  if (typeIsDurable && marks.includes("volatile")) return "Unused";
+  if (marks.includes("stuck")) return "Stuck";
+  return marks.includes("failing") ? "Failing" : "Accepting";
+}
+
 async function loadHosts(type, signal) {
   const entries = await holdersOf(type + HOSTS_SUFFIX, HOSTS_KEY, signal);
   const { sessions, scanned, partial } = await scanActors(type, signal);
   const addresses = await loadAddresses(type, sessions, entries, signal);
-  const hosts = entries.map((entry) => ({ ...entry, state: "Accepting", count: 0 }));
+  const durable = entries.some((entry) => marksOf(entry).includes("durable"));
+  const hosts = entries.map((entry) => ({ ...entry, state: stateOf(entry, durable), count: 0 }));
   for (const [session, actors] of sessions) {
     const actor = { ...actors[0].registration, host: addresses.get(session) };
     const host = findHost(hosts, actor);
@@ -106,7 +123,7 @@ export const actorHostsView = {
     const toRow = (host) => [
       holder(host),
       text(host.host ?? "–"),
-      host.state,
+      host.state in PROBLEMS ? [badge("bad", host.state), note(PROBLEMS[host.state])] : host.state,
       number(host.count),
       total ? `${Math.round((100 * host.count) / total)} %` : "–",
     ];
@@ -114,7 +131,9 @@ export const actorHostsView = {
       partial && note(`Only the first ${number(scanned)} actors are counted.`),
       pagedTable(route, ["Host", "Address", "State", "Active actors", "Share"], hosts, toRow,
         "No program hosts this type."),
-      controls(button({ registry: route.actors }, "List the actors")),
+      controls(
+        button({ registry: route.actors }, "List the actors"),
+        button({ registry: route.actors, records: "" }, "Records")),
     ];
   },
 };

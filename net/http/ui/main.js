@@ -7,6 +7,7 @@ import { drawCluster, loadCluster, outage } from "./cluster.js";
 import { badge, note, text, time, update, warning } from "./dom.js";
 import { nameView } from "./name.js";
 import { namesView, registriesView } from "./names.js";
+import { recordsView } from "./records.js";
 import { sessionsView } from "./sessions.js";
 
 const TYPING_PAUSE_MS = 200;
@@ -20,6 +21,7 @@ function chooseView() {
   if ("sessions" in route) return sessionsView;
   if ("actors" in route) return route.actors ? actorHostsView : actorTypesView;
   if (!("registry" in route)) return registriesView;
+  if ("records" in route) return recordsView;
   return "key" in route ? nameView : namesView;
 }
 
@@ -107,7 +109,8 @@ function start(secret) {
 
 function search() {
   const prefix = byId("search").value || undefined;
-  history.replaceState(null, "", "#" + formatQuery({ registry: route.registry, prefix }));
+  const { registry, records } = route;
+  history.replaceState(null, "", "#" + formatQuery({ registry, records, prefix }));
   navigate();
 }
 

@@ -17,13 +17,13 @@ export const registriesView = {
 // The API pages only forward, so this remembers the page that led to each page.
 const previousPages = new Map();
 
-function pager({ registry, prefix, from }, nextPath) {
-  const current = { registry, prefix, from };
+export function pager({ registry, records, prefix, from }, nextPath, cursor = "from") {
+  const current = { registry, records, prefix, from };
   const previous = previousPages.get(formatQuery(current));
-  const next = nextPath && { ...current, from: parseQuery(nextPath.split("?")[1]).from };
+  const next = nextPath && { ...current, from: parseQuery(nextPath.split("?")[1])[cursor] };
   if (next) previousPages.set(formatQuery(next), current);
   return controls(
-    from && button({ registry, prefix }, "First"),
+    from && button({ registry, records, prefix }, "First"),
     previous && button(previous, "Previous", "prev"),
     next && button(next, "Next", "next"));
 }
@@ -45,6 +45,7 @@ export const namesView = {
     return [
       table(["Key", "Holder", "Value", "Fencing token"], rows, whenEmpty),
       pager(route, page.next),
+      controls(button({ registry: route.registry, records: "", prefix: route.prefix }, "Records")),
     ];
   },
 };

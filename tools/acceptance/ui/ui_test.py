@@ -108,6 +108,18 @@ class PageTest(ClusterCase):
         self.see("#title", r"\xff\x00")
         self.see("#holders", str(2**62 + 1))
 
+        for key in ["%3Cimg%3E"] + [f"%FF{index:02}" for index in range(50)]:
+            self.cluster.ask("PUT", f"records/r/{key}", MARKUP)
+        self.open("registry=r")
+        self.browser.click("#view a[href*=records]")
+        self.see("#view td", "<img>")
+        self.see("#view code", MARKUP)
+        self.assertFalse(self.browser.evaluate("!!document.querySelector('main img')"))
+        self.browser.click("[rel=next]")
+        self.see("#view td", r"\xff49")
+        self.browser.type("#search", "<i")
+        self.see("#view td", "<img>")
+
     def test_sessions_are_grouped_by_program(self):
         for n in "12":
             self.register(n, session=n + "-session", program=f"web[{n}]", machine=n)
@@ -135,6 +147,14 @@ class PageTest(ClusterCase):
             "durable – Accepting 2 50 % volatile – Accepting 1 25 %"
             f" idle – Accepting 0 0 % {MARKUP} – Leaving 1 25 %",
         )
+        for name, entry in (
+            ("durable", "1 durable methods=0123abcd stuck"),
+            ("volatile", "2 volatile"),
+            ("idle", f"3 {MARKUP} failing"),
+        ):
+            self.register("host", entry, session=f"{name}-entry", **hosts)
+        for row, state in enumerate(("Stuck", "Unused", "Failing"), 1):
+            self.see(f"#view tr:nth-child({row}) .bad", state)
 
     def test_a_killed_leader_a_lost_majority_and_a_lost_node(self):
         self.open("registry=r")
@@ -213,6 +233,10 @@ class PageTest(ClusterCase):
         kept = "JSON.stringify([location, localStorage, sessionStorage])"
         self.assertNotIn(secret, self.browser.evaluate(kept + " + document.cookie"))
         self.assertNotIn(secret, str(self.browser.requests))
+        self.browser.click("#view a[href*=records]")
+        self.see("#view-alert", "needs the write permission")
+        self.browser.evaluate("history.back()")
+        self.see("#view", "private-value")
 
         self.browser.click("#sign-out")
         self.see("#sign-in", "Enter the secret")
