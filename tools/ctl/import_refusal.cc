@@ -13,7 +13,8 @@ std::string RefusalText(const Refusal& refusal) {
     text += ", held by " + ShownPid(refusal.holder->pid) + " with the value " +
             ShownValue(refusal.holder->value);
     // 22 and "22" look alike in many files.
-    if (refusal.holder->value.index() != line.entry.value.index()) {
+    if (!line.entry.record &&
+        refusal.holder->value.index() != line.entry.value.index()) {
       text += ", but the file has " + ShownValue(line.entry.value);
     }
   } else if (!refusal.detail.empty()) {

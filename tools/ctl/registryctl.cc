@@ -206,15 +206,17 @@ Subcommands:
   records get REGISTRY KEY         print a record; --output=value prints exactly
                                    its bytes, without a newline
   records put REGISTRY KEY VALUE   write a record; --file can replace VALUE
-  records delete REGISTRY KEY      delete a record
+  records delete REGISTRY KEY      delete a record; --prefix or --all can
+                                   replace KEY
 
 Reading needs the `write` permission. `put` and `delete` need `admin`, and fail
-while the name is held unless you pass --force.)",
+while the name is held unless you pass --force. Under `registryctl lock NAME`,
+they write the record `locks NAME` with the lock's token, and need only `write`.)",
      .run = RunRecords,
      .prints_values = true},
     {.name = "import",
      .words = "FILE",
-     .summary = "register permanent names from a JSON or CSV file",
+     .summary = "add permanent names and records from a JSON or CSV file",
      .example = "registryctl import names.csv --create=unique",
      .notes = R"(
 FILE is a path, or - for standard input. These formats are accepted:
@@ -222,21 +224,24 @@ FILE is a path, or - for standard input. These formats are accepted:
   - a JSON array of such objects
   - CSV with the columns registry, key and value
 
+A JSON object with the field "record" instead of "value" is a record.
+
 The names belong to a new permanent session. To remove them, pass that
 session's number to `registryctl end-session`. You can safely repeat an
 interrupted import, because names that already exist are left unchanged.)",
      .run = RunImport,
      .patience = "30s"},
     {.name = "export",
-     .words = "[REGISTRY] [--leased]",
-     .summary = "print names in the format that `import` reads",
+     .words = "[REGISTRY] [--leased] [--records]",
+     .summary = "print names and records in the format that `import` reads",
      .example = "registryctl export > names.jsonl",
      .notes = R"(
 By default, the command prints only permanent names. Importing a name that a
 running program holds would make the name permanent, and the program could no
 longer register it.
 
-The output omits records. To save them too, use `registryctl backup`.)",
+The names of active actors and of their hosts are never exported. To move
+durable actors, stop their hosts and pass --records.)",
      .run = RunExport},
     {.name = "backup",
      .words = "FILE",

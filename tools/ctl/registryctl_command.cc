@@ -250,7 +250,8 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
   }
   if (error == Error::kConflict && detail == "records") {
     return "delete the records first; `registryctl records list " + first +
-           "` shows them";
+           "` shows them, and `registryctl records delete " + first +
+           " --all` deletes them";
   }
   if (error == Error::kAlreadyRegistered && command_.name == "records") {
     return "pass --force to release the name first";

@@ -10,6 +10,7 @@
 #include "net/client.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
+#include "tools/ctl/actor_entries.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -67,84 +68,147 @@ void WarnOfRecords(const Invocation& ctl, net::BlockingClient* client,
     if (page.error == Error::kOk && page.keys.empty()) continue;
     std::fprintf(stderr,
                  "warning: the registry %s %s records, which `export` omits; "
-                 "`registryctl backup` includes them\n",
+                 "pass --records to include them\n",
                  Shown(info.name).c_str(),
                  page.error == Error::kOk ? "contains" : "may contain");
     if (page.error == Error::kUnavailable) return;
   }
 }
 
-}  // namespace
+// Reads page by page, so that a million names take no more memory than a
+// thousand. Each step returns an exit code.
+class Export {
+ public:
+  Export(const Invocation& ctl, bool leased, bool records)
+      : ctl_(ctl),
+        leased_(leased),
+        with_records_(records),
+        client_({.client = ctl.ReadOptions()}) {}
 
-// Page by page, so that a million names take no more memory than a thousand.
-int RunExport(Invocation* ctl) {
-  bool leased = false;
-  ctl->flags().Switch(
-      "leased", &leased,
-      "also export names that running programs hold under a lease");
-  if (auto code = ctl->Parse(0, 1)) return *code;
-  net::BlockingClient client({.client = ctl->ReadOptions()});
-  std::set<registry::SessionId> permanent;
-  if (!leased) {
+  int Run() {
+    int code = leased_ ? kDone : FindPermanentSessions();
+    if (code != kDone) return code;
+    const ReadReply all = ctl_.Read(&client_, registry::ListRegistries{});
+    if (all.error != Error::kOk) return ctl_.Report(all);
+    for (const auto& info : all.registries) kinds_[info.name] = info.kind;
+    if (ctl_.words() > 0 && !kinds_.contains(ctl_.word(0))) {
+      return ctl_.Report(Error::kNotFound, "registry");
+    }
+    for (const registry::RegistryInfo& info : all.registries) {
+      if (ctl_.words() > 0 && info.name != ctl_.word(0)) continue;
+      PrintKind(info);
+      // Records come first, because a repeated import cannot save a record
+      // under a name that an interrupted import has registered.
+      if (with_records_ && info.kind == registry::RegistryKind::kUnique) {
+        code = ExportRecords(info.name);
+      }
+      if (code == kDone) code = ExportNames(info.name);
+      if (code != kDone) return code;
+    }
+    progress_.Keep([this] {
+      if (left_out_ == 0) return Counts();
+      return absl::StrCat(Counts(), "; skipped ", left_out_,
+                          " leased names (pass --leased to include them)");
+    });
+    if (!with_records_) WarnOfRecords(ctl_, &client_, all);
+    return kDone;
+  }
+
+ private:
+  int FindPermanentSessions() {
     const ReadReply reply =
-        ForEachSession(*ctl, &client, [&](const registry::SessionInfo& info) {
-          if (info.ttl == raft::Duration(0)) permanent.insert(info.session);
+        ForEachSession(ctl_, &client_, [&](const registry::SessionInfo& info) {
+          if (info.ttl == raft::Duration(0)) permanent_.insert(info.session);
         });
+    if (reply.error == Error::kOk) return kDone;
+    const int code = ctl_.Report(reply);
     if (reply.error == Error::kPermissionDenied) {
-      const int code = ctl->Report(reply);
       std::fprintf(stderr,
                    "  without --leased, `export` requires the `cluster` "
                    "permission to identify permanent names;\n  with --leased, "
-                   "the `read` permission is enough\n");
-      return code;
+                   "the `%s` permission is enough\n",
+                   with_records_ ? "write" : "read");
     }
-    if (reply.error != Error::kOk) return ctl->Report(reply);
+    return code;
   }
-  const ReadReply registries = ctl->Read(&client, registry::ListRegistries{});
-  if (registries.error != Error::kOk) return ctl->Report(registries);
-  Progress progress(/*prints=*/true);
-  size_t names = 0;
-  size_t left_out = 0;
-  bool found = ctl->words() == 0;
-  for (const registry::RegistryInfo& info : registries.registries) {
-    if (ctl->words() > 0 && info.name != ctl->word(0)) continue;
-    found = true;
-    PrintKind(info);
-    registry::List list{.registry = info.name};
+
+  int ExportNames(const std::string& name) {
+    registry::List list{.registry = name};
+    return ReadPages(list, [&](const std::string& key, const auto& one) {
+      list.after = registry::Place{key, one.revision};
+      if (IsActorEntry(kinds_, name, key, one.value)) return;
+      if (leased_ || permanent_.contains(one.pid.session)) {
+        PrintLine(name, key, "value", one.value);
+        ++names_;
+      } else {
+        ++left_out_;
+      }
+    });
+  }
+
+  int ExportRecords(const std::string& name) {
+    registry::ListRecords list{.registry = name};
+    return ReadPages(list, [&](const std::string& key, const auto& one) {
+      list.after = key;
+      PrintLine(name, key, "record", one.value);
+      ++records_;
+    });
+  }
+
+  // `take(key, registration)` must advance `list`.
+  template <typename List, typename Take>
+  int ReadPages(const List& list, const Take& take) {
     ReadReply page;
     do {
-      page = ctl->Read(&client, list);
-      if (page.error != Error::kOk) return ctl->Report(page);
+      page = ctl_.Read(&client_, list);
+      if (page.error != Error::kOk) return ctl_.Report(page);
       for (size_t i = 0; i < page.keys.size(); ++i) {
-        const registry::Registration& one = page.registrations[i];
-        list.after = registry::Place{page.keys[i], one.revision};
-        if (!leased && !permanent.contains(one.pid.session)) {
-          ++left_out;
-          continue;
-        }
-        JsonWriter json;
-        json.BeginObject();
-        json.Key("registry").Text(info.name);
-        json.Key("key").Text(page.keys[i]);
-        json.Key("value").Value(one.value);
-        json.EndObject();
-        PrintJson(&json);
-        ++names;
+        take(page.keys[i], page.registrations[i]);
       }
       if (!OutputGoesOn()) return kNotPrinted;
-      progress.Show([&] { return absl::StrCat(names, " names"); });
+      progress_.Show([this] { return Counts(); });
     } while (page.more);
+    return kDone;
   }
-  progress.Keep([&] {
-    return absl::StrCat(
-        names, " names",
-        left_out == 0
-            ? ""
-            : absl::StrCat("; skipped ", left_out,
-                           " leased names (pass --leased to include them)"));
-  });
-  WarnOfRecords(*ctl, &client, registries);
-  return found ? kDone : ctl->Report(Error::kNotFound, "registry");
+
+  static void PrintLine(const std::string& name, const std::string& key,
+                        const char* field, const registry::Value& value) {
+    PrintJsonObject([&](JsonWriter* json) {
+      json->Key("registry").Text(name);
+      json->Key("key").Text(key);
+      json->Key(field).Value(value);
+    });
+  }
+
+  std::string Counts() const {
+    if (!with_records_) return absl::StrCat(names_, " names");
+    return absl::StrCat(names_, " names, ", records_, " records");
+  }
+
+  const Invocation& ctl_;
+  const bool leased_;
+  const bool with_records_;
+  net::BlockingClient client_;
+  Progress progress_{/*prints=*/true};
+  std::set<registry::SessionId> permanent_;
+  RegistryKinds kinds_;
+  size_t names_ = 0;
+  size_t records_ = 0;
+  size_t left_out_ = 0;
+};
+
+}  // namespace
+
+int RunExport(Invocation* ctl) {
+  bool leased = false;
+  bool records = false;
+  ctl->flags().Switch(
+      "leased", &leased,
+      "also export names that running programs hold under a lease");
+  ctl->flags().Switch("records", &records,
+                      "also export records, such as the state of actors");
+  if (auto code = ctl->Parse(0, 1)) return *code;
+  return Export(*ctl, leased, records).Run();
 }
 
 int RunSessions(Invocation* ctl) {

@@ -1,4 +1,5 @@
-// registryctl import: registers every line of a file in a permanent session.
+// registryctl import: registers the names of a file in a permanent session,
+// and saves its records.
 //
 // Safe to repeat: a line that is there already, with this value, is left
 // alone whoever holds it; only what differs is a conflict. A run's session is
@@ -17,6 +18,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/client.h"
+#include "tools/ctl/actor_entries.h"
+#include "tools/ctl/bulk_records.h"
 #include "tools/ctl/import/import_file.h"
 #include "tools/ctl/import/import_repeats.h"
 #include "tools/ctl/import/import_stop.h"
@@ -47,11 +50,12 @@ using Line = NumberedLine;
 // than a thousand, but for a bit each.
 class Import {
  public:
-  Import(const Invocation& ctl, File file, bool integers)
+  Import(const Invocation& ctl, File file, bool integers, bool force)
       : ctl_(ctl),
         file_(std::move(file)),
         begin_(ftello(file_.get())),
         integers_(integers),
+        force_(force),
         client_(&loop_, Options(ctl)) {}
 
   // The exit code.
@@ -104,19 +108,22 @@ class Import {
   const File file_;
   const off_t begin_;
   const bool integers_;
+  const bool force_;
   net::EventLoop loop_;
   net::AsyncClient client_;
   Progress progress_;
 
   // Of the first reading.
   size_t entries_ = 0;
+  bool has_names_ = false;
+  bool has_records_ = false;
   size_t kind_lines_ = 0;                  // that name a registry's kind
   std::vector<Line> first_;                // of each registry, and of each kind
   std::map<std::string, size_t> numbers_;  // of registries with names
   Repeats repeats_;
   ImportWindow window_{ctl_.timeout(kTimeout)};
 
-  std::map<std::string, RegistryKind> kinds_;
+  RegistryKinds kinds_;
   std::vector<std::string> missing_;  // registries to be created
   std::vector<bool> repeated_;        // by entry
   size_t todo_ = 0;                   // entries to register
@@ -130,6 +137,8 @@ class Import {
   size_t next_ = 0;       // of todo_
   size_t done_ = 0;
   size_t registered_ = 0;
+  size_t saved_ = 0;    // records
+  size_t skipped_ = 0;  // activations and host entries
   size_t already_there_ = 0;
   bool unknown_ = false;  // outcome_unknown, for any line
   size_t refused_ = 0;
@@ -146,17 +155,6 @@ CallResult Import::Call(registry::CallBody body,
       timeout);
   loop_.RunUntil([&] { return answer.has_value(); });
   return *std::move(answer);
-}
-
-std::string DetailOf(const CallResult& result) {
-  if (const auto* failure = std::get_if<registry::Failure>(&result)) {
-    return failure->detail;
-  }
-  if (const auto* reply = std::get_if<CommandReply>(&result)) {
-    return reply->detail;
-  }
-  const auto* read = std::get_if<ReadReply>(&result);
-  return read != nullptr ? read->detail : "";
 }
 
 absl::Status Import::ReadAll() {
@@ -177,6 +175,7 @@ absl::Status Import::ReadAll() {
       const auto [number, fresh] =
           numbers_.try_emplace(entry.registry, numbers_.size());
       if (fresh) first_.push_back(line);
+      (entry.record ? has_records_ : has_names_) = true;
       const absl::Status added = repeats_.Add(entries_, line, number->second);
       if (!added.ok()) return added;
     }
@@ -316,6 +315,17 @@ void Import::StartBatch() {
 void Import::Begin(PendingLine* line, raft::Time now) {
   const ImportLine& entry = line->source.entry;
   line->begun = now;
+  if (entry.record) {
+    window_.KeepSmall();  // The existing records may be large.
+    const auto done = [this, line](const CallResult& result) {
+      OnRegistered(line, result);
+    };
+    return ImportRecord(&client_, entry, kinds_, force_, done);
+  }
+  if (IsActorEntry(kinds_, entry.registry, entry.key, entry.value)) {
+    ++skipped_;
+    return Done(line);
+  }
   if (IsUnique(line->source)) {
     Register(line);
     return;
@@ -380,10 +390,13 @@ void Import::OnRegistered(PendingLine* line, const CallResult& result) {
   const auto* reply = std::get_if<CommandReply>(&result);
   const auto holder =
       reply != nullptr && error != Error::kOk ? reply->current : std::nullopt;
-  if (error == Error::kOk) {
+  const bool record = line->source.entry.record;
+  if (error == Error::kOk && record) {
+    ++(reply != nullptr ? saved_ : already_there_);
+  } else if (error == Error::kOk) {
     ++registered_;
-  } else if (error == Error::kAlreadyRegistered && holder.has_value() &&
-             holder->value == line->source.entry.value) {
+  } else if (!record && error == Error::kAlreadyRegistered &&
+             holder.has_value() && holder->value == line->source.entry.value) {
     CountThere(*holder);
   } else {
     ++refused_;
@@ -398,7 +411,7 @@ void Import::OnRegistered(PendingLine* line, const CallResult& result) {
 // The session is told before it holds anything: whoever interrupts this must be
 // able to undo it. A signal stops it after the calls that are under way.
 void Import::RegisterAll() {
-  if (todo_ > 0) {
+  if (has_names_) {
     Call(registry::Operation(registry::EndProcess{1}));  // opens the session
     const std::string session =
         std::to_string(client_.client().session().value());
@@ -447,7 +460,7 @@ void Import::ShowProgress(bool last) {
 // that.
 void Import::EndEmptySession() {
   if (registered_ > 0) return;
-  if (unknown_) return;  // perhaps it does hold something
+  if (unknown_ && has_names_) return;  // perhaps it does hold something
   const Error error = registry::ErrorOf(
       Call(registry::Operation(registry::EndSession{}), kEndTimeout));
   ended_ = error == Error::kOk;
@@ -458,6 +471,8 @@ void Import::PrintAsJson() const {
   json.BeginObject();
   json.Key("lines").Unsigned(entries_);
   json.Key("registered").Unsigned(registered_);
+  json.Key("saved").Unsigned(saved_);
+  json.Key("skipped").Unsigned(skipped_);
   json.Key("already_there").Unsigned(already_there_);
   json.Key("repeated").Unsigned(entries_ - kind_lines_ - todo_);
   json.Key("not_tried").Unsigned(todo_ - next_);
@@ -478,6 +493,10 @@ void Import::PrintAsJson() const {
 
 void Import::PrintAsText() const {
   std::printf("registered %zu", registered_);
+  if (has_records_) std::printf(", saved %zu records", saved_);
+  if (skipped_ > 0) {
+    std::printf(", skipped %zu entries of actors and their hosts", skipped_);
+  }
   if (already_there_ > 0) {
     std::printf(", %zu were there already", already_there_);
   }
@@ -493,13 +512,18 @@ void Import::PrintAsText() const {
                  "%zu more lines failed; pass --output=json to list them all\n",
                  refused_ - kShownMax);
   }
-  if (refused_ > stop_.timed_out()) {
+  if (has_records_ && !force_ && refused_ > stop_.timed_out()) {
+    std::fprintf(stderr,
+                 "existing records and active actors were not changed; to "
+                 "replace their values, pass --force\n");
+  }
+  if (has_names_ && refused_ > stop_.timed_out()) {
     std::fprintf(stderr,
                  "names that already exist were not changed; to change a "
                  "value, use `registryctl update`\n");
   }
   std::fputs(stop_.Summary(todo_ - next_).c_str(), stderr);
-  const bool perhaps = !ended_ && stop_.timed_out() > 0;
+  const bool perhaps = has_names_ && !ended_ && stop_.timed_out() > 0;
   if (registered_ > 0 || perhaps) {
     const std::string session =
         std::to_string(client_.client().session().value());
@@ -544,6 +568,9 @@ int Import::Run(const std::string& create_kind) {
 int RunImport(Invocation* ctl) {
   std::string create;
   bool integer = false;
+  bool force = false;
+  ctl->flags().Switch("force", &force,
+                      "replace records that differ, and release their actors");
   ctl->flags().Switch(
       "integer", &integer,
       "store the values of a CSV file as integers instead of strings");
@@ -552,7 +579,7 @@ int RunImport(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 1)) return *code;
   absl::StatusOr<File> file = OpenForReading(ctl->word(0));
   if (!file.ok()) return ctl->Refuse(std::string(file.status().message()));
-  return Import(*ctl, *std::move(file), integer).Run(create);
+  return Import(*ctl, *std::move(file), integer, force).Run(create);
 }
 
 }  // namespace raregistry::tools::registryctl

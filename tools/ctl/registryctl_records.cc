@@ -13,6 +13,8 @@
 #include "registry/requests/record_write.h"
 #include "registry/text/record_text.h"
 #include "tools/common/output.h"
+#include "tools/ctl/bulk_records.h"
+#include "tools/ctl/guard/enclosing_lock.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -21,13 +23,13 @@ namespace {
 using registry::Error;
 using registry::ReadReply;
 
-constexpr raft::Duration kRecordWriterLease = raft::Millis(10'000);
-
 struct RecordFlags {
   std::optional<std::string> prefix;
   std::optional<std::string> file;
   bool keys_only = false;
   bool force = false;
+  bool all = false;
+  bool many() const { return all || prefix.has_value(); }
 };
 
 // Returns an empty string if the arguments fit the subcommand.
@@ -41,15 +43,24 @@ std::string WhyRecordUsageIsWrong(const Invocation& ctl,
     return "unknown subcommand " + Shown(subcommand) +
            Hint("", subcommand, {"list", "get", "put", "delete"});
   }
-  if (!list && (flags.prefix.has_value() || flags.keys_only)) {
-    return "--prefix and --keys-only apply only to `list`";
+  if (!list && flags.keys_only) return "--keys-only applies only to `list`";
+  if (subcommand != "delete") {
+    if (flags.all) return "--all applies only to `delete`";
+    if (!list && flags.prefix.has_value()) {
+      return "--prefix applies only to `list` and `delete`";
+    }
+  } else if (flags.all && flags.prefix.has_value()) {
+    return "pass only one of --prefix and --all";
+  } else if (flags.prefix == "") {
+    // An unset shell variable must not delete everything.
+    return "the prefix is empty; to delete every record, pass --all";
   }
   if (!put && flags.file.has_value()) return "--file applies only to `put`";
   if (!writes && flags.force) {
     return "--force applies only to `put` and `delete`";
   }
   std::vector<std::string> wanted = {"REGISTRY"};
-  if (!list) wanted.emplace_back("KEY");
+  if (!list && !flags.many()) wanted.emplace_back("KEY");
   if (put && !flags.file.has_value()) wanted.emplace_back("VALUE");
   if (ctl.words() < wanted.size()) return wanted[ctl.words()] + " is missing";
   if (ctl.words() == wanted.size()) return "";
@@ -124,16 +135,46 @@ int PrintRecord(const Invocation& ctl) {
   return kDone;
 }
 
+// Adds the token of an enclosing lock with the record's name. The current
+// holder is irrelevant: a command that has lost its lock must fail, and not
+// write with token 0. Returns an exit code.
+int UseEnclosingLock(const Invocation& ctl,
+                     registry::RecordWriteRequest* request) {
+  const auto locks = EnclosingLocks(request->save.registry, request->save.key);
+  if (locks.empty() || request->force) return kDone;
+  net::BlockingClient client({.client = ctl.ReadOptions()});
+  const registry::CallResult result = client.Call(registry::StatusRequest{});
+  const auto* status = std::get_if<registry::StatusReply>(&result);
+  if (status == nullptr) {
+    return ctl.Report(registry::ErrorOf(result), DetailOf(result));
+  }
+  for (const EnclosingLock& lock : locks) {
+    if (lock.cluster != status->cluster.value()) continue;
+    request->save.token = registry::Revision(lock.token);
+    request->session = lock.nonce;
+    break;
+  }
+  return kDone;
+}
+
 // An empty value deletes the record.
 int StoreRecord(const Invocation& ctl, const std::string& value, bool force) {
+  registry::RecordWriteRequest request{
+      .save = {.registry = ctl.word(0), .key = ctl.word(1), .value = value},
+      .force = force};
+  const int code = UseEnclosingLock(ctl, &request);
+  if (code != kDone) return code;
   net::BlockingClient client({.client = ctl.WriteOptions(kRecordWriterLease)});
-  registry::RecordWrite write(
-      {.save = {.registry = ctl.word(0), .key = ctl.word(1), .value = value},
-       .force = force});
+  registry::RecordWrite write(request);
   std::optional<registry::CommandReply> reply;
   while (!reply.has_value()) reply = write.Take(client.Do(write.next()));
   if (client.session() != registry::SessionId()) {
     client.Do(registry::EndSession{}, kEndTimeout);
+  }
+  if (request.session.has_value() &&
+      (reply->error == Error::kNotOwner || reply->error == Error::kNotFound)) {
+    reply->error = Error::kNotOwner;
+    reply->detail = "the enclosing `registryctl lock` has lost its lock";
   }
   if (reply->error != Error::kOk) return ctl.Report(*reply);
   if (ctl.json()) {
@@ -182,7 +223,8 @@ int PutRecord(const Invocation& ctl, const RecordFlags& flags) {
 int RunRecords(Invocation* ctl) {
   RecordFlags flags;
   ctl->flags().Text("prefix", &flags.prefix, "PREFIX",
-                    "list only the keys that start with PREFIX");
+                    "list or delete the keys that start with PREFIX");
+  ctl->flags().Switch("all", &flags.all, "delete every record in the registry");
   ctl->flags().Switch("keys-only", &flags.keys_only,
                       "list the records without their values");
   ctl->flags().Text("file", &flags.file, "FILE",
@@ -196,6 +238,9 @@ int RunRecords(Invocation* ctl) {
   if (subcommand == "list") return PrintRecords(*ctl, flags);
   if (subcommand == "get") return PrintRecord(*ctl);
   if (subcommand == "put") return PutRecord(*ctl, flags);
+  if (flags.many()) {
+    return DeleteRecords(*ctl, flags.prefix.value_or(""), flags.force);
+  }
   return StoreRecord(*ctl, "", flags.force);
 }
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import subprocess
 import sys
 
@@ -24,9 +25,24 @@ class RecordsTest(HttpCase):
     def records(self, subcommand, *args, **options):
         return self.cluster.ctl("records", subcommand, self.registry, *args, **options)
 
-    def raw_ctl(self, *args, data=b""):
-        command = [sys.argv[2], f"--endpoints={self.cluster.endpoints}", *args]
-        return subprocess.run(command, input=data, capture_output=True, check=True)
+    def raw_ctl(self, *args, data=b"", code=0, env=None):
+        command = self.command(*args)
+        result = subprocess.run(command, input=data, capture_output=True, env=env)
+        self.assertEqual(result.returncode, code, result)
+        return result
+
+    def command(self, *args):
+        return [sys.argv[2], f"--endpoints={self.cluster.endpoints}", *args]
+
+    def import_lines(self, lines, *args, code=0):
+        data = json.dumps([{"registry": self.registry} | line for line in lines])
+        return self.raw_ctl("import", "-", *args, data=data.encode(), code=code)
+
+    def activate(self, key):
+        session = self.new_session()
+        hosts = f"names/{self.registry}.hosts/host?create=duplicate"
+        self.ok("PUT", f"{hosts}&session={session}", "0123456789abcdef")
+        self.ok("PUT", f"names/{self.registry}/{key}?session={session}", "actor")
 
     def test_a_checkpoint_outlives_its_lock_and_a_replaced_holder_cannot_write(self):
         with self.jobs.locked("k") as first:
@@ -90,11 +106,91 @@ class RecordsTest(HttpCase):
             (["get", "k"], 1, "the record does not exist"),
             (["put", "k", ""], 2, "records delete"),
             (["put", "k", f"--file={self.cluster.folder}"], 2, "Is a directory"),
-            (["delete", "--prefix=a"], 2, "only to `list`"),
+            (["get", "--prefix=a"], 2, "only to `list` and `delete`"),
+            (["delete"], 2, "KEY is missing"),
+            (["delete", "--prefix="], 2, "pass --all"),
+            (["delete", "k", "--all"], 2, "unexpected argument"),
         ):
             self.assertIn(cause, self.records(*args, code=code))
         refusal = self.cluster.ctl("records", "list", "firs", code=1)
         self.assertIn("did you mean first", refusal)
+
+    def test_records_survive_export_deletion_and_import(self):
+        self.jobs.save("\udcff\0", LARGEST)
+        lines = [{"key": f"k{n}", "record": "actor"} for n in range(1100)]
+        self.import_lines([{"key": "k0", "value": "actor"}] + lines)
+        export = ("export", self.registry, "--records")
+        exported = self.raw_ctl(*export).stdout
+        self.assertEqual(len(exported.splitlines()), 1103)
+        result = self.records("delete", "--prefix=k", code=1)
+        self.assertIn("kept 1 record whose name is held", result)
+        self.assertIn("deleted 2 records", self.records("delete", "--all", "--force"))
+        self.cluster.ctl("drop", self.registry)
+
+        data = exported.decode().replace("\n", "\r\n").encode("utf-16")
+        for expected in ((1101, 0), (0, 1102)):
+            result = self.raw_ctl("import", "-", "--output=json", data=data)
+            counts = json.loads(result.stdout)
+            self.assertEqual((counts["saved"], counts["already_there"]), expected)
+        self.assertEqual(self.raw_ctl(*export).stdout, exported)
+        self.assertEqual(self.jobs.load("\udcff\0").value, LARGEST)
+
+    def test_import_needs_force_to_replace_a_state_and_never_breaks_a_lock(self):
+        self.jobs.save("idle", "old")
+        self.activate("active")
+        lines = [{"key": key, "record": "new"} for key in ("active", "idle", "lock")]
+        with self.jobs.locked("lock"):
+            self.assertIn(b"--force", self.import_lines(lines, code=1).stderr)
+            self.assertEqual(self.records("list", "--output=value"), "old\n")
+            self.import_lines(lines, "--force", code=1)
+            self.assertEqual(self.records("list", "--output=value"), "new\nnew\n")
+
+    def test_import_saves_nothing_from_a_malformed_file(self):
+        for wrong, cause in (
+            ({"record": ""}, b"must not be empty"),
+            ({"record": 1}, b"must be a string"),
+            ({"record": "v", "value": "v"}, b"a field other than"),
+            ({"record": "w"}, b"different values"),
+        ):
+            lines = [{"key": "k", "record": "v"}, {"key": "k"} | wrong]
+            self.assertIn(cause, self.import_lines(lines, code=2).stderr)
+        self.records("get", "k", code=1)
+
+    def test_activations_and_host_entries_are_neither_exported_nor_imported(self):
+        self.activate("k")
+        for name in (self.registry, f"{self.registry}.hosts"):
+            self.assertNotIn('"key"', self.cluster.ctl("export", name, "--leased"))
+        lines = [
+            {"registry": "old", "kind": "unique"},
+            {"registry": "old", "key": "k", "value": "actor"},
+            {"registry": "old.hosts", "kind": "duplicate"},
+            {"registry": "old.hosts", "key": "host", "value": "0123456789abcdef"},
+        ]
+        self.assertIn(b"registered 0, skipped 2", self.import_lines(lines).stdout)
+
+    def test_a_command_writes_with_the_token_of_its_lock_until_it_is_lost(self):
+        put = ("records", "put", "locks", "a job")
+        inner = self.command("lock", "inner", "--", *self.command(*put, "step 1"))
+        self.raw_ctl("lock", "a job", "--", *inner)
+        variable = "RAREGISTRY_LOCK_SESSIONS"
+        lost = self.raw_ctl("lock", "a job", "--", "printenv", variable).stdout.decode()
+        refusal = self.raw_ctl(*put, "late", code=1, env=os.environ | {variable: lost})
+        self.assertIn(b"has lost its lock", refusal.stderr)
+        self.assertNotIn(b"--force", refusal.stderr)
+        self.assertEqual(self.ok("GET", "records/locks/a%20job")["value"], "step 1")
+
+    def test_a_lock_that_lost_a_session_while_waiting_can_write(self):
+        def waiting():
+            return self.ok("GET", "queue/locks/busy")["waiting"]
+
+        self.ok("PUT", f"names/locks/busy?create=unique&session={self.new_session()}")
+        delete = self.command("records", "delete", "locks", "busy")
+        waiter = subprocess.Popen(self.command("lock", "busy", "--", *delete))
+        self.addCleanup(waiter.kill)
+        until(waiting)
+        self.cluster.ctl("end-session", str(waiting()[0]["session"]))
+        self.cluster.ctl("unregister", "locks", "busy", "--force")
+        self.assertEqual(waiter.wait(PATIENCE), 0)
 
     def test_drop_and_export_mention_records(self):
         self.records("put", "k", "v")

@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -26,6 +27,7 @@
 #include "registry/text/plain_detail.h"
 #include "tools/common/ctl_basics.h"
 #include "tools/ctl/guard/descendants.h"
+#include "tools/ctl/guard/enclosing_lock.h"
 #include "tools/ctl/guard/foreground_process.h"
 #include "tools/ctl/guard/guard_report.h"
 #include "tools/ctl/guard/launcher.h"
@@ -152,6 +154,9 @@ class Guard {
   void OnEffect(const registry::ProgramEffect& effect) {
     if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
       if (seen->of_locks == command_.lock) valid_until_ = seen->valid_until;
+      if (seen->of_locks && seen->session != registry::SessionId()) {
+        lock_sessions_.insert(seen->session);
+      }
     } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
       held_ = true;
       session_ = held->session;
@@ -278,19 +283,36 @@ class Guard {
     return poll(&parent, 1, 0) > 0;
   }
 
+  // This must match Program::WantSessionFor and Client::NonceOf.
+  std::string LockNonce() const {
+    std::string nonce = link_.program().client().options().nonce + "+";
+    if (lock_sessions_.size() == 1) return nonce;
+    return nonce + "~" + std::to_string(lock_sessions_.size() - 1);
+  }
+
+  std::vector<std::string> Variables() const {
+    const std::string held = HeldText({session_, kHeld.value()});
+    std::vector<std::string> variables = {
+        "RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
+        std::string(kHeldVariable) + "=" +
+            (around_.empty() ? held : around_ + " " + held)};
+    if (command_.lock) {
+      variables.push_back(WithEnclosingLock(
+          command_.registry, command_.key,
+          {link_.cluster().value(), token_.value(), LockNonce()}));
+    }
+    return variables;
+  }
+
   // The command gets the terminal, the files and the group of registryctl.
   bool Start() {
-    const std::string held = HeldText({session_, kHeld.value()});
     // registryctl is told first. Else: the command runs and says so, SIGHUP is
     // sent for it, and registryctl takes that for the end of its wait.
     if (launcher_->process() != 0) {
       launcher_->JoinGroup();
       Tell(news_, GuardReport::Kind::kStarted, launcher_->process());
     }
-    const int error =
-        launcher_->Begin({"RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
-                          std::string(kHeldVariable) + "=" +
-                              (around_.empty() ? held : around_ + " " + held)});
+    const int error = launcher_->Begin(Variables());
     // A pipe that reads what the command prints ends with the command.
     const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     for (const int file : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
@@ -398,6 +420,7 @@ class Guard {
   }
 
   const GuardedCommand& command_;
+  std::set<registry::SessionId> lock_sessions_;  // including those that ended
   const bool first_process_;  // registryctl is, of a container
   const int parent_;
   const int news_;

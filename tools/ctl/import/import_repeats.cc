@@ -16,7 +16,7 @@ constexpr size_t kReadAtOnce = 1024;
 absl::Status Repeats::Add(size_t entry, const NumberedLine& line,
                           size_t registry) {
   const ImportLine& one = line.entry;
-  marks_.push_back({.key = absl::HashOf(one.registry, one.key),
+  marks_.push_back({.key = absl::HashOf(one.registry, one.key, one.record),
                     .key_too = absl::HashOf(one.key, one.registry, 1),
                     .value = absl::HashOf(one.value),
                     .entry = entry,

@@ -129,6 +129,14 @@ absl::StatusOr<registry::Value> ReadValue(const Json& json) {
   return registry::Value(*std::move(text));
 }
 
+absl::StatusOr<registry::Value> ReadRecord(const Json& json) {
+  absl::StatusOr<std::string> bytes = ReadText(json, "record");
+  if (!bytes.ok()) return bytes.status();
+  // Saving an empty value would delete the record.
+  if (bytes->empty()) return Invalid("\"record\" must not be empty");
+  return registry::Value(*std::move(bytes));
+}
+
 absl::StatusOr<ImportLine> ReadKind(const Json& object) {
   absl::StatusOr<std::string> name = ReadText(object["registry"], "registry");
   if (!name.ok()) return name.status();
@@ -148,25 +156,31 @@ absl::StatusOr<ImportLine> ReadFields(const Json& object) {
       object.contains("registry")) {
     return ReadKind(object);
   }
-  for (const char* field : {"registry", "key", "value"}) {
+  const bool record = object.contains("record");
+  const char* const content = record ? "record" : "value";
+  for (const char* field : {"registry", "key", content}) {
     if (!object.contains(field)) {
       return Invalid(
           absl::StrCat("the object is missing the field \"", field, "\""));
     }
   }
   if (object.size() != 3) {
-    return Invalid(
-        "the object has a field other than \"registry\", \"key\" and "
-        "\"value\"");
+    return Invalid(absl::StrCat(
+        "the object has a field other than \"registry\", \"key\" and \"",
+        content, "\""));
   }
   absl::StatusOr<std::string> registry =
       ReadText(object["registry"], "registry");
   if (!registry.ok()) return registry.status();
   absl::StatusOr<std::string> key = ReadText(object["key"], "key");
   if (!key.ok()) return key.status();
-  absl::StatusOr<registry::Value> value = ReadValue(object["value"]);
+  absl::StatusOr<registry::Value> value =
+      record ? ReadRecord(object[content]) : ReadValue(object[content]);
   if (!value.ok()) return value.status();
-  return ImportLine{*std::move(registry), *std::move(key), *std::move(value)};
+  return ImportLine{.registry = *std::move(registry),
+                    .key = *std::move(key),
+                    .value = *std::move(value),
+                    .record = record};
 }
 
 }  // namespace
