@@ -9,8 +9,8 @@
 #include "net/http/front.h"
 #include "net/http/secret_checks.h"
 #include "net/runtime/tcp_transport.h"
-#include "registry/requests/request.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/request.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

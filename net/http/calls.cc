@@ -6,8 +6,8 @@
 
 #include "net/tls/secrets.h"
 #include "registry/actors/actor_environment.h"
-#include "registry/requests/exchange.h"
-#include "registry/requests/parameters.h"
+#include "registry/http_api/exchange.h"
+#include "registry/http_api/parameters.h"
 
 namespace raregistry::net {
 namespace {

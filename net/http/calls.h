@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "net/http/clients.h"
-#include "registry/requests/call_sessions.h"
-#include "registry/requests/request.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/call_sessions.h"
+#include "registry/http_api/request.h"
+#include "registry/http_api/response.h"
 #include "registry/state/accounts.h"
 
 namespace raregistry::net {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <vector>
 
+#include "registry/http_api/response.h"
 #include "registry/protocol/protocol.h"
-#include "registry/requests/response.h"
 
 namespace raregistry::net {
 

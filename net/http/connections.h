@@ -20,8 +20,8 @@
 #include "net/http/request.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
-#include "registry/requests/dispatcher.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/dispatcher.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

@@ -13,7 +13,7 @@
 #include "net/http/node_health.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
-#include "registry/requests/dispatcher.h"
+#include "registry/http_api/dispatcher.h"
 
 namespace raregistry::net {
 

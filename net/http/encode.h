@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "registry/requests/response.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "net/http/request.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

@@ -13,7 +13,7 @@
 #include "net/http/header_checks.h"
 #include "net/http/request.h"
 #include "raft/base/check.h"
-#include "registry/requests/dispatcher.h"
+#include "registry/http_api/dispatcher.h"
 #include "registry/wire/command_codec.h"
 
 namespace {

@@ -6,8 +6,8 @@
 
 #include "net/http/node_health.h"
 #include "raft/base/types.h"
-#include "registry/requests/request.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/request.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

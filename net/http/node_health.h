@@ -18,8 +18,8 @@
 #include "net/runtime/tcp_transport.h"
 #include "net/tls/tls_gate.h"
 #include "raft/base/types.h"
+#include "registry/http_api/response.h"
 #include "registry/protocol/protocol.h"
-#include "registry/requests/response.h"
 #include "registry/state/accounts.h"
 
 namespace raregistry::net {

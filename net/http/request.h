@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "registry/requests/request.h"
-#include "registry/requests/response.h"
+#include "registry/http_api/request.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 

@@ -11,7 +11,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/http/encode.h"
-#include "registry/requests/routes.h"
+#include "registry/http_api/routes.h"
 
 namespace raregistry::net {
 namespace {

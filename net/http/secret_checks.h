@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "raft/base/types.h"
-#include "registry/requests/dispatcher.h"
+#include "registry/http_api/dispatcher.h"
 #include "registry/state/accounts.h"
 
 namespace raregistry::net {

@@ -1,4 +1,4 @@
-// Tests single decisions of the actor machines. sim/hosting tests them
+// Tests single decisions of the actor machines. sim/workloads/actors tests them
 // together.
 #include <map>
 #include <memory>

@@ -1,5 +1,5 @@
 // A Program whose members, callers and threads are played by hand. What it does
-// under faults is tested in sim/names.
+// under faults is tested in sim/workloads/names.
 #include "registry/program/program.h"
 
 #include <algorithm>

@@ -1,4 +1,5 @@
-// The steps of one server. sim/names runs the same machine under faults.
+// The steps of one server. sim/workloads/names runs the same machine under
+// faults.
 #include "registry/program/server_life.h"
 
 #include <optional>

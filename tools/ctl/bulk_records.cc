@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "registry/requests/record_write.h"
+#include "registry/http_api/record_write.h"
 #include "tools/ctl/progress.h"
 
 namespace raregistry::tools::registryctl {

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "net/client.h"
-#include "registry/requests/record_write.h"
+#include "registry/http_api/record_write.h"
 #include "registry/text/record_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/bulk_records.h"

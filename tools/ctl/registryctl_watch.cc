@@ -8,7 +8,7 @@
 
 #include "net/client.h"
 #include "registry/client/view.h"
-#include "registry/requests/change_cursor.h"
+#include "registry/http_api/change_cursor.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
 #include "tools/ctl/change_runner.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tools/common/child_process.h"
-#include "tools/story/show.h"
+#include "tools/debugger/show.h"
 
 namespace raregistry::tools {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "tools/story/run.h"
+#include "tools/debugger/run.h"
 
 namespace raregistry::tools {
 

@@ -17,14 +17,14 @@
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
 #include "tools/common/output.h"
+#include "tools/debugger/condition.h"
+#include "tools/debugger/name_history.h"
+#include "tools/debugger/page/page.h"
+#include "tools/debugger/reconstruction.h"
+#include "tools/debugger/recording.h"
+#include "tools/debugger/redaction.h"
+#include "tools/debugger/show.h"
 #include "tools/inspect/compare_builds.h"
-#include "tools/story/condition.h"
-#include "tools/story/name_history.h"
-#include "tools/story/page/page.h"
-#include "tools/story/reconstruction.h"
-#include "tools/story/recording.h"
-#include "tools/story/redaction.h"
-#include "tools/story/show.h"
 
 namespace raregistry::tools {
 namespace {

@@ -1,7 +1,7 @@
 """Sources that clang-tidy reads as one file.
 
 The sources of a target instantiate much the same templates, and are compiled as one
-unit anyway (tools/unit). Together they take clang-tidy a third of the time.
+unit anyway (tools/unity_build). Together they take clang-tidy a third of the time.
 """
 
 import collections

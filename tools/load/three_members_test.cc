@@ -1,11 +1,11 @@
 // What a registry is used for, over three real members, with each client at
 // another one of them. The simulator has the same under faults, by its rules:
-//   a unique name            one_believer, tokens_rise (sim/names)
-//   many start at once       OneOfTwoHundredServes (sim/names)
-//   a duplicate name         one_step, held_when_told (sim/names)
-//   the end of a program     registered_for_nobody (sim/names)
+//   a unique name            one_believer, tokens_rise (sim/workloads/names)
+//   many start at once       OneOfTwoHundredServes (sim/workloads/names)
+//   a duplicate name         one_step, held_when_told (sim/workloads/names)
+//   the end of a program     registered_for_nobody (sim/workloads/names)
 //   updates                  the linearizability of all commands (sim)
-//   calls by name            call_rules.h, serves (sim/names)
+//   calls by name            call_rules.h, serves (sim/workloads/names)
 #include <raregistry/client.h>
 
 #include <atomic>

@@ -13,7 +13,7 @@ survive the seeds in which the checker found it.
 
 load("@rules_cc//cc:defs.bzl", "cc_binary", "cc_library")
 load("//tools/tidy:python_test.bzl", "python_test")
-load("//tools/unit:unit.bzl", "unit", "with_precompiled")
+load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
 
 # Of a tool, the library that has its main function.
 MAINS = {
@@ -22,7 +22,7 @@ MAINS = {
     "simulate": "//tools/simulator:main",
 }
 
-# Of a package with bugs, the header of //tools/unit that its sources include.
+# Of a package with bugs, the header of //tools/unity_build that its sources include.
 PRECOMPILED = {
     "//registry/actors": "client",
     "//registry/calls": "client",
@@ -33,10 +33,10 @@ PRECOMPILED = {
     "//registry/program": "client",
     "//registry/recovery": "protocol",
     "//registry/replica": "replica",
-    "//registry/requests": "client",
+    "//registry/http_api": "client",
     "//registry/state": "protocol",
     "//sim/checkers": "replica",
-    "//sim/names": "replica",
+    "//sim/workloads/names": "replica",
 }
 
 # The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "sim/crash_points.h"
-#include "sim/names/name_scenario_text.h"
-#include "sim/names/name_world.h"
+#include "sim/workloads/names/name_scenario_text.h"
+#include "sim/workloads/names/name_world.h"
 
 namespace raregistry::tools {
 namespace {

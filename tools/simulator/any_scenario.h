@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "sim/names/name_scenario.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/simulation.h"
+#include "sim/workloads/names/name_scenario.h"
 
 namespace raregistry::tools {
 

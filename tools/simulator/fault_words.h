@@ -4,7 +4,7 @@
 
 #include "sim/scenario/scenario.h"
 #include "sim/simulation.h"
-#include "tools/story/run.h"
+#include "tools/debugger/run.h"
 
 namespace raregistry::tools {
 

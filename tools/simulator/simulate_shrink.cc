@@ -7,9 +7,9 @@
 #include <iterator>
 
 #include "registry/text/json.h"
-#include "sim/names/name_shrink.h"
 #include "sim/scenario/scenario_edit.h"
 #include "sim/simulation.h"
+#include "sim/workloads/names/name_shrink.h"
 #include "tools/common/caller_path.h"
 
 namespace raregistry::tools {

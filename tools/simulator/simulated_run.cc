@@ -8,9 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/simulation.h"
+#include "tools/debugger/message_matcher.h"
+#include "tools/debugger/turn.h"
 #include "tools/simulator/fault_words.h"
-#include "tools/story/message_matcher.h"
-#include "tools/story/turn.h"
 
 namespace raregistry::tools {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "raft/base/types.h"
+#include "tools/debugger/run.h"
+#include "tools/debugger/turn_builder.h"
 #include "tools/simulator/any_scenario.h"
-#include "tools/story/run.h"
-#include "tools/story/turn_builder.h"
 
 namespace raregistry::tools {
 

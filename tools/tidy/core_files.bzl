@@ -1,6 +1,6 @@
 """The pure core, found by following deps, so that nothing can be left out."""
 
-load("//tools/unit:unit.bzl", "UnitInfo")
+load("//tools/unity_build:unit.bzl", "UnitInfo")
 
 _FOLDERS = ["raft", "registry"]
 

@@ -1,0 +1,265 @@
+#include "registry/http_api/listings.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "registry/http_api/request.h"
+#include "registry/text/read_results.h"
+
+namespace raregistry::registry {
+namespace {
+
+// How much output=value collects before it refuses the request.
+constexpr size_t kValueLinesBytesMax = 64 << 20;
+
+// An error on any page is the response.
+class Listing : public ReadExchange {
+ protected:
+  using ReadExchange::ReadExchange;
+  virtual std::optional<HttpResponse> OnPage(const ReadReply& page) = 0;
+
+ private:
+  std::optional<HttpResponse> OnReply(const ReadReply& reply,
+                                      raft::Time) final {
+    if (reply.error != Error::kOk) return RespondWithError(reply);
+    return OnPage(reply);
+  }
+};
+
+class RegistriesRead final : public Listing {
+ public:
+  explicit RegistriesRead(ReadQuery asked) : Listing(std::move(asked)) {
+    Read(ListRegistries{});
+  }
+
+ private:
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    if (!query().values_only) return Respond(WriteRegistriesFields, page);
+    ValueLines lines;
+    for (const RegistryInfo& info : page.registries) {
+      lines.AddIfOneLine(info.name);
+    }
+    return lines.TakeResponse();
+  }
+};
+
+class SessionsRead final : public Listing {
+ public:
+  explicit SessionsRead(ReadQuery asked) : Listing(std::move(asked)) {
+    Read(Sessions{});
+  }
+
+ private:
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    AddIdentities(page.identities, &identities_);
+    sessions_.insert(sessions_.end(), page.sessions.begin(),
+                     page.sessions.end());
+    if (!page.more || page.sessions.empty()) {
+      return Respond(WriteSessionsFields, page.revision, sessions_,
+                     identities_);
+    }
+    Read(Sessions{.after = sessions_.back().session});
+    return std::nullopt;
+  }
+
+  std::vector<SessionInfo> sessions_;
+  SessionIdentities identities_;
+};
+
+class NamesRead final : public Listing {
+ public:
+  NamesRead(ReadQuery asked, std::optional<Place> from, uint32_t limit)
+      : Listing(std::move(asked)), limit_(limit) {
+    ReadPage(std::move(from));
+  }
+
+ private:
+  void ReadPage(std::optional<Place> after) {
+    Read(List{.registry = query().registry,
+              .range = query().range(),
+              .after = std::move(after),
+              .limit = limit_});
+  }
+
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    if (query().values_only) return OnPageOfValues(page);
+    return Respond([&](JsonWriter* json) {
+      WriteListFields(query().registry, page.revision, page.keys,
+                      page.registrations, page.identities, json);
+      json->Key("next");
+      page.more ? json->Text(PathAfter(LastPlaceOf(page))) : json->Null();
+    });
+  }
+
+  // Lines have no room for `next`, so the list is complete or refused.
+  std::optional<HttpResponse> OnPageOfValues(const ReadReply& page) {
+    for (const Registration& one : page.registrations) {
+      lines_.AddIfOneLine(one.value);
+    }
+    if (lines_.bytes() > kValueLinesBytesMax) {
+      return Refusal(
+          413,
+          "the values exceed the response limit of 64 MiB; narrow the list "
+          "with prefix=PREFIX, or read it in pages with output=json");
+    }
+    if (!page.more || limit_ > 0) return lines_.TakeResponse();
+    ReadPage(LastPlaceOf(page));
+    return std::nullopt;
+  }
+
+  std::string PathAfter(const Place& last) const {
+    std::string path = absl::StrCat(
+        "/v1/names/", PercentEncoded(query().registry),
+        "?from=", last.revision.value(), ",", PercentEncoded(last.key));
+    if (!query().prefix.empty()) {
+      absl::StrAppend(&path, "&prefix=", PercentEncoded(query().prefix));
+    }
+    if (limit_ > 0) absl::StrAppend(&path, "&limit=", limit_);
+    return path;
+  }
+
+  const uint32_t limit_;
+  ValueLines lines_;
+};
+
+class CountRead final : public Listing {
+ public:
+  explicit CountRead(ReadQuery asked) : Listing(std::move(asked)) {
+    // CountRange stops at kCountedMax; Count has no such limit.
+    if (query().key.has_value()) {
+      Read(Count{query().registry, query().key});
+    } else {
+      Read(CountRange{query().registry, query().range()});
+    }
+  }
+
+ private:
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    return Respond(WriteCountFields, query().registry, query().key, page);
+  }
+};
+
+// Each page has its own revision. A key that exists throughout is reported
+// once for each holder that exists throughout.
+class KeysRead final : public Listing {
+ public:
+  KeysRead(ReadQuery asked, std::optional<Pid> process)
+      : Listing(std::move(asked)), process_(process) {
+    if (ByRange()) {
+      ReadRange(std::nullopt);
+    } else {
+      Read(Keys{.registry = query().registry, .process = process_});
+    }
+  }
+
+ private:
+  // Keys has no range, and so needs the permission for the whole registry.
+  bool ByRange() const {
+    return !query().prefix.empty() && !process_.has_value();
+  }
+  void ReadRange(std::optional<Place> after) {
+    Read(List{.registry = query().registry,
+              .range = KeyRange::OfPrefix(query().prefix),
+              .after = std::move(after)});
+  }
+
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    revisions_.push_back(page.revision);
+    for (const std::string& key : page.keys) {
+      if (key.starts_with(query().prefix)) keys_.push_back(key);
+    }
+    if (!page.more || page.keys.empty()) {
+      return Respond(WriteKeysFields, query().registry, revisions_, keys_);
+    }
+    if (ByRange()) {
+      ReadRange(LastPlaceOf(page));
+    } else {
+      Read(Keys{.registry = query().registry,
+                .process = process_,
+                .after = page.keys.back()});
+    }
+    return std::nullopt;
+  }
+
+  const std::optional<Pid> process_;
+  std::vector<std::string> keys_;
+  std::vector<Revision> revisions_;
+};
+
+// A queue has several pages if its values are large.
+class QueueRead final : public Listing {
+ public:
+  QueueRead(ReadQuery asked, std::string key)
+      : Listing(std::move(asked)), key_(std::move(key)) {
+    Read(Queue{.registry = query().registry, .key = key_});
+  }
+
+ private:
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    AddIdentities(page.identities, &identities_);
+    waiting_.insert(waiting_.end(), page.registrations.begin(),
+                    page.registrations.end());
+    if (!page.more || page.registrations.empty()) {
+      return Respond(WriteQueueFields, query().registry, key_, page.revision,
+                     waiting_, identities_);
+    }
+    Read(Queue{.registry = query().registry,
+               .key = key_,
+               .after = waiting_.back().revision});
+    return std::nullopt;
+  }
+
+  const std::string key_;
+  std::vector<Registration> waiting_;
+  SessionIdentities identities_;
+};
+
+class MetadataRead final : public Listing {
+ public:
+  explicit MetadataRead(ReadQuery asked) : Listing(std::move(asked)) {
+    Read(Metadata{query().registry});
+  }
+
+ private:
+  std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    return Respond(WriteMetadataFields, query().registry, page);
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<HttpExchange> NewRegistriesRead(ReadQuery query) {
+  return std::make_unique<RegistriesRead>(std::move(query));
+}
+
+std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query) {
+  return std::make_unique<SessionsRead>(std::move(query));
+}
+
+std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query,
+                                           std::optional<Place> from,
+                                           uint32_t limit) {
+  return std::make_unique<NamesRead>(std::move(query), std::move(from), limit);
+}
+
+std::unique_ptr<HttpExchange> NewCountRead(ReadQuery query) {
+  return std::make_unique<CountRead>(std::move(query));
+}
+
+std::unique_ptr<HttpExchange> NewKeysRead(ReadQuery query,
+                                          std::optional<Pid> process) {
+  return std::make_unique<KeysRead>(std::move(query), process);
+}
+
+std::unique_ptr<HttpExchange> NewQueueRead(ReadQuery query) {
+  std::string key = query.key.value_or("");
+  return std::make_unique<QueueRead>(std::move(query), std::move(key));
+}
+
+std::unique_ptr<HttpExchange> NewMetadataRead(ReadQuery query) {
+  return std::make_unique<MetadataRead>(std::move(query));
+}
+
+}  // namespace raregistry::registry

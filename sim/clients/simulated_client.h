@@ -1,0 +1,101 @@
+// A SimulatedClient is a simulated process that uses the cluster and chooses
+// its own random steps. ClientContext holds the parts of the simulated world
+// that every client needs.
+#ifndef RAREGISTRY_SIM_CLIENTS_SIMULATED_CLIENT_H_
+#define RAREGISTRY_SIM_CLIENTS_SIMULATED_CLIENT_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "registry/state/state_machine.h"
+#include "sim/checkers/log/violation.h"
+#include "sim/clients/steps.h"
+#include "sim/cluster/trail.h"
+#include "sim/world/scheduler.h"
+#include "sim/world/sim_network.h"
+
+namespace raregistry::sim {
+
+// The world owns the context and all that it points to, and outlives its
+// clients.
+struct ClientContext {
+  // A client calls this before each random step, and skips the step if the
+  // result is false. It schedules its next step in either case, so that the
+  // other steps keep their times.
+  bool TakeStep(Process process, StepKind kind, uint64_t number);
+  // Adds a line to the narrative, if there is a narrator.
+  void Narrate(Process process, std::string_view text) const;
+
+  uint64_t seed = 0;
+  std::vector<std::string> endpoints;  // The client addresses of the nodes.
+  Scheduler* scheduler = nullptr;
+  SimNetwork* network = nullptr;
+  Violations* violations = nullptr;
+  Trail* trail = nullptr;
+  // Returns the committed state.
+  std::function<const registry::StateMachine&()> state;
+  EnabledSteps enabled;
+  std::function<void(const std::string& line)> narrator;  // May be null.
+  uint64_t steps_taken = 0;
+};
+
+// A rule that is not satisfied yet. An empty checker means that there is none.
+struct Finding {
+  std::string checker;
+  std::string text;
+};
+
+// A unique name that a client believes it holds.
+struct Belief {
+  Process process = 0;
+  std::string registry;
+  std::string key;
+  registry::Revision token;
+};
+
+// Named counters, as in SimulationResult.
+using Counters = std::vector<std::pair<std::string, uint64_t>>;
+void AddCounter(const std::string& name, uint64_t value, Counters* counters);
+// Adds each field of `value` (RAREGISTRY_FIELDS) to the counter of its name.
+template <typename T>
+void AddCounters(std::string_view prefix, const T& value, Counters* counters) {
+  value.Fields([&](std::string_view name, uint64_t field) {
+    AddCounter(std::string(prefix).append(name), field, counters);
+  });
+}
+
+class SimulatedClient {
+ public:
+  virtual ~SimulatedClient() = default;
+
+  virtual void Start() = 0;
+  virtual void OnNetworkInput(NetworkInput input) = 0;
+  // Receives the kTurn, kWake, kRestart and kClient events of its process.
+  virtual void OnEvent(const SimEvent& event) = 0;
+  // Faults are over. The client starts nothing new and keeps what it holds.
+  virtual void Rest() = 0;
+
+  // Called after each turn of any client.
+  virtual void AddBeliefs(std::vector<Belief>* /*beliefs*/) const {}
+  // Polled after Rest until no client has a finding. A finding that outlasts
+  // the world's timeout is a violation.
+  virtual Finding Unsettled() { return {}; }
+  // Called at the end. A sweep reports each of these counters that stays 0.
+  virtual void Count(Counters* /*counters*/) const {}
+};
+
+// A client that ClientFaults can hit.
+class FaultyClient : public SimulatedClient {
+ public:
+  // The process dies, with its machine if `power`, and restarts later.
+  virtual void Crash(bool power, int64_t down_us) = 0;
+  virtual void Pause(int64_t length_us) = 0;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_CLIENTS_SIMULATED_CLIENT_H_

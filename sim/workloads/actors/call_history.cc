@@ -1,0 +1,152 @@
+#include "sim/workloads/actors/call_history.h"
+
+#include <iterator>
+
+#include "sim/workloads/actors/application.h"
+
+namespace raregistry::sim {
+
+CallHistory::Object* CallHistory::ObjectOf(const std::string& type,
+                                           const std::string& key) {
+  Object& object = objects_[{type, key}];
+  if (object.summaries.empty()) object.summaries.push_back(SummaryOf(""));
+  return &object;
+}
+
+uint64_t CallHistory::Begin(const std::string& caller, const std::string& type,
+                            const std::string& key, const std::string& method) {
+  Object* const object = ObjectOf(type, key);
+  const uint64_t number = calls_.size() + 1;
+  calls_[number] = {.caller = caller,
+                    .type = type,
+                    .key = key,
+                    .method = method,
+                    .object = object,
+                    .version_at_start = object->summaries.size() - 1};
+  return number;
+}
+
+void CallHistory::OnAttempt(const registry::CallRequest& request) {
+  if (!request.actor.has_value() || !request.actor->activate.empty()) return;
+  const uint64_t number = std::stoull(request.text);
+  counts_.retried += request.actor->retry;
+  if (calls_.at(number).type != kDurableType) return;
+  numbers_[{request.actor->session, request.actor->sequence}] = number;
+}
+
+void CallHistory::OnHandled(uint64_t number, const std::string& state) {
+  Call& call = calls_.at(number);
+  if (call.method == kGet) return;
+  const bool again = std::exchange(call.handled, true);
+  counts_.handled_again += again;
+  if (call.type != kVolatileType) return;
+  if (again) return Fail("at_most_once", number, "runs a second time");
+  call.version = call.object->summaries.size();
+  call.object->summaries.push_back(SummaryOf(state));
+  CheckRefusal(number);
+}
+
+void CallHistory::OnSaved(const registry::SaveRecord& save,
+                          const std::string& stored) {
+  if (save.key == kBallastKey) return;
+  if (save.registry == kJobs || save.token == registry::Revision()) {
+    Commit(std::stoull(save.value.value_or("")));
+  }
+  for (const registry::SavedCall& call : save.calls) {
+    if (!call.failed) Commit(numbers_.at({call.session, call.sequence}));
+  }
+  const std::string& expected = ObjectOf(save.registry, save.key)->state;
+  if (stored == expected) return;
+  violations_->Add(Violation::Kind::kSafety, "actor_linearizable",
+                   "the record " + save.registry + "/" + save.key + " is [" +
+                       stored + "], but its committed calls give [" + expected +
+                       "]");
+}
+
+void CallHistory::Commit(uint64_t number) {
+  Call& call = calls_.at(number);
+  if (call.version.has_value()) {
+    return Fail("effect_once", number, "is committed a second time");
+  }
+  ApplyMethod(call.method, number, &call.object->state);
+  call.version = call.object->summaries.size();
+  call.object->summaries.push_back(SummaryOf(call.object->state));
+  counts_.committed_after_unknown += call.result.has_value();
+  CheckRefusal(number);
+}
+
+void CallHistory::OnResult(uint64_t number, registry::Error error,
+                           const std::string& text) {
+  Call& call = calls_.at(number);
+  call.result = error;
+  if (error == registry::Error::kOk) {
+    call.method == kGet ? CheckRead(number, text) : CheckWrite(number, text);
+  } else if (error == registry::Error::kOutcomeUnknown) {
+    ++counts_.unknown;
+  } else {
+    ++(error == registry::Error::kInvalid ? counts_.rejected : counts_.refused);
+    CheckRefusal(number);
+  }
+}
+
+void CallHistory::CheckRead(uint64_t number, const std::string& response) {
+  const Call& call = calls_.at(number);
+  if (call.type != kDurableType) return;
+  ++counts_.durable_reads;
+  const std::vector<std::string>& summaries = call.object->summaries;
+  for (size_t version = summaries.size(); version-- > 0;) {
+    if (summaries[version] != response) continue;
+    if (version >= call.version_at_start) return;
+    return Fail("actor_linearizable", number, "returns a stale state");
+  }
+  Fail("actor_linearizable", number, "returns a state that is not committed");
+}
+
+void CallHistory::CheckWrite(uint64_t number, const std::string& response) {
+  const Call& call = calls_.at(number);
+  if (!call.version.has_value()) {
+    return Fail("acknowledged_is_durable", number,
+                "succeeds, but has not taken effect");
+  }
+  counts_.checkpoints += call.key == kCheckpointKey;
+  if (call.method == kPut) return;
+  ++(call.type == kDurableType ? counts_.durable_writes
+                               : counts_.volatile_writes);
+  if (response != call.object->summaries[*call.version]) {
+    return Fail("actor_linearizable", number,
+                "returns the response of another execution");
+  }
+  auto& writes = call.object->acknowledged[call.caller];
+  const auto later = writes.upper_bound(number);
+  if (later != writes.end() && later->second < *call.version) {
+    Fail("in_order", number,
+         "took effect after call " + std::to_string(later->first));
+  }
+  if (later != writes.begin() && std::prev(later)->second > *call.version) {
+    Fail("in_order", number,
+         "took effect before call " + std::to_string(std::prev(later)->first));
+  }
+  writes[number] = *call.version;
+}
+
+void CallHistory::CheckRefusal(uint64_t number) {
+  const Call& call = calls_.at(number);
+  if (!call.version.has_value() || !call.result.has_value() ||
+      call.result == registry::Error::kOutcomeUnknown) {
+    return;
+  }
+  Fail(
+      "no_effect_if_refused", number,
+      "takes effect, but its result is " + std::string(ToString(*call.result)));
+}
+
+void CallHistory::Fail(std::string_view checker, uint64_t number,
+                       const std::string& text) {
+  const Call& call = calls_.at(number);
+  violations_->Add(Violation::Kind::kSafety, checker,
+                   "call " + std::to_string(number) + " (" + call.caller + " " +
+                       call.method + " " + call.type + "/" + call.key + ") " +
+                       text);
+}
+
+}  // namespace raregistry::sim

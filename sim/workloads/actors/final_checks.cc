@@ -1,0 +1,97 @@
+#include "sim/workloads/actors/final_checks.h"
+
+#include <algorithm>
+
+#include "registry/actors/host_list.h"
+#include "sim/workloads/actors/application.h"
+
+namespace raregistry::sim {
+
+Finding FinalChecks::Poll() {
+  // A cluster that was never upgraded has no records.
+  if (programs_.empty() || next_ == Stage::kPassed ||
+      context_->world->state().version() < registry::SaveRecord::kSince) {
+    return {};
+  }
+  std::string busy;
+  for (const HostingProgram* program : programs_) {
+    if (busy.empty()) busy = program->WhyBusy();
+    if (next_ != Stage::kWrite && !program->failure().empty()) {
+      Restart({"calls_succeed", program->failure()});
+    }
+  }
+  if (busy.empty() && context_->world->scheduler->now() >= next_at_) RunStage();
+  if (!failure_.checker.empty()) return failure_;
+  return {"calls_succeed",
+          busy.empty() ? "the final calls began too late" : busy};
+}
+
+void FinalChecks::RunStage() {
+  const Instant after_a_pass =
+      context_->world->scheduler->now() + (kStableAfter.value() + 500'000);
+  const Stage stage = next_;
+  next_ = static_cast<Stage>(static_cast<int>(stage) + 1);
+  switch (stage) {
+    case Stage::kWrite:
+      for (HostingProgram* program : programs_) program->Probe(kAppend);
+      return;
+    case Stage::kDrain:
+      return programs_.back()->SetDrained(programs_.size() > 1);
+    case Stage::kDisplace:
+    case Stage::kReactivate:
+      return programs_.front()->Probe(kGet);
+    case Stage::kReturn:
+      return programs_.back()->SetDrained(false);
+    case Stage::kRebalance:
+      next_at_ = after_a_pass;
+      return;
+    case Stage::kCheckBalance:
+      if (std::string why = WhyUnbalanced(); !why.empty()) {
+        return Restart({"balanced", std::move(why)});
+      }
+      moves_ = Moves();
+      next_at_ = after_a_pass;
+      return;
+    case Stage::kCheckMoves:
+      if (Moves() == moves_) return;
+      return Restart({"no_moves_when_stable",
+                      "actors move although the hosts have not changed"});
+    case Stage::kPassed:
+      return;
+  }
+}
+
+void FinalChecks::Restart(Finding finding) {
+  failure_ = std::move(finding);
+  next_ = Stage::kWrite;
+  programs_.back()->SetDrained(false);
+}
+
+uint64_t FinalChecks::Moves() const {
+  const HostCounts& counts = context_->hosts.counts();
+  return counts.moves + counts.lost_activations;
+}
+
+std::string FinalChecks::WhyUnbalanced() const {
+  const registry::StateMachine& state = context_->world->state();
+  const registry::HostList hosts =
+      registry::HostListIn(state.Read(registry::LookupOfHosts(kDurableType)));
+  if (hosts.size() != programs_.size()) {
+    return std::to_string(programs_.size()) + " programs have " +
+           std::to_string(hosts.size()) + " host entries";
+  }
+  if (std::ranges::any_of(programs_, &HostingProgram::can_be_full)) return "";
+  for (uint64_t number = 0; number < kActorKeys; ++number) {
+    const std::string key = ActorKey(number);
+    const auto holders =
+        state.Read(registry::Lookup{kDurableType, key}).registrations;
+    const registry::ListedHost* first =
+        BestHost(hosts, key, [](const auto&) { return true; });
+    if (!holders.empty() && holders[0].pid.session != first->process.session) {
+      return key + " is not on the host that ranks first for it";
+    }
+  }
+  return "";
+}
+
+}  // namespace raregistry::sim

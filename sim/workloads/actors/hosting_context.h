@@ -1,0 +1,72 @@
+// HostingContext holds the options and the checkers that the simulated
+// processes of `--world=actors` share.
+#ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_CONTEXT_H_
+#define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_CONTEXT_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "registry/protocol/command.h"
+#include "sim/clients/simulated_client.h"
+#include "sim/workloads/actors/call_history.h"
+#include "sim/workloads/actors/host_rules.h"
+#include "sim/workloads/actors/record_rules.h"
+
+namespace raregistry::sim {
+
+struct HostingOptions {
+  Process first_program = 0;
+  uint32_t programs = 0;
+  bool small_limits = false;
+  bool has_operator = false;
+  bool broken_leases = false;  // see NameWorldOptions
+  bool accounts = false;
+  uint64_t memory = 0;  // of the smallest member; 0 means no limit
+
+  uint32_t slots() const { return small_limits ? 4 : registry::kCallSlots; }
+};
+
+struct HostingContext {
+  HostingContext(ClientContext* world, const HostingOptions& options)
+      : world(world),
+        options(options),
+        history(world->violations),
+        records(world, &history, options.slots()),
+        hosts(world, !options.has_operator && !options.broken_leases) {}
+  HostingContext(const HostingContext&) = delete;
+  HostingContext& operator=(const HostingContext&) = delete;
+
+  void OnApply(const registry::Command& command,
+               const registry::CommandReply& reply) {
+    if (world->state().not_executed() != registry::NotExecuted::kNo) return;
+    records.OnApply(command, reply);
+    hosts.OnApply(command, reply);
+  }
+  std::optional<registry::AccountInfo> FindAccount(
+      std::string_view name) const {
+    for (const auto& one :
+         world->state().Read(registry::ListAccounts{}).accounts) {
+      if (one.name == name) return one;
+    }
+    return std::nullopt;
+  }
+  void Count(Counters* counters) const {
+    AddCounters("calls_", history.counts(), counters);
+    AddCounters("saves_", records.counts(), counters);
+    AddCounters("hosts_", hosts.counts(), counters);
+  }
+
+  ClientContext* const world;
+  const HostingOptions options;
+  CallHistory history;
+  RecordRules records;
+  HostRules hosts;
+  // Programs read this durable actor while the operator overwrites its record.
+  uint64_t overwritten_key = 0;
+  Instant overwritten_until;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_CONTEXT_H_

@@ -1,0 +1,278 @@
+#include "sim/workloads/actors/hosting_program.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "sim/clients/program_steps.h"
+#include "sim/clients/unread.h"
+#include "sim/workloads/actors/application.h"
+
+namespace raregistry::sim {
+namespace {
+
+constexpr int64_t kMeanActionGapUs = 40'000;
+
+}  // namespace
+
+HostingProgram::HostingProgram(HostingContext* context, Process process)
+    : context_(context),
+      world_(context->world),
+      process_(process),
+      turns_(world_->seed, process, world_->scheduler,
+             NodeClock(Instant(), 0, 0)) {
+  Draws draws(world_->seed, Stream::kClock, process);
+  const int64_t offset_us = draws.Between(0, 1'000'000'000);
+  turns_.clock() = NodeClock(
+      Instant(), offset_us, draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm));
+}
+
+std::string HostingProgram::Name() const {
+  return InstanceName(process_, life_);
+}
+
+std::string HostingProgram::Address() const {
+  return "c" + std::to_string(process_) + ":1";
+}
+
+void HostingProgram::Start() {
+  world_->network->Listen(process_, registry::Listener::kClient, Address());
+  Draws draws(world_->seed, Stream::kClient, process_);
+  world_->scheduler->After(draws.Between(0, 200'000),
+                           {SimEvent::Kind::kRestart, process_, life_});
+  world_->scheduler->After(kMeanActionGapUs,
+                           {SimEvent::Kind::kClient, process_});
+}
+
+void HostingProgram::Begin() {
+  Draws draws(world_->seed, Stream::kClient, process_, ++life_);
+  turns_.NewLife();
+  world_->network->StartProcess(process_);
+  if (process_ + 1U ==
+          context_->options.first_program + context_->options.programs &&
+      context_->FindAccount(kRevocableAccount).has_value()) {
+    world_->network->SetSecret(process_, kRevocableAccount);
+  }
+  context_->hosts.OnStarted(Name());
+  run_.unreachable = draws.Chance(50'000) && !rests_;
+  counts_.unreachable += run_.unreachable;
+  run_.link = std::make_unique<registry::ProgramLink>(
+      DrawOptions(&draws), world_->network->transport(process_), turns_.Read(),
+      [this](registry::ProgramEffect effect) { OnEffect(std::move(effect)); });
+  run_.link->SetObserver([this](const auto& event, const auto& effects) {
+    Observe(event, effects);
+  });
+  run_.threads = std::make_unique<HandlerThreads>(context_, draws);
+  if (rests_) run_.threads->Rest();
+  turns_.Request();
+}
+
+void HostingProgram::OnNetworkInput(NetworkInput input) {
+  if (!up()) return;
+  run_.inbox.push_back(std::move(input));
+  turns_.Request();
+}
+
+void HostingProgram::OnEvent(const SimEvent& event) {
+  if (event.kind == SimEvent::Kind::kRestart) {
+    if (!up() && event.arg == life_) Begin();
+  } else if (event.kind != SimEvent::Kind::kClient) {
+    if (turns_.OnEvent(event)) RunTurn();
+  } else if (!rests_) {
+    Draws draws(world_->seed, Stream::kOperation, process_, ++actions_);
+    world_->scheduler->After(draws.Exponential(kMeanActionGapUs) + 1, event);
+    if (!up() || !world_->TakeStep(process_, StepKind::kAction, actions_)) {
+      return;
+    }
+    run_.action_due = true;
+    run_.step = actions_;
+    turns_.Request();
+    run_.turns_until_fault = 1 + draws.Below(5);
+  }
+}
+
+void HostingProgram::RunTurn() {
+  const raft::Time now = turns_.Read();
+  registry::ProgramLink* const link = run_.link.get();
+  link->OnTime(now);
+  for (const NetworkInput& input : std::exchange(run_.inbox, {})) {
+    Dispatch(input, link);
+  }
+  if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
+  if (const char* method = std::exchange(run_.probe_due, nullptr)) {
+    for (uint64_t key = 0; key < kActorKeys; ++key) {
+      Call(kDurableType, key, method, raft::Millis(2'000));
+      Call(kVolatileType, key, method, raft::Millis(2'000));
+    }
+  }
+  run_.threads->Work(now, link);
+  if (!run_.exit_by.has_value()) UpdateHosts();
+  link->OnTurnEnd();
+  if (link->program().ended()) {
+    if (!run_.deadlines.empty()) Late("exits with a call that has no result");
+    ++counts_.exits;
+    Die(/*down_us=*/1'000);
+    return world_->network->KillProcess(process_);
+  }
+  CheckDeadlines(now);
+  turns_.SetDeadline(
+      std::min(link->NextDeadline(), run_.threads->NextDeadline()));
+  if (run_.turns_until_fault > 0 && --run_.turns_until_fault == 0 && !rests_) {
+    InjectFault();
+  }
+}
+
+void HostingProgram::CheckDeadlines(raft::Time now) {
+  // After a pause, a program may first read what has arrived in the meantime.
+  if (now - std::exchange(run_.last_turn, now) >= registry::kOverslept) return;
+  if (run_.exit_by.has_value() && now > *run_.exit_by) Late("does not exit");
+  for (const auto& [call, deadline] : run_.deadlines) {
+    if (now > deadline) Late("has no result of call " + std::to_string(call));
+  }
+}
+
+void HostingProgram::Observe(const registry::ProgramEvent& event,
+                             const registry::ProgramEffects& effects) {
+  RecordProgramStep(*world_, process_, life_, event, effects);
+  if (const auto* received = std::get_if<registry::ResponseReceived>(&event)) {
+    if (const auto* failure =
+            std::get_if<registry::Failure>(&received->response.body)) {
+      counts_.refused_for_memory += failure->error == registry::Error::kNoSpace;
+      counts_.refused_for_permission +=
+          failure->error == registry::Error::kPermissionDenied;
+    }
+  }
+  for (const registry::ProgramEffect& effect : effects) {
+    if (const auto* send = std::get_if<registry::SendActorRequest>(&effect)) {
+      context_->history.OnAttempt(send->request);
+    }
+  }
+}
+
+void HostingProgram::OnEffect(registry::ProgramEffect effect) {
+  if (auto* batch = std::get_if<registry::RunBatch>(&effect)) {
+    run_.threads->Add(std::move(*batch), turns_.Read());
+  } else if (auto* stop = std::get_if<registry::RunStop>(&effect)) {
+    run_.threads->Add(std::move(*stop), turns_.Read());
+  } else if (const auto* recall = std::get_if<registry::RecallBatch>(&effect)) {
+    run_.threads->Recall(recall->activation, run_.link.get());
+  } else if (const auto* inspect =
+                 std::get_if<registry::InspectHandlers>(&effect)) {
+    run_.link->Do(run_.threads->Inspect(inspect->host));
+  } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
+    if (run_.deadlines.erase(done->message.value()) == 0) {
+      Late("gets a second result");
+    }
+    OnResult(done->message.value(), done->error, done->text);
+  } else if (const auto* saved =
+                 std::get_if<registry::RequestCompleted>(&effect)) {
+    OnResult(saved->question.value(), registry::ErrorOf(saved->result), "");
+  } else if (const auto* changed =
+                 std::get_if<registry::ActorHostChanged>(&effect)) {
+    OnHostChanged(*changed);
+  } else if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
+    run_.threads->OnSession(*seen);
+  } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
+    run_.lock_token = held->token;
+  } else if (std::holds_alternative<registry::NameLost>(effect)) {
+    run_.lock.reset();
+  } else if (std::holds_alternative<registry::Listen>(effect)) {
+    run_.link->Do(registry::Listening{
+        .address = run_.unreachable ? kRefusingAddress : Address()});
+  } else if (std::holds_alternative<registry::ProgramLeaves>(effect)) {
+    run_.leaves = true;
+  }
+}
+
+void HostingProgram::OnHostChanged(const registry::ActorHostChanged& changed) {
+  for (Host& host : run_.hosts) {
+    if (host.id == changed.host) host.state = changed.state;
+  }
+  counts_.drains += changed.state == registry::ActorHostState::kDrained;
+  if (changed.state >= registry::ActorHostState::kStopped && !run_.leaves) {
+    run_.threads->OnHostStopped(changed.host);
+  }
+}
+
+void HostingProgram::OnResult(uint64_t call, registry::Error error,
+                              const std::string& text) {
+  context_->history.OnResult(call, error, text);
+  if (error == registry::Error::kOk) return;
+  run_.failure =
+      "call " + std::to_string(call) + " of " + Name() + " fails: " + text;
+}
+
+void HostingProgram::Late(const std::string& text) {
+  world_->violations->Add(Violation::Kind::kSafety, "answer_in_time",
+                          Name() + " " + text);
+}
+
+void HostingProgram::Crash(bool power, int64_t down_us) {
+  if (!up()) return;
+  ++counts_.kills;
+  if (power) {
+    world_->network->PowerOff(process_);
+  } else {
+    KillWithInbox(world_->network, process_, run_.inbox);
+  }
+  Die(down_us);
+}
+
+void HostingProgram::Die(int64_t down_us) {
+  context_->hosts.OnExited(Name());
+  run_ = Run();
+  turns_.Die();
+  world_->scheduler->After(down_us,
+                           {SimEvent::Kind::kRestart, process_, life_});
+}
+
+void HostingProgram::Pause(int64_t length_us) {
+  if (up()) turns_.Pause(world_->scheduler->now() + length_us);
+}
+
+void HostingProgram::Rest() {
+  rests_ = true;
+  turns_.clock().SetRate(world_->scheduler->now(), 0);
+  if (run_.unreachable) Crash(/*power=*/false, /*down_us=*/1);
+  if (!up()) {
+    return world_->scheduler->After(
+        1, {SimEvent::Kind::kRestart, process_, life_});
+  }
+  run_.action_due = false;
+  run_.threads->Rest();
+  for (Host& host : run_.hosts) host.wanted = true;
+  turns_.Resume();
+  turns_.Request();
+}
+
+void HostingProgram::Probe(const char* method) {
+  run_.failure.clear();
+  run_.probe_due = method;
+  turns_.Request();
+}
+
+void HostingProgram::SetDrained(bool drained) {
+  run_.hosts[0].wanted = !drained;
+  turns_.Request();
+}
+
+std::string HostingProgram::WhyBusy() const {
+  using State = registry::ActorHostState;
+  if (!up() || run_.exit_by.has_value()) return Name() + " is not running";
+  for (const Host& host : run_.hosts) {
+    if (host.state == (host.wanted ? State::kAccepting : State::kDrained)) {
+      continue;
+    }
+    return Name() + (host.state == State::kWaiting
+                         ? " cannot host"
+                         : " does not finish draining");
+  }
+  const bool calls = run_.probe_due != nullptr || !run_.deadlines.empty();
+  return calls ? Name() + " has open calls" : "";
+}
+
+void HostingProgram::Count(Counters* counters) const {
+  AddCounters("programs_", counts_, counters);
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,130 @@
+// HostingProgram is a simulated program that hosts and calls actors through the
+// production ProgramLink. It also saves checkpoints under a lock.
+//   answer_in_time  each call has one result by its deadline, and an exit ends
+//                   by its deadline
+#ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
+#define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "raft/base/fields.h"
+#include "registry/program/program_link.h"
+#include "sim/clients/simulated_client.h"
+#include "sim/workloads/actors/handler_threads.h"
+#include "sim/workloads/actors/hosting_context.h"
+#include "sim/world/random.h"
+#include "sim/world/turns.h"
+
+namespace raregistry::sim {
+
+struct HostingProgramCounts {
+  uint64_t drains = 0;
+  uint64_t exits = 0;
+  uint64_t kills = 0;
+  uint64_t unreachable = 0;
+  uint64_t clock_faults = 0;
+  uint64_t refused_for_memory = 0;
+  uint64_t refused_for_permission = 0;
+  RAREGISTRY_FIELDS(drains, exits, kills, unreachable, clock_faults,
+                    refused_for_memory, refused_for_permission)
+};
+
+class HostingProgram : public FaultyClient {
+ public:
+  HostingProgram(HostingContext* context, Process process);
+
+  void Start() override;
+  void OnNetworkInput(NetworkInput input) override;
+  void OnEvent(const SimEvent& event) override;
+  void Rest() override;
+  void Count(Counters* counters) const override;
+  void Crash(bool power, int64_t down_us) override;
+  void Pause(int64_t length_us) override;
+
+  // The following methods are for FinalChecks.
+
+  // Calls every actor once.
+  void Probe(const char* method);
+  // Returns why the program is not hosting or still has calls, or "".
+  std::string WhyBusy() const;
+  // Describes a call that has failed since the last Probe, or is empty.
+  const std::string& failure() const { return run_.failure; }
+  // Drains the durable type, and hosts it again when `drained` is false.
+  void SetDrained(bool drained);
+  bool can_be_full() const { return run_.hosts[0].limited; }
+
+ private:
+  struct Host {
+    registry::ActorHostId id;
+    registry::ActorHostState state = registry::ActorHostState::kDrained;
+    bool wanted = true;
+    bool limited = false;
+  };
+  // The state of one run, from the program's start to its exit.
+  struct Run {
+    std::unique_ptr<registry::ProgramLink> link;
+    std::unique_ptr<HandlerThreads> threads;
+    std::vector<NetworkInput> inbox;
+    std::array<Host, 2> hosts;  // of the durable and the volatile type
+    std::map<uint64_t, raft::Time> deadlines;  // of the open calls
+    uint64_t last_id = 0;
+    std::optional<registry::HeldId> lock;
+    registry::Revision lock_token;  // is kept after the lock is lost
+    std::optional<raft::Time> exit_by;
+    raft::Time last_turn;
+    bool leaves = false;
+    bool unreachable = false;  // its advertised address refuses connections
+    bool action_due = false;
+    uint64_t step = 0;  // the number of the last enabled step
+    // A step's fault follows its action, so that it hits calls in flight.
+    uint64_t turns_until_fault = 0;
+    const char* probe_due = nullptr;
+    std::string failure;
+  };
+
+  bool up() const { return run_.link != nullptr; }
+  std::string Name() const;
+  std::string Address() const;
+  void Begin();
+  void RunTurn();
+  void CheckDeadlines(raft::Time now);
+  void Observe(const registry::ProgramEvent& event,
+               const registry::ProgramEffects& effects);
+  void OnEffect(registry::ProgramEffect effect);
+  void OnHostChanged(const registry::ActorHostChanged& changed);
+  void OnResult(uint64_t call, registry::Error error, const std::string& text);
+  void Die(int64_t down_us);
+  void Late(const std::string& text);
+
+  // hosting_program_actions.cc: the program's random choices.
+  registry::ProgramOptions DrawOptions(Draws* draws) const;
+  void UpdateHosts();
+  void Act();
+  void CallSeveral(Draws* draws);
+  void Call(const char* type, uint64_t key, const char* method,
+            raft::Duration timeout);
+  void UseLock(Draws* draws);
+  void WriteSettings();
+  void InjectFault();
+  void BreakClock(Draws* draws);
+
+  HostingContext* const context_;
+  ClientContext* const world_;
+  const Process process_;
+  Turns turns_;
+  Run run_;
+  uint64_t life_ = 0;
+  uint64_t actions_ = 0;
+  bool rests_ = false;
+  HostingProgramCounts counts_;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_

@@ -1,0 +1,223 @@
+// The random choices of a HostingProgram: its options, actions and faults.
+#include <string>
+#include <utility>
+
+#include "sim/workloads/actors/application.h"
+#include "sim/workloads/actors/hosting_program.h"
+
+namespace raregistry::sim {
+namespace {
+
+const char* DrawMethod(bool durable, Draws* draws) {
+  const uint64_t what = draws->Below(100);
+  if (what < 30) return kGet;
+  if (what < 45) return kFlaky;
+  if (what < 48) return kClear;
+  if (what < 50) return kUnknownMethod;
+  if (what >= 97) return kNewMethod;
+  return what < 52 && durable ? kCorrupt : kAppend;
+}
+
+}  // namespace
+
+registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
+  registry::ProgramOptions options;
+  registry::ClientOptions& client = options.client;
+  client.endpoints = world_->endpoints;
+  client.nonce = Name();
+  client.session_ttl = raft::Millis(draws->Between(500, 2'500));
+  client.attempt_timeout = raft::Millis(draws->Between(150, 500));
+  client.dial_timeout = raft::Millis(draws->Between(150, 500));
+  client.backoff_max = raft::Millis(draws->Between(50, 300));
+  client.deadline = raft::Millis(1'000);
+  client.seed = draws->Next();
+  if (draws->Chance(500'000)) {
+    client.grace = raft::Millis(draws->Between(0, 300));
+  }
+  options.calls.silence = raft::Millis(draws->Between(100, 1'000));
+  registry::ActorsOptions& actors = options.actors;
+  actors.lease = raft::Millis(draws->Between(400, 1'500));
+  actors.stable_after = kStableAfter;
+  actors.hung_after = raft::Millis(200);
+  actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
+  actors.slots = context_->options.slots();
+  if (!context_->options.small_limits) return options;
+  // The final calls of all programs must fit into one queue.
+  actors.queue_max = context_->options.programs + draws->Below(3);
+  actors.slots -= static_cast<uint32_t>(draws->Below(actors.slots));
+  actors.save_bytes_max = 1 + draws->Below(300);
+  actors.routes_max = 1 + draws->Below(4);
+  options.calls.window_messages = 1 + draws->Below(6);
+  options.calls.idle = raft::Millis(draws->Between(300, 2'000));
+  return options;
+}
+
+void HostingProgram::UpdateHosts() {
+  using State = registry::ActorHostState;
+  for (Host& host : run_.hosts) {
+    if (!host.wanted && host.state < State::kDraining) {
+      run_.link->Do(registry::DrainActors{host.id});
+    }
+    if (!host.wanted || host.state != State::kDrained) continue;
+    Draws draws(world_->seed, Stream::kClient, process_, life_, ++run_.last_id);
+    const bool durable = &host == run_.hosts.data();
+    // The first program always has room, so that every call can succeed.
+    host = {.id = registry::ActorHostId(run_.last_id),
+            .state = State::kWaiting,
+            .limited = context_->options.small_limits &&
+                       process_ != context_->options.first_program &&
+                       draws.Chance(500'000)};
+    registry::HostActors event{
+        .host = host.id,
+        .type = durable ? kDurableType : kVolatileType,
+        .durable = durable,
+        .reads = {kGet},
+        .move_volatile = draws.Chance(300'000),
+        .methods = {kGet, kAppend, kClear, kFlaky, kCorrupt}};
+    if (run_.threads->has_new_method()) event.methods.emplace_back(kNewMethod);
+    if (draws.Chance(400'000)) {
+      event.idle = raft::Millis(draws.Between(20, 500));
+    }
+    if (host.limited) event.max_active = 1 + draws.Below(2);
+    if (event.move_volatile) event.batches_max = 2;
+    run_.link->Do(std::move(event));
+  }
+}
+
+void HostingProgram::Act() {
+  Draws draws(world_->seed, Stream::kOperation, process_, run_.step, 1);
+  const uint64_t what = draws.Below(1'000);
+  if (what < 3) {
+    run_.exit_by = turns_.Read() + raft::Millis(draws.Between(100, 2'000));
+    run_.link->Do(registry::EndWaits{});
+    run_.link->Do(registry::EndProgram{*run_.exit_by});
+  } else if (what < 15) {
+    run_.hosts[draws.Below(2)].wanted = false;
+  } else if (what < 100) {
+    for (Host& host : run_.hosts) host.wanted = true;
+  } else if (what < 200) {
+    UseLock(&draws);
+  } else if (what < 210) {
+    WriteSettings();
+  } else if (what < 800 &&
+             world_->scheduler->now() < context_->overwritten_until) {
+    Call(kDurableType, context_->overwritten_key, kGet, raft::Millis(1'000));
+  } else {
+    CallSeveral(&draws);
+  }
+}
+
+// Pipelines calls to one actor. The first keys get most of the calls.
+void HostingProgram::CallSeveral(Draws* draws) {
+  const bool durable = draws->Chance(750'000);
+  const uint64_t key = draws->Below(1 + draws->Below(kActorKeys));
+  for (uint64_t n = draws->Chance(700'000) ? 1 : 2 + draws->Below(5); n > 0;
+       --n) {
+    const int64_t timeout_ms = draws->Chance(200'000)
+                                   ? draws->Between(1, 50)
+                                   : draws->Between(200, 4'000);
+    Call(durable ? kDurableType : kVolatileType, key,
+         DrawMethod(durable, draws), raft::Millis(timeout_ms));
+  }
+}
+
+void HostingProgram::Call(const char* type, uint64_t key, const char* method,
+                          raft::Duration timeout) {
+  const uint64_t call =
+      context_->history.Begin(Name(), type, ActorKey(key), method);
+  const raft::Time deadline = turns_.Read() + timeout;
+  run_.deadlines[call] = deadline;
+  run_.link->Do(registry::StartMessage{.message = registry::MessageId(call),
+                                       .registry = type,
+                                       .key = ActorKey(key),
+                                       .text = std::to_string(call),
+                                       .deadline = deadline,
+                                       .promised = call % 4 == 0,
+                                       .method = method});
+}
+
+// The program also tries to save with the token of a lock that it has lost.
+void HostingProgram::UseLock(Draws* draws) {
+  const raft::Time deadline =
+      turns_.Read() + raft::Millis(draws->Between(5, 1'000));
+  if (run_.lock_token != registry::Revision()) {
+    const uint64_t call =
+        context_->history.Begin(Name(), kJobs, kCheckpointKey, kPut);
+    run_.link->Do(
+        registry::SaveOwnRecord{.question = registry::QuestionId(call),
+                                .registry = kJobs,
+                                .key = kCheckpointKey,
+                                .token = run_.lock_token,
+                                .value = ListItem(call),
+                                .deadline = deadline});
+  }
+  if (!run_.lock.has_value()) {
+    run_.lock = registry::HeldId(++run_.last_id);
+    run_.link->Do(registry::HoldName{.held = *run_.lock,
+                                     .registry = kJobs,
+                                     .key = kCheckpointKey,
+                                     .deadline = deadline,
+                                     .lock = true,
+                                     .waits = true});
+  } else if (draws->Chance(300'000)) {
+    run_.link->Do(registry::ReleaseName{*run_.lock});
+    run_.lock.reset();
+  }
+}
+
+// The cluster must refuse this write once the operator has restricted programs.
+void HostingProgram::WriteSettings() {
+  const uint64_t call =
+      context_->history.Begin(Name(), kJobs, kSettingsKey, kPut);
+  run_.link->Do(registry::AskAboutName{
+      .question = registry::QuestionId(call),
+      .registry = kJobs,
+      .key = kSettingsKey,
+      .body = registry::Operation(registry::SaveRecord{
+          .registry = kJobs, .key = kSettingsKey, .value = ListItem(call)}),
+      .deadline = turns_.Read() + raft::Millis(1'000)});
+}
+
+// Retries and evictions need more of these short faults than ClientFaults
+// draws.
+void HostingProgram::InjectFault() {
+  Draws draws(world_->seed, Stream::kOperation, process_, run_.step, 2);
+  const HostingOptions& options = context_->options;
+  const uint64_t what = draws.Below(1'000);
+  if (what < 4) {
+    world_->Narrate(process_, "is killed");
+    Crash(/*power=*/false, 1 + draws.Exponential(100'000));
+  } else if (what < 10) {
+    world_->Narrate(process_,
+                    "is paused, and loses its connections to clients");
+    Pause(draws.Between(500'000, 2'500'000));
+    for (uint32_t i = 0; i < options.programs; ++i) {
+      world_->network->ResetConnections(process_, options.first_program + i,
+                                        SimNetwork::Reset::kFirstOnly,
+                                        /*cut=*/false);
+    }
+  } else if (what < 80) {
+    const auto other = static_cast<Process>(options.first_program +
+                                            draws.Below(options.programs));
+    world_->Narrate(process_,
+                    "loses its connections to client " + std::to_string(other));
+    const auto sides = static_cast<SimNetwork::Reset>(draws.Below(3));
+    world_->network->ResetConnections(process_, other, sides,
+                                      draws.Chance(500'000));
+  } else if (what < 130 && options.broken_leases) {
+    BreakClock(&draws);
+  }
+}
+
+void HostingProgram::BreakClock(Draws* draws) {
+  ++counts_.clock_faults;
+  world_->Narrate(process_, "has a clock fault");
+  const Instant now = world_->scheduler->now();
+  if (draws->Chance(200'000)) {
+    return turns_.clock().Jump(now, draws->Exponential(1'000'000));
+  }
+  const int64_t rates_ppm[] = {-950'000, -700'000, 0, 0, 2'000'000};
+  turns_.clock().SetRate(now, rates_ppm[draws->Below(5)]);
+}
+
+}  // namespace raregistry::sim

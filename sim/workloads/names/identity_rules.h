@@ -1,0 +1,24 @@
+// The rule `holder_identity`: every holder that a program is told about has the
+// machine and the program of the command that opened its session.
+#ifndef RAREGISTRY_SIM_WORKLOADS_NAMES_IDENTITY_RULES_H_
+#define RAREGISTRY_SIM_WORKLOADS_NAMES_IDENTITY_RULES_H_
+
+#include <cstdint>
+#include <string>
+
+#include "registry/program/program_io.h"
+#include "sim/workloads/names/ledger.h"
+
+namespace raregistry::sim {
+
+struct IdentityVerdict {
+  uint64_t identified = 0;  // holders that have an identity
+  std::string wrong;        // empty: all are right
+};
+
+IdentityVerdict JudgeIdentities(const Ledger& ledger,
+                                const registry::ProgramEffect& effect);
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_NAMES_IDENTITY_RULES_H_

@@ -1,0 +1,526 @@
+#include "sim/workloads/names/name_client.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "raft/base/check.h"
+#include "raft/base/digest.h"
+#include "sim/clients/program_steps.h"
+#include "sim/clients/unread.h"
+#include "sim/workloads/names/identity_rules.h"
+#include "sim/workloads/names/name_scenario.h"
+
+namespace raregistry::sim {
+
+namespace {
+
+using registry::HeldId;
+using registry::QuestionId;
+
+constexpr int64_t kActionGapUs = 60'000;
+
+// Bounds that a run of seconds would not meet as they ship, made small.
+registry::CallsOptions SmallBounds(Draws* draws) {
+  registry::CallsOptions bounds;
+  bounds.window_messages = static_cast<size_t>(draws->Between(1, 3));
+  bounds.routes_max = static_cast<size_t>(draws->Between(1, 2));
+  bounds.followed_max = static_cast<size_t>(draws->Between(1, 2));
+  bounds.idle = raft::Millis(draws->Between(300, 2'000));
+  return bounds;
+}
+
+NodeClock DrawClock(uint64_t seed, Process process) {
+  Draws draws(seed, Stream::kClock, process);
+  const int64_t offset = draws.Between(0, 1'000'000'000);
+  const int64_t rate = draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm);
+  return NodeClock(Instant(), offset, rate);
+}
+
+}  // namespace
+
+NameClient::NameClient(ClientContext* context, Process process,
+                       CallRules* rules, const Ledger* ledger,
+                       const NameClientOptions& options)
+    : context_(context),
+      seed_(context->seed),
+      process_(process),
+      scheduler_(context->scheduler),
+      network_(context->network),
+      rules_(rules),
+      ledger_(ledger),
+      options_(options),
+      turns_(seed_, process, scheduler_, DrawClock(seed_, process)) {}
+
+void NameClient::Start() {
+  network_->Listen(process_, registry::Listener::kClient,
+                   HostAddress(process_));
+  Draws draws(seed_, Stream::kClient, process_);
+  scheduler_->After(draws.Between(0, 200'000),
+                    {SimEvent::Kind::kRestart, process_, life_});
+  scheduler_->After(kActionGapUs, {SimEvent::Kind::kClient, process_});
+}
+
+void NameClient::Begin() {
+  ++life_;
+  Draws draws(seed_, Stream::kClient, process_, life_);
+  registry::ClientOptions options;
+  options.endpoints = context_->endpoints;
+  options.nonce =
+      "names-" + std::to_string(process_) + "-" + std::to_string(life_);
+  options.life = std::to_string(process_) + "." + std::to_string(life_);
+  options.identity = {.machine = "m" + std::to_string(process_),
+                      .program = "p" + options.life};
+  options.read_identities = true;
+  options.session_ttl = std::max(
+      raft::Millis(draws.Between(400, kUsualLeaseMs)), options_.least_lease);
+  options.attempt_timeout = raft::Millis(draws.Between(150, 500));
+  options.dial_timeout = raft::Millis(draws.Between(150, 500));
+  options.backoff_max = raft::Millis(draws.Between(50, 300));
+  options.deadline = raft::Millis(1'000);
+  options.seed = draws.Next();
+  if (draws.Chance(500'000)) {
+    options.grace = raft::Millis(draws.Between(0, 300));
+  }
+  turns_.NewLife();
+  network_->StartProcess(process_);
+  link_ = std::make_unique<registry::ProgramLink>(
+      registry::ProgramOptions{options, options_.small
+                                            ? SmallBounds(&draws)
+                                            : registry::CallsOptions()},
+      network_->transport(process_), turns_.Read(),
+      [this](registry::ProgramEffect effect) { OnTold(std::move(effect)); });
+  link_->SetObserver([this](const registry::ProgramEvent& event,
+                            const registry::ProgramEffects& effects) {
+    Observe(event, effects);
+  });
+  const auto tell = [this](registry::ProgramEvent event) {
+    link_->Do(std::move(event));
+  };
+  serving_ =
+      std::make_unique<SimulatedServers>(seed_, process_, life_, scheduler_,
+                                         rules_, tell, /*quick=*/options_.race);
+  watching_ = std::make_unique<SimulatedViews>(
+      ledger_, tell, [this](std::string_view checker, const std::string& text) {
+        Wrong(checker, text);
+      });
+  ends_by_.reset();
+  if (!options_.race) {
+    watching_->Watch(kUniqueNames, registry::RegistryKind::kUnique,
+                     /*paced=*/draws.Chance(500'000));
+    watching_->Watch(kDuplicateNames, registry::RegistryKind::kDuplicate,
+                     /*paced=*/draws.Chance(500'000));
+  }
+  if (options_.operators) {  // as registryctl watches
+    watching_->Watch(kClosed, std::nullopt, /*paced=*/false);
+  }
+  turns_.Request();
+}
+
+void NameClient::OnNetworkInput(NetworkInput input) {
+  if (!up()) return;
+  inbox_.push_back(std::move(input));
+  turns_.Request();
+}
+
+void NameClient::OnEvent(const SimEvent& event) {
+  switch (event.kind) {
+    case SimEvent::Kind::kTurn:
+    case SimEvent::Kind::kWake:
+      if (turns_.OnEvent(event)) RunTurn();
+      return;
+    case SimEvent::Kind::kRestart:
+      if (!up() && event.arg == life_) Begin();
+      return;
+    case SimEvent::Kind::kClient: {
+      if (event.arg != 0) {
+        if (!up() || event.arg / kRunsOfALife != life_) return;
+        serving_->OnOver(event.arg % kRunsOfALife);
+        return turns_.Request();
+      }
+      if (rests_) return;
+      Draws draws(seed_, Stream::kOperation, process_, ++actions_);
+      scheduler_->After(draws.Exponential(kActionGapUs) + 1, event);
+      if (!up() || !context_->TakeStep(process_, StepKind::kAction, actions_)) {
+        return;
+      }
+      act_due_ = true;
+      return turns_.Request();
+    }
+    default:
+      CHECK(false);
+  }
+}
+
+void NameClient::RunTurn() {
+  const raft::Time now = turns_.Read();
+  link_->OnTime(now);
+  // After a pause, what has arrived meanwhile is read first.
+  const raft::Time before = std::exchange(last_turn_, now);
+  const raft::Time due = now - before < registry::kOverslept ? now : before;
+  if (serving_->IsLate(due)) Wrong("answer_in_time", "waits for a reply");
+  for (const NetworkInput& input : std::exchange(inbox_, {})) {
+    Dispatch(input, link_.get());
+  }
+  if (std::exchange(act_due_, false) && !ends_by_.has_value()) Act();
+  ResumeUpdates(now);
+  serving_->Work(now);
+  link_->OnTurnEnd();
+  if (link_->program().ended()) {
+    ++seen_.ended;
+    Die(/*down_us=*/1'000);
+    network_->KillProcess(process_);
+    return options_.on_fate(ProgramFate::kEnded, 0);
+  }
+  if (ends_by_.has_value() && now >= *ends_by_) {
+    Wrong("answer_in_time", "does not end");
+  }
+  turns_.SetDeadline(std::min(
+      {link_->NextDeadline(), serving_->NextDeadline(),
+       paused_.empty() ? raft::Time::Never() : paused_.begin()->first}));
+  for (const auto& [id, holding] : holdings_) {
+    if (holding.state != Holding::State::kAsked || now < holding.deadline) {
+      continue;
+    }
+    Wrong("answer_in_time", "has no answer about " + holding.key);
+  }
+}
+
+// ------------------------------------------------------------- what it hears
+
+bool NameClient::Believes(const Holding& holding) const {
+  return up() && holding.state == Holding::State::kHeld &&
+         holding.session == SessionOf(holding).session &&
+         turns_.Read() < SessionOf(holding).valid_until;
+}
+
+void NameClient::OnSession(const registry::SessionSeen& seen) {
+  sessions_now_[seen.of_locks ? 1 : 0] = seen;
+  if (seen.session != registry::SessionId()) sessions_.insert(seen.session);
+  serving_->OnSession(seen, turns_.Read());
+}
+
+void NameClient::OnTold(registry::ProgramEffect effect) {
+  const IdentityVerdict verdict = JudgeIdentities(*ledger_, effect);
+  seen_.identified += verdict.identified;
+  if (!verdict.wrong.empty()) Wrong("holder_identity", verdict.wrong);
+  if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
+    OnSession(*seen);
+  } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
+    serving_->OnHeld(*held);
+    OnHeld(*held);
+  } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
+    serving_->Remove(lost->held, registry::StopCause::kTakenAway);
+    OnLost(*lost);
+  } else if (const auto* queued = std::get_if<registry::NameQueued>(&effect)) {
+    serving_->OnQueued(queued->held);
+  } else if (const auto* answer =
+                 std::get_if<registry::RequestCompleted>(&effect)) {
+    OnAnswer(*answer);
+  } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
+    serving_->OnDone(*done);
+  } else if (auto* run = std::get_if<registry::RunMessage>(&effect)) {
+    serving_->OnRunMessage(std::move(*run));
+  } else if (const auto* back = std::get_if<registry::TakeBack>(&effect)) {
+    serving_->OnTakeBack(back->held);
+  } else if (std::holds_alternative<registry::Listen>(effect)) {
+    link_->Do(registry::Listening{.address = HostAddress(process_)});
+  } else if (const auto* judge = std::get_if<registry::JudgeProgram>(&effect)) {
+    const bool gone = options_.is_gone(judge->life);
+    seen_.gone_found += gone;
+    link_->Do(registry::ProgramJudged{judge->session, gone});
+  } else if (const auto* news = std::get_if<registry::ViewResponse>(&effect)) {
+    watching_->OnNews(*news);
+  } else if (const auto* gone =
+                 std::get_if<registry::RegistrationGone>(&effect)) {
+    watching_->OnGone(*gone);
+    ++seen_.gone;
+  } else if (const auto* over = std::get_if<registry::ViewOver>(&effect)) {
+    watching_->OnOver(over->view);
+  } else if (std::holds_alternative<registry::ProgramLeaves>(effect)) {
+    holdings_.clear();
+  }
+}
+
+void NameClient::Observe(const registry::ProgramEvent& event,
+                         const registry::ProgramEffects& effects) {
+  RecordProgramStep(*context_, process_, life_, event, effects);
+  if (const auto* received = std::get_if<registry::MessageReceived>(&event)) {
+    rules_->Receive(received->text);
+    const bool runs = std::ranges::any_of(effects, [](const auto& effect) {
+      return std::holds_alternative<registry::RunMessage>(effect);
+    });
+    if (runs && received->process.session != sessions_now_[1].session) {
+      Wrong("right_process", "accepts message " + received->text +
+                                 ", which is for a server of another session");
+    }
+  }
+  for (const registry::ProgramEffect& effect : effects) {
+    const auto* answer = std::get_if<registry::AnswerMessage>(&effect);
+    if (answer != nullptr &&
+        answer->outcome == registry::CallOutcome::kNoProcess) {
+      rules_->Refuse();
+    }
+  }
+}
+
+void NameClient::OnHeld(const registry::NameHeld& held) {
+  const auto found = holdings_.find(held.held);
+  if (found == holdings_.end() ||
+      found->second.state == Holding::State::kLost) {
+    return Wrong("told_after_the_end", "is told of a name that it has not");
+  }
+  Holding& holding = found->second;
+  const bool first = holding.state == Holding::State::kAsked;
+  if (first) ++seen_.held;
+  if (first && holding.lock) ++seen_.locked;
+  if (first && holding.serves) ++seen_.served;
+  if (!first && holding.session != held.session) ++seen_.renewed;
+  if (!first && holding.lock) {
+    Wrong("stays_lost", "gets " + holding.key + " a second time");
+  }
+  if (held.token <= holding.token) {
+    Wrong("tokens_rise", "gets " + holding.key + " again under token " +
+                             std::to_string(held.token.value()));
+  }
+  holding.state = Holding::State::kHeld;
+  holding.session = held.session;
+  holding.token = held.token;
+  if (!Believes(holding)) {
+    Wrong("held_when_told",
+          "is told that it holds " + holding.key + ", and its lease is over");
+  }
+}
+
+bool NameClient::IsOwn(const registry::Registration& one, HeldId id) const {
+  return sessions_.contains(one.pid.session) &&
+         one.pid.local % registry::kSecondProcess == id.value();
+}
+
+void NameClient::OnLost(const registry::NameLost& lost) {
+  const auto found = holdings_.find(lost.held);
+  if (found == holdings_.end()) {
+    return Wrong("told_after_the_end", "is told of a name that it gave back");
+  }
+  Holding& holding = found->second;
+  holding.state = Holding::State::kLost;
+  const bool other = lost.error == registry::Error::kAlreadyRegistered;
+  if (lost.error == registry::Error::kKindMismatch) {
+    ++seen_.other_kind;
+    return CheckKind(holding.registry, holding.unique, holding.asked);
+  }
+  // It may have had the name anew, and not known it yet.
+  if (!other &&
+      ledger_->WasTakenSince(holding.registry, holding.key, holding.asked)) {
+    ++seen_.taken;
+    return;
+  }
+  if (holding.lock && lost.was_held) {
+    ++seen_.locks_lost;  // for good: it never comes back
+    return;
+  }
+  ++(lost.was_held ? seen_.lost : other ? seen_.refused : seen_.timed_out);
+  if (other && !lost.holder.has_value()) {
+    Wrong("learns_the_holder", "is not told who has " + holding.key);
+  }
+  if (lost.was_held && !other) {
+    Wrong("comes_back",
+          "loses " + holding.key + " to nobody: " + raft::Describe(lost));
+  }
+  if (!lost.holder.has_value()) return;
+  for (const auto& [id, newest] : released_) {
+    if (!IsOwn(*lost.holder, id) || holding.id <= newest) continue;
+    Wrong("free_when_released",
+          "is refused " + holding.key + " because of its own released Held");
+  }
+}
+
+void NameClient::OnAnswer(const registry::RequestCompleted& answered) {
+  if (OnUpdateAnswer(answered)) return;
+  const auto found = questions_.find(answered.question);
+  CHECK(found != questions_.end());
+  const Question question = found->second;
+  questions_.erase(found);
+  if (registry::ErrorOf(answered.result) == registry::Error::kKindMismatch) {
+    return CheckKind(question.registry, question.unique, question.asked);
+  }
+  const auto* reply = std::get_if<registry::ReadReply>(&answered.result);
+  if (reply == nullptr) return;
+  ++seen_.answers;
+  // Some want to hear when what they have found ends.
+  if (!reply->registrations.empty() && answered.question.value() % 4 == 0) {
+    watching_->Monitor(
+        question.registry, KindOf(question.unique), question.key,
+        reply->registrations.front(),
+        /*follows_updates=*/options_.updates != nullptr && !question.unique);
+  }
+  const auto own = std::ranges::count_if(
+      reply->registrations,
+      [&](const auto& one) { return IsOwn(one, question.about); });
+  if (question.released && own > 0) {
+    Wrong("free_when_released", "finds a name that it has released before");
+  }
+  if (own > 1) Wrong("one_step", "finds an update as two registrations");
+  const auto holding = holdings_.find(question.about);
+  if (question.released || holding == holdings_.end() ||
+      holding->second.value != question.value ||
+      SessionOf(holding->second).session != question.session ||
+      !Believes(holding->second) ||
+      ledger_->WasTaken(question.registry, holding->second.key,
+                        holding->second.token)) {
+    return;
+  }
+  for (const registry::Registration& one : reply->registrations) {
+    if (IsOwn(one, question.about) &&
+        HolderPartOf(one.value) == registry::Value(question.value)) {
+      return;
+    }
+  }
+  Wrong("sees_its_updates", "does not find its last update");
+}
+
+void NameClient::CheckKind(const std::string& registry, bool unique,
+                           Instant asked) {
+  if (ledger_->WasOfKind(registry, KindOf(!unique), asked)) return;
+  Wrong("kind_is_true", "is told that " + registry + " is not " +
+                            std::string(ToString(KindOf(unique))));
+}
+
+void NameClient::Wrong(std::string_view checker, const std::string& text) {
+  if (!ledger_->CanJudge(checker)) return;
+  context_->violations->Add(Violation::Kind::kSafety, checker,
+                            Name() + " " + text);
+}
+
+// ------------------------------------------------------------------- faults
+
+std::string NameClient::WhyKept(size_t programs, size_t lives) const {
+  if (!up()) return "";
+  const size_t names = std::ranges::count_if(holdings_, [](const auto& entry) {
+    return entry.second.state != Holding::State::kLost;
+  });
+  const registry::Program& program = link_->program();
+  if (program.names().size() != names) {
+    return "has " + std::to_string(program.names().size()) + " names, and " +
+           std::to_string(names) + " are held";
+  }
+  const auto kept = [](std::string_view what, size_t entries, size_t most) {
+    return entries <= most
+               ? ""
+               : "keeps " + std::to_string(entries) + " entries of " +
+                     std::string(what) + ", and needs " + std::to_string(most);
+  };
+  // A name, its key and what it waits for, with its times and its call; a
+  // question; a registry.
+  const size_t questions = questions_.size() + kServerKeys + watching_->size();
+  std::string why =
+      kept("names", program.names().entries(), 8 * names + 6 * questions + 5);
+  // A call with its time and its request, for each session what keeps it alive,
+  // and connections.
+  if (why.empty()) {
+    why = kept("requests to members", program.client().entries(),
+               5 * (names + questions) + 20);
+  }
+  // A route, its name, and its places with programs that it has led to; a
+  // program; a message that its server has not answered, though its caller
+  // waits no more.
+  if (why.empty()) {
+    why = kept(
+        "calls", program.calls().entries(),
+        kServerKeys * (2 + programs) + programs + 2 * program.calls().size());
+  }
+  if (why.empty()) {
+    why = kept("questions about servers", program.holder_questions().size(),
+               kServerKeys);
+  }
+  if (why.empty() &&
+      program.calls().followed() != program.holder_questions().followed()) {
+    why = "does not know which servers it follows";
+  }
+  // What is watched, with a copy of it and a question; a server.
+  if (why.empty()) {
+    why = kept("views and servers", program.entries(),
+               names + watching_->entries(programs));
+  }
+  // To members and programs, by address; and those that have called, with the
+  // time to say hello, and their programs.
+  if (why.empty()) {
+    why = kept("connections", link_->entries(), 2 * (programs + 4));
+  }
+  if (why.empty()) {
+    why = kept("callers", link_->receiver().entries(), 3 * lives);
+  }
+  return why;
+}
+
+Finding NameClient::Unsettled() {
+  // A cluster that was never upgraded cannot be watched.
+  if (context_->state().version() < registry::Claim::kSince) return {};
+  if (!up()) return {"view_is_true", Name() + " is down"};
+  if (!atomics_.empty() || !confirmations_.empty()) {
+    return {"answer_in_time", Name() + " has no result of an update"};
+  }
+  watching_->TakeMore();
+  turns_.Request();
+  const std::string why = watching_->WhyUntrue(context_->state());
+  if (why.empty()) return {};
+  return {"view_is_true", Name() + " " + why};
+}
+
+void NameClient::AddBeliefs(std::vector<Belief>* beliefs) const {
+  for (const auto& [id, holding] : holdings_) {
+    if (!holding.unique || !Believes(holding)) continue;
+    beliefs->push_back(
+        {process_, holding.registry, holding.key, holding.token});
+  }
+}
+
+void NameClient::Count(Counters* counters) const {
+  AddCounters("names_", seen_, counters);
+}
+
+void NameClient::Crash(bool power, int64_t down_us) {
+  if (!up()) return;
+  if (power) {
+    network_->PowerOff(process_);
+  } else {
+    KillWithInbox(network_, process_, inbox_);
+  }
+  Die(down_us);
+  options_.on_fate(power ? ProgramFate::kLostPower : ProgramFate::kKilled,
+                   down_us);
+}
+
+// In good order it has closed what was open itself.
+void NameClient::Die(int64_t down_us) {
+  link_.reset();
+  serving_.reset();
+  watching_.reset();
+  ends_by_.reset();
+  inbox_.clear();
+  for (registry::SessionSeen& seen : sessions_now_) seen = {};
+  sessions_.clear();
+  holdings_.clear();
+  released_.clear();
+  questions_.clear();
+  atomics_.clear();
+  paused_.clear();
+  confirmations_.clear();
+  act_due_ = false;
+  turns_.Die();
+  scheduler_->After(down_us, {SimEvent::Kind::kRestart, process_, life_});
+}
+
+void NameClient::Pause(int64_t length_us) {
+  if (!up()) return;
+  turns_.Pause(scheduler_->now() + length_us);
+  options_.on_fate(ProgramFate::kPaused, length_us);
+}
+
+void NameClient::Rest() {
+  rests_ = true;
+  if (up()) return turns_.Resume();
+  scheduler_->After(1, {SimEvent::Kind::kRestart, process_, life_});
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,322 @@
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "sim/shrink.h"
+#include "sim/workloads/names/name_scenario_text.h"
+#include "sim/workloads/names/name_world.h"
+#include "sim/world/random.h"
+
+namespace raregistry::sim {
+namespace {
+
+constexpr char kKeptScenarios[] = "testdata/scenarios/names/";
+
+using Sums = std::map<std::string, uint64_t>;
+
+// Runs a scenario that must break no rule, and adds up its counters.
+void RunWell(const NameScenario& scenario, Sums* sums) {
+  const SimulationResult result = SimulateNames(scenario);
+  for (const Violation& violation : result.violations) {
+    ADD_FAILURE() << violation.checker << ": " << violation.text
+                  << "\nfor simulate --scenario=FILE:\n"
+                  << ToText(scenario);
+  }
+  for (const auto& [name, value] : result.faults) (*sums)[name] += value;
+}
+
+absl::StatusOr<NameScenarioFile> ReadKept(const std::string& path) {
+  std::ifstream in(path);
+  return ParseNameScenario(std::string(std::istreambuf_iterator<char>(in), {}));
+}
+
+class NamesTest : public testing::TestWithParam<Profile> {};
+
+TEST_P(NamesTest, ClusterAndClientsAgree) {
+  constexpr uint64_t kSeeds = 60;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    RunWell(DrawNameScenario({.seed = seed, .profile = GetParam()}), &sums);
+  }
+  // What the rules are about has happened, and often.
+  const Sums more_than = {{"names_held", kSeeds * 10},
+                          {"names_refused", kSeeds * 10},
+                          {"names_answers", kSeeds * 10},
+                          {"names_identified", kSeeds * 10},
+                          {"names_timed_out", kSeeds},
+                          {"names_renewed", kSeeds},
+                          {"names_lost", 0},
+                          {"names_locked", kSeeds * 2},
+                          {"names_locks_lost", 0},
+                          {"names_served", kSeeds},
+                          {"names_taken", kSeeds / 4},
+                          {"names_gone_found", 0},
+                          {"names_other_kind", kSeeds / 4},
+                          {"registries_renewed", kSeeds / 4},
+                          {"backups_finished", kSeeds * 2},
+                          {"backups_overtaken", kSeeds / 4},
+                          {"backups_refused", kSeeds / 4},
+                          {"recoveries_with_a_long_lease", 0},
+                          {"busy_cleaned_up_with_unread", 0},
+                          {"servers_replaced", 0},
+                          {"servers_stopped_in_order", kSeeds},
+                          {"servers_stopped_with_warning", 0},
+                          {"calls_replied", kSeeds * 20},
+                          {"calls_refused", kSeeds / 4},
+                          {"calls_not_found", kSeeds / 4},
+                          {"calls_unknown_done", 0}};
+  for (const auto& [name, least] : more_than) {
+    EXPECT_GT(sums[name], least) << name;
+  }
+}
+
+TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
+  constexpr uint64_t kSeeds = 30;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    RunWell(DrawHttpScenario({.seed = seed, .profile = GetParam()}), &sums);
+  }
+  const Sums more_than = {{"names_held", kSeeds},
+                          {"http_names", kSeeds * 2},
+                          {"http_names_after_wait", kSeeds / 2},
+                          {"http_sessions_lost", kSeeds},
+                          {"http_sessions_without_processes", kSeeds},
+                          {"http_retries", kSeeds},
+                          {"http_cancelled", kSeeds},
+                          {"http_conflict", kSeeds / 4},
+                          {"http_kind_mismatch", kSeeds / 4},
+                          {"http_outcome_unknown", 0},
+                          {"http_holds_ended", kSeeds},
+                          {"http_stream_lists", kSeeds},
+                          {"http_stream_changes_within_lists", 0},
+                          {"http_stream_resets", kSeeds / 4}};
+  for (const auto& [name, least] : more_than) {
+    EXPECT_GT(sums[name], least) << name;
+  }
+}
+
+TEST_P(NamesTest, RecordsOverHttpAreFenced) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 12 && !HasFailure(); ++seed) {
+    RunWell(DrawRecordScenario({.seed = seed, .profile = GetParam()}), &sums);
+  }
+  for (const char* event :
+       {"holder_writes", "free_writes", "forced_writes", "deletes",
+        "duplicates", "refused_as_replaced", "refused_as_late",
+        "refused_as_held", "unknown", "reads", "reads_missing", "lists"}) {
+    EXPECT_GT(sums[std::string("http_record_") + event], 0u) << event;
+  }
+}
+
+TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
+  constexpr uint64_t kSeeds = 20;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    RunWell(DrawUpdateScenario({.seed = seed, .profile = GetParam()}), &sums);
+  }
+  const Sums more_than = {{"names_atomic", kSeeds * 10},
+                          {"names_conflicts", kSeeds * 10},
+                          {"names_atomic_unknown", 0},
+                          {"names_confirmed", kSeeds * 2},
+                          {"names_unconfirmed", kSeeds}};
+  for (const auto& [name, least] : more_than) {
+    EXPECT_GT(sums[name], least) << name;
+  }
+}
+
+TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
+  constexpr uint64_t kSeeds = 30;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    RunWell(DrawActorScenario({.seed = seed}), &sums);
+  }
+  // Every event that the world counts has occurred.
+  for (const auto& [name, sum] : sums) EXPECT_GT(sum, 0u) << name;
+  const Sums more_than = {{"calls_durable_writes", kSeeds * 50},
+                          {"calls_durable_reads", kSeeds * 20},
+                          {"calls_volatile_writes", kSeeds * 20},
+                          {"calls_retried", kSeeds * 2},
+                          {"saves_duplicate", kSeeds / 2},
+                          {"hosts_moves", kSeeds / 2},
+                          {"hosts_evictions", kSeeds / 10}};
+  for (const auto& [name, least] : more_than) {
+    EXPECT_GT(sums[name], least) << name;
+  }
+}
+
+TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
+  NameScenario scenario = DrawActorScenario({.seed = 1});
+  const auto file = ParseNameScenario(ToText(scenario));
+  ASSERT_TRUE(file.ok()) << file.status();
+  EXPECT_EQ(SimulateNames(file->scenario).digest,
+            SimulateNames(scenario).digest);
+  scenario.names.updates = true;
+  EXPECT_FALSE(Validate(scenario).ok());
+}
+
+INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
+                         testing::Values(Profile::kHealthy, Profile::kAll,
+                                         Profile::kNet, Profile::kClock,
+                                         Profile::kProcess),
+                         [](const auto& info) {
+                           return std::string(ToString(info.param));
+                         });
+
+TEST(NameWorldTest, ProgramsDieTogetherWithTheirNodes) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 30 && !HasFailure(); ++seed) {
+    NameScenario scenario =
+        DrawNameScenario({.seed = seed, .profile = Profile::kProcess});
+    scenario.names.way_back = RecoveryMethod::kNotNeeded;
+    scenario.names.restore_everywhere = false;
+    scenario.names.busy_program = false;
+    scenario.names.embedded_members = true;
+    RunWell(scenario, &sums);
+  }
+  for (const char* name :
+       {"embedded_killed", "embedded_lost_power", "embedded_leaders",
+        "embedded_paused", "embedded_stopped", "embedded_taken_over",
+        "embedded_restarted", "names_gone_found"}) {
+    EXPECT_GT(sums[name], 0u) << name;
+  }
+}
+
+TEST(NameWorldTest, OneOfTwoHundredServes) {
+  uint64_t served = 0;
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    Sums sums;
+    RunWell(DrawRace({.seed = seed, .profile = Profile::kNet}), &sums);
+    EXPECT_GT(sums["names_refused"], 50u);
+    EXPECT_GT(sums["calls_replied"], 100u);
+    served += sums["names_served"];
+  }
+  EXPECT_GE(served, 3u);
+}
+
+TEST(NameWorldTest, OneNodeServesABackupThatIsRestoredEverywhere) {
+  uint64_t losers = 0;
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 40 && !HasFailure(); ++seed) {
+    NameScenario scenario = DrawNameScenario(
+        {.seed = seed, .profile = Profile::kNet, .nodes = seed % 4 ? 3u : 5u});
+    scenario.config.accounts = false;
+    scenario.names.way_back =
+        seed % 3 ? RecoveryMethod::kRestore : RecoveryMethod::kRestoreEmpty;
+    scenario.names.restore_everywhere = true;
+    scenario.names.backup_clients = 1;
+    scenario.config.length_us =
+        scenario.plan.heal_at_us + RecoveryUs(scenario.names.way_back);
+    RunWell(scenario, &sums);
+    losers += scenario.config.nodes - 1;
+  }
+  EXPECT_EQ(sums["restores_yielded"], losers);
+}
+
+TEST(NameWorldTest, ARestoredClusterIsBackedUpAndRestoredAgain) {
+  Sums sums;
+  for (uint64_t seed = 1; sums["recoveries_from_a_restored"] == 0; ++seed) {
+    ASSERT_LT(seed, 1'000u);
+    const NameScenario scenario = DrawNameScenario({.seed = seed});
+    if (scenario.names.way_back == RecoveryMethod::kRestore) {
+      RunWell(scenario, &sums);
+    }
+  }
+  EXPECT_GT(sums["recoveries_from_a_file"], sums["recoveries_from_a_restored"]);
+}
+
+TEST(NameWorldTest, TheSameSeedIsTheSameRun) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    for (const auto draw : {DrawNameScenario, DrawHttpScenario}) {
+      const NameScenario scenario =
+          draw({.seed = seed, .profile = Profile::kStorm});
+      EXPECT_EQ(SimulateNames(scenario).digest, SimulateNames(scenario).digest);
+    }
+  }
+}
+
+TEST(NameWorldTest, WithoutStepsActorsDoNothing) {
+  NameScenario scenario = DrawNameScenario({.seed = 1});
+  scenario.names.operators = true;
+  scenario.steps.emplace();
+  Sums sums;
+  RunWell(scenario, &sums);
+  EXPECT_EQ(sums.at("names_held"), 0u);
+  EXPECT_EQ(sums.at("actors_cut_off"), 0u);
+  EXPECT_EQ(sums.at("actors_paused"), 0u);
+}
+
+// Otherwise the shrinker could replace a bug by a false alarm.
+TEST(NameWorldTest, DisablingStepsBreaksNoRule) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    NameScenario scenario = DrawNameScenario({.seed = seed});
+    const ProcessLayout layout(scenario);
+    Draws draws(seed, Stream::kOperation);
+    scenario.steps.emplace();
+    for (Process actor = layout.first_actor; layout.IsActor(actor); ++actor) {
+      for (const StepKind kind : kStepKinds) {
+        for (uint64_t n = 1; n <= 150; ++n) {
+          if (draws.Chance(300'000)) {
+            scenario.steps->push_back({actor, kind, n, n});
+          }
+        }
+      }
+    }
+    RunWell(scenario, &sums);
+  }
+  EXPECT_GT(sums["names_held"], 20u);
+}
+
+TEST(NameWorldTest, KeptScenariosEndAsTheyExpect) {
+  size_t files = 0;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(kKeptScenarios)) {
+    if (entry.path().extension() != ".scenario") continue;
+    SCOPED_TRACE(entry.path().string());
+    ++files;
+    const auto file = ReadKept(entry.path().string());
+    ASSERT_TRUE(file.ok()) << file.status().message();
+    ASSERT_TRUE(file->expect.has_value());
+    EXPECT_EQ(ToString(OutcomeOf(SimulateNames(file->scenario)).verdict),
+              ToString(*file->expect));
+  }
+  EXPECT_GT(files, 0u);
+}
+
+// A quota for the living clients alone starves the programs, although the
+// product is right. Such a scenario is refused, and no seed draws one.
+TEST(NameWorldTest, AQuotaNeedsRoomForAbandonedSessions) {
+  auto file = ReadKept(std::string(kKeptScenarios) +
+                       "abandoned_permanent_sessions.scenario");
+  ASSERT_TRUE(file.ok()) << file.status().message();
+  NameScenario tight = file->scenario;
+  tight.config.bounds.node.sessions_per_account = 8;
+  EXPECT_FALSE(Validate(tight).ok());
+  // A rule notices it only if a starved program has a name to register again.
+  while (OutcomeOf(SimulateNames(tight)).verdict.checker != "comes_back") {
+    ASSERT_LT(++tight.seed, 100u);
+  }
+
+  // That seed passes with room for the sessions, and also without the crashes.
+  Sums sums;
+  file->scenario.seed = tight.seed;
+  RunWell(file->scenario, &sums);
+  tight.plan.faults.clear();
+  EXPECT_TRUE(Validate(tight).ok());
+  RunWell(tight, &sums);
+
+  // In this seed the bystander once abandoned a session under a quota of 8.
+  const NameScenario drawn = DrawNameScenario({.seed = 77000377});
+  EXPECT_EQ(drawn.config.bounds.node.sessions_per_account, 8u);
+  EXPECT_TRUE(Validate(drawn).ok());
+  RunWell(drawn, &sums);
+}
+
+}  // namespace
+}  // namespace raregistry::sim

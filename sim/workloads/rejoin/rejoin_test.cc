@@ -1,0 +1,107 @@
+// Tests of the rejoin world, and of relabeling on a simulated disk.
+#include <map>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "raft/storage/relabel.h"
+#include "registry/enrollment/applicant.h"
+#include "sim/workloads/rejoin/rejoin_world.h"
+
+namespace raregistry::sim {
+namespace {
+
+TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
+  std::map<std::string, uint64_t> counts;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    const SimulationResult result = SimulateRejoin(seed);
+    for (const Violation& violation : result.violations) {
+      ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
+    for (const auto& [name, count] : result.faults) counts[name] += count;
+    for (const auto& [name, count] : result.counts) counts[name] += count;
+  }
+  for (const char* name :
+       {"disk_wiped", "blank_image_restored", "old_disk_reattached",
+        "disk_cloned", "configuration_cloned", "partition", "number_removed",
+        "majority_lost", "power_cut_in_setup"}) {
+    EXPECT_GT(counts[name], 0U) << name;
+  }
+  EXPECT_GT(counts["enrollments"], 100U);
+}
+
+TEST(RejoinWorldTest, ACloneOfTheOnlyInitialMemberFoundsNoCluster) {
+  for (const uint64_t seed : {305, 344, 585}) {
+    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
+  }
+}
+
+// A founder starts over after a vote and restarts; a founder's hello is late.
+TEST(RejoinWorldTest, AnInterruptedFoundingCompletes) {
+  for (const uint64_t seed : {108824, 110804}) {
+    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
+  }
+}
+
+TEST(RejoinWorldTest, IsDeterministic) {
+  EXPECT_EQ(SimulateRejoin(7).digest, SimulateRejoin(7).digest);
+}
+
+class RelabelTest : public testing::Test {
+ protected:
+  RelabelTest() {
+    after_.identity.node.incarnation = 2;
+    after_.identity.version = raft::kFirstVersion;
+    after_.disk = {.disk = raft::DiskId(8), .cluster = raft::FoundingId(9)};
+    EXPECT_TRUE(Format(&disk_, "d", before_.identity, before_.disk).ok());
+    EXPECT_TRUE(OpenDirectory(&disk_).ok());
+  }
+  static absl::StatusOr<raft::storage::OpenResult> OpenDirectory(
+      SimDisk* disk) {
+    return Open(disk, "d", raft::storage::StorageOptions::Tiny());
+  }
+
+  const registry::DirectoryLabel before_ =
+      registry::UnenrolledLabel(raft::ClusterId(1), 3, raft::DiskId(7));
+  registry::DirectoryLabel after_ = before_;
+  SimDisk disk_;
+};
+
+TEST_F(RelabelTest, IsAtomicAtEveryPowerCut) {
+  bool completed = false;
+  for (uint64_t attempt = 0; !completed; ++attempt) {
+    SimDisk disk = disk_;
+    disk.set_hook([left = attempt / 16](const FileOperation&) mutable {
+      return left-- == 0 ? absl::AbortedError("cut") : absl::OkStatus();
+    });
+    completed = Relabel(&disk, "d", after_.identity, after_.disk).ok();
+    ASSERT_TRUE(completed || disk.dead());
+    disk.set_hook(nullptr);
+    disk.Crash(attempt);
+    ASSERT_EQ(FinishRelabel(&disk, "d"), absl::OkStatus()) << attempt;
+    const auto opened = OpenDirectory(&disk);
+    ASSERT_EQ(opened.status(), absl::OkStatus()) << attempt;
+    const auto& expected =
+        completed || opened->recovered.identity.node == after_.identity.node
+            ? after_
+            : before_;
+    EXPECT_EQ(opened->recovered.identity, expected.identity);
+    EXPECT_EQ(opened->recovered.disk, expected.disk);
+  }
+}
+
+TEST_F(RelabelTest, RefusesADirectoryWithAVote) {
+  ASSERT_TRUE(OpenDirectory(&disk_)
+                  ->storage
+                  ->Append({{.token = raft::PersistToken(1),
+                             .term = raft::Term(1),
+                             .vote = {1, 1}}})
+                  .ok());
+  const uint64_t contents = disk_.StateDigest();
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      Relabel(&disk_, "d", after_.identity, after_.disk)));
+  EXPECT_EQ(disk_.StateDigest(), contents);
+}
+
+}  // namespace
+
+}  // namespace raregistry::sim

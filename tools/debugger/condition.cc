@@ -1,0 +1,281 @@
+#include "tools/debugger/condition.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <limits>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "tools/common/args.h"
+
+namespace raregistry::tools {
+namespace {
+
+enum class Takes : uint8_t { kNothing, kText, kNumber, kTime };
+struct Word {
+  const char* name;
+  Takes takes;
+  const char* help;
+};
+constexpr std::array<Word, 16> kWords = {{
+    {"member", Takes::kText, "a turn of this member: member=n2"},
+    {"role", Takes::kText, "it is leader, follower, candidate, pre-candidate"},
+    {"term", Takes::kNumber, "its term"},
+    {"commit", Takes::kNumber, "its committed index"},
+    {"applied", Takes::kNumber, "its applied index"},
+    {"entry", Takes::kNumber, "it applies this entry"},
+    {"key", Takes::kText, "it is about this name: key=services/db"},
+    {"session", Takes::kNumber, "it hears of this session"},
+    {"answer", Takes::kText, "a client gets this error: answer=unavailable"},
+    {"disk", Takes::kTime, "a write took so long: disk>=100ms"},
+    {"paused", Takes::kTime, "it did not run for so long: paused>=500ms"},
+    {"sync_failed", Takes::kNothing, "the disk takes nothing"},
+    {"no_majority", Takes::kNothing, "no majority is connected"},
+    {"undelivered", Takes::kNothing, "a message of it never arrives"},
+    {"gone", Takes::kNothing, "a name loses its owner (with key: this one)"},
+    {"differs", Takes::kNothing, "it did not go as recorded"},
+}};
+
+const Word* Find(std::string_view name) {
+  const auto found = std::ranges::find_if(
+      kWords, [&](const Word& word) { return word.name == name; });
+  return found == kWords.end() ? nullptr : &*found;
+}
+
+// Words that are one of a few: what cannot be is no condition that never holds.
+absl::Status CheckValue(const std::string& word, const std::string& value) {
+  std::vector<std::string> known;
+  if (word == "role") {
+    for (const raft::Role role :
+         {raft::Role::kFollower, raft::Role::kPreCandidate,
+          raft::Role::kCandidate, raft::Role::kLeader}) {
+      known.emplace_back(ToString(role));
+    }
+  } else if (word == "answer") {
+    for (int error = 0; error <= static_cast<int>(registry::Error::kConflict);
+         ++error) {
+      known.emplace_back(ToString(static_cast<registry::Error>(error)));
+    }
+  } else if (word == "member") {
+    return ParseNode(value).status();
+  }
+  if (known.empty() || std::ranges::find(known, value) != known.end()) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      word, " is one of ", absl::StrJoin(known, ", "), Hint("", value, known)));
+}
+
+std::string Full(const NameChange& name) {
+  return absl::StrCat(name.registry, "/", name.change.key);
+}
+
+}  // namespace
+
+std::string Condition::Help() {
+  std::string help;
+  for (const Word& word : kWords) {
+    absl::StrAppend(&help, "  ", word.name,
+                    std::string(14 - std::strlen(word.name), ' '), word.help,
+                    "\n");
+  }
+  return help;
+}
+
+absl::StatusOr<Condition> Condition::Parse(std::string_view text) {
+  Condition condition;
+  condition.text_ = std::string(text);
+  const std::vector<std::string> words =
+      absl::StrSplit(std::string(text), ' ', absl::SkipEmpty());
+  for (const std::string& word : words) {
+    const size_t end = word.find_first_of("<>=");
+    Part part{.word = word.substr(0, end)};
+    std::string rest = end == std::string::npos ? "" : word.substr(end);
+    if (rest.starts_with(">=")) part.compare = Compare::kAtLeast;
+    if (rest.starts_with("<=")) part.compare = Compare::kAtMost;
+    part.value = rest.substr(std::min(
+        rest.size(), part.compare == Compare::kIs ? size_t{1} : size_t{2}));
+    const Word* known = Find(part.word);
+    if (known == nullptr) {
+      std::vector<std::string> names;
+      for (const Word& each : kWords) names.emplace_back(each.name);
+      return absl::InvalidArgumentError(absl::StrCat(
+          "'", part.word, "' is no condition", Hint("", part.word, names)));
+    }
+    if ((known->takes == Takes::kNothing) != part.value.empty()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(part.word,
+                       known->takes == Takes::kNothing ? " takes no value"
+                                                       : " needs a value: ",
+                       known->takes == Takes::kNothing ? "" : known->help));
+    }
+    const absl::Status value = CheckValue(part.word, part.value);
+    if (!value.ok()) return value;
+    if (known->takes == Takes::kNumber) {
+      // A session as --only has it.
+      if (part.value.ends_with(":")) part.value.pop_back();
+      const absl::StatusOr<int64_t> number = ParseInteger(part.value);
+      if (!number.ok()) return number.status();
+      part.number = *number;
+    }
+    if (known->takes == Takes::kTime) {
+      const absl::StatusOr<raft::Duration> time = ParseDuration(part.value);
+      if (!time.ok()) return time.status();
+      part.number = time->value();
+      if (part.compare == Compare::kIs) part.compare = Compare::kAtLeast;
+    }
+    condition.parts_.push_back(std::move(part));
+  }
+  if (condition.parts_.empty()) {
+    return absl::InvalidArgumentError("a condition is needed; it may have\n" +
+                                      Help());
+  }
+  return condition;
+}
+
+std::string_view Condition::key() const {
+  const auto found = std::ranges::find(parts_, "key", &Part::word);
+  return found == parts_.end() ? std::string_view() : found->value;
+}
+
+bool Condition::Holds(const Turn& turn, bool no_majority) const {
+  return std::ranges::all_of(
+      parts_, [&](const Part& part) { return Holds(part, turn, no_majority); });
+}
+
+bool Condition::HoldsNumber(const Part& part, const Turn& turn) const {
+  const auto compare = [&part](uint64_t number) {
+    const auto wanted = static_cast<uint64_t>(part.number);
+    return part.compare == Compare::kIs        ? number == wanted
+           : part.compare == Compare::kAtLeast ? number >= wanted
+                                               : number <= wanted;
+  };
+  if (part.word == "term") return compare(turn.after.term.value());
+  if (part.word == "commit") return compare(turn.after.commit.value());
+  if (part.word == "applied") return compare(turn.after.applied.value());
+  if (part.word == "disk") {
+    return turn.disk_took > raft::Duration(0) &&
+           compare(static_cast<uint64_t>(turn.disk_took.value()));
+  }
+  if (part.word == "paused") {
+    return turn.paused > raft::Duration(0) &&
+           compare(static_cast<uint64_t>(turn.paused.value()));
+  }
+  if (part.word == "entry") {
+    const auto entry = static_cast<uint64_t>(part.number);
+    return turn.before.applied.value() < entry &&
+           entry <= turn.after.applied.value();
+  }
+  return std::ranges::any_of(turn.sessions, [&](registry::SessionId session) {
+    return compare(session.value());
+  });
+}
+
+bool Condition::Holds(const Part& part, const Turn& turn,
+                      bool no_majority) const {
+  if (part.word == "member") {
+    return ToString(turn.place.member) == part.value;
+  }
+  if (part.word == "role") return ToString(turn.after.role) == part.value;
+  if (part.word == "key") {
+    return std::ranges::find(turn.keys, part.value) != turn.keys.end() ||
+           std::ranges::find(turn.names, part.value, Full) != turn.names.end();
+  }
+  if (part.word == "gone") {
+    return std::ranges::any_of(turn.names, [&](const NameChange& name) {
+      return name.gone() && (key().empty() || Full(name) == key());
+    });
+  }
+  if (part.word == "answer") {
+    return std::ranges::any_of(turn.calls, [&](const Span& call) {
+      return ToString(call.error) == part.value;
+    });
+  }
+  if (part.word == "sync_failed") return turn.disk_failed;
+  if (part.word == "no_majority") return no_majority;
+  if (part.word == "undelivered") {
+    return std::ranges::any_of(turn.out, &Item::lost);
+  }
+  if (part.word == "differs") return !turn.differs.empty();
+  return HoldsNumber(part, turn);
+}
+
+absl::StatusOr<RunPosition> RunPosition::Parse(std::string_view typed) {
+  const std::string text(typed);
+  RunPosition position;
+  if (text == "begin" || text.empty()) return position;
+  if (text == "end") return End();
+  double seconds = 0;
+  if (text.ends_with("s") && !text.starts_with("n") &&
+      absl::SimpleAtod(text.substr(0, text.size() - 1), &seconds) &&
+      seconds >= 0 && seconds < 1e12) {
+    position.since_ = raft::Duration(static_cast<int64_t>(seconds * 1e6));
+    return position;
+  }
+  const size_t colon = std::min(text.find(':'), text.size() - 1);
+  const absl::StatusOr<raft::NodeId> member = ParseNode(text.substr(0, colon));
+  const absl::StatusOr<int64_t> step = ParseInteger(text.substr(colon + 1));
+  if (member.ok() && step.ok() && *step > 0) {
+    position.place_ = Place{*member, static_cast<uint64_t>(*step)};
+    return position;
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'", text, "' is no place; these are: n2:1597, 7.44s, begin, end"));
+}
+
+RunPosition RunPosition::End() {
+  RunPosition position;
+  position.since_ = raft::Duration(std::numeric_limits<int64_t>::max());
+  return position;
+}
+
+bool RunPosition::Reached(const Turn& turn, raft::Time begin) const {
+  if (!place_.has_value()) return turn.at - begin >= since_;
+  return turn.place.member == place_->member &&
+         turn.place.step + turn.steps > place_->step;
+}
+
+absl::StatusOr<TurnFilter> TurnFilter::Parse(
+    const std::vector<std::string>& words) {
+  TurnFilter only;
+  only.words_ = words;
+  for (const std::string& word : words) {
+    const absl::StatusOr<int64_t> session = ParseInteger(
+        word.ends_with(":") ? word.substr(0, word.size() - 1) : word);
+    if (session.ok() && *session > 0) {
+      only.sessions_.emplace_back(static_cast<uint64_t>(*session));
+    } else if (word.find('/') != std::string::npos) {
+      only.names_.emplace_back(word);
+    } else {
+      const absl::StatusOr<raft::NodeId> member = ParseNode(word);
+      if (!member.ok()) {
+        return absl::InvalidArgumentError(absl::StrCat(
+            "'", word,
+            "' is no member (n2), name (services/db) or session (17:)"));
+      }
+      only.members_.push_back(*member);
+    }
+  }
+  return only;
+}
+
+bool TurnFilter::Shows(const Turn& turn) const {
+  const auto has = [](const auto& list, const auto& what) {
+    return std::ranges::find(list, what) != list.end();
+  };
+  if (!members_.empty() && !has(members_, turn.place.member)) return false;
+  if (names_.empty() && sessions_.empty()) return true;
+  return std::ranges::any_of(
+             turn.keys, [&](const auto& key) { return has(names_, key); }) ||
+         std::ranges::any_of(
+             turn.names,
+             [&](const auto& name) { return has(names_, Full(name)); }) ||
+         std::ranges::any_of(turn.sessions, [&](registry::SessionId session) {
+           return has(sessions_, session);
+         });
+}
+
+}  // namespace raregistry::tools

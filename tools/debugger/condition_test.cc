@@ -1,0 +1,103 @@
+// What people type: conditions, places, and what is to be shown.
+#include "tools/debugger/condition.h"
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+
+namespace raregistry::tools {
+namespace {
+
+raft::NodeId N(uint8_t slot) { return {slot, 1}; }
+
+Turn Example() {
+  Turn turn{.place = {N(2), 1597}, .at = raft::Time(7'440'000), .steps = 4};
+  turn.after.role = raft::Role::kLeader;
+  turn.after.term = raft::Term(2);
+  turn.before.applied = raft::Index(26);
+  turn.after.applied = raft::Index(27);
+  turn.disk_took = raft::Millis(150);
+  turn.sessions = {registry::SessionId(17)};
+  turn.calls.push_back({.error = registry::Error::kUnavailable});
+  registry::RegistrationChange change{.key = "db"};
+  change.gone = registry::Reason::kLeaseRanOut;
+  turn.names.push_back({"services", change});
+  turn.keys = {"services/web"};
+  return turn;
+}
+
+bool Holds(const std::string& text) {
+  const absl::StatusOr<Condition> condition = Condition::Parse(text);
+  EXPECT_TRUE(condition.ok()) << text << ": " << condition.status();
+  return condition.ok() && condition->Holds(Example(), false);
+}
+
+TEST(Condition, AllPartsMustHold) {
+  for (const char* text :
+       {"member=n2", "role=leader", "term=2", "term>=1", "term<=2", "entry=27",
+        "applied=27", "key=services/db gone", "gone", "key=services/web",
+        "session=17", "answer=unavailable", "disk>=100ms", "disk=150ms",
+        "  role=leader   term=2 "}) {
+    EXPECT_TRUE(Holds(text)) << text;
+  }
+  for (const char* text :
+       {"member=n1", "role=follower", "term>=3", "entry=26", "entry=28",
+        "key=services/web gone", "key=services/x", "session=18",
+        "answer=not_found", "disk>=151ms", "paused>=1ms", "no_majority",
+        "undelivered", "differs", "role=leader term=3"}) {
+    EXPECT_FALSE(Holds(text)) << text;
+  }
+}
+
+TEST(Condition, SaysWhatIsWrong) {
+  const auto problem = [](const std::string& text) {
+    return absl::StrCat(Condition::Parse(text).status().message());
+  };
+  EXPECT_EQ(problem("roll=leader"),
+            "'roll' is no condition (did you mean role?)");
+  EXPECT_NE(problem("term").find("term needs a value"), std::string::npos);
+  EXPECT_NE(problem("gone=yes").find("takes no value"), std::string::npos);
+  EXPECT_NE(problem("term=two"), "");
+  EXPECT_NE(problem("disk>=100"), "") << "of what?";
+  EXPECT_NE(problem(""), "");
+}
+
+TEST(RunPosition, PlacesAndTimes) {
+  const raft::Time begin(1'000'000);
+  const auto reached = [&](const std::string& text) {
+    const absl::StatusOr<RunPosition> position = RunPosition::Parse(text);
+    EXPECT_TRUE(position.ok()) << text;
+    return position.ok() && position->Reached(Example(), begin);
+  };
+  EXPECT_TRUE(reached("begin"));
+  EXPECT_TRUE(reached("6.44s"));
+  EXPECT_TRUE(reached("n2:1597"));
+  EXPECT_TRUE(reached("n2:1600")) << "the last of its four steps";
+  EXPECT_FALSE(reached("n2:1601"));
+  EXPECT_FALSE(reached("n1:1597"));
+  EXPECT_FALSE(reached("6.5s"));
+  EXPECT_FALSE(reached("end"));
+  for (const char* text : {"n2", "n2:", "n2:0", ":5", "7", "s", "-1s", "x:1"}) {
+    EXPECT_FALSE(RunPosition::Parse(text).ok()) << text;
+  }
+}
+
+TEST(TurnFilter, MembersNamesAndSessions) {
+  const auto shows = [](const std::vector<std::string>& words) {
+    const absl::StatusOr<TurnFilter> only = TurnFilter::Parse(words);
+    EXPECT_TRUE(only.ok());
+    return only.ok() && only->Shows(Example());
+  };
+  EXPECT_TRUE(shows({}));
+  EXPECT_TRUE(shows({"n2"}));
+  EXPECT_FALSE(shows({"n1"}));
+  EXPECT_TRUE(shows({"n1", "n2", "services/db"}));
+  EXPECT_TRUE(shows({"17:"}));
+  EXPECT_FALSE(shows({"services/none", "18"}));
+  EXPECT_FALSE(TurnFilter::Parse({"services"}).ok());
+}
+
+}  // namespace
+}  // namespace raregistry::tools

@@ -1,0 +1,108 @@
+#include "tools/debugger/message_matcher.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <unordered_map>
+#include <variant>
+
+#include "raft/base/digest.h"
+
+namespace raregistry::tools {
+
+void MessageMatcher::OnStep(const Place& place, raft::Time at,
+                            const registry::Event& event,
+                            const registry::Effects& effects) {
+  Counts& counts = counts_[place.member];
+  if (const auto* receive = std::get_if<raft::Receive>(&event)) {
+    links_[{receive->from, place.member}].received.push_back(
+        {raft::DigestOf(receive->message), counts.received++, place, at});
+  }
+  for (const registry::Effect& effect : effects) {
+    const auto* send = std::get_if<raft::Send>(&effect);
+    if (send == nullptr) continue;
+    links_[{place.member, send->to}].sent.push_back(
+        {raft::DigestOf(send->message), counts.sent++, place, at});
+  }
+}
+
+// Messages get lost, but none overtakes another.
+template <typename F>
+void MessageMatcher::ForEachArrived(const Link& link, F&& f) {
+  std::unordered_map<uint64_t, std::vector<size_t>> places;
+  for (size_t i = link.sent.size(); i > 0; --i) {
+    places[link.sent[i - 1].digest].push_back(i - 1);
+  }
+  size_t next = 0;
+  for (const Letter& received : link.received) {
+    const auto found = places.find(received.digest);
+    if (found == places.end()) continue;
+    std::vector<size_t>& rest = found->second;  // the first one is the last
+    while (!rest.empty() && rest.back() < next) rest.pop_back();
+    if (rest.empty()) continue;
+    next = rest.back() + 1;
+    f(link.sent[rest.back()], received);
+  }
+}
+
+std::map<raft::NodeId, Matches> MessageMatcher::Match() const {
+  std::map<raft::NodeId, Matches> matches;
+  for (const auto& [member, counts] : counts_) {
+    matches[member].arrived.resize(counts.sent);
+    matches[member].sent.resize(counts.received);
+  }
+  for (const auto& [ends, link] : links_) {
+    Matches& from = matches[ends.first];
+    Matches& to = matches[ends.second];
+    ForEachArrived(link, [&](const Letter& sent, const Letter& received) {
+      from.arrived[sent.number] = received.place;
+      to.sent[received.number] = sent.place;
+    });
+  }
+  return matches;
+}
+
+std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration>
+MessageMatcher::Shortest() const {
+  std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration> shortest;
+  for (const auto& [from_and_to, link] : links_) {
+    const auto ends = from_and_to;
+    ForEachArrived(link, [&](const Letter& sent, const Letter& received) {
+      const raft::Duration took = received.at - sent.at;
+      const auto [found, added] = shortest.try_emplace(ends, took);
+      if (!added) found->second = std::min(found->second, took);
+    });
+  }
+  return shortest;
+}
+
+// A message takes the same time either way, more or less:
+//   n1 -> n2: 5.1 ms by their clocks; n2 -> n1: -4.9 ms
+//   n2's clock is 5 ms ahead, and that may be wrong by 0.1 ms
+MessageMatcher::Clocks MessageMatcher::Align() const {
+  Clocks clocks;
+  if (counts_.empty()) return clocks;
+  const auto shortest = Shortest();
+  std::vector<raft::NodeId> reached = {counts_.begin()->first};
+  clocks.ahead[reached.front()] = raft::Duration(0);
+  for (size_t i = 0; i < reached.size(); ++i) {
+    const raft::NodeId from = reached[i];
+    for (const auto& [to, counts] : counts_) {
+      const auto there = shortest.find({from, to});
+      const auto back = shortest.find({to, from});
+      if (clocks.ahead.contains(to) || there == shortest.end() ||
+          back == shortest.end()) {
+        continue;
+      }
+      const int64_t ahead = (there->second.value() - back->second.value()) / 2;
+      const int64_t error = (there->second.value() + back->second.value()) / 2;
+      clocks.error = std::max(clocks.error, raft::Duration(error));
+      // One clock, as on one machine: what they say is better than the guess.
+      clocks.ahead[to] =
+          clocks.ahead[from] + (std::abs(ahead) <= error ? 0 : ahead);
+      reached.push_back(to);
+    }
+  }
+  return clocks;
+}
+
+}  // namespace raregistry::tools

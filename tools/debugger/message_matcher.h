@@ -1,0 +1,64 @@
+// MessageMatcher matches each message that a member received with the message
+// that another member sent. A replay sends every message again, so this needs
+// no extra recording.
+#ifndef RAREGISTRY_TOOLS_DEBUGGER_MESSAGE_MATCHER_H_
+#define RAREGISTRY_TOOLS_DEBUGGER_MESSAGE_MATCHER_H_
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "registry/node/node_io.h"
+#include "tools/debugger/turn.h"
+#include "tools/debugger/turn_builder.h"
+
+namespace raregistry::tools {
+
+class MessageMatcher {
+ public:
+  // Adds a step of the turn at `place`. Each member's steps must be in order,
+  // but members may be interleaved in any way.
+  void OnStep(const Place& place, raft::Time at, const registry::Event& event,
+              const registry::Effects& effects);
+
+  // The member's message counts so far.
+  const Counts& counts(raft::NodeId member) { return counts_[member]; }
+
+  // Call this after the last step. Members without a step are omitted.
+  std::map<raft::NodeId, Matches> Match() const;
+
+  // How far each member's clock is ahead of the first member's, estimated from
+  // their messages, and the error bound of that estimate.
+  struct Clocks {
+    std::map<raft::NodeId, raft::Duration> ahead;
+    raft::Duration error;
+  };
+  Clocks Align() const;
+
+ private:
+  struct Letter {
+    uint64_t digest = 0;
+    size_t number = 0;  // among those of its member
+    Place place;
+    raft::Time at;
+  };
+  struct Link {
+    std::vector<Letter> sent;
+    std::vector<Letter> received;
+  };
+  // Calls f(const Letter& sent, const Letter& received) for each that arrived.
+  template <typename F>
+  static void ForEachArrived(const Link& link, F&& f);
+  // The shortest time from one member to another by their own clocks.
+  std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration> Shortest()
+      const;
+
+  std::map<std::pair<raft::NodeId, raft::NodeId>, Link> links_;  // from, to
+  std::map<raft::NodeId, Counts> counts_;
+};
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_DEBUGGER_MESSAGE_MATCHER_H_

@@ -1,0 +1,52 @@
+#include "tools/debugger/process_snapshots.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdio>
+
+namespace raregistry::tools {
+
+std::optional<std::string> ProcessSnapshots::Keep() {
+  std::array<int, 2> ends{};
+  std::fflush(nullptr);  // else both write what is buffered
+  if (pipe(ends.data()) != 0) return std::nullopt;
+  const pid_t went_on = fork();
+  if (went_on <= 0) {
+    close(ends[0]);
+    if (went_on == 0) {
+      // An earlier copy waits until nobody can write to it any more.
+      if (to_copy_ >= 0) close(to_copy_);
+      to_copy_ = ends[1];
+    } else {
+      close(ends[1]);
+    }
+    return std::nullopt;
+  }
+  close(ends[1]);
+  std::string word;
+  std::array<char, 4096> piece{};
+  while (true) {
+    const ssize_t got = read(ends[0], piece.data(), piece.size());
+    if (got <= 0) break;
+    word.append(piece.data(), static_cast<size_t>(got));
+  }
+  close(ends[0]);
+  waitpid(went_on, nullptr, 0);
+  return word;
+}
+
+void ProcessSnapshots::GoBack(const std::string& word) const {
+  if (to_copy_ < 0) return;
+  std::fflush(nullptr);
+  for (size_t done = 0; done < word.size();) {
+    const ssize_t wrote =
+        write(to_copy_, word.data() + done, word.size() - done);
+    if (wrote <= 0) break;
+    done += static_cast<size_t>(wrote);
+  }
+  _exit(0);
+}
+
+}  // namespace raregistry::tools

@@ -1,0 +1,363 @@
+#include "tools/debugger/reconstruction.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "registry/wire/command_codec.h"
+#include "tools/common/overloaded.h"
+#include "tools/debugger/redaction.h"
+#include "tools/debugger/timeline.h"
+#include "tools/debugger/turn.h"
+
+namespace raregistry::tools {
+namespace {
+
+using registry::SessionId;
+
+// Shorter ones happen in every run.
+constexpr raft::Duration kPause = raft::Millis(100);
+constexpr raft::Duration kStall = raft::Millis(100);
+// A simulated client asks when a recorded member was asked, and its call takes
+// some time.
+constexpr int64_t kCallUs = 50'000;
+// Between the last thing that happened and the heal.
+constexpr int64_t kAfterUs = 500'000;
+
+// As scenarios write text.
+std::string Quoted(std::string_view text) {
+  constexpr char kHex[] = "0123456789abcdef";
+  std::string out = "\"";
+  for (const char c : text) {
+    if (c >= 0x20 && c < 0x7f && c != '"' && c != '\\') {
+      out += c;
+    } else {
+      const auto byte = static_cast<unsigned char>(c);
+      out += {'\\', 'x', kHex[byte >> 4], kHex[byte & 15]};
+    }
+  }
+  return out + "\"";
+}
+
+std::string Field(const registry::Value& value) {
+  const auto* number = std::get_if<int64_t>(&value);
+  return number != nullptr ? std::to_string(*number)
+                           : Quoted(Shown(std::get<std::string>(value)));
+}
+
+template <typename T>
+std::string Named(const T& what) {
+  return absl::StrCat(std::string(what.kName),
+                      " registry=", Quoted(what.registry),
+                      " key=", Quoted(what.key));
+}
+
+std::string ProcessField(uint64_t process) {
+  return process == 0 ? "" : absl::StrCat(" process=", process);
+}
+
+// What a client asks for, or nothing: it does that by itself, or not at all.
+std::string Asked(const registry::Operation& operation) {
+  return std::visit(
+      Overloaded{
+          [](const registry::CreateRegistry& what) {
+            return absl::StrCat(
+                "CreateRegistry registry=", Quoted(what.registry),
+                " kind=", std::string(ToString(what.kind)));
+          },
+          [](const registry::Register& what) {
+            return absl::StrCat(Named(what), " value=", Field(what.value),
+                                ProcessField(what.process));
+          },
+          [](const registry::Claim& what) {
+            return absl::StrCat(Named(what), " value=", Field(what.value),
+                                ProcessField(what.process));
+          },
+          [](const registry::Unregister& what) {
+            return absl::StrCat(Named(what), ProcessField(what.process),
+                                what.any_owner ? " any_owner=yes" : "");
+          },
+          [](const registry::UpdateValue& what) {
+            const auto* add = std::get_if<registry::AddValue>(&what.change);
+            return absl::StrCat(
+                Named(what),
+                add != nullptr
+                    ? absl::StrCat(" change=AddValue change.amount=",
+                                   add->amount)
+                    : absl::StrCat(
+                          " change.value=",
+                          Field(
+                              std::get<registry::SetValue>(what.change).value)),
+                ProcessField(what.process),
+                what.any_owner ? " any_owner=yes" : "",
+                what.expected_modified.has_value() ? " compare=yes" : "");
+          },
+          [](const registry::EndProcess& what) {
+            return absl::StrCat("EndProcess process=", what.process);
+          },
+          [](const registry::EndSession& what) {
+            return std::string(what.target == SessionId() ? "EndSession" : "");
+          },
+          [](const registry::DropRegistry& what) {
+            return absl::StrCat("DropRegistry registry=",
+                                Quoted(what.registry));
+          },
+          [](const auto&) { return std::string(); }},
+      operation);
+}
+
+std::string Asked(const registry::ReadOperation& operation) {
+  return std::visit(
+      Overloaded{[](const registry::Lookup& what) { return Named(what); },
+                 [](const registry::Count& what) {
+                   return absl::StrCat(
+                       "Count registry=", Quoted(what.registry),
+                       what.key.has_value() ? " key=" + Quoted(*what.key) : "");
+                 },
+                 [](const registry::ListRegistries&) {
+                   return std::string("ListRegistries");
+                 },
+                 [](const auto&) { return std::string(); }},
+      operation);
+}
+
+class Builder {
+ public:
+  explicit Builder(raft::Time begin) : begin_(begin) {}
+
+  void Add(const Stop& stop);
+  void End(raft::NodeId member, raft::Time at) { ended_[member] = Since(at); }
+  Reconstruction Take(const std::string& seen, size_t voters);
+
+ private:
+  // The simulated members elect a leader first. What was asked for until then
+  // would be done all at once, in an order of its own.
+  static constexpr int64_t kElectedUs = 1'000'000;
+  int64_t Since(raft::Time at) const {
+    return (at - begin_).value() + kElectedUs;
+  }
+  // `n2`, or `leader` if it leads: who that is depends on the seed.
+  std::string Victim(const Turn& turn) const {
+    return turn.before.role == raft::Role::kLeader
+               ? "leader"
+               : ToString(turn.place.member);
+  }
+  void Fault(int64_t at, const std::string& what, const Place& place,
+             const std::string& guess = "");
+  void AddRequest(const Turn& turn, const registry::ClientReceived& received);
+  void AddFaults(const Turn& turn);
+  void AddSilence();
+  size_t ClientOf(registry::ConnectionId connection, SessionId session);
+
+  // A client that was not heard of again.
+  struct Silent {
+    int64_t since = 0;
+    size_t client = 0;
+    Place place;
+  };
+
+  const raft::Time begin_;
+  std::vector<Silent> silent_;
+  std::vector<std::pair<int64_t, std::string>> lines_;
+  std::string report_;
+  std::string timers_;
+  std::string lease_;  // of a client that was silent
+  int64_t end_ = 0;
+  size_t operations_ = 0;
+  size_t faults_ = 0;
+  size_t guesses_ = 0;
+  std::map<std::string, size_t> left_out_;
+  std::map<raft::NodeId, int64_t> ended_;
+  std::map<raft::NodeId, bool> led_;
+  std::map<SessionId, size_t> clients_;
+  std::map<std::pair<raft::NodeId, registry::ConnectionId>, size_t> readers_;
+  size_t client_count_ = 0;
+  raft::NodeId member_;  // of the turn
+  std::set<std::pair<SessionId, registry::Sequence>> commands_;
+  std::map<raft::NodeId, Place> last_;                    // turn
+  std::map<SessionId, std::pair<int64_t, Place>> alive_;  // sign of life
+};
+
+void Builder::Fault(int64_t at, const std::string& what, const Place& place,
+                    const std::string& guess) {
+  ++faults_;
+  guesses_ += !guess.empty();
+  lines_.emplace_back(
+      std::max<int64_t>(at, 0),
+      absl::StrCat("at ", std::max<int64_t>(at, 0), " ", what,
+                   guess.empty() ? "" : "  # a guess: " + guess));
+  absl::StrAppend(&report_, "  ", what, "  (", ToString(place), ")\n");
+}
+
+// One simulated client for each session, and one for each connection that only
+// reads.
+size_t Builder::ClientOf(registry::ConnectionId connection, SessionId session) {
+  const std::pair reader(member_, connection);
+  if (session == SessionId()) {
+    const auto known = readers_.find(reader);
+    return known != readers_.end() ? known->second
+                                   : readers_[reader] = client_count_++;
+  }
+  const auto [client, added] = clients_.try_emplace(session, client_count_);
+  client_count_ += added;
+  readers_[reader] = client->second;
+  return client->second;
+}
+
+void Builder::AddRequest(const Turn& turn,
+                         const registry::ClientReceived& received) {
+  std::string asked;
+  SessionId session;
+  const auto& body = received.request.body;
+  if (const auto* command = std::get_if<registry::CommandRequest>(&body)) {
+    const auto decoded = registry::DecodeCommand(command->command.view());
+    if (!decoded.has_value()) {
+      ++left_out_["bytes that are no request"];
+      return;
+    }
+    session = decoded->session;
+    // It is sent again until it is answered, to this member or another.
+    if (session != SessionId() &&
+        !commands_.emplace(session, decoded->sequence).second) {
+      return;
+    }
+    asked = Asked(decoded->operation);
+    if (std::holds_alternative<registry::OpenSession>(decoded->operation)) {
+      return;  // clients do that by themselves
+    }
+  } else if (const auto* read = std::get_if<registry::ReadRequest>(&body)) {
+    asked = Asked(read->operation);
+  } else if (std::holds_alternative<registry::KeepAliveRequest>(body)) {
+    return;
+  }
+  if (asked.empty()) {
+    ++left_out_["requests of other kinds"];
+    return;
+  }
+  ++operations_;
+  const int64_t at = Since(turn.at);
+  lines_.emplace_back(
+      at, absl::StrCat("op ", at, " client=",
+                       ClientOf(received.connection, session), " ", asked));
+}
+
+void Builder::AddFaults(const Turn& turn) {
+  const int64_t at = Since(turn.at);
+  const raft::NodeId member = turn.place.member;
+  if (const auto ended = ended_.extract(member); !ended.empty()) {
+    Fault(ended.mapped(),
+          absl::StrCat(
+              "Crash victim=", led_[member] ? "leader" : ToString(member),
+              " down_us=", at - ended.mapped()),
+          last_[member]);
+  } else if (turn.paused >= kPause) {
+    Fault(at - turn.paused.value(),
+          absl::StrCat("Pause victim=", Victim(turn),
+                       " length_us=", turn.paused.value()),
+          turn.place);
+  } else if (turn.disk_took >= kStall) {
+    Fault(at - turn.disk_took.value(),
+          absl::StrCat("DiskStall victim=", Victim(turn),
+                       " length_us=", turn.disk_took.value()),
+          turn.place);
+  }
+  for (const SessionEnd& end : turn.ends) {
+    const auto client = clients_.find(end.session);
+    const auto alive = alive_.find(end.session);
+    if (end.reason != registry::Reason::kLeaseRanOut ||
+        client == clients_.end() || alive == alive_.end()) {
+      continue;
+    }
+    const auto& [since, place] = alive->second;
+    silent_.push_back({since, client->second, place});
+    lease_ = absl::StrCat(" lease_us=", (at - since) * 8 / 9);
+  }
+}
+
+void Builder::Add(const Stop& stop) {
+  const Turn& turn = stop.turn;
+  member_ = turn.place.member;
+  end_ = std::max(end_, Since(turn.at));
+  const raft::Config& config = stop.node.raft().config();
+  timers_ = absl::StrCat(" heartbeat_us=", config.heartbeat.value(),
+                         " election_us=", config.election.value());
+  AddFaults(turn);
+  led_[member_] = turn.after.role == raft::Role::kLeader;
+  last_[member_] = turn.place;
+  for (const registry::ClientReceived& received : turn.requests) {
+    AddRequest(turn, received);
+  }
+  for (const SessionId session : turn.sessions) {
+    alive_[session] = {Since(turn.at), turn.place};
+  }
+}
+
+void Builder::AddSilence() {
+  for (const Silent& silent : silent_) {
+    Fault(silent.since + kCallUs,
+          absl::StrCat("ClientPause client=", silent.client,
+                       " length_us=", end_ - silent.since),
+          silent.place, "its lease ran out; it may have died");
+  }
+}
+
+Reconstruction Builder::Take(const std::string& seen, size_t voters) {
+  AddSilence();
+  for (const auto& [member, since] : ended_) {
+    if (since + kAfterUs / 5 >= end_) continue;  // the recording ended
+    Fault(since,
+          absl::StrCat(
+              "Crash victim=", led_[member] ? "leader" : ToString(member),
+              " down_us=", end_ - since),
+          last_[member], "its trace ends, and it never came back");
+  }
+  std::ranges::stable_sort(lines_, {}, &std::pair<int64_t, std::string>::first);
+  std::string scenario = absl::StrCat(
+      "# Made from a recording. What it leaves open, the seed decides.\n",
+      "seed 1\nconfig nodes=", voters,
+      " clients=", std::max<size_t>(client_count_, 1),
+      " length_us=", end_ + kAfterUs, timers_, lease_, "\n");
+  for (const auto& [at, line] : lines_) absl::StrAppend(&scenario, line, "\n");
+  absl::StrAppend(&scenario, "heal ", end_ + kAfterUs, "\nexpect ",
+                  seen.empty() ? "ok" : "seen " + seen, "\n");
+  std::string left_out;
+  for (const auto& [what, count] : left_out_) {
+    absl::StrAppend(&left_out, left_out.empty() ? "" : ", ", Grouped(count),
+                    " ", what);
+  }
+  return {
+      .scenario = std::move(scenario),
+      .report = absl::StrCat(
+          Seconds(raft::Duration(end_ - kElectedUs)), ", ", voters,
+          " members, ", client_count_, " clients, ", Grouped(operations_),
+          " operations, ", Grouped(faults_), " faults\n", report_,
+          "  guessed: ",
+          guesses_ == 0 ? "nothing" : absl::StrCat(guesses_, " faults"),
+          "     left out: ", left_out.empty() ? "nothing" : left_out, "\n")};
+}
+
+}  // namespace
+
+Reconstruction Reconstruct(const Run& run, const ShowOptions& options,
+                           const std::string& seen) {
+  Builder builder(run.begin());
+  bool begun = false;
+  Walk(
+      run, {.names = false, .requests = true},
+      [&](const Stop& stop) {
+        begun = begun || options.from.Reached(stop.turn, run.begin());
+        if (begun) builder.Add(stop);
+        return !(options.until.has_value() &&
+                 options.until->Reached(stop.turn, run.begin()));
+      },
+      [&](raft::NodeId member, raft::Time at) { builder.End(member, at); });
+  return builder.Take(seen, run.voters());
+}
+
+}  // namespace raregistry::tools

@@ -1,0 +1,220 @@
+#include "tools/debugger/recording.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+
+namespace raregistry::tools {
+
+using registry::TraceRun;
+
+namespace {
+
+// A node names a recording after the second in which it saves the file. Only a
+// dump is known to end at that time: after a crash, for example, the file is
+// saved at the next start.
+std::optional<absl::Time> DumpTime(std::string_view path) {
+  constexpr std::string_view kSuffix = "-asked.trace";
+  constexpr size_t kStampSize = std::string_view("20260301-120307").size();
+  if (!path.ends_with(kSuffix)) return std::nullopt;
+  path.remove_suffix(kSuffix.size());
+  if (path.size() < kStampSize) return std::nullopt;
+  const std::string stamp(path.substr(path.size() - kStampSize));
+  absl::Time time;
+  if (!absl::ParseTime("%E4Y%m%d-%H%M%S", stamp, &time, nullptr)) {
+    return std::nullopt;
+  }
+  return time + absl::Milliseconds(500);
+}
+
+}  // namespace
+
+std::string UtcText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
+}
+
+Recording::Recording(std::vector<MemberTrace> lives)
+    : lives_(std::move(lives)) {
+  // Whose they are, and when they begin.
+  for (MemberTrace& life : lives_) {
+    absl::StatusOr<std::unique_ptr<TraceRun>> run = TraceRun::Begin(life.bytes);
+    life.problem = run.status();
+    life.usable = run.ok();
+    if (!run.ok()) continue;
+    life.report = (*run)->Report();
+    life.begin = (*run)->NextTime().value_or(raft::Time());
+  }
+  std::ranges::stable_sort(lives_,
+                           [](const MemberTrace& a, const MemberTrace& b) {
+                             return std::pair(a.report.node, a.begin) <
+                                    std::pair(b.report.node, b.begin);
+                           });
+  MessageMatcher matcher;
+  Counts counts;
+  for (size_t i = 0; i < lives_.size(); ++i) {
+    if (i == 0 || lives_[i].report.node != lives_[i - 1].report.node) {
+      counts = {};
+    }
+    lives_[i].before = counts;
+    if (lives_[i].usable) RunOnce(&lives_[i], &matcher);
+    counts.steps += lives_[i].report.steps;
+    counts.sent = matcher.counts(lives_[i].report.node).sent;
+    counts.received = matcher.counts(lives_[i].report.node).received;
+  }
+  matches_ = matcher.Match();
+  clocks_ = matcher.Align();
+  for (const MemberTrace& life : lives_) {
+    if (!life.usable) continue;
+    begin_ = std::min(begin_, Shared(life.report.node, life.begin));
+    end_ = std::max(end_, Shared(life.report.node, life.end));
+  }
+}
+
+void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
+  const std::unique_ptr<TraceRun> run = *TraceRun::Begin(life->bytes);
+  uint64_t steps = life->before.steps;
+  Place place;
+  run->SetObserver(
+      [&](const registry::Event& event, const registry::Effects& effects) {
+        ++steps;
+        if (!place.valid()) place = {life->report.node, steps};
+        matcher->OnStep(place, life->end, event, effects);
+      });
+  life->end = life->begin;
+  while (const std::optional<raft::Time> at = run->NextTime()) {
+    life->end = *at;
+    place = {};
+    if (!run->Turn()) break;
+  }
+  life->stopped = run->stopping();
+  voters_ = std::max(voters_, run->replica().node().raft().members().Count(
+                                  raft::Half::kAfter, raft::Standing::kVoter));
+  life->problem = run->problem();
+  life->report = run->Report();
+}
+
+raft::Duration Recording::Ahead(raft::NodeId member) const {
+  const auto found = clocks_.ahead.find(member);
+  return found == clocks_.ahead.end() ? raft::Duration(0) : found->second;
+}
+
+raft::Time Recording::Shared(raft::NodeId member, raft::Time at) const {
+  return at + raft::Duration(-Ahead(member).value());
+}
+
+std::vector<raft::NodeId> Recording::members() const {
+  std::vector<raft::NodeId> members;
+  for (const MemberTrace& life : lives_) {
+    if (!life.usable) continue;
+    if (members.empty() || members.back() != life.report.node) {
+      members.push_back(life.report.node);
+    }
+  }
+  return members;
+}
+
+uint64_t Recording::steps() const {
+  uint64_t steps = 0;
+  for (const MemberTrace& life : lives_) steps += life.report.steps;
+  return steps;
+}
+
+bool Recording::as_recorded() const {
+  return std::ranges::none_of(lives_, [](const MemberTrace& life) {
+    return life.report.mismatch.has_value();
+  });
+}
+
+std::optional<absl::Time> Recording::WallClock(raft::Time at) const {
+  for (const MemberTrace& life : lives_) {
+    const std::optional<absl::Time> saved = DumpTime(life.path);
+    const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
+                       !life.report.mismatch.has_value();
+    if (!saved.has_value() || !whole) continue;
+    return *saved + absl::Microseconds(
+                        (at - Shared(life.report.node, life.end)).value());
+  }
+  return std::nullopt;
+}
+
+std::string Recording::Headline() const {
+  std::string text;
+  for (const raft::NodeId member : members()) {
+    absl::StrAppend(&text, text.empty() ? "" : " ", ToString(member));
+  }
+  absl::StrAppend(
+      &text,
+      absl::StrFormat(": %.1f s, ",
+                      static_cast<double>((end_ - begin_).value()) / 1e6),
+      Grouped(steps()), " steps, ",
+      as_recorded() ? "all as recorded" : "not all as recorded");
+  if (members().size() > 1) {
+    absl::StrAppend(
+        &text,
+        absl::StrFormat("; clocks agree to %.1f ms",
+                        static_cast<double>(clocks_.error.value()) / 1e3));
+  }
+  if (const std::optional<absl::Time> time = WallClock(begin_)) {
+    absl::StrAppend(&text, "; begins at about ", UtcText(*time));
+  }
+  return text;
+}
+
+void Recording::Play(const TurnBuilderOptions& options,
+                     const RunObserver& observer) const {
+  struct Player {
+    const MemberTrace* life;
+    std::unique_ptr<TraceRun> run;
+    std::unique_ptr<TurnBuilder> builder;
+    raft::Time next = raft::Time::Never();
+  };
+  std::vector<Player> players;
+  raft::Time now;
+  for (const MemberTrace& life : lives_) {
+    if (!life.usable) continue;
+    const raft::NodeId member = life.report.node;
+    const auto matches = matches_.find(member);
+    players.push_back(
+        {.life = &life,
+         .run = *TraceRun::Begin(life.bytes),
+         .builder = std::make_unique<TurnBuilder>(
+             member, options, life.before,
+             matches == matches_.end() ? nullptr : &matches->second),
+         .next = Shared(member, life.begin)});
+    Player* player = &players.back();
+    player->run->SetObserver(
+        [&now, run = player->run.get(), builder = player->builder.get()](
+            const registry::Event& event, const registry::Effects& effects) {
+          builder->OnStep(now, event, effects, run->replica().node());
+        });
+  }
+  while (!players.empty()) {
+    const auto first = std::ranges::min_element(players, {}, &Player::next);
+    now = first->next;
+    const bool ran = first->run->Turn();
+    std::optional<Turn> turn = first->builder->Take(
+        first->run->replica().node(), Ahead(first->life->report.node));
+    const std::optional<raft::Time> next = first->run->NextTime();
+    const std::optional<registry::ReplayMismatch> mismatch =
+        next.has_value() ? std::nullopt : first->run->Report().mismatch;
+    if (turn.has_value()) {
+      if (mismatch.has_value()) turn->differs = mismatch->what;
+      if (!observer.on_turn(*turn, first->run->replica().node())) return;
+    }
+    if (!ran || !next.has_value()) {
+      if (observer.on_end) {
+        observer.on_end(
+            first->life->report.node,
+            first->life->stopped ? Ending::kStopped : Ending::kTraceEnds, now);
+      }
+      players.erase(first);
+    } else {
+      first->next = std::max(now, Shared(first->life->report.node, *next));
+    }
+  }
+}
+
+}  // namespace raregistry::tools

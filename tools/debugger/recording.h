@@ -1,0 +1,76 @@
+// Recording replays the traces of several members of one cluster together, in
+// causal order.
+#ifndef RAREGISTRY_TOOLS_DEBUGGER_RECORDING_H_
+#define RAREGISTRY_TOOLS_DEBUGGER_RECORDING_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "raft/base/types.h"
+#include "registry/replica/replay.h"
+#include "tools/debugger/message_matcher.h"
+#include "tools/debugger/run.h"
+#include "tools/debugger/turn.h"
+#include "tools/debugger/turn_builder.h"
+
+namespace raregistry::tools {
+
+// The trace of one process of a member, from its start to its exit.
+struct MemberTrace {
+  std::string path;
+  std::string bytes;     // of the trace
+  absl::Status problem;  // why the trace is truncated or unusable
+  registry::ReplayReport report;
+  Counts before;     // the totals of its earlier processes
+  raft::Time begin;  // by the member's clock
+  raft::Time end;
+  bool stopped = false;  // a clean stop; otherwise killed or truncated
+  bool usable = false;   // there is a member to show
+};
+
+// "2026-03-01 12:03:07 UTC".
+std::string UtcText(absl::Time time);
+
+class Recording : public Run {
+ public:
+  // Runs all traces once. A trace that cannot be used says why in `problem`.
+  explicit Recording(std::vector<MemberTrace> lives);
+
+  const std::vector<MemberTrace>& lives() const { return lives_; }
+  const MessageMatcher::Clocks& clocks() const { return clocks_; }
+  std::vector<raft::NodeId> members() const;
+  uint64_t steps() const;
+  bool as_recorded() const;
+  // Accurate to about a second. A trace holds only monotonic times, so this is
+  // unknown unless a file's name tells when its trace ended.
+  std::optional<absl::Time> WallClock(raft::Time at) const;
+
+  void Play(const TurnBuilderOptions& options,
+            const RunObserver& observer) const override;
+  raft::Time begin() const override { return begin_; }
+  size_t voters() const override { return voters_; }
+  std::string Headline() const override;
+  std::string Fine() const override { return "all as recorded"; }
+
+ private:
+  void RunOnce(MemberTrace* life, MessageMatcher* matcher);
+  raft::Duration Ahead(raft::NodeId member) const;
+  raft::Time Shared(raft::NodeId member, raft::Time at) const;
+
+  std::vector<MemberTrace> lives_;  // by member, then by time
+  std::map<raft::NodeId, Matches> matches_;
+  MessageMatcher::Clocks clocks_;
+  raft::Time begin_ = raft::Time::Never();
+  raft::Time end_;
+  size_t voters_ = 0;
+};
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_DEBUGGER_RECORDING_H_

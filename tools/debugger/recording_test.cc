@@ -1,0 +1,111 @@
+// Three members of release 2 were recorded: a lease ran out, then all stopped.
+#include "tools/debugger/recording.h"
+
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tools/debugger/show.h"
+
+namespace raregistry::tools {
+namespace {
+
+using testing::ElementsAre;
+
+MemberTrace Read(int member) {
+  const std::string path =
+      absl::StrCat("testdata/traces/v2/n", member, ".trace");
+  std::ifstream file(path, std::ios::binary);
+  return {.path = path, .bytes = {std::istreambuf_iterator<char>(file), {}}};
+}
+
+Recording All() {
+  std::vector<MemberTrace> lives;
+  for (const int member : {2, 3, 1}) lives.push_back(Read(member));
+  return Recording(std::move(lives));
+}
+
+std::vector<std::string> StoryOf(const Run& run) {
+  std::vector<std::string> told;
+  Walk(run, {}, [&](const Stop& stop) {
+    for (const RunEvent& turned : stop.story) {
+      told.push_back(ToString(turned.place) + " " + turned.text);
+    }
+    return true;
+  });
+  return told;
+}
+
+TEST(Recording, MembersInTheOrderOfCause) {
+  const Recording recording = All();
+  EXPECT_TRUE(recording.as_recorded());
+  EXPECT_EQ(recording.voters(), 3u);
+  EXPECT_THAT(
+      StoryOf(recording),
+      ElementsAre("n3:41 n3 leads term 1",
+                  "n3:374 services/db is free: the lease of session 6 ran out",
+                  "n3:458 n3 loses n1 and n2; they stopped",
+                  "n3:458 no majority: 1 of 3 members. Nothing is committed "
+                  "from here on",
+                  "n3:511 n3 does not lead any more: it hears no majority"));
+}
+
+// Nothing arrives before it was sent, and what arrived is known on both sides.
+TEST(Recording, MessagesFindTheirOtherEnd) {
+  const Recording recording = All();
+  std::map<Place, raft::Time> seen;
+  size_t arrived = 0;
+  size_t unknown = 0;
+  Walk(recording, {}, [&](const Stop& stop) {
+    seen[stop.turn.place] = stop.turn.at;
+    for (const Item& item : stop.turn.in) {
+      if (item.kind != ItemKind::kMessage) continue;
+      ++arrived;
+      unknown += !item.other.valid();
+      if (item.other.valid()) {
+        EXPECT_TRUE(seen.contains(item.other)) << ToString(stop.turn.place);
+      }
+    }
+    return true;
+  });
+  EXPECT_GT(arrived, 100u);
+  EXPECT_EQ(unknown, 0u);
+}
+
+// The clocks of two machines differ by the time since their starts.
+TEST(Recording, ClocksOfSeveralMachines) {
+  const raft::Duration hour = raft::Millis(3'600'000);
+  MessageMatcher matcher;
+  // n1 sends at 5 s and n2 gets it an hour and 100 us later by its clock; back
+  // it takes as long.
+  const raft::NodeId n1{1, 1};
+  const raft::NodeId n2{2, 1};
+  const raft::Message there = raft::Heartbeat{.term = raft::Term(1)};
+  const raft::Message back = raft::HeartbeatReply{.term = raft::Term(1)};
+  const raft::Time sent(5'000'000);
+  matcher.OnStep({n1, 1}, sent, raft::Flush{}, {raft::Send{n2, there}});
+  matcher.OnStep({n2, 1}, sent + hour + raft::Micros(100),
+                 raft::Receive{.from = n1, .message = there, .versions = {}},
+                 {raft::Send{n1, back}});
+  matcher.OnStep({n1, 2}, sent + raft::Micros(200),
+                 raft::Receive{.from = n2, .message = back, .versions = {}},
+                 {});
+  const MessageMatcher::Clocks clocks = matcher.Align();
+  EXPECT_EQ(clocks.ahead.at(n2), hour);
+  EXPECT_EQ(clocks.error, raft::Micros(100));
+}
+
+TEST(Recording, OneMemberAlone) {
+  const Recording recording({Read(1)});
+  EXPECT_THAT(StoryOf(recording),
+              testing::Contains(testing::HasSubstr("services/db is free")));
+}
+
+}  // namespace
+}  // namespace raregistry::tools

@@ -1,0 +1,38 @@
+#include "tools/debugger/redaction.h"
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace raregistry::tools {
+namespace {
+
+// By value. They are numbered as they are met, so that a short one cannot be
+// guessed from what stands for it.
+std::unique_ptr<std::map<std::string, std::string>> stand_ins;
+
+// The number in letters, as long as `length`. Past 26 texts of one letter, and
+// so on, two different ones look alike.
+std::string InLetters(size_t number, size_t length) {
+  std::string text(length, 'a');
+  for (size_t i = length; i-- > 0 && number > 0; number /= 26) {
+    text[i] = static_cast<char>('a' + number % 26);
+  }
+  return text;
+}
+
+}  // namespace
+
+void RedactValues() {
+  stand_ins = std::make_unique<std::map<std::string, std::string>>();
+}
+
+std::string Shown(const std::string& value) {
+  if (stand_ins == nullptr) return value;
+  const auto [place, is_new] = stand_ins->try_emplace(value);
+  if (is_new) place->second = InLetters(stand_ins->size(), value.size());
+  return place->second;
+}
+
+}  // namespace raregistry::tools

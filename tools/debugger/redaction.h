@@ -1,0 +1,18 @@
+// Redacts the values that clients have stored, so that the output can be
+// shared.
+#ifndef RAREGISTRY_TOOLS_DEBUGGER_REDACTION_H_
+#define RAREGISTRY_TOOLS_DEBUGGER_REDACTION_H_
+
+#include <string>
+
+namespace raregistry::tools {
+
+// From now on, Shown reveals only lengths, and which strings are equal.
+void RedactValues();
+
+// Returns the value, or its placeholder after RedactValues.
+std::string Shown(const std::string& value);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_DEBUGGER_REDACTION_H_

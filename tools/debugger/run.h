@@ -1,0 +1,60 @@
+// Run is the interface to something that can be inspected turn by turn: a
+// recording or a simulation. It can be played repeatedly, with the same result
+// each time.
+#ifndef RAREGISTRY_TOOLS_DEBUGGER_RUN_H_
+#define RAREGISTRY_TOOLS_DEBUGGER_RUN_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "raft/base/types.h"
+#include "registry/node/node.h"
+#include "tools/debugger/turn.h"
+#include "tools/debugger/turn_builder.h"
+
+namespace raregistry::tools {
+
+// Why a member has no more turns.
+enum class Ending : uint8_t {
+  kStopped,    // it was told to stop
+  kTraceEnds,  // killed, most likely
+  kDied,
+};
+
+struct RunObserver {
+  // Receives the turns of all members in causal order, each with its node's
+  // state after the turn. Return false to stop.
+  std::function<bool(const Turn&, const registry::Node&)> on_turn;
+  std::function<void(raft::NodeId, Ending, raft::Time)> on_end;
+  // An event that the members do not see: a fault, a repair or a rule
+  // violation.
+  struct Note {
+    raft::Time at;
+    std::string_view kind;  // "fault", "heal" or "violation"
+    std::string text;
+    raft::Duration lasts;  // 0 for an instant
+  };
+  std::function<void(const Note&)> on_note;
+};
+
+class Run {
+ public:
+  virtual ~Run() = default;
+
+  virtual void Play(const TurnBuilderOptions& options,
+                    const RunObserver& observer) const = 0;
+  virtual raft::Time begin() const = 0;
+  // The number of voters, including those without a trace.
+  virtual size_t voters() const = 0;
+  // A one-line summary of the run.
+  virtual std::string Headline() const = 0;
+  // The text to print if the run has no problem.
+  virtual std::string Fine() const = 0;
+};
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_DEBUGGER_RUN_H_

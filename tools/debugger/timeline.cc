@@ -1,0 +1,440 @@
+#include "tools/debugger/timeline.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "tools/debugger/message_text.h"
+
+namespace raregistry::tools {
+namespace {
+
+using registry::Reason;
+
+// Shorter ones are in every run, and change nothing.
+constexpr raft::Duration kLongPause = raft::Millis(500);
+constexpr raft::Duration kSlowDisk = raft::Millis(250);
+
+std::string Names(const std::vector<raft::NodeId>& members) {
+  std::string text;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const char* between = i == 0                    ? ""
+                          : i + 1 == members.size() ? " and "
+                                                    : ", ";
+    absl::StrAppend(&text, between, ToString(members[i]));
+  }
+  return text;
+}
+
+std::string WhyGone(const registry::RegistrationChange& change) {
+  const std::string session =
+      absl::StrCat("session ", change.registration.pid.session.value());
+  switch (change.gone) {
+    case Reason::kLeaseRanOut:
+      return absl::StrCat("the lease of ", session, " ran out");
+    case Reason::kConnectionClosed:
+      return absl::StrCat("the client of ", session, " is gone");
+    case Reason::kSessionEnded:
+      return session + " ended";
+    case Reason::kProcessEnded:
+      return absl::StrCat("process ", Words(change.registration.pid), " ended");
+    case Reason::kTakenAway:
+      return "it was taken away";
+    default:
+      return "it was given back";
+  }
+}
+
+// The owner did not give the name back: its client was lost.
+bool IsLoss(Reason reason) {
+  return reason == Reason::kLeaseRanOut || reason == Reason::kConnectionClosed;
+}
+
+bool Has(const Turn& turn, raft::ProbeId probe) {
+  return std::ranges::find(turn.probes, probe) != turn.probes.end();
+}
+
+}  // namespace
+
+void Timeline::Note(std::string_view kind, std::string text, Story* story,
+                    raft::Duration lasted) const {
+  story->push_back({.place = last_.place,
+                    .at = last_.at,
+                    .kind = kind,
+                    .text = std::move(text),
+                    .lasted = lasted});
+}
+
+void Timeline::OnNote(const RunObserver::Note& note) {
+  // A broken rule is told again and again, until the run ends.
+  if (!notes_.empty() && notes_.back().text == note.text) return;
+  notes_.push_back({.at = note.at,
+                    .kind = note.kind,
+                    .text = note.text,
+                    .lasted = note.lasts});
+}
+
+std::vector<RunEvent> Timeline::Add(const Turn& turn) {
+  last_ = turn;
+  Story story = std::exchange(notes_, {});
+  AddDelays(turn, &story);
+  AddConnections(turn, &story);
+  AddRoles(turn, &story);
+  AddMembers(turn, &story);
+  AddNames(turn, &story);
+  AddSuccessors(turn, &story);
+  AddAnswers(turn, &story);
+  if (!turn.differs.empty()) {
+    Note("differs", "not as recorded: " + turn.differs, &story);
+  }
+  Remember(turn);
+  for (const RunEvent& turned : story) {
+    if (turned.kind == "leader" && turn.after.role == raft::Role::kLeader) {
+      outage_.clear();
+    } else if (turned.kind == "connection" || turned.kind == "majority" ||
+               turned.kind == "leader") {
+      outage_.push_back(turned);
+    }
+  }
+  return story;
+}
+
+// What later turns may be explained by.
+void Timeline::Remember(const Turn& turn) {
+  const raft::NodeId member = turn.place.member;
+  views_[member] = turn.after;
+  ended_.erase(member);
+  for (const Item& item : turn.in) {
+    if (item.kind != ItemKind::kMessage) continue;
+    heard_[{member, item.peer}] = {turn.place, turn.at, item.text};
+  }
+  for (const registry::SessionId session : turn.sessions) {
+    alive_[session] = {turn.place, turn.at, "request"};
+  }
+  for (const SessionEnd& end : turn.ends) {
+    session_ends_[end.session] = {end, {turn.place, turn.at, ""}};
+  }
+  const auto give_up = [&](std::string why) {
+    gave_up_[member] = {turn.place, turn.at, std::move(why)};
+  };
+  if (Has(turn, raft::ProbeId::kDiskHung)) {
+    give_up(absl::StrCat("its disk hangs, the others commit without it: job ",
+                         turn.before.disk_job, " has taken ",
+                         Milliseconds(turn.at - turn.before.disk_since),
+                         " so far"));
+  } else if (Has(turn, raft::ProbeId::kHandedOverBehind)) {
+    give_up("a follower has applied more of the log");
+  } else {
+    for (const Item& item : turn.in) {
+      if (item.mark == Mark::kAskedToHandOver) {
+        give_up("it was asked to");
+      }
+    }
+  }
+}
+
+Timeline::LastCampaign Timeline::StoodIn(const Turn& turn) const {
+  const raft::NodeId member = turn.place.member;
+  LastCampaign stood{.campaign = turn.campaign, .leader = turn.before.leader};
+  if (turn.campaign == raft::Campaign::kOrdered) {
+    for (const Item& item : turn.in) {
+      if (item.mark != Mark::kOrderToCampaign) continue;
+      stood.leader = item.peer;
+      const auto gave_up = gave_up_.find(item.peer);
+      if (gave_up == gave_up_.end()) continue;
+      stood.causes.push_back(
+          {.place = gave_up->second.place,
+           .at = gave_up->second.at,
+           .kind = "message",
+           .text = absl::StrCat(ToString(item.peer),
+                                " gives up the lead: ", gave_up->second.text)});
+    }
+    return stood;
+  }
+  const auto heard = heard_.find({member, stood.leader});
+  if (heard != heard_.end()) {
+    stood.silent = turn.at - heard->second.at;
+    stood.causes.push_back(
+        {.place = heard->second.place,
+         .at = heard->second.at,
+         .kind = "silence",
+         .text = absl::StrCat("silence: the last that ", ToString(member),
+                              " heard from ", ToString(stood.leader), ", ",
+                              Milliseconds(stood.silent), " before"),
+         .lasted = stood.silent});
+  }
+  return stood;
+}
+
+std::string Timeline::ReasonOf(const LastCampaign& stood) const {
+  if (!stood.leader.valid()) return "";
+  const std::string leader = ToString(stood.leader);
+  switch (stood.campaign) {
+    case raft::Campaign::kOrdered:
+      return absl::StrCat(": ", leader, " handed over to it");
+    case raft::Campaign::kClosed:
+      return absl::StrCat(": its connection with ", leader, " closed");
+    default:
+      return absl::StrCat(": it had heard nothing from ", leader, " for ",
+                          Milliseconds(stood.silent));
+  }
+}
+
+void Timeline::AddRoles(const Turn& turn, Story* story) {
+  const raft::NodeId member = turn.place.member;
+  const std::string name = ToString(member);
+  const bool led = turn.before.role == raft::Role::kLeader;
+  const bool leads = turn.after.role == raft::Role::kLeader;
+  const bool stands = turn.after.role == raft::Role::kPreCandidate ||
+                      turn.after.role == raft::Role::kCandidate || leads;
+  // Further campaigns have the cause of the first one, until there is a leader.
+  if (!stands && (led || turn.after.leader.valid())) stood_.erase(member);
+  if (stands && turn.before.role == raft::Role::kFollower &&
+      (turn.campaign != raft::Campaign::kAgain || !stood_.contains(member))) {
+    stood_[member] = StoodIn(turn);
+  }
+  if (leads && (!led || turn.after.term != turn.before.term)) {
+    Note("leader",
+         absl::StrCat(name, " leads term ", turn.after.term.value(),
+                      ReasonOf(stood_[member])),
+         story);
+    unanswered_told_ = false;
+  } else if (led && !leads &&
+             Has(turn, raft::ProbeId::kLeaderSteppedDownByQuorum)) {
+    Note("leader", name + " does not lead any more: it hears no majority",
+         story);
+  }
+}
+
+// A leader that was deposed and does not know it names old members.
+void Timeline::AddMembers(const Turn& turn, Story* story) {
+  if (turn.members.empty() || turn.after.term < members_term_) return;
+  members_term_ = turn.after.term;
+  const std::string before = std::exchange(members_, turn.members);
+  if (before.empty() || before == members_) return;
+  Note("members", "the members are " + members_, story);
+}
+
+void Timeline::AddDelays(const Turn& turn, Story* story) {
+  const std::string name = ToString(turn.place.member);
+  if (turn.paused >= kLongPause) {
+    Note("pause",
+         absl::StrCat(name, " runs again: it did not for ",
+                      Seconds(turn.paused)),
+         story, turn.paused);
+  }
+  if (turn.disk_took >= kSlowDisk) {
+    Note("disk",
+         absl::StrCat("the disk of ", name, " took ",
+                      Milliseconds(turn.disk_took), " for a write"),
+         story, turn.disk_took);
+  }
+  if (turn.disk_failed) {
+    Note("disk", absl::StrCat("the disk of ", name, " has no room for the log"),
+         story);
+  }
+  for (const Item& item : turn.out) {
+    if (item.mark == Mark::kHalts) {
+      Note("halt", absl::StrCat(name, " ", item.text), story);
+    }
+  }
+}
+
+// Once for the cluster: each member applies the same entries.
+void Timeline::AddNames(const Turn& turn, Story* story) {
+  registry::Revision told = names_told_;
+  std::map<std::pair<registry::Revision, registry::SessionId>,
+           std::pair<const NameChange*, uint64_t>>
+      losses;
+  for (const NameChange& name : turn.names) {
+    if (!IsLoss(name.change.gone) || name.change.revision <= names_told_) {
+      continue;
+    }
+    told = std::max(told, name.change.revision);
+    auto& loss =
+        losses[{name.change.revision, name.change.registration.pid.session}];
+    if (loss.first == nullptr) loss.first = &name;
+    ++loss.second;
+  }
+  for (const auto& [of, loss] : losses) {
+    const auto& [name, count] = loss;
+    vacant_[Name(name->registry, name->change.key)] = *name;
+    Note("name",
+         absl::StrCat(Name(name->registry, name->change.key),
+                      count > 1 ? absl::StrCat(" and ", Grouped(count - 1),
+                                               " more names are free: ")
+                                : " is free: ",
+                      WhyGone(name->change)),
+         story);
+  }
+  names_told_ = told;
+}
+
+void Timeline::AddSuccessors(const Turn& turn, Story* story) {
+  if (vacant_.empty()) return;
+  for (const NameChange& name : turn.names) {
+    if (name.gone() || name.change.before.has_value()) continue;
+    const auto lost = vacant_.find(Name(name.registry, name.change.key));
+    // A member that lags applies registrations from before the loss.
+    if (lost == vacant_.end() ||
+        name.change.revision < lost->second.change.revision) {
+      continue;
+    }
+    Note("holder",
+         absl::StrCat(lost->first, " moves from ", HolderWords(lost->second),
+                      " to ", HolderWords(name)),
+         story);
+    vacant_.erase(lost);
+  }
+}
+
+std::string Timeline::EndOf(const std::vector<raft::NodeId>& lost) const {
+  const auto all = [&](Ending ending) {
+    return std::ranges::all_of(lost, [&](raft::NodeId peer) {
+      const auto found = ended_.find(peer);
+      return found != ended_.end() && found->second == ending;
+    });
+  };
+  const bool one = lost.size() == 1;
+  if (all(Ending::kTraceEnds)) {
+    return one ? ", whose trace ends here: killed"
+               : ", whose traces end here: killed";
+  }
+  if (all(Ending::kStopped)) return one ? "; it stopped" : "; they stopped";
+  if (all(Ending::kDied)) return one ? "; it is down" : "; they are down";
+  return "";
+}
+
+void Timeline::AddConnections(const Turn& turn, Story* story) {
+  std::set<raft::NodeId>& peers = connected_[turn.place.member];
+  std::vector<raft::NodeId> lost;
+  for (const Item& item : turn.in) {
+    if (item.kind != ItemKind::kConnection || !item.peer.valid()) continue;
+    if (item.mark == Mark::kConnected) {
+      peers.insert(item.peer);
+    } else if (peers.erase(item.peer) > 0) {
+      lost.push_back(item.peer);
+    }
+  }
+  const size_t majority = voters_ / 2 + 1;
+  if (!lost.empty()) {
+    Note("connection",
+         absl::StrCat(ToString(turn.place.member), " loses ", Names(lost),
+                      EndOf(lost)),
+         story);
+    if (!without_majority_since_.has_value() && peers.size() + 1 < majority) {
+      without_majority_since_ = turn.at;
+      Note("majority",
+           absl::StrCat("no majority: ", peers.size() + 1, " of ", voters_,
+                        " members. Nothing is committed from here on"),
+           story);
+    }
+  } else if (without_majority_since_.has_value() &&
+             peers.size() + 1 >= majority) {
+    const raft::Duration lasted = turn.at - *without_majority_since_;
+    without_majority_since_.reset();
+    Note("majority",
+         absl::StrCat("a majority is connected again, after ", Seconds(lasted)),
+         story, lasted);
+  }
+}
+
+void Timeline::AddAnswers(const Turn& turn, Story* story) {
+  if (unanswered_told_) return;
+  for (const Span& call : turn.calls) {
+    if (!call.unanswered()) continue;
+    Note("answer", "first call without an answer: " + call.text, story);
+    unanswered_told_ = true;
+    return;
+  }
+}
+
+void Timeline::WhyNameGone(const NameChange& name, Story* causes) const {
+  const registry::RegistrationChange& change = name.change;
+  const registry::SessionId session = change.registration.pid.session;
+  const auto ended = session_ends_.find(session);
+  const std::string entry =
+      absl::StrCat("entry ", change.revision.value(),
+                   IsLoss(change.gone) || change.gone == Reason::kSessionEnded
+                       ? absl::StrCat(" ends session ", session.value())
+                       : absl::StrCat(", ", WhyGone(change)));
+  Note("name",
+       absl::StrCat(Name(name.registry, change.key), " loses its owner ",
+                    HolderWords(name), ": ", entry),
+       causes);
+  if (ended == session_ends_.end()) return;
+  const auto& [end, seen] = ended->second;
+  const bool expired = end.reason == Reason::kLeaseRanOut;
+  causes->push_back(
+      {.place = seen.place,
+       .at = seen.at,
+       .kind = expired ? "timer" : "request",
+       .text = absl::StrCat("the leader ", ToString(seen.place.member),
+                            " ends session ", session.value(),
+                            expired ? ": silent for longer than its lease"
+                                    : ": its client is gone")});
+  const auto alive = alive_.find(session);
+  if (!expired || alive == alive_.end()) return;
+  const raft::Duration silent = seen.at - alive->second.at;
+  causes->push_back({.place = alive->second.place,
+                     .at = alive->second.at,
+                     .kind = "silence",
+                     .text = absl::StrCat("silence: last request of session ",
+                                          session.value(), ", ",
+                                          Milliseconds(silent), " before"),
+                     .lasted = silent});
+}
+
+void Timeline::WhyMessages(Story* causes) const {
+  for (const Item& item : last_.in) {
+    if (item.routine || item.kind == ItemKind::kTimer) continue;
+    Note(ToString(item.kind),
+         absl::StrCat(
+             item.peer.valid() ? ToString(item.peer) + ": " : "", item.text,
+             item.other.valid() ? " (" + ToString(item.other) + ")" : ""),
+         causes);
+  }
+}
+
+// A call had no answer, or nothing can be committed: what went wrong since
+// there was a leader, the last first.
+bool Timeline::WhyNoAnswer(Story* causes) const {
+  const auto failed = std::ranges::find_if(last_.calls, &Span::unanswered);
+  const bool fresh = !outage_.empty() && outage_.back().place == last_.place;
+  if (outage_.empty() || (failed == last_.calls.end() && !fresh)) return false;
+  if (failed != last_.calls.end()) Note("answer", failed->text, causes);
+  causes->insert(causes->end(), outage_.rbegin(), outage_.rend());
+  return true;
+}
+
+std::vector<RunEvent> Timeline::Why(std::string_view key) const {
+  Story causes;
+  for (const NameChange& name : last_.names) {
+    if (!name.gone()) continue;
+    if (!key.empty() &&
+        absl::StrCat(name.registry, "/", name.change.key) != key) {
+      continue;
+    }
+    WhyNameGone(name, &causes);
+    return causes;
+  }
+  const raft::NodeId member = last_.place.member;
+  const auto stood = stood_.find(member);
+  if (last_.after.role != last_.before.role && stood != stood_.end() &&
+      last_.after.role != raft::Role::kFollower) {
+    Note("leader",
+         absl::StrCat(ToString(member), " is ",
+                      std::string(ToString(last_.after.role)), " of term ",
+                      last_.after.term.value(), ReasonOf(stood->second)),
+         &causes);
+    causes.insert(causes.end(), stood->second.causes.begin(),
+                  stood->second.causes.end());
+    return causes;
+  }
+  if (WhyNoAnswer(&causes)) return causes;
+  Note("turn", ToString(member) + " takes a turn", &causes);
+  WhyMessages(&causes);
+  return causes;
+}
+
+}  // namespace raregistry::tools

@@ -1,0 +1,147 @@
+// A Turn describes one event-loop iteration of one member, in a form for
+// display. Recordings (`replay`) and simulations (`simulate`) both use it.
+#ifndef RAREGISTRY_TOOLS_DEBUGGER_TURN_H_
+#define RAREGISTRY_TOOLS_DEBUGGER_TURN_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "raft/io/raft_io.h"
+#include "registry/node/node_io.h"
+#include "registry/protocol/command.h"
+
+namespace raregistry::tools {
+
+// Identifies a turn by its member and its first step, written as "n2:1597".
+struct Place {
+  raft::NodeId member;
+  uint64_t step = 0;  // from 1; 0: nowhere
+  bool valid() const { return step > 0; }
+  auto operator<=>(const Place&) const = default;
+};
+std::string ToString(const Place& place);
+
+enum class ItemKind : uint8_t {
+  kMessage,     // between members
+  kDisk,        // of the log or a snapshot
+  kRequest,     // of a client, or the answer to it
+  kConnection,  // it opened or closed
+  kTimer,
+  kOther,
+};
+std::string_view ToString(ItemKind kind);
+
+// Timeline uses these marks instead of parsing the texts, which contain user
+// data.
+enum class Mark : uint8_t {
+  kNone,
+  kConnected,        // with another member
+  kOrderToCampaign,  // from the leader
+  kAskedToHandOver,  // the leader, by an operator or its host
+  kHalts,
+};
+
+// One input or output of a member in a turn.
+struct Item {
+  ItemKind kind = ItemKind::kOther;
+  raft::NodeId peer;  // a member that it came from, or goes to
+  std::string text;
+  bool routine = false;  // heartbeats and the like
+  Mark mark = Mark::kNone;
+  // For a message: the turn at its other end, if known.
+  Place other;
+  bool lost = false;  // it was sent, and arrived nowhere
+};
+
+// A summary of a member's state.
+struct MemberView {
+  raft::Role role = raft::Role::kFollower;
+  raft::Term term;
+  raft::NodeId vote;
+  raft::NodeId leader;
+  raft::Index commit;
+  raft::Index last;
+  raft::Index applied;
+  uint64_t sessions = 0;
+  uint64_t names = 0;
+  bool outside = false;  // its log does not name it as a member
+  // The newest write that was submitted to its disk.
+  uint64_t disk_job = 0;  // 0: nothing
+  raft::Time disk_since;
+  bool operator==(const MemberView&) const = default;
+};
+
+struct NameChange {
+  std::string registry;
+  registry::RegistrationChange change;
+  registry::ProgramIdentity holder = {};
+  bool gone() const { return change.gone != registry::Reason::kNone; }
+};
+
+// The leader logs the end of a session.
+struct SessionEnd {
+  registry::SessionId session;
+  raft::Index entry;
+  registry::Reason reason = registry::Reason::kNone;
+};
+
+// The most names that are collected for one turn.
+inline constexpr size_t kNamesOfTurnMax = 1000;
+
+// A log write or client call that finishes in this turn.
+struct Span {
+  raft::Time begin;
+  std::string text;
+  registry::Error error = registry::Error::kOk;  // that a client was told
+  // Whether the outcome is unknown, or the call failed for lack of a majority
+  // or a leader.
+  bool unanswered() const {
+    return error == registry::Error::kUnavailable ||
+           error == registry::Error::kOutcomeUnknown;
+  }
+};
+
+struct Turn {
+  Place place;
+  raft::Time at;  // by the clock that all members of the run share
+  uint64_t steps = 0;
+  std::vector<Item> in;
+  std::vector<Item> out;
+  MemberView before;
+  MemberView after;
+  raft::Campaign campaign = raft::Campaign::kNone;  // set if it campaigns
+  std::vector<NameChange> names;
+  std::string members;  // in words, by the log of a leader; else empty
+
+  // What clients asked for or were told about, as REGISTRY/KEY, and sessions.
+  std::vector<std::string> keys;
+  std::vector<registry::SessionId> sessions;
+
+  std::vector<Span> writes;  // of the log
+  std::vector<Span> calls;   // of clients
+  // Filled only if TurnBuilderOptions requests them.
+  std::vector<registry::ClientReceived> requests;
+  std::vector<SessionEnd> ends;
+  std::vector<raft::ProbeId> probes;
+  // Unusually long delays: without a turn, and for one write.
+  raft::Duration paused;
+  raft::Duration disk_took;
+  bool disk_failed = false;
+  std::string differs;  // how it differs from the recording
+};
+
+// Formats as "7.440s", rounding down, so that a printed time can be used as a
+// starting position.
+std::string Seconds(raft::Duration since);
+// "1,500 ms".
+std::string Milliseconds(raft::Duration duration);
+// 12345 as "12,345".
+std::string Grouped(uint64_t number);
+
+}  // namespace raregistry::tools
+
+#endif  // RAREGISTRY_TOOLS_DEBUGGER_TURN_H_

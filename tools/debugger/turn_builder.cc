@@ -1,0 +1,334 @@
+#include "tools/debugger/turn_builder.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "registry/wire/command_codec.h"
+#include "tools/common/overloaded.h"
+#include "tools/debugger/message_text.h"
+
+namespace raregistry::tools {
+namespace {
+
+constexpr size_t kChangesBytes = 1 << 20;  // asked for at a time
+
+bool IsRoutine(const raft::Message& message) {
+  return std::holds_alternative<raft::Heartbeat>(message) ||
+         std::holds_alternative<raft::HeartbeatReply>(message);
+}
+
+registry::Error ErrorOf(const registry::ClientResponse& response) {
+  return std::visit(
+      [](const auto& body) {
+        if constexpr (requires { body.error; }) return body.error;
+        return registry::Error::kOk;
+      },
+      response.body);
+}
+
+std::string WordsOf(const raft::Persist& persist) {
+  std::string text;
+  const auto add = [&text](const std::string& more) {
+    absl::StrAppend(&text, text.empty() ? "" : ", ", more);
+  };
+  if (persist.base != raft::EntryId()) {
+    add(absl::StrCat("the log begins after ", persist.base.index.value()));
+  }
+  if (persist.truncate_from != raft::Index(0)) {
+    add(absl::StrCat("removes the log from ", persist.truncate_from.value()));
+  }
+  if (persist.entries.size() == 1) {
+    add("entry " + Words(persist.entries.front()));
+  } else if (!persist.entries.empty()) {
+    add(absl::StrCat("entries ", persist.entries.front().index.value(), "..",
+                     persist.entries.back().index.value()));
+  }
+  if (text.empty()) {
+    add(absl::StrCat(
+        "term ", persist.term.value(),
+        persist.vote.valid() ? ", vote for " + ToString(persist.vote) : ""));
+  }
+  return absl::StrCat(text, " (job ", persist.token.value(), ")");
+}
+
+}  // namespace
+
+MemberView TurnBuilder::ViewOf(const registry::Node& node) const {
+  const raft::Raft& raft = node.raft();
+  MemberView view{.role = raft.role(),
+                  .term = raft.term(),
+                  .vote = raft.vote(),
+                  .leader = raft.leader(),
+                  .commit = raft.commit(),
+                  .last = raft.last_index(),
+                  .applied = node.state().applied(),
+                  .sessions = node.state().session_count(),
+                  .names = node.state().registration_count(),
+                  .outside = raft.members().Find(member_) == nullptr};
+  if (!writes_.empty()) {
+    view.disk_job = writes_.begin()->first.value();
+    view.disk_since = writes_.begin()->second;
+  }
+  return view;
+}
+
+void TurnBuilder::Add(std::vector<Item>* to, ItemKind kind, std::string text,
+                      raft::NodeId peer, bool routine) {
+  to->push_back({.kind = kind,
+                 .peer = peer,
+                 .text = std::move(text),
+                 .routine = routine});
+}
+
+void TurnBuilder::OnStep(raft::Time at, const registry::Event& event,
+                         const registry::Effects& effects,
+                         const registry::Node& node) {
+  ++counts_.steps;
+  now_ = at;
+  if (!turn_.has_value()) {
+    turn_ = Turn{.place = {member_, counts_.steps}, .at = at, .before = view_};
+    if (at > deadline_) turn_->paused = at - deadline_;
+  }
+  ++turn_->steps;
+  OnEvent(event);
+  for (const registry::Effect& effect : effects) OnEffect(effect);
+  view_ = ViewOf(node);
+}
+
+void TurnBuilder::OnEvent(const registry::Event& event) {
+  std::vector<Item>* in = &turn_->in;
+  std::visit(
+      Overloaded{
+          [](const raft::Tick&) {}, [](const raft::Flush&) {},
+          [&](const raft::Receive& receive) {
+            Add(in, ItemKind::kMessage,
+                options_.texts ? Words(receive.message) : "", receive.from,
+                IsRoutine(receive.message));
+            if (matches_ != nullptr &&
+                counts_.received < matches_->sent.size()) {
+              in->back().other = matches_->sent[counts_.received];
+            }
+            if (std::holds_alternative<raft::TimeoutNow>(receive.message)) {
+              in->back().mark = Mark::kOrderToCampaign;
+            }
+            ++counts_.received;
+          },
+          [&](const raft::PeerClosed& closed) {
+            Add(in, ItemKind::kConnection, "the connection closes",
+                closed.peer);
+          },
+          [&](const raft::PeerOpened& opened) {
+            Add(in, ItemKind::kConnection, "connected", opened.peer, true);
+            in->back().mark = Mark::kConnected;
+          },
+          [&](const raft::PersistDone& done) { OnPersistDone(done); },
+          [&](const registry::ClientReceived& received) {
+            OnRequest(received);
+          },
+          [&](const registry::ClientClosed& closed) {
+            Add(in, ItemKind::kConnection,
+                closed.ended ? "a client is gone" : "a client disconnects", {},
+                !closed.ended);
+          },
+          [&](const registry::RoomTried& tried) {
+            Add(in, ItemKind::kDisk,
+                "room for the log: " + std::string(ToString(tried.room)));
+            turn_->disk_failed |= tried.room == registry::Room::kNone;
+          },
+          [&](const raft::TransferLeadership&) {
+            Add(in, ItemKind::kOther, "the host stops, and hands over");
+            in->back().mark = Mark::kAskedToHandOver;
+          },
+          [&](const auto& other) {
+            Add(in, ItemKind::kOther, std::string(other.kName), {}, true);
+          }},
+      event);
+}
+
+void TurnBuilder::OnRequest(const registry::ClientReceived& received) {
+  const registry::ClientRequest& request = received.request;
+  if (options_.requests) turn_->requests.push_back(received);
+  const bool routine =
+      std::holds_alternative<registry::KeepAliveRequest>(request.body) ||
+      std::holds_alternative<registry::StatusRequest>(request.body);
+  std::string text = Words(request);
+  Add(&turn_->in, ItemKind::kRequest, text, {}, routine);
+  if (std::holds_alternative<registry::TransferRequest>(request.body)) {
+    turn_->in.back().mark = Mark::kAskedToHandOver;
+  }
+  asked_[{received.connection, request.id}] =
+      Span{.begin = now_, .text = std::move(text)};
+  if (const auto* keep =
+          std::get_if<registry::KeepAliveRequest>(&request.body)) {
+    turn_->sessions.push_back(keep->session);
+  } else if (const auto* read =
+                 std::get_if<registry::ReadRequest>(&request.body)) {
+    turn_->keys.push_back(NameOf(read->operation));
+  } else if (const auto* body =
+                 std::get_if<registry::CommandRequest>(&request.body)) {
+    const auto command = registry::DecodeCommand(body->command.view());
+    if (!command.has_value()) return;
+    turn_->sessions.push_back(command->session);
+    turn_->keys.push_back(NameOf(command->operation));
+  }
+}
+
+void TurnBuilder::OnReply(const registry::Reply& reply) {
+  const auto asked = asked_.extract({reply.connection, reply.response.id});
+  const auto* failure = std::get_if<registry::Failure>(&reply.response.body);
+
+  Span call = asked.empty() ? Span{.begin = now_} : asked.mapped();
+  const std::string text = absl::StrCat(call.text, ": ", Words(reply.response));
+  call.error = ErrorOf(reply.response);
+  if (call.unanswered()) call.text = text;
+  turn_->calls.push_back(std::move(call));
+  Add(&turn_->out, ItemKind::kRequest, text, {}, failure == nullptr);
+}
+
+void TurnBuilder::OnPersist(const raft::Persist& persist) {
+  writes_.emplace(persist.token, now_);
+  if (view_.role == raft::Role::kLeader) {
+    for (const raft::Entry& entry : persist.entries) NoteEnds(entry);
+  }
+  Add(&turn_->out, ItemKind::kDisk, options_.texts ? WordsOf(persist) : "");
+}
+
+void TurnBuilder::NoteEnds(const raft::Entry& entry) {
+  if (entry.kind != raft::EntryKind::kCommand) return;
+  const auto command = registry::DecodeCommand(entry.payload.view());
+  if (!command.has_value()) return;
+  const auto note = [&](const std::vector<registry::SessionId>& sessions,
+                        registry::Reason reason) {
+    for (const registry::SessionId session : sessions) {
+      turn_->ends.push_back({session, entry.index, reason});
+    }
+  };
+  if (const auto* expire =
+          std::get_if<registry::ExpireSessions>(&command->operation)) {
+    note(expire->sessions, registry::Reason::kLeaseRanOut);
+  } else if (const auto* close =
+                 std::get_if<registry::CloseSessions>(&command->operation)) {
+    note(close->sessions, registry::Reason::kConnectionClosed);
+  }
+}
+
+void TurnBuilder::OnPersistDone(const raft::PersistDone& done) {
+  raft::Duration longest;
+  while (!writes_.empty() && writes_.begin()->first <= done.token) {
+    longest = std::max(longest, now_ - writes_.begin()->second);
+    turn_->writes.push_back({.begin = writes_.begin()->second});
+    writes_.erase(writes_.begin());
+  }
+  turn_->disk_took = std::max(turn_->disk_took, longest);
+  Add(&turn_->in, ItemKind::kDisk,
+      options_.texts ? absl::StrCat("job ", done.token.value(),
+                                    " is done, after ", Milliseconds(longest))
+                     : "",
+      {}, true);
+}
+
+void TurnBuilder::OnEffect(const registry::Effect& effect) {
+  std::vector<Item>* out = &turn_->out;
+  std::visit(
+      Overloaded{
+          [&](const raft::Send& send) {
+            Add(out, ItemKind::kMessage,
+                options_.texts ? Words(send.message) : "", send.to,
+                IsRoutine(send.message));
+            if (matches_ != nullptr &&
+                counts_.sent < matches_->arrived.size()) {
+              out->back().other = matches_->arrived[counts_.sent];
+              out->back().lost = !out->back().other.valid();
+            }
+            ++counts_.sent;
+          },
+          [&](const raft::Persist& persist) { OnPersist(persist); },
+          [&](const registry::Reply& reply) { OnReply(reply); },
+          [&](const raft::Probe& probe) { turn_->probes.push_back(probe.id); },
+          [&](const raft::Halt& halt) {
+            Add(out, ItemKind::kOther,
+                absl::StrCat("halts: its disk lost entry ",
+                             halt.index.value()));
+            out->back().mark = Mark::kHalts;
+          },
+          [&](const registry::StateDiffers& differs) {
+            Add(out, ItemKind::kOther,
+                absl::StrCat("halts: its state at ", differs.index.value(),
+                             " is not that of the others"));
+            out->back().mark = Mark::kHalts;
+          },
+          [&](const registry::WriteSnapshot& write) {
+            Add(out, ItemKind::kDisk,
+                absl::StrCat("snapshot of ", write.snapshot.last.index.value(),
+                             write.end ? ": the last slice" : ": a slice"),
+                {}, !write.end);
+          },
+          [&](const auto& other) {
+            Add(out, ItemKind::kOther, std::string(other.kName), {}, true);
+          }},
+      effect);
+}
+
+void TurnBuilder::NoteMembers(const raft::Membership& members) {
+  for (const raft::Member& member : members.members) {
+    absl::StrAppend(&turn_->members, turn_->members.empty() ? "" : ", ",
+                    ToString(member.node));
+    if (member.after == raft::Standing::kNone) turn_->members += " (leaves)";
+    if (member.after == raft::Standing::kLearner) turn_->members += " (learns)";
+  }
+}
+
+// From the member's own history, which is what watches are told.
+void TurnBuilder::CollectNames(const registry::Node& node) {
+  const registry::History& history = node.history();
+  if (!told_.has_value() || *told_ < history.begin()) told_ = history.begin();
+  if (history.through() <= *told_) return;
+  if (node.state().registries_changed() != registries_ || name_of_.empty()) {
+    registries_ = node.state().registries_changed();
+    for (const registry::RegistryInfo& info :
+         node.state().Read(registry::ListRegistries{}).registries) {
+      name_of_[info.created] = info.name;
+    }
+  }
+  for (const auto& [created, name] : name_of_) {
+    registry::Changes asked{.registry = name, .after = *told_};
+    while (turn_->names.size() < kNamesOfTurnMax) {
+      registry::ReadReply reply = history.Read(
+          asked, created, kChangesBytes, [&](registry::SessionId session) {
+            return node.state().FindIdentity(session);
+          });
+      if (reply.changes.empty()) break;
+      for (registry::RegistrationChange& change : reply.changes) {
+        const registry::SessionId session = change.registration.pid.session;
+        turn_->names.push_back(
+            {name, std::move(change), IdentityOf(reply.identities, session)});
+      }
+      if (reply.more) {
+        asked.skip += reply.changes.size();
+      } else {
+        asked.after = reply.revision;
+        asked.skip = 0;
+      }
+    }
+  }
+  told_ = history.through();
+}
+
+std::optional<Turn> TurnBuilder::Take(const registry::Node& node,
+                                      raft::Duration ahead) {
+  if (!turn_.has_value()) return std::nullopt;
+  if (options_.names) CollectNames(node);
+  turn_->after = view_;
+  if (view_.role == raft::Role::kLeader) NoteMembers(node.raft().members());
+  turn_->campaign = node.raft().campaign();
+  deadline_ = node.NextDeadline();
+  if (deadline_ != raft::Time::Never()) {
+    // A node that wants a turn at once may name any time that has passed.
+    deadline_ = std::max(now_, deadline_ + raft::Duration(-ahead.value()));
+  }
+  return std::exchange(turn_, std::nullopt);
+}
+
+}  // namespace raregistry::tools
