@@ -1,5 +1,7 @@
 #include "net/http/front.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -87,6 +89,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   }
   void Run() {
     thread_ = std::thread([this] {
+      pthread_setname_np(pthread_self(), "rareg-http");
       loop_.RunUntil([this] {
         clients_.Sweep();
         survey_.Sweep();

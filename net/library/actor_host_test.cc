@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <latch>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -179,7 +180,10 @@ TEST_F(ActorHostTest, AHandlersRefusalIsReturnedReportedAndCounted) {
 }
 
 TEST_F(ActorHostTest, AStuckHostSaysSoAndPassesOnAWaitingCall) {
-  const ActorHost stuck = actors_.Host(Observed(), {.threads = 1});
+  std::latch hooks(1);
+  const ActorHost stuck =
+      actors_.Host(Observed().OnStop([&](auto&, auto&, auto) { hooks.wait(); }),
+                   {.threads = 1});
   EXPECT_TRUE(actors_.Call("other", "add", "a"));
   actors_.CallThen("hung", "block", "", responses_.Sink());
   entered_.Take();
@@ -189,8 +193,25 @@ TEST_F(ActorHostTest, AStuckHostSaysSoAndPassesOnAWaitingCall) {
   EXPECT_TRUE(
       Has(reports_.Take(), Code::kWaiting, R"("block" to the actor "hung")"));
   EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "takes no new actors"));
+  hooks.count_down();
   resume_.Put("c");
   EXPECT_EQ(TextOf(responses_.Take()), "c");
+}
+
+TEST_F(ActorHostTest, HandlersThatWaitForAHungActorLetOtherMethodsPass) {
+  const ActorHost host =
+      actors_.Host(Observed().Read("ask", [this](auto&, auto&) {
+        entered_.Put("");
+        return TextOf(actors_.Call("hub", "get"));
+      }));
+  actors_.CallThen("hub", "block", "", {});
+  entered_.Take();
+  for (int i = 0; i < 300; ++i)
+    actors_.CallThen(std::to_string(i), "ask", "", responses_.Sink());
+  for (int i = 0; i < 127; ++i) entered_.Take();
+  EXPECT_TRUE(actors_.Call("other", "get"));
+  resume_.Put("a");
+  for (int i = 0; i < 300; ++i) EXPECT_EQ(TextOf(responses_.Take()), "a");
 }
 
 TEST_F(ActorHostTest, CallsWithoutACallbackAreCompletedOrReportedAtExit) {

@@ -23,6 +23,17 @@ struct Codec<Seats> {
   }
 };
 
+// Release 1.3 accepted a derived codec, and a test for a missing one.
+struct Wrapper {};
+template <>
+struct Codec<Wrapper> : Codec<codec_test::Text> {};
+static_assert(!internal::HasBuiltInCodec<Wrapper>);
+template <typename T>
+concept Encodable = requires(T value) {
+  Codec<T>::Encode(value, nullptr);
+};
+static_assert(Encodable<int> && !Encodable<Options>);
+
 namespace {
 
 static_assert(internal::CopiesState<void (*)(Seats, const int&), Seats>);

@@ -220,7 +220,8 @@ void HostedServer::Stop(const Step& step) {
 
 void HostedServer::Run(const registry::Mailbox::Item& message, uint64_t token) {
   if (message.late) {
-    return owner_.answered(message.ticket, registry::CallOutcome::kFull, "");
+    return owner_.answered(message.ticket, registry::CallOutcome::kFull,
+                           "it is overloaded, and could not reply in time");
   }
   std::string reply;
   bool returned = false;

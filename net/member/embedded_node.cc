@@ -493,7 +493,8 @@ bool EmbeddedNode::Stop() {
   if (server_ != nullptr) server_->Stop();
   changed_.notify_all();
   const std::chrono::milliseconds handover(2 * facts_.config.election_ms);
-  return changed_.wait_for(lock, handover + kDiskPatience,
+  const std::chrono::seconds relayed_calls(5);  // HttpFront::FinishCalls
+  return changed_.wait_for(lock, handover + relayed_calls + kDiskPatience,
                            [this] { return returned_; });
 }
 

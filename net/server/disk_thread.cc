@@ -1,5 +1,6 @@
 #include "net/server/disk_thread.h"
 
+#include <pthread.h>
 #include <sys/resource.h>
 
 #include <chrono>
@@ -43,7 +44,10 @@ class DiskThread::Lane {
         loop_(loop),
         shared_(std::move(shared)),
         times_(times),
-        thread_([this] { Run(); }) {}
+        thread_([this] {
+          pthread_setname_np(pthread_self(), "rareg-disk");
+          Run();
+        }) {}
 
   ~Lane() {
     {

@@ -1,5 +1,6 @@
 #include "net/tls/tls_gate.h"
 
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -184,7 +185,10 @@ void TlsGate::Impl::ReadRegularly() {
 
 void TlsGate::Impl::Start() {
   Post([this] { ReadRegularly(); });
-  thread_ = std::thread([this] { io_.run(); });
+  thread_ = std::thread([this] {
+    pthread_setname_np(pthread_self(), "rareg-tls");
+    io_.run();
+  });
   Running::Get().Add(this);
 }
 

@@ -12,6 +12,8 @@ namespace {
 
 // An actor that has refused so many connections restarts, and so forgets them.
 constexpr size_t kRefusalsMax = 4096;
+// So many batches may pass handlers that wait for a slow or hung actor.
+constexpr size_t kPassingMax = 32;
 // Approximates what a request or a save needs beyond its payload.
 constexpr size_t kOverheadBytes = 256;
 
@@ -143,7 +145,10 @@ bool Activations::Defer(Actor* actor) {
   if (actor->queue.empty()) return false;
   HostedType& host = hosts_.at(actor->host);
   const bool has_turn =
-      host.deferred.empty() && host.running < host.settings.batches_max;
+      (host.deferred.empty() && host.running < host.settings.batches_max) ||
+      (!host.blocking.empty() &&
+       !host.blocking.contains(actor->queue.front().method) &&
+       host.running < host.settings.batches_max + kPassingMax);
   // A recalled batch leaves a job behind, so a stuck host must not queue more.
   if (!host.stuck && (has_turn || actor->nested)) return false;
   if (!std::exchange(actor->deferred, true)) host.deferred.push_back(actor->id);
@@ -322,7 +327,7 @@ void Activations::OnConflict(Actor* actor,
                !conflict->response.empty()) {
       NoteRefusal(actor, *request);
       Answer(&actor->batch, request, CallOutcome::kFull,
-             std::string(kCallerDenied) + conflict->response, env);
+             std::string(kDeniedAtCommit) + conflict->response, env);
     } else if (conflict->kind == CallConflict::Kind::kNoSession) {
       ended.insert(request->call.session.value());
     } else {

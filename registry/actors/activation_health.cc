@@ -13,6 +13,7 @@ namespace {
 constexpr raft::Duration kSlowHandler = raft::Millis(1'000);
 constexpr raft::Duration kDeclineTime = raft::Millis(2'000);
 constexpr size_t kFailingKeys = 3;
+constexpr size_t kEarlyReleasesMax = 1'000;  // per inspection
 constexpr raft::Duration kReportInterval = raft::Millis(10'000);
 // Per interval. The operator needs every key whose handler hangs.
 constexpr uint32_t kHungReportsMax = 32;
@@ -70,7 +71,7 @@ std::string Activations::WhyRefused(HostedType* host, const ActorHeader& header,
       (header.retry && EvictIdleActor(host, env))) {
     return "";
   }
-  return absl::StrCat("no host has room for another actor (max_active is ",
+  return absl::StrCat(std::string(kNoRoom), " (max_active is ",
                       host->settings.max_active, ")");
 }
 
@@ -167,7 +168,10 @@ void Activations::CheckHealth(HostedType* host, Env* env) {
   }
   if (host->inspect_at > env->now) return;
   host->inspect_at = raft::Time::Never();
-  if (host->running + host->stopping == 0 && !host->stuck) return;
+  if (host->running + host->stopping == 0 && !host->stuck &&
+      host->blocking.empty()) {
+    return;
+  }
   InspectSoon(host, *env);
   env->Emit(InspectHandlers{host->settings.host});
 }
@@ -204,22 +208,57 @@ void Activations::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
             "takes no new actors, because " + std::string(kHostStuck)},
            env);
   }
+  PassBlockedHandlers(&host, seen, env);
   if (host.stuck && host.settings.durable && !host.peers.empty()) {
     ReleaseBlockedActors(&host, seen, env);
   }
 }
 
-// A hung actor stays, because it could hang the next host too.
+// Handlers that wait for one hung actor would otherwise keep all other actors
+// from starting. More calls of their methods would only wait too.
+void Activations::PassBlockedHandlers(HostedType* host,
+                                      const HandlersSeen& seen, Env* env) {
+  host->blocking.clear();
+  if (!seen.has_free_thread || host->running < host->settings.batches_max)
+    return;
+  for (const RunningHandler& one : seen.running) {
+    if (env->now - one.since < kBatchTime) continue;
+    host->blocking.insert(FindMethod(*host, one.method));
+  }
+  if (host->blocking.empty()) return;
+  for (const ActivationId id : host->deferred) {
+    if (Actor* actor = Find(id)) Advance(actor, env);
+  }
+}
+
+// A hung actor stays, because it could hang the next host too. The others stop
+// as lost, because their stop hooks may block on whatever blocks the handlers.
+// Their names are then released without them.
 void Activations::ReleaseBlockedActors(HostedType* host,
                                        const HandlersSeen& seen, Env* env) {
   std::set<ActivationId> hung;
-  for (const RunningHandler& one : seen.running) hung.insert(one.activation);
+  size_t releases = 0;
+  for (const RunningHandler& one : seen.running) {
+    const Actor* actor = Find(one.activation);
+    if (actor == nullptr || actor->phase != Phase::kStopping) {
+      hung.insert(one.activation);
+    } else if (env->now - one.since >= kSlowHandler) {
+      releases = kEarlyReleasesMax;
+    }
+  }
   for (auto next = host->keys.begin(); next != host->keys.end();) {
-    const ActivationId id = (next++)->second;
-    if (hung.contains(id)) continue;
-    if (actors_.at(id).phase == Phase::kRunning)
-      env->Emit(RecallBatch{seen.host, id});
-    Stop(id, ActorStopReason::kRebalance, env);
+    Actor& actor = actors_.at((next++)->second);
+    if (hung.contains(actor.id)) continue;
+    if (actor.phase == Phase::kRunning)
+      env->Emit(RecallBatch{seen.host, actor.id});
+    if (actor.phase != Phase::kStopping) {
+      Stop(actor.id, ActorStopReason::kLost, env);
+    } else if (releases > 0 && actor.stop == ActorStopReason::kLost &&
+               !std::exchange(actor.released_early, true)) {
+      --releases;
+      env->Write({Env::Purpose::kRelease, 0}, host->session,
+                 EndProcess{actor.id.value()});
+    }
   }
 }
 

@@ -76,7 +76,7 @@ void Activations::Activate(ActorHostId id, const ActorHeader& header,
             .host = id,
             .key = key,
             .durable = host.settings.durable,
-            .last_resort = header.retry,
+            .last_resort = header.retry && host.declined.contains(key),
             .stays_until = stays ? env->now + kFirstRequestWait : raft::Time(),
             .activators = {ticket}});
   to_register_.push_back(activation);

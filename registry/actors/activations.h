@@ -129,6 +129,8 @@ class Activations {
     bool knows_peers = false;
     bool outranked = false;
     bool stuck = false;
+    // The methods whose waiting handlers use up batches_max.
+    std::set<size_t> blocking;
     raft::Time inspect_at = raft::Time::Never();
     std::set<std::string> failed_starts;  // keys, since the last good start
     raft::Time forgiven_at = raft::Time::Never();  // `failed_starts`
@@ -190,6 +192,7 @@ class Activations {
     raft::Time last_run;       // when its last batch returned
     bool started = false;      // a batch has run
     bool last_resort = false;  // all hosts had refused it
+    bool released_early = false;
     raft::Time stays_until;    // although another host has the called method
     raft::Time reported_hung;  // the start of that handler
     std::vector<CallTicket> activators;
@@ -263,6 +266,8 @@ class Activations {
   static void CheckHealth(HostedType* host, Env* env);
   void ReleaseBlockedActors(HostedType* host, const HandlersSeen& seen,
                             Env* env);
+  void PassBlockedHandlers(HostedType* host, const HandlersSeen& seen,
+                           Env* env);
   bool Report(ActorReport report, Env* env);
   void Count(const Request& request, CallOutcome outcome, raft::Time now);
 

@@ -117,7 +117,9 @@ void ActorCalls::Pump(RouteId id, Env* env) {
          .actor =
              ActorHeader{.activate = route->key,
                          .method = calls_.at(*route->waiting.begin()).method,
-                         .retry = route->all_hosts_refused,
+                         .retry = route->all_hosts_refused &&
+                                  (route->full.empty() ||
+                                   route->full.contains(route->at.process)),
                          .founding = env->sessions.founding}}});
   }
 }
@@ -128,14 +130,7 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
   if (route->waiting.empty() || !links_.Attach(route->at.address, id, env)) {
     return;
   }
-  // Lifetimes differ, so that the routes of a burst do not expire together.
-  const int64_t lifetime = env->options.route_lifetime.value() / 256 *
-                           static_cast<int64_t>(256 - id.value() % 61);
-  if ((env->now - route->located).value() > lifetime) {
-    route->phase = Phase::kDraining;
-    if (route->sent.empty()) Relocate(id, route, env);
-    return;
-  }
+  if (!RenewIfOld(id, route, env)) return;
   Type& type = types_.at(route->type);
   // A nested call ignores the window, whose calls may wait for its handler to
   // end.
@@ -225,12 +220,15 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
                               call.deadline - env->now};
       route.shedding = route.shedding.value_or(shedding);
     }
-    const bool denied = text.starts_with(kCallerDenied);
-    if (denied) text.erase(0, kCallerDenied.size());
+    const bool denied = text.starts_with(kDeniedAtCommit);
+    if (denied) text.erase(0, kDeniedAtCommit.size());
     Fail(attempt.call, denied ? Error::kPermissionDenied : Error::kUnavailable,
          std::move(text), env);
   } else {
-    if (text == kCallerSessionEnded) CheckSession(env);
+    if (text == kCallerSessionEnded &&
+        calls_.at(attempt.call).relayed_for == SessionId()) {
+      CheckSession(env);
+    }
     Finish(attempt.call, Error::kOutcomeUnknown, std::move(text), env);
   }
   Pump(attempt.route, env);
@@ -385,7 +383,14 @@ void ActorCalls::OnSessionChecked(const CallResult& result, Env* env) {
     return;
   }
   if (why.error == Error::kNoSpace) why.error = Error::kUnavailable;
-  while (!calls_.empty()) FailWaiting(calls_.begin()->second.route, why, env);
+  std::set<RouteId> changed;
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    const auto& [number, call] = *next++;
+    if (call.relayed_for != SessionId()) continue;
+    changed.insert(call.route);
+    Fail(number, why.error, why.detail, env);
+  }
+  for (const RouteId id : changed) Pump(id, env);
 }
 
 // A program that hosts actors reserves a quarter of the slots for nested calls.

@@ -96,6 +96,8 @@ class ActorCalls {
     bool cut_off = false;              // one of its calls is
     uint8_t without_address = 0;       // consecutive lookups
     bool all_hosts_refused = false;    // to activate the actor
+    std::set<Pid> full;  // hosts that may make room, which beats a broken one
+    bool renewing = false;
     uint64_t round = 0;
     uint64_t activation = 0;            // the outstanding attempt to activate
     std::vector<Pid> tried;             // hosts that did not activate the actor
@@ -152,6 +154,9 @@ class ActorCalls {
   void OnLookup(RouteId id, const CallResult& result, Env* env);
   void OnHostList(uint64_t request, const CallResult& result, Env* env);
   void ChooseHost(RouteId id, Route* route, Env* env);
+  // Returns whether the route may still send.
+  bool RenewIfOld(RouteId id, Route* route, Env* env);
+  void OnRenewed(RouteId id, const CallResult& result, Env* env);
   const ListedHost* NextHost(const Route& route, const HostList& hosts,
                              Env* env);
   void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);

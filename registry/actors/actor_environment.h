@@ -47,10 +47,12 @@ raft::Duration RetryDelay(uint32_t failures, raft::Duration limit);
 // Returns the response if it says who holds the name, or that nobody does.
 const ReadReply* LookupReplyIn(const CallResult& result);
 
-// FORMAT: callers recognize this text of a kFull response, and this prefix.
+// FORMAT: callers recognize this text of a kFull response, and these prefixes.
 inline constexpr std::string_view kActorOverloaded =
     "the actor or its host is overloaded";
-inline constexpr std::string_view kCallerDenied =
+inline constexpr std::string_view kNoRoom =
+    "no host has room for another actor";
+inline constexpr std::string_view kDeniedAtCommit =
     "the caller lacks a permission: ";
 
 // After an overloaded actor has refused a call, the next oldest calls would

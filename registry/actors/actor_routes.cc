@@ -100,6 +100,7 @@ void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
   route->at = std::move(at);
   route->located = env->now;
   route->all_hosts_refused = false;
+  route->full.clear();
   route->without_address = 0;
   route->round = ++last_number_;
   route->error = Error::kUnavailable;
@@ -107,10 +108,45 @@ void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
   Pump(id, env);
 }
 
+// A busy route keeps sending during the lookup, because its calls in flight may
+// wait for a handler that needs the route.
+bool ActorCalls::RenewIfOld(RouteId id, Route* route, Env* env) {
+  // Lifetimes differ, so that the routes of a burst do not expire together.
+  const int64_t lifetime = env->options.route_lifetime.value() / 256 *
+                           static_cast<int64_t>(240 - id.value() % 61);
+  if ((env->now - route->located).value() <= lifetime) return true;
+  if (route->sent.empty()) {
+    Relocate(id, route, env);
+    return false;
+  }
+  if (!std::exchange(route->renewing, true)) {
+    env->Read({Env::Purpose::kRenewRoute, id.value()},
+              Lookup{route->type, route->key});
+  }
+  return true;
+}
+
+void ActorCalls::OnRenewed(RouteId id, const CallResult& result, Env* env) {
+  Route* route = FindRoute(id);
+  if (route == nullptr) return;
+  route->renewing = false;
+  if (route->phase != Phase::kLocated) return;
+  const ReadReply* reply = LookupReplyIn(result);
+  if (reply != nullptr &&
+      HostAddressIn(*reply, route->at.process.session) == route->at.address) {
+    route->located = env->now;
+    return;
+  }
+  route->phase = Phase::kDraining;
+  Pump(id, env);
+}
+
 void ActorCalls::OnResponse(const ClusterResponse& response, Env* env) {
   const auto [purpose, id] = response.tag;
   if (purpose == Env::Purpose::kLocate) {
     OnLookup(RouteId(id), response.result, env);
+  } else if (purpose == Env::Purpose::kRenewRoute) {
+    OnRenewed(RouteId(id), response.result, env);
   } else if (purpose == Env::Purpose::kListHosts) {
     OnHostList(id, response.result, env);
   } else if (purpose == Env::Purpose::kCheckLink) {
@@ -294,6 +330,8 @@ void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
   route->trouble = response.outcome == CallOutcome::kFull
                        ? response.text
                        : "no host has activated the actor yet";
+  route->full.erase(route->at.process);
+  if (response.text.starts_with(kNoRoom)) route->full.insert(route->at.process);
   if (response.outcome == CallOutcome::kRetry) return Relocate(id, route, env);
   ChooseHost(id, route, env);
 }

@@ -97,6 +97,7 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
   using enum RequestTag::Purpose;
   switch (response.tag.purpose) {
     case kLocate:
+    case kRenewRoute:
     case kListHosts:
     case kCheckLink:
     case kCheckSession:

@@ -37,6 +37,7 @@ std::string HostIdentityOf(std::string_view nonce);
 struct RequestTag {
   enum class Purpose : uint8_t {
     kLocate,
+    kRenewRoute,
     kListHosts,
     kCheckLink,
     kCheckSession,  // ActorCalls

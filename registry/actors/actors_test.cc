@@ -217,6 +217,32 @@ TEST_F(ActorsTest, CallerResendsInOrderAfterAllAttemptsHaveEnded) {
                                       {MessageId(2), Error::kUnavailable}}));
 }
 
+TEST_F(ActorsTest, ARefusedSessionLeavesRelayedCallsAlone) {
+  env_.sessions.ids[kCallerSession] = SessionId();
+  calls_.Start({.registry = "rooms",
+                .key = "r",
+                .deadline = raft::Time(1'000),
+                .method = "add",
+                .relayed = RelayedCall{SessionId(9), 0, Sequence(1)}},
+               &env_);
+  Call(2, "r");
+  FindHolder();
+  calls_.OnResponse(Respond(Failure{Error::kPermissionDenied}), &env_);
+  EXPECT_EQ(Take<MessageDone>().at(0).message, MessageId(2));
+  EXPECT_EQ(calls_.size(), 1U);
+}
+
+TEST_F(ActorsTest, ABusyRouteSendsUntilItsRenewalIsDenied) {
+  env_.options.route_lifetime = raft::Micros(512);
+  Call(1, "r");
+  FindHolder();
+  env_.now = raft::Time(600);
+  Call(2, "r");
+  calls_.OnResponse(Respond(Failure{Error::kPermissionDenied}), &env_);
+  Call(3, "r");
+  EXPECT_EQ(Take<SendActorRequest>().size(), 2U);
+}
+
 TEST_F(ActorsTest, KeysTakeSlotsInTurn) {
   env_.options.slots = 1;
   for (uint64_t id = 1; id <= 4; ++id) Call(id, "a");

@@ -19,7 +19,8 @@ namespace {
 // still gets one, or its clients could not renew at another node. Any client
 // can send such a nonce, so these sessions are few and take no names.
 constexpr std::string_view kRelayLife = "http-relay";
-// An account has up to two secrets, and a node has a session for each.
+// An account has up to two secrets, and a node has a session for each. From
+// cluster version 5, it has another for calls to actors.
 constexpr uint64_t kRelaysPerMember = 2;
 
 // The sessions of an `anonymous` that may not write anywhere, with or without a
@@ -225,7 +226,9 @@ Failure Quotas::Refusal(const StateMachine& state, const Command& command,
   }
   const uint64_t most = sessions_per_account_;
   const uint64_t relays_max =
-      current_rules_ ? kRelaysPerMember * context.members : 0;
+      current_rules_ ? kRelaysPerMember * context.members *
+                           (state.version() >= raft::Version(5) ? 2 : 1)
+                     : 0;
   if (most > 0 && ExceedsSessions(state, QuotaOwner(state, by), command, most,
                                   relays_max)) {
     return {.error = Error::kNoSpace,

@@ -59,11 +59,10 @@ void Output(Invocation* invocation, const T& value, std::string_view failure) {
     SetOutput(invocation, value);
   } else {
     std::string bytes;
-    bool valid = Codec<T>::Encode(value, &bytes);
-    if constexpr (kVerify && HasStreams<T> &&
-                  std::is_base_of_v<BuiltInCodec, Codec<T>>) {
+    bool valid = CodecOf<T>::Encode(value, &bytes);
+    if constexpr (kVerify && HasStreams<T> && HasBuiltInCodec<T>) {
       T copy;
-      valid = valid && Codec<T>::Decode(bytes, &copy);
+      valid = valid && CodecOf<T>::Decode(bytes, &copy);
     }
     if (valid) return SetOutput(invocation, bytes);
     SetFailed(invocation, std::string(failure) + kCodecHint<T>);
@@ -72,8 +71,8 @@ void Output(Invocation* invocation, const T& value, std::string_view failure) {
 
 template <typename State>
 void OutputState(Invocation* invocation, const State& state) {
-  if constexpr (std::is_base_of_v<BuiltInCodec, Codec<State>>) {
-    if (Codec<State>::IsDefault(state)) return SetOutput(invocation, "");
+  if constexpr (HasBuiltInCodec<State>) {
+    if (CodecOf<State>::IsDefault(state)) return SetOutput(invocation, "");
   }
   internal::Output<false>(invocation, state, "the state cannot be encoded");
 }
@@ -102,7 +101,7 @@ StateFunction WrapHandler(F handler) {
     Catching(invocation, [&] {
       State& state = *static_cast<State*>(erased);
       Request request{};
-      if (!Codec<Request>::Decode(InputOf(invocation), &request)) {
+      if (!CodecOf<Request>::Decode(InputOf(invocation), &request)) {
         return SetNotRun(
             invocation,
             std::string("the request cannot be decoded") + kCodecHint<Request>);
@@ -127,7 +126,7 @@ std::shared_ptr<void> MakeState(Invocation* invocation) {
     state = std::make_shared<State>();
     if constexpr (kDurable) {
       const std::string_view bytes = InputOf(invocation);
-      if (!bytes.empty() && !Codec<State>::Decode(bytes, state.get())) {
+      if (!bytes.empty() && !CodecOf<State>::Decode(bytes, state.get())) {
         SetFailed(invocation, std::string("the state cannot be decoded") +
                                   kCodecHint<State>);
       }
@@ -140,7 +139,7 @@ template <typename Response>
 Result<Response> DecodeResponse(const Result<std::string>& bytes) {
   if (!bytes) return bytes.error();
   Response response{};
-  if (Codec<Response>::Decode(*bytes, &response)) return response;
+  if (CodecOf<Response>::Decode(*bytes, &response)) return response;
   return Error{
       .code = Code::kOutcomeUnknown,
       .message =
@@ -262,7 +261,7 @@ Result<Response> Actors::Call(std::string_view key,
                               const std::type_identity_t<Request>& request,
                               Timeout timeout) const {
   std::string bytes;
-  if (!Codec<Request>::Encode(request, &bytes)) {
+  if (!internal::CodecOf<Request>::Encode(request, &bytes)) {
     return internal::CannotEncode<Request>();
   }
   return internal::DecodeResponse<Response>(
@@ -276,7 +275,7 @@ void Actors::CallThen(
     std::type_identity_t<std::function<void(Result<Response>)>> then,
     Timeout timeout) const {
   std::string bytes;
-  if (!Codec<Request>::Encode(request, &bytes)) {
+  if (!internal::CodecOf<Request>::Encode(request, &bytes)) {
     if (then) then(internal::CannotEncode<Request>());
     return;
   }
@@ -299,7 +298,8 @@ std::vector<Result<Response>> Actors::CallEach(
   std::vector<size_t> positions;
   std::vector<Result<Response>> results;
   for (const auto& [key, request] : calls) {
-    if (std::string bytes; Codec<Request>::Encode(request, &bytes)) {
+    if (std::string bytes;
+        internal::CodecOf<Request>::Encode(request, &bytes)) {
       encoded.emplace_back(key, std::move(bytes));
       positions.push_back(results.size());
     }

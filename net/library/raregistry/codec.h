@@ -21,6 +21,7 @@ inline namespace v1 {
 namespace internal {
 
 // Marks the codecs of this header, which have IsDefault.
+template <typename T>
 struct BuiltInCodec {};
 
 // Protobuf's types are recognized by their interfaces, so that this header
@@ -64,35 +65,18 @@ class SizedOutput final : public Stream {
   int used_ = 0;
 };
 
-}  // namespace internal
+struct MissingCodec {};
 
-// Strings, numbers and Protobuf messages have codecs. For another type, or
-// another encoding, specialize this template with the functions Encode and
-// Decode.
-//
-// A new actor's state is T(). A state that encodes to no bytes is not stored,
-// and is read back as T(). With the built-in codecs, `state = {}` thus deletes
-// the state.
-//
-// Numbers are decimal text, so that HTTP callers can write them.
 template <typename T>
-struct Codec : internal::BuiltInCodec {
-  static_assert(std::is_arithmetic_v<T>,
-                "This type has no codec. Use std::string, a number or a "
-                "Protobuf message, or specialize raregistry::Codec<T> with "
-                "`static bool Encode(const T&, std::string*)` and `static bool "
-                "Decode(std::string_view, T*)`.");
-
+struct NumberCodec : BuiltInCodec<T> {
   static bool IsDefault(const T& value) {
     return std::equal_to<>()(value, T());
   }
   static bool Encode(const T& value, std::string* bytes) {
-    if constexpr (std::is_arithmetic_v<T>) {
-      std::array<char, 64> text{};
-      bytes->assign(
-          text.data(),
-          std::to_chars(text.data(), text.data() + text.size(), +value).ptr);
-    }
+    std::array<char, 64> text{};
+    bytes->assign(
+        text.data(),
+        std::to_chars(text.data(), text.data() + text.size(), +value).ptr);
     return true;
   }
   static bool Decode(std::string_view bytes, T* value) {
@@ -105,14 +89,29 @@ struct Codec : internal::BuiltInCodec {
     if constexpr (std::same_as<T, bool>) {
       *value = bytes == "1" || bytes == "true";
       return *value || bytes == "0" || bytes == "false";
-    } else if constexpr (std::is_arithmetic_v<T>) {
+    } else {
       const char* const end = bytes.data() + bytes.size();
       const auto parsed = std::from_chars(bytes.data(), end, *value);
       return parsed.ec == std::errc() && parsed.ptr == end;
     }
-    return false;
   }
 };
+
+}  // namespace internal
+
+// Strings, numbers and Protobuf messages have codecs. For another type, or
+// another encoding, specialize this template with the functions Encode and
+// Decode.
+//
+// A new actor's state is T(). A state that encodes to no bytes is not stored,
+// and is read back as T(). With the built-in codecs, `state = {}` thus deletes
+// the state.
+//
+// Numbers are decimal text, so that HTTP callers can write them.
+template <typename T>
+struct Codec
+    : std::conditional_t<std::is_arithmetic_v<T>, internal::NumberCodec<T>,
+                         internal::MissingCodec> {};
 
 template <>
 struct Codec<std::string> {
@@ -127,7 +126,7 @@ struct Codec<std::string> {
 };
 
 template <internal::ProtobufMessage T>
-struct Codec<T> : internal::BuiltInCodec {
+struct Codec<T> : internal::BuiltInCodec<T> {
   // Other empty messages encode to no bytes anyway.
   static bool IsDefault([[maybe_unused]] const T& value) {
     if constexpr (internal::HasStreams<T>) {
@@ -155,6 +154,21 @@ struct Codec<T> : internal::BuiltInCodec {
     return value->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   }
 };
+
+namespace internal {
+template <typename T>
+struct CheckedCodec : std::type_identity<Codec<T>> {
+  static_assert(!std::is_base_of_v<MissingCodec, Codec<T>>,
+                "This type has no codec. Use std::string, a number or a "
+                "Protobuf message, or specialize raregistry::Codec<T> with "
+                "`static bool Encode(const T&, std::string*)` and `static bool "
+                "Decode(std::string_view, T*)`.");
+};
+template <typename T>
+using CodecOf = typename CheckedCodec<T>::type;
+template <typename T>
+concept HasBuiltInCodec = std::is_base_of_v<BuiltInCodec<T>, Codec<T>>;
+}  // namespace internal
 
 }  // namespace v1
 }  // namespace raregistry

@@ -152,7 +152,7 @@ class Nodes:
             self.current = (node + 1) % len(self.addresses)
 
     def _monitor(self, node: int) -> Steps[None]:
-        """Probes a node with long polls or actor calls, which cannot reveal a freeze."""
+        """Probes a node with long polls or actor calls, which hide a freeze."""
         clock = self.scheduler
         interval = max(self.patience, _PROBE_INTERVAL_MIN)
         while True:
@@ -313,8 +313,11 @@ class _ActorCall(_Retries):
     """The attempts of one call of `Nodes.relay`.
 
     A slow call is not repeated while its node responds to probes, because every
-    attempt runs the handler.
+    attempt runs the handler. A call that crashes a host with an embedded node takes
+    the node's count of crashes with it, so the client limits lost nodes too.
     """
+
+    _losses_left = 3
 
     def _build(self) -> Request:
         request = super()._build()
@@ -324,7 +327,8 @@ class _ActorCall(_Retries):
 
     def _is_final(self, request: Request, error: Error) -> bool:
         if not error.name:
-            return self._doubtful and not request.has_receipt
+            self._losses_left -= isinstance(error, OutcomeUnknown)
+            return self._doubtful and not (request.has_receipt and self._losses_left)
         # A node that has relayed a repeat never reports it as unavailable.
         turned_away = self._doubtful and isinstance(error, Unavailable)
         # In all other cases, the node has retried the call as far as is useful.

@@ -95,6 +95,9 @@ class ActorCallsTest(unittest.TestCase):
             refusal = problem(400, name, "")
             self.assertIsInstance(self.call(LOST, refusal), OutcomeUnknown)
 
+    def test_a_call_stops_after_it_has_lost_three_nodes(self) -> None:
+        self.assertIsInstance(self.call(LOST, LOST, LOST), OutcomeUnknown)
+
     def test_a_slow_call_is_not_repeated(self) -> None:
         self.assertIsInstance(self.call(None), OutcomeUnknown)
 

@@ -299,15 +299,15 @@ TEST_F(AccessTest, RelaySessionsBeyondTheQuotaAreFewAndTakeNoNames) {
   for (const ConnectionId who : {kProgram, kStranger}) {
     const SessionId own = Open(who);
     const auto relay = [&](int n) {
-      return OpenSession{std::to_string(own.value() * 10 + n) + "@http-relay",
+      return OpenSession{std::to_string(own.value() * 100 + n) + "@http-relay",
                          kLongLease};
     };
     SessionId last;
-    for (int n = 0; n < 6; ++n) {
+    for (int n = 0; n < 12; ++n) {
       last = world->As<CommandReply>(Ask(leader, who, Encoded({}, relay(n))))
                  .session;
     }
-    EXPECT_EQ(Do(who, SessionId(), relay(6)), Error::kNoSpace);
+    EXPECT_EQ(Do(who, SessionId(), relay(12)), Error::kNoSpace);
     EXPECT_EQ(Do(who, SessionId(), NewSession()), Error::kNoSpace);
     const Register name{"r", std::to_string(own.value())};
     EXPECT_EQ(Do(who, last, name), Error::kNoSpace);

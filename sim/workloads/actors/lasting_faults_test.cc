@@ -182,6 +182,12 @@ TEST_F(LastingFaultsTest, ActivationMovesOnFromHostsThatCannotStart) {
   EXPECT_EQ(HostsThatAre(HostHealth::kHealthy), 3);
 }
 
+TEST_F(LastingFaultsTest, AFullHostMakesRoomBeforeABrokenOneIsTriedAgain) {
+  fleet_.AddHost({.cannot_start = true});
+  fleet_.AddHost({.max_active = 5});
+  EXPECT_EQ(CallKeys(0, 40), 40);
+}
+
 TEST_F(LastingFaultsTest, AStuckHostStaysListedAndGivesUpItsOtherActors) {
   fleet_.AddHost({});
   EXPECT_EQ(CallKeys(100, 50), 50);
