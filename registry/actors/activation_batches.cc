@@ -69,7 +69,7 @@ void Activations::OnRequest(const CallTicket& ticket, const Pid& process,
     env->Answer(ticket, CallOutcome::kFull,
                 "too many calls wait for the actor");
   } else {
-    CheckQueueBy(actor, LatestStart(request));
+    CheckQueueBy(actor, LatestStart(request, env->now));
     ++host.methods[method].counts.queued;
     queued_bytes_ += bytes;
     actor->queue.push_back(std::move(request));
@@ -109,7 +109,7 @@ void Activations::FormBatch(Actor* actor, Env* env) {
   for (auto rest = actor->queue.begin();
        rest != actor->queue.end() && batch.size() < kSavedCallsMax;) {
     const auto next = rest++;
-    next->call.begin_by = LatestStart(*next);
+    next->call.begin_by = LatestStart(*next, env->now);
     if (next->call.begin_by <= env->now || FollowsRefusal(*actor, *next)) {
       ShedQueue(actor, env);
       rest = actor->queue.begin();
@@ -208,6 +208,7 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   --host.running;
   actor->last_run = env->now;
   actor->phase = Phase::kIdle;
+  actor->starved = run.results.empty();
   if (run.recalled) {
     actor->has_object = actor->started;
     if (!actor->started) --host.objects;

@@ -103,13 +103,18 @@ bool Activations::MovesForMethod(Actor* actor, const Request& request,
   return true;
 }
 
+void Activations::NoteFailedStart(HostedType* host, const std::string& key,
+                                  const Env& env) {
+  host->forgiven_at =
+      env.now + raft::Duration(6 * env.options.hung_after.value());
+  if (host->failed_starts.size() < kFailingKeys)
+    host->failed_starts.insert(key);
+}
+
 void Activations::OnBroken(Actor* actor, const std::string& why, Env* env) {
   HostedType& host = hosts_.at(actor->host);
   actor->broken = true;
-  host.forgiven_at =
-      env->now + raft::Duration(6 * env->options.hung_after.value());
-  if (host.failed_starts.size() < kFailingKeys)
-    host.failed_starts.insert(actor->key);
+  NoteFailedStart(&host, actor->key, *env);
   Report({actor->host, ActorReport::Kind::kNotStarted, actor->key, "",
           "cannot run here: " + why},
          env);
@@ -191,6 +196,9 @@ void Activations::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
       continue;
     }
     hangs = true;
+    if (!actor->started && handler.method.empty()) {
+      NoteFailedStart(&host, actor->key, *env);
+    }
     const char* hook =
         actor->phase == Phase::kStopping ? "stopping" : "starting";
     if (actor->reported_hung != handler.since &&

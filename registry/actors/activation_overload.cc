@@ -16,10 +16,12 @@ constexpr uint64_t kEvictingMax = 128;
 
 }  // namespace
 
-raft::Time Activations::LatestStart(const Request& request) const {
+raft::Time Activations::LatestStart(const Request& request,
+                                    raft::Time now) const {
   const HostedType& host = hosts_.at(request.host);
   return host.methods[request.method].times.LatestStart(
-      request.arrived, request.call.deadline, host.commits.usual());
+      request.arrived, request.call.deadline, now < host.overloaded_until,
+      host.commits.usual());
 }
 
 // Commits should take at most a tenth of a busy actor's time.
@@ -105,7 +107,7 @@ void Activations::ShedQueue(Actor* actor, Env* env) {
   std::map<ConnectionId, Shedding> shedding;
   for (auto next = actor->queue.begin(); next != actor->queue.end();) {
     const auto request = next++;
-    const raft::Time latest = LatestStart(*request);
+    const raft::Time latest = LatestStart(*request, env->now);
     const raft::Time deadline = request->call.deadline;
     // A caller with library 1.3 sheds nothing itself.
     const auto earlier = shedding.find(request->ticket.connection);
@@ -119,6 +121,10 @@ void Activations::ShedQueue(Actor* actor, Env* env) {
                env);
       }
       if (why == kActorOverloaded) {
+        if (actor->deferred || actor->starved) {
+          hosts_.at(actor->host).overloaded_until =
+              env->now + (deadline - request->arrived);
+        }
         shedding.try_emplace(
             request->ticket.connection,
             Shedding{env->now - request->arrived, deadline - env->now});

@@ -125,6 +125,7 @@ class Activations {
     std::string eviction_cursor;
     std::vector<Method> methods;  // sorted; the first stands for unknown ones
     RunTimes commits;
+    raft::Time overloaded_until;  // calls were late for lack of a thread
     HostList peers;  // the other hosts that take actors
     bool knows_peers = false;
     bool outranked = false;
@@ -192,6 +193,7 @@ class Activations {
     raft::Time last_run;       // when its last batch returned
     bool started = false;      // a batch has run
     bool last_resort = false;  // all hosts had refused it
+    bool starved = false;      // its last batch got no thread in time
     bool released_early = false;
     raft::Time stays_until;    // although another host has the called method
     raft::Time reported_hung;  // the start of that handler
@@ -244,7 +246,7 @@ class Activations {
   static bool FollowsRefusal(const Actor& actor, const Request& request);
 
   // activation_overload.cc: what gives way when there is too much work.
-  raft::Time LatestStart(const Request& request) const;
+  raft::Time LatestStart(const Request& request, raft::Time now) const;
   raft::Duration BatchTime(const Actor& actor, raft::Time now) const;
   std::string_view WhyLate(const Actor& actor, const Request& request,
                            raft::Time now) const;
@@ -260,6 +262,8 @@ class Activations {
   static void Decline(HostedType* host, const std::string& key,
                       Declined declined);
   bool MovesForMethod(Actor* actor, const Request& request, Env* env);
+  static void NoteFailedStart(HostedType* host, const std::string& key,
+                              const Env& env);
   void OnBroken(Actor* actor, const std::string& why, Env* env);
   void OnHandled(const Actor& actor, const Request& request, Env* env);
   static void InspectSoon(HostedType* host, const Env& env);

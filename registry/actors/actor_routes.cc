@@ -290,8 +290,9 @@ const ListedHost* ActorCalls::NextHost(const Route& route,
   const bool durable = HasDurableHost(hosts);
   const ListedHost* best =
       BestHost(hosts, route.key, [&](const ListedHost& host) {
-        return TakesActors(host, durable) && (!is_new || host.Offers(method)) &&
-               untried(host);
+        return TakesActors(host, durable) &&
+               host.health == HostHealth::kHealthy &&
+               (!is_new || host.Offers(method)) && untried(host);
       });
   return best != nullptr ? best : BestHost(hosts, route.key, untried);
 }

@@ -60,8 +60,14 @@ class Mailbox {
     if (began_.has_value()) times_.Add(now - *began_);
     next.late =
         next.deadline != raft::Time::Never() &&
-        now >= (backlog_ ? times_.LatestStart(next.arrived, next.deadline)
+        now >= (backlog_ ? times_.LatestStart(next.arrived, next.deadline,
+                                              now < overloaded_until_)
                          : next.deadline);
+    // After a single stall, a backlog of quick messages can still be served.
+    const int64_t work = times_.usual().value() * (std::ssize(items_) + 1);
+    if (next.late && 2 * work >= (now - next.arrived).value()) {
+      overloaded_until_ = now + (next.deadline - next.arrived);
+    }
     began_ = next.late ? std::nullopt : std::optional(now);
     return next;
   }
@@ -88,6 +94,7 @@ class Mailbox {
   bool backlog_ = false;
   std::optional<raft::Time> began_;
   RunTimes times_;
+  raft::Time overloaded_until_;
 };
 
 }  // namespace raregistry::registry

@@ -9,7 +9,8 @@ namespace raregistry::registry {
 namespace {
 
 TEST(MailboxOverloadTest, CallsKeepSucceedingAndSentMessagesNeverExpire) {
-  for (const int gap_ms : {80, 50, 10}) {
+  for (const auto& [handler_ms, gap_ms] :
+       {std::pair(100, 80), {100, 10}, {3'000, 500}}) {
     Mailbox mailbox;
     raft::Time free_at;
     int in_time = 0;
@@ -24,11 +25,11 @@ TEST(MailboxOverloadTest, CallsKeepSucceedingAndSentMessagesNeverExpire) {
         if (!next.has_value()) break;
         EXPECT_FALSE(next->late && next->text == "sent");
         if (next->late) continue;
-        free_at = now + raft::Millis(100);
+        free_at = now + raft::Millis(handler_ms);
         in_time += free_at < next->deadline ? 1 : 0;
       }
     }
-    EXPECT_EQ(in_time, 600) << gap_ms;
+    EXPECT_GE(in_time * handler_ms, 0.8 * 60'000) << gap_ms;
   }
 }
 

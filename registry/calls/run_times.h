@@ -19,13 +19,17 @@ class RunTimes {
   raft::Duration usual() const { return std::min(last_, before_); }
 
   // `commit` is the time between the handler and its response. The estimate can
-  // be wrong, so every call may wait for half of its timeout.
+  // be wrong, so a call may wait for half of its timeout. But in a queue that
+  // is `overloaded`, every call would then start at its last moment, and a slow
+  // run would be wasted. There it may use only half of its spare time.
   raft::Time LatestStart(raft::Time arrived, raft::Time deadline,
-                         raft::Duration commit = {}) const {
+                         bool overloaded, raft::Duration commit = {}) const {
     const int64_t timeout = (deadline - arrived).value();
-    const int64_t needed = usual().value() + commit.value() +
-                           std::min(kMargin.value(), timeout / 4);
-    return arrived + raft::Duration(std::max(timeout - needed, timeout / 2));
+    const int64_t spare = timeout - usual().value() - commit.value() -
+                          std::min(kMargin.value(), timeout / 4);
+    return arrived + raft::Duration(overloaded
+                                        ? std::max(spare / 2, timeout / 16)
+                                        : std::max(spare, timeout / 2));
   }
 
  private:

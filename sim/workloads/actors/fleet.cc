@@ -34,6 +34,7 @@ class Fleet::Object : public registry::ActorObject {
   Result Load(std::string_view /*bytes*/) override { return {}; }
   Result Encode() override { return {}; }
   Result Start() override {
+    now_ = now_ + raft::Millis(fleet_->programs_[program_].options.start_ms);
     if (!fleet_->programs_[program_].options.cannot_start) return {};
     return {Result::Status::kThrew, "no database"};
   }

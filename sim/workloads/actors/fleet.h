@@ -31,6 +31,7 @@ class Fleet {
   struct HostOptions {
     bool durable = true;
     bool cannot_start = false;
+    int start_ms = 0;
     uint64_t max_active = 100'000;
     std::vector<int> methods = {1,      100,     1'000,   2'000,
                                 kHangs, kThrows, kCrashes};

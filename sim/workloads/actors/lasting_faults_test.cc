@@ -57,6 +57,18 @@ TEST(ThroughputTest, UsefulWorkContinuesAndLatencyRecovers) {
   }
 }
 
+TEST(ThroughputTest, SlowStartsOfNewKeysAreNotWasted) {
+  Fleet fleet;
+  fleet.AddHost({.start_ms = 399});  // The capacity is 40 keys per second.
+  for (int key = 0; key < 3'000; ++key) {
+    if (key == 2'000) fleet.Mark();
+    fleet.Start(key, 1);
+    fleet.Run(10);
+  }
+  EXPECT_GE(fleet.Count(kOk), 320);
+  EXPECT_EQ(fleet.Count(kOutcomeUnknown), 0);
+}
+
 class LastingFaultsTest : public testing::Test {
  protected:
   // Calls each key once, and returns how many calls succeed within a second.
@@ -186,6 +198,14 @@ TEST_F(LastingFaultsTest, AFullHostMakesRoomBeforeABrokenOneIsTriedAgain) {
   fleet_.AddHost({.cannot_start = true});
   fleet_.AddHost({.max_active = 5});
   EXPECT_EQ(CallKeys(0, 40), 40);
+}
+
+TEST_F(LastingFaultsTest, NewActorsAvoidAHostThatFailsSlowly) {
+  fleet_.AddHost({.cannot_start = true, .start_ms = 6'000});
+  fleet_.AddHost({});
+  CallKeys(0, 20);
+  fleet_.Run(7'000);
+  EXPECT_EQ(CallKeys(100, 50), 50);
 }
 
 TEST_F(LastingFaultsTest, AStuckHostStaysListedAndGivesUpItsOtherActors) {
