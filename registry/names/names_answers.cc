@@ -159,6 +159,9 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
   name->wishes.answered = request.wishes;
   if (name->released()) return;
   if (unknown || (MayWorkLater(result) && name->program_is<Name::Told>())) {
+    // Requests keep waiting for a value that is still to be written:
+    //   Update("b") meets a full disk; Lookup finds "a"; the retry writes "b"
+    name->wishes.answered = name->wishes.written;
     return Pause(held, name, kPause);
   }
   Lose(held, name, lost, effects);

@@ -458,6 +458,44 @@ TEST(NamesTest, AFullDiskRefusesANewNameAndDelaysAnOldOne) {
   EXPECT_EQ(hand.Only<UpdateValue>().key, "a");
 }
 
+AskAboutName LookupOfA(uint64_t question, raft::Duration timeout) {
+  return {.question = QuestionId(question),
+          .registry = "r",
+          .key = "a",
+          .body = ReadOperation(Lookup{"r", "a"}),
+          .deadline = Time() + timeout};
+}
+
+TEST(NamesTest, ALookupWaitsForAnUpdateThatIsRetried) {
+  for (const Error error :
+       {Error::kNoSpace, Error::kUnavailable, Error::kOutcomeUnknown}) {
+    Hand hand;
+    hand.HoldNow(1, "a", 7);
+    hand.Step(UpdateName{HeldId(1), int64_t{5}});
+    hand.Step(LookupOfA(1, Millis(100)));
+    hand.Answer(Failure{error, std::string(kDiskFull)});
+    hand.Step(LookupOfA(2, Millis(5'000)));
+    ASSERT_TRUE(hand.calls.empty());
+    hand.TickTo(Time() + Millis(1'000));
+    EXPECT_EQ(ErrorOf(hand.Told<RequestCompleted>().result),
+              Error::kUnavailable);
+    hand.Only<UpdateValue>();
+    hand.AnswerRegistered(7);
+    ASSERT_EQ(hand.calls.size(), 1u);
+    EXPECT_EQ(hand.calls[0].body, CallBody(ReadOperation(Lookup{"r", "a"})));
+  }
+}
+
+TEST(NamesTest, ALookupDoesNotWaitForSpaceToRegisterAgain) {
+  Hand hand;
+  hand.HoldNow(1, "a", 7);
+  hand.Step(SessionSeen{SessionId(200), Time() + Millis(10'000)});
+  hand.Step(LookupOfA(1, Millis(100)));
+  hand.Answer(Failure{Error::kNoSpace, std::string(kDiskFull)});
+  ASSERT_EQ(hand.calls.size(), 1u);
+  EXPECT_EQ(hand.calls[0].body, CallBody(ReadOperation(Lookup{"r", "a"})));
+}
+
 TEST(NamesTest, ANameThatAnOperatorTookAwayIsFoundOut) {
   for (const bool taken : {true, false}) {
     Hand hand;

@@ -370,6 +370,8 @@ void NameClient::OnAnswer(const registry::RequestCompleted& answered) {
                         holding->second.token)) {
     return;
   }
+  // A lookup does not wait for the space to register a name again.
+  if (own == 0 && reply->revision < holding->second.token) return;
   for (const registry::Registration& one : reply->registrations) {
     if (IsOwn(one, question.about) &&
         HolderPartOf(one.value) == registry::Value(question.value)) {
