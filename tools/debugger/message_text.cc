@@ -8,6 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "net/library/print.h"
 #include "raft/base/digest.h"
+#include "registry/actors/actor_runtime.h"
+#include "registry/actors/actors_io.h"
 #include "registry/wire/command_codec.h"
 #include "tools/common/overloaded.h"
 #include "tools/debugger/redaction.h"
@@ -57,7 +59,7 @@ std::string Of(const raft::VoteReply& reply) {
                       reply.granted ? "granted" : "refused", ", term ",
                       reply.term.value());
 }
-std::string Of(const raft::AppendRequest& request) {
+std::string Of(const raft::AppendRequest& request, raft::FoundingId founding) {
   if (request.entries.empty()) {
     return absl::StrCat("does the log agree at ",
                         Log(request.prev_index, request.prev_term), "? commit ",
@@ -65,7 +67,8 @@ std::string Of(const raft::AppendRequest& request) {
   }
   const std::string commit = absl::StrCat(", commit ", request.commit.value());
   if (request.entries.size() == 1) {
-    return absl::StrCat("entry ", Words(request.entries.front()), commit);
+    return absl::StrCat("entry ", Words(request.entries.front(), founding),
+                        commit);
   }
   return absl::StrCat("entries ", request.entries.front().index.value(), "..",
                       request.entries.back().index.value(), commit);
@@ -202,7 +205,43 @@ constexpr auto PartWords = [](const auto& what) {
   }
 };
 
-std::string SaveWords(const registry::SaveRecord& save) {
+std::string CallIdOf(const registry::SavedCall& call,
+                     raft::FoundingId founding) {
+  std::string id = registry::ActorRequest{.founding = founding,
+                                          .session = call.session,
+                                          .sequence = call.sequence}
+                       .CallIdText();
+  if (founding == raft::FoundingId()) id.front() = '?';
+  return id;
+}
+
+std::string CallWords(const registry::SaveRecord& save,
+                      raft::FoundingId founding) {
+  std::string words;
+  for (const registry::SavedCall& call : save.calls) {
+    absl::StrAppend(&words, ", call ", CallIdOf(call, founding),
+                    call.failed ? " (failed)" : "");
+  }
+  return words;
+}
+
+const char* ConflictWords(const registry::CallConflict& conflict) {
+  using Kind = registry::CallConflict::Kind;
+  if (conflict.kind == Kind::kDuplicate) return "is a duplicate";
+  if (conflict.kind == Kind::kObsolete) return "was replaced by a later call";
+  return conflict.response.empty() ? "has lost its session"
+                                   : "lacks the permission";
+}
+
+std::string EndWords(const registry::EndProcess& end) {
+  return absl::StrCat(end.process > registry::kFirstActorProcess
+                          ? "releases the actor or host entry "
+                          : "ends process ",
+                      end.process);
+}
+
+std::string SaveWords(const registry::SaveRecord& save,
+                      raft::FoundingId founding) {
   std::string words = "Save " + Name(save.registry, save.key);
   if (save.deletes()) {
     words += ", deletes the record";
@@ -210,10 +249,7 @@ std::string SaveWords(const registry::SaveRecord& save) {
     absl::StrAppend(&words, " = ", Words(registry::Value(*save.value)));
   }
   absl::StrAppend(&words, ", token ", save.token.value());
-  if (!save.calls.empty()) {
-    absl::StrAppend(&words, ", receipts: ", save.calls.size());
-  }
-  return words;
+  return words + CallWords(save, founding);
 }
 
 std::string GuardWords(const registry::ActFor& act) {
@@ -228,7 +264,29 @@ std::string GuardWords(const registry::ActFor& act) {
 
 }  // namespace
 
-std::string Words(const registry::Operation& operation) {
+bool IsDeactivation(const registry::RegistrationChange& change) {
+  return change.gone == registry::Reason::kProcessEnded &&
+         change.registration.pid.local > registry::kFirstActorProcess &&
+         change.registration.value ==
+             registry::Value(std::string(registry::kActorValue));
+}
+
+std::string RefusalWords(const registry::SaveRecord& save,
+                         const registry::CommandReply& reply,
+                         raft::FoundingId founding) {
+  std::string words;
+  for (const registry::CallConflict& conflict : reply.conflicts) {
+    if (conflict.index >= save.calls.size()) continue;
+    absl::StrAppend(&words, words.empty() ? "call " : ", call ",
+                    CallIdOf(save.calls[conflict.index], founding), " ",
+                    ConflictWords(conflict));
+  }
+  if (!words.empty()) return words;
+  return std::string(ToString(reply.error)) + CallWords(save, founding);
+}
+
+std::string Words(const registry::Operation& operation,
+                  raft::FoundingId founding) {
   return std::visit(
       Overloaded{
           [](const registry::OpenSession& open) {
@@ -270,10 +328,10 @@ std::string Words(const registry::Operation& operation) {
             return absl::StrCat("Claim ", Name(what.registry, what.key), " = ",
                                 Words(what.value));
           },
-          [](const registry::SaveRecord& save) { return SaveWords(save); },
-          [](const registry::EndProcess& end) {
-            return absl::StrCat("ends process ", end.process);
+          [&](const registry::SaveRecord& save) {
+            return SaveWords(save, founding);
           },
+          [](const registry::EndProcess& end) { return EndWords(end); },
           [](const registry::DropRegistry& drop) {
             return absl::StrCat("DropRegistry ", Escaped(drop.registry));
           },
@@ -319,19 +377,20 @@ std::string Words(const registry::ReadOperation& operation) {
       operation);
 }
 
-std::string Words(const registry::ClientRequest& request) {
+std::string Words(const registry::ClientRequest& request,
+                  raft::FoundingId founding) {
   return std::visit(
       Overloaded{
-          [](const registry::CommandRequest& body) {
+          [&](const registry::CommandRequest& body) {
             const std::optional<registry::Command> command =
                 registry::DecodeCommand(body.command.view());
             if (!command.has_value()) return std::string("no command");
             if (command->session == SessionId()) {
-              return Words(command->operation);
+              return Words(command->operation, founding);
             }
-            return absl::StrCat(Words(command->operation), " (session ",
-                                command->session.value(), ", number ",
-                                command->sequence.value(), ")");
+            return absl::StrCat(Words(command->operation, founding),
+                                " (session ", command->session.value(),
+                                ", number ", command->sequence.value(), ")");
           },
           [](const registry::ReadRequest& body) {
             return Words(body.operation);
@@ -380,7 +439,7 @@ std::string Words(const registry::ClientResponse& response) {
       response.body);
 }
 
-std::string Words(const raft::Entry& entry) {
+std::string Words(const raft::Entry& entry, raft::FoundingId founding) {
   std::string text = absl::StrCat(entry.index.value(), ", ");
   switch (entry.kind) {
     case raft::EntryKind::kNoop:
@@ -400,15 +459,19 @@ std::string Words(const raft::Entry& entry) {
   if (end != nullptr && end->target == SessionId()) {
     return absl::StrCat(text, "session ", session.value(), " ends");
   }
-  absl::StrAppend(&text, Words(command->operation));
+  absl::StrAppend(&text, Words(command->operation, founding));
   if (session != SessionId()) {
     absl::StrAppend(&text, " of session ", session.value());
   }
   return text;
 }
 
-std::string Words(const raft::Message& message) {
-  return std::visit([](const auto& kind) { return Of(kind); }, message);
+std::string Words(const raft::Message& message, raft::FoundingId founding) {
+  return std::visit(Overloaded{[&](const raft::AppendRequest& append) {
+                                 return Of(append, founding);
+                               },
+                               [](const auto& kind) { return Of(kind); }},
+                    message);
 }
 
 }  // namespace raregistry::tools

@@ -95,6 +95,7 @@ std::string ChangeAsText(const Recording& recording,
   const registry::RegistrationChange& change = one.name.change;
   absl::StrAppend(&text, "  revision ", change.revision.value(), "  ",
                   HolderWords(one.name));
+  if (IsDeactivation(change)) return text + " deactivates the actor";
   if (one.name.gone()) {
     return absl::StrCat(text,
                         " loses the name: ", std::string(ToString(one.cause)),

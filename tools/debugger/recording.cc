@@ -13,14 +13,15 @@ using registry::TraceRun;
 
 namespace {
 
+constexpr std::string_view kDumpSuffix = "-asked.trace";
+
 // A node names a recording after the second in which it saves the file. Only a
 // dump is known to end at that time: after a crash, for example, the file is
 // saved at the next start.
 std::optional<absl::Time> DumpTime(std::string_view path) {
-  constexpr std::string_view kSuffix = "-asked.trace";
   constexpr size_t kStampSize = std::string_view("20260301-120307").size();
-  if (!path.ends_with(kSuffix)) return std::nullopt;
-  path.remove_suffix(kSuffix.size());
+  if (!path.ends_with(kDumpSuffix)) return std::nullopt;
+  path.remove_suffix(kDumpSuffix.size());
   if (path.size() < kStampSize) return std::nullopt;
   const std::string stamp(path.substr(path.size() - kStampSize));
   absl::Time time;
@@ -188,6 +189,7 @@ void Recording::Play(const TurnBuilderOptions& options,
     player->run->SetObserver(
         [&now, run = player->run.get(), builder = player->builder.get()](
             const registry::Event& event, const registry::Effects& effects) {
+          builder->SetFounding(run->replica().founding_id());
           builder->OnStep(now, event, effects, run->replica().node());
         });
   }
@@ -205,7 +207,8 @@ void Recording::Play(const TurnBuilderOptions& options,
       if (!observer.on_turn(*turn, first->run->replica().node())) return;
     }
     if (!ran || !next.has_value()) {
-      if (observer.on_end) {
+      // A node keeps running after it has saved a dump.
+      if (observer.on_end && !first->life->path.ends_with(kDumpSuffix)) {
         observer.on_end(
             first->life->report.node,
             first->life->stopped ? Ending::kStopped : Ending::kTraceEnds, now);

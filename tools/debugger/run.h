@@ -38,6 +38,17 @@ struct RunObserver {
     raft::Duration lasts;  // 0 for an instant
   };
   std::function<void(const Note&)> on_note;
+  // A call that a simulated program has made.
+  struct ProgramCall {
+    std::string program;
+    std::string text;
+    raft::Time start, end;
+    std::string result;
+    bool ok;
+  };
+  // Receives each call when it ends, and may be null. If a rule is broken, the
+  // unfinished calls arrive last, with the result "open".
+  std::function<void(const ProgramCall&)> on_call;
 };
 
 class Run {

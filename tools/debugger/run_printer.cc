@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "registry/text/json.h"
 #include "tools/debugger/message_text.h"
+#include "tools/debugger/redaction.h"
 #include "tools/debugger/show.h"
 
 namespace raregistry::tools {
@@ -47,6 +48,11 @@ void WriteItems(std::string_view key, const std::vector<Item>& items, bool in,
     json->EndObject();
   }
   json->EndArray();
+}
+
+registry::Value ShownValue(registry::Value value) {
+  if (auto* text = std::get_if<std::string>(&value)) *text = Shown(*text);
+  return value;
 }
 
 // '*' stands for any text.
@@ -233,7 +239,7 @@ void RunPrinter::Names(const std::string& pattern, const Stop& stop) const {
           json.Key("key").Text(key);
           json.Key("session").Unsigned(held.pid.session.value());
           json.Key("process").Unsigned(held.pid.local);
-          json.Key("value").Value(held.value);
+          json.Key("value").Value(ShownValue(held.value));
           json.Key("revision").Unsigned(held.revision.value());
           json.EndObject();
           Print(json.Take() + "\n");
@@ -241,6 +247,37 @@ void RunPrinter::Names(const std::string& pattern, const Stop& stop) const {
           Print(absl::StrCat(Name(info.name, key), "  ", Words(held.pid), "  ",
                              Words(held.value), "  entry ",
                              held.revision.value(), "\n"));
+        }
+      }
+      more = page.more;
+    }
+  }
+}
+
+void RunPrinter::Records(const std::string& pattern, const Stop& stop) const {
+  const registry::StateMachine& state = stop.node.state();
+  for (const registry::RegistryInfo& info :
+       state.Read(registry::ListRegistries{}).registries) {
+    registry::ListRecords list{.registry = info.name};
+    for (bool more = true; more;) {
+      const registry::ReadReply page = state.Read(list);
+      for (size_t i = 0; i < page.keys.size(); ++i) {
+        const std::string& key = page.keys[i];
+        const registry::Registration& record = page.registrations[i];
+        list.after = key;
+        if (!Like(absl::StrCat(info.name, "/", key), pattern)) continue;
+        if (json_) {
+          JsonWriter json;
+          json.BeginObject();
+          json.Key("registry").Text(info.name);
+          json.Key("key").Text(key);
+          json.Key("value").Value(ShownValue(record.value));
+          json.Key("modified").Unsigned(record.modified.value());
+          json.EndObject();
+          Print(json.Take() + "\n");
+        } else {
+          Print(absl::StrCat(Name(info.name, key), "  ", Words(record.value),
+                             "  entry ", record.modified.value(), "\n"));
         }
       }
       more = page.more;
@@ -287,14 +324,14 @@ void RunPrinter::Log(const Stop& stop) const {
       json.Key("entry").Unsigned(index);
       json.Key("term").Unsigned(entry.term.value());
       json.Key("committed").Bool(index <= raft.commit().value());
-      json.Key("text").Text(Words(entry));
+      json.Key("text").Text(Words(entry, stop.turn.founding));
       json.EndObject();
       Print(json.Take() + "\n");
     } else {
       Print(absl::StrCat(
           "term ", entry.term.value(),
           index <= raft.commit().value() ? "  committed  " : "             ",
-          Words(entry), "\n"));
+          Words(entry, stop.turn.founding), "\n"));
     }
   }
 }
@@ -309,14 +346,17 @@ absl::Status RunPrinter::State(const std::string& what,
     Members(stop);
   } else if (what == "names" || what.starts_with("names=")) {
     Names(what.size() > 6 ? what.substr(6) : "", stop);
+  } else if (what == "records" || what.starts_with("records=")) {
+    Records(what.size() > 8 ? what.substr(8) : "", stop);
   } else if (what == "sessions") {
     Sessions(stop);
   } else if (what == "log") {
     Log(stop);
   } else {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "there is no state '", what,
-        "'; there are: members, names, names=REGISTRY/KEY*, sessions, log"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no state '", what,
+                     "'; there are: members, names[=REGISTRY/KEY*], "
+                     "records[=REGISTRY/KEY*], sessions, log"));
   }
   return absl::OkStatus();
 }

@@ -68,7 +68,7 @@ void DeclareShow(Flags* flags, ShowOptions* options) {
   flags->Switch("back", &options->back, "... at the last one");
   flags->Add("state", OrNothing(&options->state), "",
              "the state where it stops: at --break, --until or the end; also: "
-             "--state=names, names=REGISTRY/KEY*, sessions, log");
+             "--state=names[=REGISTRY/KEY*], records[=...], sessions, log");
   flags->Add("why", OrNothing(&options->why), "",
              "what led to that turn; also: --why=PLACE");
   flags->Switch("interactive", &options->interactive,
@@ -78,22 +78,24 @@ void DeclareShow(Flags* flags, ShowOptions* options) {
 std::vector<RunEvent> Walk(
     const Run& run, const TurnBuilderOptions& options,
     const std::function<bool(const Stop&)>& f,
-    const std::function<void(raft::NodeId, raft::Time)>& on_end) {
+    const std::function<void(raft::NodeId, raft::Time)>& on_end,
+    const std::function<void(const RunObserver::ProgramCall&)>& on_call) {
   Timeline timeline(run.voters());
   uint64_t number = 0;
-  run.Play(options,
-           {.on_turn =
-                [&](const Turn& turn, const registry::Node& node) {
-                  const std::vector<RunEvent> story = timeline.Add(turn);
-                  return f({++number, turn, timeline, node, story});
-                },
-            .on_end =
-                [&](raft::NodeId member, Ending ending, raft::Time at) {
-                  timeline.OnEnd(member, ending);
-                  if (on_end) on_end(member, at);
-                },
-            .on_note =
-                [&](const RunObserver::Note& note) { timeline.OnNote(note); }});
+  run.Play(
+      options,
+      {.on_turn =
+           [&](const Turn& turn, const registry::Node& node) {
+             const std::vector<RunEvent> story = timeline.Add(turn);
+             return f({++number, turn, timeline, node, story});
+           },
+       .on_end =
+           [&](raft::NodeId member, Ending ending, raft::Time at) {
+             timeline.OnEnd(member, ending);
+             if (on_end) on_end(member, at);
+           },
+       .on_note = [&](const RunObserver::Note& note) { timeline.OnNote(note); },
+       .on_call = on_call});
   return timeline.TakeNotes();
 }
 

@@ -58,7 +58,8 @@ struct Stop {
 std::vector<RunEvent> Walk(
     const Run& run, const TurnBuilderOptions& options,
     const std::function<bool(const Stop&)>& f,
-    const std::function<void(raft::NodeId, raft::Time)>& on_end = {});
+    const std::function<void(raft::NodeId, raft::Time)>& on_end = {},
+    const std::function<void(const RunObserver::ProgramCall&)>& on_call = {});
 // The number of the first turn that `wanted` accepts or, with `last`, of the
 // last such turn. 0 if there is none.
 uint64_t Find(const Run& run, bool last,
@@ -76,7 +77,7 @@ class RunPrinter {
   void Story(const std::vector<RunEvent>& story) const;
   void Turn(const tools::Turn& turn, const std::vector<RunEvent>& story) const;
   void Why(const std::vector<RunEvent>& causes) const;
-  // `what`: members, names, names=PATTERN, sessions or log.
+  // `what`: members, names[=PATTERN], records[=PATTERN], sessions or log.
   absl::Status State(const std::string& what, const Stop& stop) const;
 
  private:
@@ -84,6 +85,7 @@ class RunPrinter {
   void Members(const Stop& stop) const;
   void MembersJson(const Stop& stop) const;
   void Names(const std::string& pattern, const Stop& stop) const;
+  void Records(const std::string& pattern, const Stop& stop) const;
   void Sessions(const Stop& stop) const;
   void Log(const Stop& stop) const;
 

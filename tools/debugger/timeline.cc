@@ -37,6 +37,7 @@ std::string WhyGone(const registry::RegistrationChange& change) {
     case Reason::kSessionEnded:
       return session + " ended";
     case Reason::kProcessEnded:
+      if (IsDeactivation(change)) return "the actor was deactivated";
       return absl::StrCat("process ", Words(change.registration.pid), " ended");
     case Reason::kTakenAway:
       return "it was taken away";
@@ -84,6 +85,7 @@ std::vector<RunEvent> Timeline::Add(const Turn& turn) {
   AddNames(turn, &story);
   AddSuccessors(turn, &story);
   AddAnswers(turn, &story);
+  for (const std::string& text : turn.refused_saves) Note("save", text, &story);
   if (!turn.differs.empty()) {
     Note("differs", "not as recorded: " + turn.differs, &story);
   }
@@ -207,9 +209,15 @@ void Timeline::AddRoles(const Turn& turn, Story* story) {
 }
 
 // A leader that was deposed and does not know it names old members.
+// A cluster that is restored from a backup may have a lower term, but its
+// indexes are above those of the cluster that it replaces.
 void Timeline::AddMembers(const Turn& turn, Story* story) {
-  if (turn.members.empty() || turn.after.term < members_term_) return;
-  members_term_ = turn.after.term;
+  if (turn.members.empty() || turn.after.last < members_leader_.commit) return;
+  if (turn.after.term < members_leader_.term &&
+      turn.after.commit <= members_leader_.last) {
+    return;
+  }
+  members_leader_ = turn.after;
   const std::string before = std::exchange(members_, turn.members);
   if (before.empty() || before == members_) return;
   Note("members", "the members are " + members_, story);

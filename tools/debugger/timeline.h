@@ -32,7 +32,10 @@ class Timeline {
   // `voters` is the number of voters, including those without a trace.
   explicit Timeline(size_t voters) : voters_(voters) {}
 
-  void OnEnd(raft::NodeId member, Ending ending) { ended_[member] = ending; }
+  void OnEnd(raft::NodeId member, Ending ending) {
+    ended_[member] = ending;
+    connected_.erase(member);
+  }
   // The note is reported with the events of the next turn.
   void OnNote(const RunObserver::Note& note);
   std::vector<RunEvent> TakeNotes() { return std::exchange(notes_, {}); }
@@ -46,7 +49,7 @@ class Timeline {
 
   // The members as of the last turn, omitting those that have not run yet.
   const std::map<raft::NodeId, MemberView>& members() const { return views_; }
-  // Whether the member's trace has ended or its process has exited.
+  // Whether the member's process has exited.
   bool down(raft::NodeId member) const { return ended_.contains(member); }
   bool no_majority() const { return without_majority_since_.has_value(); }
   const Turn& last() const { return last_; }
@@ -96,8 +99,8 @@ class Timeline {
   std::map<registry::SessionId, std::pair<SessionEnd, Seen>> session_ends_;
   std::map<raft::NodeId, Seen> gave_up_;  // when and why it stepped down
   std::map<raft::NodeId, LastCampaign> stood_;
-  raft::Term members_term_;  // the term of the leader that reported members_
-  std::string members_;      // the last reported membership
+  MemberView members_leader_;  // the leader that reported members_
+  std::string members_;        // the last reported membership
   std::optional<raft::Time> without_majority_since_;
   registry::Revision names_told_;  // of lost names, up to here
   // The last loss of each reported name that has no new holder yet.

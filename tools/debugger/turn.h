@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "raft/base/disk.h"
 #include "raft/base/types.h"
 #include "raft/io/raft_io.h"
 #include "registry/node/node_io.h"
@@ -109,6 +110,7 @@ struct Turn {
   Place place;
   raft::Time at;  // by the clock that all members of the run share
   uint64_t steps = 0;
+  raft::FoundingId founding;  // of the member's cluster; 0 if unknown
   std::vector<Item> in;
   std::vector<Item> out;
   MemberView before;
@@ -121,8 +123,9 @@ struct Turn {
   std::vector<std::string> keys;
   std::vector<registry::SessionId> sessions;
 
-  std::vector<Span> writes;  // of the log
-  std::vector<Span> calls;   // of clients
+  std::vector<Span> writes;                // of the log
+  std::vector<Span> calls;                 // of clients
+  std::vector<std::string> refused_saves;  // of actors, in words
   // Filled only if TurnBuilderOptions requests them.
   std::vector<registry::ClientReceived> requests;
   std::vector<SessionEnd> ends;

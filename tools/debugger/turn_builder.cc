@@ -28,7 +28,7 @@ registry::Error ErrorOf(const registry::ClientResponse& response) {
       response.body);
 }
 
-std::string WordsOf(const raft::Persist& persist) {
+std::string WordsOf(const raft::Persist& persist, raft::FoundingId founding) {
   std::string text;
   const auto add = [&text](const std::string& more) {
     absl::StrAppend(&text, text.empty() ? "" : ", ", more);
@@ -40,7 +40,7 @@ std::string WordsOf(const raft::Persist& persist) {
     add(absl::StrCat("removes the log from ", persist.truncate_from.value()));
   }
   if (persist.entries.size() == 1) {
-    add("entry " + Words(persist.entries.front()));
+    add("entry " + Words(persist.entries.front(), founding));
   } else if (!persist.entries.empty()) {
     add(absl::StrCat("entries ", persist.entries.front().index.value(), "..",
                      persist.entries.back().index.value()));
@@ -104,8 +104,8 @@ void TurnBuilder::OnEvent(const registry::Event& event) {
           [](const raft::Tick&) {}, [](const raft::Flush&) {},
           [&](const raft::Receive& receive) {
             Add(in, ItemKind::kMessage,
-                options_.texts ? Words(receive.message) : "", receive.from,
-                IsRoutine(receive.message));
+                options_.texts ? Words(receive.message, founding_) : "",
+                receive.from, IsRoutine(receive.message));
             if (matches_ != nullptr &&
                 counts_.received < matches_->sent.size()) {
               in->back().other = matches_->sent[counts_.received];
@@ -153,13 +153,13 @@ void TurnBuilder::OnRequest(const registry::ClientReceived& received) {
   const bool routine =
       std::holds_alternative<registry::KeepAliveRequest>(request.body) ||
       std::holds_alternative<registry::StatusRequest>(request.body);
-  std::string text = Words(request);
+  std::string text = Words(request, founding_);
   Add(&turn_->in, ItemKind::kRequest, text, {}, routine);
   if (std::holds_alternative<registry::TransferRequest>(request.body)) {
     turn_->in.back().mark = Mark::kAskedToHandOver;
   }
-  asked_[{received.connection, request.id}] =
-      Span{.begin = now_, .text = std::move(text)};
+  OpenRequest& open = asked_[{received.connection, request.id}];
+  open = {.call = {.begin = now_, .text = std::move(text)}};
   if (const auto* keep =
           std::get_if<registry::KeepAliveRequest>(&request.body)) {
     turn_->sessions.push_back(keep->session);
@@ -172,6 +172,10 @@ void TurnBuilder::OnRequest(const registry::ClientReceived& received) {
     if (!command.has_value()) return;
     turn_->sessions.push_back(command->session);
     turn_->keys.push_back(NameOf(command->operation));
+    if (const auto* save =
+            std::get_if<registry::SaveRecord>(&command->operation)) {
+      open.save = *save;
+    }
   }
 }
 
@@ -179,9 +183,22 @@ void TurnBuilder::OnReply(const registry::Reply& reply) {
   const auto asked = asked_.extract({reply.connection, reply.response.id});
   const auto* failure = std::get_if<registry::Failure>(&reply.response.body);
 
-  Span call = asked.empty() ? Span{.begin = now_} : asked.mapped();
-  const std::string text = absl::StrCat(call.text, ": ", Words(reply.response));
+  Span call = asked.empty() ? Span{.begin = now_} : asked.mapped().call;
+  std::string text = absl::StrCat(call.text, ": ", Words(reply.response));
   call.error = ErrorOf(reply.response);
+  if (!asked.empty() && asked.mapped().save.has_value()) {
+    const registry::SaveRecord& save = *asked.mapped().save;
+    turn_->keys.push_back(absl::StrCat(save.registry, "/", save.key));
+    const auto* decided =
+        std::get_if<registry::CommandReply>(&reply.response.body);
+    if (decided != nullptr && decided->error != registry::Error::kOk &&
+        !save.calls.empty()) {
+      const std::string why = RefusalWords(save, *decided, founding_);
+      if (!decided->conflicts.empty()) absl::StrAppend(&text, "; ", why);
+      turn_->refused_saves.push_back(absl::StrCat(
+          "a save of ", Name(save.registry, save.key), " is refused: ", why));
+    }
+  }
   if (call.unanswered()) call.text = text;
   turn_->calls.push_back(std::move(call));
   Add(&turn_->out, ItemKind::kRequest, text, {}, failure == nullptr);
@@ -192,7 +209,8 @@ void TurnBuilder::OnPersist(const raft::Persist& persist) {
   if (view_.role == raft::Role::kLeader) {
     for (const raft::Entry& entry : persist.entries) NoteEnds(entry);
   }
-  Add(&turn_->out, ItemKind::kDisk, options_.texts ? WordsOf(persist) : "");
+  Add(&turn_->out, ItemKind::kDisk,
+      options_.texts ? WordsOf(persist, founding_) : "");
 }
 
 void TurnBuilder::NoteEnds(const raft::Entry& entry) {
@@ -235,7 +253,7 @@ void TurnBuilder::OnEffect(const registry::Effect& effect) {
       Overloaded{
           [&](const raft::Send& send) {
             Add(out, ItemKind::kMessage,
-                options_.texts ? Words(send.message) : "", send.to,
+                options_.texts ? Words(send.message, founding_) : "", send.to,
                 IsRoutine(send.message));
             if (matches_ != nullptr &&
                 counts_.sent < matches_->arrived.size()) {
@@ -321,6 +339,7 @@ std::optional<Turn> TurnBuilder::Take(const registry::Node& node,
   if (!turn_.has_value()) return std::nullopt;
   if (options_.names) CollectNames(node);
   turn_->after = view_;
+  turn_->founding = founding_;
   if (view_.role == raft::Role::kLeader) NoteMembers(node.raft().members());
   turn_->campaign = node.raft().campaign();
   deadline_ = node.NextDeadline();

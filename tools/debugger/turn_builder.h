@@ -64,8 +64,15 @@ class TurnBuilder {
   // The next step is number `step`, where the steps of all members are counted
   // together.
   void SkipTo(uint64_t step) { counts_.steps = step - 1; }
+  // Call IDs begin with Replica::founding_id, which the node does not know.
+  void SetFounding(raft::FoundingId founding) { founding_ = founding; }
 
  private:
+  struct OpenRequest {
+    Span call;
+    std::optional<registry::SaveRecord> save;
+  };
+
   MemberView ViewOf(const registry::Node& node) const;
   void OnEvent(const registry::Event& event);
   void OnEffect(const registry::Effect& effect);
@@ -83,6 +90,7 @@ class TurnBuilder {
   const TurnBuilderOptions options_;
   const Matches* const matches_;
   Counts counts_;
+  raft::FoundingId founding_;
   std::optional<Turn> turn_;
   MemberView view_;
   raft::Time now_;
@@ -90,7 +98,7 @@ class TurnBuilder {
   // Writes that its disk has not finished, by token.
   std::map<raft::PersistToken, raft::Time> writes_;
   // Requests without an answer, by connection and number.
-  std::map<std::pair<registry::ConnectionId, uint64_t>, Span> asked_;
+  std::map<std::pair<registry::ConnectionId, uint64_t>, OpenRequest> asked_;
   std::optional<registry::Revision> told_;  // names are told up to here
   registry::Revision registries_;  // the revision at which name_of_ was read
   std::map<registry::Revision, std::string> name_of_;  // registries

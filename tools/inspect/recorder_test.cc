@@ -52,6 +52,11 @@ TEST_F(RecorderTest, AllMembersSaveWhenAsked) {
   }
   EXPECT_THAT(Shell("tools/registryctl status --output=json"),
               HasSubstr("\"saved\":1}"));
+  std::string state = "tools/replay --state --json";
+  for (size_t node = 0; node < 3; ++node) {
+    absl::StrAppend(&state, " ", cluster->data_dir(node), "/traces");
+  }
+  EXPECT_THAT(Shell(state), ContainsRegex("(\"down\":false.*){3}"));
   // Again, so soon: the same files.
   EXPECT_EQ(Shell("tools/registryctl debug dump"), table);
   Shell("tools/registryctl debug dmup", 2);

@@ -18,6 +18,7 @@
 #include "registry/text/json.h"
 #include "tools/debugger/message_text.h"
 #include "tools/debugger/page/page_text.h"
+#include "tools/debugger/page/program_calls.h"
 #include "tools/debugger/timeline.h"
 
 namespace raregistry::tools {
@@ -97,6 +98,7 @@ class Page {
   void Add(const Stop& stop);
   void AddItems(const Turn& turn);
   void AddLog(const Stop& stop);
+  void AddJump(const Stop& stop);
   void AddNames(const Turn& turn);
   void AddStory(const Stop& stop);
   void AddFault(const RunEvent& fault);
@@ -116,7 +118,9 @@ class Page {
   Numbers t_, m_, step_, role_, term_, commit_, last_, applied_;
   Numbers item_count_, item_kind_, item_flags_, item_peer_, item_text_;
   std::vector<Place> item_other_;
-  std::vector<Numbers> writes_, calls_, log_, down_;
+  std::vector<Numbers> writes_, calls_, log_, down_, jumps_;
+  ProgramCalls program_calls_;
+  raft::Index newest_;  // in the log of any member
   std::map<raft::NodeId, int64_t> ended_;
   std::map<std::string, Row> rows_;
   registry::Revision names_told_;
@@ -155,8 +159,26 @@ void Page::AddLog(const Stop& stop) {
   for (; committed_ < raft.commit(); ++committed_) {
     const raft::Entry& entry = raft.entry(committed_ + 1);
     log_.push_back({static_cast<int64_t>(entry.index.value()),
-                    Since(stop.turn.at), texts_.Number(Words(entry))});
+                    Since(stop.turn.at),
+                    texts_.Number(Words(entry, stop.turn.founding))});
   }
+}
+
+// A node that starts from a backup begins above every earlier index, and its
+// history does not tell which sessions the backup lacks.
+void Page::AddJump(const Stop& stop) {
+  const Turn& turn = stop.turn;
+  if (turn.before.last == raft::Index(0) && turn.after.applied > newest_) {
+    jumps_.push_back({static_cast<int64_t>(newest_.value()),
+                      static_cast<int64_t>(turn.after.applied.value())});
+    for (auto& [name, row] : rows_) {
+      for (Row::Held& held : row.held) {
+        if (stop.node.state().HasSession(held.pid.session)) continue;
+        if (held.end == kNowhere) held.end = Since(turn.at);
+      }
+    }
+  }
+  newest_ = std::max(newest_, turn.after.last);
 }
 
 void Page::AddNames(const Turn& turn) {
@@ -182,6 +204,7 @@ void Page::AddNames(const Turn& turn) {
     if (held == row.held.end()) continue;
     held->end = Since(turn.at);
     if (change.gone == registry::Reason::kUnregistered) continue;
+    if (IsDeactivation(change)) continue;
     row.lost = true;
     std::string how(ToString(change.gone));
     std::ranges::replace(how, '_', ' ');
@@ -251,17 +274,25 @@ void Page::Collect(const ShowOptions& options) {
   std::ranges::sort(members_);
   const uint64_t skipped = turns - std::min<uint64_t>(turns, kPageTurnsMax);
   bool begun = false;
+  bool over = false;
   const std::vector<RunEvent> rest = Walk(
       run_, {},
       [&](const Stop& stop) {
         begun = begun || options.from.Reached(stop.turn, begin_);
+        AddJump(stop);
         AddNames(stop.turn);  // they may stand since long before
         if (begun && stop.number > skipped && options.only.Shows(stop.turn)) {
           Add(stop);
         }
-        return !IsEnd(options, stop);
+        over = IsEnd(options, stop);
+        return !over;
       },
-      [&](raft::NodeId member, raft::Time at) { ended_[member] = Since(at); });
+      [&](raft::NodeId member, raft::Time at) { ended_[member] = Since(at); },
+      [&](const RunObserver::ProgramCall& call) {
+        if (t_.empty() || (over && Since(call.start) > end_)) return;
+        if (!over) end_ = std::max(end_, Since(call.end));
+        program_calls_.Add(call);
+      });
   for (const RunEvent& note : rest) {
     if (note.kind == "fault") AddFault(note);
     end_ = std::max(end_, Since(note.at));
@@ -492,6 +523,8 @@ std::string Page::Data(const std::string& rule) {
   Write("calls", Columns(calls_, 4), &json);
   Write("log", log_, &json);
   Write("down", down_, &json);
+  Write("jumps", jumps_, &json);
+  program_calls_.Write(begin_, &json);
   WriteNames(&json);
   json.Key("faults").BeginArray();
   for (const Fault& fault : faults_) {

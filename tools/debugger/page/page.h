@@ -1,6 +1,6 @@
 // Renders a run as one self-contained HTML file. Its rows show faults, leaders,
-// the log, each member and names. Next to them are the selected turn, its
-// causes and the notable events. page.js draws the page.
+// the log, each member, each program and names. Next to them are the selected
+// turn, its causes and the notable events. page.js draws the page.
 #ifndef RAREGISTRY_TOOLS_DEBUGGER_PAGE_PAGE_H_
 #define RAREGISTRY_TOOLS_DEBUGGER_PAGE_PAGE_H_
 

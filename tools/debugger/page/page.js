@@ -50,16 +50,35 @@ function before(turns, time) {
   return low - 1;
 }
 
+// Each restore from a backup begins an era, in which indexes jump and terms may fall.
+const eraOf = turn => D.jumps.filter(([, above]) => above <= D.last[turn]).length;
+const withoutJumps = index => D.jumps.reduce((rest, [below, above]) => above <= index ? rest - (above - below) : rest, index);
+
+// Concurrent calls of a program get separate tracks. The last track takes the overflow.
+const TRACKS_MAX = 4, CALLS_LISTED = 30;
+const plain = text => text.base64 ? atob(text.base64) : text;  // not UTF-8
+const CALLS = D.program_calls.map(fields => fields.map(plain)).map(([program, begin, took, text, result, ok]) =>
+  ({program, begin, end: begin + took, text: `${text}: ${result}`, result, ok})).sort((a, b) => a.begin - b.begin);
+const PROGRAMS = new Map([...new Set(CALLS.map(call => call.program))]
+    .sort((a, b) => a.localeCompare(b, 'en', {numeric: true})).map(name => [name, []]));
+for (const call of CALLS) {
+  const tracks = PROGRAMS.get(call.program);
+  const free = tracks.find(track => track.at(-1).end <= call.begin) ?? tracks[TRACKS_MAX - 1];
+  if (free) free.push(call); else tracks.push([call]);
+  call.turn = Math.max(0, before(ALL, call.end));
+}
+
 // What a member was, and from when to when.
 for (const member of MEMBERS) {
   member.spans = [];
   for (const turn of member.turns) {
     const last = member.spans[member.spans.length - 1];
-    if (last && last.role === D.role[turn] && last.term === D.term[turn]) continue;
+    if (last && last.role === D.role[turn] && last.term === D.term[turn] && last.era === eraOf(turn)) continue;
     if (last) last.to = T[turn];
-    member.spans.push({from: T[turn], to: END, role: D.role[turn], term: D.term[turn]});
+    member.spans.push({from: T[turn], to: END, role: D.role[turn], term: D.term[turn], era: eraOf(turn)});
   }
-  if (member.spans.length) member.spans[0].from = Math.min(member.spans[0].from, T[0]);
+  // A later incarnation, such as n2.2, does not exist before its first turn.
+  if (member.spans.length && !member.name.includes('.')) member.spans[0].from = Math.min(member.spans[0].from, T[0]);
   for (const [index, from, to, paused] of D.down) {
     if (index === member.index) member.spans.push({from, to, role: paused ? -2 : -1});
   }
@@ -79,7 +98,7 @@ for (const member of MEMBERS) {
 const REIGNS = [];
 {
   const led = MEMBERS.flatMap(member => member.spans.filter(span => span.role === 3)
-      .map(span => ({...span, name: member.name}))).sort((a, b) => a.term - b.term);
+      .map(span => ({...span, name: member.name}))).sort((a, b) => a.era - b.era || a.term - b.term);
   let at = T[0] || 0;
   led.forEach((span, index) => {
     const next = led[index + 1];
@@ -242,14 +261,14 @@ const paint = {
     }
   },
   commit(y, member) {
-    const most = Math.max(1, D.commits);
+    const most = Math.max(1, withoutJumps(D.commits));
     ink.strokeStyle = COLOURS.good;
     ink.beginPath();
     let last = null;
     for (let i = Math.max(0, before(member.turns, from)); i < member.turns.length; ++i) {
       const turn = member.turns[i], at = Math.max(LEFT, x(T[turn]));
       if (at > width) break;
-      const level = y + 13 - D.commit[turn] / most * 11;
+      const level = y + 13 - withoutJumps(D.commit[turn]) / most * 11;
       if (last === null) ink.moveTo(at, level); else { ink.lineTo(at, last); ink.lineTo(at, level); }
       last = level;
     }
@@ -264,6 +283,18 @@ const paint = {
       if (!failed && x(begin) - last < 1) continue;
       last = x(begin);
       bar(begin, end, y + 1, 9, failed ? '#fff' : '#bfe3d6', failed ? [D.texts[text]] : [], failed ? HATCHED.bad : null);
+    }
+  },
+  // Failures are painted last, so that successes in the same pixel do not hide them.
+  track(y, calls) {
+    for (const ok of [true, false]) {
+      let covered = -9;
+      for (const call of calls) {
+        if (call.ok !== ok || call.end < from || call.begin > to || x(call.end) - covered < 1) continue;
+        covered = x(call.end);
+        const colour = ok ? '#8fd0b9' : call.result === 'open' ? COLOURS.pre : '#f0a878';
+        bar(call.begin, call.end, y + 1, 12, colour, [call.text, call.result], ok ? null : HATCHED.bad);
+      }
     }
   },
   name(y, name) {
@@ -295,11 +326,15 @@ function layout() {
     add('  commit', 17, paint.commit, member, member);
     add('  calls', 16, paint.calls, member, member);
   }
-  for (const name of D.names) {
-    // A long name gets lines of its own, above its bars.
-    const text = D.texts[name.name], long = widthOf(text) > LEFT - 10;
+  // A long name gets lines of its own, above its bars.
+  const addNamed = (text, ...row) => {
+    const long = widthOf(text) > LEFT - 10;
     if (long) for (const line of wrap(text, width - 12)) add(line, LINE + 1, () => {});
-    add(long ? '' : text, 16 + (name.held.some(([, , , how]) => how >= 0) ? LINE : 0), paint.name, name);
+    add(long ? '' : text, ...row);
+  };
+  for (const [name, tracks] of PROGRAMS) tracks.forEach((track, i) => addNamed(i ? '' : name, 15, paint.track, track));
+  for (const name of D.names) {
+    addNamed(D.texts[name.name], 16 + (name.held.some(([, , , how]) => how >= 0) ? LINE : 0), paint.name, name);
   }
 }
 const rowsHeight = () => rows.reduce((sum, row) => sum + row.height, TOP + 10);
@@ -412,6 +447,7 @@ function draw() {
     ink.fillText(one.text, one.left, one.baseline);
   }
   $('info').textContent = `${seconds(to - from)} of ${seconds(END)}, ${COUNT.toLocaleString('en')} turns` + (hidden ? `; ${hidden.toLocaleString('en')} messages hidden: zoom in` : '') +
+      (D.omitted_calls ? `; ${D.omitted_calls.toLocaleString('en')} earlier calls omitted` : '') +
       (rowsHeight() > height ? '; more rows: Shift + wheel' : '');
 }
 
@@ -505,9 +541,22 @@ function ruleCauses() {
   ];
 }
 
+const isFound = call => found !== '' && call.text.toLowerCase().includes(found);
+
+// The calls nearest to a time, beginning with those in progress.
+function showCalls(time) {
+  const distance = call => call.turn === selected && isFound(call) ? -1 : Math.max(0, call.begin - time, time - call.end);
+  $('calls_part').hidden = !CALLS.length;
+  $('calls').replaceChildren();
+  for (const call of [...CALLS].sort((a, b) => distance(a) - distance(b)).slice(0, CALLS_LISTED)) {
+    link($('calls'), call.turn, call.begin, `${call.program}: ${call.text} (${milliseconds(call.end - call.begin)})`, !call.ok);
+  }
+}
+
 function show() {
   const time = selected < 0 ? from : T[selected];
   $('state_title').textContent = `State at ${seconds(time)}`;
+  showCalls(time);
   const table = $('state');
   table.replaceChildren();
   const head = element('tr', '', table);
@@ -581,7 +630,7 @@ function step(delta, all) {
 function otherMember(delta) {
   if (selected < 0) return step(0, true);
   const next = MEMBERS[D.m[selected] + delta];
-  if (next) select(next.turns[Math.max(0, before(next.turns, T[selected]))], true);
+  if (next?.turns.length) select(next.turns[Math.max(0, before(next.turns, T[selected]))], true);
 }
 function turningPoint(delta) {
   const time = selected < 0 ? from : T[selected];
@@ -597,8 +646,10 @@ function effect() {
 function search(delta) {
   if (!found) return;
   const fits = D.texts.map(text => text.toLowerCase().includes(found));
+  const ends = new Set(CALLS.filter(isFound).map(call => call.turn));
   for (let i = 1; i <= COUNT; ++i) {
     const turn = (selected + delta * i + 2 * COUNT) % COUNT;
+    if (ends.has(turn)) return select(turn, true);
     for (let item = FIRST[turn]; item < FIRST[turn + 1]; ++item) {
       if (fits[D.items.text[item]]) return select(turn, true);
     }
@@ -654,7 +705,8 @@ picture.onmousedown = down => {
     removeEventListener('mousemove', move);
     removeEventListener('mouseup', up);
     if (moved) return;
-    const member = [...MEMBERS].sort((a, b) => Math.abs((a.y ?? 1e9) - y) - Math.abs((b.y ?? 1e9) - y))[0];
+    if (y > MEMBERS.at(-1).y + 55) return select(Math.max(0, before(ALL, timeAt(pixel))), false);  // below the members
+    const member = MEMBERS.filter(one => one.turns.length).sort((a, b) => Math.abs((a.y ?? 1e9) - y) - Math.abs((b.y ?? 1e9) - y))[0];
     const at = Math.max(0, before(member.turns, timeAt(pixel)));
     const next = member.turns[at + 1];
     const near = next !== undefined && T[next] - timeAt(pixel) < timeAt(pixel) - T[member.turns[at]] ? next : member.turns[at];

@@ -188,6 +188,27 @@ class BrowserTest(unittest.TestCase):
         self.assertIn("unique/" + "long-" * 40, self.labels_after("0"))
         self.assertIn(faults(text)[0], self.labels_after("0"))
 
+    def test_programs_and_a_restored_cluster(self):
+        text = page()
+        run = data(text)
+        run["program_calls"] = [
+            *(["busy", 20 * i, 90, "Add", "ok", True] for i in range(49_999)),
+            ["host 1", 0, run["end"], NASTY, "open", False],
+        ]
+        run["jumps"] = [[0, 2**50]]
+        for turn, term in enumerate(run["term"]):
+            if term == 1:
+                run["term"][turn] = 9
+            elif term > 1:
+                run["last"][turn] += 2**50
+        packed = base64.b64encode(zlib.compress(json.dumps(run).encode())).decode()
+        self.show(text.replace(element(text, 'id="data">', "<"), packed))
+        self.browser.resize(1400, 900)
+        labels = self.labels_after("0")
+        self.assertRegex(labels, "faultsn1.*n3 leads term 2.*busy.*host 1")
+        self.assertIn(NASTY + ": open", labels)
+        self.assertIn(f"host 1: {NASTY}: open", self.browser.text("#calls"))
+
     def test_a_broken_rule_has_causes(self):
         self.show(page(text=BROKEN, code=NODE_FAILED))
         self.assertIn("fault: all nodes lose power", self.browser.text("#why"))
