@@ -45,6 +45,15 @@ struct Observers {
     int64_t length_us = 0;  // of an actor's fault, which has only a text
   };
   std::function<void(const Note& note)> notes;
+  // Receives each call to an actor twice: when it begins, and with its result.
+  struct Call {
+    Instant at;
+    uint64_t number = 0;
+    std::string program;
+    std::string text;
+    std::optional<registry::Error> result;
+  };
+  std::function<void(const Call& call)> calls;
   // Passes a note on, if anyone listens. The faults that linger follow the
   // heal.
   void Tell(Note note, const FaultInjector& injector) const;

@@ -129,12 +129,12 @@ TEST(ServersTest, WhatWaitsForAProcessThatIsOverGoesOnElsewhere) {
   const MessageReceived message{.ticket = {ConnectionId(5), 1},
                                 .process = {SessionId(7), kHeld.value()},
                                 .text = "m"};
-  servers.OnReceived(message, /*stands=*/true, &effects);
+  servers.OnReceived(message, /*stands=*/true, raft::Time(), &effects);
   servers.OnQueued(kHeld, &effects);
   ASSERT_EQ(effects.size(), 2u);
   EXPECT_TRUE(std::holds_alternative<TakeBack>(effects[1]));
   servers.OnTakenBack({kHeld, {message.ticket}}, &effects);
-  servers.OnReceived(message, /*stands=*/false, &effects);
+  servers.OnReceived(message, /*stands=*/false, raft::Time(), &effects);
   ASSERT_EQ(effects.size(), 4u);
   EXPECT_EQ(std::get<AnswerMessage>(effects[3]).outcome,
             CallOutcome::kNoProcess);

@@ -189,7 +189,8 @@ void Cluster::Observe(uint32_t node, const registry::Event& event,
                                .clock = ClockOf(node),
                                .event = event,
                                .effects = effects,
-                               .state = at(node).replica->node()});
+                               .state = at(node).replica->node(),
+                               .founding = at(node).replica->founding_id()});
   }
   for (const registry::Effect& effect : effects) {
     if (const auto* probe = std::get_if<raft::Probe>(&effect)) {

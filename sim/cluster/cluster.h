@@ -78,6 +78,7 @@ struct NodeObserver {
     const registry::Event& event;
     const registry::Effects& effects;
     const registry::Node& state;
+    raft::FoundingId founding;
   };
   std::function<void(const Step& step)> on_step;  // may be null
   std::function<void(uint32_t node)> on_end;      // likewise

@@ -22,6 +22,33 @@ raft::NodeId MemberOf(const NodeStep& step) {
   return step.state.raft().config().self;
 }
 
+// Runs `scenario`, and reports each call when it ends. Calls without a result
+// follow at the end of the run.
+void SimulateWithCalls(const AnyScenario& scenario, sim::Observers observers,
+                       const RunObserver& observer) {
+  std::map<uint64_t, RunObserver::ProgramCall> open;
+  if (observer.on_call) {
+    observers.calls = [&](const sim::Observers::Call& call) {
+      const raft::Time at(call.at.value());
+      RunObserver::ProgramCall& shown = open[call.number];
+      if (!call.result.has_value()) {
+        shown = {call.program, call.text, at, at, "open", false};
+        return;
+      }
+      shown.end = at;
+      shown.result = ToString(*call.result);
+      shown.ok = call.result == registry::Error::kOk;
+      observer.on_call(shown);
+      open.erase(call.number);
+    };
+  }
+  const raft::Time end(SimulateAny(scenario, observers).simulated_us);
+  for (auto& [number, call] : open) {
+    call.end = end;
+    observer.on_call(call);
+  }
+}
+
 }  // namespace
 
 SimulatedRun::SimulatedRun(AnyScenario scenario)
@@ -69,6 +96,7 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
     now = at;
     told.node = &step.state;
     told.ahead = step.clock - at;
+    builder->SetFounding(step.founding);
     builder->SkipTo(step.number);
     builder->OnStep(at, step.event, step.effects, step.state);
     counts[member] = builder->counts();
@@ -97,7 +125,7 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
     if (note.kind == "violation") end_turns();
     observer.on_note(NoteInWords(note, BaseOf(scenario_)));
   };
-  SimulateAny(scenario_, observers);
+  SimulateWithCalls(scenario_, std::move(observers), observer);
 }
 
 size_t SimulatedRun::voters() const {

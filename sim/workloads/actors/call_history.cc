@@ -23,7 +23,17 @@ uint64_t CallHistory::Begin(const std::string& caller, const std::string& type,
                     .method = method,
                     .object = object,
                     .version_at_start = object->summaries.size() - 1};
+  Notify(number);
   return number;
+}
+
+void CallHistory::Notify(uint64_t number) const {
+  if (!observer_) return;
+  const Call& call = calls_.at(number);
+  observer_(number, call.caller,
+            "call " + std::to_string(number) + ": " + call.method + " " +
+                call.type + "/" + call.key,
+            call.result);
 }
 
 void CallHistory::OnAttempt(const registry::CallRequest& request) {
@@ -79,6 +89,7 @@ void CallHistory::OnResult(uint64_t number, registry::Error error,
                            const std::string& text) {
   Call& call = calls_.at(number);
   call.result = error;
+  Notify(number);
   if (error == registry::Error::kOk) {
     call.method == kGet ? CheckRead(number, text) : CheckWrite(number, text);
   } else if (error == registry::Error::kOutcomeUnknown) {

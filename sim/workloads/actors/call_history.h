@@ -12,6 +12,7 @@
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_CALL_HISTORY_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -46,6 +47,12 @@ class CallHistory {
  public:
   explicit CallHistory(Violations* violations) : violations_(violations) {}
 
+  // The observer is called when a call begins, and again with its result.
+  using Observer = std::function<void(
+      uint64_t number, const std::string& caller, const std::string& text,
+      std::optional<registry::Error> result)>;
+  void SetObserver(Observer observer) { observer_ = std::move(observer); }
+
   // Returns the call's number, which is also the text of its request.
   uint64_t Begin(const std::string& caller, const std::string& type,
                  const std::string& key, const std::string& method);
@@ -79,6 +86,7 @@ class CallHistory {
   };
 
   Object* ObjectOf(const std::string& type, const std::string& key);
+  void Notify(uint64_t number) const;
   void Commit(uint64_t number);
   void CheckRead(uint64_t number, const std::string& response);
   void CheckWrite(uint64_t number, const std::string& response);
@@ -86,6 +94,7 @@ class CallHistory {
   void Fail(std::string_view checker, uint64_t number, const std::string& text);
 
   Violations* const violations_;
+  Observer observer_;
   std::map<std::pair<std::string, std::string>, Object> objects_;
   std::map<uint64_t, Call> calls_;
   // The numbers of the calls to durable actors.

@@ -213,6 +213,11 @@ void NameWorld::AddHostingPrograms() {
                                 .accounts = scenario_.config.accounts,
                                 .memory = scenario_.config.bounds.memory});
   network_.Listen(layout_.spare, registry::Listener::kClient, kRefusingAddress);
+  if (observers_.calls) {
+    hosting.history.SetObserver([this](const auto&... call) {
+      observers_.calls({scheduler_.now(), call...});
+    });
+  }
   std::vector<HostingProgram*> programs;
   for (uint32_t i = 0; i < options.programs; ++i) {
     const Process process = layout_.first_actor + i;
