@@ -35,6 +35,11 @@ expect 0 "2 runs, 0 failed" --scenario=three --seeds=8..9
 expect 0 ": action 1" --scenario=three --verbose
 expect 0 'type="WatchNames"' --scenario=three --steps_us=0..400000
 expect 0 " leads term " --scenario=three --story --html=page.html
+expect 0 "" --world=actors --profile=healthy --seconds=1 --seed=1 --html=actors.html
+if ! grep -q 'call 1: ' actors.html; then
+  echo "the page shows no actor calls"
+  failures=$((failures + 1))
+fi
 expect 0 "1 runs, 0 failed" --world=race --profile=healthy --seconds=1 --seed=1
 expect 15 "never happened: leaders_lost" --world=names --profile=healthy --seeds=1..2 --require_effects
 
