@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
@@ -135,6 +136,15 @@ def durable(settings: Settings) -> None:
     report.table(header, idle)
 
 
+def _bare_rate(handler_ms: int, seconds: float) -> float:
+    """Returns how often per second this machine can run the handler's sleep."""
+    start, count = time.monotonic(), 0
+    while time.monotonic() < start + seconds:
+        time.sleep(handler_ms / 1_000)
+        count += 1
+    return count / (time.monotonic() - start)
+
+
 def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str]:
     seconds, timeout = (0.05, 1) if cluster.settings.smoke else (10, 5)
     capacity = 1_000 / handler_ms
@@ -145,21 +155,23 @@ def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str
 
         def period() -> dict[str, float]:
             rate = factor * capacity
-            result = caller.ask("offer", handler_ms, rate, seconds, timeout)
+            with ThreadPoolExecutor() as pool:
+                bare = pool.submit(_bare_rate, handler_ms, seconds)
+                result = caller.ask("offer", handler_ms, rate, seconds, timeout)
             files = (f"{app.process.pid}/status" for app in (host, caller))
             resident = sum(processes.proc_bytes(file, "VmRSS") for file in files)
-            return result | {"mib": resident / 2**20}
+            return result | {"mib": resident / 2**20, "bare": bare.result()}
 
         host.ask("ready")
         _, before = latency_ms(), latency_ms()
         periods = [period() for _ in range(4)]
         time.sleep(timeout)
         after = latency_ms()
-    worst = min(one["succeeded"] / one["seconds"] for one in periods)
+    worst, bare = min((p["succeeded"] / p["seconds"], p["bare"]) for p in periods)
     return [
         f"{handler_ms} ms",
         f"{factor:g} ×",
-        f"{worst / capacity:.0%}",
+        f"{worst / capacity:.0%} ({bare / capacity:.0%})",
         f"{sum(one['unknown'] for one in periods):,.0f}",
         ", ".join(f"{one['mib']:.0f}" for one in periods),
         f"{before:.1f} → {after:.1f}",
@@ -174,7 +186,8 @@ def overload(settings: Settings) -> None:
     report.paragraph(
         "One durable actor gets writes with a timeout of 5 s, for four periods of "
         "10 s. Its capacity is one call per handler time. Successes are those of the "
-        "worst period, with a target of 80% of capacity. Memory is that of host and "
+        "worst period, with a target of 80% of capacity. In parentheses is what a "
+        "bare loop of the same sleeps reached meanwhile. Memory is that of host and "
         "caller after each period. Latency is measured before the load and 5 s after."
     )
     header = ["Handler", "Load", "Successes", "Unknown outcomes", "MiB", "Latency, ms"]

@@ -36,7 +36,9 @@ expect 0 ": action 1" --scenario=three --verbose
 expect 0 'type="WatchNames"' --scenario=three --steps_us=0..400000
 expect 0 " leads term " --scenario=three --story --html=page.html
 expect 0 "" --world=actors --profile=healthy --seconds=1 --seed=1 --html=actors.html
-if ! grep -q 'call 1: ' actors.html; then
+grep -oE '[A-Za-z0-9+/=]{300,}' actors.html | base64 -d |
+  python3 -c 'import sys, zlib; print(zlib.decompress(sys.stdin.buffer.read()))' >page.data
+if ! grep -q 'call 1: ' page.data; then
   echo "the page shows no actor calls"
   failures=$((failures + 1))
 fi
