@@ -184,8 +184,9 @@ void HttpCalls::Finish(const Running& call, const registry::MessageDone& done) {
   }
   if (call.identity.has_value()) {
     const registry::RelayedCall& relayed = call.identity->call;
-    if (done.text == registry::kCallerSessionEnded)
+    if (done.text == registry::kCallerSessionEnded) {
       sessions_.Forget(relayed.session);
+    }
     if (relayed.repeat) error = registry::ErrorOfRepeat(error);
   }
   call.respond(registry::ActorErrorResponse(error, done.text));

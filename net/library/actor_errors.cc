@@ -137,8 +137,9 @@ Answer OfActorReport(const std::string& type,
                      const registry::ActorReport& report) {
   std::string text =
       report.key.empty() ? HostText(type) : ActorText({type, report.key});
-  if (!report.method.empty())
+  if (!report.method.empty()) {
     text = "The call " + Quoted(report.method) + " to " + text;
+  }
   text[0] = 'T';
   text += " " + report.text + (report.text.ends_with('.') ? "" : ".");
   if (report.omitted > 0) {

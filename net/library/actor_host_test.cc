@@ -206,8 +206,9 @@ TEST_F(ActorHostTest, HandlersThatWaitForAHungActorLetOtherMethodsPass) {
       }));
   actors_.CallThen("hub", "block", "", {});
   entered_.Take();
-  for (int i = 0; i < 300; ++i)
+  for (int i = 0; i < 300; ++i) {
     actors_.CallThen(std::to_string(i), "ask", "", responses_.Sink());
+  }
   for (int i = 0; i < 127; ++i) entered_.Take();
   EXPECT_TRUE(actors_.Call("other", "get"));
   resume_.Put("a");
@@ -219,8 +220,9 @@ TEST_F(ActorHostTest, CallsWithoutACallbackAreCompletedOrReportedAtExit) {
   EXPECT_TRUE(actors_.Call("k", "get"));
   {
     Client leaving(Reporting());
-    for (const char* text : {"a", "b"})
+    for (const char* text : {"a", "b"}) {
       Actors(leaving, "notes").CallThen("k", "add", text, {});
+    }
     Actors(leaving, "unhosted").CallThen("k", "add", "", {});
   }
   EXPECT_EQ(TextOf(actors_.Call("k", "get")), "ab");

@@ -78,8 +78,9 @@ bool HeldObjects::HasOneWithoutToken(const NameText& name) const {
   for (auto next = by_key_.lower_bound({name.key, nullptr});
        next != by_key_.end() && next->first == name.key; ++next) {
     const HeldState& state = *next->second;
-    if (state.name().registry == name.registry && state.token() == 0)
+    if (state.name().registry == name.registry && state.token() == 0) {
       return true;
+    }
   }
   return false;
 }

@@ -118,8 +118,9 @@ bool HostedActors::Recall(registry::ActivationId activation) {
 registry::HandlersSeen HostedActors::Inspect() {
   registry::HandlersSeen seen{.host = id_};
   for (const std::weak_ptr<Task>& one : tasks_) {
-    if (const std::shared_ptr<Task> task = one.lock())
+    if (const std::shared_ptr<Task> task = one.lock()) {
       task->AddIfRunning(&seen);
+    }
   }
   seen.has_free_thread = threads_->HasFreeSlot(seen.running.size());
   return seen;

@@ -107,8 +107,9 @@ void Activations::NoteFailedStart(HostedType* host, const std::string& key,
                                   const Env& env) {
   host->forgiven_at =
       env.now + raft::Duration(6 * env.options.hung_after.value());
-  if (host->failed_starts.size() < kFailingKeys)
+  if (host->failed_starts.size() < kFailingKeys) {
     host->failed_starts.insert(key);
+  }
 }
 
 void Activations::OnBroken(Actor* actor, const std::string& why, Env* env) {
@@ -138,8 +139,9 @@ void Activations::OnHandled(const Actor& actor, const Request& request,
   const ActorResult& result = request.result;
   Method& method = hosts_.at(actor.host).methods[request.method];
   method.counts.handler_us += result.took.value();
-  if (result.status != ActorResult::Status::kNotRun)
+  if (result.status != ActorResult::Status::kNotRun) {
     method.times.Add(result.took);
+  }
   if (result.status == ActorResult::Status::kThrew) {
     Report({actor.host, ActorReport::Kind::kFailed, actor.key,
             request.call.method, "failed: " + result.text},
@@ -227,8 +229,9 @@ void Activations::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
 void Activations::PassBlockedHandlers(HostedType* host,
                                       const HandlersSeen& seen, Env* env) {
   host->blocking.clear();
-  if (!seen.has_free_thread || host->running < host->settings.batches_max)
+  if (!seen.has_free_thread || host->running < host->settings.batches_max) {
     return;
+  }
   for (const RunningHandler& one : seen.running) {
     if (env->now - one.since < kBatchTime) continue;
     host->blocking.insert(FindMethod(*host, one.method));
@@ -257,8 +260,9 @@ void Activations::ReleaseBlockedActors(HostedType* host,
   for (auto next = host->keys.begin(); next != host->keys.end();) {
     Actor& actor = actors_.at((next++)->second);
     if (hung.contains(actor.id)) continue;
-    if (actor.phase == Phase::kRunning)
+    if (actor.phase == Phase::kRunning) {
       env->Emit(RecallBatch{seen.host, actor.id});
+    }
     if (actor.phase != Phase::kStopping) {
       Stop(actor.id, ActorStopReason::kLost, env);
     } else if (releases > 0 && actor.stop == ActorStopReason::kLost &&
@@ -294,8 +298,9 @@ void Activations::Count(const Request& request, CallOutcome outcome,
                         raft::Time now) {
   MethodCounts& counts = hosts_.at(request.host).methods[request.method].counts;
   --counts.queued;
-  if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry)
+  if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     return;
+  }
   if (outcome == CallOutcome::kFull) {
     ++counts.refused;
     return;
@@ -309,8 +314,9 @@ void Activations::Count(const Request& request, CallOutcome outcome,
 
 std::vector<MethodCounts> Activations::CountsOf(ActorHostId id) const {
   std::vector<MethodCounts> counts;
-  for (const Method& method : hosts_.at(id).methods)
+  for (const Method& method : hosts_.at(id).methods) {
     counts.push_back(method.counts);
+  }
   return counts;
 }
 

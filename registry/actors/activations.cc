@@ -61,8 +61,9 @@ void Activations::Activate(ActorHostId id, const ActorHeader& header,
     }
     return;
   }
-  if (!host.outranked && !MayServe(id))
+  if (!host.outranked && !MayServe(id)) {
     return env->Answer(ticket, CallOutcome::kRetry);
+  }
   if (std::string why = WhyRefused(&host, header, env); !why.empty()) {
     return env->Answer(ticket, CallOutcome::kFull, std::move(why));
   }

@@ -304,8 +304,9 @@ void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,
     route->trouble = kNoHosts;
     for (auto next = route->waiting.begin(); next != route->waiting.end();) {
       const uint64_t number = *next++;
-      if (calls_.at(number).delays_exit)
+      if (calls_.at(number).delays_exit) {
         Fail(number, Error::kNotFound, kNoHosts, env);
+      }
     }
     if (route->waiting.empty()) return EraseRoute(id);
   } else if (route->tried.empty()) {

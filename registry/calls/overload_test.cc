@@ -16,8 +16,9 @@ TEST(MailboxOverloadTest, CallsKeepSucceedingAndSentMessagesNeverExpire) {
     int in_time = 0;
     for (int ms = 0; ms < 60'000; ++ms) {
       const raft::Time now = raft::Time() + raft::Millis(ms);
-      if (ms % gap_ms == 0)
+      if (ms % gap_ms == 0) {
         mailbox.Put({.arrived = now, .deadline = now + raft::Millis(5'000)});
+      }
       if (ms == 40'000) mailbox.Put({.text = "sent"});
       while (free_at <= now) {
         if (mailbox.running()) mailbox.End();

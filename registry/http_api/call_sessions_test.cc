@@ -31,8 +31,9 @@ class CallSessionsTest : public testing::Test {
     while (const auto* body = std::get_if<CallBody>(&step)) {
       step = sessions_.Continue(identity, Execute(*body), now_);
     }
-    if (const auto* failure = std::get_if<Failure>(&step))
+    if (const auto* failure = std::get_if<Failure>(&step)) {
       return failure->error;
+    }
     EXPECT_TRUE(std::get<RelayedCall>(step) == identity.call);
     return Error::kOk;
   }

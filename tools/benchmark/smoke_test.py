@@ -57,7 +57,7 @@ class SmokeTest(unittest.TestCase):
         needs.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 15)
+        self.assertEqual(len(sections), 16)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
         for target in ("≥ 11 |", "≥ 16 |", "≥ 1 |", "≥ 0.6 |", "≤ 1.2, ", "≤ 1.6, "):

@@ -91,8 +91,9 @@ size_t Fleet::AddHost(const HostOptions& options) {
                             .durable = options.durable,
                             .max_active = options.max_active,
                             .moves_per_second = 0};
-  for (const int method : options.methods)
+  for (const int method : options.methods) {
     host.methods.push_back(std::to_string(method));
+  }
   Do(program, host);
   Run(1'100);  // Callers cache the host list.
   return program;
@@ -243,8 +244,9 @@ void Fleet::On(size_t program, const registry::RecallBatch& recall) {
 
 void Fleet::On(size_t program, const registry::InspectHandlers& inspect) {
   registry::HandlersSeen seen{.host = inspect.host};
-  for (const auto& [id, one] : programs_[program].running)
+  for (const auto& [id, one] : programs_[program].running) {
     seen.running.push_back(one);
+  }
   seen.has_free_thread = seen.running.size() < kThreads;
   After(0, program, seen);
 }
@@ -293,8 +295,9 @@ registry::HostList Fleet::Hosts() const {
 
 uint64_t Fleet::Queued(size_t host) const {
   uint64_t queued = 0;
-  for (const auto& one : programs_[host].runtime.CountsOf(kFleetHost))
+  for (const auto& one : programs_[host].runtime.CountsOf(kFleetHost)) {
     queued += one.queued;
+  }
   return queued;
 }
 

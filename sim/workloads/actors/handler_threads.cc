@@ -124,8 +124,9 @@ registry::HandlersSeen HandlerThreads::Inspect(
   registry::HandlersSeen seen{.host = host};
   for (const auto& [end, job] : jobs_) {
     const auto* run = std::get_if<registry::BatchRun>(&job);
-    if (run == nullptr || activations_.at(run->activation).host != host)
+    if (run == nullptr || activations_.at(run->activation).host != host) {
       continue;
+    }
     seen.running.push_back(
         {run->activation, "", activations_.at(run->activation).since});
   }
@@ -136,8 +137,9 @@ registry::HandlersSeen HandlerThreads::Inspect(
 raft::Time HandlerThreads::NextFreeThread(registry::ActorHostId host) const {
   for (const auto& [end, job] : jobs_) {
     const auto* run = std::get_if<registry::BatchRun>(&job);
-    if (run != nullptr && activations_.at(run->activation).host == host)
+    if (run != nullptr && activations_.at(run->activation).host == host) {
       return end;
+    }
   }
   return raft::Time();
 }

@@ -167,12 +167,12 @@ sys.stdin.read()
         self.assertEqual(names.lookup("n").value, 1)
         self.assertRaises(raregistry.OutcomeUnknown, names.call, "nobody", "hello")
 
-    def test_actor_call_is_never_repeated(self):
+    def test_actor_call_is_not_repeated_after_a_response(self):
         responses = []
 
         def replace(data):
-            if not data.startswith(b"HTTP/"):
-                return b""
+            if not data.startswith(b"HTTP/1.1 400"):  # requests about the session
+                return data
             responses.append(data)
             body = b'{"error": "%s", "detail": "", "title": ""}' % name
             return b"HTTP/1.1 503 \r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
