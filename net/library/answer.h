@@ -40,7 +40,7 @@ struct Answer {
   std::vector<registry::MemberStatus> members;
   raft::NodeId leader;
   bool permission_denied = false;
-  bool bypasses_report = false;  // of a notice: it goes to std::cerr
+  bool bypasses_report = false;             // of a notice: it goes to std::cerr
   std::optional<std::string> refusal = {};  // by an actor's handler
 };
 

@@ -180,8 +180,8 @@ class Core {
   std::atomic<uint64_t> last_host_ = 0;
   // Set if the cluster runs in this program.
   std::shared_ptr<MemoryCluster> memory_;
-  Worker worker_;    // for reports
-  Workers workers_;  // for watch callbacks
+  Worker worker_;                    // for reports
+  Workers workers_;                  // for watch callbacks
   Threads threads_{"rareg-server"};  // for servers and reply callbacks
   Threads actor_threads_{"rareg-actor"};
   HeldObjects held_objects_;

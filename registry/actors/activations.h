@@ -126,7 +126,7 @@ class Activations {
     std::vector<Method> methods;  // sorted; the first stands for unknown ones
     RunTimes commits;
     raft::Time overloaded_until;  // calls were late for lack of a thread
-    HostList peers;  // the other hosts that take actors
+    HostList peers;               // the other hosts that take actors
     bool knows_peers = false;
     bool outranked = false;
     bool stuck = false;

@@ -101,7 +101,7 @@ struct ActorResult {
     kNotRun,  // the method is unknown, or the request cannot be decoded
   };
   Status status = Status::kOk;
-  std::string text;  // the output, or the cause of the failure
+  std::string text;     // the output, or the cause of the failure
   raft::Duration took;  // set by ExecuteBatch
   bool ok() const { return status == Status::kOk; }
   bool operator==(const ActorResult&) const = default;

@@ -103,7 +103,7 @@ class CallsReceiver : public TransportHandler {
   struct Connection {
     std::string program;  // empty: it has not said hello
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
-    std::string out;  // frames of this turn
+    std::string out;      // frames of this turn
     size_t unsent = 0;    // in the transport, at the end of the last turn
     raft::Time progress;  // when `unsent` last shrank or was small
     bool congested = false;
