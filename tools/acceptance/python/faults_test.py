@@ -168,23 +168,28 @@ sys.stdin.read()
         self.assertRaises(raregistry.OutcomeUnknown, names.call, "nobody", "hello")
 
     def test_actor_call_is_not_repeated_after_a_response(self):
-        responses = []
+        calls, responses = [], []
+
+        def note(data):
+            if data.startswith(b"POST /v1/calls"):
+                calls.append(data)
+            return data
 
         def replace(data):
-            if not data.startswith(b"HTTP/1.1 400"):  # requests about the session
-                return data
+            if len(calls) == len(responses) or not data.startswith(b"HTTP/1.1 400"):
+                return data  # about the session
             responses.append(data)
             body = b'{"error": "%s", "detail": "", "title": ""}' % name
             return b"HTTP/1.1 503 \r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
 
-        names = self.names(self.proxy(responses=replace).endpoint)
+        names = self.names(self.proxy(requests=note, responses=replace).endpoint)
         for name, error in (
             (b"unavailable", raregistry.Unavailable),
             (b"outcome_unknown", raregistry.OutcomeUnknown),
         ):
             # A node responds to an empty method immediately.
             self.assertRaises(error, names.call, "k", method="")
-        self.assertEqual(len(responses), 2)
+        self.assertEqual(len(calls), 2)
 
     def test_proxy_that_closes_after_each_response(self):
         def close(data):

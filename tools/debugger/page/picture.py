@@ -1,7 +1,8 @@
-"""Draws the README's picture from a real run of the simulator.
+r"""Draws the README's picture from a real run of the simulator.
 
     ./bazelw build //tools:simulate
-    python3 tools/debugger/page/picture.py bazel-bin/tools/simulate >docs/simulated-run.svg
+    python3 tools/debugger/page/picture.py bazel-bin/tools/simulate \
+        >docs/simulated-run.svg
 
 The script runs SCENARIO with `simulate --html`, and reads the data of that page.
 """
