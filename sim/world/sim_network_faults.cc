@@ -128,12 +128,22 @@ uint64_t SimNetwork::ResetConnections(Process first, Process second,
 
 // What is on its way stops inside its first message; the part before arrives.
 void SimNetwork::CutFlights(uint32_t connection) {
-  bool first[2] = {true, true};
-  for (Flight& flight : flights_) {
-    if (!flight.in_use || flight.connection != connection || flight.stray ||
-        flight.kind != FlightKind::kData) {
-      continue;
+  std::vector<uint32_t> ids;
+  for (uint32_t id = 0; id < flights_.size(); ++id) {
+    const Flight& flight = flights_[id];
+    if (flight.in_use && flight.connection == connection && !flight.stray &&
+        flight.kind == FlightKind::kData) {
+      ids.push_back(id);
     }
+  }
+  // Peers tolerate lost frames, but a client's stream never has a gap.
+  if (connections_[connection].listener != Listener::kPeer) {
+    std::ranges::stable_sort(
+        ids, {}, [this](uint32_t id) { return flights_[id].order; });
+  }
+  bool first[2] = {true, true};
+  for (const uint32_t id : ids) {
+    Flight& flight = flights_[id];
     const int to = 1 - flight.from_side;
     Side& receiver = connections_[connection].sides[to];
     if (first[flight.from_side] && flight.bytes.size() > 1) {
