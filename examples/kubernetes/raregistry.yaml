@@ -1,4 +1,4 @@
-# A RaRegistry cluster of three nodes. docs/installing.md explains this file.
+# A RaRegistry cluster of three nodes. docs/kubernetes.md explains this file.
 # Before you apply it, set `image` and `cluster_token`.
 apiVersion: v1
 kind: Namespace
@@ -68,7 +68,10 @@ spec:
   replicas: 3
   # The default policy would wait forever for the first pod to become ready alone.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # RollingUpdate would stop a healthy pod while another pod is down. Run update.py instead.
+  updateStrategy: {type: OnDelete}
+  # update.py waits this long after each pod. DNS caches keep a pod's old address for 30 s.
+  minReadySeconds: 35
   selector:
     matchLabels: {app.kubernetes.io/name: raregistry}
   template:
@@ -119,6 +122,8 @@ spec:
             failureThreshold: 3
           readinessProbe:
             httpGet: {path: /readyz, port: http}
+            # Makes drains outlast DNS caches too. The disruption budget ignores minReadySeconds.
+            initialDelaySeconds: 35
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2

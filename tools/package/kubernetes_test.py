@@ -1,6 +1,7 @@
 """Real nodes form a cluster with the settings and probes of the Kubernetes example.
 
-Arguments: the manifest, the Containerfile, registryd, registryctl.
+Arguments: the manifest, the Containerfile, registryd, registryctl, docs/kubernetes.md,
+maintenance.yaml.
 
 The test stands in for the kubelet and for DNS. Each pod gets a network namespace, a
 host name, its volumes and a read-only root. /etc/hosts has the Services' DNS records.
@@ -11,17 +12,20 @@ import itertools
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 import needs
 import yaml
 
 MANIFEST, CONTAINERFILE, REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:5])
+PAGE, MAINTENANCE = (pathlib.Path(name).absolute() for name in sys.argv[5:7])
 OBJECTS = {
     (item["kind"], item["metadata"]["name"]): item
     for item in yaml.safe_load_all(pathlib.Path(MANIFEST).read_text())
@@ -34,6 +38,14 @@ DOMAIN = f"{SET['metadata']['namespace']}.svc.cluster.local"
 SERVICE = f"raregistry.{DOMAIN}"
 IMAGE = pathlib.Path(CONTAINERFILE).read_text()
 HOST_NUMBERS = itertools.count(2)
+CONFIG = OBJECTS["ConfigMap", "raregistry"]["data"]
+# This kubectl sends its arguments to the test, and runs the command that it gets back.
+KUBECTL = """exec 3<&0 4>&1 </dev/null >&2
+kubectl() {
+    if [ "$*" = "apply -f -" ]; then cat >applied.yaml; fi
+    echo "${@@Q}" >&4; read -r reply <&3; eval "$reply"
+}
+"""
 
 
 def shell(script):
@@ -48,10 +60,10 @@ def until(condition):
         time.sleep(0.05)
 
 
-def get(host, port, path):
+def get(host, port, path, headers=()):
     connection = http.client.HTTPConnection(host, port, timeout=30)
     try:
-        connection.request("GET", path)
+        connection.request("GET", path, headers=dict(headers))
         return connection.getresponse().status
     except ConnectionError:
         return None
@@ -62,7 +74,9 @@ def get(host, port, path):
 class Pod:
     """Each start gives the pod a new IP address, and keeps only its claimed volume."""
 
-    def __init__(self, directory, ordinal):
+    def __init__(self, directory, ordinal, spec=POD):
+        self.spec = spec
+        (self.container,) = spec["containers"]
         self.name = f"{SET['metadata']['name']}-{ordinal}"
         self.claims = directory / self.name
         self.address = None
@@ -70,10 +84,10 @@ class Pod:
 
     def mounts(self, root):
         """Returns the commands that mount the pod's volumes below `root`."""
-        volumes = {volume["name"]: volume for volume in POD["volumes"]}
+        volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
         claims = [c["metadata"]["name"] for c in SET["spec"]["volumeClaimTemplates"]]
         commands = []
-        for mount in CONTAINER["volumeMounts"]:
+        for mount in self.container["volumeMounts"]:
             name, target = mount["name"], pathlib.Path(f"{root}{mount['mountPath']}")
             target.mkdir(parents=True)
             if name in claims:
@@ -91,14 +105,16 @@ class Pod:
     def start(self):
         number = next(HOST_NUMBERS)
         self.address, space = f"192.0.2.{number}", f"pod{number}"
-        root = self.claims.with_name(space)
+        root = self.root = self.claims.with_name(space)
         mounts = self.mounts(root)
         for path in ("/usr", "/lib", "/lib64", "/proc"):
             if os.path.exists(path):
                 mounts.append(f"mount --rbind {path} {root}{path}")
                 (root / path[1:]).mkdir()
-        for source in ("/etc/hosts", "/dev/null", "/dev/urandom", REGISTRYD):
-            target = root / ("registryd" if source == REGISTRYD else source[1:])
+        programs = {REGISTRYD: "opt/registryd", REGISTRYCTL: "opt/registryctl"}
+        for source in ("/etc/hosts", "/dev/null", "/dev/urandom", *programs):
+            target = root / programs.get(source, source[1:])
+            target.parent.mkdir(exist_ok=True)
             target.touch()
             mounts.append(f"mount --bind {source} {target}")
         shell(
@@ -114,14 +130,32 @@ class Pod:
             f"mount --bind {root} {root}",
             *mounts,
             f"mount -o remount,bind,ro {root}",
-            f'exec unshare --root={root} /registryd "$@"',
+            f'exec unshare --root={root} "$@"',
         ]
+        command = self.container.get("command") or ["registryd", *CONTAINER["args"]]
+        self.env = (
+            dict(re.findall(r"(RAREGISTRY_\w+)=(\S+)", IMAGE))
+            | {item["name"]: item["value"] for item in self.container.get("env", [])}
+            | {"PATH": "/opt:" + os.environ["PATH"]}
+        )
         self.process = subprocess.Popen(
             ["nsenter", f"--net=/run/netns/{space}", "unshare", "--mount", "--uts"]
-            + ["sh", "-ec", "\n".join(script), "sh", *CONTAINER["args"]],
-            env=dict(re.findall(r"(RAREGISTRY_\w+)=(\S+)", IMAGE))
-            | {"PATH": os.environ["PATH"]},
+            + ["sh", "-ec", "\n".join(script), "sh", *command],
+            env=self.env,
         )
+        program = pathlib.Path(f"/proc/{self.process.pid}/comm")
+        until(lambda: program.read_text().strip() == command[0])
+
+    def inside(self, words: list[str]) -> str:
+        """Returns a command that runs `words` in the pod, which has no process 1."""
+        pid = self.process.pid
+        words = [re.sub(r"(kill .*) 1\b", rf"\1 {pid}", word) for word in words]
+        if words[0] == "registryd" and "--check" not in words:
+            words.append("--now")  # The test does not wait for old leases.
+        env = [f"{name}={value}" for name, value in self.env.items()]
+        enter = ["nsenter", f"--target={pid}", "--net", "--uts", "--mount"]
+        root = ["unshare", f"--root={self.root}"]
+        return shlex.join(["env", "-i", *env, *enter, *root, *words])
 
     def stop(self):
         self.process.terminate()
@@ -152,6 +186,16 @@ class ManifestTest(unittest.TestCase):
         self.assertEqual(headless["clusterIP"], "None")
         self.assertTrue(headless["publishNotReadyAddresses"])
 
+    def test_updates_and_drains_outlast_dns_caches(self) -> None:
+        self.assertEqual(SET["spec"]["updateStrategy"], {"type": "OnDelete"})
+        self.assertGreater(SET["spec"]["minReadySeconds"], 30)
+        self.assertGreater(CONTAINER["readinessProbe"]["initialDelaySeconds"], 30)
+
+    def test_the_maintenance_pod_matches_the_nodes(self) -> None:
+        spec = yaml.safe_load(MAINTENANCE.read_text())["spec"]
+        self.assertEqual(spec["securityContext"], POD["securityContext"])
+        self.assertEqual(spec["containers"][0]["image"], CONTAINER["image"])
+
     def test_the_pods_run_as_the_user_of_the_image(self):
         context = POD["securityContext"]
         self.assertIn(f"USER {context['runAsUser']}:{context['runAsGroup']}\n", IMAGE)
@@ -163,6 +207,7 @@ class ClusterTest(unittest.TestCase):
         self.hosts = self.directory / "hosts"
         self.hosts.touch()
         self.pods = []
+        (self.directory / "examples").symlink_to(MAINTENANCE.parent.parent)
         shell(
             f"""mount -t tmpfs tmpfs /run
             mount --bind {self.hosts} /etc/hosts
@@ -175,7 +220,8 @@ class ClusterTest(unittest.TestCase):
         """Writes the DNS records. The client Service leads to the first pod."""
         headless = f"{SET['spec']['serviceName']}.{DOMAIN}"
         records = [f"{pod.address} {pod.name}.{headless}\n" for pod in self.pods]
-        self.hosts.write_text("".join(records) + f"{self.pods[0].address} {SERVICE}\n")
+        records += [f"{pod.address} {SERVICE}\n" for pod in self.pods[:1]]
+        self.hosts.write_text("".join(records))
 
     def add_pod(self):
         """Starts the next pod. Its DNS record appears only after it has started."""
@@ -194,13 +240,104 @@ class ClusterTest(unittest.TestCase):
         flags = [f"--endpoints={SERVICE}:{PORTS['client']}", "--timeout=60s"]
         return subprocess.check_output([REGISTRYCTL, *flags, *words], text=True)
 
+    def scale(self, replicas: int) -> None:
+        while len(self.pods) > replicas:
+            self.assertEqual(self.pods.pop().stop(), 0)
+            self.publish()
+        while len(self.pods) < replicas:
+            self.add_pod()
+
+    def count_ready(self) -> int:
+        return sum(pod.passes("readinessProbe") for pod in self.pods)
+
+    def kubectl(self, words: list[str]) -> str:
+        """Acts as Kubernetes would. Returns the command that the shell must run."""
+        match words[2:] if words[:2] == ["-n", "raregistry"] else words:
+            case ["exec", "-i", name, "--", *rest] | ["exec", name, "--", *rest]:
+                pod = self.idle if name == "maintenance" else self.pods[int(name[-1])]
+                return pod.inside(rest) + ("" if "-i" in words else " </dev/null")
+            case ["apply", "-f", "examples/kubernetes/raregistry.yaml"]:
+                self.scale(SET["spec"]["replicas"])
+            case ["apply", "-f", "-"]:
+                text = (self.directory / "applied.yaml").read_text()
+                spec = yaml.safe_load(text)["spec"]
+                self.assertIn(f"claimName: data-{spec['hostname']}", text)
+                self.idle = Pod(self.directory, spec["hostname"][-1], spec)
+                self.idle.start()
+                self.addCleanup(self.idle.stop)
+            case ["scale", "statefulset/raregistry", replicas]:
+                self.scale(int(replicas.removeprefix("--replicas=")))
+            case ["wait", "statefulset/raregistry", _, condition]:
+                until(lambda: self.count_ready() == int(condition[-1]))
+            case ["wait", "pod" | "pod/maintenance", *_]:
+                pass
+            case ["delete", "pod", "maintenance"]:
+                self.idle.stop()
+            case ["delete", "pvc", claim, _]:
+                shutil.rmtree(self.directory / claim.removeprefix("data-"))
+            case _:
+                self.fail(f"The test does not know the kubectl command {words}.")
+        return "true"
+
+    def follow(self, *headings: str) -> None:
+        """Runs the commands below the manual's headings in one shell."""
+        script = KUBECTL
+        for heading in headings:
+            section = PAGE.read_text().split(f"# {heading}\n")[1].split("\n#")[0]
+            script += "".join(re.findall(r"(?m)^    (.*\n)", section)) + "[ $? = 0 ]\n"
+        with subprocess.Popen(
+            ["bash", "-ec", script],
+            cwd=self.directory,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as bash:
+            for line in bash.stdout:
+                print(self.kubectl(shlex.split(line)), file=bash.stdin, flush=True)
+        self.assertEqual(bash.returncode, 0, headings)
+        self.wait_until_ready()
+
+    def check_reload(self) -> None:
+        pod, host = self.pods[0], {"Host": "added"}
+        request = pod.address, PORTS["http"], "/v1/status", host
+        file = pod.root / "etc/raregistry/registryd.conf"
+        file.write_text(file.read_text().replace("names = ", "names = added,"))
+        self.assertEqual(get(*request), 421)
+        self.follow("Reload")
+        until(lambda: get(*request) == 200)
+
+    def check_recovery(self) -> None:
+        self.ctl("create", "earlier", "--kind=unique")
+        self.follow("Back up")
+        self.ctl("create", "later", "--kind=unique")
+        self.ctl("transfer", "2")  # The surviving volume must have the last write.
+        for pod in self.pods[::2]:
+            pod.stop()
+            shutil.rmtree(pod.claims)
+        for pod in self.pods[::2]:
+            pod.start()
+            until(lambda: pod.passes("startupProbe"))
+        self.publish()
+        self.follow("Stop the nodes", "Either recover the volume", "Start the nodes")
+        self.assertIn("later", self.ctl("registries"))
+        self.follow("Stop the nodes", "Or restore a backup", "Start the nodes")
+        self.assertIn("earlier", self.ctl("registries"))
+        self.assertNotIn("later", self.ctl("registries"))
+
+    def check_growth(self) -> None:
+        hosts = {n + 1: f"raregistry-{n}.nodes.{DOMAIN}" for n in (3, 4)}
+        added = "".join(f",{n}={host}:7101/{host}:7200" for n, host in hosts.items())
+        text = re.sub("cluster = .*", rf"\g<0>{added}", CONFIG["registryd.conf"])
+        files = {"registryd.conf": text + "joiners = 4,5\n"}
+        with mock.patch.dict(CONFIG, files), mock.patch.dict(SET["spec"], replicas=5):
+            self.follow("Grow")
+        self.assertEqual(len(re.findall(r"n\d.* voter", self.ctl("member"))), 5)
+
     def test_the_life_of_a_cluster(self):
         first = self.add_pod()
         self.assertTrue(first.passes("livenessProbe"))
         self.assertFalse(first.passes("readinessProbe"))
-        while len(self.pods) < SET["spec"]["replicas"]:
-            self.add_pod()
-        self.wait_until_ready()
+        self.follow("Install")
         self.ctl("create", "services", "--kind=unique")
         self.ctl("register", "services", "orders", "10.0.0.5:8080", "--ttl=1h")
 
@@ -219,6 +356,10 @@ class ClusterTest(unittest.TestCase):
 
         self.assertIn("10.0.0.5:8080", self.ctl("lookup", "services", "orders"))
         self.assertEqual(get(SERVICE, PORTS["http"], "/v1/names/services/orders"), 200)
+
+        self.check_reload()
+        self.check_recovery()
+        self.check_growth()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""Replaces the outdated pods of the StatefulSet raregistry, one at a time.
+
+The command uses kubectl's current context. It stores no state, so you can interrupt
+it and run it again. Example:
+
+    kubectl -n raregistry set image statefulset/raregistry registryd=IMAGE
+    examples/kubernetes/update.py
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import subprocess
+import sys
+import time
+from typing import Any
+
+
+class KubectlError(Exception):
+    """The API server was unreachable, or refused a request."""
+
+
+def kubectl(namespace: str, *words: str, body: str = "") -> Any:
+    command = ["kubectl", "-n", namespace, *words]
+    try:
+        done = subprocess.run(
+            command, input=body, text=True, capture_output=True, timeout=30
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise KubectlError(f"kubectl failed: {error}") from error
+    if done.returncode != 0:
+        raise KubectlError(f"kubectl failed: {done.stderr.strip()}")
+    return json.loads(done.stdout)
+
+
+def ready_period(pod: Any) -> str | None:
+    """Identifies the pod's current period of readiness, or returns None if unready."""
+    if pod and "deletionTimestamp" not in pod["metadata"]:
+        for condition in pod["status"].get("conditions", []):
+            if (condition["type"], condition["status"]) == ("Ready", "True"):
+                return f"{pod['metadata']['uid']} {condition['lastTransitionTime']}"
+    return None
+
+
+class Update:
+    def __init__(self, namespace: str, timeout: int) -> None:
+        self.namespace = namespace
+        self.timeout = timeout
+        self.last_progress = time.monotonic()
+        self.first_seen: dict[str, float] = {}
+
+    def settled(self, pod: Any, seconds: int) -> bool:
+        """Uses the local clock, because the clock of the pod's machine may differ."""
+        period, now = ready_period(pod), time.monotonic()
+        if period is None:
+            return False
+        return now - self.first_seen.setdefault(period, now) >= seconds
+
+    def evict(self, pod: Any) -> None:
+        """Unlike a deletion, an eviction is refused if a drain has just taken a pod."""
+        name = pod["metadata"]["name"]
+        eviction = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": name},
+            "deleteOptions": {"preconditions": {"uid": pod["metadata"]["uid"]}},
+        }
+        path = f"/api/v1/namespaces/{self.namespace}/pods/{name}/eviction"
+        body = json.dumps(eviction)
+        kubectl(self.namespace, "create", "--raw", path, "-f", "-", body=body)
+        self.last_progress = time.monotonic()
+
+    def step(self) -> str | None:
+        """Evicts at most one pod. Returns a report, or None if the update is done."""
+        owner = kubectl(self.namespace, "get", "statefulset/raregistry", "-o", "json")
+        spec, status = owner["spec"], owner["status"]
+        pause = spec.get("minReadySeconds", 0)
+        if spec["updateStrategy"]["type"] != "OnDelete" or not pause:
+            sys.exit(
+                "The update is unsafe, because the StatefulSet lacks OnDelete or "
+                "minReadySeconds. Copy both settings from raregistry.yaml."
+            )
+        if status.get("observedGeneration") != owner["metadata"]["generation"]:
+            return "Waiting for the StatefulSet controller to see the change."
+        items = kubectl(self.namespace, "get", "pods", "-o", "json")["items"]
+        found = {pod["metadata"]["name"]: pod for pod in items}
+        names = [f"raregistry-{n}" for n in reversed(range(spec["replicas"]))]
+        outdated = [
+            name
+            for name in names
+            if name in found
+            and "deletionTimestamp" not in found[name]["metadata"]
+            and found[name]["metadata"]["labels"]["controller-revision-hash"]
+            != status["updateRevision"]
+        ]
+        unready = [name for name in names if not ready_period(found.get(name))]
+        # An unready pod goes first. Otherwise, a broken image could never be reverted.
+        target = min(outdated, key=lambda name: name not in unready, default=None)
+        # A new pod is ready once the leader reaches it. The third node may still have
+        # the old address in its DNS cache, so evicting the leader would stop writes.
+        unsettled = [name for name in names if not self.settled(found.get(name), pause)]
+        if waiting := [name for name in unready if name != target]:
+            return f"Waiting for {', '.join(waiting)} to become ready."
+        if waiting := [name for name in unsettled if name != target]:
+            return f"Waiting for {', '.join(waiting)} to stay ready for {pause} s."
+        if target is None:
+            return None
+        self.evict(found[target])
+        return f"Evicted {target}."
+
+    def run(self) -> None:
+        # Only the first step fails at once, as it does for a wrong namespace.
+        report, printed = self.step(), None
+        while report is not None:
+            if report != printed:
+                print(report, flush=True)
+                printed = report
+            if time.monotonic() - self.last_progress > self.timeout:
+                sys.exit(
+                    f"The update stopped after {self.timeout} s without progress. "
+                    f"{report}\nInspect `kubectl -n {self.namespace} describe pods`, "
+                    "repair the pod or revert the change, and run this command again."
+                )
+            time.sleep(2)
+            try:
+                report = self.step()
+            except KubectlError as error:
+                report = str(error)
+        print("All pods are up to date and ready.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "-n", "--namespace", default="raregistry", help="default: %(default)s"
+    )
+    parser.add_argument(
+        "--timeout",
+        type=int,
+        default=600,
+        metavar="SECONDS",
+        help="the time limit for each pod; default: %(default)s",
+    )
+    flags = parser.parse_args()
+    try:
+        Update(flags.namespace, flags.timeout).run()
+    except KubectlError as error:
+        sys.exit(f"{error}\nCheck kubectl, its current context, and --namespace.")
+    except KeyboardInterrupt:
+        print("The update was interrupted. Run it again to continue.", file=sys.stderr)
+        sys.exit(130)
+
+
+if __name__ == "__main__":
+    main()
