@@ -13,7 +13,7 @@ from typing import Optional
 from raregistry._answers import Error, NoSpace, OutcomeUnknown, Unavailable
 from raregistry._answers import Refused, unknown_outcome
 from raregistry._nodes import Nodes
-from raregistry._requests import Parameters, Reply, Request, duration
+from raregistry._requests import Parameters, Reply, Request, call_timeout
 from raregistry._sessions import Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Steps
 
@@ -22,7 +22,6 @@ _SESSION_PAUSE = 10.0  # after the cluster has refused a session, or is too old
 _SESSION_ENDED = "the caller's session has ended"
 # The node must give up a call first, or the cause of a failure would be lost.
 _SHARE_OF_TIMEOUT = 0.9
-_TIMEOUT_MAX = 60  # the limit of the nodes
 
 
 class ActorCalls:
@@ -101,7 +100,7 @@ class ActorCalls:
         def attempt() -> Request:
             left = (deadline - self._clock.now) * _SHARE_OF_TIMEOUT
             where = {**request.parameters, **identity}
-            where["timeout"] = duration(max(0.001, min(left, _TIMEOUT_MAX)))
+            where["timeout"] = call_timeout(left)
             return dataclasses.replace(
                 request, parameters=where, has_receipt=bool(identity)
             )

@@ -12,6 +12,7 @@ from typing import Any, Optional, Union
 
 from raregistry._answers import Invalid, Value, decode, encode, to_bytes
 
+Directory = Union[str, os.PathLike[str]]
 Key = Union[str, bytes]
 Endpoints = Union[str, Iterable[str]]
 

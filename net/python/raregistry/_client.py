@@ -11,7 +11,7 @@ from typing import Any, Optional, TypeVar, Union, overload
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
 from raregistry._answers import Record, Value, decode
-from raregistry._arguments import Endpoints, Key
+from raregistry._arguments import Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
@@ -64,7 +64,7 @@ class Client:
         *,
         lease: float = 10,
         timeout: float = 5,
-        tls: Optional[str] = None,
+        tls: Optional[Directory] = None,
         secret: Optional[str] = None,
         machine: Optional[str] = None,
         program: Optional[str] = None,

@@ -13,7 +13,7 @@ from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 from raregistry import _arguments, _operations, _records
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Record, to_member, to_registration
-from raregistry._arguments import Endpoints, Key
+from raregistry._arguments import Directory, Endpoints, Key
 from raregistry._endpoints import Credentials, environment, parse_endpoints
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
@@ -79,7 +79,7 @@ class ClientCore:
         endpoints: Optional[Endpoints],
         lease: float,
         timeout: float,
-        tls: Optional[str],
+        tls: Optional[Directory],
         secret: Optional[str],
         identity: Parameters,
     ) -> None:
@@ -89,7 +89,7 @@ class ClientCore:
             raise ValueError("lease and timeout must be positive numbers of seconds")
         listed = _arguments.endpoints(endpoints)
         listed = listed or os.environ.get("RAREGISTRY_HTTP") or "127.0.0.1:7280"
-        folder = tls or environment("RAREGISTRY_TLS")
+        folder = os.fspath(tls) if tls else environment("RAREGISTRY_TLS")
         self.runner = Runner(
             parse_endpoints(listed, bool(folder)),
             Credentials(folder, _arguments.secret(secret)),
@@ -199,7 +199,10 @@ class RegistryCore:
     def save(self, key: Key, value: Union[str, bytes], force: bool) -> Operation[None]:
         where = self._where(key=key, force="true" if force else "false")
         request = _records.save_request(where, _arguments.body(value))
-        return _perform(request, lambda reply: None)
+        kind = self._kind
+        return Operation(
+            lambda machine: _records.save(machine.nodes, request, kind), writes=True
+        )
 
     def records(
         self, prefix: str, previous: Optional[_records.Page]
@@ -219,7 +222,10 @@ class RegistryCore:
         where, body = self._where(key=key), _arguments.body(message)
         request = Request("POST", "/v1/calls", where, body, None, repeatable=False)
         if method is None:
-            return _perform(request, lambda reply: reply.body)
+            return Operation(
+                lambda machine: _operations.call_server(machine.nodes, request),
+                writes=True,
+            )
         where = self._where(key=key, method=method)
         request = dataclasses.replace(request, parameters=where)
         return Operation(lambda machine: machine.actors.call(request), writes=True)
@@ -326,4 +332,6 @@ class HeldCore:
     def _end(self) -> None:
         hold = self._hold
         if not hold.ended:
-            self.runner.post(lambda machine: machine.holds.end(hold))
+            # After a pause, this thread can get here before the machine sees the loss.
+            lost = self._lost or (hold.granted is not None and not hold.valid(now()))
+            self.runner.post(lambda machine: machine.holds.end(hold, lost))

@@ -9,7 +9,7 @@ claim is withdrawn in the end, whether it was granted, refused or never answered
 from __future__ import annotations
 
 import contextlib
-from typing import Optional
+from typing import Callable, Optional
 
 from raregistry._answers import AlreadyRegistered, Error, LockTimeout, Lost, NoSpace
 from raregistry._answers import OutcomeUnknown, Registration, Unavailable, Value
@@ -97,6 +97,7 @@ class Holds:
         self._names: dict[tuple[str, str], _Name] = {}
         self._granted = 0
         self.live: dict[Hold, None] = {}
+        self.on_lost_lock: Callable[[Hold], None] = lambda hold: None
 
     def acquire(self, hold: Hold) -> Steps[None]:
         """Returns when the name is granted. Every other exit gives it up."""
@@ -125,8 +126,10 @@ class Holds:
         while hold.task is not None and not hold.settled and self._clock.now < deadline:
             yield Wait(deadline, hold.changed)
 
-    def end(self, hold: Hold) -> None:
+    def end(self, hold: Hold, lost: bool = False) -> None:
         """Gives up the name or the queue position, in the background."""
+        if lost and hold.is_lock and not hold.ended:
+            self.on_lost_lock(hold)
         hold.granted = None
         hold.ended = True
         self.live.pop(hold, None)
@@ -168,6 +171,7 @@ class Holds:
             while hold.register_again and hold.token:
                 yield from self._register_again(hold, name)
                 yield from self._keep(hold, name)
+            self.end(hold, lost=True)
         except Error as error:
             hold.error = error
         finally:
@@ -455,7 +459,7 @@ class Holds:
     ) -> Lost:
         if hold.claim is claim:
             hold.token = 0
-            self.end(hold)
+            self.end(hold, lost=True)
         return Lost(f"{hold.key}: the name was removed", holder=holder)
 
     # Claims.

@@ -26,7 +26,8 @@ from raregistry._resolver import Address, Resolver
 T = TypeVar("T")
 _Io = Generator[int, None, T]  # yields the selector event that it waits for
 _READ, _WRITE, _RESOLVED = selectors.EVENT_READ, selectors.EVENT_WRITE, 0
-_IDLE_MAX = 64  # connections to one node
+_IDLE_MAX = 64  # connections to one node, unless they are fresh
+_FRESH_SECONDS = 1.0  # no peer is expected to close an idle connection so soon
 _IDLE_SECONDS = 20.0  # less than the idle timeouts of nodes and common proxies
 _RESET = struct.pack("ii", 1, 0)  # SO_LINGER with a time of zero
 
@@ -96,8 +97,12 @@ class Network:
                 self._start(exchange)
                 failed |= not exchange.open
         for idle in self._idle:
-            while idle and now > next(iter(idle.values())) + _IDLE_SECONDS:
-                self._drop(next(iter(idle)))
+            while idle:
+                oldest, since = next(iter(idle.items()))
+                limit = _FRESH_SECONDS if len(idle) > _IDLE_MAX else _IDLE_SECONDS
+                if now <= since + limit:
+                    break
+                self._drop(oldest)
         return failed
 
     def poll(self, seconds: float) -> None:
@@ -121,12 +126,23 @@ class Network:
         self.waker = None
         self._resolvers.clear()
 
-    def _start(self, exchange: Exchange) -> None:
+    def _take_idle(self, exchange: Exchange) -> Optional[_Connection]:
+        """If the peer closes a connection while a request is on its way, the outcome
+        is unknown. A request that cannot be repeated therefore takes only a fresh
+        connection that is still open."""
         idle = self._idle[exchange.node]
-        # The peer may be closing an idle connection, which leaves the outcome unknown.
         if idle and exchange.request.repeatable:
+            return idle.popitem()[0]
+        while idle and self._now <= next(reversed(idle.values())) + _FRESH_SECONDS:
             connection = idle.popitem()[0]
-        else:
+            if connection.socket is not None and _is_quiet(connection.socket):
+                return connection
+            self._drop(connection)
+        return None
+
+    def _start(self, exchange: Exchange) -> None:
+        connection = self._take_idle(exchange)
+        if connection is None:
             connection = _Connection(exchange.node)
             self._connections.add(connection)
         self._busy[exchange] = connection
@@ -142,11 +158,10 @@ class Network:
         try:
             return self._await(connection, next(steps))
         except StopIteration as stop:
-            idle = self._idle[connection.node]
-            if stop.value and len(idle) < _IDLE_MAX:
+            if stop.value:
                 del self._busy[exchange]
                 connection.exchange = connection.steps = None
-                idle[connection] = self._now
+                self._idle[connection.node][connection] = self._now
                 return self._await(connection, _READ)
         except Error as error:
             exchange.on_failure(error)
@@ -262,6 +277,15 @@ class Network:
             raise OSError(code, os.strerror(code))
         connection.connecting = None
         return link
+
+
+def _is_quiet(link: socket.socket) -> bool:
+    """Whether the peer has neither closed an idle connection nor written to it."""
+    try:
+        link.recv(1)
+    except OSError as error:
+        return isinstance(error, (BlockingIOError, ssl.SSLWantReadError))
+    return False
 
 
 def _retry(operation: Callable[[], T], event: int) -> _Io[T]:

@@ -9,9 +9,10 @@ from collections.abc import Sequence
 from typing import Optional
 
 from raregistry._answers import Change, Json, NotFound, Registration, Unavailable
-from raregistry._answers import to_registration, unknown_outcome
+from raregistry._answers import Invalid, to_registration, unknown_outcome
 from raregistry._nodes import Nodes
 from raregistry._requests import Parameters, Reply, Request, duration, lookup_request
+from raregistry._requests import call_timeout
 from raregistry._sessions import RETRY_PAUSE, Purpose, Sessions
 from raregistry._tasks import NEVER, Gate, Steps
 
@@ -25,6 +26,19 @@ def perform(nodes: Nodes, request: Request) -> Steps[Reply]:
     if reply.refusal is not None:
         raise unknown_outcome(reply.refusal) if reply.doubtful else reply.refusal
     return reply
+
+
+def call_server(nodes: Nodes, request: Request) -> Steps[bytes]:
+    where: Parameters = {**request.parameters, "timeout": call_timeout(nodes.timeout)}
+    timed = dataclasses.replace(request, parameters=where)
+    try:
+        return (yield from perform(nodes, timed)).body
+    except Invalid as error:
+        # A node of release 1.2 refuses the parameter before it relays the message.
+        # A refusal with a detail may come from a server that has handled the message.
+        if error.detail or "there is no parameter timeout" not in str(error):
+            raise
+    return (yield from perform(nodes, request)).body
 
 
 def wait(nodes: Nodes, name: Parameters, timeout: float) -> Steps[Registration]:

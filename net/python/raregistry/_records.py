@@ -6,8 +6,10 @@ import dataclasses
 from collections.abc import Sequence
 
 from raregistry._answers import Lost, Record, Unavailable, to_record, unknown_outcome
+from raregistry._answers import NotFound
 from raregistry._holds import Hold
 from raregistry._nodes import Nodes
+from raregistry._operations import perform
 from raregistry._requests import Parameters, Request
 from raregistry._tasks import Steps
 
@@ -22,7 +24,7 @@ class Page:
 
 def load(nodes: Nodes, name: Parameters) -> Steps[Record]:
     reply = yield from nodes.send(Request("GET", _PATH, name, expects="value"))
-    if reply.refused("not_found", "record"):
+    if reply.refused("not_found", "record") or reply.refused("not_found", "registry"):
         return Record(str(name["key"]), b"", 0)
     return to_record(reply.accepted())
 
@@ -37,6 +39,18 @@ def save_request(where: Parameters, value: bytes) -> Request:
     """Without a sequence number, a late repetition could overwrite a newer value."""
     method, repeatable = "PUT" if value else "DELETE", "sequence" in where
     return Request(method, _PATH, where, value, "revision", repeatable=repeatable)
+
+
+def save(nodes: Nodes, request: Request, kind: str) -> Steps[None]:
+    """Writes the record of a free name, and creates the registry if necessary."""
+    try:
+        yield from perform(nodes, request)
+    except NotFound as error:
+        if error.detail != "registry" or kind != "unique":
+            raise
+        where = {"registry": request.parameters["registry"], "kind": kind}
+        yield from perform(nodes, Request("PUT", "/v1/registries", where))
+        yield from perform(nodes, request)
 
 
 def save_as_holder(nodes: Nodes, hold: Hold, value: bytes) -> Steps[None]:

@@ -11,6 +11,7 @@ from raregistry._answers import Value, to_bytes, to_error
 from raregistry._tasks import Signal
 
 Parameters = dict[str, Union[str, int]]
+_CALL_TIMEOUT_MAX = 60  # the limit of the nodes
 
 
 @dataclasses.dataclass(frozen=True)
@@ -166,6 +167,10 @@ def _parse(body: bytes) -> Optional[Json]:
 
 def duration(seconds: float) -> str:
     return f"{max(0, round(seconds * 1000))}ms"
+
+
+def call_timeout(seconds: float) -> str:
+    return duration(max(0.001, min(seconds, _CALL_TIMEOUT_MAX)))
 
 
 def lookup_request(where: Parameters, wait: float = 0) -> Request:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import socket
-import threading
 from typing import Any, Callable, Optional
 
 from raregistry._endpoints import Endpoint
+from raregistry._exit import start_thread
 
 Address = tuple[socket.AddressFamily, Any]
 _REFRESH = 5.0  # seconds after which a new connection also starts a new lookup
@@ -37,9 +37,8 @@ class Resolver:
         if self._numeric or self.busy or (recent and self.addresses):
             return
         self._started, self.busy = now, True
-        thread = threading.Thread(target=self._run, name="raregistry-dns", daemon=True)
         try:
-            thread.start()
+            start_thread(self._run, "raregistry-dns")
         except RuntimeError as error:
             self.error, self.busy = str(error), False
             if not self.addresses:  # no lease depends on this endpoint yet

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import logging
 import os
 import secrets
+import sys
 import threading
 import time
 import weakref
@@ -17,8 +19,9 @@ from collections.abc import Sequence
 from typing import Callable, Optional
 
 from raregistry import _exit
-from raregistry._answers import Unavailable
+from raregistry._answers import Unavailable, hide_secrets
 from raregistry._endpoints import Credentials, Endpoint
+from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
 from raregistry._network import SOCKETS_LOCK, Network
 from raregistry._requests import Parameters
@@ -80,23 +83,24 @@ class Runner:
 
     def start(self, call: Call | _Close, may_block: bool = False) -> None:
         """With `may_block`, the call runs here if no thread can start, which is the
-        case in Python 3.12 once the main thread has returned."""
+        case during finalization, and in Python 3.12 after the main thread returns."""
         if self.forked:
             raise Unavailable(
                 "this Client belongs to the parent process: create a new Client"
                 " after the fork"
             )
         self._commands.append(call)
-        if self._wake():
+        # Finalization stops daemon threads wherever they are.
+        if not sys.is_finalizing() and self._wake():
             return
         try:
-            threading.Thread(target=self._main, name="raregistry", daemon=True).start()
+            _exit.start_thread(self._main, "raregistry")
         except RuntimeError as error:
             try:
                 self._commands.remove(call)
             except ValueError:  # another caller has started a thread, which took it
                 return
-            if not may_block:
+            if not may_block or _sockets_locked_forever():
                 reason = f"the client's thread cannot start: {error}"
                 raise Unavailable(reason) from error
             self._run_here(call)
@@ -126,7 +130,7 @@ class Runner:
 
     def join(self) -> None:
         """Gives an idle thread a moment to exit after `close`."""
-        thread = self._thread
+        thread = None if sys.is_finalizing() else self._thread
         if thread is not None and not self.forked and not self.on_own_thread:
             thread.join(0.5)
 
@@ -149,19 +153,26 @@ class Runner:
             waker.wake()
         return waker is not None
 
+    def _new_machine(self) -> Machine:
+        addresses = [str(endpoint) for endpoint in self._endpoints]
+        prefix = secrets.token_hex(16)
+        machine = Machine(addresses, self._lease, self.timeout, prefix, self._identity)
+        machine.holds.on_lost_lock = _log_lost_lock
+        return machine
+
     def _main(self) -> None:
         # Several threads may have been started; the first to get here does the work.
         with SOCKETS_LOCK:
             if self._network is not None:
                 return
             try:
+                machine = self._new_machine()
                 network = self._network = Network(self._endpoints, self._credentials)
             except OSError as error:
                 return self._fail(f"the client cannot open a socket: {error}")
+            except Exception as error:  # for example, eventlet removes PollSelector
+                return self._fail(f"the client's thread cannot start: {error!r}")
             self._thread = threading.current_thread()
-        addresses = [str(endpoint) for endpoint in self._endpoints]
-        prefix = secrets.token_hex(16)
-        machine = Machine(addresses, self._lease, self.timeout, prefix, self._identity)
         try:
             self._loop(machine, network)
         except BaseException as error:
@@ -213,6 +224,35 @@ class Runner:
                 command.done(None, Unavailable(reason))
 
 
+def _sockets_locked_forever() -> bool:
+    """Whether finalization has stopped a thread that held the lock."""
+    if not sys.is_finalizing():
+        return False
+    if not SOCKETS_LOCK.acquire(blocking=False):
+        return True
+    SOCKETS_LOCK.release()
+    return False
+
+
+def _log_lost_lock(hold: Hold) -> None:
+    cause = "its lease was not renewed in time, or its session ended"
+    if not hold.token:
+        cause = "its name was removed or can no longer be read"
+
+    def log() -> None:
+        logging.getLogger("raregistry").warning(
+            "the lock %r was lost, and another program may hold it now: %s",
+            hide_secrets("/".join(hold.place)),
+            cause,
+        )
+
+    # A log handler that blocks must not delay the renewal of other leases.
+    try:
+        _exit.start_thread(log, "raregistry-log", daemon=False)
+    except RuntimeError:
+        log()
+
+
 _RUNNERS: weakref.WeakValueDictionary[int, Runner] = weakref.WeakValueDictionary()
 
 
@@ -240,6 +280,10 @@ def _release_at_exit() -> None:
     deadline = now() + _EXIT_WAIT
     for _ in runners:
         closed.acquire(timeout=max(0.0, deadline - now()))
+    # A finalizer can still make calls if no thread is stopped with SOCKETS_LOCK held.
+    for runner in runners:
+        if now() < deadline:
+            runner.join()
 
 
 _exit.register(_release_at_exit)

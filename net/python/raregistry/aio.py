@@ -11,13 +11,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Generator, Sequence
+from collections.abc import AsyncIterator, Coroutine, Generator, Sequence
 from typing import Any, Callable, Optional, TypeVar, Union, overload
 
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
 from raregistry._answers import Record, Value, decode
-from raregistry._arguments import Endpoints, Key
+from raregistry._arguments import Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._core import WatchCore
 from raregistry._identity import own_identity
@@ -64,7 +64,7 @@ class Client:
         *,
         lease: float = 10,
         timeout: float = 5,
-        tls: Optional[str] = None,
+        tls: Optional[Directory] = None,
         secret: Optional[str] = None,
         machine: Optional[str] = None,
         program: Optional[str] = None,
@@ -145,13 +145,55 @@ class Held:
                 await _run(self._core.runner, confirmation)
 
 
-class Holding:
+class _Awaitable(Coroutine[Any, Any, T]):
+    """An awaitable that `asyncio.create_task` accepts. Each task awaits it anew."""
+
+    def __init__(self) -> None:
+        self._running: dict[object, Generator[Any, None, T]] = {}  # by task
+
+    def send(self, value: Any) -> Any:
+        return self._step(lambda steps: steps.send(value))
+
+    def throw(self, *error: Any) -> Any:
+        return self._step(lambda steps: steps.throw(*error))
+
+    def close(self) -> None:
+        while self._running:
+            self._running.popitem()[1].close()
+
+    def _step(self, resume: Callable[[Generator[Any, None, T]], Any]) -> Any:
+        task = asyncio.current_task()
+        steps = self._running.pop(task, None) or self.__await__()
+        awaited = resume(steps)  # raises at the end
+        self._running[task] = steps
+        return awaited
+
+
+class Listing(_Awaitable[Sequence[T]]):
+    """Returns all items with `await`, or reads them page by page with `async for`."""
+
+    def __init__(self, items: Callable[[], AsyncIterator[T]]) -> None:
+        super().__init__()
+        self._items = items
+
+    def __aiter__(self) -> AsyncIterator[T]:
+        return self._items()
+
+    async def _all(self) -> Sequence[T]:
+        return tuple([item async for item in self])
+
+    def __await__(self) -> Generator[Any, None, Sequence[T]]:
+        return self._all().__await__()
+
+
+class Holding(_Awaitable[Held]):
     """Acquires a name when used with `async with` or `await`.
 
     Several tasks may share the object.
     """
 
     def __init__(self, create: Callable[[], HeldCore], or_false: bool = False) -> None:
+        super().__init__()
         self._create = create
         self._or_false = or_false
         self._entered: list[tuple[object, Held]] = []  # each with its task
@@ -255,13 +297,15 @@ class Registry:
     async def wait(self, key: Key, timeout: float) -> Registration:
         return await _run(self._runner, self._core.wait(key, timeout))
 
-    async def list(self, prefix: str = "") -> Sequence[Registration]:
-        page = await _run(self._runner, self._core.page(prefix, None))
-        found = [*page.registrations]
-        while page.next is not None:
-            page = await _run(self._runner, self._core.page(prefix, page))
-            found += page.registrations
-        return tuple(found)
+    def list(self, prefix: str = "") -> Listing[Registration]:
+        async def items() -> AsyncIterator[Registration]:
+            page = None
+            while page is None or page.next is not None:
+                page = await _run(self._runner, self._core.page(prefix, page))
+                for registration in page.registrations:
+                    yield registration
+
+        return Listing(items)
 
     async def count(self, prefix: str = "") -> int:
         return await _run(self._runner, self._core.count(prefix))
@@ -287,13 +331,15 @@ class Registry:
     ) -> None:
         await _run(self._runner, self._core.save(key, value, force))
 
-    async def records(self, prefix: str = "") -> Sequence[Record]:
-        page = await _run(self._runner, self._core.records(prefix, None))
-        found = [*page.records]
-        while page.more:
-            page = await _run(self._runner, self._core.records(prefix, page))
-            found += page.records
-        return tuple(found)
+    def records(self, prefix: str = "") -> Listing[Record]:
+        async def items() -> AsyncIterator[Record]:
+            page = None
+            while page is None or page.more:
+                page = await _run(self._runner, self._core.records(prefix, page))
+                for record in page.records:
+                    yield record
+
+        return Listing(items)
 
     @overload
     async def call(

@@ -51,6 +51,25 @@ class ScheduleTest(unittest.TestCase):
         client.do(lambda: client.machine.start(call))
         return hold
 
+    def test_only_a_lost_lock_is_reported(self):
+        for version in (3, 4):
+            world, lost = World(0, version), []
+            client = Client(world, "client")
+            holds = client.machine.holds
+            holds.on_lost_lock = lambda hold: lost.append(hold.key)
+            released = self.start(client, "released", 0)
+            for key, wait in (("lock", 0), ("lock", 0), ("name", None)):
+                self.start(client, key, wait)
+            world.run(1)
+            client.do(lambda: holds.end(released))
+            client.paused_until = world.now + 2 * LEASE
+            world.run(3 * LEASE)
+            self.start(client, "closed", 0)
+            world.run(1)
+            client.do(lambda: client.machine.close(1, lambda *_: None))
+            world.run(LEASE)
+            self.assertEqual(lost, ["lock"])
+
     def test_frozen_waiter_loses_its_lock_and_its_position(self):
         for version, leases in ((3, 2), (4, 1)):
             world = World(0, version)

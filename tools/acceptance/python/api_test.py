@@ -295,6 +295,14 @@ class ApiTest(ClusterTest):
         found = {(one.node, one.role) for one in self.client().members()}
         self.assertEqual(found, {("n1", "voter"), ("n2", "voter"), ("n3", "voter")})
 
+    @unittest.skipIf(os.environ["CLUSTER_VERSION"] == "3", "records need version 4")
+    def test_records_before_the_registry_exists(self):
+        for force in (False, True):
+            records = self.client().unique(f"{self.registry}-{force}")
+            self.assertEqual(records.load("k"), raregistry.Record("k", b"", 0))
+            records.save("k", "v", force=force)
+            self.assertEqual(records.load("k").value, b"v")
+
     def test_calls(self):
         self.cluster.ctl("create", "counters", "--kind=unique")
         counters = self.client().unique("counters")

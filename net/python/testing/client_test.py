@@ -1,0 +1,217 @@
+"""The sockets, the thread and the two APIs, against a scripted node on this machine."""
+
+import asyncio
+import http.server
+import json
+import logging.handlers
+import math
+import queue
+import select
+import socket
+import subprocess
+import sys
+import threading
+import unittest
+import urllib.parse
+from unittest import mock
+
+import raregistry.aio
+from raregistry import Invalid, OutcomeUnknown, _core, _network
+from raregistry._endpoints import Credentials, parse_endpoints
+from raregistry._requests import Exchange, Request, Send
+from raregistry._tasks import Signal
+
+PATIENCE = 30
+HOLDER = {"value": "v", "revision": 1, "modified": 1, "session": 7, "process": 1}
+# This response is a success for every request of the tests.
+SUCCESS = {
+    "session": 7,
+    "cluster_version": 5,
+    "ttl_ms": 600_000,
+    "registration": HOLDER,
+    "registrations": [{"key": "k", "registration": HOLDER}],
+    "records": [{"key": "k", "value": "v", "modified": 1}],
+    "revision": 1,
+    "next": None,
+    "removed": 1,
+    "count": 3,
+}
+HANG_UP = None
+
+
+def refusal(error, detail="", title=""):
+    return {"error": error, "detail": detail, "title": title}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def respond(self):
+        node = self.server
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        node.links.add(self.connection)
+        node.requests.append(dict(urllib.parse.parse_qsl(self.path.partition("?")[2])))
+        fields = node.script.pop(0) if node.script else SUCCESS
+        self.close_connection = fields is HANG_UP
+        if fields is not HANG_UP:
+            status, body = 400 if "error" in fields else 200, json.dumps(fields)
+            head = f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n\r\n"
+            self.wfile.write((head + body).encode())
+
+    do_GET = do_PUT = do_POST = do_DELETE = respond
+
+
+class Node(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.links, self.requests, self.script = set(), [], []
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+
+class NodeTest(unittest.TestCase):
+    def setUp(self):
+        self.node = Node()
+        self.addCleanup(self.node.server_close)
+        self.addCleanup(self.node.shutdown)
+        self.address = f"127.0.0.1:{self.node.server_port}"
+
+    def names(self, timeout=PATIENCE):
+        client = raregistry.Client(self.address, timeout=timeout, lease=600)
+        self.addCleanup(client.close)
+        return client.unique("r")
+
+    def sent(self, parameter):
+        return [request.get(parameter) for request in self.node.requests]
+
+
+class ReuseTest(NodeTest):
+    def setUp(self):
+        super().setUp()
+        endpoints = parse_endpoints(self.address, False)
+        self.network = _network.Network(endpoints, Credentials("", None))
+        self.addCleanup(self.network.close)
+
+    def call(self, now, count=1):
+        """Returns the number of connections that the node has seen."""
+        request = Request("POST", "/v1/calls", repeatable=False)
+        exchanges = [Exchange(0, request, now, Signal()) for _ in range(count)]
+        self.network.perform([Send(one) for one in exchanges], now)
+        while any(one.open for one in exchanges):
+            self.network.poll(PATIENCE)
+        self.assertEqual({one.result.status for one in exchanges}, {200})
+        return len(self.node.links)
+
+    def test_a_call_reuses_only_a_fresh_connection(self):
+        self.assertEqual([self.call(now) for now in (0, 0.9, 1.8, 5)], [1, 1, 1, 2])
+
+    def test_bursts_share_their_connections(self):
+        self.assertEqual([self.call(0, 100), self.call(0.5, 100)], [100, 100])
+        self.network.perform([], 5)
+        self.assertEqual(len(self.network._connections), _network._IDLE_MAX)
+
+    def test_a_call_avoids_a_closed_connection(self):
+        self.call(0)
+        next(iter(self.node.links)).shutdown(socket.SHUT_RDWR)
+        select.select([one.socket for one in self.network._connections], [], [])
+        self.assertEqual(self.call(0), 2)
+
+    def test_a_call_is_not_repeated_when_a_reused_connection_breaks(self):
+        names, self.node.script = self.names(), [SUCCESS, HANG_UP]
+        with mock.patch.object(_network, "_FRESH_SECONDS", math.inf):
+            names.call("first")
+            self.assertRaises(OutcomeUnknown, names.call, "second")
+        self.assertEqual(self.sent("key"), ["first", "second"])
+        self.assertEqual(len(self.node.links), 1)
+
+
+class ApiTest(NodeTest):
+    def test_a_server_call_passes_the_timeout(self):
+        for timeout in (30, math.inf):
+            self.names(timeout).call("k")
+        self.assertEqual(self.sent("timeout"), ["30000ms", "60000ms"])
+
+    def test_only_an_old_node_gets_the_call_again_without_the_timeout(self):
+        text = "there is no parameter timeout here"
+        self.node.script = [refusal("invalid", text), refusal("invalid", title=text)]
+        self.assertRaises(Invalid, self.names().call, "k")
+        self.names().call("k")
+        self.assertEqual(self.sent("timeout"), ["30000ms", "30000ms", None])
+
+    def test_records_before_the_registry_exists(self):
+        self.node.script = [refusal("not_found", "registry")] * 2
+        self.assertEqual(self.names().load("k").value, b"")
+        self.names().save("k", "v")
+        self.assertEqual(self.sent("kind"), [None, None, "unique", None])
+
+    def test_a_block_that_outlasts_its_lease_logs_a_warning(self):
+        records, logger = queue.Queue(), logging.getLogger("raregistry")
+        handlers = [logging.handlers.QueueHandler(records)]
+        with mock.patch.object(logger, "handlers", handlers):
+            self.names().lock("kept").release()
+            with mock.patch.object(_core, "now", lambda: math.inf):
+                with self.names().locked("k"):
+                    pass
+            self.assertIn("'r/k' was lost", records.get(timeout=PATIENCE).message)
+
+    def test_asyncio_forms(self):
+        async def check(names):
+            for listing in (names.list, names.records):
+                items = tuple([item async for item in listing()])
+                self.assertEqual([item.key for item in items], ["k"])
+                self.assertEqual(await listing(), items)
+                self.assertEqual(await asyncio.create_task(listing()), items)
+            shared = names.lock("k")
+            tasks = [asyncio.create_task(shared) for _ in range(4)]
+            tasks[1].cancel()  # before it starts
+            first = await tasks[0]
+            tasks[2].cancel()  # while it waits
+            await first.release()
+            self.assertTrue(await tasks[3])
+            self.assertTrue(tasks[1].cancelled() and tasks[2].cancelled())
+
+        async def main():
+            client = raregistry.aio.Client(self.address, timeout=PATIENCE, lease=600)
+            async with client:
+                await check(client.unique("r"))
+
+        asyncio.run(main())
+
+
+WORKER = """
+import selectors, sys, raregistry
+class Worker:
+    names = raregistry.Client(sys.argv[1], timeout=30).unique("r")
+    def __del__(self):
+        for method in (self.names.count, self.names.lock):
+            try:
+                print(method("k"))
+            except raregistry.Unavailable:
+                print("unavailable")
+worker = Worker()
+"""
+
+
+class NoThreadTest(NodeTest):
+    def output(self, source):
+        address = f"localhost:{self.node.server_port}"  # the resolver has a thread too
+        command = [sys.executable, "-Buc", WORKER + source, address]
+        return subprocess.check_output(command, text=True, timeout=PATIENCE).split()
+
+    def test_calls_in_a_finalizer_at_exit(self):
+        for source in ("", "worker.names.count()"):
+            self.assertEqual(self.output(source), ["3", "unavailable"])
+
+    def test_a_finalizer_does_not_wait_for_a_stopped_thread(self):
+        source = "import threading; take = raregistry._network.SOCKETS_LOCK.acquire\n"
+        source += "threading.Thread(target=take).start()"
+        self.assertEqual(self.output(source), ["unavailable"] * 2)
+
+    def test_a_thread_that_fails_at_its_start(self):
+        source = "del selectors.PollSelector, worker"
+        self.assertEqual(self.output(source), ["unavailable"] * 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
