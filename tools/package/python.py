@@ -1,29 +1,68 @@
 """Packs the Python package: python.py WHEEL_OR_DEB --version=V FILE...
 
-A wheel is a zip of the files with a list of them (PEP 427). There is nothing to
-compile, so no build system is needed.
+This module is also the build backend (PEP 517) that pyproject.toml names, so it must
+run on Python 3.9 with the standard library. It runs in the root of the source tree.
+A wheel is a zip of the files with a list of them (PEP 427).
 """
 
 import argparse
 import base64
 import hashlib
+import io
 import pathlib
+import runpy
+import tarfile
 import tempfile
 import zipfile
 
-import deb_builder
-import install
-
 SUMMARY = "names that running programs hold in a cluster"
+PACKAGE = pathlib.Path("net/python/raregistry")
+VERSION_FILE = "tools/package/version.bzl"
+
+
+def sources() -> list[pathlib.Path]:
+    return sorted([*PACKAGE.glob("*.py"), PACKAGE / "py.typed"])
+
+
+def build_wheel(
+    wheel_directory: str,
+    config_settings: object = None,
+    metadata_directory: object = None,
+) -> str:
+    version = runpy.run_path(VERSION_FILE)["VERSION"]
+    name = f"raregistry-{version}-py3-none-any.whl"
+    wheel(pathlib.Path(wheel_directory, name), version, sources())
+    return name
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    version = runpy.run_path(VERSION_FILE)["VERSION"]
+    paths = ["LICENSE", "pyproject.toml", "tools/package/python.py", VERSION_FILE]
+    paths += map(str, sources())
+    content = {path: pathlib.Path(path).read_bytes() for path in paths}
+    content["PKG-INFO"] = metadata(version)
+    name = f"raregistry-{version}.tar.gz"
+    with tarfile.open(pathlib.Path(sdist_directory, name), "w:gz") as packed:
+        for path, data in content.items():
+            entry = tarfile.TarInfo(f"raregistry-{version}/{path}")
+            entry.size = len(data)
+            packed.addfile(entry, io.BytesIO(data))
+    return name
+
+
+def metadata(version: str) -> bytes:
+    return (
+        f"Metadata-Version: 2.2\nName: raregistry\nVersion: {version}\n"
+        f"Summary: {SUMMARY}\nLicense: Apache-2.0\nRequires-Python: >=3.9\n"
+        "Classifier: Operating System :: POSIX :: Linux\n"
+    ).encode()
 
 
 def wheel(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None:
     info = f"raregistry-{version}.dist-info"
     content = {f"raregistry/{file.name}": file.read_bytes() for file in files}
-    content[f"{info}/METADATA"] = (
-        f"Metadata-Version: 2.1\nName: raregistry\nVersion: {version}\n"
-        f"Summary: {SUMMARY}\nLicense: Apache-2.0\nRequires-Python: >=3.9\n"
-    ).encode()
+    content[f"{info}/LICENSE"] = pathlib.Path("LICENSE").read_bytes()
+    content[f"{info}/METADATA"] = metadata(version)
     content[f"{info}/WHEEL"] = (
         b"Wheel-Version: 1.0\nGenerator: raregistry\nRoot-Is-Purelib: true\n"
         b"Tag: py3-none-any\n"
@@ -41,6 +80,10 @@ def wheel(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None
 
 
 def deb(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None:
+    # The source distribution does not contain these modules.
+    import deb_builder
+    import install
+
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
         place = root / "usr/lib/python3/dist-packages/raregistry"
