@@ -253,6 +253,7 @@ class Raft {
   void On(const ReadIndex& read);
   void On(const PeerClosed& closed);
   void On(const PeerOpened& opened);
+  void On(const PeerUnenrolled& found);
   void On(const Flush& flush);
   void On(const TransferLeadership& transfer);
   void On(const ChangeMembers& change);

@@ -39,8 +39,20 @@ void Raft::ForgetVersions(Index from) {
   }
 }
 
+// Otherwise the version and the enrollment would wait for each other:
+//   n4 is added while the cluster version is below kEnrollmentVersion
+//   the version waits for a response of n4, which must enroll before it
+//   responds
+void Raft::On(const PeerUnenrolled& found) {
+  Peer* peer = FindPeer(found.peer);
+  if (role_ == Role::kLeader && peer != nullptr) {
+    peer->follower.versions = found.versions;
+  }
+}
+
 // The newest that every member, learners too, follows, as it has told this
-// leader: by an answer in this term, over a connection whose hello said so.
+// leader: by an answer in this term, over a connection whose hello said so, or
+// by PeerUnenrolled.
 Version Raft::VersionOfAll() const {
   Version all = std::min(config_.versions.understands, config_.versions.allows);
   for (const Peer& peer : peers_) {

@@ -62,6 +62,15 @@ TEST_F(LeaderTest, WaitsForAnOlderMember) {
   EXPECT_TRUE(node.raft().version_held().empty());
 }
 
+TEST_F(LeaderTest, CountsTheReleaseOfANodeThatWaitsToBeEnrolled) {
+  node.Lead();
+  Acknowledge(2, kNew);
+  node.Do(PeerUnenrolled{N(3), kHeld});
+  EXPECT_EQ(node.raft().needs(), kFirstVersion);
+  node.Do(PeerUnenrolled{N(3), kNew});
+  EXPECT_EQ(node.raft().needs(), kNewestVersion);
+}
+
 TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
   node.Lead();
   Acknowledge(2, kHeld);

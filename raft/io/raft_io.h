@@ -186,6 +186,16 @@ struct PeerOpened {
   RAREGISTRY_FIELDS(peer)
 };
 
+// The process at the address of `peer` has no data, and waits to be enrolled.
+// It sends no Raft messages, so a leader learns its release from this event.
+struct PeerUnenrolled {
+  static constexpr std::string_view kName = "PeerUnenrolled";
+  NodeId peer;
+  Versions versions;
+  bool operator==(const PeerUnenrolled&) const = default;
+  RAREGISTRY_FIELDS(peer, versions)
+};
+
 // Whether the first members have founded their cluster (raft/founding). Before
 // that, no member votes or is a candidate. Config::founded is the first value.
 struct Founded {
@@ -208,7 +218,7 @@ struct Input
     : std::variant<Tick, Receive, PersistDone, Propose, ReadIndex, PeerClosed,
                    Flush, TransferLeadership, SnapshotTaken, SnapshotRead,
                    SnapshotStored, SnapshotReceived, ChangeMembers, Founded,
-                   PeerOpened, DiskSpace> {
+                   PeerOpened, DiskSpace, PeerUnenrolled> {
   RAREGISTRY_DECLARE_VARIANT(Input);
 };
 

@@ -62,6 +62,7 @@ void Node::Step(const Event& event, Effects* effects) {
           },
           [&](const raft::Receive& receive) { StepRaft(receive, effects); },
           [&](const raft::PeerClosed& closed) { StepRaft(closed, effects); },
+          [&](const raft::PeerUnenrolled& found) { StepRaft(found, effects); },
           [&](const raft::PeerOpened& opened) {
             mark_soon_ = true;
             StepRaft(opened, effects);

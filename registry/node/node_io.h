@@ -126,7 +126,7 @@ struct Event
                    raft::SnapshotRead, raft::SnapshotStored, StateReceived,
                    RoomTried, StateMarksReceived, raft::Founded,
                    raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
-                   raft::ChangeMembers> {
+                   raft::ChangeMembers, raft::PeerUnenrolled> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 

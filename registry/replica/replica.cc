@@ -113,7 +113,10 @@ absl::Status CheckIdentity(const ReplicaOptions& options,
     return absl::OkStatus();
   }
   const std::vector<raft::NodeId> ids = MemberIds(options);
-  if (ids != identity.initial_voters) {
+  // A recovered cluster begins with this node alone, whatever the list says.
+  // The operator may have added the other members to it, for the RivalCheck.
+  if (ids != identity.initial_voters &&
+      !raft::IsRecovered(recovered.disk.cluster)) {
     return absl::FailedPreconditionError(
         options.data_dir + " was formatted for the members " +
         Names(identity.initial_voters) + ", but the configuration names " +

@@ -151,4 +151,32 @@ void ReplicaConnections::AddDirections(ClientResponse* response) {
   }
 }
 
+// Two incarnations can have one address. A dial to the absent one reaches the
+// other, which then drops its working connection from this node. A leader does
+// not trust a silent connection, because a new learner cannot announce itself.
+// Traces of earlier releases have these dials.
+bool ReplicaConnections::HasOtherOwner(const Peer& peer) const {
+  if (options_->versions.understands < raft::Version(5)) return false;
+  const bool leads = replica_->consensus().role() == raft::Role::kLeader;
+  return std::ranges::any_of(peers_, [&](const auto& entry) {
+    const Peer& other = entry.second;
+    return other.ready && other.address == peer.address &&
+           other.spoke_at > peer.spoke_at &&
+           (!leads || replica_->now() - other.spoke_at < PeerPatience());
+  });
+}
+
+void ReplicaConnections::DialDue() {
+  const raft::Time now = replica_->now();
+  for (auto& [node, peer] : peers_) {
+    if (peer.dialled != ConnectionId() || peer.dial_at > now) continue;
+    if (HasOtherOwner(peer)) {
+      OnDialEnded(&peer);
+      ScheduleDial(&peer);
+    } else {
+      Dial(&peer);
+    }
+  }
+}
+
 }  // namespace raregistry::registry

@@ -86,13 +86,6 @@ void ReplicaConnections::AddCounters(StatusReply* status) const {
 
 // ---------------------------------------------------------------- dialling
 
-void ReplicaConnections::DialDue() {
-  const raft::Time now = replica_->now();
-  for (auto& [node, peer] : peers_) {
-    if (peer.dialled == kNoConnection && peer.dial_at <= now) Dial(&peer);
-  }
-}
-
 // A network that loses what it carries loses dials and hellos too. When it is
 // whole again, the members must reach each other within the time in which they
 // ought to elect a leader:
@@ -527,6 +520,7 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   connection->copy = peer->copy_boot != 0 && peer->copy_boot == hello.boot;
   if (connection->copy) return;
   peer->introduction = hello.introduction;
+  peer->spoke_at = replica_->now();
   const ConnectionId older = std::exchange(peer->accepted, id);
   if (older != kNoConnection) Drop(older);
   // The peer lives, so it is worth dialling now. And if it is another life than
@@ -569,6 +563,7 @@ void ReplicaConnections::NoteCopy(Peer* peer) {
 // The shortest pause stays, because a peer that refuses dials may speak often.
 // Traces of release 1.0 have the dials of that release.
 void ReplicaConnections::PeerSpeaks(Peer* peer) {
+  peer->spoke_at = replica_->now();
   if (peer->dialled != kNoConnection ||
       options_->versions.understands == raft::kFirstVersion) {
     return;

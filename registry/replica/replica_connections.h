@@ -165,11 +165,12 @@ class ReplicaConnections {
     // node has not learned of yet, so it must get responses.
     bool guest = false;
     ConnectionId dialled;
-    bool ready = false;       // the dialled connection's hello was accepted
-    raft::Time ready_since;   // ... at this time
-    uint64_t boot = 0;        // the boot id of that peer
-    uint32_t version = 0;     // of the protocol, that both speak
-    raft::Versions versions;  // of the cluster, that it can follow
+    bool ready = false;        // the dialled connection's hello was accepted
+    raft::Time ready_since;    // ... at this time
+    raft::Time spoke_at = {};  // its last hello or message to this node
+    uint64_t boot = 0;         // the boot id of that peer
+    uint32_t version = 0;      // of the protocol, that both speak
+    raft::Versions versions;   // of the cluster, that it can follow
     raft::Introduction introduction;  // its newest, over any connection
     ConnectionId accepted;            // the newest that said hello
     uint64_t accepted_boot = 0;       // the boot id in that hello
@@ -267,6 +268,7 @@ class ReplicaConnections {
                         const raft::Hello& hello);
   void OnEnrollmentRequest(ConnectionId id, Connection* connection,
                            const raft::Hello& hello);
+  bool HasOtherOwner(const Peer& peer) const;
   bool IsAssignedToOtherDisk(const raft::Hello& hello) const;
 
   // replica_forwarding.cc: clients that cannot reach the leader.

@@ -31,6 +31,12 @@ bool ReplicaConnections::HandleEnrollment(ConnectionId id,
     if (unenrolled && hello.node.slot == connection->peer->node.slot &&
         connection->peer->address == connection->peer->recorded) {
       OnPeerFound(connection->peer);
+      // Traces of earlier releases have no such step.
+      if (replica_->version() < raft::kEnrollmentVersion &&
+          options_->versions.understands >= raft::Version(5)) {
+        replica_->Step(
+            raft::PeerUnenrolled{connection->peer->node, hello.versions});
+      }
     }
     if (unenrolled) Drop(id);
     return unenrolled;

@@ -119,6 +119,9 @@ void TurnBuilder::OnEvent(const registry::Event& event) {
             Add(in, ItemKind::kConnection, "the connection closes",
                 closed.peer);
           },
+          [&](const raft::PeerUnenrolled& found) {
+            Add(in, ItemKind::kConnection, "waits to be enrolled", found.peer);
+          },
           [&](const raft::PeerOpened& opened) {
             Add(in, ItemKind::kConnection, "connected", opened.peer, true);
             in->back().mark = Mark::kConnected;
