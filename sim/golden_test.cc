@@ -1,4 +1,4 @@
-// 250 runs whose digests are known (testdata/seeds/golden.txt). They
+// Runs whose digests are known (testdata/seeds/golden.txt). They
 // are the same on every machine, with every compiler and sanitizer; they change
 // when the product or the simulator behaves otherwise, and then the change says
 // so:
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
 
 namespace raregistry::sim {
@@ -25,6 +26,7 @@ constexpr uint64_t kSeeds = 200;
 constexpr uint64_t kMembershipSeeds = 30;  // beside those
 constexpr uint64_t kQuietSeeds = 20;       // and these
 constexpr uint64_t kLeasesSeeds = 20;      // and these
+constexpr uint64_t kWorldSeeds = 6;        // of each other world
 // Those before Profile::kMembership take turns.
 constexpr size_t kProfilesInTurn = 7;
 constexpr char kFile[] = "testdata/seeds/golden.txt";
@@ -35,13 +37,15 @@ bool rewrite = false;
 // "PROFILE SEED DIGEST", one for each seed, the profiles in turn.
 std::vector<std::string> RunAll() {
   std::vector<std::string> lines;
-  const auto run = [&lines](Profile profile, uint64_t seed) {
-    const SimulationResult result =
-        Simulate(DrawScenario({.seed = seed, .profile = profile}));
+  const auto add = [&lines](std::string_view name, const Scenario& scenario) {
     char digest[17];
-    std::snprintf(digest, sizeof digest, "%016" PRIx64, result.digest);
-    lines.push_back(std::string(ToString(profile)) + " " +
-                    std::to_string(seed) + " " + digest);
+    std::snprintf(digest, sizeof digest, "%016" PRIx64,
+                  Simulate(scenario).digest);
+    lines.push_back(std::string(name) + " " + std::to_string(scenario.seed) +
+                    " " + digest);
+  };
+  const auto run = [&add](Profile profile, uint64_t seed) {
+    add(ToString(profile), DrawScenario({.seed = seed, .profile = profile}));
   };
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     run(kProfiles[seed % kProfilesInTurn], seed);
@@ -54,6 +58,13 @@ std::vector<std::string> RunAll() {
   }
   for (uint64_t seed = 1; seed <= kLeasesSeeds; ++seed) {
     run(Profile::kLeases, seed);
+  }
+  for (const std::string& world : Worlds()) {
+    if (world == kClusterWorld) continue;
+    for (uint64_t seed = 1; seed <= (world == "race" ? 1 : kWorldSeeds);
+         ++seed) {
+      add(world, DrawWorld(world, {.seed = seed}));
+    }
   }
   return lines;
 }
@@ -72,7 +83,8 @@ void Rewrite(const std::vector<std::string>& runs) {
   const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
   ASSERT_NE(workspace, nullptr) << "--rewrite works under `bazel run` only";
   std::ofstream file(std::string(workspace) + "/" + kFile);
-  file << "# Digests of runs: profile, seed, digest. See sim/golden_test.cc.\n";
+  file << "# Digests of runs: profile or world, seed, digest. See "
+          "sim/golden_test.cc.\n";
   for (const std::string& run : runs) file << run << "\n";
   ASSERT_TRUE(file.flush().good()) << "cannot write " << kFile;
 }

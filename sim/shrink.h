@@ -44,16 +44,14 @@ struct ShrinkOptions {
   uint64_t events_max = 20'000'000;  // some 30 s of CPU
 };
 
-template <typename S>
-struct ShrunkOf {
-  S scenario;
+struct Shrunk {
+  Scenario scenario;
   Verdict verdict;
   uint64_t runs = 0;
   uint64_t remembered = 0;  // candidates that had been tried before
   uint64_t events = 0;
   bool gave_up = false;  // at a bound; what stands is valid, not smallest
 };
-using Shrunk = ShrunkOf<Scenario>;
 
 // `failing` must fail; its verdict is what is kept.
 Shrunk Shrink(const Scenario& failing, const RunScenario& run,

@@ -1,5 +1,4 @@
-// Shrinker: the passes that shrink.h describes. A world whose scenario has more
-// parts derives from it and adds its own passes.
+// Shrinker: the passes that shrink.h describes.
 #ifndef RAREGISTRY_SIM_SHRINKER_H_
 #define RAREGISTRY_SIM_SHRINKER_H_
 
@@ -17,11 +16,9 @@
 
 namespace raregistry::sim {
 
-// `S` is Scenario, or derives from it and has its own ToText and Validate.
-template <typename S>
 class Shrinker {
  public:
-  Shrinker(const S& failing, const std::function<Outcome(const S&)>& run,
+  Shrinker(const Scenario& failing, const RunScenario& run,
            const ShrinkOptions& options)
       : run_(run), options_(options) {
     shrunk_.scenario = failing;
@@ -30,16 +27,15 @@ class Shrinker {
     CHECK(!last_.verdict.ok());
   }
 
-  virtual ~Shrinker() = default;
-
-  ShrunkOf<S> Run() {
+  Shrunk Run() {
     for (int round = 0; round < kRoundsMax && !shrunk_.gave_up; ++round) {
       const std::string before = ToText(now());
       Cut();
       UsualConfig();
       FewerFaults();
       FewerOperations();
-      MorePasses();
+      SimplerWorkloads();
+      FewerSteps();
       FewerProcesses();
       ShorterRun();
       Polish();
@@ -48,7 +44,7 @@ class Shrinker {
     return std::move(shrunk_);
   }
 
- protected:
+ private:
   // What a run is taken to cost that could not tell.
   static constexpr uint64_t kEventsOfACrash = 20'000;
   // Passes over everything, until nothing gets smaller.
@@ -58,12 +54,13 @@ class Shrinker {
   // Of more operations than this, times and values are left alone.
   static constexpr size_t kOperationsPolished = 24;
 
-  // Shrinks what `S` adds to a Scenario, once in each round.
-  virtual void MorePasses() {}
+  // The passes over the workloads are in shrink.cc.
+  void SimplerWorkloads();
+  void FewerSteps();
 
-  const S& now() const { return shrunk_.scenario; }
+  const Scenario& now() const { return shrunk_.scenario; }
 
-  Outcome Execute(const S& scenario) {
+  Outcome Execute(const Scenario& scenario) {
     ++shrunk_.runs;
     const Outcome outcome = run_(scenario);
     shrunk_.events += outcome.events == 0 ? kEventsOfACrash : outcome.events;
@@ -71,7 +68,7 @@ class Shrinker {
   }
 
   // True if the candidate fails in the same way; then it is what stands.
-  bool Try(S candidate) {
+  bool Try(Scenario candidate) {
     SortByTime(&candidate);
     if (candidate == now() || !Validate(candidate).ok()) return false;
     raft::Digest digest;
@@ -93,7 +90,7 @@ class Shrinker {
   }
   template <typename Edit>
   bool TryWith(Edit&& edit) {
-    S candidate = now();
+    Scenario candidate = now();
     edit(&candidate);
     return Try(std::move(candidate));
   }
@@ -105,7 +102,7 @@ class Shrinker {
     const size_t all = count(now());
     if (all == 0) return;
     const auto try_without = [&](size_t begin, size_t end) {
-      return TryWith([&](S* s) { remove(s, begin, end); });
+      return TryWith([&](Scenario* s) { remove(s, begin, end); });
     };
     if (try_without(0, all)) return;
     for (size_t piece = (all + 1) / 2;;
@@ -188,7 +185,8 @@ class Shrinker {
     const auto heal = [](Scenario* to, int64_t us) {
       to->plan.heal_at_us = us;
       std::erase_if(to->plan.faults, [us](const TimedFault& timed) {
-        return timed.at_us >= us;
+        return timed.at_us >= us &&
+               !std::holds_alternative<LoseCluster>(timed.fault);
       });
     };
     const int64_t heal_us = now().plan.heal_at_us;
@@ -214,7 +212,7 @@ class Shrinker {
     size_t good = round.size(), bad = 0;
     while (bad < good) {
       const size_t middle = (bad + good) / 2;
-      const bool fails = TryWith([&](S* s) { set(s, round[middle]); });
+      const bool fails = TryWith([&](Scenario* s) { set(s, round[middle]); });
       (fails ? good : bad) = fails ? middle : middle + 1;
     }
     return good < round.size();
@@ -299,10 +297,9 @@ class Shrinker {
     return false;
   }
 
- private:
-  const std::function<Outcome(const S&)>& run_;
+  const RunScenario& run_;
   const ShrinkOptions options_;
-  ShrunkOf<S> shrunk_;
+  Shrunk shrunk_;
   Outcome last_;  // of what stands
   std::set<uint64_t> tried_;
 };

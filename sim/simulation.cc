@@ -5,14 +5,9 @@
 
 #include "raft/base/check.h"
 #include "registry/checker/linearizability/linearizability.h"
-#include "sim/cluster/cluster.h"
-#include "sim/cluster/fault_injector.h"
-#include "sim/cluster/workload.h"
+#include "sim/driver.h"
 #include "sim/simulation_counts.h"
 #include "sim/world/durations.h"
-#include "sim/world/scheduler.h"
-#include "sim/world/sim_network.h"
-#include "sim/world_options.h"
 
 namespace raregistry::sim {
 namespace {
@@ -21,7 +16,7 @@ namespace {
 constexpr uint64_t kEventsPerSecondMax = 2'000'000;
 // After the run's length, until all is answered and equal.
 constexpr int64_t kPatienceUs = 8 * kSecond;
-constexpr int64_t kPollUs = 20'000;
+constexpr int64_t kSettlePollUs = 50'000;
 constexpr int64_t kServicePollUs = 250'000;
 // The state of the nodes becomes part of the digest, and that of the disks.
 constexpr uint64_t kEventsPerStateDigest = 1024;
@@ -40,126 +35,67 @@ bool LeadersCommit(const Scenario& scenario) {
       });
 }
 
-enum Phase : uint64_t {
-  kHeal = 1,
-  kLeaderDue,
-  kProgressDue,
-  kEnd,
-  kSilent,
-  kStill,
-  kCaughtUp,
-  kService
-};
-
-class World : public NetworkSink {
- public:
-  World(const Scenario& scenario, const Observers& observers)
-      : scenario_(scenario),
-        observers_(observers),
-        trail_(observers.trail),
-        network_(scenario.seed, scenario.config.nodes + scenario.config.clients,
-                 &scheduler_, this),
-        workload_(WorkloadOptionsOf(scenario), &scenario.operations,
-                  &scheduler_, &network_, &violations_, &trail_),
-        checker_(scenario.config.nodes, &violations_, &workload_),
-        cluster_(ClusterOptionsOf(scenario, observers.files, observers.nodes),
-                 &scheduler_, &network_, &checker_, &violations_, &trail_),
-        injector_(scenario.plan, scenario.config.links, &scheduler_, &network_,
-                  &cluster_, &workload_) {}
-
-  SimulationResult Run();
-
-  void OnNetworkInput(Process process, NetworkInput input) override {
-    if (process < cluster_.size()) {
-      cluster_.OnNetworkInput(process, std::move(input));
-    } else {
-      workload_.OnNetworkInput(process, std::move(input));
-    }
-  }
-
- private:
-  void SchedulePhases();
-  void OnMembers();
-  void DigestState(bool disks);
-  void Dispatch(const SimEvent& event);
-  void OnPhase(uint64_t phase);
-  void OnSilent();
-  void CheckStill();
-  void CheckCaughtUp();
-  void CheckService();
-  void OnLeaderDue();
-  void SeeLeader();
-  bool SickLeaderHasLeft();
-  bool PutOff();
-  bool IsEarly(Phase phase, int64_t at_us);
-  void OnProgressDue();
-  void PollEnd();
-  void CheckAtEnd();
-  void Demand(bool holds, std::string_view checker, const std::string& text);
-  void Narrate(const SimEvent& event);
-  void Note(std::string_view kind, const std::string& text,
-            const Fault* fault = nullptr);
-  void Say(const std::string& text);
-  void CountFaults(SimulationResult* result) const;
-
-  const Scenario& scenario_;
-  const Observers& observers_;
-  Scheduler scheduler_;
-  Violations violations_;
-  Trail trail_;
-  SimNetwork network_;
-  Workload workload_;
-  ClusterChecker checker_;
-  Cluster cluster_;
-  FaultInjector injector_;
-  uint64_t events_ = 0;
-  bool over_ = false;
-  bool unknown_ = false;
-  bool unrecoverable_ = false;
-  uint64_t members_seen_ = 0;
-  bool sick_is_needed_ = false;
-  std::vector<PointsPassed> points_passed_;
-  uint64_t terms_at_heal_ = 0;
-  uint64_t leaders_before_faults_ = 0;
-  uint64_t transfers_at_heal_ = 0;
-  uint64_t configurations_at_heal_ = 0;
-  bool hands_over_for_ever_ = false;  // did, when progress was asked
-  int64_t put_off_us_ = 0;            // all that comes after the heal
-  Instant last_led_;                  // while something stays faulty
-  uint32_t last_leader_ = 0;          // then
-  bool leader_clock_stood_ = false;   // of that leader, at some time
-  raft::Index committed_when_due_;    // at kLeaderDue
-  std::optional<raft::Index> logged_when_still_;  // at kStill
-  std::optional<raft::Index> catch_up_goal_;      // committed at kCaughtUp
-  std::string last_view_;
-};
+}  // namespace
 
 void World::SchedulePhases() {
-  scheduler_.At(Instant(scenario_.plan.heal_at_us),
-                {SimEvent::Kind::kPhase, 0, kHeal});
-  scheduler_.At(Instant(scenario_.LeaderDueUs()),
-                {SimEvent::Kind::kPhase, 0, kLeaderDue});
-  if (!scenario_.plan.lingering.empty()) {
-    scheduler_.At(Instant(scenario_.ProgressDueUs()),
-                  {SimEvent::Kind::kPhase, 0, kProgressDue});
+  const auto at = [this](int64_t us, Phase phase) {
+    scheduler_.At(Instant(us), {SimEvent::Kind::kPhase, 0, phase});
+  };
+  const WorldConfig& config = scenario_.config;
+  const bool lingers = !scenario_.plan.lingering.empty();
+  at(scenario_.plan.heal_at_us, kHeal);
+  if (!programs_ || lingers) at(scenario_.LeaderDueUs(), kLeaderDue);
+  if (lingers) at(scenario_.ProgressDueUs(), kProgressDue);
+  if (config.answer_us > 0)
+    at(scenario_.SilentUntilUs() - 5 * kPollUs, kSilent);
+  if (config.still_from_us > 0) at(config.still_from_us, kStill);
+  if (config.caught_up_us > 0) at(config.caught_up_us, kCaughtUp);
+  if (config.degraded_sync_us > 0) at(kDegradedFromUs, kService);
+  programs_ ? at(config.length_us, kRest) : at(scenario_.EndUs(), kEnd);
+}
+
+void World::AddWorkloads() {
+  ClientContext context{
+      .seed = scenario_.seed,
+      .endpoints = WorkloadOptionsOf(scenario_).endpoints,
+      .scheduler = &scheduler_,
+      .network = &network_,
+      .violations = &violations_,
+      .trail = &trail_,
+      .state = std::bind_front(&ClusterChecker::state, &checker_),
+      .enabled = scenario_.steps,
+      .calls = observers_.calls};
+  programs_ = std::make_unique<WorkloadSet>(std::move(context), &scenario_,
+                                            &cluster_, &checker_, &narrator_);
+  if (scenario_.config.program_links) injector_.SetLinksUpTo(spare_);
+}
+
+void World::PollWorkloads() {
+  const WorkloadSet::State state = programs_->Poll();
+  if (state == WorkloadSet::State::kBusy) {
+    return scheduler_.After(kSettlePollUs,
+                            {SimEvent::Kind::kPhase, 0, kSettle});
   }
-  if (scenario_.config.answer_us > 0) {
-    scheduler_.At(Instant(scenario_.SilentUntilUs() - 5 * kPollUs),
-                  {SimEvent::Kind::kPhase, 0, kSilent});
+  over_ = stuck_ = state == WorkloadSet::State::kStuck;
+  if (cluster_.enrollment()) cluster_.enrollment()->OnCalm();
+  int64_t end_us = scheduler_.now().value();
+  if (scenario_.plan.lingering.empty()) {
+    // These have stopped nodes after the heal.
+    if (scenario_.config.embedded || !ClientsRun() || cluster_.enrollment()) {
+      CountUpsetsFromNow();
+      end_us += scenario_.LeaderDueUs() - scenario_.plan.heal_at_us;
+    }
+    end_us = std::max(end_us, scenario_.LeaderDueUs());
+    scheduler_.At(Instant(end_us), {SimEvent::Kind::kPhase, 0, kLeaderDue});
   }
-  if (scenario_.config.still_from_us > 0) {
-    scheduler_.At(Instant(scenario_.config.still_from_us),
-                  {SimEvent::Kind::kPhase, 0, kStill});
-  }
-  if (scenario_.config.caught_up_us > 0) {
-    scheduler_.At(Instant(scenario_.config.caught_up_us),
-                  {SimEvent::Kind::kPhase, 0, kCaughtUp});
-  }
-  if (scenario_.config.degraded_sync_us > 0) {
-    scheduler_.At(Instant(kDegradedFromUs),
-                  {SimEvent::Kind::kPhase, 0, kService});
-  }
-  scheduler_.At(Instant(scenario_.EndUs()), {SimEvent::Kind::kPhase, 0, kEnd});
+  put_off_us_ = std::max(put_off_us_, end_us - scenario_.EndUs());
+  scheduler_.At(Instant(end_us), {SimEvent::Kind::kPhase, 0, kEnd});
+}
+
+void World::CountUpsetsFromNow() {
+  terms_at_heal_ = cluster_.effects().terms_begun;
+  transfers_at_heal_ = cluster_.effects().transfers_begun;
+  configurations_at_heal_ = checker_.configurations();
 }
 
 SimulationResult World::Run() {
@@ -173,9 +109,11 @@ SimulationResult World::Run() {
       LeadersCommit(scenario_)) {
     checker_.JudgeLeaseBound();
   }
+  if (!scenario_.workloads.empty()) AddWorkloads();
   cluster_.Start();
   workload_.Start();
   injector_.Start();
+  if (programs_) programs_->Start();
   SchedulePhases();
   const uint64_t events_max =
       kEventsPerSecondMax *
@@ -183,13 +121,14 @@ SimulationResult World::Run() {
   while (!over_ && violations_.empty() && !scheduler_.empty()) {
     const SimEvent event = scheduler_.Pop();
     ++events_;
-    Dispatch(event);
+    if (!programs_ || !programs_->OnEvent(event)) Dispatch(event);
+    if (programs_) programs_->AfterEvent(event);
     if (injector_.restless() || injector_.sick() != 0) SeeLeader();
     if (members_seen_ != checker_.members_seen()) OnMembers();
-    if (events_ % kEventsPerStateDigest == 0) {
+    if (events_ % kEventsPerStateDigest == 0 && !programs_) {
       DigestState(DisksAreDue(events_));
     }
-    if (observers_.narrator || observers_.notes) Narrate(event);
+    if (narrator_.wanted()) Narrate(event);
     if (events_ >= events_max) {
       violations_.Add(Violation::Kind::kLiveness, "event_storm",
                       "more than " + std::to_string(events_max) + " events");
@@ -197,7 +136,10 @@ SimulationResult World::Run() {
   }
   DigestState(true);
   if (violations_.empty()) CheckAtEnd();
-  unrecoverable_ = !cluster_.Recoverable();
+  return Result();
+}
+
+SimulationResult World::Result() {
   SimulationResult result;
   result.violations = violations_.list();
   result.digest = trail_.digest();
@@ -213,7 +155,16 @@ SimulationResult World::Run() {
   result.probes = cluster_.probes();
   result.points_passed = points_passed_;
   result.history = workload_.history();
-  CountFaults(&result);
+  SetCounts(network_.effects(), &cluster_, workload_, checker_, injector_,
+            &result);
+  result.counts.push_back({"sick_is_needed", sick_is_needed_});
+  if (!programs_) return result;
+  result.operations = programs_->steps_taken();
+  Counters more = {{"stalled", stuck_},
+                   {"enrollments", cluster_.rejoin_effects().enrollments}};
+  AddCounters("", cluster_.effects(), &more);
+  AddCounters("network_", network_.effects(), &more);
+  AddCountsOfWorkloads(programs_->Active(), programs_->Count(), more, &result);
   return result;
 }
 
@@ -246,8 +197,9 @@ void World::Dispatch(const SimEvent& event) {
     case SimEvent::Kind::kDiskJob:
     case SimEvent::Kind::kRestart:
     case SimEvent::Kind::kClient:
-      return event.who < cluster_.size() ? cluster_.OnEvent(event)
-                                         : workload_.OnEvent(event);
+      if (IsNode(event.who)) return cluster_.OnEvent(event);
+      if (ClientsRun()) workload_.OnEvent(event);
+      return;
     case SimEvent::Kind::kFault:
     case SimEvent::Kind::kFaultEnd:
     case SimEvent::Kind::kFaultStep:
@@ -271,10 +223,14 @@ void World::OnPhase(uint64_t phase) {
       for (uint32_t i = 0; i < cluster_.size(); ++i) {
         points_passed_.push_back(cluster_.points_passed(i));
       }
-      terms_at_heal_ = cluster_.effects().terms_begun;
-      transfers_at_heal_ = cluster_.effects().transfers_begun;
-      configurations_at_heal_ = checker_.configurations();
+      CountUpsetsFromNow();
       return injector_.Heal();
+    case kRest:
+      programs_->Rest();
+      return scheduler_.After(kSettlePollUs,
+                              {SimEvent::Kind::kPhase, 0, kSettle});
+    case kSettle:
+      return PollWorkloads();
     case kService:
       return CheckService();
     case kSilent:
@@ -450,8 +406,9 @@ void World::OnProgressDue() {
 }
 
 void World::PollEnd() {
-  const bool answered = workload_.unfinished() == 0;
-  const bool watched = sick_is_needed_ || !cluster_.AllUpgraded() ||
+  const bool answered = workload_.unfinished() == 0 || !ClientsRun();
+  const bool watched = sick_is_needed_ || !ClientsRun() ||
+                       !cluster_.AllUpgraded() ||
                        workload_.Watched(committed_when_due_);
   over_ = answered && watched && cluster_.Converged();
   if (over_) return;
@@ -478,7 +435,7 @@ void World::CheckAtEnd() {
   Demand(terms <= kTermsPerUpset * upsets || sick_is_needed_, "livelock",
          std::to_string(terms) + " terms were begun after " +
              std::to_string(upsets) + " upsets since the heal");
-  const std::string unanswered = workload_.Unanswered();
+  const std::string unanswered = ClientsRun() ? workload_.Unanswered() : "";
   Demand(unanswered.empty() || hands_over_for_ever_ || sick_is_needed_,
          "progress", "after everything healed: " + unanswered);
   const registry::checker::LinearizabilityResult order =
@@ -503,87 +460,23 @@ void World::CheckAtEnd() {
 // it (fault_budget.h).
 void World::Demand(bool holds, std::string_view checker,
                    const std::string& text) {
-  if (holds || !cluster_.Recoverable()) return;
+  if (holds || stuck_ || !cluster_.Recoverable()) return;
   violations_.Add(Violation::Kind::kLiveness, checker, text);
-}
-
-void World::Say(const std::string& text) {
-  std::string micros = std::to_string(scheduler_.now().value());
-  if (micros.size() < 9) micros.insert(0, 9 - micros.size(), ' ');
-  if (observers_.narrator) observers_.narrator(micros + " us  " + text);
-}
-
-void World::Note(std::string_view kind, const std::string& text,
-                 const Fault* fault) {
-  observers_.Tell({scheduler_.now(), kind, text, fault}, injector_);
-  Say((kind == "fault" ? "fault: " : "") + text);
 }
 
 void World::Narrate(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kFault) {
     const Fault& fault = scenario_.plan.faults.at(event.arg).fault;
-    Note("fault", raft::Describe(fault), &fault);
+    narrator_.Note("fault", raft::Describe(fault), &fault);
   } else if (event.kind == SimEvent::Kind::kPhase && event.arg == kHeal) {
-    Note("heal", "everything heals");
-    for (const Fault& fault : scenario_.plan.lingering) {
-      Say("but: " + raft::Describe(fault));
-    }
+    narrator_.NoteHeal(programs_ ? "the cluster heals" : "everything heals");
   }
-  const std::string view = cluster_.RolesText();
-  if (view != last_view_) {
-    last_view_ = view;
-    Say(view);
-  }
-  for (const Violation& violation : violations_.list()) {
-    Note("violation", std::string(ToString(violation.kind)) + " violation, " +
-                          violation.checker + ": " + violation.text);
-  }
+  narrator_.Update(cluster_.RolesText(), violations_);
 }
-
-void World::CountFaults(SimulationResult* result) const {
-  NetworkEffects network = network_.effects();
-  const ClusterEffects cluster = cluster_.effects();
-  const WorkloadEffects workload = workload_.effects();
-  SetCountsOfFaults(network, cluster, workload, result);
-  for (const Count& effect : injector_.Effects()) {
-    result->faults.push_back(effect);
-  }
-  result->counts = {
-      {"faults", injector_.happened()},
-      {"committed", result->committed},
-      {"leaders", result->leaders},
-      {"commands_repeated", checker_.commands_repeated()},
-      {"frames", network.frames},
-      {"network_bytes", network.bytes},
-      {"dials", network.dials},
-      {"turns", cluster.turns},
-      {"boots", cluster.boots},
-      {"terms_begun", cluster.terms_begun},
-      {"operations", workload.operations},
-      {"answered", workload.answered},
-      {"unavailable", workload.unavailable},
-      {"sessions_opened", workload.sessions_opened},
-  };
-  AddCountsOfChanges(cluster_, workload_, checker_, result);
-  result->counts.push_back({"sick_is_needed", sick_is_needed_});
-  AddCountsOfDisks(cluster_, unrecoverable_, result);
-}
-
-}  // namespace
 
 SimulationResult Simulate(const Scenario& scenario,
                           const Observers& observers) {
   return World(scenario, observers).Run();
-}
-
-void Observers::Tell(Note note, const FaultInjector& injector) const {
-  if (!notes) return;
-  note.leader = injector.leader_at_fault();
-  notes(note);
-  if (note.kind != "heal") return;
-  for (const Fault& fault : injector.lingering()) {
-    notes({note.at, "fault", raft::Describe(fault), &fault, note.leader});
-  }
 }
 
 }  // namespace raregistry::sim

@@ -7,6 +7,9 @@
 // leader within some election timeouts (of the heal, or of the last frame that
 // the faults had doubled and that came late), an answer to every client, and in
 // the end every node with the same state.
+//
+// Workloads (workload_set.h) act and have faults of their own until the end.
+// They must then settle, and only after that is progress demanded.
 #ifndef RAREGISTRY_SIM_SIMULATION_H_
 #define RAREGISTRY_SIM_SIMULATION_H_
 
@@ -21,43 +24,10 @@
 #include "registry/checker/history/history.h"
 #include "sim/checkers/cluster_checker.h"
 #include "sim/cluster/cluster.h"
-#include "sim/cluster/trail.h"
+#include "sim/observers.h"
 #include "sim/scenario/scenario.h"
 
 namespace raregistry::sim {
-
-class FaultInjector;
-
-// Who watches a run; nobody changes it.
-struct Observers {
-  // Told what happens, a line at a time, as it happens.
-  std::function<void(std::string_view line)> narrator;
-  TrailObserver trail;
-  FileObserver files;
-  NodeObserver nodes;
-  // Told of faults as they begin, of the heal, and of broken rules.
-  struct Note {
-    Instant at;
-    std::string_view kind;  // "fault", "heal" or "violation"
-    std::string text;
-    const Fault* fault = nullptr;
-    std::optional<uint32_t> leader = {};  // just before `fault` began
-    int64_t length_us = 0;  // of an actor's fault, which has only a text
-  };
-  std::function<void(const Note& note)> notes;
-  // Receives each call to an actor twice: when it begins, and with its result.
-  struct Call {
-    Instant at;
-    uint64_t number = 0;
-    std::string program;
-    std::string text;
-    std::optional<registry::Error> result;
-  };
-  std::function<void(const Call& call)> calls;
-  // Passes a note on, if anyone listens. The faults that linger follow the
-  // heal.
-  void Tell(Note note, const FaultInjector& injector) const;
-};
 
 // A number with its name.
 using Count = std::pair<std::string, uint64_t>;

@@ -1,8 +1,14 @@
 #include "sim/simulation_counts.h"
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "sim/cluster/fault_injector.h"
+#include "sim/scenario/mixed.h"
+
 namespace raregistry::sim {
+namespace {
 
 void SetCountsOfFaults(const NetworkEffects& network,
                        const ClusterEffects& cluster,
@@ -137,6 +143,73 @@ void AddCountsOfChanges(const Cluster& of, const Workload& clients,
   result->counts.insert(result->counts.end(), counts.begin(), counts.end());
   result->counts.insert(result->counts.end(), clients.answers().begin(),
                         clients.answers().end());
+}
+
+}  // namespace
+
+void SetCounts(const NetworkEffects& network, Cluster* of,
+               const Workload& clients, const ClusterChecker& checker,
+               const FaultInjector& injector, SimulationResult* result) {
+  const ClusterEffects cluster = of->effects();
+  const WorkloadEffects workload = clients.effects();
+  SetCountsOfFaults(network, cluster, workload, result);
+  for (const Count& effect : injector.Effects()) {
+    result->faults.push_back(effect);
+  }
+  result->counts = {
+      {"faults", injector.happened()},
+      {"lasting_faults", injector.lingering().size()},
+      {"committed", result->committed},
+      {"leaders", result->leaders},
+      {"commands_repeated", checker.commands_repeated()},
+      {"frames", network.frames},
+      {"network_bytes", network.bytes},
+      {"dials", network.dials},
+      {"turns", cluster.turns},
+      {"boots", cluster.boots},
+      {"terms_begun", cluster.terms_begun},
+      {"operations", workload.operations},
+      {"answered", workload.answered},
+      {"unavailable", workload.unavailable},
+      {"sessions_opened", workload.sessions_opened},
+  };
+  AddCountsOfChanges(*of, clients, checker, result);
+  AddCountsOfDisks(*of, !of->Recoverable(), result);
+}
+
+void AddCountsOfWorkloads(const std::vector<std::string>& active,
+                          Counters counters, const Counters& more,
+                          SimulationResult* result) {
+  std::vector<Count>& counts = result->counts;
+  for (Count& count : std::exchange(result->faults, std::move(counters))) {
+    (count.first == "leaders_lost" ? result->faults : counts)
+        .push_back(std::move(count));
+  }
+  for (const FaultFamily& family : FaultFamilies()) {
+    const auto shows = [&family](const Count& count) {
+      return count.first == family.counter && count.second > 0;
+    };
+    if (std::ranges::none_of(counts, shows) &&
+        std::ranges::none_of(result->faults, shows)) {
+      continue;
+    }
+    for (const std::string& workload : active) {
+      if (workload == "protocol" && family.ends_cluster()) continue;
+      counts.emplace_back(PairName(workload, family), 1);
+    }
+  }
+  for (const Count& count : more) {
+    if (std::ranges::count(counts, count.first, &Count::first) > 0) continue;
+    counts.push_back(count);
+  }
+}
+
+void RequirePairs(const std::vector<std::string>& pairs,
+                  SimulationResult* result) {
+  for (const std::string& pair : pairs) {
+    result->faults.emplace_back(pair,
+                                std::erase(result->counts, Count(pair, 1)));
+  }
 }
 
 }  // namespace raregistry::sim

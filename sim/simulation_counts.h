@@ -9,17 +9,18 @@
 
 namespace raregistry::sim {
 
-void SetCountsOfFaults(const NetworkEffects& network,
-                       const ClusterEffects& cluster,
-                       const WorkloadEffects& workload,
-                       SimulationResult* result);
-// Counts the events of disks and releases.
-void AddCountsOfDisks(const Cluster& of, bool unrecoverable,
-                      SimulationResult* result);
-// Counts the changes of leaders, members, sessions, watches and registries.
-void AddCountsOfChanges(const Cluster& of, const Workload& clients,
-                        const ClusterChecker& checker,
-                        SimulationResult* result);
+void SetCounts(const NetworkEffects& network, Cluster* of,
+               const Workload& clients, const ClusterChecker& checker,
+               const FaultInjector& injector, SimulationResult* result);
+// The workloads' counters become the `faults`, which a sweep can require. The
+// pairs of workload and fault family that took effect are added to the
+// `counts`, as are those of `more` that are missing there.
+void AddCountsOfWorkloads(const std::vector<std::string>& active,
+                          Counters counters, const Counters& more,
+                          SimulationResult* result);
+// Moves these pairs to the `faults`, also if they did not take effect.
+void RequirePairs(const std::vector<std::string>& pairs,
+                  SimulationResult* result);
 
 }  // namespace raregistry::sim
 

@@ -217,6 +217,10 @@ TEST(SimulationTest, EveryFaultAloneIsSurvived) {
       PathStall{3, leader, 900'000},
       CleanStop{leader, 500'000},
       ReplaceDisk{leader, StrangeDisk::kBlank, 100'000},
+      // These three need workloads, whose tests cover them.
+      WipeDisk{},
+      CloneNode{},
+      LoseCluster{},
       ChangeRelease{.victim = leader, .old = true, .down_us = 100'000},
   };
   EXPECT_EQ(faults.size(), std::variant_size_v<Fault>);

@@ -4,16 +4,14 @@
 #include <variant>
 
 #include "sim/cluster/addresses.h"
+#include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
 namespace {
 
-bool IsOfClocks(const Fault& fault) {
-  return std::holds_alternative<WildClock>(fault) ||
-         std::holds_alternative<ClockJump>(fault) ||
-         std::holds_alternative<CoarseClock>(fault);
+bool BreaksClocks(const TimedFault& timed) {
+  return BreaksNodeClock(timed.fault);
 }
-bool BreaksClocks(const TimedFault& timed) { return IsOfClocks(timed.fault); }
 
 }  // namespace
 
@@ -38,6 +36,11 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
                          .on_file_operation = files,
                          .observer = nodes};
   options.storage.segment_bytes = config.segment_bytes;
+  if (!scenario.workloads.empty()) options.spare = SpareProcess(scenario) + 1;
+  if (const auto* loss = FindDisaster(scenario)) options.grows = loss->grows;
+  if (const WorkloadSpec* rejoin = FindWorkload(scenario, "rejoin")) {
+    options.rejoin = raft::Millis(rejoin->Get("silence_ms"));
+  }
   return options;
 }
 
@@ -53,9 +56,12 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .lease = raft::Micros(config.lease_us),
       .watches = config.watches || config.watch_us > 0,
       .watch = raft::Micros(config.watch_us),
-      .accounts = config.accounts,
-      .judge_ages = std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
-                    std::ranges::none_of(scenario.plan.lingering, IsOfClocks),
+      // Beside workloads, the clients are anonymous, as the programs are.
+      .accounts = config.accounts && scenario.workloads.empty(),
+      .keeps_history = !config.accounts,
+      .judge_ages =
+          std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
+          std::ranges::none_of(scenario.plan.lingering, BreaksNodeClock),
       .degraded_sync_us = config.degraded_sync_us};
   for (uint32_t i = 0; i < config.nodes; ++i) {
     options.endpoints.push_back(ClientAddress(i));

@@ -181,6 +181,10 @@ CommandReply Model::Do(raft::Index index, SessionId, const OpenSession& op) {
   nonces_.emplace(op.nonce, reply.session);
   sessions_[reply.session].nonce = op.nonce;
   known_[reply.session].first = op.ttl;
+  const size_t at = op.nonce.rfind('@');
+  const std::string life =
+      at == std::string::npos ? "" : op.nonce.substr(at + 1);
+  lives_[reply.session] = life.substr(0, life.find('~'));
   if (index >= version4_from_) identities_[reply.session] = op.identity;
   if (by_ != Revision()) Use(index, reply.session, by_);
   return reply;

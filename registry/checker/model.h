@@ -221,6 +221,7 @@ class Model {
       known_;
   std::map<SessionId, Versions<std::string>> hosts_;
   std::map<SessionId, ProgramIdentity> identities_;
+  std::map<SessionId, std::string> lives_;
   std::map<std::string, RegistryModel> registries_;
   std::vector<std::pair<std::string, RegistryModel>> dropped_;
   std::set<std::pair<std::string, std::string>> freed_;  // by this command

@@ -190,6 +190,7 @@ ReadReply Model::Answer(const Sessions& op, raft::Index at) const {
     if (reply.more) break;
     reply.sessions.push_back(
         {session, ttl, held[session], HostAt(session, at)});
+    reply.sessions.back().life = lives_.at(session);
   }
   return reply;
 }

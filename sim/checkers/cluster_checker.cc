@@ -68,8 +68,10 @@ ClusterChecker::ClusterChecker(uint32_t nodes, Violations* violations,
 void ClusterChecker::Report(std::string_view checker, uint32_t node,
                             std::string text) {
   if (text.empty()) return;
-  violations_->Add(Violation::Kind::kSafety, checker,
-                   NodeName(node) + ": " + std::move(text));
+  const raft::Raft* raft = nodes_[node].raft;
+  const std::string name =
+      raft ? ToString(raft->config().self) : NodeName(node);
+  violations_->Add(Violation::Kind::kSafety, checker, name + ": " + text);
 }
 
 void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
@@ -93,7 +95,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   Report("kept_log", node, WhyWrongLogIsKept(booted, view.snapshot));
   DiskState found{.term = raft.term(),
                   .vote = raft.vote(),
-                  .covered = raft.snapshot().index};
+                  .covered = Position(raft.snapshot().index)};
   if (!StartLog(raft.base(), &found.log)) {
     return Report("durable_log", node,
                   "its log begins behind index " + Text(raft.base().index) +
@@ -104,16 +106,17 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   for (Index i = raft.base().index + 1; i <= raft.last_index(); ++i) {
     found.log.push_back(NextMark(chain, raft.entry(i)));
     chain = found.log.back().chain;
-    matching_.OnEntry(node, i, found.log.back(), violations_);
+    matching_.OnEntry(node, Position(i), found.log.back(), violations_);
   }
-  Report("durable_log", node, view.disk.OnBoot(std::move(found), granted));
+  if (std::exchange(view.new_directory, false)) granted = &found;
+  Report("durable_log", node, view.disk.OnBoot(found, granted));
   if (granted != nullptr) {
     votes_.Forget(node, view.disk.state().term, view.disk.state().vote);
   }
   view.before = raft::Summarize(raft);
   view.applied = booted.state().applied();
   if (members_.members.empty()) {
-    members_ = raft.config().members;
+    members_ = origin_ == 0 ? raft.config().members : raft.members();
     walks_.OnCommitted(members_);
     snapshot_members_.OnCommitted(Index(0), members_);
   }
@@ -128,19 +131,11 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   CheckInvariants(node, raft, view.before);
 }
 
-bool ClusterChecker::StartLog(raft::EntryId base,
-                              std::vector<Mark>* log) const {
-  if (base.index == Index(0)) return true;
-  if (base.index > committed_.last()) return false;
-  for (Index i(1); i <= base.index; ++i) log->push_back(committed_.at(i));
-  return log->back().term == base.term;
-}
-
 // Also of what a snapshot took the place of; Term(0) where there is nothing.
 Term ClusterChecker::TermAt(const raft::Raft& raft, Index index) const {
   if (index > raft.last_index()) return Term(0);
   if (raft.KnowsTermAt(index)) return raft.TermAt(index);
-  return index <= committed_.last() ? committed_.at(index).term : Term(0);
+  return index <= committed() ? committed_.at(Position(index)).term : Term(0);
 }
 
 void ClusterChecker::CheckInvariants(uint32_t node, const raft::Raft& raft,
@@ -278,10 +273,12 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
                              const registry::Node& stepped) {
   if (const auto* done = std::get_if<raft::PersistDone>(&event)) {
     Report("durable_log", node, nodes_[node].disk.OnPersistDone(done->token));
+  } else if (const auto* found = std::get_if<raft::PeerUnenrolled>(&event)) {
+    versions_.OnAnswer(node, found->peer, found->versions);
   } else if (const auto* received =
                  std::get_if<registry::StateReceived>(&event)) {
     const raft::SnapshotReceived& snapshot = received->received;
-    nodes_[node].disk.OnSnapshot(snapshot.snapshot.index);
+    nodes_[node].disk.OnSnapshot(Position(snapshot.snapshot.index));
     Report("snapshot_members", node,
            snapshot_members_.WhyWrong(snapshot.snapshot.index,
                                       snapshot.configuration));
@@ -311,7 +308,7 @@ void ClusterChecker::OnLeader(uint32_t node, const raft::Raft& raft) {
   votes_.OnLeader(node, raft.config().self, raft.term(),
                   ElectoratesOf(raft.members()), violations_);
   committed_.OnLeader(
-      node, raft.term(), [&](Index index) { return MarkAt(node, raft, index); },
+      node, raft.term(), [&](Index at) { return MarkAt(node, raft, at); },
       violations_);
 }
 
@@ -334,10 +331,10 @@ void ClusterChecker::OnPersist(uint32_t node, bool leads,
   DurableLog& disk = nodes_[node].disk;
   Index kept(disk.asked().size());
   if (persist.truncate_from > Index(0)) {
-    kept = std::min(kept, persist.truncate_from - 1);
+    kept = std::min(kept, Position(persist.truncate_from) - 1);
   }
   if (persist.base != raft::EntryId()) {
-    kept = std::min(kept, persist.base.index);
+    kept = std::min(kept, Position(persist.base.index));
   }
   // The node may have entered a later term since, in the same turn.
   const Term cut_in =
@@ -345,7 +342,7 @@ void ClusterChecker::OnPersist(uint32_t node, bool leads,
   const std::vector<Mark> cut(
       disk.asked().begin() + static_cast<ptrdiff_t>(kept.value()),
       disk.asked().end());
-  std::string wrong = disk.OnPersist(persist);
+  std::string wrong = disk.OnPersist(persist, origin_);
   for (size_t i = 0; i < cut.size(); ++i) {
     const Index index = kept + 1 + i;
     const bool is_back = index <= Index(disk.asked().size()) &&
@@ -358,12 +355,12 @@ void ClusterChecker::OnPersist(uint32_t node, bool leads,
   Report("durable_log", node, std::move(wrong));
   if (!whole) return;
   if (persist.truncate_from > Index(0)) {
-    CheckReplaced(node, persist.truncate_from, Index(disk.asked().size()),
-                  violations_);
+    CheckReplaced(node, Position(persist.truncate_from),
+                  Index(disk.asked().size()), violations_);
   }
   for (const raft::Entry& entry : persist.entries) {
-    matching_.OnEntry(node, entry.index, disk.asked()[entry.index.value() - 1],
-                      violations_);
+    const Index at = Position(entry.index);
+    matching_.OnEntry(node, at, disk.asked()[at.value() - 1], violations_);
     if (leads) OnProposed(node, entry);
   }
 }
@@ -420,9 +417,9 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
     OnLeadersMessage(node, raft, send);
   }
   const DurableLog& disk = nodes_[node].disk;
-  std::string why =
-      WhyNotOnDisk(message, self, send.to,
-                   {disk.durable_term(), disk.durable_vote(), &disk.durable()});
+  std::string why = WhyNotOnDisk(
+      message, self, send.to,
+      {disk.durable_term(), disk.durable_vote(), &disk.durable(), origin_});
   if (!why.empty()) {
     Report("said_before_durable", node,
            "sends " + Describe(send) + ", but " + why);
@@ -456,8 +453,8 @@ void ClusterChecker::OnLeadersMessage(uint32_t node, const raft::Raft& raft,
 void ClusterChecker::OnAck(uint32_t node, const raft::AppendReply& ack) {
   const std::vector<Mark>& log = nodes_[node].disk.durable();
   const std::optional<uint32_t> leader = elections_.LeaderOf(ack.term);
-  if (!leader.has_value() || ack.match == Index(0) ||
-      ack.match > Index(log.size()) ||
+  const Index match = Position(ack.match);
+  if (!leader.has_value() || match == Index(0) || match > Index(log.size()) ||
       nodes_[node].disk.durable_term() != ack.term) {
     return;
   }
@@ -466,19 +463,19 @@ void ClusterChecker::OnAck(uint32_t node, const raft::AppendReply& ack) {
       raft->term() != ack.term) {
     return;
   }
-  CheckSameAsLeader(node, ack.match, log[ack.match.value() - 1],
-                    MarkAt(*leader, *raft, ack.match).value_or(Mark{}),
+  CheckSameAsLeader(node, match, log[match.value() - 1],
+                    MarkAt(*leader, *raft, match).value_or(Mark{}),
                     violations_);
 }
 
-// The mark of `index` in the log that the node has now. Most of it is what the
-// node asked its disk to keep; entries of this very turn are not yet.
+// The mark at a Position in the log that the node has now. Most of it is what
+// the node asked its disk to keep; entries of this very turn are not yet.
 std::optional<Mark> ClusterChecker::MarkAt(uint32_t node,
                                            const raft::Raft& raft,
                                            Index index) const {
-  if (index > raft.last_index()) return std::nullopt;
+  if (index > Position(raft.last_index())) return std::nullopt;
   // What a snapshot took the place of is committed.
-  const Index base = raft.base().index;
+  const Index base = Position(raft.base().index);
   if (base > Index(0) && index <= base && base <= committed_.last()) {
     return committed_.at(index);
   }
@@ -486,7 +483,7 @@ std::optional<Mark> ClusterChecker::MarkAt(uint32_t node,
   // Equal terms at one index are equal logs (log matching, checked apart).
   uint64_t known = std::min<uint64_t>(index.value(), asked.size());
   while (known > base.value() &&
-         asked[known - 1].term != raft.TermAt(Index(known))) {
+         asked[known - 1].term != raft.TermAt(Index(known + origin_))) {
     --known;
   }
   known = std::max(known, base.value());
@@ -497,7 +494,7 @@ std::optional<Mark> ClusterChecker::MarkAt(uint32_t node,
     mark = committed_.at(base);
   }
   for (Index i(known + 1); i <= index; ++i) {
-    mark = NextMark(mark.chain, raft.entry(i));
+    mark = NextMark(mark.chain, raft.entry(i + origin_));
   }
   return mark;
 }
@@ -517,19 +514,19 @@ uint32_t ClusterChecker::DurableCopies(Index index, const Mark& mark) const {
 void ClusterChecker::AdvanceCommit(uint32_t node, const registry::Node& stepped,
                                    Index from) {
   const raft::Raft& raft = stepped.raft();
-  const Index to = raft.commit();
+  const Index to = Position(raft.commit());
   // Who commits first leads, and its members are those who count.
   const std::vector<Electorate> voters = ElectoratesOf(raft.members());
   // What others have committed before needs one look: chains cover the rest.
   const Index known = std::min(to, committed_.last());
-  if (known > from) {
+  if (known > Position(from)) {
     committed_.OnCommitted(node, known,
                            MarkAt(node, raft, known).value_or(Mark{}),
                            raft.term(), 0, 0, violations_);
   }
   for (Index i = known + 1; i <= to; ++i) {
     const std::optional<Mark> mark = MarkAt(node, raft, i);
-    if (!mark.has_value() || i <= raft.base().index) {
+    if (!mark.has_value() || i <= Position(raft.base().index)) {
       return Report("committed_log", node, "commits beyond its log");
     }
     const uint32_t copies = DurableCopies(i, *mark);
@@ -540,7 +537,7 @@ void ClusterChecker::AdvanceCommit(uint32_t node, const registry::Node& stepped,
     }
     committed_.OnCommitted(node, i, *mark, raft.term(), CountIn(least, copies),
                            MajorityOf(least), violations_);
-    OnCommitted(raft.entry(i));
+    OnCommitted(raft.entry(i + origin_));
   }
 }
 

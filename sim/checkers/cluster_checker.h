@@ -63,6 +63,16 @@ class ClusterChecker {
   // In this world a leader can commit as long as it leads.
   void JudgeLeaseBound() { lease_bound_.Begin(); }
 
+  // A new cluster replaces this one. Its log begins with a snapshot of `state`
+  // in `term`, unless the state is empty. All nodes must be down.
+  void Restart(registry::StateMachine state, raft::Term term);
+  // The node's next boot finds a directory that it has not written itself.
+  void OnNewDirectory(uint32_t node) { nodes_[node].new_directory = true; }
+  // Marks are counted from the start of the newest cluster's log.
+  raft::Index Position(raft::Index index) const {
+    return std::max(index, raft::Index(origin_)) - origin_;
+  }
+
   // A node has read its disk. `granted`: what damage may have left there, or
   // nullptr.
   void OnBoot(uint32_t node, const registry::Node& booted,
@@ -87,7 +97,7 @@ class ClusterChecker {
     return lease_ends_.Overdue(node, now);
   }
 
-  raft::Index committed() const { return committed_.last(); }
+  raft::Index committed() const { return committed_.last() + origin_; }
   const CommittedLog& committed_log() const { return committed_; }
   const DurableLog& disk(uint32_t node) const { return nodes_.at(node).disk; }
   const registry::StateMachine& state() const { return agreement_.state(); }
@@ -103,7 +113,7 @@ class ClusterChecker {
   uint64_t members_seen() const { return members_seen_; }
   // The marks of what a log has lost up to `base`. False: not committed.
   bool StartLog(raft::EntryId base, std::vector<Mark>* log) const;
-  uint64_t leaders() const { return elections_.leaders(); }
+  uint64_t leaders() const { return earlier_leaders_ + elections_.leaders(); }
   uint64_t commands_repeated() const { return once_.repeated(); }
   uint64_t names_passed_on() const { return queues_.passed_on(); }
 
@@ -112,6 +122,7 @@ class ClusterChecker {
     explicit NodeView(const CommittedLog* committed) : disk(committed) {}
     const raft::Raft* raft = nullptr;  // nullptr while it is down
     uint64_t life = 0;
+    bool new_directory = false;
     DurableLog disk;
     size_t reads_forwarded = 0;
     uint64_t expiries_refused = 0;
@@ -161,6 +172,8 @@ class ClusterChecker {
 
   Violations* const violations_;
   ApplyWitness* const witness_;  // may be nullptr
+  uint64_t origin_ = 0;
+  uint64_t earlier_leaders_ = 0;
   CommittedLog committed_;
   raft::Membership members_;
   raft::Index members_index_;

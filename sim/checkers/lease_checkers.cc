@@ -130,8 +130,12 @@ std::string LeaseBelief::OnStep(const registry::ClientEvent& event,
       alive_at_ = std::max(alive_at_.value_or(sent->second), sent->second);
     }
     // What was refused opened nothing, and the next try has another name.
+    const auto* failure =
+        std::get_if<registry::Failure>(&received->response.body);
     const bool denied = registry::ErrorOf(received->response.body) ==
-                        registry::Error::kPermissionDenied;
+                            registry::Error::kPermissionDenied ||
+                        (failure != nullptr &&
+                         failure->detail.starts_with("too many sessions"));
     if (opens_.erase(received->response.id) > 0 && denied) first_open_.reset();
   }
   for (const registry::ClientEffect& effect : effects) {

@@ -11,6 +11,19 @@ namespace raregistry::sim {
 using raft::Describe;
 using raft::Index;
 
+void StateAgreement::StartFrom(registry::StateMachine state) {
+  state_ = std::move(state);
+  state_.TakeSessionChanges();
+  origin_ = state_.applied().value() - 1;
+  digests_ = {state_.digest()};
+}
+
+void UniqueOwner::StartFrom(const registry::StateMachine& state) {
+  for (const auto& one : state.Read(registry::ListRegistries{}).registries) {
+    kinds_[one.name] = one.kind;
+  }
+}
+
 registry::CommandReply StateAgreement::Apply(const raft::Entry& entry) {
   const registry::CommandReply reply = state_.Apply(entry);
   for (const registry::SessionChange& change : state_.TakeSessionChanges()) {
@@ -25,13 +38,14 @@ void StateAgreement::OnApplied(uint32_t node, Index applied,
                                const registry::StateDigest& digest,
                                Violations* violations) const {
   if (applied == Index(0)) return;
-  if (applied > Index(digests_.size())) {
+  if (applied <= Index(origin_) || applied > Index(origin_ + digests_.size())) {
     return violations->Add(Violation::Kind::kSafety, "state_agreement",
                            NodeName(node) + " has applied " + Text(applied) +
                                ", committed is only " +
                                std::to_string(digests_.size()));
   }
-  const registry::StateDigest& expected = digests_[applied.value() - 1];
+  const registry::StateDigest& expected =
+      digests_[applied.value() - origin_ - 1];
   if (expected == digest) return;
   violations->Add(Violation::Kind::kSafety, "state_agreement",
                   NodeName(node) + " has state " + Describe(digest) +

@@ -25,6 +25,8 @@ namespace raregistry::sim {
 // applies the committed log.
 class StateAgreement {
  public:
+  // Starts from a recovered state instead of the empty one.
+  void StartFrom(registry::StateMachine state);
   // Entries in order of index.
   registry::CommandReply Apply(const raft::Entry& entry);
   // Sessions that the entries after `after` up to `through` opened and ended.
@@ -47,7 +49,8 @@ class StateAgreement {
 
  private:
   registry::StateMachine state_;
-  std::vector<registry::StateDigest> digests_;  // by index, from 1
+  std::vector<registry::StateDigest> digests_;  // by index, after origin_
+  uint64_t origin_ = 0;
   std::vector<std::pair<raft::Index, registry::SessionChange>> changes_;
 };
 
@@ -55,6 +58,7 @@ class StateAgreement {
 // the last owner has given it up or was ended. Judged by the answers.
 class UniqueOwner {
  public:
+  void StartFrom(const registry::StateMachine& state);
   void OnApplied(raft::Index index, const registry::Command& command,
                  const registry::CommandReply& reply, Violations* violations);
 

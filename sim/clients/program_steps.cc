@@ -34,6 +34,46 @@ void NarrateIf(const ClientContext& context, Process process,
   }
 }
 
+void ShowCalls(const ClientContext& context, Process process, uint64_t life,
+               const registry::ProgramEvent& event,
+               const registry::ProgramEffects& effects) {
+  const auto id = [life](const char* kind, auto number) {
+    return std::to_string(life) + kind + std::to_string(number.value());
+  };
+  if (const auto* call = std::get_if<registry::StartMessage>(&event)) {
+    context.ShowCall(process, id("m", call->message),
+                     "call " + std::to_string(call->message.value()) + ": " +
+                         call->method.value_or("server") + " " +
+                         call->registry + "/" + call->key);
+  } else if (const auto* hold = std::get_if<registry::HoldName>(&event)) {
+    context.ShowCall(
+        process, id("h", hold->held),
+        (hold->lock ? "lock " : "hold ") + hold->registry + "/" + hold->key);
+  } else if (const auto* release = std::get_if<registry::ReleaseName>(&event)) {
+    context.ShowResult(process, id("h", release->held), "cancelled");
+  } else if (const auto* ask = std::get_if<registry::AskAboutName>(&event)) {
+    context.ShowCall(process, id("q", ask->question),
+                     raft::Describe(ask->body));
+  } else if (const auto* save = std::get_if<registry::SaveOwnRecord>(&event)) {
+    context.ShowCall(process, id("q", save->question),
+                     "save " + save->registry + "/" + save->key);
+  }
+  for (const registry::ProgramEffect& effect : effects) {
+    if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
+      context.ShowResult(process, id("m", done->message),
+                         ToString(done->error));
+    } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
+      context.ShowResult(process, id("h", held->held), "ok");
+    } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
+      context.ShowResult(process, id("h", lost->held), ToString(lost->error));
+    } else if (const auto* end =
+                   std::get_if<registry::RequestCompleted>(&effect)) {
+      context.ShowResult(process, id("q", end->question),
+                         ToString(registry::ErrorOf(end->result)));
+    }
+  }
+}
+
 }  // namespace
 
 void RecordProgramStep(const ClientContext& context, Process process,
@@ -47,6 +87,7 @@ void RecordProgramStep(const ClientContext& context, Process process,
   context.trail->OnStep(context.scheduler->now(), process,
                         Listed<registry::ProgramEvent>{&event}, listed,
                         [life] { return "life " + std::to_string(life); });
+  if (context.calls) ShowCalls(context, process, life, event, effects);
   if (!context.narrator) return;
   NarrateIf<registry::HoldName, registry::UpdateName, registry::ReleaseName,
             registry::AskAboutName, registry::StartMessage,

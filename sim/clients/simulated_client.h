@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,12 +14,21 @@
 
 #include "registry/state/state_machine.h"
 #include "sim/checkers/log/violation.h"
-#include "sim/clients/steps.h"
 #include "sim/cluster/trail.h"
+#include "sim/scenario/steps.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/sim_network.h"
 
 namespace raregistry::sim {
+
+// A call is reported when it begins, and again with its result.
+struct ShownCall {
+  Instant at;
+  Process process = 0;
+  std::string id;
+  std::string text;    // Only at its beginning.
+  std::string result;  // Only at its end: "ok", or an error.
+};
 
 // The world owns the context and all that it points to, and outlives its
 // clients.
@@ -29,6 +39,11 @@ struct ClientContext {
   bool TakeStep(Process process, StepKind kind, uint64_t number);
   // Adds a line to the narrative, if there is a narrator.
   void Narrate(Process process, std::string_view text) const;
+  // These put a call on the page of the run. `id` is unique in its process.
+  void ShowCall(Process process, const std::string& id,
+                const std::string& text) const;
+  void ShowResult(Process process, const std::string& id,
+                  std::string_view result) const;
 
   uint64_t seed = 0;
   std::vector<std::string> endpoints;  // The client addresses of the nodes.
@@ -40,6 +55,8 @@ struct ClientContext {
   std::function<const registry::StateMachine&()> state;
   EnabledSteps enabled;
   std::function<void(const std::string& line)> narrator;  // May be null.
+  std::function<void(const ShownCall&)> calls;            // Likewise.
+  std::set<Process> active = {};  // These have taken an action.
   uint64_t steps_taken = 0;
 };
 
@@ -94,6 +111,28 @@ class FaultyClient : public SimulatedClient {
   // The process dies, with its machine if `power`, and restarts later.
   virtual void Crash(bool power, int64_t down_us) = 0;
   virtual void Pause(int64_t length_us) = 0;
+};
+
+enum class ProgramFate : uint8_t { kKilled, kLostPower, kPaused, kEnded };
+
+// A client whose process can also run a node (embedded_members.h).
+class EmbeddingProgram : public FaultyClient {
+ public:
+  using FateObserver = std::function<void(ProgramFate, int64_t length_us)>;
+
+  virtual bool up() const = 0;
+  // Begins the next life now, if the program is down.
+  virtual void Restart() = 0;
+  void ObserveFate(FateObserver observer) { on_fate_ = std::move(observer); }
+
+ protected:
+  // Call this after the process has died or was paused for `length_us`.
+  void ReportFate(ProgramFate fate, int64_t length_us) const {
+    if (on_fate_) on_fate_(fate, length_us);
+  }
+
+ private:
+  FateObserver on_fate_;
 };
 
 }  // namespace raregistry::sim

@@ -10,6 +10,7 @@
 namespace raregistry::sim {
 
 inline constexpr raft::ClusterId kClusterId{0xc1a55};
+inline constexpr char kDataDir[] = "data";
 
 inline std::string PeerAddress(uint32_t node) {
   return "n" + std::to_string(node + 1) + ":1";

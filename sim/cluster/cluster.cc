@@ -31,20 +31,29 @@ Cluster::Cluster(const ClusterOptions& options, Scheduler* scheduler,
       checker_(checker),
       violations_(violations),
       trail_(trail),
-      budget_({.voters = options.nodes,
+      budget_({.voters = options.copies(),
                .beyond_minority = options.beyond_minority}) {
-  for (uint32_t i = 0; i < options_.nodes; ++i) {
+  if (options_.rejoin.has_value()) {
+    enrollment_ =
+        std::make_unique<EnrollmentRules>(violations, *options_.rejoin);
+  }
+  for (uint32_t i = 0; i < size() + (options_.spare != 0); ++i) {
+    const Process process = ProcessOf(i);
     Draws draws(options_.seed, Stream::kCrash, i);
     SimDiskOptions disk;
     disk.seed = draws.Next();
     disk.garbage_in_torn_sectors = draws.Chance(500'000);
     nodes_.push_back(std::make_unique<Node>(
-        disk, SimDiskQueue(options_.seed, i, options_.disk, scheduler_),
-        Turns(options_.seed, i, scheduler_, NodeClock(Instant(), 0, 0))));
+        disk, SimDiskQueue(options_.seed, process, options_.disk, scheduler_),
+        Turns(options_.seed, process, scheduler_, NodeClock(Instant(), 0, 0))));
     Node& node = *nodes_.back();
     node.turns.clock() = DrawClock(i);
-    if (options_.old_release) node.versions = {};
-    node.ports = std::make_unique<Ports>(network_->transport(i), &node.queue);
+    node.id = IdOf(i);
+    if (enrollment_ != nullptr) node.id.incarnation = 0;
+    node.outsider = i == size();
+    if (options_.old_release && !node.outsider) node.versions = {};
+    node.ports =
+        std::make_unique<Ports>(network_->transport(process), &node.queue);
     if (options_.cut.node == i && options_.cut.at > 0) {
       if (options_.cut.in_file_operation) {
         node.cut_at_file_operation = options_.cut.at;
@@ -55,8 +64,8 @@ Cluster::Cluster(const ClusterOptions& options, Scheduler* scheduler,
     node.disk.set_hook([this, i](const FileOperation& operation) {
       return OnFileOperation(i, operation);
     });
-    network_->Listen(i, registry::Listener::kPeer, PeerAddress(i));
-    network_->Listen(i, registry::Listener::kClient, ClientAddress(i));
+    network_->Listen(process, registry::Listener::kPeer, PeerAddress(i));
+    network_->Listen(process, registry::Listener::kClient, ClientAddress(i));
   }
 }
 
@@ -72,7 +81,7 @@ NodeClock Cluster::DrawClock(uint32_t node) {
 
 void Cluster::Start() {
   for (uint32_t i = 0; i < size(); ++i) {
-    FormatDisk(i);
+    if (enrollment_ == nullptr) FormatDisk(i);
     at(i).disk.options().lie_about_fsync = options_.lying_disks;
     Draws draws(options_.seed, Stream::kBoot, i);
     ScheduleRestart(i, draws.Between(0, kFirstBootSpreadUs));
@@ -96,8 +105,11 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
       .frame_timeout = kFrameTimeout,
       .memory = options_.bounds.memory * (node + 1)};
   options.versions = nodes_[node]->versions;
-  options.peer_address = PeerAddress(node);
-  for (uint32_t i = 0; i < first_voters(); ++i) {
+  options.founding_wait = founding_wait_;
+  // An enrolling clone claims the address of its original.
+  options.peer_address =
+      PeerAddress(enrollment_ == nullptr ? node : id(node).slot - 1U);
+  for (uint32_t i = 0; i < (replaced_ ? size() : first_voters()); ++i) {
     options.members.push_back(MemberAt(i));
   }
   ApplyStrangeness(node, &options);
@@ -107,7 +119,8 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
 void Cluster::ScheduleRestart(uint32_t node, int64_t down_us) {
   Node& down = at(node);
   down.restart_due = true;
-  scheduler_->After(down_us, {SimEvent::Kind::kRestart, node, ++down.restart});
+  scheduler_->After(
+      down_us, {SimEvent::Kind::kRestart, ProcessOf(node), ++down.restart});
 }
 
 void Cluster::Boot(uint32_t node) {
@@ -137,8 +150,11 @@ void Cluster::Boot(uint32_t node) {
                               .disk = booting.ports.get(),
                               .trace = RecorderOf(node)};
   TryWrongDirectory(node, ports);
+  const absl::Status prepared = PrepareDirectory(node);
   absl::StatusOr<std::unique_ptr<Replica>> replica =
-      Replica::Boot(ReplicaOptionsOf(node), ports, booting.turns.Read());
+      !prepared.ok()
+          ? prepared
+          : Replica::Boot(ReplicaOptionsOf(node), ports, booting.turns.Read());
   booting.file_operations.reset();
   if (booting.disk.dead()) {
     ++effects_.crashes_in_boot;
@@ -149,15 +165,34 @@ void Cluster::Boot(uint32_t node) {
       LosePower(node, draws.Next());
       booting.clock_lost = true;
     }
+    // The boot saw the newest batch in the page cache, and erased the sign that
+    // its write had been misdirected. The budget has already given up that
+    // copy.
+    if (budget_.damaged(copy(node)) && budget_.Granted(copy(node)) == nullptr) {
+      const DurableLog& owed = checker_->disk(copy(node));
+      const absl::StatusOr<DiskState> left = Recover(booting.disk);
+      if (left.ok() && !owed.Explains(*left) &&
+          owed.MayBeLeft(*left, owed.state())) {
+        return budget_.SetLost(copy(node), true);
+      }
+    }
     return ScheduleRestart(node, draws.Between(0, 200'000));
   }
   if (!replica.ok()) {
-    if (RefusedAsTooOld(node, replica.status())) return;
+    if (booting.outsider || RefusedAsTooOld(node, replica.status())) return;
+    if (absl::IsResourceExhausted(replica.status()) && booting.new_directory) {
+      return ScheduleRestart(node, kHealedRestartUs);
+    }
     return OnRefusal(node, replica.status());
   }
   effects_.boots_unfounded +=
       options_.unfounded && checker_->committed() == raft::Index(0);
   booting.replica = *std::move(replica);
+  OnStarted(node);
+}
+
+void Cluster::OnStarted(uint32_t node) {
+  Node& booting = at(node);
   if (options_.accounts) {
     booting.hider.emplace(HashOfSecret);
     booting.replica->SetAdminSecret(
@@ -166,16 +201,25 @@ void Cluster::Boot(uint32_t node) {
   booting.allowed = std::max(booting.allowed, booting.versions.allows);
   booting.turns.NewLife();
   booting.turns.set_slowness(booting.slowness);
-  network_->StartProcess(node);
+  network_->StartProcess(ProcessOf(node));
   if (booting.stranger.has_value()) return booting.turns.Request();
-  OnBooted(node);
-  booting.replica->SetObserver([this, node](const registry::Event& event,
-                                            const registry::Effects& effects) {
-    Observe(node, event, effects);
-  });
+  if (enrollment_ != nullptr) StartApplicant(node);
+  Watch(node);
   booting.turns.Request();
   // It may be the first to say that the cluster has outgrown a release.
   if (healed_) UpgradeTheRest();
+}
+
+void Cluster::Watch(uint32_t node) {
+  const bool checked = IsChecked(node);
+  if (checked) OnBooted(node);
+  at(node).replica->SetObserver(
+      [this, node, checked](const registry::Event& event,
+                            const registry::Effects& effects) {
+        if (enrollment_ != nullptr)
+          enrollment_->OnStep(ClockOf(node), *at(node).replica, event);
+        if (checked) Observe(node, event, effects);
+      });
 }
 
 void Cluster::Observe(uint32_t node, const registry::Event& event,
@@ -220,12 +264,12 @@ void Cluster::Observe(uint32_t node, const registry::Event& event,
   const bool handing_over = raft.transfer_to().valid();
   effects_.transfers_begun += handing_over && !at(node).handing_over;
   at(node).handing_over = handing_over;
-  checker_->OnStep(node, scheduler_->now(), at(node).replica->node(), event,
-                   effects);
+  checker_->OnStep(copy(node), scheduler_->now(), at(node).replica->node(),
+                   event, effects);
 }
 
 void Cluster::OnNetworkInput(uint32_t node, NetworkInput input) {
-  Node& told = at(node);
+  Node& told = at(std::min(node, size()));
   if (told.replica == nullptr) return;
   // The other cluster has clients of its own: these would rightly be told of
   // its names.
@@ -239,16 +283,17 @@ void Cluster::OnNetworkInput(uint32_t node, NetworkInput input) {
 }
 
 void Cluster::OnEvent(const SimEvent& event) {
+  const uint32_t node = std::min(event.who, size());
   switch (event.kind) {
     case SimEvent::Kind::kTurn:
     case SimEvent::Kind::kWake:
-      if (at(event.who).turns.OnEvent(event)) RunTurn(event.who);
+      if (at(node).turns.OnEvent(event)) RunTurn(node);
       return;
     case SimEvent::Kind::kDiskJob:
-      return RunDiskJob(event.who, event);
+      return RunDiskJob(node, event);
     case SimEvent::Kind::kRestart:
-      if (at(event.who).restart_due && at(event.who).restart == event.arg) {
-        Boot(event.who);
+      if (at(node).restart_due && at(node).restart == event.arg) {
+        Boot(node);
       }
       return;
     default:
@@ -258,6 +303,8 @@ void Cluster::OnEvent(const SimEvent& event) {
 
 void Cluster::RunTurn(uint32_t node) {
   Node& running = at(node);
+  if (running.rival_check != nullptr) return RunRivalCheck(node);
+  registry::Applicant* const applicant = running.applicant.get();
   Replica& replica = *running.replica;
   effects_.turns_slow += running.slowness > 100;
   // What arrives meanwhile waits for the next turn. The memory stays in use.
@@ -270,12 +317,16 @@ void Cluster::RunTurn(uint32_t node) {
   while (goes_on) {
     ++effects_.turns;
     replica.OnTime(running.turns.Read());
+    if (applicant != nullptr) applicant->OnTime(running.turns.Read());
     const size_t left = inbox.size() - next;
     const size_t end = next + (most == 0 ? left : std::min(left, most));
     for (; next < end; ++next) {
       Input& input = inbox[next];
       if (input.is_disk) {
         replica.OnDiskDone(input.job, input.status);
+      } else if (applicant != nullptr &&
+                 applicant->Owns(input.network.connection)) {
+        Dispatch(input.network, applicant);
       } else {
         running.ports->Tell(input.network);
         if (Shown(&running, &input.network)) Dispatch(input.network, &replica);
@@ -290,6 +341,12 @@ void Cluster::RunTurn(uint32_t node) {
         next < inbox.size() && !running.ports->blown() && !replica.halted();
     effects_.turns_ended_early += goes_on;
   }
+  EndTurn(node);
+}
+
+void Cluster::EndTurn(uint32_t node) {
+  Node& running = at(node);
+  const Replica& replica = *running.replica;
   CheckRefused(node);
   if (running.stranger.has_value()) {
     CheckStranger(node);
@@ -303,14 +360,21 @@ void Cluster::RunTurn(uint32_t node) {
     }
     return Die(node, running.effect_crash_power, running.effect_crash_down_us);
   }
+  if (replica.halted() && running.outsider) {
+    // It starts again, as a service does, and is refused.
+    return node < size() ? RestartOutsider(node, false) : StopClone();
+  }
   if (replica.halted()) return OnHalt(node);
-  CheckBounds(node);
+  if (running.applicant != nullptr && RestartsWithLabel(node)) return;
+  if (IsChecked(node)) CheckBounds(node);
   if (StopsNow(node)) {
     ++effects_.clean_stops;
     return Die(node, false, *running.stop_down_us);
   }
-  const raft::Time wake = replica.NextDeadline();
-  checker_->OnSleep(node, wake);
+  raft::Time wake = replica.NextDeadline();
+  if (running.applicant != nullptr)
+    wake = std::min(wake, running.applicant->NextDeadline());
+  if (IsChecked(node)) checker_->OnSleep(copy(node), wake);
   running.turns.SetDeadline(wake);
 }
 
@@ -423,12 +487,14 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   dying.ports->Blow();
   if (!dying.disk.dead()) LeaveJobHalfDone(node);
   if (power) {
-    network_->PowerOff(node);
+    network_->PowerOff(ProcessOf(node));
     dying.clock_lost = true;
   } else {
-    network_->KillProcess(node);
+    network_->KillProcess(ProcessOf(node));
   }
-  checker_->OnDeath(node);
+  if (IsChecked(node)) checker_->OnDeath(copy(node));
+  dying.applicant.reset();
+  dying.rival_check.reset();
   AddCounters(*dying.replica, &effects_);
   dying.replica.reset();
   if (options_.observer.on_end) options_.observer.on_end(node);
@@ -445,20 +511,7 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   dying.file_operations.reset();
   dying.stop_down_us.reset();
   dying.handing_over = false;
-  if (!budget_.lost(node)) ScheduleRestart(node, down_us);
-}
-
-std::vector<SimDisk> Cluster::End() {
-  std::vector<SimDisk> disks;
-  for (uint32_t i = 0; i < size(); ++i) {
-    if (up(i)) Die(i, /*power=*/false, /*down_us=*/0);
-    at(i).restart_due = false;
-    disks.push_back(at(i).disk);
-    disks.back().set_hook(nullptr);
-    disks.back().ForgetErrors();
-    disks.back().set_capacity(0);
-  }
-  return disks;
+  if (!IsLost(node)) ScheduleRestart(node, down_us);
 }
 
 // The jobs that run on the disk's threads got as far as some file operation.

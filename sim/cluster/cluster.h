@@ -48,6 +48,7 @@
 #include "registry/replica/replica.h"
 #include "sim/checkers/cluster_checker.h"
 #include "sim/checkers/load_checkers.h"
+#include "sim/cluster/enrollment_rules.h"
 #include "sim/cluster/fault_budget.h"
 #include "sim/cluster/trail.h"
 #include "sim/disk/sim_disk.h"
@@ -105,6 +106,14 @@ struct ClusterOptions {
   bool beyond_minority = false;
   FileObserver on_file_operation;  // may be null
   NodeObserver observer;
+  // The nodes start with empty disks and enroll, with this silence.
+  std::optional<raft::Duration> rejoin;
+  Process spare = 0;  // the machine for clones; 0: there is none
+  bool grows = false;  // see LoseCluster
+
+  uint32_t copies() const {
+    return rejoin.has_value() || grows ? kNoCopy + 1 : nodes;
+  }
 };
 
 // What happened to the nodes (effects, not draws).
@@ -171,6 +180,18 @@ struct ClusterEffects {
                     commands_without_room, appends_put_off, disks_replaced,
                     boots_unfounded, releases_changed, releases_refused,
                     recordings)
+};
+
+struct RejoinEffects {
+  uint64_t disk_wiped = 0;
+  uint64_t blank_image_restored = 0;
+  uint64_t old_disk_reattached = 0;
+  uint64_t disk_cloned = 0;
+  uint64_t configuration_cloned = 0;
+  uint64_t power_cut_in_setup = 0;
+  uint64_t enrollments = 0;
+  RAREGISTRY_FIELDS(disk_wiped, blank_image_restored, old_disk_reattached,
+                    disk_cloned, configuration_cloned, power_cut_in_setup)
 };
 
 // What a node is, in few numbers, now and then part of a run's digest.
@@ -241,11 +262,48 @@ class Cluster {
   // everybody back soon.
   void Heal();
 
-  // All processes end, for good. What their disks hold then.
-  std::vector<SimDisk> End();
+  // ------------------------------------------------- cluster_rejoin.cc
+  void WipeDisk(uint32_t node, const sim::WipeDisk& fault);
+  void CloneMember(uint32_t node, bool with_disk);
+  void StartClone(uint32_t node, bool with_disk);
+  void StopClone() { Exclude(size()); }
+  // As an operator does with a damaged disk, or that of a replaced incarnation.
+  void EmptyUselessDisks();
+  // From now on, WipeDisk allows for one voter less.
+  void ExpectRemoval() { removals_ = 1; }
+  // Null unless the nodes enroll.
+  EnrollmentRules* enrollment() { return enrollment_.get(); }
+  raft::NodeId id(uint32_t node) const;
+  // Whether the machine has a copy of this member's log.
+  bool HasCopy(raft::NodeId member) const;
+  // Null unless the node is up and enrolls.
+  const registry::Applicant* applicant(uint32_t node) const;
+  const RejoinEffects& rejoin_effects() const { return rejoin_effects_; }
+
+  // ----------------------------------------------- cluster_recovery.cc
+  // An outsider is a machine that does not belong to the cluster that the
+  // checker follows. It counts as down. Node size() is the clone, which always
+  // is one.
+
+  // All processes end, and all machines become outsiders.
+  void End();
+  // The disk of a machine that is down, without pending errors.
+  SimDisk* RepairedDisk(uint32_t node);
+  void InstallDisk(uint32_t node, const SimDisk& disk);
+  // After End: a new cluster begins as in ClusterChecker::Restart.
+  void Begin(registry::StateMachine state, raft::Term term,
+             raft::Duration founding_wait = {});
+  // Boots a member of the new cluster.
+  void Admit(uint32_t node);
+  // Boots an outsider. With `competes`, it becomes the member if it finds no
+  // rival.
+  void RestartOutsider(uint32_t node, bool competes);
+  // Whether the outsider is down, or its directory has been refused.
+  bool HasGivenUp(uint32_t node) const;
+  uint32_t yielded() const { return yielded_; }  // to a rival
 
   // ---------------------------------------------------------- observers
-  uint32_t size() const { return static_cast<uint32_t>(nodes_.size()); }
+  uint32_t size() const { return options_.nodes; }
   bool up(uint32_t node) const;
   // nullptr while it is down.
   const registry::Replica* replica(uint32_t node) const;
@@ -302,6 +360,29 @@ class Cluster {
   struct Node;
 
   Node& at(uint32_t node) { return *nodes_.at(node); }
+  Process ProcessOf(uint32_t node) const {
+    return node < size() ? node : options_.spare;
+  }
+  // The node's number in the checker and the budget.
+  uint32_t copy(uint32_t node) const { return CopyOf(id(node)); }
+  bool IsChecked(uint32_t node) const;
+  bool IsLost(uint32_t node) const;
+  void OnStarted(uint32_t node);
+  void Watch(uint32_t node);
+  void EndTurn(uint32_t node);
+  // cluster_rejoin.cc
+  absl::Status PrepareDirectory(uint32_t node);
+  void StartApplicant(uint32_t node);
+  bool RestartsWithLabel(uint32_t node);
+  bool MayLoseDisk(uint32_t node);
+  void SwapDisk(uint32_t node, const SimDisk& disk, raft::NodeId owner,
+                int64_t down_us);
+  // cluster_recovery.cc
+  void Exclude(uint32_t node);
+  void Include(uint32_t node);
+  void BeginRivalCheck(uint32_t node);
+  void RunRivalCheck(uint32_t node);
+  void OnNoRival(uint32_t node);
   uint32_t first_voters() const {
     return options_.first_voters == 0 ? size() : options_.first_voters;
   }
@@ -358,6 +439,13 @@ class Cluster {
   Trail* const trail_;
   FaultBudget budget_;
   std::vector<std::unique_ptr<Node>> nodes_;
+  std::unique_ptr<EnrollmentRules> enrollment_;
+  RejoinEffects rejoin_effects_;
+  uint32_t removals_ = 0;
+  bool replaced_ = false;  // End has been called
+  raft::Duration founding_wait_;
+  std::optional<uint32_t> winner_;  // of the rival checks
+  uint32_t yielded_ = 0;
   bool healed_ = false;
   std::map<raft::Term, uint32_t> leaders_;  // ever
   raft::Term newest_term_;                  // that anybody stood for

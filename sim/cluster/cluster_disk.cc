@@ -65,7 +65,8 @@ absl::StatusOr<DiskState> Cluster::Recover(SimDisk disk,
   DiskState state{.term = opened->recovered.term,
                   .vote = opened->recovered.vote};
   if (opened->recovered.snapshot.has_value()) {
-    state.covered = opened->recovered.snapshot->id.last.index;
+    state.covered =
+        checker_->Position(opened->recovered.snapshot->id.last.index);
   }
   if (!checker_->StartLog(opened->recovered.base, &state.log)) {
     return absl::InternalError("the log begins behind what is committed");
@@ -98,14 +99,17 @@ void Cluster::ReportNeedless(uint32_t node, SimDisk refused, SimDisk::Loss loss,
     removed.Update(without.SyncDir(path.substr(0, path.rfind('/'))));
     const absl::StatusOr<DiskState> left =
         removed.ok() ? Recover(std::move(without)) : removed;
-    if (!left.ok() || !checker_->disk(node).Explains(*left)) continue;
+    if (!left.ok() || !checker_->disk(copy(node)).Explains(*left)) continue;
     // Nobody can tell from this disk whether the node has acknowledged what
     // only a received snapshot had.
     const std::optional<raft::Index> snapshot =
         raft::storage::ParseSnapshotFileName(path.substr(path.rfind('/') + 1));
-    if (snapshot.has_value() && left->log.size() < snapshot->value()) continue;
+    if (snapshot.has_value() &&
+        left->log.size() < checker_->Position(*snapshot).value()) {
+      continue;
+    }
     return violations_->Add(Violation::Kind::kCrash, "refused_for_nothing",
-                            ToString(IdOf(node)) +
+                            ToString(id(node)) +
                                 " would have everything without " + path +
                                 ", but does not start: " + refusal.ToString());
   }
@@ -114,7 +118,7 @@ void Cluster::ReportNeedless(uint32_t node, SimDisk refused, SimDisk::Loss loss,
 Copies Cluster::CopiesNow() const {
   Copies copies{.committed = &checker_->committed_log(),
                 .electorates = checker_->electorates()};
-  for (uint32_t i = 0; i < size(); ++i) {
+  for (uint32_t i = 0; i < options_.copies(); ++i) {
     const DiskState& state = checker_->disk(i).state();
     copies.nodes.push_back({state.term, &state.log});
   }
@@ -136,7 +140,8 @@ bool Cluster::NoticeGrownDamage(uint32_t node) {
     return false;
   }
   victim.harmless_damage = false;
-  budget_.OnDamage(node, {checker_->disk(node).state(), std::nullopt});
+  budget_.OnDamage(copy(node),
+                   {checker_->disk(copy(node)).state(), std::nullopt});
   --effects_.damage_harmless;
   ++effects_.damage_plain;
   return true;
@@ -147,14 +152,15 @@ void Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
   const Copies copies = CopiesNow();
   // A cluster is founded by all its first members or, after an operator's word,
   // by a majority. Nobody gives it here.
-  const bool founding =
-      options_.unfounded && checker_->committed() == raft::Index(0);
-  if (founding || !budget_.Intact(node, copies)) {
+  const bool founding = (options_.unfounded || enrollment_ != nullptr) &&
+                        checker_->committed() == raft::Index(0);
+  if (founding || !IsChecked(node) || victim.new_directory ||
+      !budget_.Intact(copy(node), copies)) {
     ++effects_.damage_withheld;
     return;
   }
-  const DurableLog& owed = checker_->disk(node);
-  const std::string name = ToString(IdOf(node));
+  const DurableLog& owed = checker_->disk(copy(node));
+  const std::string name = ToString(id(node));
   uint64_t records_before = 0;
   uint64_t records_after = 0;
   absl::StatusOr<DiskState> before = Recover(victim.disk, &records_before);
@@ -165,14 +171,14 @@ void Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
         name + " would not find on its disk what the disk has confirmed: " +
             before.status().ToString());
   }
-  SimDisk copy = victim.disk;
-  const std::string what = copy.Damage(kind, draw);
+  SimDisk damaged = victim.disk;
+  const std::string what = damaged.Damage(kind, draw);
   if (what.empty()) return;  // there is nothing to damage
-  SimDisk kept = copy;
+  SimDisk kept = damaged;
   kept.Crash(0, SimDisk::Loss::kNothing);
-  absl::StatusOr<DiskState> after = Recover(copy, &records_after);
+  absl::StatusOr<DiskState> after = Recover(damaged, &records_after);
   if (!after.ok()) {
-    ReportNeedless(node, std::move(copy), SimDisk::Loss::kEverything,
+    ReportNeedless(node, std::move(damaged), SimDisk::Loss::kEverything,
                    after.status());
   }
   DiskDamage damage{*std::move(before), std::nullopt};
@@ -194,12 +200,12 @@ void Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
         name + " would give up more than its newest batch without a word: " +
             what);
   }
-  if (!budget_.Allows(node, damage, copies)) {
+  if (!budget_.Allows(copy(node), damage, copies)) {
     ++effects_.damage_withheld;
     return;
   }
   victim.disk.Damage(kind, draw);
-  budget_.OnDamage(node, damage);
+  budget_.OnDamage(copy(node), damage);
   victim.harmless_damage |= damage.harmless();
   ++(damage.harmless() ? effects_.damage_harmless
      : damage.silent() ? effects_.damage_silent
@@ -213,14 +219,18 @@ void Cluster::OnBooted(uint32_t node) {
     booted.harmless_damage = false;
     booted.full_when_booted = booted.disk.effects().full;
   }
-  const DiskState* granted = budget_.Granted(node);
-  checker_->OnBoot(node, booted.replica->node(), granted);
-  if (!budget_.damaged(node)) return;
-  const DiskState& state = checker_->disk(node).state();
+  if (std::exchange(booted.new_directory, false)) {
+    checker_->OnNewDirectory(copy(node));
+    budget_.SetLost(copy(node), false);
+  }
+  const DiskState* granted = budget_.Granted(copy(node));
+  checker_->OnBoot(copy(node), booted.replica->node(), granted);
+  if (!budget_.damaged(copy(node))) return;
+  const DiskState& state = checker_->disk(copy(node)).state();
   effects_.boots_short += granted != nullptr && state == *granted;
   absl::StatusOr<DiskState> image = Recover(booted.disk);
   budget_.OnBoot(
-      node, state,
+      copy(node), state,
       image.ok() ? std::optional<DiskState>(*std::move(image)) : std::nullopt);
 }
 
@@ -230,8 +240,8 @@ void Cluster::OnBooted(uint32_t node) {
 void Cluster::OnRefusal(uint32_t node, const absl::Status& status) {
   Node& refusing = at(node);
   if (refusing.disk.effects().failures() == refusing.failures_at_boot) {
-    if (!budget_.damaged(node)) NoticeGrownDamage(node);
-    const bool lost = budget_.OnRefused(node);
+    if (!budget_.damaged(copy(node))) NoticeGrownDamage(node);
+    const bool lost = budget_.OnRefused(copy(node));
     effects_.copies_refused += lost;
     if (lost) {
       ReportNeedless(node, refusing.disk, SimDisk::Loss::kNothing, status);
@@ -239,7 +249,7 @@ void Cluster::OnRefusal(uint32_t node, const absl::Status& status) {
     if (lost && SaysWhatToDo(std::string(status.message()))) return;
     return violations_->Add(
         Violation::Kind::kCrash, "boot",
-        ToString(IdOf(node)) + " does not start: " + status.ToString());
+        ToString(id(node)) + " does not start: " + status.ToString());
   }
   ++effects_.boots_failed;
   Draws draws(options_.seed, Stream::kBoot, node, 3, refusing.boots);
@@ -259,9 +269,9 @@ void Cluster::OnHalt(uint32_t node) {
   Node& halted = at(node);
   ++effects_.halts;
   const std::string reason =
-      ToString(IdOf(node)) + " stops: " + halted.replica->halt_reason();
+      ToString(id(node)) + " stops: " + halted.replica->halt_reason();
   if (halted.found_lost) {
-    const bool lost = budget_.OnHalted(node, CopiesNow());
+    const bool lost = budget_.OnHalted(copy(node), CopiesNow());
     effects_.copies_found_lost += lost;
     if (!lost) violations_->Add(Violation::Kind::kSafety, "lost_copy", reason);
   } else if (halted.disk.effects().failures() == halted.failures_at_boot) {
@@ -273,17 +283,19 @@ void Cluster::OnHalt(uint32_t node) {
 }
 
 bool Cluster::Recoverable() {
-  std::vector<bool> ups;
-  for (uint32_t i = 0; i < size(); ++i) ups.push_back(up(i));
+  std::vector<bool> ups(options_.copies());
+  for (uint32_t i = 0; i < size(); ++i) ups[copy(i)] = up(i);
   return budget_.Recoverable(ups, CopiesNow());
 }
 
 bool Cluster::CanSpare(uint32_t nodes) {
-  return budget_.CanSpare(nodes, CopiesNow());
+  uint32_t copies = 0;
+  for (uint32_t i = 0; i < size(); ++i) copies |= (nodes >> i & 1) << copy(i);
+  return budget_.CanSpare(copies, CopiesNow());
 }
 
 bool Cluster::CopyIsIntact(uint32_t node) {
-  return budget_.Intact(node, CopiesNow());
+  return budget_.Intact(copy(node), CopiesNow());
 }
 
 }  // namespace raregistry::sim

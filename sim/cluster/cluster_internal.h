@@ -15,8 +15,10 @@
 #include "absl/status/status.h"
 #include "registry/ports/ports.h"
 #include "registry/ports/recorder.h"
+#include "registry/recovery/rival_check.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/secret_hider.h"
+#include "sim/cluster/addresses.h"
 #include "sim/cluster/cluster.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/disk/sim_disk_queue.h"
@@ -24,7 +26,6 @@
 
 namespace raregistry::sim {
 
-inline constexpr char kDataDir[] = "data";
 inline constexpr int64_t kHealedRestartUs = 100'000;
 
 inline raft::NodeId IdOf(uint32_t node) {
@@ -155,6 +156,18 @@ struct Cluster::Node {
   raft::Version allowed;  // the newest, in this life or an earlier one
   std::optional<StrangeDisk> stranger;  // it runs on this, for good
   bool wrong_directory = false;         // its next boot finds another node's
+
+  raft::NodeId id;
+  bool outsider = false;
+  bool new_directory = false;  // the checker has not seen it yet
+  std::unique_ptr<registry::Applicant> applicant;
+  std::optional<registry::DirectoryLabel> label;  // for its next boot
+  std::optional<std::pair<SimDisk, raft::NodeId>> old_disk;
+  std::optional<SimDisk> blank_image;
+  uint32_t disks_lost = 0;
+  // While it exists, it gets the turns instead of the replica.
+  std::unique_ptr<registry::RivalCheck> rival_check;
+  registry::RecoveryRecord unserved;
 };
 
 }  // namespace raregistry::sim

@@ -81,7 +81,9 @@ void Cluster::ReplaceDisk(uint32_t node, StrangeDisk kind, int64_t down_us) {
   if (kind == StrangeDisk::kBlank && first_voters() == 1) {
     kind = StrangeDisk::kOtherCluster;
   }
-  if (victim.stranger.has_value()) return;
+  if (victim.stranger.has_value() || enrollment_ != nullptr || replaced_) {
+    return;
+  }
   if (kind == StrangeDisk::kOtherNode) {
     victim.wrong_directory = true;
     if (up(node)) Die(node, /*power=*/false, down_us);
@@ -170,6 +172,8 @@ void Cluster::CheckStranger(uint32_t node) {
 // was removed before it had an entry.)
 void Cluster::CheckRefused(uint32_t node) {
   for (const registry::RefusedPeer& refused : at(node).replica->TakeRefused()) {
+    // The refused peer may be a clone, or an earlier incarnation or cluster.
+    if (enrollment_ != nullptr || replaced_) return;
     const uint32_t other = refused.node.slot - 1u;
     // A release that does not introduce itself is let in as a member only, and
     // this node may be the last to hear of that.
@@ -227,7 +231,8 @@ void Cluster::ChangeRelease(uint32_t node, bool old, bool held,
   Node& changed = at(node);
   // A cluster that has not begun needs all its first members, once one of them
   // is of the new release.
-  if (changed.stranger.has_value() || checker_->committed() == raft::Index(0)) {
+  if (enrollment_ != nullptr || replaced_ || changed.stranger.has_value() ||
+      checker_->committed() == raft::Index(0)) {
     return;
   }
   old = old && std::ranges::none_of(nodes_, [](const auto& one) {

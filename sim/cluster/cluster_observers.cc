@@ -17,11 +17,22 @@ PointsPassed Cluster::points_passed(uint32_t node) const {
           nodes_.at(node)->file_operations_done};
 }
 
+raft::NodeId Cluster::id(uint32_t node) const { return nodes_[node]->id; }
+
+bool Cluster::IsChecked(uint32_t node) const {
+  return !nodes_[node]->outsider && !IsUnenrolled(id(node));
+}
+
+bool Cluster::IsLost(uint32_t node) const {
+  return nodes_[node]->outsider || budget_.lost(copy(node));
+}
+
 bool Cluster::up(uint32_t node) const { return replica(node) != nullptr; }
 
 const Replica* Cluster::replica(uint32_t node) const {
   const Node& seen = *nodes_.at(node);
-  return seen.stranger.has_value() ? nullptr : seen.replica.get();
+  return seen.stranger.has_value() || seen.outsider ? nullptr
+                                                    : seen.replica.get();
 }
 
 std::optional<uint32_t> Cluster::leader() const {
@@ -49,7 +60,7 @@ raft::Index Cluster::logged() const {
 bool Cluster::Converged() const {
   if (checker_->members().joint()) return false;
   for (uint32_t i = 0; i < size(); ++i) {
-    if (budget_.lost(i) || !IsMember(i)) continue;
+    if (IsLost(i) || !IsMember(i)) continue;
     if (!up(i)) return false;
     const registry::Node& node = replica(i)->node();
     if (node.state().applied() != checker_->committed() ||
@@ -69,7 +80,7 @@ bool Cluster::AllUpgraded() const {
 }
 
 bool Cluster::IsMember(uint32_t node) const {
-  return checker_->members().Find(IdOf(node)) != nullptr;
+  return checker_->members().Find(id(node)) != nullptr;
 }
 
 bool Cluster::HasApplied(uint32_t node, raft::Index index) const {
@@ -106,7 +117,7 @@ std::string Cluster::Describe() const {
   std::string text;
   for (uint32_t i = 0; i < size(); ++i) {
     if (!text.empty()) text += "; ";
-    text += ToString(IdOf(i)) + ": " + DescribeNode(i);
+    text += ToString(id(i)) + ": " + DescribeNode(i);
   }
   return text;
 }
@@ -115,13 +126,13 @@ std::string Cluster::Describe() const {
 Load Cluster::LoadAmongTheLiving(const registry::Node& node) const {
   Load load = LoadOf(node);
   for (uint32_t i = 0; i < size(); ++i) {
-    if (budget_.lost(i)) load.appends_in_flight = 0;
+    if (IsLost(i) || nodes_[i]->disks_lost > 0) load.appends_in_flight = 0;
   }
   return load;
 }
 
 std::string Cluster::DescribeNode(uint32_t node) const {
-  if (budget_.lost(node)) return "lost";
+  if (IsLost(node)) return "lost";
   if (!up(node)) return "down";
   const raft::Raft& raft = replica(node)->node().raft();
   const std::string waits =
@@ -157,7 +168,7 @@ std::string Cluster::RolesText() const {
   std::string text;
   for (uint32_t i = 0; i < size(); ++i) {
     if (!text.empty()) text += "  ";
-    text += ToString(IdOf(i)) + " ";
+    text += ToString(id(i)) + " ";
     if (!up(i)) {
       text += "down";
       continue;

@@ -39,7 +39,7 @@ registry::TraceSink* Cluster::RecorderOf(uint32_t node) {
 
 void Cluster::CheckRecording(uint32_t node) {
   Node& recorded = at(node);
-  if (!recorded.recorder.has_value()) return;
+  if (!recorded.recorder.has_value() || recorded.outsider) return;
   SimDisk disk = recorded.disk;
   disk.set_hook(nullptr);
   disk.ForgetErrors();

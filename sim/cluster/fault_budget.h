@@ -100,6 +100,8 @@ class FaultBudget {
   // Otherwise the product is wrong.
   bool OnRefused(uint32_t node);
   bool OnHalted(uint32_t node, const Copies& copies);
+  // An operator has removed its disk, or has given it an intact one.
+  void SetLost(uint32_t node, bool lost) { nodes_.at(node) = {.lost = lost}; }
 
   // ------------------------------------------------------------- questions
   // The short state that a boot of `node` may show instead of what was

@@ -45,7 +45,10 @@ void FaultInjector::Start() {
   SetLinks();
   for (size_t i = 0; i < plan_.faults.size(); ++i) {
     const TimedFault& timed = plan_.faults[i];
-    if (timed.at_us >= plan_.heal_at_us) continue;
+    if (timed.at_us >= plan_.heal_at_us &&
+        !std::holds_alternative<LoseCluster>(timed.fault)) {
+      continue;
+    }
     scheduler_->At(Instant(timed.at_us), {SimEvent::Kind::kFault, 0, i});
   }
 }
@@ -211,13 +214,16 @@ void FaultInjector::End(Active* active) {
     workload_->ResetClock(clock->client);
   } else if (std::holds_alternative<CrashLoop>(*active->fault)) {
     cluster_->Revive(active->node);
+  } else if (std::holds_alternative<CloneNode>(*active->fault)) {
+    cluster_->StopClone();
   } else if (const auto* hole = std::get_if<BlackHole>(active->fault)) {
     network_->GiveUpBlackHoles(hole->first, hole->second);
   }
 }
 
 void FaultInjector::SetLinks() {
-  const Process processes = cluster_->size() + workload_->clients();
+  const Process processes =
+      std::max(links_end_, cluster_->size() + workload_->clients());
   for (Process from = 0; from < processes; ++from) {
     for (Process to = 0; to < processes; ++to) {
       LinkProfile profile = fair_;
@@ -230,6 +236,8 @@ void FaultInjector::SetLinks() {
           profile = Together(profile, own->profile);
         }
       }
+      // A late copy would reach the next incarnation, which TCP cannot do.
+      if (cluster_->enrollment() != nullptr) profile.duplicate = 0;
       network_->SetProfile(from, to, profile);
     }
   }
@@ -263,6 +271,15 @@ void FaultInjector::Do(const ReplaceDisk& fault) {
 void FaultInjector::Do(const ChangeRelease& fault) {
   cluster_->ChangeRelease(Resolve(fault.victim), fault.old, fault.held,
                           fault.down_us);
+}
+
+void FaultInjector::Do(const WipeDisk& fault) {
+  cluster_->WipeDisk(Resolve(fault.victim), fault);
+}
+
+void FaultInjector::Do(const CloneNode& fault) {
+  cluster_->CloneMember(Resolve(fault.victim), fault.with_disk);
+  Last({}, fault.length_us);
 }
 
 void FaultInjector::Do(const PowerCut& fault) {

@@ -23,6 +23,8 @@ class FaultInjector {
                 Scheduler* scheduler, SimNetwork* network, Cluster* cluster,
                 Workload* workload);
 
+  // Call this before Start. Weather then also hits processes below `end`.
+  void SetLinksUpTo(Process end) { links_end_ = end; }
   // Schedules the plan's faults (not its healing).
   void Start();
   // kFault and kFaultEnd events.
@@ -120,6 +122,9 @@ class FaultInjector {
   void Do(const CleanStop& fault);
   void Do(const ReplaceDisk& fault);
   void Do(const ChangeRelease& fault);
+  void Do(const WipeDisk& fault);
+  void Do(const CloneNode& fault);
+  void Do(const LoseCluster&) {}  // The driver passes it to its operator.
 
   const FaultPlan plan_;
   const LinkProfile fair_;
@@ -131,6 +136,7 @@ class FaultInjector {
   std::vector<Fault> lingering_;  // the plan's, victims by number
   const Fault* doing_ = nullptr;
   std::optional<uint32_t> leader_at_fault_;
+  Process links_end_ = 0;
   uint64_t happened_ = 0;
   bool healed_ = false;
   uint32_t unhealthy_ = 0;  // a bit for each node; see ReachesHealthyMajority

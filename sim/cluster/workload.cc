@@ -278,9 +278,10 @@ void Workload::Issue(uint32_t client, CallBody body, bool progress) {
     const bool creates =
         command != nullptr &&
         std::holds_alternative<registry::CreateRegistry>(*command);
-    pending.in_history = !options_.accounts && since == raft::kFirstVersion &&
-                         !IsPassing(registry) &&
+    pending.in_history = options_.keeps_history &&
+                         since == raft::kFirstVersion && !IsPassing(registry) &&
                          (registry != kLocks || creates);
+    if (pending.in_history && creates) created_.insert(registry);
     pending.number = pending.in_history
                          ? recorder_.Called(client * 1000 + caller.life,
                                             *std::move(operation), NowNs())

@@ -48,6 +48,7 @@ struct WorkloadOptions {
   // asked for; 0: not judged.
   raft::Duration watch;
   bool accounts = false;  // clients have secrets
+  bool keeps_history = true;  // which knows of no permissions
   // The clocks of all members keep to the declared error: what they say of the
   // age of an answer counts.
   bool judge_ages = false;
@@ -227,6 +228,7 @@ class Workload : public ApplyWitness {
   Trail* const trail_;
   std::vector<std::unique_ptr<Client>> clients_;
   registry::checker::HistoryRecorder recorder_;
+  std::set<std::string> created_;  // the registries that the history covers
   registry::checker::ApplyOrderChecker order_;
   CallNumber calls_outside_ = CallNumber{1} << 63;  // of the history
   std::map<registry::Revision, Instant> committed_at_;

@@ -95,8 +95,9 @@ void Workload::Judge(uint32_t client, const Pending& pending,
     ++effects_.answered;
     if (pending.in_history) {
       ReadReply shown = *read;
-      std::erase_if(shown.registries,
-                    [](const auto& one) { return IsPassing(one.name); });
+      std::erase_if(shown.registries, [this](const auto& one) {
+        return !created_.contains(one.name);
+      });
       recorder_.Returned(*pending.number, shown, NowNs());
     }
     Report(order_.ReadReturned(

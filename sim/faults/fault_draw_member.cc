@@ -18,6 +18,13 @@ std::string_view ToString(StrangeDisk kind) {
   return "?";
 }
 
+std::string_view ToString(RecoveryMethod way) {
+  constexpr std::array kNames = {"not_needed", "recover", "restore",
+                                 "restore_empty", "format"};
+  return way <= RecoveryMethod::kFormat ? kNames[static_cast<size_t>(way)]
+                                        : "?";
+}
+
 int64_t DrawStrangeDisks(const FaultDrawing& drawing, FaultClass, int64_t at_us,
                          Draws* draws) {
   drawing.Add(at_us,

@@ -248,7 +248,8 @@ struct Fault
                    ClientCut, CrashLoop, WildClock, ClockJump, CoarseClock,
                    LateTimers, TimerStorm, ClientClock, SlowReader, ClientsAway,
                    ClientHop, DiskFailure, DiskFull, DiskReadOnly, DamageDisk,
-                   PathStall, CleanStop, ReplaceDisk, ChangeRelease> {
+                   PathStall, CleanStop, ReplaceDisk, ChangeRelease, WipeDisk,
+                   CloneNode, LoseCluster> {
   RAREGISTRY_DECLARE_VARIANT(Fault);
 };
 

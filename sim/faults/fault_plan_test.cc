@@ -40,8 +40,9 @@ TEST(FaultPlanTest, RisesInTimeAndEndsBeforeTheHeal) {
   }
 }
 
-// All but CleanStop, which only Profile::kMembership draws.
-constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 1;
+// All but CleanStop, which only Profile::kMembership draws, and the three that
+// need a workload.
+constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 4;
 
 // Swarm: every class is on in some seeds and off in others. The rarest are on in
 // one of 16.
@@ -81,7 +82,7 @@ TEST(FaultPlanTest, ProfilesNarrow) {
   EXPECT_EQ(kinds(Profile::kAll).size(), kFaultsOfAll);
   EXPECT_EQ(kinds(Profile::kStorm).size(), kFaultsOfAll);
   EXPECT_EQ(kinds(Profile::kAll).count("CleanStop"), 0u);
-  EXPECT_EQ(kinds(Profile::kMembership).size(), std::variant_size_v<Fault>);
+  EXPECT_EQ(kinds(Profile::kMembership).size(), kFaultsOfAll + 1);
   EXPECT_EQ(kinds(Profile::kNet).count("Crash"), 0u);
   EXPECT_EQ(kinds(Profile::kNet).count("Partition"), 1u);
   EXPECT_EQ(kinds(Profile::kDisk).count("Partition"), 0u);

@@ -1,8 +1,9 @@
-// Faults that operators cause: starting a node on the wrong disk, and changing
-// its release.
+// Faults that operators cause: wrong, lost and cloned disks, changes of
+// release, and the loss of the whole cluster.
 #ifndef RAREGISTRY_SIM_FAULTS_MEMBER_FAULTS_H_
 #define RAREGISTRY_SIM_FAULTS_MEMBER_FAULTS_H_
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
@@ -46,6 +47,54 @@ struct ChangeRelease {
   int64_t down_us = 0;
   bool operator==(const ChangeRelease&) const = default;
   RAREGISTRY_FIELDS(victim, old, held, down_us)
+};
+
+// With WorldConfig::rejoin, and if the cluster can spare the copy, the node
+// restarts on an empty disk. With `image`, the disk has its directory from
+// before it enrolled. With `returns`, it is the disk that the node lost last.
+struct WipeDisk {
+  static constexpr std::string_view kName = "WipeDisk";
+  Victim victim;
+  bool image = false;
+  bool returns = false;
+  int64_t down_us = 0;
+  bool operator==(const WipeDisk&) const = default;
+  RAREGISTRY_FIELDS(victim, image, returns, down_us)
+};
+
+// With WorldConfig::rejoin, a machine at another address runs with the node's
+// configuration, on an empty disk or on a copy of the node's.
+struct CloneNode {
+  static constexpr std::string_view kName = "CloneNode";
+  Victim victim;
+  bool with_disk = false;
+  int64_t length_us = 0;
+  bool operator==(const CloneNode&) const = default;
+  RAREGISTRY_FIELDS(victim, with_disk, length_us)
+};
+
+enum class RecoveryMethod : uint8_t {
+  kNotNeeded,
+  kRecover,       // Continues with one disk.
+  kRestore,       // Continues with a backup.
+  kRestoreEmpty,  // Continues with an empty state.
+  kFormat,  // Formats all nodes as for a first start, and later clones one.
+};
+inline constexpr std::array kWaysBack = {
+    RecoveryMethod::kNotNeeded, RecoveryMethod::kRecover,
+    RecoveryMethod::kRestore, RecoveryMethod::kRestoreEmpty,
+    RecoveryMethod::kFormat};
+std::string_view ToString(RecoveryMethod way);
+
+// All members are lost at once, and an operator follows docs/recovery.md.
+// Unlike other faults, it can happen after the heal.
+struct LoseCluster {
+  static constexpr std::string_view kName = "LoseCluster";
+  RecoveryMethod way_back = RecoveryMethod::kRecover;
+  bool everywhere = false;  // The operator restores on every node.
+  bool grows = false;       // The operator then adds the other nodes again.
+  bool operator==(const LoseCluster&) const = default;
+  RAREGISTRY_FIELDS(way_back, everywhere, grows)
 };
 
 }  // namespace raregistry::sim

@@ -10,7 +10,9 @@
 #define RAREGISTRY_SIM_SCENARIO_SCENARIO_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,6 +22,7 @@
 #include "sim/faults/fault_plan.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/cut_point.h"
+#include "sim/scenario/steps.h"
 #include "sim/world/sim_network.h"
 
 namespace raregistry::sim {
@@ -73,13 +76,18 @@ struct WorldConfig {
   // Damage to disks may take more copies than the cluster can spare
   // (fault_budget.h): then safety alone is demanded.
   bool beyond_minority = false;
+  // Nodes run inside the workloads' programs (clients/embedded_members.h).
+  bool embedded = false;
+  // `links` and the weather also apply to the workloads' processes.
+  bool program_links = false;
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, unfounded, clients,
                     length_us, heartbeat_us, election_us, segment_bytes, disk,
                     links, call_deadline_us, answer_us, lease_us, watch_us,
                     still_from_us, caught_up_us, degraded_sync_us, bounds, cut,
-                    watches, accounts, lying_disks, beyond_minority)
+                    watches, accounts, lying_disks, beyond_minority, embedded,
+                    program_links)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.
@@ -98,11 +106,26 @@ struct TimedOperation {
   bool operator==(const TimedOperation&) const = default;
 };
 
+// A workload of a scenario. Its name and options are those of a WorkloadKind.
+struct WorkloadSpec {
+  std::string name;
+  std::map<std::string, uint32_t> changed = {};  // options other than defaults
+
+  uint32_t Get(const std::string& option) const;
+  bool Has(const std::string& option) const { return Get(option) != 0; }
+  WorkloadSpec& Set(const std::string& option, uint32_t value);
+  bool operator==(const WorkloadSpec&) const = default;
+};
+
 struct Scenario {
   uint64_t seed = 0;
   WorldConfig config;
   FaultPlan plan;
   std::vector<TimedOperation> operations;  // by time
+  // Their processes follow the nodes and the protocol clients, in this order.
+  // They act and have faults of their own until `config.length_us`.
+  std::vector<WorkloadSpec> workloads = {};
+  EnabledSteps steps = {};
 
   bool operator==(const Scenario&) const = default;
 

@@ -12,7 +12,9 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "sim/scenario/mixed.h"
 #include "sim/scenario/scenario_text.h"
+#include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
 namespace {
@@ -151,7 +153,11 @@ void AppendFaults(const std::vector<std::string_view>& names,
                   std::vector<Fault>* faults) {
   if constexpr (kIndex < std::variant_size_v<Fault>) {
     using T = std::variant_alternative_t<kIndex, Fault>;
-    if (names.empty() ||
+    // These faults need a workload.
+    constexpr bool kAlone = !std::is_same_v<T, WipeDisk> &&
+                            !std::is_same_v<T, CloneNode> &&
+                            !std::is_same_v<T, LoseCluster>;
+    if ((names.empty() && kAlone) ||
         std::find(names.begin(), names.end(), T::kName) != names.end()) {
       faults->push_back(T());
     }
@@ -303,6 +309,31 @@ rc::Gen<Scenario> AnyScenario(Profile profile) {
         scenario.operations = operations;
         for (TimedOperation& operation : scenario.operations) {
           operation.client %= scenario.config.clients;
+        }
+        SortByTime(&scenario);
+        CHECK(Validate(scenario).ok());
+        return scenario;
+      });
+}
+
+rc::Gen<Scenario> AnyScenarioWith(const std::string& workload) {
+  return rc::gen::map(
+      rc::gen::pair(rc::gen::noShrink(rc::gen::resize(
+                        100, rc::gen::inRange<uint64_t>(0, kRaw))),
+                    AnyFaults(Profile::kAll)),
+      [workload](const auto& parts) {
+        Scenario scenario =
+            DrawMixed({.seed = parts.first, .seconds = 2 * kHealUs / 1'000'000},
+                      workload);
+        std::vector<TimedFault>& faults = scenario.plan.faults;
+        std::erase_if(faults, [](const TimedFault& timed) {
+          return !NeedsRejoin(timed.fault) &&
+                 !std::holds_alternative<ChangeRelease>(timed.fault) &&
+                 !std::holds_alternative<LoseCluster>(timed.fault);
+        });
+        for (const TimedFault& timed : parts.second) {
+          faults.push_back(timed);
+          if (!IsAllowed(scenario)) faults.pop_back();
         }
         SortByTime(&scenario);
         CHECK(Validate(scenario).ok());

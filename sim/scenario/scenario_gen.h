@@ -16,6 +16,10 @@ namespace raregistry::sim {
 // Four simulated seconds, healed after two. Every type of fault is in kAll by
 // itself; the narrower profiles name theirs.
 rc::Gen<Scenario> AnyScenario(Profile profile);
+// A scenario of mixed.h with this workload, or with any if the name is empty.
+// Its upgrades, lost disks and disasters stay, and its other faults are
+// generated.
+rc::Gen<Scenario> AnyScenarioWith(const std::string& workload);
 
 // As a file of testdata/scenarios: what RapidCheck prints of a failure can be
 // run alone, shrunk further and kept.

@@ -11,6 +11,9 @@
 
 #include "raft/base/fields.h"
 #include "sim/scenario/field_text.h"
+#include "sim/scenario/workload_text.h"
+#include "sim/scenario/workloads.h"
+#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {
@@ -302,7 +305,7 @@ std::string ToText(const Fault& fault) { return VariantText(fault); }
 
 std::string ToText(const Scenario& scenario) {
   // Whoever adds a part to these must write it here.
-  const auto& [seed, config, plan, operations] = scenario;
+  const auto& [seed, config, plan, operations, workloads, steps] = scenario;
   const auto& [faults, heal_at_us, lingering] = plan;
   std::string text = "seed " + std::to_string(seed) + "\n";
   const std::string words = JoinWords(WordsOf(config));
@@ -316,7 +319,7 @@ std::string ToText(const Scenario& scenario) {
   for (const TimedOperation& operation : operations) {
     text += OperationText(operation) + "\n";
   }
-  return text;
+  return text + WorkloadsText(workloads, steps);
 }
 
 std::string ToText(const ScenarioFile& file) {
@@ -422,7 +425,8 @@ absl::Status ReadExpectation(Line* line, ScenarioFile* file) {
   return line->End();
 }
 
-absl::Status ReadLine(Line line, ScenarioFile* file) {
+absl::Status ReadLine(Line line, ScenarioFile* file,
+                      std::optional<NamesLine>* names) {
   Scenario& scenario = file->scenario;
   FaultPlan& plan = scenario.plan;
   const std::string verb = line.Bare("seed, config, at, ...").value_or("");
@@ -454,10 +458,17 @@ absl::Status ReadLine(Line line, ScenarioFile* file) {
     return status.ok() ? ReadOperation(&line, &scenario.operations.back())
                        : status;
   }
+  if (verb == "names") {
+    FieldReader reader(line.Rest());
+    reader.Read(names->has_value() ? &**names : &names->emplace());
+    return reader.Finish();
+  }
+  if (verb == "workload") return ReadWorkload(line.Rest(), &scenario);
+  if (verb == "steps") return ReadSteps(line.Rest(), &scenario.steps);
   if (verb == "expect") return ReadExpectation(&line, file);
   return absl::InvalidArgumentError(
-      "a line begins with seed, config, at, heal, then, op or expect, not "
-      "\"" +
+      "a line begins with seed, config, at, heal, then, op, workload, steps "
+      "or expect, not \"" +
       verb + "\"");
 }
 
@@ -524,7 +535,7 @@ absl::Status Validate(const Scenario& scenario) {
     return Refuse("a limit of the nodes is 0 or above its maximum");
   }
   if (scenario.plan.heal_at_us < 0) return Refuse("heal is before the start");
-  const Process processes = config.nodes + config.clients;
+  const Process processes = SpareProcess(scenario);
   for (const TimedFault& timed : scenario.plan.faults) {
     if (timed.at_us < 0) return Refuse("a fault is before the start");
     if (config.degraded_sync_us > 0 && timed.at_us < kDegradedFromUs) {
@@ -547,10 +558,12 @@ absl::Status Validate(const Scenario& scenario) {
       return Refuse("clients of a scenario do not ask for a status");
     }
   }
-  return absl::OkStatus();
+  const std::string why = WhyInvalidWorkloads(scenario);
+  return why.empty() ? absl::OkStatus() : Refuse(why);
 }
 
 absl::StatusOr<ScenarioFile> ParseScenario(std::string_view text) {
+  std::optional<NamesLine> names;
   ScenarioFile file;
   size_t number = 0;
   while (!text.empty()) {
@@ -561,13 +574,18 @@ absl::StatusOr<ScenarioFile> ParseScenario(std::string_view text) {
     absl::StatusOr<std::vector<Word>> words = SplitWords(line);
     absl::Status status = words.status();
     if (status.ok() && !words->empty()) {
-      status = ReadLine(Line(*std::move(words)), &file);
+      status = ReadLine(Line(*std::move(words)), &file, &names);
     }
     if (!status.ok()) {
       return absl::InvalidArgumentError("line " + std::to_string(number) +
                                         ": " + std::string(status.message()));
     }
   }
+  if (names &&
+      (names->actors ? names->race || names->updates : names->broken_leases)) {
+    return Refuse("broken_leases needs actors; race and updates exclude them");
+  }
+  if (names.has_value()) Expand(*names, &file.scenario);
   SortByTime(&file.scenario);
   const absl::Status valid = Validate(file.scenario);
   if (!valid.ok()) return valid;

@@ -8,6 +8,9 @@
 //   heal 6000000
 //   then SlowDisk victim=leader percent=3000 length_us=2000000    lingers
 //   op 120000 client=2 Register registry="unique" key="hot-1" process=1
+//   workload actors programs=2 operators=yes      see sim/workloads
+//   names programs=2 http_clients=1               an abbreviation: NamesLine
+//   steps 4 action 3,7..9         enables only the listed steps; or: steps none
 //   expect safety committed_is_durable            or: expect ok
 //   expect seen role=leader term=2                what simulate --break finds
 //

@@ -14,6 +14,7 @@
 #include "raft/base/digest.h"
 #include "sim/scenario/every_field.h"
 #include "sim/scenario/field_text.h"
+#include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
 namespace {
@@ -107,11 +108,15 @@ TEST(ScenarioTextTest, EveryFaultIsReadBackEqual) {
   scenario.config.nodes = 9;
   scenario.config.clients = 900;  // the numbers set are processes of these
   scenario.plan.lingering = OneOfEach<Fault>();
-  for (const Fault& fault : OneOfEach<Fault>()) {
+  // These need a workload; name_scenario_test.cc reads them back.
+  std::erase_if(scenario.plan.lingering, [](const Fault& fault) {
+    return NeedsRejoin(fault) || std::holds_alternative<LoseCluster>(fault);
+  });
+  for (const Fault& fault : scenario.plan.lingering) {
     scenario.plan.faults.push_back({7, fault});
   }
   const Scenario read = Read(ToText(scenario)).scenario;
-  ASSERT_EQ(read.plan.faults.size(), 2 * std::variant_size_v<Fault>);
+  ASSERT_EQ(read.plan.faults.size(), 2 * (std::variant_size_v<Fault> - 3));
   for (size_t i = 0; i < read.plan.faults.size(); ++i) {
     EXPECT_TRUE(read.plan.faults[i] == scenario.plan.faults[i])
         << ToText(scenario.plan.faults[i].fault);
@@ -214,7 +219,8 @@ TEST(ScenarioTextTest, LeavesOutWhatIsUsual) {
 
 TEST(ScenarioTextTest, ErrorsNameTheLineAndTheField) {
   EXPECT_EQ(ErrorOf("seed 1\n\nsede 2\n"),
-            "line 3: a line begins with seed, config, at, heal, then, op or "
+            "line 3: a line begins with seed, config, at, heal, then, op, "
+            "workload, steps or "
             "expect, not \"sede\"");
   EXPECT_EQ(ErrorOf("at 5 PowerCut dwn_us=3"),
             "line 1: no field \"dwn_us\" here; there are down_us");

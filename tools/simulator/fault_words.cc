@@ -188,6 +188,20 @@ class FaultWords {
     return Who(f.victim) + " restarts after " + TimeWords(lasts_us_) + " on " +
            DiskWords(f.kind) + kWithinBudget;
   }
+  std::string operator()(const sim::WipeDisk& f) const {
+    return Who(f.victim) + " restarts after " + TimeWords(lasts_us_) + " on " +
+           (f.returns ? "the disk that it had lost" : "an empty disk") +
+           kWithinBudget;
+  }
+  std::string operator()(const sim::CloneNode& f) const {
+    return For(
+        Who(f.victim) + " has a clone " +
+        (f.with_disk ? "with a copy of its disk" : "with an empty disk"));
+  }
+  std::string operator()(const sim::LoseCluster& f) const {
+    return "all members are lost; the operator's method is " +
+           std::string(ToString(f.way_back));
+  }
   std::string operator()(const sim::ClockRate& f) const {
     return For(Clock(f.victim) +
                RateWords(std::clamp(f.rate_ppm, -sim::kClockRateMaxPpm,

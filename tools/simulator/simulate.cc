@@ -29,13 +29,14 @@
 #include "registry/checker/history/history.h"
 #include "sim/crash_points.h"
 #include "sim/disk_life.h"
+#include "sim/scenario/mixed.h"
+#include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
-#include "sim/workloads/rejoin/rejoin_world.h"
+#include "sim/simulation_counts.h"
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
 #include "tools/debugger/page/page.h"
 #include "tools/debugger/show.h"
-#include "tools/simulator/any_scenario.h"
 #include "tools/simulator/simulate_look.h"
 #include "tools/simulator/simulate_report.h"
 #include "tools/simulator/simulate_shrink.h"
@@ -51,7 +52,7 @@ constexpr int64_t kSeedMax = std::numeric_limits<int64_t>::max();
 
 struct Options {
   SweepOptions sweep;
-  std::string world = kClusterWorld;
+  std::string world = sim::kClusterWorld;
   NumberRange seeds{1, 1};
   NumberRange shard{0, 1};  // part .first of .last
   std::string json_out;     // a campaign's file
@@ -69,7 +70,7 @@ struct Options {
   std::string html;
   std::string history_out;
   std::string scenario_file;
-  std::optional<AnyScenarioFile> scenario;  // what was read there
+  std::optional<sim::ScenarioFile> scenario;  // what was read there
   bool shrink = false;
   std::string scenario_out;
 
@@ -120,12 +121,19 @@ sim::SeedOptions FirstOf(const SweepOptions& sweep) {
   return first;
 }
 
+sim::Scenario WithSeed(sim::Scenario scenario, uint64_t seed) {
+  scenario.seed = seed;
+  return scenario;
+}
+
 // The one scenario that is asked for.
-AnyScenario ScenarioOf(const Options& options) {
-  if (!options.scenario.has_value()) {
-    return Draw(options.world, FirstOf(options.sweep));
-  }
-  return WithSeed(options.scenario->scenario, options.sweep.first_seed);
+sim::Scenario ScenarioOf(const Options& options) {
+  const sim::SeedOptions first = FirstOf(options.sweep);
+  if (options.scenario.has_value())
+    return WithSeed(options.scenario->scenario, first.seed);
+  return options.world == sim::kClusterWorld
+             ? sim::ScenarioOf(first)
+             : sim::DrawWorld(options.world, first);
 }
 
 bool WriteHistory(const std::string& file, const sim::Scenario& scenario) {
@@ -214,7 +222,10 @@ int Tell(const Options& options, const SweepRecord& record) {
   }
   const SweepResult& result = record.result;
   if (!result.failures.empty()) return ExitCode(result.failures);
-  return options.require_effects && IsVoid(result) ? kExitVoid : 0;
+  if (!options.require_effects || !IsVoid(result)) return 0;
+  std::fprintf(stderr,
+               "simulate: too few faults took effect; try more seeds\n");
+  return kExitVoid;
 }
 
 int RunMerge(const Options& options) {
@@ -277,18 +288,6 @@ int ShowRun(const Options& options) {
   return result.failures.empty() ? *shown : ExitCode(result.failures);
 }
 
-absl::Status LookAtRun(const Options& options) {
-  if (options.world == kRejoinWorld) {
-    // Only nodes take steps in its trail.
-    return LookClosely(
-        std::bind_front(sim::SimulateRejoin, options.sweep.first_seed),
-        UINT32_MAX, options.look);
-  }
-  const AnyScenario scenario = ScenarioOf(options);
-  return LookClosely(std::bind_front(SimulateAny, scenario),
-                     BaseOf(scenario).config.nodes, options.look);
-}
-
 int Run(Options options) {
   if (options.merge) return RunMerge(options);
   const std::vector<NumberRange> part =
@@ -301,7 +300,7 @@ int Run(Options options) {
   }
   if (options.show.wanted() || !options.html.empty()) return ShowRun(options);
   if (options.look.wanted()) {
-    const absl::Status status = LookAtRun(options);
+    const absl::Status status = LookClosely(ScenarioOf(options), options.look);
     if (!status.ok()) return Usage(status);
   }
   const absl::StatusOr<SweepRecord> record = RunSweep(options);
@@ -310,7 +309,7 @@ int Run(Options options) {
     return ShrinkAndTell(options, record->result);
   }
   if (!options.history_out.empty() &&
-      !WriteHistory(options.history_out, BaseOf(ScenarioOf(options)))) {
+      !WriteHistory(options.history_out, ScenarioOf(options))) {
     return kExitUsage;
   }
   if (!options.scenario_out.empty()) {
@@ -341,12 +340,12 @@ void DeclareSeeds(Flags* flags, Options* options) {
         return ParseRange(text, &options->seeds);
       },
       "A..B", "a run for each of these");
-  flags->Choice("world", &options->world, Worlds(),
+  flags->Choice("world", &options->world, sim::Worlds(),
                 "the clients: single requests, programs that hold names, HTTP "
                 "clients, programs that wait for updates, "
                 "200 programs that want one name, one writer while nodes "
-                "lose their disks and rejoin, programs that host actors, or "
-                "HTTP clients that write records");
+                "lose their disks and rejoin, programs that host actors, "
+                "HTTP clients that write records, or a random mix");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Number("seconds", &each->seconds, 1, 3600, "S",
                 "simulated length of a run");
@@ -462,20 +461,24 @@ absl::Status ChoosePlaces(Options* options) {
 void ChooseWorld(Options* options) {
   if (options->scenario.has_value()) {
     // What it leaves open, the seed decides: that of the file, or others.
-    const AnyScenario& scenario = options->scenario->scenario;
+    const sim::Scenario& scenario = options->scenario->scenario;
     if (!options->seeds_given && !options->seed.has_value()) {
-      options->seeds = {BaseOf(scenario).seed, BaseOf(scenario).seed};
+      options->seeds = {scenario.seed, scenario.seed};
     }
     options->sweep.simulate = [scenario](const sim::SeedOptions& one) {
-      return SimulateAny(WithSeed(scenario, one.seed));
+      return sim::Simulate(WithSeed(scenario, one.seed));
     };
-  } else if (options->world != kClusterWorld) {
+  } else if (options->world != sim::kClusterWorld) {
     options->sweep.world = options->world;
-    options->sweep.simulate =
-        [world = options->world](const sim::SeedOptions& one) {
-          return world == kRejoinWorld ? sim::SimulateRejoin(one.seed)
-                                       : SimulateAny(Draw(world, one));
-        };
+    std::vector<std::string> pairs;
+    if (options->world == sim::kMixedWorld && !options->one())
+      pairs = sim::AllowedPairs();
+    options->sweep.simulate = [world = options->world,
+                               pairs](const sim::SeedOptions& one) {
+      sim::SimulationResult result = sim::Simulate(sim::DrawWorld(world, one));
+      sim::RequirePairs(pairs, &result);
+      return result;
+    };
   }
 }
 
@@ -493,23 +496,16 @@ std::string Check(const absl::StatusOr<std::vector<std::string>>& words,
   if (one && !options.one() && options.show.breaks.empty()) {
     return "what is said of one run needs one seed (--seed=N) or a --scenario";
   }
-  if (options.world == kRejoinWorld &&
-      (options.show.wanted() || !options.html.empty() || options.shrink ||
-       !options.scenario_out.empty())) {
-    return "--world=rejoin has no scenarios to show or shrink; inspect a run "
-           "with --verbose or --steps";
-  }
-  const bool drawn_names = options.world != kClusterWorld;
+  const bool drawn_names = options.world != sim::kClusterWorld;
   if (drawn_names && options.scenario.has_value()) {
     return "a --scenario has its own world; omit --world";
   }
-  const bool read_names =
-      options.scenario.has_value() &&
-      std::holds_alternative<sim::NameScenario>(options.scenario->scenario);
+  const bool read_names = options.scenario.has_value() &&
+                          !options.scenario->scenario.workloads.empty();
   if ((drawn_names || read_names) && !options.history_out.empty()) {
     return "--history_out needs --world=cluster";
   }
-  return WhyNotDrawn(options.world, options.sweep.each);
+  return sim::WhyNotDrawn(options.world, options.sweep.each);
 }
 
 int Main(const std::vector<std::string>& args) {
@@ -523,9 +519,13 @@ int Main(const std::vector<std::string>& args) {
   flags.Switch("help", &help, "this text");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (words.ok() && !options.scenario_file.empty()) {
-    absl::StatusOr<AnyScenarioFile> read = ReadScenario(options.scenario_file);
+    absl::StatusOr<sim::ScenarioFile> read =
+        ReadScenario(options.scenario_file);
     if (!read.ok()) return Usage(read.status());
     options.scenario = *std::move(read);
+  }
+  if (options.nodes.has_value()) {
+    options.sweep.each.nodes = static_cast<uint32_t>(*options.nodes);
   }
   const std::string error = Check(words, options);
   if (help || !error.empty()) {
@@ -535,9 +535,6 @@ int Main(const std::vector<std::string>& args) {
     return help ? 0 : kExitUsage;
   }
   options.sweep.jobs = static_cast<int>(options.jobs);
-  if (options.nodes.has_value()) {
-    options.sweep.each.nodes = static_cast<uint32_t>(*options.nodes);
-  }
   if (options.seed.has_value()) {
     options.seeds.first = options.seeds.last =
         static_cast<uint64_t>(*options.seed);

@@ -43,15 +43,15 @@ void AppendDigest(std::ofstream* out, uint64_t step, uint64_t digest) {
 
 }  // namespace
 
-absl::Status LookClosely(
-    const std::function<sim::SimulationResult(const sim::Observers&)>& run,
-    uint32_t nodes, const LookOptions& options) {
+absl::Status LookClosely(const sim::Scenario& scenario,
+                         const LookOptions& options) {
   sim::Observers observers;
   if (options.narrative) observers.narrator = PrintLine;
   if (options.steps.has_value() || options.steps_us.has_value()) {
-    observers.trail.on_step = [nodes](const sim::Step& step) {
-      PrintStep(step, nodes);
-    };
+    observers.trail.on_step =
+        [nodes = scenario.config.nodes](const sim::Step& step) {
+          PrintStep(step, nodes);
+        };
   }
   if (options.steps.has_value()) {
     observers.trail.first = options.steps->first;
@@ -69,7 +69,7 @@ absl::Status LookClosely(
       AppendDigest(&trail, step, digest);
     };
   }
-  const sim::SimulationResult result = run(observers);
+  const sim::SimulationResult result = sim::Simulate(scenario, observers);
   std::fflush(stdout);
   if (options.trail_out.empty()) return absl::OkStatus();
   if (result.steps % kStepsPerDigest != 0) {

@@ -4,13 +4,12 @@
 #define RAREGISTRY_TOOLS_SIMULATOR_SIMULATE_LOOK_H_
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "absl/status/status.h"
+#include "sim/scenario/scenario.h"
 #include "tools/common/args.h"
-#include "tools/simulator/any_scenario.h"
 
 namespace raregistry::tools {
 
@@ -29,13 +28,12 @@ struct LookOptions {
   }
 };
 
-// Calls `run` in this process and tells stdout what is wanted, as it
+// Runs `scenario` in this process and tells stdout what is wanted, as it
 // happens: what it says last is what it was at. The trail's file has a line
 // "STEP DIGEST" every 64 steps and one for the last. Fails if it cannot be
 // written.
-absl::Status LookClosely(
-    const std::function<sim::SimulationResult(const sim::Observers&)>& run,
-    uint32_t nodes, const LookOptions& options);
+absl::Status LookClosely(const sim::Scenario& scenario,
+                         const LookOptions& options);
 
 }  // namespace raregistry::tools
 

@@ -35,13 +35,16 @@ expect 0 "2 runs, 0 failed" --scenario=three --seeds=8..9
 expect 0 ": action 1" --scenario=three --verbose
 expect 0 'type="WatchNames"' --scenario=three --steps_us=0..400000
 expect 0 " leads term " --scenario=three --story --html=page.html
-expect 0 "" --world=actors --profile=healthy --seconds=1 --seed=1 --html=actors.html
-grep -oE '[A-Za-z0-9+/=]{300,}' actors.html | base64 -d |
+printf '%s\n' 'config clients=1 length_us=2000000' 'heal 1' workload\ {actors,names,http,backups,writer} >all
+expect 0 "" --scenario=all --html=all.html
+grep -oE '[A-Za-z0-9+/=]{300,}' all.html | base64 -d |
   python3 -c 'import sys, zlib; print(zlib.decompress(sys.stdin.buffer.read()))' >page.data
-if ! grep -q 'call 1: ' page.data; then
-  echo "the page shows no actor calls"
-  failures=$((failures + 1))
-fi
+for call in ': append rooms/' 'hold names/' 'PUT /v1/' 'backup from ' 'Register{'; do
+  if ! grep -qF "$call" page.data; then
+    echo "the page shows no call with '$call'"
+    failures=$((failures + 1))
+  fi
+done
 expect 0 "1 runs, 0 failed" --world=race --profile=healthy --seconds=1 --seed=1
 expect 15 "never happened: leaders_lost" --world=names --profile=healthy --seeds=1..2 --require_effects
 
@@ -54,13 +57,14 @@ names
 END
 expect 10 "4 runs, 4 failed" --scenario=lying --seeds=1..4
 
-# The advice after a failure names only flags that the run's world accepts.
-"$simulate" --scenario=lying --seed=1 --json >failed.json 2>/dev/null || true
-sed 's/"options":"[^"]*"/"options":"--world=rejoin"/' failed.json >rejoin.json
-expect 10 "html=FILE: the run as a page" --merge failed.json
-expect 10 "verbose: what happened in the run" --merge rejoin.json
+# Only the mixed world requires pairs of workload and fault.
+expect 15 "never happened: actors+restore" --world=mixed --profile=healthy --seconds=1 --seeds=1..2 --require_effects
+expect 0 "actors under: " --world=actors --profile=process --seconds=4 --seeds=1..2
+expect 0 "enrollments" --world=rejoin --seconds=2 --seed=1 --scenario_out=rejoin
+expect 0 "$(grep -o 'digest [0-9a-f]*' out)" --scenario=rejoin
 
 expect 2 "is not one of cluster|names|http|updates|race" --world=moon
+expect 2 "at most 5 nodes" --world=rejoin --nodes=7
 expect 2 "need --world=cluster" --world=names --crash_points=1
 expect 2 "--profile=quiet needs --world=cluster" --world=race --profile=quiet
 expect 2 "--history_out needs --world=cluster" --scenario=three --history_out=history

@@ -1,10 +1,29 @@
 #include "tools/simulator/simulate_report.h"
 
 #include <cstdio>
-
-#include "tools/simulator/any_scenario.h"
+#include <map>
 
 namespace raregistry::tools {
+namespace {
+
+// Prints a line for each workload, with its number of runs under each fault.
+void PrintPairs(const SweepResult& result) {
+  std::map<std::string, std::string> lines;
+  for (const auto* counts : {&result.faults, &result.counts}) {
+    for (const auto& [name, runs] : *counts) {
+      const size_t plus = name.find('+');
+      if (plus == name.npos || runs == 0) continue;
+      std::string& line = lines[name.substr(0, plus)];
+      line += (line.empty() ? "" : ", ") + name.substr(plus + 1) + " " +
+              std::to_string(runs);
+    }
+  }
+  for (const auto& [workload, line] : lines) {
+    std::printf("  %s under: %s\n", workload.c_str(), line.c_str());
+  }
+}
+
+}  // namespace
 
 void PrintSummary(const SweepResult& result, bool details) {
   std::printf(
@@ -29,6 +48,7 @@ void PrintSummary(const SweepResult& result, bool details) {
     }
     return;
   }
+  PrintPairs(result);
   for (const std::string& name : FaultsWithoutEffect(result)) {
     std::printf("  never happened: %s\n", name.c_str());
   }
@@ -45,11 +65,8 @@ void PrintFailure(const SweepFailure& failure, const std::string& options,
           : "reproduce: ./bazelw run //tools:simulate -- --scenario=" +
                 scenario + " --seed=" + std::to_string(failure.seed);
   const char* const advice =
-      options.starts_with(std::string("--world=") + kRejoinWorld)
-          ? "--verbose: what happened in the run; --steps=A..B: those steps in "
-            "detail"
-          : "--html=FILE: the run as a page to look at; --shrink: the smallest "
-            "scenario that fails like it";
+      "--html=FILE: the run as a page to look at; --shrink: the smallest "
+      "scenario that fails like it";
   std::fprintf(stderr, "seed %llu: %s, %s: %s\n%s\n(%s)\n",
                static_cast<unsigned long long>(failure.seed),
                failure.kind.c_str(), failure.checker.c_str(),

@@ -9,7 +9,6 @@
 #include "registry/text/json.h"
 #include "sim/scenario/scenario_edit.h"
 #include "sim/simulation.h"
-#include "sim/workloads/names/name_shrink.h"
 #include "tools/common/caller_path.h"
 
 namespace raregistry::tools {
@@ -35,7 +34,7 @@ int64_t CpuMicros() {
 
 // Runs a scenario in a process of its own, so that a CHECK that fails is an
 // outcome like others.
-SweepResult SweepAlone(const AnyScenario& scenario) {
+SweepResult SweepAlone(const sim::Scenario& scenario) {
   // Not sealed: a process for each of hundreds of runs.
   const SweepOptions options{.patience_seconds = kPatienceSeconds,
                              .sealed = false,
@@ -44,30 +43,22 @@ SweepResult SweepAlone(const AnyScenario& scenario) {
                                if (!std::freopen("/dev/null", "w", stderr)) {
                                  return sim::SimulationResult();
                                }
-                               return SimulateAny(scenario);
+                               return sim::Simulate(scenario);
                              }};
   return Sweep(options, nullptr);
 }
 
-sim::Outcome RunAlone(const AnyScenario& scenario) {
+sim::Outcome RunAlone(const sim::Scenario& scenario) {
   const SweepResult result = SweepAlone(scenario);
   return {.verdict = VerdictOf(result),
           .events = sim::CostOf(result.events, result.counts),
           .end_us = result.simulated_us};
 }
 
-template <typename S>
-ShrinkReport ReportOf(const sim::ShrunkOf<S>& shrunk) {
-  return {.file = {shrunk.scenario, shrunk.verdict},
-          .runs = shrunk.runs,
-          .gave_up = shrunk.gave_up};
-}
-
 // The number of steps that a scenario enables, if it lists them.
-std::optional<uint64_t> ListedSteps(const AnyScenario& scenario) {
-  const auto* names = std::get_if<sim::NameScenario>(&scenario);
-  if (names == nullptr || !names->steps.has_value()) return std::nullopt;
-  return sim::CountSteps(*names->steps);
+std::optional<uint64_t> ListedSteps(const sim::Scenario& scenario) {
+  if (!scenario.steps.has_value()) return std::nullopt;
+  return sim::CountSteps(*scenario.steps);
 }
 
 std::string StepsText(const ShrinkReport& report) {
@@ -80,19 +71,19 @@ std::string StepsText(const ShrinkReport& report) {
 
 }  // namespace
 
-absl::StatusOr<AnyScenarioFile> ReadScenario(const std::string& file) {
+absl::StatusOr<sim::ScenarioFile> ReadScenario(const std::string& file) {
   std::ifstream in(CallerPath(file), std::ios::binary);
   if (!in) return absl::NotFoundError("cannot read " + file);
   const std::string text{std::istreambuf_iterator<char>(in),
                          std::istreambuf_iterator<char>()};
-  absl::StatusOr<AnyScenarioFile> scenario = ParseAnyScenario(text);
+  absl::StatusOr<sim::ScenarioFile> scenario = sim::ParseScenario(text);
   if (scenario.ok()) return scenario;
   return absl::InvalidArgumentError(file + ": " +
                                     std::string(scenario.status().message()));
 }
 
 absl::Status WriteScenario(const std::string& file,
-                           const AnyScenarioFile& scenario) {
+                           const sim::ScenarioFile& scenario) {
   std::ofstream out(CallerPath(file), std::ios::binary);
   out << ToText(scenario);
   out.close();
@@ -121,26 +112,26 @@ int ExitCodeOf(const sim::Verdict& expected, const SweepResult& result) {
   return verdict.ok() ? kExitUnexpected : ExitCode(result.failures);
 }
 
-absl::StatusOr<ShrinkReport> ShrinkFailure(const AnyScenario& failing) {
+absl::StatusOr<ShrinkReport> ShrinkFailure(const sim::Scenario& failing) {
   const SweepResult first = SweepAlone(failing);
   if (first.failures.empty()) {
     return absl::FailedPreconditionError(
         "it does not fail when it is run alone: what failed depends on more "
         "than the scenario");
   }
-  const auto* names = std::get_if<sim::NameScenario>(&failing);
   const int64_t before_us = CpuMicros();
-  ShrinkReport report = names != nullptr
-                            ? ReportOf(sim::ShrinkNames(*names, RunAlone))
-                            : ReportOf(sim::Shrink(BaseOf(failing), RunAlone));
+  const sim::Shrunk shrunk = sim::Shrink(failing, RunAlone);
+  ShrinkReport report{.file = {shrunk.scenario, shrunk.verdict},
+                      .runs = shrunk.runs,
+                      .gave_up = shrunk.gave_up};
   report.cpu_us = CpuMicros() - before_us;
-  report.faults_before = sim::FaultsOf(BaseOf(failing));
-  report.operations_before = BaseOf(failing).operations.size();
-  if (names != nullptr && first.events > 0) {
+  report.faults_before = sim::FaultsOf(failing);
+  report.operations_before = failing.operations.size();
+  if (!failing.workloads.empty() && first.events > 0) {
     report.steps_before = first.operations_min;
   }
-  const absl::StatusOr<AnyScenarioFile> read =
-      ParseAnyScenario(ToText(report.file));
+  const absl::StatusOr<sim::ScenarioFile> read =
+      sim::ParseScenario(ToText(report.file));
   report.fails_alone =
       read.ok() && RunAlone(read->scenario).verdict == report.file.expect;
   return report;
@@ -152,8 +143,8 @@ std::string ToText(const ShrinkReport& report, const std::string& out) {
       counts, sizeof counts,
       "# %zu faults (of %zu), %zu operations (of %zu)%s; %llu runs, %lld.%lld "
       "CPU seconds%s\n",
-      sim::FaultsOf(BaseOf(report.file.scenario)), report.faults_before,
-      BaseOf(report.file.scenario).operations.size(), report.operations_before,
+      sim::FaultsOf(report.file.scenario), report.faults_before,
+      report.file.scenario.operations.size(), report.operations_before,
       StepsText(report).c_str(), static_cast<unsigned long long>(report.runs),
       static_cast<long long>(report.cpu_us / 1'000'000),
       static_cast<long long>(report.cpu_us / 100'000 % 10),
@@ -173,10 +164,9 @@ std::string ToJson(const ShrinkReport& report) {
   json.Key("kind").Text(report.file.expect->kind);
   json.Key("checker").Text(report.file.expect->checker);
   json.Key("faults_before").Unsigned(report.faults_before);
-  json.Key("faults").Unsigned(sim::FaultsOf(BaseOf(report.file.scenario)));
+  json.Key("faults").Unsigned(sim::FaultsOf(report.file.scenario));
   json.Key("operations_before").Unsigned(report.operations_before);
-  json.Key("operations")
-      .Unsigned(BaseOf(report.file.scenario).operations.size());
+  json.Key("operations").Unsigned(report.file.scenario.operations.size());
   if (report.steps_before.has_value()) {
     json.Key("steps_before").Unsigned(*report.steps_before);
   }

@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/shrink.h"
-#include "tools/simulator/any_scenario.h"
 #include "tools/sweep/simulate_sweep.h"
 
 namespace raregistry::tools {
@@ -21,9 +20,9 @@ namespace raregistry::tools {
 inline constexpr int kExitUnexpected = 16;
 
 // Files are named as the caller sees them. Errors name the file, and its line.
-absl::StatusOr<AnyScenarioFile> ReadScenario(const std::string& file);
+absl::StatusOr<sim::ScenarioFile> ReadScenario(const std::string& file);
 absl::Status WriteScenario(const std::string& file,
-                           const AnyScenarioFile& scenario);
+                           const sim::ScenarioFile& scenario);
 
 // How the one run of a sweep has ended. A CHECK that failed goes by its place:
 // "crash raft.cc:12".
@@ -34,7 +33,7 @@ sim::Verdict VerdictOf(const SweepResult& result);
 int ExitCodeOf(const sim::Verdict& expected, const SweepResult& result);
 
 struct ShrinkReport {
-  AnyScenarioFile file;  // expects the verdict
+  sim::ScenarioFile file;  // expects the verdict
   uint64_t runs = 0;
   bool gave_up = false;
   size_t faults_before = 0;
@@ -47,7 +46,7 @@ struct ShrinkReport {
   bool fails_alone = false;
 };
 // FailedPrecondition if `failing` does not fail in a process of its own.
-absl::StatusOr<ShrinkReport> ShrinkFailure(const AnyScenario& failing);
+absl::StatusOr<ShrinkReport> ShrinkFailure(const sim::Scenario& failing);
 // For people, with the command that repeats it; `out`: where the scenario is
 // written to, or empty.
 std::string ToText(const ShrinkReport& report, const std::string& out);

@@ -24,25 +24,30 @@ raft::NodeId MemberOf(const NodeStep& step) {
 
 // Runs `scenario`, and reports each call when it ends. Calls without a result
 // follow at the end of the run.
-void SimulateWithCalls(const AnyScenario& scenario, sim::Observers observers,
+void SimulateWithCalls(const sim::Scenario& scenario, sim::Observers observers,
                        const RunObserver& observer) {
-  std::map<uint64_t, RunObserver::ProgramCall> open;
+  std::map<std::pair<sim::Process, std::string>, RunObserver::ProgramCall> open;
   if (observer.on_call) {
-    observers.calls = [&](const sim::Observers::Call& call) {
+    observers.calls = [&](const sim::ShownCall& call) {
       const raft::Time at(call.at.value());
-      RunObserver::ProgramCall& shown = open[call.number];
-      if (!call.result.has_value()) {
-        shown = {call.program, call.text, at, at, "open", false};
-        return;
+      const std::pair key(call.process, call.id);
+      if (!call.text.empty()) {
+        open[key] = {absl::StrCat("client ", call.process),
+                     call.text,
+                     at,
+                     at,
+                     "open",
+                     false};
+      } else if (const auto ended = open.extract(key)) {
+        RunObserver::ProgramCall& shown = ended.mapped();
+        shown.end = at;
+        shown.result = call.result;
+        shown.ok = call.result == "ok";
+        observer.on_call(shown);
       }
-      shown.end = at;
-      shown.result = ToString(*call.result);
-      shown.ok = call.result == registry::Error::kOk;
-      observer.on_call(shown);
-      open.erase(call.number);
     };
   }
-  const raft::Time end(SimulateAny(scenario, observers).simulated_us);
+  const raft::Time end(sim::Simulate(scenario, observers).simulated_us);
   for (auto& [number, call] : open) {
     call.end = end;
     observer.on_call(call);
@@ -51,7 +56,7 @@ void SimulateWithCalls(const AnyScenario& scenario, sim::Observers observers,
 
 }  // namespace
 
-SimulatedRun::SimulatedRun(AnyScenario scenario)
+SimulatedRun::SimulatedRun(sim::Scenario scenario)
     : scenario_(std::move(scenario)) {
   MessageMatcher matcher;
   std::map<uint32_t, Place> turns;  // of each node, under way
@@ -63,7 +68,7 @@ SimulatedRun::SimulatedRun(AnyScenario scenario)
     if (std::holds_alternative<raft::Flush>(step.event)) turn = {};
   };
   observers.nodes.on_end = [&](uint32_t node) { turns.erase(node); };
-  const sim::SimulationResult result = SimulateAny(scenario_, observers);
+  const sim::SimulationResult result = sim::Simulate(scenario_, observers);
   matches_ = matcher.Match();
   steps_ = result.steps;
   end_us_ = result.simulated_us;
@@ -123,21 +128,20 @@ void SimulatedRun::Play(const TurnBuilderOptions& options,
   observers.notes = [&](const sim::Observers::Note& note) {
     if (!wanted || !observer.on_note) return;
     if (note.kind == "violation") end_turns();
-    observer.on_note(NoteInWords(note, BaseOf(scenario_)));
+    observer.on_note(NoteInWords(note, scenario_));
   };
   SimulateWithCalls(scenario_, std::move(observers), observer);
 }
 
 size_t SimulatedRun::voters() const {
-  const uint32_t first = BaseOf(scenario_).config.first_voters;
-  return first == 0 ? BaseOf(scenario_).config.nodes : first;
+  const uint32_t first = scenario_.config.first_voters;
+  return first == 0 ? scenario_.config.nodes : first;
 }
 
 std::string SimulatedRun::Headline() const {
-  return absl::StrCat("seed ", BaseOf(scenario_).seed, ": ",
-                      BaseOf(scenario_).config.nodes, " members, ",
-                      Seconds(raft::Duration(end_us_)), ", ", Grouped(steps_),
-                      " steps");
+  return absl::StrCat("seed ", scenario_.seed, ": ", scenario_.config.nodes,
+                      " members, ", Seconds(raft::Duration(end_us_)), ", ",
+                      Grouped(steps_), " steps");
 }
 
 }  // namespace raregistry::tools

@@ -9,16 +9,16 @@
 #include <string>
 
 #include "raft/base/types.h"
+#include "sim/scenario/scenario.h"
 #include "tools/debugger/run.h"
 #include "tools/debugger/turn_builder.h"
-#include "tools/simulator/any_scenario.h"
 
 namespace raregistry::tools {
 
 class SimulatedRun : public Run {
  public:
   // Runs the scenario once, to learn which messages arrive.
-  explicit SimulatedRun(AnyScenario scenario);
+  explicit SimulatedRun(sim::Scenario scenario);
 
   void Play(const TurnBuilderOptions& options,
             const RunObserver& observer) const override;
@@ -28,7 +28,7 @@ class SimulatedRun : public Run {
   std::string Fine() const override { return "no rule was broken"; }
 
  private:
-  AnyScenario scenario_;
+  sim::Scenario scenario_;
   std::map<raft::NodeId, Matches> matches_;
   uint64_t steps_ = 0;
   int64_t end_us_ = 0;

@@ -26,17 +26,18 @@ bool Same(const DiskState& a, const DiskState& b) {
 
 }  // namespace
 
-std::string DurableLog::OnPersist(const raft::Persist& persist) {
+std::string DurableLog::OnPersist(const raft::Persist& persist,
+                                  uint64_t origin) {
   uint64_t keep = asked_.size();
   if (persist.truncate_from > Index(0)) {
-    keep = std::min<uint64_t>(keep, persist.truncate_from.value() - 1);
+    keep = std::min<uint64_t>(keep, persist.truncate_from.value() - origin - 1);
   }
   if (persist.base != raft::EntryId()) keep = 0;
   Pending pending{.token = persist.token,
                   .term = persist.term,
                   .vote = persist.vote,
                   .keep = keep,
-                  .base = persist.base.index,
+                  .base = std::max(persist.base.index, Index(origin)) - origin,
                   .in_parts = raft::storage::BatchBytes({&persist, 1}) >
                               kStorage.batch_bytes()};
   asked_.resize(keep);
@@ -49,7 +50,7 @@ std::string DurableLog::OnPersist(const raft::Persist& persist) {
     pending.marks.push_back(asked_.back());
   }
   for (const raft::Entry& entry : persist.entries) {
-    if (entry.index != Index(asked_.size() + 1)) {
+    if (entry.index != Index(origin + asked_.size() + 1)) {
       return "a persist skips from index " + std::to_string(asked_.size()) +
              " to " + Text(entry.index);
     }

@@ -37,8 +37,8 @@ class DurableLog {
   // Of the cluster; must outlive this.
   explicit DurableLog(const CommittedLog* committed);
 
-  // Empty, or what is wrong.
-  std::string OnPersist(const raft::Persist& persist);
+  // Empty, or what is wrong. This class counts indexes from `origin`.
+  std::string OnPersist(const raft::Persist& persist, uint64_t origin = 0);
   std::string OnPersistDone(raft::PersistToken token);
   // A snapshot that covers everything up to `last` is durable. A boot goes on
   // from it if the log does not hold its end.

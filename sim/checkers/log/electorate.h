@@ -27,12 +27,22 @@ constexpr Electorate AllOf(uint32_t nodes) {
   return static_cast<Electorate>((uint64_t{1} << nodes) - 1);
 }
 
-// Of a simulated cluster, where the node of slot n is node n - 1.
+// The checkers number the copies of the log. The first incarnation of slot n is
+// copy n - 1. In a cluster whose nodes rejoin, each later one is another copy.
+inline constexpr uint32_t kRejoiningNodesMax = 5;
+inline constexpr uint32_t kIncarnationsMax = 6;
+inline constexpr uint32_t kNoCopy = kRejoiningNodesMax * kIncarnationsMax;
+constexpr uint32_t CopyOf(raft::NodeId node) {
+  if (node.incarnation == 0 || node.incarnation > kIncarnationsMax)
+    return kNoCopy;
+  return node.slot - 1U + kRejoiningNodesMax * (node.incarnation - 1U);
+}
+
 inline std::vector<Electorate> ElectoratesOf(const raft::Membership& members) {
   Electorate before = 0;
   Electorate after = 0;
   for (const raft::Member& member : members.members) {
-    const Electorate one = Electorate{1} << (member.node.slot - 1);
+    const Electorate one = Electorate{1} << CopyOf(member.node);
     if (member.before == raft::Standing::kVoter) before |= one;
     if (member.after == raft::Standing::kVoter) after |= one;
   }

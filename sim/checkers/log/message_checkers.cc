@@ -74,7 +74,7 @@ std::string WhyNotOnDisk(const raft::Message& message, raft::NodeId self,
     return "the vote on the disk is " + raft::ToString(disk.vote);
   }
   if (const Index match = AcknowledgedBy(message);
-      match > Index(disk.log->size())) {
+      match > Index(disk.origin + disk.log->size())) {
     return "the log on the disk ends at " + std::to_string(disk.log->size());
   }
   return "";

@@ -19,6 +19,7 @@ struct OnDisk {
   raft::Term term;
   raft::NodeId vote;
   const std::vector<Mark>* log = nullptr;
+  uint64_t origin = 0;  // the index before the first mark
 };
 
 // What a message says must be on the sender's disk before it leaves: the

@@ -1,6 +1,7 @@
 #include "sim/workloads/actors/call_history.h"
 
 #include <iterator>
+#include <sstream>
 
 #include "sim/workloads/actors/application.h"
 
@@ -23,17 +24,7 @@ uint64_t CallHistory::Begin(const std::string& caller, const std::string& type,
                     .method = method,
                     .object = object,
                     .version_at_start = object->summaries.size() - 1};
-  Notify(number);
   return number;
-}
-
-void CallHistory::Notify(uint64_t number) const {
-  if (!observer_) return;
-  const Call& call = calls_.at(number);
-  observer_(number, call.caller,
-            "call " + std::to_string(number) + ": " + call.method + " " +
-                call.type + "/" + call.key,
-            call.result);
 }
 
 void CallHistory::OnAttempt(const registry::CallRequest& request) {
@@ -73,6 +64,23 @@ void CallHistory::OnSaved(const registry::SaveRecord& save,
                        "]");
 }
 
+// A recovered disk can have writes that were never committed.
+void CallHistory::OnRecovery(const registry::StateMachine& state) {
+  for (auto& [name, object] : objects_) {
+    if (name.first == kVolatileType) continue;
+    const auto* stored = state.FindRecord(name.first, name.second);
+    object.state = stored == nullptr ? "" : stored->value;
+    std::istringstream list(object.state);
+    for (uint64_t number = 0; list >> number; list.ignore()) {
+      Call& call = calls_.at(number);
+      if (call.version.has_value()) continue;
+      call.version = object.summaries.size();
+      CheckRefusal(number);
+    }
+    object.summaries.push_back(SummaryOf(object.state));
+  }
+}
+
 void CallHistory::Commit(uint64_t number) {
   Call& call = calls_.at(number);
   if (call.version.has_value()) {
@@ -89,7 +97,6 @@ void CallHistory::OnResult(uint64_t number, registry::Error error,
                            const std::string& text) {
   Call& call = calls_.at(number);
   call.result = error;
-  Notify(number);
   if (error == registry::Error::kOk) {
     call.method == kGet ? CheckRead(number, text) : CheckWrite(number, text);
   } else if (error == registry::Error::kOutcomeUnknown) {

@@ -12,7 +12,6 @@
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_CALL_HISTORY_H_
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -23,6 +22,7 @@
 #include "raft/base/fields.h"
 #include "registry/calls/calls_codec.h"
 #include "registry/protocol/command.h"
+#include "registry/state/state_machine.h"
 #include "sim/checkers/log/violation.h"
 
 namespace raregistry::sim {
@@ -47,12 +47,6 @@ class CallHistory {
  public:
   explicit CallHistory(Violations* violations) : violations_(violations) {}
 
-  // The observer is called when a call begins, and again with its result.
-  using Observer = std::function<void(
-      uint64_t number, const std::string& caller, const std::string& text,
-      std::optional<registry::Error> result)>;
-  void SetObserver(Observer observer) { observer_ = std::move(observer); }
-
   // Returns the call's number, which is also the text of its request.
   uint64_t Begin(const std::string& caller, const std::string& type,
                  const std::string& key, const std::string& method);
@@ -63,6 +57,8 @@ class CallHistory {
   void OnSaved(const registry::SaveRecord& save, const std::string& stored);
   void OnResult(uint64_t number, registry::Error error,
                 const std::string& text);
+  // Continues from the records of a recovered cluster.
+  void OnRecovery(const registry::StateMachine& state);
 
   const ActorCallCounts& counts() const { return counts_; }
 
@@ -86,7 +82,6 @@ class CallHistory {
   };
 
   Object* ObjectOf(const std::string& type, const std::string& key);
-  void Notify(uint64_t number) const;
   void Commit(uint64_t number);
   void CheckRead(uint64_t number, const std::string& response);
   void CheckWrite(uint64_t number, const std::string& response);
@@ -94,7 +89,6 @@ class CallHistory {
   void Fail(std::string_view checker, uint64_t number, const std::string& text);
 
   Violations* const violations_;
-  Observer observer_;
   std::map<std::pair<std::string, std::string>, Object> objects_;
   std::map<uint64_t, Call> calls_;
   // The numbers of the calls to durable actors.

@@ -69,8 +69,9 @@ class HandlerThreads::Object : public registry::ActorObject {
   std::string state_;
 };
 
-HandlerThreads::HandlerThreads(HostingContext* context, Draws draws)
-    : context_(context), draws_(draws) {}
+HandlerThreads::HandlerThreads(HostingContext* context, Draws draws,
+                               NestedCall call)
+    : context_(context), draws_(draws), call_(std::move(call)) {}
 HandlerThreads::~HandlerThreads() = default;
 
 void HandlerThreads::Add(registry::RunBatch batch, raft::Time now) {
@@ -158,6 +159,7 @@ void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
       activations_.at(batch->activation).since = now;
       registry::BatchRun run =
           ExecuteBatch(*batch, activations_.at(batch->activation).object.get());
+      MaybeCall(*batch);
       jobs_.emplace(thread_clock_, std::move(run));
     } else if (const auto* stop = std::get_if<registry::RunStop>(&job)) {
       ExecuteStop(*stop, activations_.at(stop->activation).object.get());
@@ -169,6 +171,33 @@ void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
       activations_.at(run.activation).busy = false;
       link->Do(std::move(run));
     }
+  }
+}
+
+// The last handler of a batch calls any actor, which can form a cycle. As in
+// the library, the deadline of its own caller limits the wait.
+void HandlerThreads::MaybeCall(const registry::RunBatch& batch) {
+  uint64_t& awaited = activations_.at(batch.activation).awaited;
+  awaited = 0;
+  if (!context_->options.nested || rests_ || batch.requests.empty() ||
+      !draws_.Chance(100'000)) {
+    return;
+  }
+  const raft::Time deadline = std::min(batch.requests.back().deadline,
+                                       thread_clock_ + raft::Millis(1'000));
+  if (deadline <= thread_clock_) return;
+  awaited = call_(draws_.Below(kActorKeys), deadline);
+  thread_clock_ = deadline;
+}
+
+void HandlerThreads::OnResult(uint64_t call, raft::Time now) {
+  for (auto job = jobs_.begin(); job != jobs_.end(); ++job) {
+    const auto* run = std::get_if<registry::BatchRun>(&job->second);
+    if (run == nullptr || activations_.at(run->activation).awaited != call) {
+      continue;
+    }
+    jobs_.emplace(now, std::move(jobs_.extract(job).mapped()));
+    return;
   }
 }
 

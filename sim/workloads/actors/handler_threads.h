@@ -9,6 +9,7 @@
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_HANDLER_THREADS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -24,7 +25,10 @@ namespace raregistry::sim {
 // One object exists for each run of a program.
 class HandlerThreads {
  public:
-  HandlerThreads(HostingContext* context, Draws draws);
+  // Calls an actor, and returns the number of the call, or 0.
+  using NestedCall = std::function<uint64_t(uint64_t key, raft::Time deadline)>;
+
+  HandlerThreads(HostingContext* context, Draws draws, NestedCall call);
   ~HandlerThreads();
 
   void Add(registry::RunBatch batch, raft::Time now);
@@ -32,6 +36,8 @@ class HandlerThreads {
   void OnSession(const registry::SessionSeen& seen) {
     if (seen.of_locks) lease_ = seen;
   }
+  // Unblocks the handler that has made this call, if any.
+  void OnResult(uint64_t call, raft::Time now);
   void OnHostStopped(registry::ActorHostId host);
   void Recall(registry::ActivationId id, registry::ProgramLink* link);
   registry::HandlersSeen Inspect(registry::ActorHostId host) const;
@@ -51,17 +57,20 @@ class HandlerThreads {
     std::unique_ptr<Object> object;
     bool busy = false;
     raft::Time since = {};  // of the batch that has a thread
+    uint64_t awaited = 0;   // the nested call that blocks this thread
   };
   using Job =
       std::variant<registry::RunBatch, registry::RunStop, registry::BatchRun>;
 
   void Schedule(registry::ActivationId id, Job job, raft::Time now);
+  void MaybeCall(const registry::RunBatch& batch);
   raft::Duration DrawDuration();
   raft::Time NextFreeThread(registry::ActorHostId host) const;
   void Fail(registry::ActivationId id, const std::string& text);
 
   HostingContext* const context_;
   Draws draws_;
+  const NestedCall call_;
   const size_t threads_ = draws_.Chance(300'000) ? 2 : 16;  // for each type
   const bool cannot_start_ = draws_.Chance(50'000);
   const bool has_new_method_ = draws_.Chance(500'000);

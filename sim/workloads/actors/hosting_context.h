@@ -15,14 +15,17 @@
 
 namespace raregistry::sim {
 
+// See ../actors.cc.
 struct HostingOptions {
   Process first_program = 0;
   uint32_t programs = 0;
   bool small_limits = false;
   bool has_operator = false;
-  bool broken_leases = false;  // see NameWorldOptions
+  bool broken_leases = false;
+  bool nested = false;
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
+  std::vector<registry::Grant> other_grants;  // that other workloads need
 
   uint32_t slots() const { return small_limits ? 4 : registry::kCallSlots; }
 };

@@ -12,6 +12,7 @@ namespace raregistry::sim {
 namespace {
 
 constexpr int64_t kMeanActionGapUs = 40'000;
+constexpr uint64_t kFirstRelayed = 1'000'000'000;  // above all call numbers
 
 }  // namespace
 
@@ -52,6 +53,7 @@ void HostingProgram::Begin() {
           context_->options.first_program + context_->options.programs &&
       context_->FindAccount(kRevocableAccount).has_value()) {
     world_->network->SetSecret(process_, kRevocableAccount);
+    has_account_ = true;
   }
   context_->hosts.OnStarted(Name());
   run_.unreachable = draws.Chance(50'000) && !rests_;
@@ -62,7 +64,12 @@ void HostingProgram::Begin() {
   run_.link->SetObserver([this](const auto& event, const auto& effects) {
     Observe(event, effects);
   });
-  run_.threads = std::make_unique<HandlerThreads>(context_, draws);
+  run_.threads = std::make_unique<HandlerThreads>(
+      context_, draws, [this](uint64_t key, raft::Time deadline) -> uint64_t {
+        if (run_.exit_by.has_value()) return 0;
+        ++nested_calls_;
+        return Call(kDurableType, key, kAppend, deadline - turns_.Read());
+      });
   if (rests_) run_.threads->Rest();
   turns_.Request();
 }
@@ -105,6 +112,10 @@ void HostingProgram::RunTurn() {
       Call(kVolatileType, key, method, raft::Millis(2'000));
     }
   }
+  for (registry::StartMessage& call : std::exchange(run_.to_relay, {})) {
+    call.deadline = now + raft::Millis(10'000);  // It can outlast a recovery.
+    if (!run_.exit_by.has_value()) link->Do(std::move(call));
+  }
   run_.threads->Work(now, link);
   if (!run_.exit_by.has_value()) UpdateHosts();
   link->OnTurnEnd();
@@ -112,7 +123,8 @@ void HostingProgram::RunTurn() {
     if (!run_.deadlines.empty()) Late("exits with a call that has no result");
     ++counts_.exits;
     Die(/*down_us=*/1'000);
-    return world_->network->KillProcess(process_);
+    world_->network->KillProcess(process_);
+    return ReportFate(ProgramFate::kEnded, 0);
   }
   CheckDeadlines(now);
   turns_.SetDeadline(
@@ -151,6 +163,7 @@ void HostingProgram::Observe(const registry::ProgramEvent& event,
 
 void HostingProgram::OnEffect(registry::ProgramEffect effect) {
   if (auto* batch = std::get_if<registry::RunBatch>(&effect)) {
+    CheckFounding(*batch);
     run_.threads->Add(std::move(*batch), turns_.Read());
   } else if (auto* stop = std::get_if<registry::RunStop>(&effect)) {
     run_.threads->Add(std::move(*stop), turns_.Read());
@@ -160,10 +173,7 @@ void HostingProgram::OnEffect(registry::ProgramEffect effect) {
                  std::get_if<registry::InspectHandlers>(&effect)) {
     run_.link->Do(run_.threads->Inspect(inspect->host));
   } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
-    if (run_.deadlines.erase(done->message.value()) == 0) {
-      Late("gets a second result");
-    }
-    OnResult(done->message.value(), done->error, done->text);
+    OnDone(*done);
   } else if (const auto* saved =
                  std::get_if<registry::RequestCompleted>(&effect)) {
     OnResult(saved->question.value(), registry::ErrorOf(saved->result), "");
@@ -181,6 +191,38 @@ void HostingProgram::OnEffect(registry::ProgramEffect effect) {
         .address = run_.unreachable ? kRefusingAddress : Address()});
   } else if (std::holds_alternative<registry::ProgramLeaves>(effect)) {
     run_.leaves = true;
+  }
+}
+
+void HostingProgram::Relay(registry::StartMessage call, Relayed done) {
+  call.message = registry::MessageId(kFirstRelayed + ++run_.last_id);
+  run_.relayed[call.message] = std::move(done);
+  run_.to_relay.push_back(std::move(call));
+  turns_.Request();
+}
+
+void HostingProgram::OnDone(const registry::MessageDone& done) {
+  if (const auto relayed = run_.relayed.extract(done.message)) {
+    return relayed.mapped()(done.error, done.text);
+  }
+  const uint64_t call = done.message.value();
+  if (run_.deadlines.erase(call) == 0) Late("gets a second result");
+  run_.threads->OnResult(call, turns_.Read());
+  OnResult(call, done.error, done.text);
+}
+
+// The batch may still belong to an activation in the lost cluster.
+void HostingProgram::CheckFounding(const registry::RunBatch& batch) const {
+  if (!world_->state().HasSession(batch.process.session)) return;
+  const raft::FoundingId own = run_.link->program().client().founding();
+  for (const registry::ActorRequest& request : batch.requests) {
+    if (request.founding == own ||
+        std::min(request.founding, own) == raft::FoundingId()) {
+      continue;
+    }
+    world_->violations->Add(
+        Violation::Kind::kSafety, "same_founding",
+        Name() + " runs call " + *request.text + " of another cluster");
   }
 }
 
@@ -216,18 +258,25 @@ void HostingProgram::Crash(bool power, int64_t down_us) {
     KillWithInbox(world_->network, process_, run_.inbox);
   }
   Die(down_us);
+  ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
 void HostingProgram::Die(int64_t down_us) {
   context_->hosts.OnExited(Name());
+  const auto relayed = std::move(run_.relayed);
   run_ = Run();
+  for (const auto& [id, done] : relayed) {
+    done(registry::Error::kOutcomeUnknown, "");
+  }
   turns_.Die();
   world_->scheduler->After(down_us,
                            {SimEvent::Kind::kRestart, process_, life_});
 }
 
 void HostingProgram::Pause(int64_t length_us) {
-  if (up()) turns_.Pause(world_->scheduler->now() + length_us);
+  if (!up()) return;
+  turns_.Pause(world_->scheduler->now() + length_us);
+  ReportFate(ProgramFate::kPaused, length_us);
 }
 
 void HostingProgram::Rest() {
@@ -243,6 +292,15 @@ void HostingProgram::Rest() {
   for (Host& host : run_.hosts) host.wanted = true;
   turns_.Resume();
   turns_.Request();
+}
+
+// A restore can remove the program's account.
+void HostingProgram::OnRecovery() {
+  if (has_account_ && !context_->FindAccount(kRevocableAccount).has_value()) {
+    has_account_ = false;
+    world_->network->SetSecret(process_, "");
+    Crash(/*power=*/false, /*down_us=*/1);
+  }
 }
 
 void HostingProgram::Probe(const char* method) {
@@ -273,6 +331,9 @@ std::string HostingProgram::WhyBusy() const {
 
 void HostingProgram::Count(Counters* counters) const {
   AddCounters("programs_", counts_, counters);
+  if (context_->options.nested) {
+    AddCounter("calls_nested", nested_calls_, counters);
+  }
 }
 
 }  // namespace raregistry::sim

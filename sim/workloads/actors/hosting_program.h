@@ -2,11 +2,13 @@
 // production ProgramLink. It also saves checkpoints under a lock.
 //   answer_in_time  each call has one result by its deadline, and an exit ends
 //                   by its deadline
+//   same_founding   no handler runs a call that began before a recovery
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,7 +37,7 @@ struct HostingProgramCounts {
                     refused_for_memory, refused_for_permission)
 };
 
-class HostingProgram : public FaultyClient {
+class HostingProgram : public EmbeddingProgram {
  public:
   HostingProgram(HostingContext* context, Process process);
 
@@ -46,6 +48,16 @@ class HostingProgram : public FaultyClient {
   void Count(Counters* counters) const override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
+  bool up() const override { return run_.link != nullptr; }
+  void Restart() override {
+    if (!up()) Begin();
+  }
+  void OnRecovery();
+
+  // Sends a call as a node does for an HTTP client. The program must be up. If
+  // it dies, the outcome is unknown.
+  using Relayed = std::function<void(registry::Error, const std::string&)>;
+  void Relay(registry::StartMessage call, Relayed done);
 
   // The following methods are for FinalChecks.
 
@@ -73,6 +85,8 @@ class HostingProgram : public FaultyClient {
     std::vector<NetworkInput> inbox;
     std::array<Host, 2> hosts;  // of the durable and the volatile type
     std::map<uint64_t, raft::Time> deadlines;  // of the open calls
+    std::vector<registry::StartMessage> to_relay;
+    std::map<registry::MessageId, Relayed> relayed;
     uint64_t last_id = 0;
     std::optional<registry::HeldId> lock;
     registry::Revision lock_token;  // is kept after the lock is lost
@@ -88,7 +102,6 @@ class HostingProgram : public FaultyClient {
     std::string failure;
   };
 
-  bool up() const { return run_.link != nullptr; }
   std::string Name() const;
   std::string Address() const;
   void Begin();
@@ -97,6 +110,8 @@ class HostingProgram : public FaultyClient {
   void Observe(const registry::ProgramEvent& event,
                const registry::ProgramEffects& effects);
   void OnEffect(registry::ProgramEffect effect);
+  void OnDone(const registry::MessageDone& done);
+  void CheckFounding(const registry::RunBatch& batch) const;
   void OnHostChanged(const registry::ActorHostChanged& changed);
   void OnResult(uint64_t call, registry::Error error, const std::string& text);
   void Die(int64_t down_us);
@@ -107,8 +122,8 @@ class HostingProgram : public FaultyClient {
   void UpdateHosts();
   void Act();
   void CallSeveral(Draws* draws);
-  void Call(const char* type, uint64_t key, const char* method,
-            raft::Duration timeout);
+  uint64_t Call(const char* type, uint64_t key, const char* method,
+                raft::Duration timeout);
   void UseLock(Draws* draws);
   void WriteSettings();
   void InjectFault();
@@ -121,6 +136,8 @@ class HostingProgram : public FaultyClient {
   Run run_;
   uint64_t life_ = 0;
   uint64_t actions_ = 0;
+  uint64_t nested_calls_ = 0;
+  bool has_account_ = false;
   bool rests_ = false;
   HostingProgramCounts counts_;
 };

@@ -121,8 +121,8 @@ void HostingProgram::CallSeveral(Draws* draws) {
   }
 }
 
-void HostingProgram::Call(const char* type, uint64_t key, const char* method,
-                          raft::Duration timeout) {
+uint64_t HostingProgram::Call(const char* type, uint64_t key,
+                              const char* method, raft::Duration timeout) {
   const uint64_t call =
       context_->history.Begin(Name(), type, ActorKey(key), method);
   const raft::Time deadline = turns_.Read() + timeout;
@@ -134,6 +134,7 @@ void HostingProgram::Call(const char* type, uint64_t key, const char* method,
                                        .deadline = deadline,
                                        .promised = call % 4 == 0,
                                        .method = method});
+  return call;
 }
 
 // The program also tries to save with the token of a lock that it has lost.

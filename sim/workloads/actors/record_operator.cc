@@ -18,9 +18,10 @@ enum OperatorTimer : uint64_t { kNextStep, kSendPlanned, kEndDelay };
 
 // Gives programs the permissions that hosts need. Without `receipts`, they may
 // write every durable actor's key, but not the whole registry.
-registry::ChangeAccount RestrictPrograms(bool receipts) {
+registry::ChangeAccount RestrictPrograms(const HostingOptions& options,
+                                         bool receipts) {
   using registry::Right;
-  registry::AllowAccount allow;
+  registry::AllowAccount allow{options.other_grants};
   for (const char* name :
        {kDurableHosts, kVolatileType, kVolatileHosts, kJobs}) {
     allow.grants.push_back({.right = Right::kWrite, .registry = name});
@@ -163,7 +164,7 @@ void RecordOperator::Plan(Draws* draws) {
     PlanOverwrite(number, draws);
   } else if (what < 60) {
     if (options.accounts) {
-      planned_.emplace_back(RestrictPrograms(draws->Chance(400'000)));
+      planned_.emplace_back(RestrictPrograms(options, draws->Chance(400'000)));
     }
   } else if (what < 70) {
     PlanBallast();
@@ -234,7 +235,8 @@ bool RecordOperator::PlanRepair() {
   const registry::Need receipts{.right = registry::Right::kWrite,
                                 .registry = kDurableType};
   if (!state.WhyDenied(registry::Revision(), receipts).empty()) {
-    planned_.emplace_back(RestrictPrograms(/*receipts=*/true));
+    planned_.emplace_back(
+        RestrictPrograms(context_->options, /*receipts=*/true));
   }
   const auto revocable = context_->FindAccount(kRevocableAccount);
   if (revocable.has_value() && !Allows(revocable->grants, receipts)) {

@@ -3,13 +3,15 @@
 #include <variant>
 
 #include "raft/base/digest.h"
+#include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
 
 void RecordRules::OnApply(const registry::Command& command,
                           const registry::CommandReply& reply) {
-  if (const auto* save =
-          std::get_if<registry::SaveRecord>(&command.operation)) {
+  if (const auto* save = std::get_if<registry::SaveRecord>(&command.operation);
+      save != nullptr &&
+      (save->registry == kDurableType || save->registry == kJobs)) {
     reply.error == registry::Error::kOk ? OnAccepted(command, *save)
                                         : OnRefused(reply);
   }

@@ -44,11 +44,23 @@ void HttpRules::OnApply(registry::Revision revision,
       claimed_values_.insert(std::get<int64_t>(claim->value));
     }
   }
+  NoteEndedSessions(
+      std::holds_alternative<registry::ExpireSessions>(command->operation));
+}
+
+// A recovery can undo a release, but it ends the session of that name.
+void HttpRules::OnRecovery() {
+  const registry::StateMachine& state = context_->state();
+  history_.Record(state, state.applied());
+  if (records_.has_value()) records_->OnRecovery(state);
+  NoteEndedSessions(/*expired=*/true);
+}
+
+void HttpRules::NoteEndedSessions(bool expired) {
+  const registry::StateMachine& state = context_->state();
   std::erase_if(open_sessions_, [&](const auto& named) {
     if (state.HasSession(named.second)) return false;
-    ended_sessions_[named.second] = {
-        context_->scheduler->now(),
-        std::holds_alternative<registry::ExpireSessions>(command->operation)};
+    ended_sessions_[named.second] = {context_->scheduler->now(), expired};
     return true;
   });
 }

@@ -48,6 +48,7 @@ class HttpRules {
   void OnApply(registry::Revision revision,
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply);
+  void OnRecovery();
   // `version`: the cluster version that the node knows.
   void OnRequest(HttpConnection connection,
                  const registry::HttpRequest& request,
@@ -78,6 +79,7 @@ class HttpRules {
     std::set<int64_t> cancels;     // The values of waiting PUTs.
   };
 
+  void NoteEndedSessions(bool expired);
   void OnWritten(const registry::Registration& registration);
   void OnRefusal(const Request& request,
                  const registry::HttpResponse& response);

@@ -34,6 +34,15 @@ void HttpRecordRules::OnApply(registry::Revision revision,
            holders.empty() ? 0 : holders[0].revision.value());
 }
 
+void HttpRecordRules::OnRecovery(const registry::StateMachine& state) {
+  Records& records = versions_[state.applied().value()];
+  for (const auto& [write, attempts] : attempts_) {
+    if (const auto* stored = state.FindRecord(kCheckpoints, write.key)) {
+      records[write.key] = {stored->value, stored->modified.value()};
+    }
+  }
+}
+
 void HttpRecordRules::OnCommit(uint64_t revision, const Write& write,
                                uint64_t holder_token) {
   if (write.token != holder_token) {

@@ -66,6 +66,7 @@ class HttpRecordRules {
   void OnApply(registry::Revision revision, const registry::Command& command,
                const registry::CommandReply& reply,
                const registry::StateMachine& state);
+  void OnRecovery(const registry::StateMachine& state);
   // `holder_token` is 0 if the name is free.
   void OnCommit(uint64_t revision, const Write& write, uint64_t holder_token);
   void OnRequest(HttpConnection connection,

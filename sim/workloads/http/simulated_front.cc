@@ -160,6 +160,8 @@ void SimulatedFront::OnMessage(const HttpMessage& message) {
         registry::ParseTarget(message.request.target);
     CHECK(target.ok());
     served_[id].target = *target;
+    context_->ShowCall(process_, std::to_string(id.value()),
+                       message.request.method + " " + message.request.target);
     http_->rules.OnRequest(id, message.request, *target, version_);
     dispatcher_->OnRequest(id, message.request, *target, now_);
   } else if (message.kind == HttpMessage::Kind::kFin) {
@@ -240,6 +242,11 @@ void SimulatedFront::Perform(registry::DropRequest& effect) {
 
 void SimulatedFront::Send(HttpMessage::Kind kind, HttpConnection connection,
                           registry::HttpResponse response) {
+  if (context_->calls && kind != HttpMessage::Kind::kFin) {
+    context_->ShowResult(
+        process_, std::to_string(connection.value()),
+        response.status == 200 ? "ok" : TextField(response.body, "error"));
+  }
   sent_.push_back({.kind = kind,
                    .connection = connection,
                    .response = std::move(response)});

@@ -4,6 +4,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "sim/clients/ledger.h"
 #include "sim/scenario/accounts.h"
 #include "sim/workloads/names/contended.h"
 
@@ -12,8 +13,8 @@ namespace {
 
 constexpr int64_t kPlanGapUs = 300'000;
 
-registry::ChangeAccount Closing() {
-  registry::AllowAccount allow;
+registry::ChangeAccount Closing(const std::vector<registry::Grant>& others) {
+  registry::AllowAccount allow{others};
   for (const char* name : {kUniqueNames, kDuplicateNames, kServers, kRenewed}) {
     allow.grants.push_back(
         {.right = registry::Right::kWrite, .registry = name});
@@ -24,13 +25,14 @@ registry::ChangeAccount Closing() {
 }  // namespace
 
 Administrator::Administrator(ClientContext* context, Process process,
-                             bool closes)
+                             bool closes, std::vector<registry::Grant> others)
     : context_(context),
       seed_(context->seed),
       process_(process),
       scheduler_(context->scheduler),
       network_(context->network),
       closes_(closes),
+      others_(std::move(others)),
       turns_(seed_, process, scheduler_, NodeClock(Instant(), 0, 0)) {}
 
 void Administrator::Start() {
@@ -107,7 +109,7 @@ void Administrator::Plan() {
   if (!context_->TakeStep(process_, StepKind::kAction, ++plans_)) return;
   Draws draws(seed_, Stream::kOperation, process_, plans_);
   const uint64_t what = draws.Below(100);
-  if (closes_ && what < 20) return planned_.push_back(Closing());
+  if (closes_ && what < 20) return planned_.push_back(Closing(others_));
   if (what < 60) return PlanRenewal(&draws);
   const auto names = ContendedNames();
   const auto& [registry, key] = names[draws.Below(names.size())];

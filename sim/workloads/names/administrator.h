@@ -22,8 +22,9 @@ namespace raregistry::sim {
 class Administrator : public SimulatedClient {
  public:
   // With `closes`, it has the secret of `admin` and revokes the programs'
-  // permissions.
-  Administrator(ClientContext* context, Process process, bool closes);
+  // permissions. It always keeps the permissions in `others`.
+  Administrator(ClientContext* context, Process process, bool closes,
+                std::vector<registry::Grant> others);
 
   void Start() override;
   void OnNetworkInput(NetworkInput input) override;
@@ -43,6 +44,7 @@ class Administrator : public SimulatedClient {
   Scheduler* const scheduler_;
   SimNetwork* const network_;
   const bool closes_;
+  const std::vector<registry::Grant> others_;
   Turns turns_;
   std::unique_ptr<registry::ClientLink> link_;
   std::vector<NetworkInput> inbox_;

@@ -25,7 +25,7 @@
 #include "raft/base/fields.h"
 #include "registry/calls/calls.h"
 #include "sim/checkers/log/violation.h"
-#include "sim/workloads/names/ledger.h"
+#include "sim/clients/ledger.h"
 #include "sim/workloads/names/server_rules.h"
 #include "sim/world/scheduler.h"
 

@@ -23,8 +23,6 @@ inline constexpr char kRenewedName[] = "job";
 // Programs watch this registry. In worlds with accounts they lose the
 // permission to do so.
 inline constexpr char kClosed[] = "closed";
-// The nonce of the operator's sessions begins with it.
-inline constexpr char kAdministrator[] = "administrator";
 
 inline std::string ServerKey(uint64_t number) {
   return "server-" + std::to_string(number);

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "registry/program/program_io.h"
-#include "sim/workloads/names/ledger.h"
+#include "sim/clients/ledger.h"
 
 namespace raregistry::sim {
 

@@ -8,8 +8,8 @@
 #include "raft/base/digest.h"
 #include "sim/clients/program_steps.h"
 #include "sim/clients/unread.h"
+#include "sim/scenario/workloads.h"
 #include "sim/workloads/names/identity_rules.h"
-#include "sim/workloads/names/name_scenario.h"
 
 namespace raregistry::sim {
 
@@ -170,7 +170,7 @@ void NameClient::RunTurn() {
     ++seen_.ended;
     Die(/*down_us=*/1'000);
     network_->KillProcess(process_);
-    return options_.on_fate(ProgramFate::kEnded, 0);
+    return ReportFate(ProgramFate::kEnded, 0);
   }
   if (ends_by_.has_value() && now >= *ends_by_) {
     Wrong("answer_in_time", "does not end");
@@ -489,8 +489,7 @@ void NameClient::Crash(bool power, int64_t down_us) {
     KillWithInbox(network_, process_, inbox_);
   }
   Die(down_us);
-  options_.on_fate(power ? ProgramFate::kLostPower : ProgramFate::kKilled,
-                   down_us);
+  ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
 // In good order it has closed what was open itself.
@@ -516,7 +515,7 @@ void NameClient::Die(int64_t down_us) {
 void NameClient::Pause(int64_t length_us) {
   if (!up()) return;
   turns_.Pause(scheduler_->now() + length_us);
-  options_.on_fate(ProgramFate::kPaused, length_us);
+  ReportFate(ProgramFate::kPaused, length_us);
 }
 
 void NameClient::Rest() {

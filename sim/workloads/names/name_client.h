@@ -19,10 +19,10 @@
 #include "registry/names/atomic_update.h"
 #include "registry/program/program_link.h"
 #include "sim/checkers/log/violation.h"
+#include "sim/clients/ledger.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/names/call_rules.h"
 #include "sim/workloads/names/contended.h"
-#include "sim/workloads/names/ledger.h"
 #include "sim/workloads/names/serving.h"
 #include "sim/workloads/names/update_rules.h"
 #include "sim/workloads/names/watching.h"
@@ -79,21 +79,17 @@ struct NameEffectsSeen {
                     unconfirmed)
 };
 
-enum class ProgramFate : uint8_t { kKilled, kLostPower, kPaused, kEnded };
-
 struct NameClientOptions {
-  bool race = false;       // see NameWorldOptions
+  bool race = false;       // see ../names.cc
   bool operators = false;  // likewise
   bool small = false;      // the bounds of its calls
   raft::Duration least_lease;
   UpdateRules* updates = nullptr;  // null: it waits for no update
   // Whether this program's machine can tell that the process has exited.
   std::function<bool(std::string_view life)> is_gone;
-  // Called after the process has died or was paused for `length_us`.
-  std::function<void(ProgramFate fate, int64_t length_us)> on_fate;
 };
 
-class NameClient : public FaultyClient {
+class NameClient : public EmbeddingProgram {
  public:
   // Everything outlives the client.
   NameClient(ClientContext* context, Process process, CallRules* rules,
@@ -105,8 +101,7 @@ class NameClient : public FaultyClient {
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
   void Rest() override;
-  // Begins the next life now, if the program is down.
-  void Restart() {
+  void Restart() override {
     if (!up()) Begin();
   }
   void AddBeliefs(std::vector<Belief>* beliefs) const override;
@@ -126,7 +121,7 @@ class NameClient : public FaultyClient {
   uint64_t life() const { return life_; }
   // Whether `holding` says that it is held, now.
   bool Believes(const Holding& holding) const;
-  bool up() const { return link_ != nullptr; }
+  bool up() const override { return link_ != nullptr; }
   const std::map<registry::HeldId, Holding>& holdings() const {
     return holdings_;
   }

@@ -1,5 +1,5 @@
 // NameRules: the rules that compare actors with each other and with the
-// committed state. name_world.h lists all rules with their checkers.
+// committed state. ../names.cc lists all rules with their checkers.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NAMES_NAME_RULES_H_
 #define RAREGISTRY_SIM_WORKLOADS_NAMES_NAME_RULES_H_
 
@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/clients/ledger.h"
 #include "sim/clients/simulated_client.h"
-#include "sim/workloads/names/ledger.h"
 #include "sim/workloads/names/name_client.h"
 
 namespace raregistry::sim {

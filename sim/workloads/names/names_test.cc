@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/workloads.h"
+#include "sim/scenario/worlds.h"
 #include "sim/shrink.h"
-#include "sim/workloads/names/name_scenario_text.h"
-#include "sim/workloads/names/name_world.h"
 #include "sim/world/random.h"
 
 namespace raregistry::sim {
@@ -21,8 +21,8 @@ constexpr char kKeptScenarios[] = "testdata/scenarios/names/";
 using Sums = std::map<std::string, uint64_t>;
 
 // Runs a scenario that must break no rule, and adds up its counters.
-void RunWell(const NameScenario& scenario, Sums* sums) {
-  const SimulationResult result = SimulateNames(scenario);
+void RunWell(const Scenario& scenario, Sums* sums) {
+  const SimulationResult result = Simulate(scenario);
   for (const Violation& violation : result.violations) {
     ADD_FAILURE() << violation.checker << ": " << violation.text
                   << "\nfor simulate --scenario=FILE:\n"
@@ -31,9 +31,20 @@ void RunWell(const NameScenario& scenario, Sums* sums) {
   for (const auto& [name, value] : result.faults) (*sums)[name] += value;
 }
 
-absl::StatusOr<NameScenarioFile> ReadKept(const std::string& path) {
+absl::StatusOr<ScenarioFile> ReadKept(const std::string& path) {
   std::ifstream in(path);
-  return ParseNameScenario(std::string(std::istreambuf_iterator<char>(in), {}));
+  return ParseScenario(std::string(std::istreambuf_iterator<char>(in), {}));
+}
+
+// Replaces the drawn workloads and disaster, but keeps the options of `names`.
+void SetWorkloads(const NamesLine& line, Scenario* scenario) {
+  std::erase_if(scenario->plan.faults, [](const TimedFault& timed) {
+    return std::holds_alternative<LoseCluster>(timed.fault);
+  });
+  scenario->config.embedded = false;
+  const WorkloadSpec names = std::exchange(scenario->workloads, {}).front();
+  Expand(line, scenario);
+  scenario->workloads.front() = names;
 }
 
 class NamesTest : public testing::TestWithParam<Profile> {};
@@ -42,7 +53,7 @@ TEST_P(NamesTest, ClusterAndClientsAgree) {
   constexpr uint64_t kSeeds = 60;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
-    RunWell(DrawNameScenario({.seed = seed, .profile = GetParam()}), &sums);
+    RunWell(DrawWorld("names", {.seed = seed, .profile = GetParam()}), &sums);
   }
   // What the rules are about has happened, and often.
   const Sums more_than = {{"names_held", kSeeds * 10},
@@ -80,7 +91,7 @@ TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
   constexpr uint64_t kSeeds = 30;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
-    RunWell(DrawHttpScenario({.seed = seed, .profile = GetParam()}), &sums);
+    RunWell(DrawWorld("http", {.seed = seed, .profile = GetParam()}), &sums);
   }
   const Sums more_than = {{"names_held", kSeeds},
                           {"http_names", kSeeds * 2},
@@ -104,7 +115,7 @@ TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
 TEST_P(NamesTest, RecordsOverHttpAreFenced) {
   Sums sums;
   for (uint64_t seed = 1; seed <= 12 && !HasFailure(); ++seed) {
-    RunWell(DrawRecordScenario({.seed = seed, .profile = GetParam()}), &sums);
+    RunWell(DrawWorld("records", {.seed = seed, .profile = GetParam()}), &sums);
   }
   for (const char* event :
        {"holder_writes", "free_writes", "forced_writes", "deletes",
@@ -118,7 +129,7 @@ TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
   constexpr uint64_t kSeeds = 20;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
-    RunWell(DrawUpdateScenario({.seed = seed, .profile = GetParam()}), &sums);
+    RunWell(DrawWorld("updates", {.seed = seed, .profile = GetParam()}), &sums);
   }
   const Sums more_than = {{"names_atomic", kSeeds * 10},
                           {"names_conflicts", kSeeds * 10},
@@ -134,7 +145,7 @@ TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
   constexpr uint64_t kSeeds = 30;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
-    RunWell(DrawActorScenario({.seed = seed}), &sums);
+    RunWell(DrawWorld("actors", {.seed = seed}), &sums);
   }
   // Every event that the world counts has occurred.
   for (const auto& [name, sum] : sums) EXPECT_GT(sum, 0u) << name;
@@ -151,13 +162,10 @@ TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
 }
 
 TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
-  NameScenario scenario = DrawActorScenario({.seed = 1});
-  const auto file = ParseNameScenario(ToText(scenario));
+  Scenario scenario = DrawWorld("actors", {.seed = 1});
+  const auto file = ParseScenario(ToText(scenario));
   ASSERT_TRUE(file.ok()) << file.status();
-  EXPECT_EQ(SimulateNames(file->scenario).digest,
-            SimulateNames(scenario).digest);
-  scenario.names.updates = true;
-  EXPECT_FALSE(Validate(scenario).ok());
+  EXPECT_EQ(Simulate(file->scenario).digest, Simulate(scenario).digest);
 }
 
 INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
@@ -171,12 +179,9 @@ INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
 TEST(NameWorldTest, ProgramsDieTogetherWithTheirNodes) {
   Sums sums;
   for (uint64_t seed = 1; seed <= 30 && !HasFailure(); ++seed) {
-    NameScenario scenario =
-        DrawNameScenario({.seed = seed, .profile = Profile::kProcess});
-    scenario.names.way_back = RecoveryMethod::kNotNeeded;
-    scenario.names.restore_everywhere = false;
-    scenario.names.busy_program = false;
-    scenario.names.embedded_members = true;
+    Scenario scenario =
+        DrawWorld("names", {.seed = seed, .profile = Profile::kProcess});
+    SetWorkloads({.embedded_members = true}, &scenario);
     RunWell(scenario, &sums);
   }
   for (const char* name :
@@ -191,7 +196,7 @@ TEST(NameWorldTest, OneOfTwoHundredServes) {
   uint64_t served = 0;
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     Sums sums;
-    RunWell(DrawRace({.seed = seed, .profile = Profile::kNet}), &sums);
+    RunWell(DrawWorld("race", {.seed = seed, .profile = Profile::kNet}), &sums);
     EXPECT_GT(sums["names_refused"], 50u);
     EXPECT_GT(sums["calls_replied"], 100u);
     served += sums["names_served"];
@@ -203,15 +208,16 @@ TEST(NameWorldTest, OneNodeServesABackupThatIsRestoredEverywhere) {
   uint64_t losers = 0;
   Sums sums;
   for (uint64_t seed = 1; seed <= 40 && !HasFailure(); ++seed) {
-    NameScenario scenario = DrawNameScenario(
+    Scenario scenario = DrawWorld(
+        "names",
         {.seed = seed, .profile = Profile::kNet, .nodes = seed % 4 ? 3u : 5u});
     scenario.config.accounts = false;
-    scenario.names.way_back =
+    const auto way =
         seed % 3 ? RecoveryMethod::kRestore : RecoveryMethod::kRestoreEmpty;
-    scenario.names.restore_everywhere = true;
-    scenario.names.backup_clients = 1;
-    scenario.config.length_us =
-        scenario.plan.heal_at_us + RecoveryUs(scenario.names.way_back);
+    SetWorkloads(
+        {.way_back = way, .restore_everywhere = true, .backup_clients = 1},
+        &scenario);
+    scenario.config.length_us = scenario.plan.heal_at_us + RecoveryUs(way);
     RunWell(scenario, &sums);
     losers += scenario.config.nodes - 1;
   }
@@ -222,8 +228,9 @@ TEST(NameWorldTest, ARestoredClusterIsBackedUpAndRestoredAgain) {
   Sums sums;
   for (uint64_t seed = 1; sums["recoveries_from_a_restored"] == 0; ++seed) {
     ASSERT_LT(seed, 1'000u);
-    const NameScenario scenario = DrawNameScenario({.seed = seed});
-    if (scenario.names.way_back == RecoveryMethod::kRestore) {
+    const Scenario scenario = DrawWorld("names", {.seed = seed});
+    const LoseCluster* disaster = FindDisaster(scenario);
+    if (disaster != nullptr && disaster->way_back == RecoveryMethod::kRestore) {
       RunWell(scenario, &sums);
     }
   }
@@ -232,17 +239,17 @@ TEST(NameWorldTest, ARestoredClusterIsBackedUpAndRestoredAgain) {
 
 TEST(NameWorldTest, TheSameSeedIsTheSameRun) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
-    for (const auto draw : {DrawNameScenario, DrawHttpScenario}) {
-      const NameScenario scenario =
-          draw({.seed = seed, .profile = Profile::kStorm});
-      EXPECT_EQ(SimulateNames(scenario).digest, SimulateNames(scenario).digest);
+    for (const char* world : {"names", "http", "mixed"}) {
+      const Scenario scenario =
+          DrawWorld(world, {.seed = seed, .profile = Profile::kStorm});
+      EXPECT_EQ(Simulate(scenario).digest, Simulate(scenario).digest);
     }
   }
 }
 
 TEST(NameWorldTest, WithoutStepsActorsDoNothing) {
-  NameScenario scenario = DrawNameScenario({.seed = 1});
-  scenario.names.operators = true;
+  Scenario scenario = DrawWorld("names", {.seed = 1});
+  scenario.workloads.front().Set("operators", 1);
   scenario.steps.emplace();
   Sums sums;
   RunWell(scenario, &sums);
@@ -255,11 +262,11 @@ TEST(NameWorldTest, WithoutStepsActorsDoNothing) {
 TEST(NameWorldTest, DisablingStepsBreaksNoRule) {
   Sums sums;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    NameScenario scenario = DrawNameScenario({.seed = seed});
-    const ProcessLayout layout(scenario);
+    Scenario scenario = DrawWorld("names", {.seed = seed});
     Draws draws(seed, Stream::kOperation);
     scenario.steps.emplace();
-    for (Process actor = layout.first_actor; layout.IsActor(actor); ++actor) {
+    for (Process actor = FirstProgram(scenario); actor < SpareProcess(scenario);
+         ++actor) {
       for (const StepKind kind : kStepKinds) {
         for (uint64_t n = 1; n <= 150; ++n) {
           if (draws.Chance(300'000)) {
@@ -283,7 +290,7 @@ TEST(NameWorldTest, KeptScenariosEndAsTheyExpect) {
     const auto file = ReadKept(entry.path().string());
     ASSERT_TRUE(file.ok()) << file.status().message();
     ASSERT_TRUE(file->expect.has_value());
-    EXPECT_EQ(ToString(OutcomeOf(SimulateNames(file->scenario)).verdict),
+    EXPECT_EQ(ToString(OutcomeOf(Simulate(file->scenario)).verdict),
               ToString(*file->expect));
   }
   EXPECT_GT(files, 0u);
@@ -295,11 +302,11 @@ TEST(NameWorldTest, AQuotaNeedsRoomForAbandonedSessions) {
   auto file = ReadKept(std::string(kKeptScenarios) +
                        "abandoned_permanent_sessions.scenario");
   ASSERT_TRUE(file.ok()) << file.status().message();
-  NameScenario tight = file->scenario;
+  Scenario tight = file->scenario;
   tight.config.bounds.node.sessions_per_account = 8;
   EXPECT_FALSE(Validate(tight).ok());
   // A rule notices it only if a starved program has a name to register again.
-  while (OutcomeOf(SimulateNames(tight)).verdict.checker != "comes_back") {
+  while (OutcomeOf(Simulate(tight)).verdict.checker != "comes_back") {
     ASSERT_LT(++tight.seed, 100u);
   }
 
@@ -312,7 +319,7 @@ TEST(NameWorldTest, AQuotaNeedsRoomForAbandonedSessions) {
   RunWell(tight, &sums);
 
   // In this seed the bystander once abandoned a session under a quota of 8.
-  const NameScenario drawn = DrawNameScenario({.seed = 77000377});
+  const Scenario drawn = DrawWorld("names", {.seed = 77000377});
   EXPECT_EQ(drawn.config.bounds.node.sessions_per_account, 8u);
   EXPECT_TRUE(Validate(drawn).ok());
   RunWell(drawn, &sums);

@@ -18,7 +18,7 @@
 #include "raft/base/fields.h"
 #include "registry/program/server_life.h"
 #include "sim/checkers/log/violation.h"
-#include "sim/workloads/names/ledger.h"
+#include "sim/clients/ledger.h"
 #include "sim/world/scheduler.h"
 
 namespace raregistry::sim {

@@ -19,7 +19,7 @@
 
 #include "registry/program/program_io.h"
 #include "registry/state/state_machine.h"
-#include "sim/workloads/names/ledger.h"
+#include "sim/clients/ledger.h"
 
 namespace raregistry::sim {
 

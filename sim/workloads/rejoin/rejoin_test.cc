@@ -5,10 +5,15 @@
 #include "gtest/gtest.h"
 #include "raft/storage/relabel.h"
 #include "registry/enrollment/applicant.h"
-#include "sim/workloads/rejoin/rejoin_world.h"
+#include "sim/scenario/worlds.h"
+#include "sim/simulation.h"
 
 namespace raregistry::sim {
 namespace {
+
+SimulationResult SimulateRejoin(uint64_t seed) {
+  return Simulate(DrawWorld("rejoin", {.seed = seed}));
+}
 
 TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
   std::map<std::string, uint64_t> counts;
@@ -22,23 +27,37 @@ TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
   }
   for (const char* name :
        {"disk_wiped", "blank_image_restored", "old_disk_reattached",
-        "disk_cloned", "configuration_cloned", "partition", "number_removed",
-        "majority_lost", "power_cut_in_setup"}) {
+        "disk_cloned", "configuration_cloned", "rejoin+partition",
+        "number_removed", "majority_lost", "power_cut_in_setup"}) {
     EXPECT_GT(counts[name], 0U) << name;
   }
   EXPECT_GT(counts["enrollments"], 100U);
 }
 
-TEST(RejoinWorldTest, ACloneOfTheOnlyInitialMemberFoundsNoCluster) {
-  for (const uint64_t seed : {305, 344, 585}) {
-    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
-  }
-}
-
-// A founder starts over after a vote and restarts; a founder's hello is late.
-TEST(RejoinWorldTest, AnInterruptedFoundingCompletes) {
-  for (const uint64_t seed : {108824, 110804}) {
-    EXPECT_TRUE(SimulateRejoin(seed).violations.empty()) << seed;
+// Founders start over, restart and get late hellos. A clone follows the
+// founding.
+TEST(RejoinWorldTest, AnInterruptedFoundingCompletesOnce) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    Draws draws(seed, Stream::kFaults);
+    const auto victim = [&] {
+      return Victim{static_cast<uint32_t>(draws.Below(3))};
+    };
+    const auto time = [&] { return draws.Between(1, 1'000'000); };
+    Scenario scenario{.seed = seed,
+                      .config = {.first_voters = seed % 4 == 0 ? 1U : 0U,
+                                 .clients = 1,
+                                 .length_us = 2'000'000},
+                      .plan = {.heal_at_us = 2'000'000},
+                      .workloads = {{"rejoin"}}};
+    for (const Fault& fault : std::vector<Fault>{
+             WipeDisk{victim()}, Crash{victim()}, Crash{victim()},
+             Partition{.with = victim(), .length_us = time()},
+             CloneNode{{0}, false, time()}}) {
+      AddFault(time(), fault, &scenario);
+    }
+    for (const Violation& violation : Simulate(scenario).violations) {
+      ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
   }
 }
 

@@ -1,0 +1,219 @@
+#include "sim/scenario/mixed.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "sim/scenario/workloads.h"
+#include "sim/scenario/worlds.h"
+
+namespace raregistry::sim {
+namespace {
+
+template <typename Edit>
+bool TryEdit(Scenario* scenario, const Edit& edit) {
+  Scenario candidate = *scenario;
+  edit(&candidate);
+  if (!IsAllowed(candidate)) return false;
+  *scenario = std::move(candidate);
+  return true;
+}
+
+void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
+  if (name.empty() || FindWorkload(*scenario, name) != nullptr) return;
+  if (name == "rejoin") return AddRejoin(scenario);
+  WorkloadSpec spec{name};
+  AddWorkload(KindOf(spec).needs, draws, scenario);
+  for (const WorkloadOption& option : KindOf(spec).options) {
+    spec.Set(option.name, static_cast<uint32_t>(draws->Between(
+                              option.least_drawn, option.most_drawn)));
+  }
+  scenario->workloads.push_back(std::move(spec));
+}
+
+void Require(const std::string& workload, Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 41);
+  AddWorkload(workload, &draws, scenario);
+}
+
+// A plan with every class of fault, as long as the scenario's.
+FaultPlan StormFor(const Scenario& scenario) {
+  return DrawCluster({.seed = scenario.seed,
+                      .seconds = scenario.plan.heal_at_us / 500'000,
+                      .profile = Profile::kStorm},
+                     scenario.config.nodes)
+      .plan;
+}
+
+template <typename... Types>
+void AddFaults(Scenario* scenario) {
+  for (const TimedFault& timed : StormFor(*scenario).faults) {
+    if ((std::holds_alternative<Types>(timed.fault) || ...) &&
+        std::ranges::count(scenario->plan.faults, timed) == 0) {
+      AddFault(timed.at_us, timed.fault, scenario);
+    }
+  }
+}
+
+void AddLastingFaults(Scenario* scenario) {
+  scenario->plan.lingering = StormFor(*scenario).lingering;
+  if (scenario->plan.lingering.empty()) {
+    scenario->plan.lingering = {Partition{
+        .with = {Victim::kLeader},
+        .length_us = scenario->ProgressDueUs() - scenario->plan.heal_at_us}};
+  }
+  scenario->config.length_us = scenario->ProgressDueUs();
+}
+
+void AddWildClocks(Scenario* scenario) {
+  AddFaults<WildClock, CoarseClock>(scenario);
+  AddFault(scenario->plan.heal_at_us / 2,
+           ClockJump{{Victim::kLeader}, 1'000'000}, scenario);
+}
+
+void AddUpgrade(Scenario* scenario) {
+  scenario->config.old_release = true;
+  AddFaults<ChangeRelease>(scenario);
+}
+
+// The operators of `names` and `actors` change the accounts.
+void AddAccounts(Scenario* scenario) {
+  scenario->config.accounts = true;
+  if (FindWorkload(*scenario, "actors") == nullptr) Require("names", scenario);
+  for (WorkloadSpec& spec : scenario->workloads) {
+    if (spec.name == "names" || spec.name == "actors") spec.Set("operators", 1);
+  }
+}
+
+void AddLoss(LoseCluster loss, Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 42);
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  loss.grows = draws.Chance(500'000) && !loss.everywhere &&
+               loss.way_back != RecoveryMethod::kFormat;
+  // The programs should still act after the operator has waited for the leases.
+  scenario->config.length_us = heal_us + RecoveryUs(loss.way_back) + 2'000'000;
+  if (loss.everywhere || loss.way_back == RecoveryMethod::kFormat ||
+      draws.Chance(400'000)) {
+    return AddDisaster(loss, scenario);
+  }
+  const int64_t at_us = draws.Between(heal_us / 3, heal_us);
+  // The later faults hit the new cluster.
+  constexpr int64_t kWaitUs = 4'000'000;
+  for (TimedFault& timed : scenario->plan.faults) {
+    if (timed.at_us > at_us) timed.at_us += kWaitUs;
+  }
+  scenario->plan.heal_at_us += kWaitUs;
+  scenario->config.length_us += kWaitUs / 2;
+  AddFault(at_us, loss, scenario);
+}
+
+void AddRestore(Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 43);
+  const bool empty = draws.Chance(200'000);
+  if (!empty) Require("backups", scenario);
+  AddLoss({empty ? RecoveryMethod::kRestoreEmpty : RecoveryMethod::kRestore,
+           draws.Chance(200'000)},
+          scenario);
+}
+
+}  // namespace
+
+// Most families with a low chance are also part of every drawn plan.
+const std::vector<FaultFamily>& FaultFamilies() {
+  static const auto* const kFamilies = new std::vector<FaultFamily>{
+      {"partition", "frames_lost_to_partition", 50'000, AddFaults<Partition>},
+      {"kill", "processes_killed", 0, AddFaults<Crash>},
+      {"power_loss", "power_losses", 50'000, AddFaults<Crash>},
+      {"pause", "turns_late", 50'000, AddFaults<Pause>},
+      {"disk_error", "nodes_halted", 50'000, AddFaults<SyncError>},
+      {"disk_damage", "copies_refused", 50'000, AddFaults<DamageDisk>},
+      {"full_disk", "operations_without_room", 150'000, AddFaults<DiskFull>},
+      {"wild_clock", "turns_after_clock_jumps", 400'000, AddWildClocks},
+      {"membership", "changes_done", 250'000, AddMemberChanges},
+      {"upgrade", "releases_changed", 200'000, AddUpgrade},
+      {"disk_loss", "disk_wiped", 0,
+       [](Scenario* to) { Require("rejoin", to); }},
+      {"clone", "disk_cloned", 0, [](Scenario* to) { Require("rejoin", to); }},
+      {"accounts", "accounts_changed", 200'000, AddAccounts},
+      {"lasting", "lasting_faults", 150'000, AddLastingFaults},
+      {"embedded", "embedded_killed", 300'000,
+       [](Scenario* to) { to->config.embedded = true; }},
+      {"recover", "recoveries_from_a_disk", 150'000,
+       [](Scenario* to) { AddLoss({RecoveryMethod::kRecover}, to); }},
+      {"restore", "recoveries_from_a_file", 250'000, AddRestore},
+      {"format", "recoveries_by_format", 600'000,
+       [](Scenario* to) { AddLoss({RecoveryMethod::kFormat}, to); }},
+  };
+  return *kFamilies;
+}
+
+bool IsAllowed(const Scenario& scenario) {
+  const bool wild =
+      std::ranges::any_of(scenario.plan.faults, BreaksNodeClock,
+                          &TimedFault::fault) ||
+      std::ranges::any_of(scenario.plan.lingering, BreaksNodeClock);
+  for (const WorkloadSpec& spec : scenario.workloads) {
+    if (wild && !KindOf(spec).allows_wild_clocks(scenario, spec)) return false;
+  }
+  return WhyInvalidWorkloads(scenario).empty();
+}
+
+Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
+  Draws draws(options.seed, Stream::kShape, 40);
+  Scenario scenario = DrawCluster(options, draws.Chance(250'000) ? 5 : 3);
+  scenario.plan.lingering.clear();
+  // Programs get little done under a full plan, so most runs have only a part.
+  const auto dropped = static_cast<uint32_t>(draws.Below(3) * 400'000);
+  std::erase_if(scenario.plan.faults, [&](const TimedFault& timed) {
+    return draws.Chance(dropped) || BreaksNodeClock(timed.fault);
+  });
+  scenario.config.program_links = true;
+  DrawSmallMembers(&draws, &scenario.config.bounds.node);
+  if (only.empty() && draws.Chance(400'000)) {
+    scenario.config.clients = 3;
+    scenario.config.watches = draws.Chance(500'000);
+    scenario.operations = DrawOperations(options.seed, 3, 15 * options.seconds,
+                                         scenario.config.length_us);
+  }
+  AddWorkload(std::string(only), &draws, &scenario);
+  while (scenario.workloads.empty()) {
+    for (const auto& kind : WorkloadKinds()) {
+      if (!draws.Chance(kind.first == "actors" ? 450'000 : 220'000)) continue;
+      TryEdit(&scenario,
+              [&](Scenario* to) { AddWorkload(kind.first, &draws, to); });
+    }
+  }
+  const bool all =
+      options.profile == Profile::kAll || options.profile == Profile::kStorm;
+  for (const FaultFamily& family : FaultFamilies()) {
+    if (all ? draws.Chance(family.chance)
+            : family.name == ToString(options.profile)) {
+      TryEdit(&scenario, family.add);
+    }
+  }
+  return scenario;
+}
+
+std::string PairName(std::string_view workload, const FaultFamily& family) {
+  return std::string(workload).append("+").append(family.name);
+}
+
+// A pair is allowed if it is with some of the workload's drawn options.
+std::vector<std::string> AllowedPairs() {
+  std::vector<std::string> pairs;
+  for (const FaultFamily& family : FaultFamilies()) {
+    if (!family.ends_cluster()) pairs.push_back(PairName("protocol", family));
+    for (const auto& [name, kind] : WorkloadKinds()) {
+      bool allowed = false;
+      for (uint64_t seed = 1; seed <= 20 && !allowed; ++seed) {
+        Scenario alone =
+            DrawMixed({.seed = seed, .profile = Profile::kHealthy}, name);
+        allowed = TryEdit(&alone, family.add);
+      }
+      if (allowed) pairs.push_back(PairName(name, family));
+    }
+  }
+  return pairs;
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,327 @@
+#include "sim/scenario/worlds.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "raft/base/check.h"
+#include "sim/scenario/mixed.h"
+#include "sim/scenario/workloads.h"
+#include "sim/world/durations.h"
+
+namespace raregistry::sim {
+namespace {
+
+// After the heal, only the programs have faults for so long.
+constexpr int64_t kProgramFaultsAloneUs = 3'000'000;
+
+// Only `mixed` has full disks and lasting faults.
+Scenario DrawPlainCluster(const SeedOptions& options, uint32_t usual_nodes,
+                          bool wild_clocks = false) {
+  Scenario scenario = DrawCluster(options, usual_nodes);
+  scenario.plan.lingering.clear();
+  std::erase_if(scenario.plan.faults, [wild_clocks](const TimedFault& timed) {
+    return std::holds_alternative<DiskFull>(timed.fault) ||
+           (!wild_clocks && BreaksNodeClock(timed.fault));
+  });
+  if (options.profile == Profile::kMembership) AddMemberChanges(&scenario);
+  return scenario;
+}
+
+RecoveryMethod DrawWayBack(Draws* draws) {
+  if (draws->Chance(150'000)) return RecoveryMethod::kRecover;
+  if (!draws->Chance(180'000)) return RecoveryMethod::kNotNeeded;
+  const RecoveryMethod ways[] = {RecoveryMethod::kRestore,
+                                 RecoveryMethod::kRestoreEmpty,
+                                 RecoveryMethod::kFormat};
+  return ways[draws->Below(3)];
+}
+
+// Backups of several pieces, and recoveries with unequal leases.
+void DrawBackupsAndLeases(NamesLine* line, Scenario* scenario) {
+  NamesLine& names = *line;
+  Draws draws(scenario->seed, Stream::kShape, 2);
+  const bool restores = names.way_back == RecoveryMethod::kRestore;
+  if (draws.Chance(400'000) || restores) {
+    names.backup_clients = static_cast<uint32_t>(draws.Between(1, 2));
+    registry::Limits& limits = scenario->config.bounds.node;
+    const uint64_t slices[] = {100, 300, limits.snapshot_slice_bytes};
+    limits.snapshot_slice_bytes = slices[draws.Below(3)];
+    const uint64_t messages[] = {1, 500, limits.snapshot_message_bytes};
+    limits.snapshot_message_bytes = messages[draws.Below(3)];
+  }
+  if (names.way_back == RecoveryMethod::kNotNeeded) return;
+  if (draws.Chance(500'000)) {
+    names.long_lease_ms =
+        static_cast<uint32_t>(draws.Between(1'500, kLongLeaseMsMax));
+  }
+  // The wait also covers the leases of the protocol client and the
+  // administrator, which are the longest. The programs should still act after
+  // it.
+  scenario->config.length_us += names.operators ? 4'000'000 : 2'000'000;
+}
+
+// The worlds `names`, `http`, `records` and `updates`.
+Scenario DrawPrograms(std::string_view world, const SeedOptions& options) {
+  Scenario scenario = DrawPlainCluster(options, /*usual_nodes=*/3);
+  NamesLine names{.updates = world == "updates",
+                  .http_records = world == "records"};
+  registry::Limits& limits = scenario.config.bounds.node;
+  Draws draws(options.seed, Stream::kShape);
+  names.operators = draws.Chance(400'000);
+  names.small_programs = draws.Chance(400'000);
+  DrawSmallMembers(&draws, &limits);
+  names.way_back = DrawWayBack(&draws);
+  names.restore_everywhere =
+      (names.way_back == RecoveryMethod::kRestore ||
+       names.way_back == RecoveryMethod::kRestoreEmpty) &&
+      Draws(options.seed, Stream::kShape, 2).Chance(300'000);
+  scenario.config.length_us =
+      std::max(scenario.config.length_us,
+               scenario.plan.heal_at_us + RecoveryUs(names.way_back));
+  // All programs are `anonymous`. At rest they need less than this.
+  if (draws.Chance(100'000)) limits.requests_per_second = 60 + draws.Below(60);
+  const bool has_quota = draws.Chance(100'000);
+  scenario.config.accounts = names.operators &&
+                             names.way_back == RecoveryMethod::kNotNeeded &&
+                             draws.Chance(400'000);
+  if (world == "names") {
+    DrawBackupsAndLeases(&names, &scenario);
+    const uint64_t kind = Draws(options.seed, Stream::kShape, 30).Below(4);
+    names.busy_program =
+        kind == 0 && !has_quota && limits.requests_per_second == 0;
+    names.embedded_members = kind == 1;
+  } else {
+    names.way_back = RecoveryMethod::kNotNeeded;
+  }
+  if (world == "http" || world == "records") {
+    Draws sizes(options.seed, Stream::kShape, 1);
+    names.programs = static_cast<uint32_t>(sizes.Between(1, 2));
+    names.http_clients = static_cast<uint32_t>(sizes.Between(2, 4));
+  }
+  Expand(names, &scenario);
+  if (!has_quota) return scenario;
+  // Room for sessions that a protocol client might abandon would mostly stay
+  // unused, and the programs would rarely reach the quota.
+  std::erase_if(scenario.plan.faults, [](const TimedFault& timed) {
+    return std::holds_alternative<ClientCrash>(timed.fault);
+  });
+  limits.sessions_per_account =
+      SessionsNeeded(scenario) +
+      uint64_t{names.http_clients} * (names.http_records ? 2 : 1);
+  return scenario;
+}
+
+Scenario DrawActors(const SeedOptions& options) {
+  Draws draws(options.seed, Stream::kShape);
+  NamesLine names{.actors = true, .broken_leases = draws.Chance(250'000)};
+  Scenario scenario =
+      DrawPlainCluster(options, /*usual_nodes=*/3, names.broken_leases);
+  names.programs = static_cast<uint32_t>(draws.Between(2, 4));
+  names.operators = draws.Chance(500'000) || names.broken_leases;
+  names.small_programs = draws.Chance(400'000);
+  DrawSmallMembers(&draws, &scenario.config.bounds.node);
+  Expand(names, &scenario);
+  if (!names.operators) return scenario;
+  scenario.config.accounts = draws.Chance(300'000);
+  if (draws.Chance(300'000)) scenario.config.bounds.memory = 150'000;
+  return scenario;
+}
+
+Scenario DrawRejoin(SeedOptions options) {
+  Draws draws(options.seed, Stream::kShape);
+  options.seconds *= 3;  // A rejoin takes seconds.
+  Scenario scenario = DrawCluster(options, draws.Chance(500'000) ? 3 : 5);
+  scenario.plan.lingering.clear();
+  scenario.config.beyond_minority = draws.Chance(200'000);
+  scenario.config.links.delay_us = draws.Between(100, 5'000);
+  // Under all drawn faults, few nodes would finish rejoining.
+  std::erase_if(scenario.plan.faults, [&](const TimedFault& timed) {
+    return draws.Chance(700'000) ||
+           (scenario.config.beyond_minority &&
+            std::holds_alternative<DamageDisk>(timed.fault));
+  });
+  scenario.workloads.push_back({"writer"});
+  AddRejoin(&scenario);
+  return scenario;
+}
+
+}  // namespace
+
+std::vector<std::string> Worlds() {
+  return {kClusterWorld, "names",  "http",    "updates",  "race",
+          "rejoin",      "actors", "records", kMixedWorld};
+}
+
+std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
+  if (world == kClusterWorld) return "";
+  if (world == "rejoin" && options.nodes > 5U) {
+    return "--world=rejoin has at most 5 nodes";
+  }
+  if (options.operations_per_second.has_value() || options.standard ||
+      options.crash_points.has_value() || options.disk_life.has_value()) {
+    return "--operations, --standard, --crash_points and --disk_life need "
+           "--world=cluster";
+  }
+  // These profiles depend on the clients of the cluster world.
+  for (const Profile profile :
+       {Profile::kQuiet, Profile::kLeases, Profile::kCorners,
+        Profile::kAccounts, Profile::kDegraded}) {
+    if (options.profile != profile) continue;
+    return "--profile=" + std::string(ToString(profile)) +
+           " needs --world=cluster";
+  }
+  return "";
+}
+
+Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
+  CHECK_EQ(std::ranges::count(Worlds(), world), 1);
+  if (world == kClusterWorld) return DrawScenario(options);
+  if (world == "actors") return DrawActors(options);
+  if (world == "rejoin" || world == kMixedWorld) {
+    Scenario drawn =
+        world == "rejoin" ? DrawRejoin(options) : DrawMixed(options);
+    if (options.profile == Profile::kHealthy) drawn.plan.faults.clear();
+    return drawn;
+  }
+  if (world != "race") return DrawPrograms(world, options);
+  Scenario scenario = DrawPlainCluster(options, /*usual_nodes=*/5);
+  Expand({.programs = 200, .race = true}, &scenario);
+  return scenario;
+}
+
+void Expand(const NamesLine& line, Scenario* scenario) {
+  const auto add = [scenario](const char* name) -> WorkloadSpec& {
+    return scenario->workloads.emplace_back(WorkloadSpec{name});
+  };
+  WorkloadSpec& programs = add(line.actors ? "actors" : "names");
+  programs.Set("programs", line.programs)
+      .Set("operators", line.operators)
+      .Set("small", line.small_programs);
+  if (line.actors) {
+    programs.Set("broken_leases", line.broken_leases);
+  } else {
+    programs.Set("race", line.race)
+        .Set("updates", line.updates)
+        .Set("long_lease_ms", line.long_lease_ms);
+  }
+  if (line.http_clients > 0) {
+    add("http")
+        .Set("clients", line.http_clients)
+        .Set("records", line.http_records);
+  }
+  const bool restores = line.way_back == RecoveryMethod::kRestore;
+  if (line.backup_clients > 0 || restores) {
+    add("backups").Set("clients", std::max(line.backup_clients, 1U));
+  }
+  if (line.way_back != RecoveryMethod::kNotNeeded) {
+    const bool everywhere =
+        line.restore_everywhere &&
+        (restores || line.way_back == RecoveryMethod::kRestoreEmpty);
+    return AddDisaster({line.way_back, everywhere}, scenario);
+  }
+  scenario->config.embedded |= line.embedded_members;
+  if (line.busy_program &&
+      scenario->config.bounds.node.sessions_per_account == 0) {
+    add("busy");
+  }
+}
+
+Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
+  Scenario scenario{.seed = options.seed};
+  scenario.config.nodes = options.nodes.value_or(usual_nodes);
+  scenario.config.clients = 1;
+  scenario.plan = DrawFaultPlan({.seed = options.seed,
+                                 .profile = options.profile,
+                                 .nodes = scenario.config.nodes,
+                                 .clients = scenario.config.clients,
+                                 .heal_at_us = options.seconds * 500'000,
+                                 .linger_us = scenario.ProgressDueUs()});
+  scenario.config.length_us = scenario.plan.heal_at_us + kProgramFaultsAloneUs;
+  return scenario;
+}
+
+void DrawSmallMembers(Draws* draws, registry::Limits* limits) {
+  const uint64_t changes[] = {2, 10, 50};
+  const uint64_t forgets = draws->Below(3);
+  if (draws->Chance(500'000)) limits->history_changes = changes[forgets];
+  const uint64_t every[] = {1'000, 4'000, 16'000};
+  const uint64_t saves = draws->Below(3);
+  if (draws->Chance(500'000)) {
+    limits->snapshot_bytes = every[saves];
+    limits->snapshot_soonest_bytes = every[saves];
+  }
+}
+
+void AddFault(int64_t at_us, Fault fault, Scenario* scenario) {
+  std::vector<TimedFault>& faults = scenario->plan.faults;
+  faults.push_back({at_us, std::move(fault)});
+  std::ranges::stable_sort(faults, {}, &TimedFault::at_us);
+}
+
+void AddOperations(const std::vector<TimedOperation>& more,
+                   Scenario* scenario) {
+  std::vector<TimedOperation>& all = scenario->operations;
+  all.insert(all.end(), more.begin(), more.end());
+  std::ranges::stable_sort(all, {}, &TimedOperation::at_us);
+}
+
+void AddMemberChanges(Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  const uint64_t seed = scenario->seed;
+  const int64_t last_us = scenario->plan.heal_at_us - config.call_deadline_us;
+  config.first_voters =
+      1 +
+      static_cast<uint32_t>(Draws(seed, Stream::kShape, 5).Below(config.nodes));
+  AddOperations(DrawTransfers(seed, config.nodes, config.clients, last_us),
+                scenario);
+  AddOperations(DrawChanges(seed, config.nodes, config.clients, last_us),
+                scenario);
+  // Even a short run adds the last node.
+  const raft::MemberChange add{.node = {static_cast<uint8_t>(config.nodes), 1},
+                               .to = raft::Standing::kLearner,
+                               .promote = true};
+  AddOperations({{.at_us = scenario->plan.heal_at_us / 4,
+                  .body = registry::ChangeMembersRequest{{add}}}},
+                scenario);
+}
+
+void AddRejoin(Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 31);
+  const auto below = [&draws](uint32_t end) {
+    return static_cast<uint32_t>(draws.Below(end));
+  };
+  const uint32_t nodes = scenario->config.nodes;
+  WorkloadSpec& spec = scenario->workloads.emplace_back(WorkloadSpec{"rejoin"});
+  spec.Set("silence_ms", below(1'500));
+  if (nodes == 5 && draws.Chance(300'000)) spec.Set("remove", 1 + below(nodes));
+  if (draws.Chance(500'000)) scenario->config.first_voters = 1 + below(3);
+  for (int64_t at_us = draws.Exponential(kSecond / 2);
+       at_us < scenario->plan.heal_at_us;
+       at_us += draws.Exponential(kSecond / 2)) {
+    const Victim victim{below(nodes)};
+    const uint32_t kind = below(7);
+    if (kind < 2) {
+      AddFault(at_us, CloneNode{victim, kind == 0, below(3 * kSecond)},
+               scenario);
+    } else {
+      AddFault(at_us,
+               WipeDisk{victim, kind == 2, kind == 3,
+                        draws.Exponential(kSecond / 4)},
+               scenario);
+    }
+  }
+}
+
+void AddDisaster(const LoseCluster& disaster, Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kFaults);
+  // Often at once, when some disks lack what others have acknowledged.
+  const int64_t later_us =
+      draws.Chance(600'000) ? 1 : draws.Between(1, 800'000);
+  const int64_t quiet_us = disaster.way_back == RecoveryMethod::kFormat
+                               ? SimNetwork::kDuplicateLateUs
+                               : 0;
+  AddFault(scenario->plan.heal_at_us + quiet_us + later_us, disaster, scenario);
+}
+
+}  // namespace raregistry::sim

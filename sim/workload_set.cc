@@ -1,0 +1,151 @@
+#include "sim/workload_set.h"
+
+#include <utility>
+#include <variant>
+
+namespace raregistry::sim {
+namespace {
+
+// In this time leases expire, disks are read again, and all responses arrive.
+constexpr int64_t kSettleUs = 12'000'000;
+
+}  // namespace
+
+WorkloadSet::WorkloadSet(ClientContext context, const Scenario* scenario,
+                         Cluster* cluster, const ClusterChecker* checker,
+                         const Narrator* narrator)
+    : host_(std::move(context), scenario, cluster, checker),
+      narrator_(narrator) {
+  if (narrator->wanted()) {
+    host_.narrator = std::bind_front(&Narrator::Say, narrator);
+    host_.faults.Observe(
+        std::bind_front(&Narrator::NoteProgramFault, narrator));
+  }
+  Process next = FirstProgram(*scenario);
+  for (const WorkloadSpec& spec : scenario->workloads) {
+    workloads_.push_back(KindOf(spec).make(&host_, spec, next));
+    next += KindOf(spec).processes(*scenario, spec);
+    // A workload uses only the processes that it has declared.
+    CHECK(host_.clients.lower_bound(next) == host_.clients.end());
+  }
+  if (scenario->config.embedded) embedded_.emplace(cluster, host_.programs);
+}
+
+void WorkloadSet::Start() {
+  for (const auto& [process, client] : host_.clients) client->Start();
+  host_.faults.Start();
+}
+
+void WorkloadSet::OnNetworkInput(Process process, NetworkInput input) {
+  host_.clients.at(process)->OnNetworkInput(std::move(input));
+}
+
+bool WorkloadSet::OnEvent(const SimEvent& event) {
+  using Kind = SimEvent::Kind;
+  if (event.kind == Kind::kPhase && event.arg >= Disaster::kFirstPhase) {
+    disaster_->OnPhase(event.arg);
+    return true;
+  }
+  if (event.kind <= Kind::kDialTimeout || !Owns(event.who)) return false;
+  event.kind == Kind::kFaultStep ? host_.faults.OnEvent(event)
+                                 : host_.clients.at(event.who)->OnEvent(event);
+  return true;
+}
+
+void WorkloadSet::AfterEvent(const SimEvent& event) {
+  if (event.kind == SimEvent::Kind::kFault) {
+    const Fault& fault = host_.scenario.plan.faults[event.arg].fault;
+    if (const auto* loss = std::get_if<LoseCluster>(&fault)) {
+      disaster_ = std::make_unique<Disaster>(
+          &host_, *loss, std::bind_front(&WorkloadSet::OnRecovery, this));
+    }
+  }
+  if (embedded_.has_value()) embedded_->FollowNodes();
+  if (event.kind != SimEvent::Kind::kTurn || !Owns(event.who)) return;
+  for (const auto& workload : workloads_) workload->OnClientTurn();
+}
+
+void WorkloadSet::OnApply(const raft::Entry& entry,
+                          const std::optional<registry::Command>& command,
+                          const registry::CommandReply& reply) {
+  for (const auto& one : workloads_) one->OnApply(entry, command, reply);
+  host_.ledger.OnApply(entry, command, reply);
+}
+
+void WorkloadSet::OnRecovery(const std::string& text) {
+  narrator_->Note("fault", text);
+  host_.ledger.OnRecovery();
+  for (const auto& workload : workloads_) workload->OnRecovery();
+}
+
+void WorkloadSet::Rest() {
+  narrator_->Say("the clients rest");
+  host_.faults.Rest();
+  if (embedded_.has_value()) host_.cluster->Heal();  // From the hosts' faults.
+  for (const auto& [process, client] : host_.clients) client->Rest();
+}
+
+Finding WorkloadSet::Unsettled() {
+  Finding first = cluster_was_lost() ? disaster_->Unfinished() : Finding();
+  if (!first.checker.empty()) return first;
+  // One workload may have to repair what another one waits for.
+  for (const auto& workload : workloads_) {
+    Finding finding = workload->Unsettled();
+    if (first.checker.empty()) first = std::move(finding);
+  }
+  for (const auto& [process, client] : host_.clients) {
+    if (first.checker.empty()) first = client->Unsettled();
+  }
+  return first;
+}
+
+WorkloadSet::State WorkloadSet::Poll() {
+  if (cluster_was_lost() && disaster_->hopeless()) return State::kStuck;
+  const Finding finding = Unsettled();
+  if (finding.checker.empty()) return State::kSettled;
+  int64_t end_us = host_.scenario.config.length_us + kSettleUs;
+  if (cluster_was_lost()) end_us += disaster_->waited_us();
+  for (const auto& one : workloads_) end_us += one->extra_patience_us();
+  if (host_.scheduler->now() < Instant(end_us)) return State::kBusy;
+  bool excused = !cluster_was_lost() &&
+                 host_.cluster->enrollment() == nullptr &&
+                 !host_.cluster->Recoverable();
+  for (const auto& one : workloads_) excused |= one->ExcusesStall();
+  if (!excused) {
+    host_.violations->Add(Violation::Kind::kSafety, finding.checker,
+                          finding.text + "; " + host_.cluster->Describe());
+  }
+  return State::kStuck;
+}
+
+std::vector<std::string> WorkloadSet::Active() const {
+  std::vector<std::string> names;
+  if (!host_.scenario.operations.empty()) names.emplace_back("protocol");
+  Process next = FirstProgram(host_.scenario);
+  for (const WorkloadSpec& spec : host_.scenario.workloads) {
+    const auto first = host_.active.lower_bound(next);
+    next += KindOf(spec).processes(host_.scenario, spec);
+    if (first != host_.active.lower_bound(next)) names.push_back(spec.name);
+  }
+  return names;
+}
+
+Counters WorkloadSet::Count() const {
+  Counters counters;
+  for (const auto& [process, client] : host_.clients) client->Count(&counters);
+  for (const auto& workload : workloads_) workload->Count(&counters);
+  AddCounters("actors_", host_.faults.counts(), &counters);
+  // A single program cannot be separated from another one.
+  std::erase(counters, Counters::value_type("actors_separated", 0));
+  if (embedded_.has_value()) {
+    AddCounters("embedded_", embedded_->counts(), &counters);
+  }
+  if (cluster_was_lost()) {
+    AddCounter("disasters", 1, &counters);
+    AddCounters("recoveries_", disaster_->counts(), &counters);
+    AddCounter("restores_yielded", host_.cluster->yielded(), &counters);
+  }
+  return counters;
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,109 @@
+// The workload `actors`. Its programs host and call actors. actors/README.md
+// lists the rules.
+#include "sim/clients/program_workload.h"
+#include "sim/workloads/actors/application.h"
+#include "sim/workloads/actors/final_checks.h"
+#include "sim/workloads/actors/hosting_program.h"
+#include "sim/workloads/actors/record_operator.h"
+#include "sim/workloads/actors/relayed_caller.h"
+
+namespace raregistry::sim {
+namespace {
+
+class ActorsWorkload : public ProgramWorkload {
+ public:
+  ActorsWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
+      : hosting_(host,
+                 {.first_program = first,
+                  .programs = spec.Get("programs"),
+                  .small_limits = spec.Has("small"),
+                  .has_operator = spec.Has("operators"),
+                  .broken_leases = spec.Has("broken_leases"),
+                  .nested = spec.Has("nested"),
+                  .accounts = host->scenario.config.accounts,
+                  .memory = host->scenario.config.bounds.memory,
+                  .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
+        programs_(AddPrograms(host)) {
+    const Process next = first + spec.Get("programs");
+    host->network->Listen(SpareProcess(host->scenario),
+                          registry::Listener::kClient, kRefusingAddress);
+    if (spec.Has("operators")) {
+      operator_ =
+          host->Add(next, std::make_unique<RecordOperator>(&hosting_, next));
+    }
+    if (spec.Has("http") && !programs_.empty()) {
+      host->Add<FaultyClient>(next + 1, std::make_unique<RelayedCaller>(
+                                            &hosting_, next + 1, programs_));
+    }
+  }
+
+  void OnApply(const raft::Entry& /*entry*/,
+               const std::optional<registry::Command>& command,
+               const registry::CommandReply& reply) override {
+    if (command.has_value()) hosting_.OnApply(*command, reply);
+  }
+  void OnRecovery() override {
+    hosting_.history.OnRecovery(hosting_.world->state());
+    for (HostingProgram* program : programs_) program->OnRecovery();
+  }
+  Finding Unsettled() override {
+    const Finding finding =
+        operator_ == nullptr ? Finding() : operator_->Unsettled();
+    return finding.checker.empty() ? final_checks_.Poll() : finding;
+  }
+  void Count(Counters* counters) const override { hosting_.Count(counters); }
+  // This is enough for two rounds of FinalChecks.
+  int64_t extra_patience_us() const override { return 10'000'000; }
+
+ private:
+  std::vector<HostingProgram*> AddPrograms(WorkloadHost* host) {
+    std::vector<HostingProgram*> programs;
+    for (uint32_t i = 0; i < hosting_.options.programs; ++i) {
+      const Process process = hosting_.options.first_program + i;
+      // Some programs are spared the long faults, so that they can take over.
+      const bool spared =
+          !Draws(host->seed, Stream::kFaults, process, 0).Chance(700'000);
+      programs.push_back(host->Add(
+          process, std::make_unique<HostingProgram>(&hosting_, process),
+          spared));
+    }
+    return programs;
+  }
+
+  HostingContext hosting_;
+  const std::vector<HostingProgram*> programs_;
+  FinalChecks final_checks_{&hosting_, programs_};
+  RecordOperator* operator_ = nullptr;
+};
+
+const bool kActorsWorkload = RegisterWorkload(
+    "actors",
+    {
+        .options =
+            {
+                {"programs", 3, 1'000, 2, 4},
+                {"operators"},  // See record_operator.h.
+                {"small"},      // Queues, slots and caches are tiny.
+                // The programs' clocks exceed the declared error, and the
+                // operator ends the sessions of living programs.
+                {"broken_leases"},
+                {"nested"},  // Handlers call other actors, and block.
+                {"http"},    // See relayed_caller.h.
+            },
+        .registries = {kDurableType, kDurableHosts, kVolatileType,
+                       kVolatileHosts, kJobs},
+        .processes =
+            [](auto&, auto& spec) {
+              return spec.Get("programs") + 1 + spec.Get("http");
+            },
+        .sessions =
+            [](auto&, auto& spec) {
+              return 3 * spec.Get("programs") + 1 + 2 * spec.Get("http");
+            },
+        .allows_wild_clocks =
+            [](auto&, auto& spec) { return spec.Has("broken_leases"); },
+        .make = MakeWorkload<ActorsWorkload>,
+    });
+
+}  // namespace
+}  // namespace raregistry::sim
