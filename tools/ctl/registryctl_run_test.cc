@@ -77,6 +77,18 @@ TEST_F(RunTest, TheNameIsThereWhileTheCommandRuns) {
   EXPECT_EQ(Run({"run", "services", "web", "x"}), 125);
 }
 
+TEST_F(RunTest, ReplicasShareANameOfADuplicateRegistry) {
+  ASSERT_EQ(Run({"create", "pool", "--kind=duplicate"}), 0);
+  std::string out;
+  EXPECT_EQ(Run({"run", "pool", "api", "one", "--", "tools/registryctl", "run",
+                 "pool", "api", "two", "--", "tools/registryctl", "count",
+                 "pool", "api", "--output=value"},
+                &out),
+            0);
+  EXPECT_EQ(out, "2\n");
+  EXPECT_EQ(Run({"wait", "pool", "api", "--gone"}), 0);
+}
+
 TEST_F(RunTest, ALockThatIsTakenIsNotWaitedForIfAsked) {
   const Child first =
       Start({"lock", "job", "--", "sh", "-c", "echo begun; exec sleep 100"});

@@ -94,7 +94,8 @@ class Guard {
     } else if (command_.timeout.has_value()) {
       hold.deadline = begun + *command_.timeout;
     }
-    loop_.Post([this, hold] { link_.Do(hold); });
+    hold_ = hold;
+    loop_.Post([this] { link_.Do(hold_); });
     while (!held_ && !result_.has_value() && !ParentHasGone()) {
       AskWhoHasIt();
       Turn();
@@ -124,6 +125,8 @@ class Guard {
     options.read_identities = true;  // Messages name the holder's program.
     return options;
   }
+
+  bool unique() const { return hold_.kind == registry::RegistryKind::kUnique; }
 
   void Turn() { loop_.Turn(net::Now() + kGuardLook); }
 
@@ -175,6 +178,12 @@ class Guard {
 
   void OnRefused(const registry::NameLost& lost) {
     if (result_.has_value()) return;
+    if (lost.error == Error::kKindMismatch && !command_.lock && unique()) {
+      hold_.kind = registry::RegistryKind::kDuplicate;
+      hold_.waits = false;
+      ++hold_.held;
+      return link_.Do(hold_);
+    }
     const bool taken = lost.error == Error::kAlreadyRegistered;
     std::string text(ToString(lost.error));
     const std::string plain = registry::PlainDetail(lost.error, lost.detail);
@@ -195,6 +204,11 @@ class Guard {
   // may finish what it does, as long as nobody else has the name. A lock that
   // is taken away is free for the next one.
   void OnLost(const registry::NameLost& lost) {
+    if (!unique()) {
+      return Tell(news_, GuardReport::Kind::kSays, 0,
+                  Shown(command_.key) +
+                      " is no longer registered; the command keeps running");
+    }
     if (command_.lock || lost.holder.has_value() ||
         lost.error == Error::kNotOwner) {
       lost_ = true;
@@ -239,7 +253,7 @@ class Guard {
     const raft::Time now = net::Now();
     const auto* reply = std::get_if<registry::ReadReply>(&result);
     const registry::Registration* holder =
-        reply != nullptr && !reply->registrations.empty()
+        reply != nullptr && !reply->registrations.empty() && unique()
             ? &reply->registrations.front()
             : nullptr;
     if (removed_) {
@@ -291,7 +305,7 @@ class Guard {
   }
 
   std::vector<std::string> Variables() const {
-    const std::string held = HeldText({session_, kHeld.value()});
+    const std::string held = HeldText({session_, hold_.held.value()});
     std::vector<std::string> variables = {
         "RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
         std::string(kHeldVariable) + "=" +
@@ -420,6 +434,7 @@ class Guard {
   }
 
   const GuardedCommand& command_;
+  registry::HoldName hold_;
   std::set<registry::SessionId> lock_sessions_;  // including those that ended
   const bool first_process_;  // registryctl is, of a container
   const int parent_;
