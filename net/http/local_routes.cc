@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/strings/str_replace.h"
 #include "net/http/ui/assets.h"
 
 namespace raregistry::net {
@@ -78,9 +79,14 @@ std::optional<registry::HttpResponse> ServeStatusPage(
       path.size() == 1 || path[1].empty() ? "index.html" : path[1];
   for (const UiAsset& asset : UiAssets()) {
     if (asset.name != file) continue;
+    std::string body(asset.body);
+    // The links of the page are relative to /ui, without a final slash.
+    if (file == "index.html" && request.target.starts_with("/ui/")) {
+      absl::StrReplaceAll({{"\"ui/", "\""}}, &body);
+    }
     return registry::HttpResponse{
         .type = std::string(asset.type),
-        .body = std::string(asset.body),
+        .body = std::move(body),
         .headers = {{"Content-Security-Policy", kStatusPagePolicy},
                     {"X-Content-Type-Options", "nosniff"},
                     {"Cross-Origin-Opener-Policy", "same-origin"},

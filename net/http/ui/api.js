@@ -43,12 +43,19 @@ export function parseQuery(query) {
   return Object.fromEntries(pairs.map(([name, value]) => [name, decode(value ?? "")]));
 }
 
+// `path` is relative to the node's root, which a proxy may serve under a prefix.
 export async function request(path, signal) {
+  // Browsers before 2024 lack AbortSignal.any.
+  const controller = new AbortController();
+  const abort = () => controller.abort();
+  if (signal.aborted) abort();
+  signal.addEventListener("abort", abort, { signal: controller.signal });
+  setTimeout(abort, TIMEOUT_MS);
   try {
-    return await fetch(path, {
+    return await fetch(new URL(`../${path}`, import.meta.url), {
       headers: secret ? { Authorization: `Bearer ${secret}` } : {},
       redirect: "error",
-      signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
+      signal: controller.signal,
     });
   } catch {
     throw new Error("the node does not respond");
@@ -56,7 +63,7 @@ export async function request(path, signal) {
 }
 
 export async function get(resource, parameters, signal) {
-  const response = await request(`/v1/${resource}?${formatQuery(parameters)}`, signal);
+  const response = await request(`v1/${resource}?${formatQuery(parameters)}`, signal);
   if (response.ok) return response.json();
   const { status } = response;
   const { title } = await response.json().catch(() => ({}));

@@ -16,7 +16,7 @@ const PROBLEMS = {
 export async function loadCluster(signal) {
   const [cluster, ready] = await Promise.all([
     get("cluster", {}, signal),
-    request("/readyz", signal),
+    request("readyz", signal),
   ]);
   const lines = (await ready.text()).trim().split("\n");
   return { ...cluster, notReady: ready.ok ? [] : lines.map((line) => line.split(/: (.*)/)) };

@@ -71,10 +71,11 @@ export const nameView = {
   title: ({ registry, key }) =>
     [link({}, "Registries"), " / ", link({ registry }, text(registry)), " / ", text(key)],
   async load({ registry, key, from }, signal) {
-    const [page, queue, history] = await Promise.all([
-      // A lookup would return every holder of a duplicate name. A list has a limit, and begins
-      // with the key that equals its prefix.
-      get("names", { registry, prefix: key, limit: PAGE_SIZE }, signal),
+    // A lookup would return every holder of a duplicate name. A list has a limit, and begins with
+    // the key that equals its prefix. It goes first, so that an outage blocks only one of the
+    // browser's six connections.
+    const page = await get("names", { registry, prefix: key, limit: PAGE_SIZE }, signal);
+    const [queue, history] = await Promise.all([
       get("queue", { registry, key }, signal).catch(showInPlace),
       get("history", { registry, key, from, limit: PAGE_SIZE }, signal).catch(showInPlace),
     ]);

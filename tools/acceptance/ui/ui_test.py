@@ -1,10 +1,13 @@
 """Uses the status page of a real cluster. Arguments: registryd and registryctl."""
 
+import http.server
 import re
 import signal
 import subprocess
 import sys
+import threading
 import unittest
+import urllib.error
 import urllib.parse
 import urllib.request
 
@@ -75,6 +78,33 @@ class PageTest(ClusterCase):
         fields = {"registry": "r", "key": key, "session": "a-session", "ttl": "10m"}
         path = "names?" + urllib.parse.urlencode(fields | more)
         until(lambda: self.cluster.ask("PUT", path, value, node=self.node)[0] == 200)
+
+    def test_works_under_a_path_prefix_in_a_browser_without_abort_signal_any(self):
+        node = self.origin
+
+        class Proxy(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                try:
+                    response = urllib.request.urlopen(node + self.path[len("/a/b") :])
+                except urllib.error.HTTPError as error:
+                    response = error
+                with response:
+                    self.send_response_only(response.status)
+                    self.send_header("Content-Type", response.headers["Content-Type"])
+                    self.end_headers()
+                    self.wfile.write(response.read())
+
+        proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        self.origin = f"http://localhost:{proxy.server_port}/a/b"
+        for number, path in enumerate(("ui", "ui/")):
+            self.browser.open(f"{self.origin}/{path}#registry=r")
+            self.see("#title", "Registries")
+            self.browser.evaluate("delete AbortSignal.any")
+            self.register(f"key-{number}")
+            self.see("#view", f"key-{number}")
 
     def test_paging_search_and_a_live_change(self):
         for index in range(60):
