@@ -62,6 +62,8 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "recorded when the period ends."},
     {"raregistry_log_sync_seconds",
      "The time to write to the Raft log and sync it to disk."},
+    {"raregistry_memory_full",
+     "Whether new names are refused because a voter lacks memory."},
     {"raregistry_peer_reached",
      "Whether this node can reach the member in the peer label."},
     {"raregistry_plaintext_connections",
@@ -87,6 +89,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The number of requests that this node has handled, by protocol and "
      "outcome."},
     {"raregistry_sessions", "The number of open sessions in the cluster."},
+    {"raregistry_state_bytes", "The memory that the replicated state uses."},
+    {"raregistry_state_limit_bytes",
+     "The largest state that fits the node with the least memory."},
     {"raregistry_states_disputed",
      "Whether the members' copies of the data differ and no majority of the "
      "voters has the same data."},

@@ -181,6 +181,10 @@ void AddListeners(const NodeMetrics& figures, Exposition* out) {
 void AddWork(const NodeMetrics& figures, Exposition* out) {
   out->Add("raregistry_registries", "gauge", figures.registries);
   out->Add("raregistry_waiting", "gauge", figures.waiting);
+  out->Add("raregistry_memory_full", "gauge",
+           static_cast<int>(figures.status.short_of_memory));
+  out->Add("raregistry_state_bytes", "gauge", figures.state_bytes);
+  out->Add("raregistry_state_limit_bytes", "gauge", figures.state_limit_bytes);
   out->Add("raregistry_forwarded_requests_total", "counter",
            CounterOf(figures.status, "requests_forwarded"));
   for (const char* name : {"records", "record_bytes", "records_full",
@@ -244,6 +248,14 @@ void NodeHealth::Hear(NodeMetrics figures, raft::Time now) {
     leader_changes_ += leader_.valid() && leader != leader_;
     leader_ = leader;
   }
+  const auto count = [&figures](const char* name) {
+    return CounterOf(figures.status, name);
+  };
+  const uint64_t received = count("commands") + count("reads");
+  const uint64_t others = count("commands_refused") + count("reads_failed") +
+                          count("outcome_unknown") + figures.open_requests;
+  // Keep-alives are among the others, but not among the received requests.
+  succeeded_ = std::max(succeeded_, received - std::min(received, others));
   figures_ = std::move(figures);
 }
 
@@ -367,15 +379,10 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
       out.Add("raregistry_requests_total", "counter", count,
               absl::StrCat("surface=\"binary\",result=\"", result, "\""));
     };
-    const uint64_t refused = CounterOf(status, "commands_refused");
-    const uint64_t unavailable = CounterOf(status, "reads_failed");
-    const uint64_t unknown = CounterOf(status, "outcome_unknown");
-    const uint64_t all =
-        CounterOf(status, "commands") + CounterOf(status, "reads");
-    binary("ok", all - std::min(all, refused + unavailable + unknown));
-    binary("refused", refused);
-    binary("unavailable", unavailable);
-    binary("unknown", unknown);
+    binary("ok", succeeded_);
+    binary("refused", CounterOf(status, "commands_refused"));
+    binary("unavailable", CounterOf(status, "reads_failed"));
+    binary("unknown", CounterOf(status, "outcome_unknown"));
   }
   AddResults("raregistry_requests_total", "surface=\"http\",", responses_,
              &out);

@@ -38,7 +38,10 @@ struct NodeMetrics {
   // Peers that do not respond, even if their connections are open.
   std::vector<raft::NodeId> silent_peers = {};
   uint64_t registries = 0;
-  uint64_t waiting = 0;  // waiters in the queues of names
+  uint64_t waiting = 0;        // waiters in the queues of names
+  uint64_t open_requests = 0;  // counted as received, but without a result
+  uint64_t state_bytes = 0;
+  uint64_t state_limit_bytes = 0;
   std::vector<std::pair<std::string_view, ListenerFigures>> listeners = {};
   bool config_current = true;  // the newest configuration is in use
   // By listener. Listeners without TLS are omitted.
@@ -92,6 +95,7 @@ class NodeHealth {
   std::optional<raft::Time> led_at_;  // when a leader was last known
   raft::NodeId leader_;
   uint64_t leader_changes_ = 0;
+  uint64_t succeeded_ = 0;  // requests of the binary protocol
   // By result: ok, refused, unavailable, unknown.
   std::array<uint64_t, 4> responses_ = {};
   std::array<uint64_t, 4> actor_calls_ = {};

@@ -65,6 +65,19 @@ class SelfViewTest : public testing::Test {
   NodeHealth view{"/", "9.9.9", &syncs, kStart};
 };
 
+TEST_F(SelfViewTest, ARequestCountsAsASuccessOnlyAfterItHasEnded) {
+  const auto succeeded = [this](uint64_t open, uint64_t failed) {
+    NodeMetrics figures = Well();
+    figures.status.counters = {{"reads", 30}, {"reads_failed", failed}};
+    figures.open_requests = open;
+    view.Hear(figures, kStart);
+    return Metric(R"(raregistry_requests_total{surface="binary",result="ok"})");
+  };
+  EXPECT_EQ(succeeded(20, 0), 10);
+  EXPECT_EQ(succeeded(0, 15), 15);
+  EXPECT_EQ(succeeded(0, 18), 15);  // Keep-alives have failed.
+}
+
 TEST_F(SelfViewTest, SaysEachReasonForWhichItIsNotReady) {
   EXPECT_THAT(view.Ready(After(60'000)).body, StartsWith("starting: "));
   EXPECT_EQ(view.Live(After(60'000)).status, 200);  // it reads a long log

@@ -178,11 +178,15 @@ class ServedReplica : public TurnHandler {
     told_version_ = version();
     told_behind_ = health_->Behind();
     const registry::StateMachine& state = replica_->node().state();
+    const registry::NodeLoad load = replica_->node().load();
     NodeMetrics figures{
         .status = replica_->Status(),
         .silent_peers = health_->CheckSilentPeers(turn_begun_),
         .registries = state.registry_count(),
         .waiting = state.queued_count(),
+        .open_requests = load.commands + load.reads,
+        .state_bytes = state.memory(),
+        .state_limit_bytes = replica_->node().least_memory() / 2,
         .listeners = {{"peer",
                        transport_->FiguresOf(registry::Listener::kPeer)},
                       {"client",

@@ -47,6 +47,8 @@ tests:
       - {series: 'raregistry_disk_room{job="f", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_records_full{job="f", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_records_full{job="f", instance="n2"}', values: "1x200"}
+      - {series: 'raregistry_disk_room{job="g", instance="n1"}', values: "1x200"}
+      - {series: 'raregistry_memory_full{job="g", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_records_full{job="g", instance="n1"}', values: "0x200"}
       - {series: 'raregistry_states_disputed{job="g", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_certificate_expiry_timestamp_seconds{job="h", instance="n1", file="tls.crt"}', values: "604800x200"}
@@ -72,6 +74,7 @@ tests:
           - {labels: '{alertname="RaregistryLeaderChanges", job="e"}', value: 1}
           - {labels: '{alertname="RaregistryDiskFull", job="f"}', value: 1}
           - {labels: '{alertname="RaregistryRecordsFull", job="f"}', value: 1}
+          - {labels: '{alertname="RaregistryMemoryFull", job="g"}', value: 1}
           - {labels: '{alertname="RaregistryStatesDiffer", job="g"}', value: 1}
           - {labels: '{alertname="RaregistryCertificateEnds", job="h"}', value: 1}
           - {labels: '{alertname="RaregistryFilesRefused", job="j"}', value: 1}

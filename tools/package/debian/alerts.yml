@@ -66,7 +66,7 @@ groups:
         annotations:
           summary: "The 99th percentile of disk syncs on {{ $labels.instance }} is over 100 ms"
       - alert: RaregistryDiskFull
-        expr: raregistry_disk_room < 2
+        expr: raregistry_disk_room == 0 or (raregistry_disk_room == 1 unless raregistry_memory_full == 1)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           action: "Free disk space, or enlarge the disk"
+      - alert: RaregistryMemoryFull
+        expr: max by (job) (raregistry_memory_full) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "The cluster has reached its memory limit, and refuses new names"
+          action: "Remove names, or give every voter more memory"
       - alert: RaregistryRecordsFull
         expr: max by (job) (raregistry_records_full) == 1
         for: 1m
