@@ -191,8 +191,12 @@ absl::StatusOr<TakenValues> ReadConfigFile(const std::string& path,
   std::set<std::string> seen;
   TakenValues taken;
   std::string_view rest = *text;
+  // Lines end with CR if there is no LF, or only the one that an editor
+  // appends.
+  if (rest.ends_with('\n')) rest.remove_suffix(1);
+  const char line_end = rest.find('\n') == rest.npos ? '\r' : '\n';
   for (int number = 1; !rest.empty(); ++number) {
-    const size_t end = std::min(rest.find('\n'), rest.size());
+    const size_t end = std::min(rest.find(line_end), rest.size());
     const absl::Status read =
         ReadLine(rest.substr(0, end), flags, &seen, &taken);
     if (!read.ok()) {

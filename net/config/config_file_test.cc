@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "net/config/own_node.h"
 #include "net/server/posix_vfs.h"
 #include "raft/storage/storage.h"
 
@@ -57,6 +58,8 @@ TEST_F(ConfigFileTest, WhatPeopleWriteIsTheSameAsCleanInput) {
       "node = '2'\n"
       "cluster = \"2=b:1/b:2, 1=a:1/a:2\" # all\n"
       "election_ms = 400\t# twice the usual\n",
+      "# old Mac\rdata_dir=/nowhere/x\rnode=2\r"
+      "cluster=2=b:1/b:2,1=a:1/a:2\relection_ms=400\r",
       "\xef\xbb\xbf"
       "data_dir=/nowhere/x\r\n\r\n# node = 7\r\n\tnode\t=\t2\t\r\n"
       "cluster = '2=b:1/b:2,1=a:1/a:2'# all\r\nelection_ms = \"400\"",
@@ -65,6 +68,15 @@ TEST_F(ConfigFileTest, WhatPeopleWriteIsTheSameAsCleanInput) {
     EXPECT_EQ(Read(text), wanted) << text;
     EXPECT_EQ(error_, "") << text;
   }
+}
+
+TEST_F(ConfigFileTest, AnySpellingOfAnIpv6AddressIdentifiesTheNode) {
+  const RegistrydConfig config =
+      Read("cluster = 1=[fd00::0001]:1/a:2,2=[FD00:0:0:0:0:0:0:2]:1/b:2");
+  EXPECT_THAT(OwnNodes(config.cluster, {"fd00::1"}),
+              testing::ElementsAre(raft::NodeId{1, 1}));
+  EXPECT_THAT(OwnNodes(config.cluster, {"fd00::2"}),
+              testing::ElementsAre(raft::NodeId{2, 1}));
 }
 
 TEST_F(ConfigFileTest, WhatWasPlainStaysAsItIs) {
@@ -100,7 +112,7 @@ TEST_F(ConfigFileTest, WhatCannotBeMeantIsRefusedWithItsCause) {
       {"data_dir = $HOME/x\n", "full path"},
       {"data_dir = /nowhere/x;\n", "ends with a semicolon or comma"},
       {"record = \xe2\x80\x9c/x\xe2\x80\x9d\n", "typographic"},
-      {"data_dir = /x\rnode = 1\r", "replace it with a newline"},
+      {"\ndata_dir = /x\rnode = 1\r", "replace it with a newline"},
       {"node = 1\nnode = 1\n", "given twice"},
   };
   for (const auto& [wrong, said] : wrong_and_said) {

@@ -37,6 +37,14 @@ std::string TextOf(const sockaddr* address) {
   return inet_ntop(address->sa_family, bytes, text.data(), text.size());
 }
 
+// An IPv6 address has many spellings.
+std::string CanonicalHost(const std::string& host) {
+  sockaddr_in6 address{.sin6_family = AF_INET6};
+  return inet_pton(AF_INET6, host.c_str(), &address.sin6_addr) == 1
+             ? TextOf(reinterpret_cast<const sockaddr*>(&address))
+             : Lower(host);
+}
+
 bool IsHere(const std::string& host, const std::vector<std::string>& own) {
   return std::ranges::any_of(own, [&host](const std::string& mine) {
     const bool short_name = mine.find_first_of(".:") == std::string::npos;
@@ -112,7 +120,7 @@ std::vector<raft::NodeId> OwnNodes(
   std::vector<raft::NodeId> found;
   for (const registry::MemberStatus& member : cluster) {
     const absl::StatusOr<Address> address = ParseAddress(member.peer_address);
-    if (address.ok() && IsHere(Lower(address->host), own)) {
+    if (address.ok() && IsHere(CanonicalHost(address->host), own)) {
       found.push_back(member.node);
     }
   }

@@ -23,6 +23,12 @@ bool IsAddress(std::string_view host) {
           host.find_first_not_of("0123456789.") == std::string_view::npos);
 }
 
+// A final dot only says that a name is fully qualified.
+std::string_view WithoutFinalDot(std::string_view host) {
+  if (host.ends_with('.')) host.remove_suffix(1);
+  return host;
+}
+
 }  // namespace
 
 std::optional<registry::HttpResponse> RefuseUnauthenticated(
@@ -59,8 +65,9 @@ std::optional<registry::HttpResponse> RefuseBrowser(
       HostOf(request.host.find(':') == request.host.npos ? request.host + ":80"
                                                          : request.host);
   // With TLS the browser has looked at the member's own name.
-  if (encrypted || request.host.empty() || host == "localhost" ||
-      IsAddress(host) || std::ranges::find(hosts, host) != hosts.end()) {
+  if (encrypted || request.host.empty() ||
+      WithoutFinalDot(host) == "localhost" || IsAddress(host) ||
+      std::ranges::count(hosts, WithoutFinalDot(host), WithoutFinalDot) > 0) {
     return std::nullopt;
   }
   // A page can send any text as its secret, but does not know a valid one.

@@ -179,6 +179,15 @@ TEST(DialPacerTest, ANewClientWaitsUntilADialEndsOrItIsDue) {
   for (const DialPacer& pacer : ended) EXPECT_TRUE(pacer.MayDial(now));
 }
 
+TEST(HostCheckTest, IgnoresAFinalDot) {
+  const auto accepts = [](const char* listed, const char* host) {
+    return !RefuseBrowser({listed}, {.host = host}, false, SecretStatus::kNone);
+  };
+  EXPECT_TRUE(accepts("a.example", "a.example.:7280"));
+  EXPECT_TRUE(accepts("a.example.", "a.example"));
+  EXPECT_FALSE(accepts("a.example", "b.example."));
+}
+
 TEST(HostCheckTest, OnlyTlsOrTheSecretOfAnAccountAllowsAnUnknownHost) {
   const auto status = [](bool encrypted, SecretStatus secret) {
     const auto refusal =

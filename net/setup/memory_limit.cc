@@ -76,7 +76,9 @@ uint64_t MemoryLimit(const std::string& root) {
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const std::string path = line.substr(second + 1);
     if (controllers.empty()) {
-      limit = std::min(limit, LimitOfGroups(groups, path, "memory.max"));
+      // Above memory.high, the kernel slows the process down to a crawl.
+      limit = std::min({limit, LimitOfGroups(groups, path, "memory.max"),
+                        LimitOfGroups(groups, path, "memory.high")});
     } else if (("," + controllers + ",").find(",memory,") !=
                std::string::npos) {
       limit = std::min(limit, LimitOfGroups(groups + "/memory", path,

@@ -35,6 +35,8 @@ TEST_F(MemoryLimitTest, TheLeastOfAllGroupsAbove) {
   Write("/sys/fs/cgroup/system.slice/registry.service/memory.max", "max\n");
   Write("/sys/fs/cgroup/system.slice/memory.max", "50331648\n");
   EXPECT_EQ(MemoryLimit(root_), 48 * kMib);
+  Write("/sys/fs/cgroup/system.slice/memory.high", "33554432\n");
+  EXPECT_EQ(MemoryLimit(root_), 32 * kMib);
 }
 
 TEST_F(MemoryLimitTest, AContainerSeesItsGroupAsTheTop) {
