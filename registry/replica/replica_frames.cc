@@ -188,6 +188,11 @@ void ReplicaConnections::OnFounder(ConnectionId id, Connection* connection,
   if (!raft::DecodeFounderSays(payload, &says)) {
     return Refuse(id, raft::FrameError::kUndecodable);
   }
+  // A clone must not replace what the real node has said about itself. Traces
+  // of earlier releases accept its message.
+  if (connection->copy && options_->versions.understands >= raft::Version(5)) {
+    return Refuse(id, raft::FrameError::kStranger);
+  }
   Peer* peer = connection->peer;
   peer->introduction.disk = says.disk;
   peer->introduction.cluster = IdOf(says.founders);
