@@ -100,6 +100,20 @@ void ReplicaConnections::OnEnrollmentRequest(ConnectionId id,
   connection->refused = true;  // The applicant closes the connection.
   QueueHello(id, connection, raft::Refusal::kNone, decision.response);
   if (decision.change.has_value()) replica_->Step(*decision.change);
+  // Only a new dial finds the applicant. The connection to its predecessor can
+  // stay half open, if that machine lost power. Earlier traces keep it.
+  if (options_->versions.understands < raft::Version(5) ||
+      hello.cluster != cluster_ ||
+      replica_->consensus().role() != raft::Role::kLeader) {
+    return;
+  }
+  for (const auto& [node, peer] : peers_) {
+    const raft::Time heard = std::max(peer.spoke_at, peer.ready_since);
+    if (node.slot == hello.enrollment.slot && peer.ready &&
+        replica_->now() - heard >= PeerPatience()) {
+      return Drop(peer.dialled);
+    }
+  }
 }
 
 // Only a committed assignment counts. Another leader may have replaced an
