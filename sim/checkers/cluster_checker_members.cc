@@ -34,7 +34,9 @@ void ClusterChecker::SeeMembers(NodeView* view, const raft::Raft& raft) {
 void ClusterChecker::CheckSuccession() {
   std::vector<const raft::Raft*> living;
   for (const NodeView& view : nodes_) {
-    if (view.raft != nullptr) living.push_back(view.raft);
+    // A founder's new disk has the old identity, but no vote.
+    if (view.raft == nullptr || !view.raft->config().founded) continue;
+    living.push_back(view.raft);
   }
   std::string text = raft::FindDeadlock(living, members_, members_index_);
   if (text.empty()) return;
