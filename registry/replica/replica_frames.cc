@@ -191,7 +191,7 @@ void ReplicaConnections::OnFounder(ConnectionId id, Connection* connection,
   // A clone must not replace what the real node has said about itself. Traces
   // of earlier releases accept its message.
   if (connection->copy && options_->versions.understands >= raft::Version(5)) {
-    return Refuse(id, raft::FrameError::kStranger);
+    return;  // The connection stays, because a Raft message stops the clone.
   }
   Peer* peer = connection->peer;
   peer->introduction.disk = says.disk;
