@@ -165,8 +165,9 @@ void Disaster::BeginFrom(uint32_t node) {
   for (const auto& one : known_.Read(registry::ListRegistries{}).registries) {
     const registry::ListRecords list{.registry = one.name};
     if (known_.Read(list).registrations ==
-        first->state.Read(list).registrations)
+        first->state.Read(list).registrations) {
       continue;
+    }
     host_->violations->Add(Violation::Kind::kSafety, "records_kept",
                            "the recovery changes the records of " + one.name);
   }
