@@ -1,6 +1,6 @@
 // RelayedCaller calls durable actors as an HTTP client does: under a named
 // session, through a relay, and again through another relay if the outcome is
-// unknown. The hosting programs stand in for the nodes as relays, with the
+// unknown. The hosting programs relay the calls, as nodes would, with the
 // product's CallSessions. CallHistory checks that each call takes effect at
 // most once.
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_RELAYED_CALLER_H_
