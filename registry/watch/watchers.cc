@@ -10,6 +10,7 @@ namespace raregistry::registry {
 
 void Watchers::Add(Watcher watcher) {
   const Name name{watcher.connection, watcher.request};
+  if (waiting_.contains(name)) Take(name);
   times_.insert({watcher.until, name});
   if (watcher.gathers) {
     // Nothing needs to wake it, or could tell it that there was nothing.
@@ -18,7 +19,7 @@ void Watchers::Add(Watcher watcher) {
   } else {
     of_many_.insert({watcher.registry, name});
   }
-  CHECK(waiting_.emplace(name, std::move(watcher)).second);
+  waiting_.emplace(name, std::move(watcher));
 }
 
 // By value: the caller may have it from what is erased here.

@@ -35,7 +35,8 @@ struct Watcher {
 // A copy is independent of the original.
 class Watchers {
  public:
-  // Requires that no watcher with this connection and request exists.
+  // Replaces a waiting watcher with the same connection and request: a client
+  // may reuse a number, and a forwarded request may arrive twice.
   void Add(Watcher watcher);
   // Wakes the watchers that match this change. None of them has missed a change
   // up to `shown`, which matters if History no longer reaches back to their

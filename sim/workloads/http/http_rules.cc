@@ -103,7 +103,10 @@ void HttpRules::OnRequest(HttpConnection connection,
                 .committed = history_.revision()};
   if (!request.body.empty()) {
     const auto value = static_cast<int64_t>(LeadingNumber(request.body));
-    if (sent_values_.insert(value).second) known.value = value;
+    // A client may repeat a value that another workload has written.
+    if (sent_values_.insert(value).second && !written_values_.contains(value)) {
+      known.value = value;
+    }
   }
   const auto session = open_sessions_.find(
       of_name ? ParameterOf(known.parameters, "session") : target.path[2]);
