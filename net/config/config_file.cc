@@ -233,6 +233,7 @@ std::string EffectiveConfig(const RegistrydConfig& config) {
       {"cluster_token", config.cluster_token},
       {"peer_listen", config.peer_listen},
       {"client_listen", config.client_listen},
+      {"also_listen", config.also_listen},
       {"http_listen", config.http_listen},
       {"http_names", absl::StrJoin(config.http_names, ",")},
       {"peer_tls", config.peer_tls},

@@ -151,6 +151,14 @@ absl::StatusOr<std::vector<std::string>> ParsePlaintext(std::string_view text) {
   return words;
 }
 
+absl::StatusOr<std::string> ParseOneHost(std::string_view text) {
+  if (text.starts_with('[') && text.ends_with(']')) {
+    text = text.substr(1, text.size() - 2);
+  }
+  if (absl::Status valid = CheckHost(text); !valid.ok()) return valid;
+  return std::string(text);
+}
+
 // Where others connect, and who may.
 void DeclareListeners(RegistrydConfig* config, Flags* flags) {
   flags->Add("peer_listen", ParsedAddress(&config->peer_listen), "ADDRESS",
@@ -159,6 +167,9 @@ void DeclareListeners(RegistrydConfig* config, Flags* flags) {
   flags->Add("client_listen", ParsedAddress(&config->client_listen), "ADDRESS",
              "address on which to listen for clients (default: this node's "
              "client address in --cluster)");
+  flags->Add("also_listen", Parsed(ParseOneHost, &config->also_listen), "HOST",
+             "host on which to listen at this node's ports in --cluster, if "
+             "--peer_listen or --client_listen has another port");
   flags->Add("http_listen", ParsedAddress(&config->http_listen), "ADDRESS",
              "address on which to serve the HTTP API, health checks and "
              "metrics, such as 127.0.0.1:7280 (default: HTTP is off)");

@@ -24,6 +24,7 @@ struct RegistrydConfig {
   std::string cluster_token;                    // its hash is the cluster's id
   std::string peer_listen;              // empty: this node's peer address
   std::string client_listen;            // empty: this node's client address
+  std::string also_listen;              // a host; empty: none
   std::string http_listen;              // empty: nothing over HTTP
   std::vector<std::string> http_names;  // hosts, beside those of `cluster`
   std::string peer_tls, client_tls;     // folders; empty: plaintext

@@ -49,7 +49,8 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
   const std::string* key = parameters.Text("key");
   if (name == nullptr && path.size() > 2) name = &path[2];
   if (key == nullptr && path.size() > 3) key = &path[3];
-  if (request.method != "POST" || name == nullptr || key == nullptr) {
+  if (request.method != "POST") return registry::MethodRefusal("POST");
+  if (name == nullptr || key == nullptr) {
     return registry::Refusal(
         400,
         "to call a server, use POST /v1/calls/REGISTRY/KEY with the message as "

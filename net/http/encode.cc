@@ -11,6 +11,8 @@ std::string_view PhraseOf(int status) {
   switch (status) {
     case 200:
       return "OK";
+    case 302:
+      return "Found";
     case 400:
       return "Bad Request";
     case 401:

@@ -25,13 +25,6 @@ bool IsRead(const registry::HttpRequest& request) {
   return request.method == "GET" || request.method == "HEAD";
 }
 
-registry::HttpResponse MethodNotAllowed(std::string_view allowed) {
-  registry::HttpResponse refusal =
-      registry::Refusal(405, "this path is read-only; use GET");
-  refusal.headers.emplace_back("Allow", allowed);
-  return refusal;
-}
-
 }  // namespace
 
 registry::HttpResponse ServerOptionsResponse() {
@@ -42,7 +35,7 @@ registry::HttpResponse ServerOptionsResponse() {
 std::optional<registry::HttpResponse> RefuseUnlessRead(
     const registry::HttpRequest& request) {
   if (IsRead(request)) return std::nullopt;
-  return MethodNotAllowed("GET, HEAD");
+  return registry::MethodRefusal("GET, HEAD");
 }
 
 std::optional<registry::HttpResponse> ServeHealth(
@@ -55,7 +48,7 @@ std::optional<registry::HttpResponse> ServeHealth(
   }
   // OPTIONS is the default method of HAProxy's health checks.
   if (!IsRead(request) && request.method != "OPTIONS") {
-    return MethodNotAllowed("GET, HEAD, OPTIONS");
+    return registry::MethodRefusal("GET, HEAD, OPTIONS");
   }
   if (name == "livez") return self.Live(now);
   return name == "readyz" ? self.Ready(now) : self.Metrics(now);
@@ -66,15 +59,25 @@ std::optional<registry::HttpResponse> ServeErrorPage(
   if (target.path.size() != 2 || target.path[0] != "errors") {
     return std::nullopt;
   }
-  if (!IsRead(request)) return MethodNotAllowed("GET, HEAD");
+  if (!IsRead(request)) return registry::MethodRefusal("GET, HEAD");
   return registry::ExplainError(target.path[1]);
 }
 
 std::optional<registry::HttpResponse> ServeStatusPage(
     const registry::HttpRequest& request, const registry::HttpTarget& target) {
   const auto& path = target.path;
+  // The location is relative, because a proxy may have removed a path prefix.
+  if (path.size() == 1 && path[0].empty() && IsRead(request)) {
+    return registry::HttpResponse{
+        .status = 302,
+        .type = std::string(registry::kTextType),
+        .body =
+            "The status page is at /ui, and /v1/openapi.json describes "
+            "the API.\n",
+        .headers = {{"Location", "ui"}}};
+  }
   if (path[0] != "ui" || path.size() > 2) return std::nullopt;
-  if (!IsRead(request)) return MethodNotAllowed("GET, HEAD");
+  if (!IsRead(request)) return registry::MethodRefusal("GET, HEAD");
   const std::string file =
       path.size() == 1 || path[1].empty() ? "index.html" : path[1];
   for (const UiAsset& asset : UiAssets()) {
@@ -101,7 +104,7 @@ std::optional<registry::HttpResponse> ServeDescription(
   if (target.path.size() != 2 || target.path[0] != "v1") return std::nullopt;
   const std::string& name = target.path[1];
   if (name != "status" && name != "openapi.json") return std::nullopt;
-  if (!IsRead(request)) return MethodNotAllowed("GET, HEAD");
+  if (!IsRead(request)) return registry::MethodRefusal("GET, HEAD");
   if (name == "status") return self.Status(request.secret);
   return registry::HttpResponse{.body = kOpenApiDocument};
 }

@@ -1,5 +1,6 @@
 #include "net/http/member_survey.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -11,6 +12,8 @@ namespace {
 constexpr raft::Duration kSurveyTimeout = raft::Millis(1'000);
 constexpr raft::Duration kSurveyAtMostEvery = raft::Millis(200);
 constexpr raft::Duration kSurveyIdleMax = raft::Millis(10'000);
+// Each viewer has a connection to every member.
+constexpr size_t kSurveyViewersMax = 64;
 
 }  // namespace
 
@@ -21,74 +24,99 @@ MemberSurvey::MemberSurvey(EventLoop* loop, const NodeHealth* self,
 void MemberSurvey::Ask(const std::string& secret, Done done) {
   if (const auto refusal = self_->RefuseStatus(secret)) return done(*refusal);
   // The node's own certificate must not identify an anonymous caller.
-  next_secret_ = secret.empty() ? std::string(raft::kStayAnonymous) : secret;
-  waiting_.push_back(std::move(done));
+  const std::string shown(secret.empty() ? raft::kStayAnonymous : secret);
+  if (viewers_.size() >= kSurveyViewersMax && !viewers_.contains(shown)) {
+    return done(registry::ErrorResponse(
+        registry::Error::kUnavailable,
+        "too many different secrets are reading the cluster's status"));
+  }
+  viewers_[shown].waiting.push_back(std::move(done));
 }
 
 void MemberSurvey::SetGate(std::shared_ptr<Gate> gate) {
   gate_ = std::move(gate);
-  for (const auto& [address, client] : clients_) client->SetGate(gate_);
+  for (const auto& [secret, viewer] : viewers_) {
+    for (const auto& [address, client] : viewer.clients) client->SetGate(gate_);
+  }
+}
+
+raft::Time MemberSurvey::Viewer::NextDeadline() const {
+  if (unanswered > 0) return raft::Time::Never();
+  return begun + (waiting.empty() ? kSurveyIdleMax : kSurveyAtMostEvery);
 }
 
 raft::Time MemberSurvey::NextDeadline() const {
-  if (unanswered_ > 0) return raft::Time::Never();
-  if (!waiting_.empty()) return begun_ + kSurveyAtMostEvery;
-  return clients_.empty() ? raft::Time::Never() : begun_ + kSurveyIdleMax;
+  raft::Time next = raft::Time::Never();
+  for (const auto& [secret, viewer] : viewers_) {
+    next = std::min(next, viewer.NextDeadline());
+  }
+  return next;
 }
 
 void MemberSurvey::Sweep() {
-  const raft::Time due = NextDeadline();
-  if (due == raft::Time::Never() || Now() < due) return;
-  if (waiting_.empty()) return clients_.clear();
-  BeginRound();
+  // Near the limit, idle viewers make room at once.
+  const bool crowded = viewers_.size() > kSurveyViewersMax / 2;
+  for (auto next = viewers_.begin(); next != viewers_.end();) {
+    const auto at = next++;
+    Viewer& viewer = at->second;
+    if (viewer.unanswered > 0) continue;
+    const bool due = viewer.NextDeadline() <= Now();
+    if (!viewer.waiting.empty()) {
+      if (due) BeginRound(at->first, &viewer);
+    } else if (due || crowded) {
+      viewers_.erase(at);
+    }
+  }
 }
 
-void MemberSurvey::BeginRound() {
-  begun_ = Now();
+void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
+  viewer->begun = Now();
   // Only clients that worked are reused: the others may be backing off.
-  auto reusable = std::exchange(clients_, {});
-  if (std::exchange(secret_, next_secret_) != next_secret_) reusable.clear();
-  for (const MemberReport& report : std::exchange(reports_, {})) {
+  auto reusable = std::exchange(viewer->clients, {});
+  for (const MemberReport& report : std::exchange(viewer->reports, {})) {
     if (!report.status) reusable.erase(report.member.client_address);
   }
   for (const registry::MemberStatus& member : self_->status().members) {
-    std::unique_ptr<AsyncClient>& client = clients_[member.client_address];
+    auto& client = viewer->clients[member.client_address];
     if (client == nullptr) client = std::move(reusable[member.client_address]);
     if (client == nullptr) {
-      client = std::make_unique<AsyncClient>(
-          loop_, OneMember(member.client_address), gate_,
-          [secret = secret_] { return secret; });
+      client =
+          std::make_unique<AsyncClient>(loop_, OneMember(member.client_address),
+                                        gate_, [secret] { return secret; });
     }
     client->Start(
         registry::StatusRequest{},
-        [this, index = reports_.size()](const registry::CallResult& result) {
-          OnResult(index, result);
+        [this, viewer,
+         index = viewer->reports.size()](const registry::CallResult& result) {
+          OnResult(result, &viewer->reports[index]);
+          if (--viewer->unanswered == 0) EndRound(viewer);
         },
         kSurveyTimeout);
-    reports_.push_back({.member = member});
+    viewer->reports.push_back({.member = member});
   }
-  unanswered_ = reports_.size();
+  viewer->unanswered = std::max<size_t>(viewer->reports.size(), 1);
   // A node that waits to join a cluster knows no members.
-  if (unanswered_ == 0) loop_->Post([this] { EndRound(); });
+  if (viewer->reports.empty())
+    loop_->Post([this, viewer] { EndRound(viewer); });
 }
 
-void MemberSurvey::OnResult(size_t index, const registry::CallResult& result) {
-  MemberReport& report = reports_[index];
+void MemberSurvey::OnResult(const registry::CallResult& result,
+                            MemberReport* report) const {
   const auto* status = std::get_if<registry::StatusReply>(&result);
   // Another node may have taken over the address of a stopped member.
-  if (status != nullptr && status->node == report.member.node &&
+  if (status != nullptr && status->node == report->member.node &&
       status->cluster == self_->status().cluster) {
-    report.status = *status;
+    report->status = *status;
   } else if (const auto* failure = std::get_if<registry::Failure>(&result)) {
-    report.denied = failure->error == registry::Error::kPermissionDenied;
+    report->denied = failure->error == registry::Error::kPermissionDenied;
   }
-  if (--unanswered_ == 0) EndRound();
 }
 
-void MemberSurvey::EndRound() {
+void MemberSurvey::EndRound(Viewer* viewer) {
+  viewer->unanswered = 0;
   const registry::HttpResponse response =
-      ClusterReport(self_->status().node, reports_);
-  for (const Done& done : std::exchange(waiting_, {})) done(response);
+      ClusterReport(self_->status().node, viewer->reports);
+  for (const Done& done : std::exchange(viewer->waiting, {})) done(response);
 }
 
 }  // namespace raregistry::net

@@ -1,6 +1,7 @@
 // MemberSurvey serves /v1/cluster by asking every member for its status, which
-// needs no leader. Concurrent requests share one survey round, so the
-// load on the members does not grow with the number of open status pages.
+// needs no leader. Concurrent requests with the same secret share one survey
+// round, so the load on the members does not grow with the number of open
+// status pages. Different secrets share nothing.
 #ifndef RAREGISTRY_NET_HTTP_MEMBER_SURVEY_H_
 #define RAREGISTRY_NET_HTTP_MEMBER_SURVEY_H_
 
@@ -35,20 +36,25 @@ class MemberSurvey {
   raft::Time NextDeadline() const;
 
  private:
-  void BeginRound();
-  void OnResult(size_t index, const registry::CallResult& result);
-  void EndRound();
+  // The rounds of one secret.
+  struct Viewer {
+    std::map<std::string, std::unique_ptr<AsyncClient>> clients;  // by address
+    std::vector<Done> waiting;
+    std::vector<MemberReport> reports;
+    size_t unanswered = 0;
+    raft::Time begun;
+
+    raft::Time NextDeadline() const;
+  };
+
+  void BeginRound(const std::string& secret, Viewer* viewer);
+  void OnResult(const registry::CallResult& result, MemberReport* report) const;
+  void EndRound(Viewer* viewer);
 
   EventLoop* const loop_;
   const NodeHealth* const self_;
   std::shared_ptr<Gate> gate_;
-  std::map<std::string, std::unique_ptr<AsyncClient>> clients_;  // by address
-  std::string secret_;       // that `clients_` present
-  std::string next_secret_;  // of the latest request
-  std::vector<Done> waiting_;
-  std::vector<MemberReport> reports_;
-  size_t unanswered_ = 0;
-  raft::Time begun_;
+  std::map<std::string, Viewer> viewers_;  // by secret
 };
 
 }  // namespace raregistry::net

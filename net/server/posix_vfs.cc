@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <string_view>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -71,6 +72,18 @@ std::string FolderOf(const std::string& path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string::npos) return ".";
   return slash == 0 ? "/" : path.substr(0, slash);
+}
+
+// Gives a file that root has just created to the owner of its directory.
+// Otherwise one run under sudo would lock the service's user out of its data.
+// A root without the capability, as in some containers, keeps the file.
+void InheritOwner(int file, int directory, const char* name) {
+  struct stat parent;
+  if (geteuid() == 0 &&
+      fstatat(directory, FolderOf(name).c_str(), &parent, 0) == 0 &&
+      parent.st_uid != 0) {
+    std::ignore = fchown(file, parent.st_uid, parent.st_gid);
+  }
 }
 
 // Owns a descriptor. Errors of close are not looked at: whatever had to be
@@ -316,7 +329,11 @@ absl::StatusOr<std::unique_ptr<File>> PosixVfs::Open(const std::string& path,
   }
   Descriptor fd(OpenAt(path, flags, 0640));
   if (fd.get() < 0) return Failed("open", path, errno);
-  if (mode == OpenMode::kCreate) WriteInPlace(fd.get());
+  if (mode == OpenMode::kCreate) {
+    WriteInPlace(fd.get());
+    const Place at = Locate(path);
+    InheritOwner(fd.get(), at.directory, at.name);
+  }
   return std::make_unique<PosixFile>(path, std::move(fd));
 }
 
@@ -353,7 +370,11 @@ absl::Status PosixVfs::Remove(const std::string& path) {
 
 absl::Status PosixVfs::MakeDir(const std::string& path) {
   const Place at = Locate(path);
-  if (mkdirat(at.directory, at.name, 0750) == 0) return absl::OkStatus();
+  if (mkdirat(at.directory, at.name, 0750) == 0) {
+    const Descriptor made(OpenAt(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW));
+    InheritOwner(made.get(), at.directory, at.name);
+    return absl::OkStatus();
+  }
   const int error = errno;
   struct stat info;
   if (error == EEXIST && fstatat(at.directory, at.name, &info, 0) == 0 &&

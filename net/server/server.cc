@@ -168,6 +168,12 @@ absl::Status Server::Impl::Bind() {
             : transport.Bind(override_address, listener);
     if (!taken.ok()) return taken;
     FillPort(own, *taken);
+    const uint16_t listed = ParseAddress(*own).value_or(Address()).port;
+    if (!options.also_listen.empty() && listed != ParseAddress(*taken)->port) {
+      const absl::StatusOr<std::string> also = transport.Bind(
+          ToString(Address{options.also_listen, listed}), listener);
+      if (!also.ok()) return also;
+    }
     const std::vector<std::string> places = transport.ListensAt(listener);
     if (places != std::vector<std::string>{*taken}) {
       options.log.Info(*taken, ": listening on ", absl::StrJoin(places, ", "));

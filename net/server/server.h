@@ -34,6 +34,8 @@ struct ServerOptions {
   // in net/runtime/listening.h).
   std::string peer_listen;
   std::string client_listen;
+  // A host on which to listen at the listed ports too, where they differ.
+  std::string also_listen;
   std::string http_listen;  // empty: nothing is offered over HTTP
   // By which names browsers may reach that, beside the members' own hosts.
   std::vector<std::string> http_names;

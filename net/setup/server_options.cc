@@ -50,6 +50,7 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.self = config.node;
   options.peer_listen = config.peer_listen;
   options.client_listen = config.client_listen;
+  options.also_listen = config.also_listen;
   options.http_listen = config.http_listen;
   options.http_names = config.http_names;
   options.tls = TlsSettingsOf(config);
@@ -116,7 +117,9 @@ void WarnOfStrangers(const RegistrydConfig& config, const Log& log) {
   const std::string& clients =
       config.client_listen.empty() ? self.client_address : config.client_listen;
   if ((config.peer_tls.empty() && open(peers)) ||
-      (config.client_tls.empty() && open(clients))) {
+      (config.client_tls.empty() && open(clients)) ||
+      (!config.also_listen.empty() && !IsLoopback(config.also_listen) &&
+       (config.peer_tls.empty() || config.client_tls.empty()))) {
     log.Warn(
         "other machines can connect without TLS, and may be able to read and "
         "change every name; set peer_tls and client_tls to encrypt "

@@ -32,7 +32,8 @@ using Version = StrongNumber<struct VersionTag, uint32_t>;
 //   3  ActFor, sessions held by a connection, and accounts
 //   4  ActFor with the expected kind, and with fenced processes; memberships
 //      with assigned incarnations
-//   5  followers forward the requests of clients that cannot reach the leader
+//   5  followers forward the requests of clients that cannot reach the leader;
+//      the operations whose kSince is 5
 inline constexpr Version kFirstVersion{1};
 inline constexpr Version kNewestVersion{5};
 // A node that understands this version reports its health and adapts to slow

@@ -159,6 +159,7 @@ class Model {
   CommandReply Do(raft::Index index, SessionId, const ChangeAccount& op);
   CommandReply Do(raft::Index index, SessionId, const TakeAdminSecret& op);
   CommandReply Do(raft::Index index, SessionId session, const SaveRecord& op);
+  CommandReply Do(raft::Index index, SessionId session, const ForceRelease& op);
   std::optional<CommandReply> RefusedByReceipts(raft::Index index,
                                                 const SaveRecord& op) const;
   CommandReply ActIn(SessionId id, raft::Index index, const ActFor& op);

@@ -101,6 +101,10 @@ MaybeRefusal CheckArguments(const DropRegistry& op) {
 MaybeRefusal CheckArguments(const SetHost& op) {
   return CheckText(op.address, 255, "address");
 }
+MaybeRefusal CheckArguments(const ForceRelease& op) {
+  if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
+  return CheckValue(op.record.value_or(""));
+}
 MaybeRefusal CheckArguments(const SaveRecord& op) {
   if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
   if (auto refusal = CheckValue(op.value.value_or(""))) return refusal;

@@ -44,6 +44,28 @@ CommandReply Model::Do(raft::Index index, SessionId session,
   return reply;
 }
 
+CommandReply Model::Do(raft::Index index, SessionId session,
+                       const ForceRelease& op) {
+  const auto found = registries_.find(op.registry);
+  if (found == registries_.end()) return Refuse(Error::kNotFound, "registry");
+  RegistryModel& registry = found->second;
+  if (registry.kind == RegistryKind::kDuplicate) {
+    return Refuse(Error::kKindMismatch, "duplicate");
+  }
+  CommandReply reply;
+  for (const Registration& holder : registry.keys[op.key].Latest()) {
+    if (op.token == Revision(0) || holder.revision == op.token) continue;
+    reply = Refuse(Error::kAlreadyRegistered, "token");
+    reply.current = holder;
+    return reply;
+  }
+  reply = Do(index, session, Unregister{op.registry, op.key, 0, true});
+  if (!op.record.has_value()) return reply;
+  registry.records[op.key].Set(
+      index, {*op.record, op.record->empty() ? raft::Index() : index});
+  return {.removed = reply.removed};
+}
+
 std::optional<CommandReply> Model::RefusedByReceipts(
     raft::Index index, const SaveRecord& op) const {
   using Kind = CallConflict::Kind;

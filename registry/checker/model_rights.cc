@@ -53,6 +53,10 @@ Need NeedsFor(const T& op) {
     return {.right = takes_away ? Right::kAdmin : Right::kWrite,
             .registry = op.registry,
             .range = KeyRange::OfKey(op.key)};
+  } else if constexpr (std::is_same_v<T, ForceRelease>) {
+    return {.right = Right::kAdmin,
+            .registry = op.registry,
+            .range = KeyRange::OfKey(op.key)};
   } else if constexpr (std::is_same_v<T, SaveRecord>) {
     return {.right = op.token == Revision(0) ? Right::kAdmin : Right::kWrite,
             .registry = op.registry,

@@ -62,6 +62,16 @@ std::unique_ptr<HttpExchange> UnregisterExchange(
       });
 }
 
+std::unique_ptr<HttpExchange> ForceReleaseExchange(
+    const ForceRelease& command) {
+  return std::make_unique<OneCommand>(
+      command, IsNameRemoved,
+      [command](const CommandReply& reply, JsonWriter* json) {
+        WriteRemoved(command.registry, command.key, /*is_prefix=*/false, reply,
+                     json);
+      });
+}
+
 std::unique_ptr<HttpExchange> EndSessionExchange(SessionId session) {
   return std::make_unique<OneCommand>(
       EndSession{session}, IsDoneOrGone,

@@ -16,6 +16,7 @@ namespace raregistry::registry {
 // Unregisters in the named session or, without a session, from any owner.
 std::unique_ptr<HttpExchange> UnregisterExchange(
     const Unregister& command, const std::optional<std::string>& session);
+std::unique_ptr<HttpExchange> ForceReleaseExchange(const ForceRelease& command);
 std::unique_ptr<HttpExchange> EndSessionExchange(SessionId session);
 // Ends the session of that name, or only its `process` if that is not 0.
 std::unique_ptr<HttpExchange> EndSessionExchange(const std::string& session,

@@ -84,12 +84,14 @@ class RecordWriteExchange final : public WriteExchange {
 
  private:
   Outcome OnReply(const CallResult& result, raft::Time) override {
-    const std::optional<CommandReply> reply =
-        write_.Take(std::get<CommandReply>(result));
+    const std::optional<CommandReply> reply = write_.Take(result);
     if (write_.released()) MarkChanged();
     if (!reply.has_value()) return Call(write_.next());
+    // Not 504 even after a release: a retry would evict the next holder.
     if (reply->error == Error::kAlreadyRegistered) {
-      return Fail(reply->error, "record", reply->current, reply->identities);
+      return ErrorResponse(
+          reply->error, reply->detail.empty() ? "record" : reply->detail,
+          /*bare=*/false, reply->current, std::nullopt, reply->identities);
     }
     if (reply->error != Error::kOk) return Fail(*reply);
     JsonWriter json;

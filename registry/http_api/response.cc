@@ -144,6 +144,10 @@ constexpr TitleRule kTitleRules[] = {
      .title = "only the holder of the name can write its record; write as the "
               "holder, or use `force` to release the name first"},
     {.error = Error::kAlreadyRegistered,
+     .equals = "token",
+     .title = "the holder with this token is gone, and another program holds "
+              "the name now"},
+    {.error = Error::kAlreadyRegistered,
      .title = "another program holds this name"},
     {.error = Error::kInvalid,
      .equals = "value",
@@ -261,6 +265,18 @@ std::string_view TitleOf(Error error, std::string_view detail) {
   return "the request was refused";
 }
 
+std::string AsciiOnly(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) {
+    if (static_cast<unsigned char>(byte) < 0x80) {
+      text += byte;
+    } else {
+      text += "\uFFFD";
+    }
+  }
+  return text;
+}
+
 HttpResponse Problem(int status, std::string_view error,
                      std::string_view detail, std::string_view title,
                      const std::optional<Registration>& holder = {},
@@ -269,7 +285,11 @@ HttpResponse Problem(int status, std::string_view error,
                      bool from_handler = false) {
   JsonWriter json;
   json.BeginObject();
-  WriteErrorFields(error, detail, holder, identities, &json);
+  // RFC 9457 requires a string, but a handler's text can be any bytes.
+  const bool is_text = IsValidUtf8(detail);
+  WriteErrorFields(error, is_text ? std::string(detail) : AsciiOnly(detail),
+                   holder, identities, &json);
+  if (!is_text) json.Key("detail_bytes").Text(detail);
   json.Key("title").Text(title);
   json.Key("status").Number(status);
   json.Key("type").Text(absl::StrCat("/errors/", std::string(error)));
@@ -361,7 +381,8 @@ HttpResponse ExplainError(std::string_view name) {
   const std::string_view again =
       status == 503
           ? "the request had no effect and may succeed if you retry it later"
-      : status == 504 ? "it is safe to retry PUT and DELETE"
+      : status == 504 ? "retry `force` only with `token`, and POST only with "
+                        "`sequence`"
                       : "retrying will fail until the cause is fixed";
   return {.type = std::string(kTextType),
           .body = absl::StrCat(std::string(name), ": ",
@@ -372,6 +393,14 @@ HttpResponse ExplainError(std::string_view name) {
 HttpResponse Refusal(int status, std::string_view title) {
   return Problem(status, status == 403 ? "permission_denied" : "invalid", "",
                  title);
+}
+
+HttpResponse MethodRefusal(std::string_view allowed) {
+  HttpResponse refusal = Refusal(
+      405, absl::StrCat("this path does not accept this method; it accepts ",
+                        std::string(allowed)));
+  refusal.headers.emplace_back("Allow", allowed);
+  return refusal;
 }
 
 }  // namespace raregistry::registry

@@ -50,6 +50,8 @@ HttpResponse HandlerRefusal(std::string_view text);
 HttpResponse ExplainError(std::string_view name);
 // The response to an invalid request.
 HttpResponse Refusal(int status, std::string_view title);
+// 405, for a path that accepts only the methods in the list `allowed`.
+HttpResponse MethodRefusal(std::string_view allowed);
 
 }  // namespace raregistry::registry
 

@@ -104,6 +104,17 @@ class WriteParser {
     return static_cast<uint64_t>(process);
   }
 
+  // With `force`, token=0 from an unset variable would release any holder.
+  Revision ReadToken() {
+    const std::optional<int64_t> token = parameters_.Count("token");
+    if (token == 0 && parameters_.Flag("force")) {
+      parameters_.Refuse(
+          "the `token` parameter must be the `revision` field of the holder's "
+          "registration, which is never 0");
+    }
+    return Revision(static_cast<uint64_t>(token.value_or(0)));
+  }
+
   Value ReadValue() {
     if (!parameters_.Flag("integer")) return request_.body;
     std::string_view digits = request_.body;
@@ -252,7 +263,8 @@ class WriteParser {
   }
 
   Exchange DeleteName() {
-    parameters_.Know({"session", "process", "force", "registry", "key"});
+    parameters_.Know(
+        {"session", "process", "force", "token", "registry", "key"});
     const bool force = parameters_.Flag("force");
     if (force == parameters_.Has("session")) {
       parameters_.Refuse(
@@ -261,9 +273,14 @@ class WriteParser {
           "both");
     }
     const std::optional<std::string> session = ReadSession();
+    const uint64_t process = ReadProcess(session.has_value());
+    if (const Revision token = ReadToken(); token != Revision()) {
+      if (!force) parameters_.Refuse("the `token` parameter requires `force`");
+      return ForceReleaseExchange({registry_, key_, token});
+    }
     return UnregisterExchange({.registry = registry_,
                                .key = key_,
-                               .process = ReadProcess(session.has_value()),
+                               .process = process,
                                .any_owner = force},
                               session);
   }
@@ -318,18 +335,17 @@ class WriteParser {
   Exchange ChangeRecord(bool put) {
     parameters_.Know(
         {"session", "token", "sequence", "force", "registry", "key"});
-    const auto number = [this](const std::string& name) {
-      return static_cast<uint64_t>(parameters_.Count(name).value_or(0));
-    };
-    RecordWriteRequest write{.save = {.registry = registry_,
-                                      .key = key_,
-                                      .token = Revision(number("token")),
-                                      .value = put ? request_.body : ""},
-                             .force = parameters_.Flag("force"),
-                             .session = ReadSession(),
-                             .sequence = Sequence(number("sequence"))};
+    const int64_t sequence = parameters_.Count("sequence").value_or(0);
+    RecordWriteRequest write{
+        .save = {.registry = registry_,
+                 .key = key_,
+                 .token = ReadToken(),
+                 .value = put ? request_.body : ""},
+        .force = parameters_.Flag("force"),
+        .session = ReadSession(),
+        .sequence = Sequence(static_cast<uint64_t>(sequence))};
     const bool as_holder = write.session.has_value();
-    if (as_holder != (write.save.token != Revision())) {
+    if (!write.force && as_holder != (write.save.token != Revision())) {
       parameters_.Refuse(
           "to write as the holder of the name, pass both session=NAME and "
           "token=N, where N is the `revision` field of the registration");

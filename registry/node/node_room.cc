@@ -32,14 +32,20 @@ constexpr uint64_t kEarlyWritesMax = 8;
 // actor in a full cluster be activated, be read and delete its state.
 constexpr uint64_t kRecordsPercentMax = 90;
 
-const SaveRecord* SaveIn(const Command& command) {
+// `buffer` holds the write of a ForceRelease.
+const SaveRecord* SaveIn(const Command& command,
+                         std::optional<SaveRecord>* buffer) {
+  if (const auto* force = std::get_if<ForceRelease>(&command.operation)) {
+    return &buffer->emplace(force->save());
+  }
   const auto* act = std::get_if<ActFor>(&command.operation);
   return act != nullptr ? std::get_if<SaveRecord>(&act->what)
                         : std::get_if<SaveRecord>(&command.operation);
 }
 
 bool SavesWithoutGrowth(const StateMachine& state, const Command& command) {
-  const SaveRecord* const save = SaveIn(command);
+  std::optional<SaveRecord> buffer;
+  const SaveRecord* const save = SaveIn(command, &buffer);
   if (save == nullptr) return false;
   const int64_t growth = state.RecordGrowth(*save);
   return growth <= 0 && growth + state.ReceiptGrowth(*save) <= 0;
@@ -110,7 +116,8 @@ bool Node::RecordsAreFull() const {
 }
 
 uint64_t Node::RecordGrowthOf(const Command& command) const {
-  const SaveRecord* const save = SaveIn(command);
+  std::optional<SaveRecord> buffer;
+  const SaveRecord* const save = SaveIn(command, &buffer);
   if (save == nullptr || memory_.empty()) return 0;
   return std::max<int64_t>(0, state_.RecordGrowth(*save));
 }

@@ -282,12 +282,29 @@ inline constexpr std::string_view kProcessReleased = "process";
 // The process that the command acts for; 0 if it names none.
 uint64_t ProcessOf(const ActFor& act);
 
+// Releases a name from its holder, and optionally replaces its record in the
+// same step, so that the next holder loads the new record.
+struct ForceRelease {
+  static constexpr std::string_view kName = "ForceRelease";
+  static constexpr raft::Version kSince{5};
+  std::string registry;
+  std::string key;
+  // Releases only the registration with this fencing token, which makes a
+  // repeated request harmless. 0: any holder.
+  Revision token;
+  std::optional<std::string> record;  // absent: unchanged; empty: deleted
+  // The write that follows the release.
+  SaveRecord save() const { return {registry, key, Revision(), record}; }
+  bool operator==(const ForceRelease&) const = default;
+  RAREGISTRY_FIELDS(registry, key, token, record)
+};
+
 struct Operation
     : std::variant<OpenSession, EndSession, ExpireSessions, CreateRegistry,
                    Register, Unregister, UpdateValue, EndProcess, MarkSessions,
                    ForgetReplies, CloseSessions, Claim, SetMetadata,
                    DropRegistry, SetHost, ActFor, ChangeAccount,
-                   TakeAdminSecret, SaveRecord> {
+                   TakeAdminSecret, SaveRecord, ForceRelease> {
   RAREGISTRY_DECLARE_VARIANT(Operation);
 };
 

@@ -206,7 +206,7 @@ inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
   }
 }
 inline Operation DrawOf(Tag<Operation>) {
-  const int kind = *rc::gen::inRange(0, 19);
+  const int kind = *rc::gen::inRange(0, 20);
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
@@ -253,6 +253,9 @@ inline Operation DrawOf(Tag<Operation>) {
       return ChangeAccount{.account = a, .what = Draw<ChangeAccount::What>()};
     case 17:
       return Draw<SaveRecord>();
+    case 18:
+      return ForceRelease{a, b, DrawStrong<Revision>(),
+                          Draw<SaveRecord>().value};
     default:
       return EndProcess{.process = n};
   }

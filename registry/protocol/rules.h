@@ -198,6 +198,18 @@ inline Rules RulesOf(const SaveRecord& op) {
            .registry = op.registry,
            .key = op.key}};
 }
+inline Rules RulesOf(const ForceRelease& op) {
+  const bool deletes = op.record == "";
+  const bool writes = op.record.has_value() && !deletes;
+  return {Permission::ForKey(Right::kAdmin, op.registry, op.key),
+          writes ? OnFullDisk::kRefuse : OnFullDisk::kAccept,
+          {.action = writes    ? "record-put"
+                     : deletes ? "record-delete"
+                               : "unregister",
+           .registry = op.registry,
+           .key = op.key,
+           .detail = op.record.has_value() ? "force" : ""}};
+}
 // Has the rules of the wrapped operation, and those of OpenSession if it may
 // open a session.
 Rules RulesOf(const ActFor& op);

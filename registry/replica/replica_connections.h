@@ -96,9 +96,9 @@ class ReplicaConnections {
   void QueueToPeer(const SendStateMarks& send);
   // Sends to all connected peers.
   void QueueToFounders(const raft::FounderSays& says);
-  void QueueToClient(Reply* reply);
-  // For a reply that the host extends. A replay has no host, so what `extend`
-  // adds must not influence when the clients' queues are added up.
+  // `host_bytes` is the part of the reply that the host has added.
+  void QueueToClient(Reply* reply, size_t host_bytes = 0);
+  // For a reply that the host extends.
   void QueueToClient(Reply* reply, const std::function<void()>& extend);
 
   std::vector<RefusedPeer> TakeRefused();
@@ -153,6 +153,10 @@ class ReplicaConnections {
     std::string out;    // frames of this turn
     size_t queued = 0;  // bytes in the transport, as it said last
     Caller caller;      // of a client
+    // The part of `out` that the host has added. A replay has no host, so
+    // decisions use own_bytes().
+    size_t host_bytes = 0;
+    size_t own_bytes() const { return out.size() - host_bytes; }
   };
   // Another node. Connection ids are 0 when there is none.
   struct Peer {
@@ -275,7 +279,8 @@ class ReplicaConnections {
   bool CanTunnelTo(const Peer* peer) const;
   raft::Term ForwardingOffer();
   bool IsQueueFullerThan(const Peer& peer, size_t quarters);
-  void QueueForwarded(raft::NodeId to, const Forwarded& message);
+  void QueueForwarded(raft::NodeId to, const Forwarded& message,
+                      size_t host_bytes = 0);
   Tunnel& TunnelTo(const Peer& peer);
   bool Forward(ConnectionId id, const ClientRequest& request,
                std::string_view bytes);
@@ -283,7 +288,7 @@ class ReplicaConnections {
   void OnForwarded(ConnectionId id, const Peer& peer, std::string_view payload);
   void OnRemoteClient(const Peer& peer, Forwarded message);
   void CloseRemoteClient(ConnectionId id);
-  void QueueToRemoteClient(Reply* reply);
+  void QueueToRemoteClient(Reply* reply, size_t host_bytes);
   bool IsIntact(raft::NodeId node, const Tunnel& tunnel);
   void CloseBrokenTunnels();
 
@@ -322,7 +327,6 @@ class ReplicaConnections {
   // Connections without an accepted hello, or in the middle of a frame.
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
   size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
-  std::map<ConnectionId, size_t> host_bytes_;  // empty between turns
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

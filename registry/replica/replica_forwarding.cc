@@ -46,12 +46,13 @@ bool ReplicaConnections::IsQueueFullerThan(const Peer& peer, size_t quarters) {
   const size_t limit = options_->peer_queue_bytes_max / 4 * quarters;
   Connection& connection = connections_.at(peer.dialled);
   if (connection.queued > limit) connection.queued = Send(peer.dialled, "");
-  return connection.queued + connection.out.size() > limit;
+  return connection.queued + connection.own_bytes() > limit;
 }
 
 // If the message cannot be sent, the tunnel breaks at the end of the turn.
 void ReplicaConnections::QueueForwarded(raft::NodeId to,
-                                        const Forwarded& message) {
+                                        const Forwarded& message,
+                                        size_t host_bytes) {
   const Peer* peer = FindPeer(to);
   if (!CanTunnelTo(peer)) return;
   Connection* connection = WayTo(peer);
@@ -62,6 +63,7 @@ void ReplicaConnections::QueueForwarded(raft::NodeId to,
   const size_t begin = raft::BeginFrame(&connection->out);
   EncodeForwarded(message, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kForwarded, &connection->out);
+  connection->host_bytes += host_bytes;
   FrameQueued(peer->dialled, connection);
 }
 
@@ -134,7 +136,7 @@ void ReplicaConnections::OnForwarded(ConnectionId id, const Peer& peer,
   raft::AppendFrame(raft::FrameType::kClientResponse, message.payload,
                     &client->out);
   FrameQueued(message.client, client);
-  client->overrun = client->out.size() > options_->client_queue_bytes_max;
+  client->overrun = client->own_bytes() > options_->client_queue_bytes_max;
 }
 
 // Only a member may vouch for a client's credentials.
@@ -173,7 +175,7 @@ void ReplicaConnections::CloseRemoteClient(ConnectionId id) {
   replica_->Step(ClientClosed{id, /*ended=*/false});
 }
 
-void ReplicaConnections::QueueToRemoteClient(Reply* reply) {
+void ReplicaConnections::QueueToRemoteClient(Reply* reply, size_t host_bytes) {
   const auto found = remote_clients_.find(reply->connection);
   if (found == remote_clients_.end()) return;
   const auto [node, client] = found->second;
@@ -190,8 +192,10 @@ void ReplicaConnections::QueueToRemoteClient(Reply* reply) {
     reply->response.body = Failure{.error = Error::kTooLarge,
                                    .detail = "the answer exceeds a frame"};
     bytes = EncodeClientResponse(reply->response);
+    host_bytes = 0;
   }
-  QueueForwarded(node, {Forwarded::Kind::kResponse, client, std::move(bytes)});
+  QueueForwarded(node, {Forwarded::Kind::kResponse, client, std::move(bytes)},
+                 host_bytes);
 }
 
 bool ReplicaConnections::IsIntact(raft::NodeId node, const Tunnel& tunnel) {

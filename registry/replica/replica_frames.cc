@@ -236,7 +236,7 @@ ReplicaConnections::Connection* ReplicaConnections::WayTo(const Peer* peer) {
     // Has the network taken any of it since?
     connection->queued = Send(peer->dialled, "");
   }
-  if (connection->queued + connection->out.size() >
+  if (connection->queued + connection->own_bytes() >
       options_->peer_queue_bytes_max) {
     ++counters_.peer_messages_dropped;
     ++counters_.peer_queues_full;
@@ -290,9 +290,11 @@ void ReplicaConnections::QueueToFounders(const raft::FounderSays& says) {
   }
 }
 
-void ReplicaConnections::QueueToClient(Reply* reply) {
+void ReplicaConnections::QueueToClient(Reply* reply, size_t host_bytes) {
   AddDirections(&reply->response);
-  if (IsForwarded(reply->connection)) return QueueToRemoteClient(reply);
+  if (IsForwarded(reply->connection)) {
+    return QueueToRemoteClient(reply, host_bytes);
+  }
   const auto found = connections_.find(reply->connection);
   if (found == connections_.end() || found->second.overrun) return;
   Connection* connection = &found->second;
@@ -304,22 +306,23 @@ void ReplicaConnections::QueueToClient(Reply* reply) {
     reply->response.body = Failure{.error = Error::kTooLarge,
                                    .detail = "the answer exceeds a frame"};
     out->resize(payload_begin);
+    host_bytes = 0;
     AppendClientResponse(reply->response, out);
   }
   raft::EndFrame(begin, raft::FrameType::kClientResponse, out);
   FrameQueued(reply->connection, connection);
   // Many small requests can ask for large answers within one turn.
+  connection->host_bytes += host_bytes;
   connection->overrun =
-      connection->out.size() > options_->client_queue_bytes_max;
+      connection->own_bytes() > options_->client_queue_bytes_max;
 }
 
 void ReplicaConnections::QueueToClient(Reply* reply,
                                        const std::function<void()>& extend) {
   const size_t before = EncodeClientResponse(reply->response).size();
   extend();
-  QueueToClient(reply);
   const size_t after = EncodeClientResponse(reply->response).size();
-  if (after > before) host_bytes_[reply->connection] += after - before;
+  QueueToClient(reply, std::max(after, before) - before);
 }
 
 void ReplicaConnections::FrameQueued(ConnectionId id, Connection* connection) {
@@ -370,10 +373,9 @@ void ReplicaConnections::SendQueued() {
     connection->has_output = false;
     if (!connection->overrun) {
       if (connection->kind == Kind::kClient) {
-        sent_to_clients_ += connection->out.size();
-        const auto added = host_bytes_.find(id);
-        if (added != host_bytes_.end()) sent_to_clients_ -= added->second;
+        sent_to_clients_ += connection->own_bytes();
       }
+      connection->host_bytes = 0;
       connection->queued =
           Send(id, std::exchange(connection->out, std::string()));
     }
@@ -385,7 +387,6 @@ void ReplicaConnections::SendQueued() {
     }
   }
   sending_.clear();
-  host_bytes_.clear();
   // Closing a forwarded client has queued a message for the leader.
   if (!with_output_.empty()) SendQueued();
 }

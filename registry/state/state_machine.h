@@ -263,6 +263,7 @@ class StateMachine : private StateTables {
   CommandReply Decide(const Context& at, ChangeAccount&& operation);
   CommandReply Decide(const Context& at, TakeAdminSecret&& operation);
   CommandReply Decide(const Context& at, SaveRecord&& operation);
+  CommandReply Decide(const Context& at, ForceRelease&& operation);
   CommandReply EndAll(const Context& at, std::vector<SessionId> sessions,
                       Reason reason);
 

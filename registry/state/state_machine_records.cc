@@ -99,6 +99,34 @@ CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
   return reply;
 }
 
+CommandReply StateMachine::Decide(const Context& at, ForceRelease&& operation) {
+  Registry* const registry = FindRegistry(operation.registry);
+  if (registry == nullptr) {
+    return Reply(at.index, Error::kNotFound, "registry");
+  }
+  if (registry->kind() != RegistryKind::kUnique) {
+    return Reply(at.index, Error::kKindMismatch, ToString(registry->kind()));
+  }
+  const Record* const holder = FindHolder(*registry, operation.key);
+  if (holder != nullptr && operation.token != Revision() &&
+      holder->revision() != operation.token) {
+    CommandReply reply = Reply(at.index, Error::kAlreadyRegistered, "token");
+    reply.current = ToRegistration(holder->view());
+    return reply;
+  }
+  RecordKey key(registry->created(), operation.key);
+  CommandReply reply = Decide(at, Unregister{.registry = operation.registry,
+                                             .key = operation.key,
+                                             .any_owner = true});
+  if (!operation.record.has_value()) return reply;
+  if (operation.record->empty()) {
+    DeleteRecord(key);
+  } else {
+    PutRecord(std::move(key), {*std::move(operation.record), at.index});
+  }
+  return reply.error == Error::kOk ? reply : Reply(at.index);
+}
+
 // A delayed copy of a committed call finds its own receipt, the receipt of a
 // later call, or no session. A permanent session would keep receipts forever.
 std::vector<CallConflict> StateMachine::ConflictsOf(

@@ -126,6 +126,13 @@ void Check(const SetHost& operation, Checks* checks) {
   checks->Require(operation.address.size() <= kHostBytesMax, Error::kTooLarge,
                   "address");
 }
+void Check(const ForceRelease& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  checks->Key(operation.key);
+  checks->Require(
+      !operation.record || operation.record->size() <= kValueBytesMax,
+      Error::kTooLarge, "value");
+}
 void Check(const SaveRecord& operation, Checks* checks) {
   checks->Registry(operation.registry);
   checks->Key(operation.key);

@@ -112,6 +112,13 @@ void ToWire(const SetHost& in, wire::Command* out) {
 void ToWire(const SaveRecord& in, wire::Command* out) {
   registry::ToWire(in, out->mutable_save_record());
 }
+void ToWire(const ForceRelease& in, wire::Command* out) {
+  auto* operation = out->mutable_force_release();
+  operation->set_registry(in.registry);
+  operation->set_key(in.key);
+  operation->set_token(in.token.value());
+  if (in.record) operation->set_record(*in.record);
+}
 void ToWire(const StayOpen&, wire::ActFor* out) { out->set_stay_open(true); }
 void ToWire(const ActFor& in, wire::Command* out) {
   // ValidateEntry refuses an EndProcess that is not fenced.
@@ -177,6 +184,13 @@ bool FromWire(wire::Unregister* in, Unregister* out) {
   out->key = std::move(*in->mutable_key());
   out->process = in->process();
   out->any_owner = in->any_owner();
+  return true;
+}
+bool FromWire(wire::ForceRelease* in, ForceRelease* out) {
+  out->registry = std::move(*in->mutable_registry());
+  out->key = std::move(*in->mutable_key());
+  out->token = Revision(in->token());
+  if (in->has_record()) out->record = std::move(*in->mutable_record());
   return true;
 }
 bool FromWire(wire::UpdateValue* in, UpdateValue* out) {
@@ -366,6 +380,8 @@ bool OperationFromWire(wire::Command* in, Operation* out) {
     case wire::Command::kSaveRecord:
       *out = registry::FromWire(in->mutable_save_record());
       return true;
+    case wire::Command::kForceRelease:
+      return OperationFromWire<ForceRelease>(in->mutable_force_release(), out);
     case wire::Command::OPERATION_NOT_SET:
       return false;  // nothing, or an operation of a later version
   }

@@ -90,6 +90,8 @@ void UniqueOwner::OnApplied(Index index, const registry::Command& command,
                         Describe(at->second) + " holds it");
   } else if (const auto* op = std::get_if<registry::Unregister>(&operation)) {
     owners_.erase(Name(op->registry, op->key));
+  } else if (const auto* op = std::get_if<registry::ForceRelease>(&operation)) {
+    owners_.erase(Name(op->registry, op->key));
   } else if (const auto* op = std::get_if<registry::EndProcess>(&operation)) {
     Drop(command.session, &op->process);
   } else if (const auto* op = std::get_if<registry::EndSession>(&operation)) {

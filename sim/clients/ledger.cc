@@ -11,6 +11,7 @@ bool TakesAway(const registry::Operation& operation) {
   if (const auto* end = std::get_if<registry::EndSession>(&operation)) {
     return end->target != registry::SessionId();
   }
+  if (std::holds_alternative<registry::ForceRelease>(operation)) return true;
   const auto* take = std::get_if<registry::Unregister>(&operation);
   return take != nullptr && take->any_owner;
 }

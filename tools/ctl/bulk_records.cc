@@ -29,10 +29,10 @@ CommandReply AsCommandReply(const CallResult& result) {
 // Sends the commands of `write` in turn. `done` always gets a CommandReply.
 void StartRecordWrite(net::AsyncClient* client, RecordWrite write,
                       const net::AsyncClient::Done& done) {
-  registry::Operation next = write.next();
+  registry::CallBody next = write.next();
   client->Start(std::move(next), [client, write = std::move(write),
                                   done](const CallResult& result) mutable {
-    if (auto reply = write.Take(AsCommandReply(result))) return done(*reply);
+    if (auto reply = write.Take(result)) return done(*reply);
     StartRecordWrite(client, std::move(write), done);
   });
 }

@@ -26,6 +26,7 @@ using registry::ReadReply;
 struct RecordFlags {
   std::optional<std::string> prefix;
   std::optional<std::string> file;
+  std::optional<int64_t> token;
   bool keys_only = false;
   bool force = false;
   bool all = false;
@@ -58,6 +59,9 @@ std::string WhyRecordUsageIsWrong(const Invocation& ctl,
   if (!put && flags.file.has_value()) return "--file applies only to `put`";
   if (!writes && flags.force) {
     return "--force applies only to `put` and `delete`";
+  }
+  if (flags.token.has_value() && (!flags.force || flags.many())) {
+    return "--token requires --force and one key";
   }
   std::vector<std::string> wanted = {"REGISTRY"};
   if (!list && !flags.many()) wanted.emplace_back("KEY");
@@ -158,16 +162,20 @@ int UseEnclosingLock(const Invocation& ctl,
 }
 
 // An empty value deletes the record.
-int StoreRecord(const Invocation& ctl, const std::string& value, bool force) {
+int StoreRecord(const Invocation& ctl, const std::string& value,
+                const RecordFlags& flags) {
   registry::RecordWriteRequest request{
-      .save = {.registry = ctl.word(0), .key = ctl.word(1), .value = value},
-      .force = force};
+      .save = {.registry = ctl.word(0),
+               .key = ctl.word(1),
+               .token = registry::Revision(flags.token.value_or(0)),
+               .value = value},
+      .force = flags.force};
   const int code = UseEnclosingLock(ctl, &request);
   if (code != kDone) return code;
   net::BlockingClient client({.client = ctl.WriteOptions(kRecordWriterLease)});
   registry::RecordWrite write(request);
   std::optional<registry::CommandReply> reply;
-  while (!reply.has_value()) reply = write.Take(client.Do(write.next()));
+  while (!reply.has_value()) reply = write.Take(client.Call(write.next()));
   if (client.session() != registry::SessionId()) {
     client.Do(registry::EndSession{}, kEndTimeout);
   }
@@ -215,7 +223,7 @@ int PutRecord(const Invocation& ctl, const RecordFlags& flags) {
     return ctl.Refuse(
         "a record cannot be empty; to remove it, use `records delete`");
   }
-  return StoreRecord(ctl, *value, flags.force);
+  return StoreRecord(ctl, *value, flags);
 }
 
 }  // namespace
@@ -231,6 +239,8 @@ int RunRecords(Invocation* ctl) {
                     "read the value from FILE, or from standard input for -");
   ctl->flags().Switch("force", &flags.force,
                       "release the name first if a program holds it");
+  ctl->flags().Number("token", &flags.token, 1, INT64_MAX, "TOKEN",
+                      "with --force, release only the holder with this token");
   if (auto code = ctl->Parse(1, 4)) return *code;
   const std::string subcommand = ctl->TakeSubcommand();
   const std::string problem = WhyRecordUsageIsWrong(*ctl, subcommand, flags);
@@ -241,7 +251,7 @@ int RunRecords(Invocation* ctl) {
   if (flags.many()) {
     return DeleteRecords(*ctl, flags.prefix.value_or(""), flags.force);
   }
-  return StoreRecord(*ctl, "", flags.force);
+  return StoreRecord(*ctl, "", flags);
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -290,6 +290,9 @@ int RunUnregister(Invocation* ctl) {
   bool force = false;
   std::optional<std::string> session;
   std::optional<std::string> prefix;
+  std::optional<int64_t> token;
+  ctl->flags().Number("token", &token, 1, INT64_MAX, "TOKEN",
+                      "with --force, release only the holder with this token");
   ctl->flags().Switch("force", &force,
                       "release the name no matter which program holds it");
   ctl->flags().Text("session", &session, "TEXT",
@@ -300,6 +303,9 @@ int RunUnregister(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 2)) return *code;
   if ((ctl->words() == 2) == prefix.has_value()) {
     return ctl->Usage("pass exactly one of KEY and --prefix");
+  }
+  if (token.has_value() && (!force || prefix || session)) {
+    return ctl->Usage("--token requires --force and one key");
   }
   if (prefix.has_value() && !force) {
     return ctl->Usage(
@@ -313,6 +319,9 @@ int RunUnregister(Invocation* ctl) {
   }
   const CommandReply reply =
       prefix.has_value() ? UnregisterAll(*ctl, *prefix)
+      : token.has_value()
+          ? DoOnce(*ctl, registry::ForceRelease{ctl->word(0), ctl->word(1),
+                                                registry::Revision(*token)})
       : session.has_value()
           ? UnregisterInSession(*ctl, *session)
           : DoOnce(*ctl, registry::Unregister{.registry = ctl->word(0),

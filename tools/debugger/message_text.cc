@@ -332,6 +332,11 @@ std::string Words(const registry::Operation& operation,
             return SaveWords(save, founding);
           },
           [](const registry::EndProcess& end) { return EndWords(end); },
+          [](const registry::ForceRelease& force) {
+            return absl::StrCat("ForceRelease ", Escaped(force.registry), "/",
+                                Escaped(force.key),
+                                force.record ? ", with its record" : "");
+          },
           [](const registry::DropRegistry& drop) {
             return absl::StrCat("DropRegistry ", Escaped(drop.registry));
           },

@@ -174,7 +174,8 @@ constexpr std::array kHelpGroups = {
     HelpGroup{"Node and cluster",
               "data_dir node cluster cluster_token absent joiners rejoin "
               "rejoin_after_ms cluster_version format"},
-    HelpGroup{"Network", "peer_listen client_listen http_listen http_names"},
+    HelpGroup{"Network",
+              "peer_listen client_listen also_listen http_listen http_names"},
     HelpGroup{"Security",
               "peer_tls client_tls peer_tls_name client_certificates "
               "admin_secret_sha256 plaintext"},

@@ -226,7 +226,7 @@ def to_member(fields: Json) -> Member:
 def to_error(problem: Json, key: str) -> Error:
     """Converts the body of an error response about `key`, which may be empty."""
     name = str(problem["error"])
-    detail = to_text(problem.get("detail", ""))
+    detail = to_text(problem.get("detail_bytes") or problem.get("detail", ""))
     text = to_text(problem.get("title", name))
     if name == "outcome_unknown":  # the titles of some releases advise a repetition
         text = "the cluster did not confirm the request"

@@ -302,14 +302,20 @@ class Registry:
         return _run(self._runner, self._core.load(key))
 
     def save(
-        self, key: Key, value: Union[str, bytes], *, force: bool = False
+        self,
+        key: Key,
+        value: Union[str, bytes],
+        *,
+        force: bool = False,
+        token: Optional[int] = None,
     ) -> None:
         """Writes the record of a free name. An empty value deletes the record.
 
         Raises AlreadyRegistered if the name is held, unless `force` releases it first.
+        With `token`, `force` releases only the holder with that fencing token.
         The holder itself uses `Held.save`.
         """
-        _run(self._runner, self._core.save(key, value, force))
+        _run(self._runner, self._core.save(key, value, force, token))
 
     def records(self, prefix: str = "") -> Iterator[Record]:
         """Yields the records whose keys start with `prefix`."""

@@ -196,8 +196,14 @@ class RegistryCore:
         name = self._where(key=key)
         return Operation(lambda machine: _records.load(machine.nodes, name))
 
-    def save(self, key: Key, value: Union[str, bytes], force: bool) -> Operation[None]:
+    def save(
+        self, key: Key, value: Union[str, bytes], force: bool, token: Optional[int]
+    ) -> Operation[None]:
         where = self._where(key=key, force="true" if force else "false")
+        if token is not None:
+            if not force:
+                raise ValueError("token requires force=True")
+            where = {**where, "token": token}
         request = _records.save_request(where, _arguments.body(value))
         kind = self._kind
         return Operation(

@@ -327,9 +327,14 @@ class Registry:
         return await _run(self._runner, self._core.load(key))
 
     async def save(
-        self, key: Key, value: Union[str, bytes], *, force: bool = False
+        self,
+        key: Key,
+        value: Union[str, bytes],
+        *,
+        force: bool = False,
+        token: Optional[int] = None,
     ) -> None:
-        await _run(self._runner, self._core.save(key, value, force))
+        await _run(self._runner, self._core.save(key, value, force, token))
 
     def records(self, prefix: str = "") -> Listing[Record]:
         async def items() -> AsyncIterator[Record]:

@@ -30,6 +30,7 @@ constexpr std::string_view NameOf(const SetMetadata&) { return ""; }
 constexpr std::string_view NameOf(const DropRegistry&) { return ""; }
 constexpr std::string_view NameOf(const SetHost&) { return ""; }
 constexpr std::string_view NameOf(const SaveRecord&) { return ""; }
+constexpr std::string_view NameOf(const ForceRelease&) { return ""; }
 constexpr std::string_view NameOf(const ActFor&) { return ""; }
 constexpr std::string_view NameOf(const ChangeAccount&) { return ""; }
 constexpr std::string_view NameOf(const TakeAdminSecret&) { return ""; }
@@ -195,6 +196,7 @@ void WriteArguments(const SetMetadata&, Writer*) { CHECK(false); }
 void WriteArguments(const DropRegistry&, Writer*) { CHECK(false); }
 void WriteArguments(const SetHost&, Writer*) { CHECK(false); }
 void WriteArguments(const SaveRecord&, Writer*) { CHECK(false); }
+void WriteArguments(const ForceRelease&, Writer*) { CHECK(false); }
 void WriteArguments(const ActFor&, Writer*) { CHECK(false); }
 void WriteArguments(const ChangeAccount&, Writer*) { CHECK(false); }
 void WriteArguments(const TakeAdminSecret&, Writer*) { CHECK(false); }

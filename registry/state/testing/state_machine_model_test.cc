@@ -172,6 +172,12 @@ Operation PickOperation(const TrackedModel& model) {
                     .value = PickValue(),
                     .process = process};
   }
+  if (kind < 21 && any_owner && testing::DrawBool()) {
+    ForceRelease force{registry, key,
+                       Revision(*rc::gen::inRange<uint64_t>(0, 12))};
+    if (testing::DrawBool()) force.record = testing::DrawBool() ? "v" : "";
+    return force;
+  }
   if (kind < 21) {
     return Unregister{.registry = registry,
                       .key = key,

@@ -35,7 +35,9 @@ void HttpRules::OnApply(registry::Revision revision,
     OnWritten(one);
   }
   if (!command.has_value()) return;
-  if (records_.has_value()) records_->OnApply(revision, *command, reply, state);
+  if (records_.has_value()) {
+    records_->OnApply(revision, *command, reply, state, history_);
+  }
   const auto* act = std::get_if<registry::ActFor>(&command->operation);
   if (act != nullptr && state.HasSession(reply.session)) {
     open_sessions_[act->nonce] = reply.session;

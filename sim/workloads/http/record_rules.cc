@@ -16,14 +16,31 @@ void HttpRecordRules::Violate(std::string_view checker, std::string text) {
 void HttpRecordRules::OnApply(registry::Revision revision,
                               const registry::Command& command,
                               const registry::CommandReply& reply,
-                              const registry::StateMachine& state) {
+                              const registry::StateMachine& state,
+                              const NameHistory& names) {
   const auto* act = std::get_if<registry::ActFor>(&command.operation);
   const auto* save =
       act != nullptr ? std::get_if<registry::SaveRecord>(&act->what)
                      : std::get_if<registry::SaveRecord>(&command.operation);
-  if (save == nullptr || save->registry != kCheckpoints) return;
   // The reply to a duplicate has the revision of the original.
   if (reply.error != registry::Error::kOk || reply.revision != revision) return;
+  if (const auto* force =
+          std::get_if<registry::ForceRelease>(&command.operation);
+      force != nullptr && force->registry == kCheckpoints) {
+    const uint64_t token = force->token.value();
+    const std::vector<registry::Revision> before = TokensOf(
+        names.At(kCheckpoints, registry::Revision(revision.value() - 1))
+            .contents,
+        force->key);
+    const uint64_t holder_before = before.empty() ? 0 : before[0].value();
+    // Any token is right for a free name.
+    const bool checked = token != 0 && holder_before != 0;
+    return OnCommit(
+        revision.value(),
+        {.key = force->key, .value = *force->record, .token = token},
+        checked ? holder_before : token);
+  }
+  if (save == nullptr || save->registry != kCheckpoints) return;
   const auto holders =
       state.Read(registry::Lookup{save->registry, save->key}).registrations;
   OnCommit(revision.value(),

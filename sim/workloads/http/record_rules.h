@@ -1,7 +1,7 @@
 // HttpRecordRules compares the requests under /v1/records and their responses
 // with the committed log. The rules, by the checker that a violation names:
 //   save_is_fenced     A write commits only while its token is the holder's.
-//                      Token 0 requires a free name.
+//                      Token 0 requires a free name or `force`.
 //   saves_in_order     The writes of one holder commit in the order of their
 //                      sequence numbers, each at most once.
 //   save_is_committed  An acknowledged write committed at the given revision.
@@ -24,6 +24,7 @@
 #include "registry/http_api/response.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/http/http_network.h"
+#include "sim/workloads/http/name_history.h"
 
 namespace raregistry::sim {
 
@@ -65,7 +66,7 @@ class HttpRecordRules {
   // Calls OnCommit if the command has written a record of kCheckpoints.
   void OnApply(registry::Revision revision, const registry::Command& command,
                const registry::CommandReply& reply,
-               const registry::StateMachine& state);
+               const registry::StateMachine& state, const NameHistory& names);
   void OnRecovery(const registry::StateMachine& state);
   // `holder_token` is 0 if the name is free.
   void OnCommit(uint64_t revision, const Write& write, uint64_t holder_token);

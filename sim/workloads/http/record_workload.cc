@@ -41,7 +41,9 @@ void RecordWorkload::Act(Draws* draws, int64_t value) {
   } else if (what < 27) {
     caller_->Start(DrawRecordWrite(name, draws, value));
   } else if (what < 34) {
-    caller_->Start(DrawRecordWrite(name + "?force", draws, value));
+    const std::string holder =
+        what % 2 == 0 && token_ != 0 ? absl::StrCat("&token=", token_) : "";
+    caller_->Start(DrawRecordWrite(name + "?force" + holder, draws, value));
   } else if (what < 50 && !saves_.empty()) {
     const uint64_t age = draws->Below(std::min<uint64_t>(saves_.size(), 3));
     caller_->Start(saves_[saves_.size() - 1 - age]);
@@ -52,7 +54,7 @@ void RecordWorkload::Act(Draws* draws, int64_t value) {
   }
 }
 
-// A waiter takes the name between the two steps of a forced write.
+// A waiter takes the name during a forced write.
 void RecordWorkload::Acquire(const std::string& name, Draws* draws,
                              int64_t value) {
   std::string target =
