@@ -11,7 +11,7 @@
 // that one thread can serve thousands of clients. Both follow the leader,
 // retry what is safe to retry, and answer every call at its deadline at the
 // latest. What each error means is in registry/client/client.h and
-// docs/operations.md.
+// docs/internals/operations.md.
 #ifndef RAREGISTRY_NET_CLIENT_H_
 #define RAREGISTRY_NET_CLIENT_H_
 

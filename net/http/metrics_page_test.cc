@@ -1,4 +1,5 @@
-// Keeps docs/metrics.md in step with the exported metrics and shipped alerts.
+// Keeps docs/reference/metrics.md in step with the exported metrics and shipped
+// alerts.
 #include <fstream>
 #include <map>
 #include <set>
@@ -63,7 +64,7 @@ MetricDescriptions ExportedMetrics() {
 // Reads the rows "| `name` | type | `label`, `label` | meaning |".
 MetricDescriptions DocumentedMetrics() {
   MetricDescriptions metrics;
-  for (const std::string& line : LinesOfFile("docs/metrics.md")) {
+  for (const std::string& line : LinesOfFile("docs/reference/metrics.md")) {
     if (!line.starts_with("| `raregistry_") &&
         !line.starts_with("| `process_")) {
       continue;
@@ -105,7 +106,7 @@ TEST(MetricsPageTest, ListsExactlyTheShippedAlerts) {
   const std::set<std::string> shipped =
       WordsAfter("- alert: Raregistry", "tools/package/debian/alerts.yml");
   ASSERT_FALSE(shipped.empty());
-  EXPECT_THAT(WordsAfter("| `Raregistry", "docs/metrics.md"),
+  EXPECT_THAT(WordsAfter("| `Raregistry", "docs/reference/metrics.md"),
               testing::ContainerEq(shipped));
 }
 

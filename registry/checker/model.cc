@@ -10,7 +10,8 @@
 namespace raregistry::registry::checker {
 namespace {
 
-// The numbers of docs/operations.md, written down a second time on purpose.
+// The numbers of docs/internals/operations.md, written down a second time on
+// purpose.
 constexpr uint64_t kKeptReplies = 1024;
 constexpr size_t kRegistries = 1024;
 constexpr size_t kRepeats = 1000;

@@ -1,8 +1,8 @@
-// Model: what the registry should do, written from docs/operations.md and from
-// nothing else. It shares no code with the state machine, and is built another
-// way on purpose: every fact keeps all its versions, so that the model can be
-// read at any index of the past. That is what judging needs: a follower may
-// answer at an index that others have long passed.
+// Model: what the registry should do, written from docs/internals/operations.md
+// and from nothing else. It shares no code with the state machine, and is built
+// another way on purpose: every fact keeps all its versions, so that the model
+// can be read at any index of the past. That is what judging needs: a follower
+// may answer at an index that others have long passed.
 #ifndef RAREGISTRY_REGISTRY_CHECKER_MODEL_H_
 #define RAREGISTRY_REGISTRY_CHECKER_MODEL_H_
 
@@ -233,8 +233,8 @@ class Model {
   Revision by_;  // of the command that is applied
 };
 
-// The limits of docs/operations.md for a command (those checked when it is
-// applied): the reply that refuses it, without a revision, or nullopt.
+// The limits of docs/internals/operations.md for a command (those checked when
+// it is applied): the reply that refuses it, without a revision, or nullopt.
 std::optional<CommandReply> RefusedByLimits(const Command& command);
 // The same for reads.
 std::optional<ReadReply> RefusedByLimits(const ReadOperation& operation);

@@ -14,7 +14,8 @@
 namespace raregistry::registry::checker {
 namespace {
 
-// The number of docs/operations.md, written down a second time on purpose.
+// The number of docs/internals/operations.md, written down a second time on
+// purpose.
 constexpr std::ptrdiff_t kHigherReleasesMax = 256;
 
 // The model forgets no release, and counts where the state machine has a floor.

@@ -1,4 +1,5 @@
-// The limits of docs/operations.md, written down a second time on purpose.
+// The limits of docs/internals/operations.md, written down a second time on
+// purpose.
 #include <optional>
 #include <set>
 #include <string>

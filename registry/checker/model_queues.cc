@@ -11,7 +11,8 @@
 namespace raregistry::registry::checker {
 namespace {
 
-// The numbers of docs/operations.md, written down a second time on purpose.
+// The numbers of docs/internals/operations.md, written down a second time on
+// purpose.
 constexpr size_t kQueue = 1000;
 constexpr uint64_t kQueued = 65'536;
 constexpr size_t kMetadataBytes = size_t{64} * 1024;

@@ -1,4 +1,4 @@
-// Records and receipts, as docs/operations.md specifies them.
+// Records and receipts, as docs/internals/operations.md specifies them.
 #include <algorithm>
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,6 @@
-// Accounts and their rights, from docs/operations.md. At each revision there is
-// a table of all accounts; `anonymous` is in it once it may not do everything.
+// Accounts and their rights, from docs/internals/operations.md. At each
+// revision there is a table of all accounts; `anonymous` is in it once it may
+// not do everything.
 #include <algorithm>
 #include <iterator>
 #include <map>

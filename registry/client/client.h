@@ -14,7 +14,7 @@
 //                         only)
 //       session_expired   definitely not done, and never will be; in answer to
 //                         an EndSession of the client's own: done
-//                         (docs/operations.md)
+//                         (docs/internals/operations.md)
 //   - A read is retried until it is answered or its deadline; then it is
 //     `unavailable`, never "not found" and never empty.
 //   - A transfer of leadership is not asked for again once it may have begun: a

@@ -1,6 +1,6 @@
 // The registry's vocabulary: commands (which enter the log), reads (which never
 // do) and their answers, as plain values. The wire form is
-// registry.proto; what each operation means is docs/operations.md.
+// registry.proto; what each operation means is docs/internals/operations.md.
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_COMMAND_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_COMMAND_H_
 
@@ -372,7 +372,7 @@ struct Command {
 // What applying a command answered; kept in the replicated state for retries.
 // `revision` is the index of the entry that did it (so a retry returns the
 // first one's). Other fields are set where the operation says so in
-// docs/operations.md.
+// docs/internals/operations.md.
 struct CommandReply {
   static constexpr std::string_view kName = "CommandReply";
   Error error = Error::kOk;

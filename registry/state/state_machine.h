@@ -3,7 +3,7 @@
 // state: no clock, no liveness question, no node identity. Copyable, deeply.
 //
 // What every command and read means, and what it answers, is
-// docs/operations.md.
+// docs/internals/operations.md.
 #ifndef RAREGISTRY_REGISTRY_STATE_STATE_MACHINE_H_
 #define RAREGISTRY_REGISTRY_STATE_STATE_MACHINE_H_
 

@@ -22,9 +22,9 @@ std::string SignedBy(Revision by, std::string_view payload);
 std::optional<Command> DecodeCommand(std::string_view payload);
 
 // What may stand in the log: names, sizes and numbers within the limits of
-// command.h (docs/operations.md, "Limits"). kOk, kInvalid or kTooLarge;
-// otherwise `detail` names the field. Apply asks this again, so that an entry
-// which should not be there is refused by every replica alike.
+// command.h (docs/internals/operations.md, "Limits"). kOk, kInvalid or
+// kTooLarge; otherwise `detail` names the field. Apply asks this again, so that
+// an entry which should not be there is refused by every replica alike.
 Error ValidateEntry(const Command& command, std::string* detail);
 
 // ValidateEntry, and not one of the leader's own commands (IsOfLeader), nor one

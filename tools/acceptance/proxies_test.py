@@ -1,6 +1,7 @@
-"""The settings of docs/proxies.md, in real nginx and HAProxy processes.
+"""The settings of docs/reference/proxies.md, in real nginx and HAProxy processes.
 
-Arguments: registryd, registryctl, docs/proxies.md, and optionally --full-waits.
+Arguments: registryd, registryctl, docs/reference/proxies.md, and optionally
+--full-waits.
 """
 
 import contextlib

@@ -12,7 +12,7 @@
 
 namespace raregistry::tools::registryctl {
 
-// Documented in docs/registryctl.md.
+// Documented in docs/reference/registryctl.md.
 enum ExitCode : uint8_t {
   kDone = 0,
   kRefused = 1,     // the operation's own error: not_found, conflict, ...

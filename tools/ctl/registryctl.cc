@@ -1,5 +1,5 @@
 // registryctl: talks to a registry cluster from the command line.
-// docs/registryctl.md is its manual.
+// docs/reference/registryctl.md is its manual.
 #include <algorithm>
 #include <cstdio>
 #include <string>

@@ -1,5 +1,5 @@
-// Builds a simulator scenario (docs/testing.md) from a recorded run, so that an
-// incident can be repeated with many seeds.
+// Builds a simulator scenario (docs/internals/testing.md) from a recorded run,
+// so that an incident can be repeated with many seeds.
 #ifndef RAREGISTRY_TOOLS_DEBUGGER_RECONSTRUCTION_H_
 #define RAREGISTRY_TOOLS_DEBUGGER_RECONSTRUCTION_H_
 

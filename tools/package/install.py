@@ -69,6 +69,7 @@ def manual(files: list[pathlib.Path]) -> dict[str, str]:
     return {
         file.name: "share/doc/raregistry/"
         + ("docs/" if file.parent.name == "docs" else "")
+        + (f"docs/{file.parent.name}/" if file.parent.parent.name == "docs" else "")
         + file.name
         for file in files
         if file.suffix in (".md", ".png", ".svg")

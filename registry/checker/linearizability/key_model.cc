@@ -9,7 +9,7 @@ namespace raregistry::registry::checker {
 namespace {
 
 constexpr size_t kRepeats =
-    1000;  // docs/operations.md: registrations of a pid under a key
+    1000;  // docs/internals/operations.md: registrations of a pid under a key
 
 Outcome SameIf(bool possible) {
   return possible ? Outcome::kSame : Outcome::kImpossible;

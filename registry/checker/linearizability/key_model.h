@@ -1,5 +1,6 @@
 // One key by itself: its state, the operations on it, and what each may do.
-// Internal to the linearizability search; written from docs/operations.md.
+// Internal to the linearizability search; written from
+// docs/internals/operations.md.
 //
 // Revisions may be unknown (0): of registrations that an operation without an
 // answer made, and all of them when the search looks at no revisions. An

@@ -1,5 +1,5 @@
 // StateMachine: registries, registrations and reads, in the order of
-// docs/operations.md.
+// docs/internals/operations.md.
 #include <gtest/gtest.h>
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Examples for the section "Records" of docs/operations.md.
+// Examples for the section "Records" of docs/internals/operations.md.
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -1,5 +1,5 @@
 // StateMachine: sessions, exactly once, and the order of entries
-// (docs/operations.md).
+// (docs/internals/operations.md).
 #include <gtest/gtest.h>
 
 #include <string>

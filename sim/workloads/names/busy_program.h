@@ -4,7 +4,7 @@
 // Its rule is prompt_cleanup: the session ends long before its lease. The rule
 // applies to a life that had one leader in a healed cluster, lost no connection
 // and was not killed during a dial or a keep-alive. These are the exceptions
-// that docs/operations.md states.
+// that docs/internals/operations.md states.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NAMES_BUSY_PROGRAM_H_
 #define RAREGISTRY_SIM_WORKLOADS_NAMES_BUSY_PROGRAM_H_
 

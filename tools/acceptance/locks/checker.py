@@ -25,7 +25,8 @@ Events from the test:
 import collections
 import dataclasses
 
-# A lease can last 2.25 times its length while leaders change (docs/registryctl.md).
+# A lease can last 2.25 times its length while leaders change
+# (docs/reference/registryctl.md).
 LEASES_ALLOWED = 3
 
 TWO_HOLDERS = "two holders"

@@ -23,7 +23,8 @@ from processes import start_nodes
 from proxy import Address, Proxy
 
 ROOT = HERE.parents[2]  # of the source tree, or of Bazel's runfiles
-# The shortest lease with which a frozen leader costs no lock (docs/registryctl.md).
+# The shortest lease with which a frozen leader costs no lock
+# (docs/reference/registryctl.md).
 LEASE = 2.0
 
 

@@ -26,7 +26,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} does not respond to scrapes"
-          action: "Run systemctl status raregistry, and look up the exit code in troubleshooting.md"
+          action: "Run systemctl status raregistry, and look up the exit code in docs/reference/troubleshooting.md"
       - alert: RaregistryOneFailureFromStop
         # voters_missing excludes healthy clusters of one or two nodes, whose margin is always 0.
         # Only the leader notices a follower that hangs. The second part needs no leader's metrics.
