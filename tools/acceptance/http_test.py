@@ -1,6 +1,7 @@
 """What a member answers over HTTP, asked as curl and browsers ask it.
 
-Arguments: registryd, registryctl, docs/http.md, examples/call_by_name.
+Arguments: registryd, registryctl, docs/http.md, examples/call_by_name,
+docs/reference/http-api.md.
 """
 
 import contextlib
@@ -34,8 +35,14 @@ NAMES = """{"registry":"s","kind":"unique"}
 class PageTest(unittest.TestCase):
     """The commands of the page print what stands there, but for revisions."""
 
-    def test_first_commands(self):
-        page = pathlib.Path(sys.argv[3]).read_text()
+    def test_first_commands_of_the_guide(self):
+        self.check_first_commands(sys.argv[3])
+
+    def test_first_commands_of_the_reference(self):
+        self.check_first_commands(sys.argv[5])
+
+    def check_first_commands(self, path):
+        page = pathlib.Path(path).read_text()
         block = re.search(r"(?:^    .*\n+)+", page, re.M).group()
         commands = re.findall(r"^    \$ (.*)\n((?:    [^$].*\n+)*)", block, re.M)
         self.assertGreater(len(commands), 5)
@@ -160,6 +167,43 @@ class HttpTest(unittest.TestCase):
                 self.assertEqual(file.read_text(), never_empty + "server [::1]:80;\n")
             finally:
                 os.killpg(run.pid, signal.SIGKILL)
+
+    def start_lock_script(self):
+        """Its `report` prints the token, and ends when standard input does."""
+        page = pathlib.Path(sys.argv[3]).read_text()
+        blocks = re.findall(r"(?:^    .*\n)+", page, re.M)
+        script = next(block for block in blocks if "renew()" in block)
+        script = script.replace("localhost:7280", f"localhost:{self.http['1']}")
+        report = 'exec 3<&0; report() { echo "$1"; read -r _ <&3; }\n'
+        run = self.enterContext(
+            subprocess.Popen(
+                ["sh", "-c", report + script],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+            )
+        )
+        self.addCleanup(run.kill)
+        return run
+
+    def test_the_lock_script_waits_its_turn_and_releases_the_lock(self):
+        first = self.start_lock_script()
+        token = int(first.stdout.readline())
+        (holder,) = self.get("/v1/names/locks/nightly")["registrations"]
+        self.assertEqual(holder["revision"], token)
+        second = self.start_lock_script()
+        until(lambda: '"session"' in self.ask("/v1/queue/locks/nightly")[2])
+        first.stdin.close()
+        self.assertGreater(int(second.stdout.readline()), token)
+        second.stdin.close()
+        self.assertEqual((first.wait(), second.wait()), (0, 0))
+        self.assertEqual(self.ask("/v1/names/locks/nightly")[0], 404)
+
+    def test_the_lock_script_stops_its_work_when_the_session_ends(self):
+        run = self.start_lock_script()
+        run.stdout.readline()
+        (holder,) = self.get("/v1/names/locks/nightly")["registrations"]
+        self.ctl("end-session", str(holder["session"]))
+        run.wait(timeout=30)  # The script waits for `report`, whose input is open.
 
     def test_members(self):
         status = self.get("/v1/status", "2")
