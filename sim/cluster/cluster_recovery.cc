@@ -17,10 +17,13 @@ void Cluster::Exclude(uint32_t node) {
 
 void Cluster::End() {
   for (uint32_t i = 0; i < nodes_.size(); ++i) {
-    Exclude(i);
     Node& node = at(i);
+    // HidesDamage overlooks a file that also has unsynced writes.
+    const bool damaged =
+        node.harmless_damage || (IsChecked(i) && budget_.damaged(copy(i)));
+    Exclude(i);
     // The new cluster has a new budget, so no old damage may appear later.
-    if (node.disk.HidesDamage()) node.disk.Crash(0);
+    if (damaged || node.disk.HidesDamage()) node.disk.Crash(0);
     node.stranger.reset();
     node.wrong_directory = false;
     node.crashes_in_boot = 0;
