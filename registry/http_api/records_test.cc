@@ -45,6 +45,9 @@ class RecordRoutesTest : public testing::Test {
     return std::get<HttpResponse>(route).status;
   }
   CallResult Execute(const CallBody& call) {
+    if (std::holds_alternative<StatusRequest>(call)) {
+      return StatusReply{.version = version_};
+    }
     const auto* operation = std::get_if<Operation>(&call);
     if (operation == nullptr) {
       return cluster_.Read(0, std::get<ReadRequest>(call));
@@ -64,6 +67,7 @@ class RecordRoutesTest : public testing::Test {
   reads_test::TestCluster cluster_;
   SessionId session_ = cluster_.Open();
   std::string body_;
+  raft::Version version_ = raft::kNewestVersion;  // as the node reports it
   std::function<void()> after_release_ = [] {};
 };
 
@@ -120,15 +124,37 @@ TEST_F(RecordRoutesTest, AnInvalidRequestReleasesNothing) {
   EXPECT_TRUE(Held());
 }
 
-TEST_F(RecordRoutesTest, ForceDoesNotEvictTheQueueOfALock) {
+TEST_F(RecordRoutesTest, ForceGivesTheNextWaiterTheNewRecord) {
   Hold();
   Do(Claim{"r", "k", std::string("waiter")});
-  EXPECT_EQ(Ask("PUT", "r/k?force", "v"), 504);
+  EXPECT_EQ(Ask("PUT", "r/k?force", "v"), 200);
+  EXPECT_EQ(cluster_.state().Read(Lookup{"r", "k"}).registrations[0].revision,
+            cluster_.state().FindRecord("r", "k")->modified);
+}
+
+TEST_F(RecordRoutesTest, ForceWithATokenReleasesOnlyThatHolder) {
+  const std::string holder = Hold();
+  const std::string target = "r/k?force" + holder.substr(holder.find('&'));
+  Do(Claim{"r", "k", std::string("waiter")});
+  EXPECT_EQ(Ask("PUT", target, "first"), 200);
+  EXPECT_EQ(Ask("PUT", target, "second"), 409);
+  EXPECT_TRUE(Said("the holder with this token is gone")) << body_;
+  EXPECT_EQ(Ask("PUT", "r/k?force&token=0", "third"), 400);
+  EXPECT_TRUE(Held());
+  EXPECT_EQ(Stored(), "first");
+}
+
+TEST_F(RecordRoutesTest, ForceInTwoStepsDoesNotInviteARetry) {
+  version_ = SaveRecord::kSince;
+  Hold();
+  Do(Claim{"r", "k", std::string("waiter")});
+  EXPECT_EQ(Ask("PUT", "r/k?force", "v"), 409);
   EXPECT_TRUE(Said("another holder took it"));
   EXPECT_TRUE(Held());
 }
 
-TEST_F(RecordRoutesTest, ForceReleasesAReactivatedActorAFewTimes) {
+TEST_F(RecordRoutesTest, ForceInTwoStepsReleasesAReactivatedActorAFewTimes) {
+  version_ = SaveRecord::kSince;
   int reactivations = 2;
   after_release_ = [&] {
     if (reactivations-- > 0) Hold("actor");
@@ -137,8 +163,14 @@ TEST_F(RecordRoutesTest, ForceReleasesAReactivatedActorAFewTimes) {
   EXPECT_EQ(Ask("PUT", "r/k?force", "first"), 200);
   reactivations = 100;
   Hold("actor");
-  EXPECT_EQ(Ask("PUT", "r/k?force", "second"), 504);
+  EXPECT_EQ(Ask("PUT", "r/k?force", "second"), 409);
   EXPECT_EQ(Stored(), "first");
+}
+
+TEST(ProblemTest, TheDetailIsAlwaysAString) {
+  const std::string body = HandlerRefusal("caf\xe9").body;
+  EXPECT_NE(body.find("\"detail\":\"caf\uFFFD\""), body.npos) << body;
+  EXPECT_NE(body.find(R"("detail_bytes":{"base64":"Y2Fm6Q=="})"), body.npos);
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 #include <rapidcheck/gtest.h>
 
 #include <algorithm>
+#include <fstream>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +22,18 @@ namespace {
 using testing::Any;
 
 // ------------------------------------------------------------- round trips
+
+TEST(CommandCodec, TheSampleOfVersion5KeepsItsMeaning) {
+  std::ifstream file("testdata/commands/force_release.bin");
+  const std::string bytes(std::istreambuf_iterator<char>(file), {});
+  const Command command{
+      .session = SessionId(7),
+      .sequence = Sequence(1),
+      .operation = ForceRelease{"jobs", "import", Revision(42), "row 0"}};
+  EXPECT_EQ(DecodeCommand(bytes), command);
+  EXPECT_EQ(EncodeCommand(command), bytes);
+  EXPECT_EQ(VersionOf(command.operation), raft::Version(5));
+}
 
 RC_GTEST_PROP(CommandCodec, RoundTrip, ()) {
   const Command command = *Any<Command>();

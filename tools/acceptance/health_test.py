@@ -178,5 +178,18 @@ class HealthTest(unittest.TestCase):
         until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
 
 
+class PortsTest(unittest.TestCase):
+    def test_a_node_serves_at_its_listed_port_beside_a_fixed_one(self):
+        """The container image sets `client_listen`, whatever `cluster` says."""
+        (fixed,) = free_ports(1)
+        settings = f"client_listen = 127.0.0.1:{fixed}\nalso_listen = 127.0.0.1\n"
+        cluster = Cluster(REGISTRYD, REGISTRYCTL, settings, size=1)
+        self.addCleanup(cluster.close)
+        cluster.ctl("create", "r", "--kind=unique")
+        self.assertEqual(cluster.ask("GET", "registries")[0], 200)
+        cluster.endpoints = f"127.0.0.1:{fixed}"
+        cluster.ctl("health", "--member")
+
+
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])

@@ -234,12 +234,13 @@ class ReplicaHarness {
     options.storage = raft::storage::StorageOptions::Tiny();
     return options;
   }
-  raft::Version allows = raft::kNewestVersion;  // in those options
+  raft::Version allows = raft::kNewestVersion;      // in those options
+  std::function<void(StatusReply*)> describe_host;  // from the next boot on
   absl::Status Boot(size_t i) { return Boot(i, Options(i)); }
   absl::Status Boot(size_t i, const ReplicaOptions& options) {
     Host& host = *hosts_[i];
     Ports ports{&host.vfs, &host, &host.disk,
-                host.tracing ? &host.trace : nullptr};
+                host.tracing ? &host.trace : nullptr, describe_host};
     if (!host.memory.empty()) {
       host.recorder.emplace(std::span(
           reinterpret_cast<char*>(host.memory.data()), kRecorderBytesMin));

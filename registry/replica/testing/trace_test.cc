@@ -141,6 +141,27 @@ TEST(TraceLimitsTest, ANodeRunsAgainWithTheBatchesThatItHad) {
   EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
 }
 
+// A replay lacks what the host adds, such as the pieces of a recording.
+TEST(TraceLimitsTest, ResponsesThatTheHostExtendsPastTheQueueLimitRunAgain) {
+  ReplicaHarness world(1);
+  world.TraceFrom(0);
+  world.describe_host = [](StatusReply* status) {
+    status->fetched = FetchReply{.data = std::string(256 << 10, 'x')};
+  };
+  world.BootAll();
+  ReplicaHarness::Outsider* client = world.Client(world.Leader());
+  const size_t limit = world.Options(0).client_queue_bytes_max;
+  std::string requests;
+  for (uint64_t id = 1; id <= limit / (256 << 10) + 4; ++id) {
+    requests += ReplicaHarness::RequestFrame(id, StatusRequest{});
+  }
+  world.Write(client, requests);
+  world.Run(Millis(100));
+  const absl::StatusOr<ReplayReport> report = ReplayTrace(world.trace(0).file);
+  ASSERT_TRUE(report.ok()) << report.status();
+  EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
+}
+
 // Two reads come at once, of which the leader lets one wait.
 TEST(TraceLimitsTest, ANodeRunsAgainWithTheLimitsThatItHad) {
   ReplicaHarness world(1);

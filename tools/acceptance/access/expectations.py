@@ -1,6 +1,6 @@
 """The permission that each HTTP route and each binary operation needs.
 
-The source of these tables is the manual (docs/accounts.md and docs/http.md), not the
+The source of these tables is the manual (docs/accounts.md and docs/reference/http-api.md), not the
 code. Each case runs on new objects, which the test puts in place of these words:
 
   $R        a registry. The permitted account holds a/k in $SESSION, a/h in the session

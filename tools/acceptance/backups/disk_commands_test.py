@@ -216,6 +216,12 @@ class UsersTest(DiskCase):
         with self.serving(data, **AS_SERVICE):
             pass
 
+    def test_a_node_that_root_has_run_leaves_its_files_to_the_service(self):
+        data = self.mount("run-once-as-root")
+        with self.serving(data, "--format=if_empty"):
+            pass
+        self.assert_the_service_can_use(data)
+
     def test_each_command_as_root_and_as_the_service(self):
         self.assertEqual(self.backup.stat().st_mode & 0o777, 0o600)
 

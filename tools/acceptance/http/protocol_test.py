@@ -248,6 +248,22 @@ class RequestLineTest(ProtocolCase):
                 self.assertEqual(response.status, 405, (method, path))
                 self.assertIn("GET, HEAD", response.headers["Allow"])
 
+    def test_a_wrong_method_is_told_the_right_ones(self):
+        for line, allowed in (
+            ("GET /v1/calls/r/k", "POST"),
+            ("POST /v1/records/r/k", "GET, HEAD, PUT, DELETE"),
+            ("POST /v1/history/r", "GET, HEAD"),
+            ("GET /v1/sessions/a-session", "PUT, DELETE"),
+            ("PATCH /v1/names/r/k", "GET, HEAD, PUT, POST, DELETE"),
+        ):
+            response = self.exchange(request(line))
+            self.assertEqual(response.status, 405, line)
+            self.assertEqual(response.headers["Allow"], allowed, line)
+
+    def test_the_root_leads_to_the_status_page(self):
+        response = self.exchange(request("GET /"))
+        self.assertEqual((response.status, response.headers["Location"]), (302, "ui"))
+
     def test_the_health_checks_of_load_balancers_pass(self):
         for method in ("GET", "OPTIONS"):
             self.assert_only_response(f"{method} /livez HTTP/1.0\r\n\r\n", 200)
