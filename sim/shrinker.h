@@ -11,6 +11,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "sim/reduce.h"
 #include "sim/scenario/scenario_edit.h"
 #include "sim/shrink.h"
 
@@ -95,26 +96,12 @@ class Shrinker {
     return Try(std::move(candidate));
   }
 
-  // Delta debugging over a list: removes pieces of it, from the back, each half
-  // as long as those of the pass before; single ones until none can go.
   template <typename Count, typename Remove>
   void Reduce(Count&& count, Remove&& remove) {
-    const size_t all = count(now());
-    if (all == 0) return;
-    const auto try_without = [&](size_t begin, size_t end) {
-      return TryWith([&](Scenario* s) { remove(s, begin, end); });
-    };
-    if (try_without(0, all)) return;
-    for (size_t piece = (all + 1) / 2;;
-         piece = std::max<size_t>(piece / 2, 1)) {
-      bool removed = false;
-      for (size_t end = count(now()); end > 0;) {
-        const size_t begin = end > piece ? end - piece : 0;
-        removed = try_without(begin, end) || removed;
-        end = begin;
-      }
-      if (piece == 1 && !removed) return;
-    }
+    ReduceList([&] { return count(now()); },
+               [&](size_t begin, size_t end) {
+                 return TryWith([&](Scenario* s) { remove(s, begin, end); });
+               });
   }
 
   // What comes after the end of the failing run did not bring it about.

@@ -5,6 +5,12 @@
 #include "net/library/actor_errors.h"
 #include "net/runtime/event_loop.h"
 
+// Only the library raregistry-simulation defines these, for the page of a run.
+extern "C" {
+[[gnu::weak]] void raregistry_handler_begins(const char* description);
+[[gnu::weak]] void raregistry_handler_ends(const char* error);
+}
+
 namespace raregistry {
 inline namespace v1 {
 namespace internal {
@@ -97,8 +103,17 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
   }
   progress_->request.store(&request, std::memory_order_release);
   call_deadline = request.deadline;
+  if (raregistry_handler_begins != nullptr) {
+    raregistry_handler_begins((Quoted(key_) + " runs " +
+                               Quoted(request.method) + " for call " +
+                               request.CallIdText())
+                                  .c_str());
+  }
   ActorResult result =
       Invoke(found->second, {.input = *request.text, .request = &request});
+  if (raregistry_handler_ends != nullptr) {
+    raregistry_handler_ends(result.ok() ? nullptr : result.text.c_str());
+  }
   call_deadline = raft::Time::Never();
   return result;
 }

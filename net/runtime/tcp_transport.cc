@@ -7,6 +7,7 @@
 #include <asio.hpp>
 #include <cerrno>
 #include <chrono>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -321,10 +322,10 @@ void TcpTransport::Impl::Shutdown() {
   if (std::exchange(shut_down_, true)) return;
   way_back_->Close();
   if (handler_ != nullptr) loop_->Remove(this);
-  while (!connections_.empty()) {
-    const ConnectionPtr connection = connections_.begin()->second;
-    Forget(connection.get());
-  }
+  // In the order of their IDs, so that a simulated run repeats.
+  const std::map<uint64_t, ConnectionPtr> ordered(connections_.begin(),
+                                                  connections_.end());
+  for (const auto& [id, connection] : ordered) Forget(connection.get());
   listening_ports_.clear();
   readable_.clear();
   dirty_.clear();

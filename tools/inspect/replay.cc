@@ -17,6 +17,7 @@
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
 #include "tools/common/output.h"
+#include "tools/debugger/annotated_run.h"
 #include "tools/debugger/condition.h"
 #include "tools/debugger/name_history.h"
 #include "tools/debugger/page/page.h"
@@ -109,6 +110,7 @@ struct Outputs {
   std::string scenario;
   std::string against;  // no file, but the other build
   std::string history;  // no file, but a name
+  std::string notes;    // an input
   bool wanted() const {
     return !html.empty() || !scenario.empty() || !against.empty() ||
            !history.empty();
@@ -172,6 +174,13 @@ int ShowTraces(const std::vector<std::string>& paths,
   }
   const Recording recording(std::move(lives));
   const bool any = std::ranges::any_of(recording.lives(), &MemberTrace::usable);
+  AnnotatedRun annotated(&recording);
+  if (!outputs.notes.empty()) {
+    const std::optional<std::string> notes = ReadFile(outputs.notes);
+    if (!notes.has_value()) return Unusable(outputs.notes, "cannot be read");
+    const absl::Status read = annotated.Read(*notes);
+    if (!read.ok()) return Unusable(outputs.notes, std::string(read.message()));
+  }
   absl::StatusOr<int> shown = 0;
   if (any && !outputs.against.empty()) {
     const absl::StatusOr<bool> alike =
@@ -179,14 +188,14 @@ int ShowTraces(const std::vector<std::string>& paths,
     if (!alike.ok()) shown = alike.status();
     if (alike.ok() && !*alike) shown = kMismatch;
   } else if (any && outputs.wanted()) {
-    const absl::Status status = Write(recording, options, outputs);
+    const absl::Status status = Write(annotated, options, outputs);
     if (!outputs.history.empty()) {
       shown = PrintHistory(recording, outputs.history, options);
     }
     if (!status.ok()) shown = status;
   } else if (any) {
     if (!options.json) std::printf("%s\n", recording.Headline().c_str());
-    shown = Show(recording, options);
+    shown = Show(annotated, options);
   }
   if (!shown.ok()) {
     return Unusable(kReplayName, std::string(shown.status().message()));
@@ -243,6 +252,8 @@ int Main(const std::vector<std::string>& args) {
              "when a name moved, from whom, to whom and why");
   flags.Text("html", &outputs.html, "FILE",
              "a page to look at, for any browser");
+  flags.Text("notes", &outputs.notes, "FILE",
+             "add the faults and programs of a simulated application");
   flags.Text("against", &outputs.against, "PROGRAM",
              "another build's replay: the first turn that differs");
   flags.Text("scenario_out", &outputs.scenario, "FILE",

@@ -24,6 +24,7 @@ MAINS = {
 
 # Of a package with bugs, the header of //tools/unity_build that its sources include.
 PRECOMPILED = {
+    "//net/library": "replica",
     "//registry/actors": "client",
     "//registry/calls": "client",
     "//registry/client": "client",
@@ -38,6 +39,9 @@ PRECOMPILED = {
     "//sim/checkers": "replica",
     "//sim/workloads/names": "replica",
 }
+
+# The libraries with bugs that do not have the name of their package.
+LIBRARIES = {"//net/library": "//net/library:without_member"}
 
 # The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.
 PLANTED = ["manual", "planted", "slow"]
@@ -90,6 +94,7 @@ def plant(patches, checkers = {}):
     for package, files in packages.items():
         changed = {}
         library = _library(package + ":")
+        original = LIBRARIES.get(package, "%s:%s" % (package, package.split("/")[-1]))
         for file, names in files.items():
             base = file.split(":")[1]
             merged = "merged/%s/%s" % (library, base)
@@ -108,7 +113,7 @@ def plant(patches, checkers = {}):
             name = library + "_unit",
             testonly = True,
             changed = changed,
-            of = "%s:%s_unit" % (package, package.split("/")[-1]),
+            of = original + "_unit",
             tags = ["manual"],
         )
         cc_library(
@@ -120,7 +125,7 @@ def plant(patches, checkers = {}):
             visibility = ["//tools/mutants:__subpackages__"],
             **with_precompiled(
                 PRECOMPILED.get(package, "standard"),
-                {"deps": [package, "//tools/mutants:planted"]},
+                {"deps": [original, "//tools/mutants:planted"]},
             )
         )
 

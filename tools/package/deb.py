@@ -67,8 +67,11 @@ def add_service(root: pathlib.Path, version: str, soversion: str) -> None:
         install.put((deb_builder.DEBIAN / name).read_bytes(), control / name, 0o755)
     conffile = f"/{SERVICE['registryd.conf']}\n"
     (control / "conffiles").write_text(conffile, encoding="utf-8")
-    library = f"libraregistry {soversion} raregistry (>= {version})\n"
-    (control / "shlibs").write_text(library, encoding="utf-8")
+    libraries = [
+        f"{name} {soversion} raregistry (>= {version})\n"
+        for name in ("libraregistry", "libraregistry-simulation")
+    ]
+    (control / "shlibs").write_text("".join(libraries), encoding="utf-8")
     share = root / "usr/share"
     for program in (root / "usr/bin").iterdir():
         place, page = man_page.render(program, version)
@@ -88,8 +91,8 @@ def make(target: pathlib.Path, args: argparse.Namespace) -> None:
             files, "/usr", lib, args.version, args.soversion, destdir=folder
         )
         programs = sorted((root / "usr/bin").iterdir())
-        shared = root / "usr" / lib / f"libraregistry.so.{args.version}"
-        for binary in programs + [shared]:
+        shared = sorted((root / "usr" / lib).glob(f"*.so.{args.version}"))
+        for binary in programs + shared:
             subprocess.run(["strip", "--strip-unneeded", str(binary)], check=True)
         control = root / "DEBIAN"
         control.mkdir()
@@ -99,7 +102,7 @@ def make(target: pathlib.Path, args: argparse.Namespace) -> None:
             "Package": "raregistry",
             "Version": args.version,
             "Architecture": architecture(),
-            "Depends": f"{needed_packages(programs + [shared])}, {SERVICE_DEPENDS}",
+            "Depends": f"{needed_packages(programs + shared)}, {SERVICE_DEPENDS}",
             "Suggests": "libabsl-dev, libprotobuf-dev, libssl-dev",
             "Section": "net",
             "Description": DESCRIPTION,

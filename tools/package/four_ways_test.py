@@ -187,6 +187,9 @@ class FourWaysTest(unittest.TestCase):
         self.run_in(root, "usr/bin/raregistry-wal-dump", "--help")
         for page in ["README.md", "docs/tutorial.md", "docs/simulated-run.svg"]:
             self.assertTrue((root / "usr/share/doc/raregistry" / page).is_file(), page)
+        for page in (root / "usr/share/doc/raregistry").rglob("*.md"):
+            for target in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text()):
+                self.assertTrue((page.parent / target).exists(), (page, target))
 
     def test_bazel(self):
         """By a git URL, without network, as the page says."""

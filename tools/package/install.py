@@ -9,6 +9,7 @@ replaced atomically, so running programs are not disturbed.
 """
 
 import argparse
+import functools
 import os
 import pathlib
 import re
@@ -22,6 +23,8 @@ from bundle import Bundle
 PLACES: dict[str, str] = {
     "static_library.a": "{lib}/libraregistry.a",
     "libraregistry.so": "{lib}/libraregistry.so.{version}",
+    "libraregistry-simulation.so": "{lib}/libraregistry-simulation.so.{version}",
+    "raregistry-simulation.pc.in": "{lib}/pkgconfig/raregistry-simulation.pc",
     "libraregistry-isolated.a": "{lib}/libraregistry-isolated.a",
     "raregistry-isolated.pc.in": "{lib}/pkgconfig/raregistry-isolated.pc",
     "raregistry.pc.in": "{lib}/pkgconfig/raregistry.pc",
@@ -33,6 +36,10 @@ PLACES: dict[str, str] = {
 }
 # Template variables, each with the file that lists its linker flags.
 FLAGS = {"LIBS": "linker_flags.txt", "ISOLATED_LIBS": "isolated_flags.txt"}
+# A relative Markdown link, with its text and path. The path has no spaces, unlike the
+# parameters of a C++ lambda in an example.
+LINK = re.compile(r"\[([^\[\]]+)\]\(([\w./-]+)(?:#[\w-]*)?\)")
+MANUAL = "share/doc/raregistry/"
 # The dynamic linker looks there by itself.
 SYSTEM_PREFIXES = ["/usr", "/usr/local"]
 
@@ -67,12 +74,30 @@ def link(target: pathlib.Path, to: str) -> None:
 def manual(files: list[pathlib.Path]) -> dict[str, str]:
     """Maps the name of each page and picture to its place below the prefix."""
     return {
-        file.name: "share/doc/raregistry/"
+        file.name: MANUAL
         + ("docs/" if file.parent.name == "docs" else "")
         + (f"docs/{file.parent.name}/" if file.parent.parent.name == "docs" else "")
         + file.name
         for file in files
         if file.suffix in (".md", ".png", ".svg")
+    }
+
+
+def without_dead_links(files: dict[str, bytes]) -> dict[str, bytes]:
+    """Returns the pages, with plain text for each link that leaves `files`."""
+
+    def replace(page: str, link: re.Match[str]) -> str:
+        text, target = link.groups()
+        path = os.path.normpath(os.path.join(os.path.dirname(page), target))
+        if any(pathlib.PurePath(name).is_relative_to(path) for name in files):
+            return link.group()
+        path = path.removeprefix(MANUAL)
+        return text if path in text else f"{text} (`{path}` in the source tree)"
+
+    return {
+        page: LINK.sub(functools.partial(replace, page), data.decode()).encode()
+        for page, data in files.items()
+        if page.endswith(".md")
     }
 
 
@@ -99,6 +124,7 @@ def contents(files: list[pathlib.Path], values: dict[str, str]) -> dict[str, byt
             result[place] = given[name].read_bytes()
             if name.endswith(".in"):
                 result[place] = filled(result[place].decode(), place, values).encode()
+    result |= without_dead_links(result)
     return bundle.relocate(result, values["LIBDIR"]) if bundle else result
 
 
@@ -123,9 +149,9 @@ def install(
         mode = 0o755 if place.startswith("bin/") else 0o644
         put(data, root / place, mode)
         written.append(f"{prefix}/{place}")
-    shared = root / lib / "libraregistry.so"
-    link(shared.with_name(f"{shared.name}.{soversion}"), f"{shared.name}.{version}")
-    link(shared, f"{shared.name}.{soversion}")
+    for name in ("libraregistry.so", "libraregistry-simulation.so"):
+        link(root / lib / f"{name}.{soversion}", f"{name}.{version}")
+        link(root / lib / name, f"{name}.{soversion}")
     return written
 
 

@@ -100,11 +100,12 @@ class [[nodiscard]] Held {
   ~Held() = default;
 
   // Returns whether the name is held now, judged by this machine's clock. The
-  // result becomes false before another program can get the name, whatever
-  // happens to the network. It becomes false later than that only if an
-  // operator removes the name or the whole machine is paused. A program can
-  // also be paused right after this check, so an action that must not happen
-  // twice has to be protected by the fencing token.
+  // result becomes false before the lease lets another program get the name.
+  // It becomes false later than that if an operator removes the name, the whole
+  // machine is paused, or a proxy closes the connection of a name that is
+  // released without waiting for the lease (see Hold and Options::grace). A
+  // program can also be paused right after this check, so an action that must
+  // not happen twice has to be protected by the fencing token.
   explicit operator bool() const&;
   // Deleted, because `if (!services.Hold("a"))` would release the name
   // immediately.

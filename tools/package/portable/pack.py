@@ -29,9 +29,6 @@ HEADERS = [
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 # 2020-01-01. GNU tar warns about the time 0.
 ENTRY_TIME = 1577836800
-# A relative Markdown link, with its text and path. The path has no spaces, unlike the
-# parameters of a C++ lambda in an example.
-LINK = re.compile(r"\[([^\[\]]+)\]\(([\w./-]+)(?:#[\w-]*)?\)")
 
 
 def query(*arguments: str) -> list[str]:
@@ -62,19 +59,6 @@ def licenses(packages: list[str]) -> dict[str, bytes]:
     versions = query("-W", "-f=${Package} ${Version}\n", *packages)
     files["licenses/VERSIONS"] = "".join(f"{v}\n" for v in versions).encode()
     return files
-
-
-def without_dead_links(page: str, files: dict[str, bytes]) -> bytes:
-    """Returns the page, with plain text for each link that leaves the archive."""
-
-    def replace(link: re.Match[str]) -> str:
-        text, target = link.groups()
-        path = os.path.normpath(os.path.join(os.path.dirname(page), target))
-        if any(pathlib.PurePath(name).is_relative_to(path) for name in files):
-            return link.group()
-        return text if path in text else f"{text} (`{path}` in the source tree)"
-
-    return LINK.sub(replace, files[page].decode()).encode()
 
 
 def library(inputs: list[pathlib.Path], version: str) -> dict[str, bytes]:
@@ -124,7 +108,7 @@ def main() -> None:
     files = licenses(linked_packages(args.maps))
     files |= {f"bin/{file.name}": file.read_bytes() for file in args.programs}
     files |= {str(file): file.read_bytes() for file in args.documents}
-    files |= {n: without_dead_links(n, files) for n in files if n.endswith(".md")}
+    files |= install.without_dead_links(files)
     files |= dict(man_page.render(file, args.version) for file in args.programs)
     for file in args.service:
         text = file.read_bytes().replace(b"=/usr/bin/", b"=/usr/local/bin/")

@@ -1,0 +1,102 @@
+#include "tools/app_simulation/kernel/locks.h"
+
+#include <algorithm>
+
+namespace raregistry::tools::app {
+namespace {
+
+constexpr char kMutexWait[] = "a mutex";
+
+}  // namespace
+
+const Thread* Locks::Blocker(const void* lock, LockMode mode) const {
+  for (const Hold& hold : holds_) {
+    const bool compatible =
+        (mode == LockMode::kShared && hold.shared) ||
+        (mode == LockMode::kRecursive && hold.owner == self);
+    if (hold.lock == lock && !compatible) {
+      return hold.owner;
+    }
+  }
+  return nullptr;
+}
+
+bool Locks::IsOwn(const void* lock) const {
+  return std::ranges::any_of(holds_, [lock](const Hold& hold) {
+    return hold.lock == lock && hold.owner == self;
+  });
+}
+
+bool Locks::Acquire(const void* lock, LockMode mode, int64_t until) {
+  while (const Thread* owner = Blocker(lock, mode)) {
+    if (until <= scheduler_->now()) {
+      return false;
+    }
+    if (until == kNever) {
+      CheckForDeadlock(owner);
+    }
+    ++waiters_;
+    scheduler_->Block(lock, kMutexWait, until);
+    --waiters_;
+  }
+  holds_.push_back({lock, self, mode == LockMode::kShared});
+  ++self->locks;
+  return true;
+}
+
+bool Locks::Release(const void* lock) {
+  const bool own = IsOwn(lock);
+  const auto hold = std::ranges::find_if(holds_, [&](const Hold& one) {
+    return one.lock == lock && (one.owner == self || !own);
+  });
+  if (hold == holds_.end()) {
+    return false;
+  }
+  --hold->owner->locks;
+  holds_.erase(hold);
+  if (waiters_ > 0) {
+    scheduler_->Wake(lock);
+  }
+  return true;
+}
+
+void Locks::WakeWaitersOf(const Process* process) {
+  for (const Hold& hold : holds_) {
+    if (hold.owner->process == process) {
+      scheduler_->Wake(hold.lock);
+    }
+  }
+}
+
+// Follows the chain of owners that wait without a timeout.
+void Locks::CheckForDeadlock(const Thread* owner) const {
+  std::vector<const Thread*> chain = {self};
+  while (owner != self && !owner->done && !owner->process->dead) {
+    if (owner->key == nullptr || owner->waits_for != kMutexWait ||
+        owner->wake_at != kNever || std::ranges::count(chain, owner) > 0) {
+      return;
+    }
+    chain.push_back(owner);
+    const auto hold = std::ranges::find(holds_, owner->key, &Hold::lock);
+    if (hold == holds_.end()) {
+      return;
+    }
+    owner = hold->owner;
+  }
+  std::string text;
+  for (size_t i = 0; i < chain.size(); ++i) {
+    text += (i == 0 ? "" : "\n") + Describe(*chain[i]) +
+            " waits for a mutex that " +
+            Describe(i + 1 < chain.size() ? *chain[i + 1] : *owner) + " holds";
+  }
+  if (owner->process->dead) {
+    text +=
+        ", but that program has ended.\nDo not sleep or call the cluster while "
+        "you hold a mutex that programs share.";
+  } else if (owner->done) {
+    text += ", but that thread has ended.";
+  }
+  on_deadlock_(text);
+}
+
+}  // namespace raregistry::tools::app

@@ -1,0 +1,115 @@
+// Simulated TCP over IPv4. Each stream keeps its order, and a partition holds
+// its bytes until it ends. Send buffers never fill.
+#ifndef RAREGISTRY_TOOLS_APP_SIMULATION_KERNEL_NETWORK_H_
+#define RAREGISTRY_TOOLS_APP_SIMULATION_KERNEL_NETWORK_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/app_simulation/kernel/files.h"
+
+namespace raregistry::tools::app {
+
+inline constexpr size_t kMachinesMax = 254;
+
+// In host byte order.
+struct Endpoint {
+  uint32_t address = 0;
+  uint16_t port = 0;
+};
+
+std::string AddressText(uint32_t address);
+inline bool IsLoopback(uint32_t address) { return address >> 24 == 127; }
+
+class Socket;
+
+class Network {
+ public:
+  // Returns nullptr beyond kMachinesMax.
+  Machine* AddMachine(std::string name);
+  Machine* FindMachine(std::string_view name);
+  // The machine that `from` reaches at this address, or nullptr.
+  Machine* Route(Machine* from, uint32_t address);
+
+ private:
+  friend class Socket;
+  // The socket that is bound to the endpoint; address 0 matches any address.
+  Socket* FindBound(const Machine* machine, Endpoint endpoint) const;
+
+  std::deque<Machine> machines_;
+  std::vector<Socket*> bound_;
+  uint16_t ports_assigned_ = 0;
+};
+
+class Socket : public File {
+ public:
+  Socket(Scheduler* scheduler, Process* owner, Network* network)
+      : File(scheduler, owner), network_(network) {}
+
+  // Connects two sockets of one process without a delay, as for a pipe.
+  static void Pair(Socket* first, Socket* second);
+
+  uint32_t Ready() const override;
+  ssize_t Read(std::span<char> buffer) override;
+  ssize_t Peek(std::span<char> buffer) const;
+  ssize_t Write(std::string_view bytes) override;
+  void Close() override;
+
+  int Bind(Endpoint endpoint);
+  int Listen();
+  // The socket becomes ready when the attempt ends.
+  void Connect(Machine* machine, Endpoint endpoint);
+  // Returns nullptr if no connection is waiting.
+  std::unique_ptr<Socket> Accept();
+  void ShutDown(bool reading, bool writing);
+  int TakeError() { return std::exchange(error_, 0); }
+
+  bool listens() const { return listens_; }
+  bool connected() const { return peer_ != nullptr; }
+  bool connecting() const { return remote_machine_ != nullptr && !connected(); }
+  bool has_sent() const { return has_sent_; }
+  size_t available() const { return input_.size(); }
+  Endpoint local() const { return local_; }
+  Endpoint remote() const { return remote_; }
+
+  bool resets_on_close = false;
+  int64_t read_timeout = 0;  // 0: none
+
+ private:
+  struct Packet {
+    int64_t due;
+    std::function<void()> arrive;
+  };
+
+  uint16_t FreePort();
+  void Transmit(std::function<void()> arrive);
+  void Deliver();
+  void Establish();
+  void Break(int error);
+
+  Network* const network_;
+  Endpoint local_;
+  Endpoint remote_;
+  Machine* remote_machine_ = nullptr;
+  Socket* peer_ = nullptr;
+  bool listens_ = false;
+  bool instant_ = false;
+  bool has_sent_ = false;
+  bool input_ended_ = false;
+  bool output_ended_ = false;
+  bool broken_ = false;
+  int error_ = 0;
+  std::string input_;
+  std::deque<Packet> in_flight_;
+  std::deque<std::unique_ptr<Socket>> backlog_;
+};
+
+}  // namespace raregistry::tools::app
+
+#endif  // RAREGISTRY_TOOLS_APP_SIMULATION_KERNEL_NETWORK_H_

@@ -1,0 +1,287 @@
+// Threads, and everything on which they wait for each other.
+#include <cxxabi.h>
+#include <linux/futex.h>
+#include <pthread.h>
+#include <sched.h>
+#include <semaphore.h>
+#include <sys/random.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdarg>
+#include <string>
+
+#include "tools/app_simulation/libc/interpose.h"
+
+namespace raregistry::tools::app {
+namespace {
+
+using __cxxabiv1::__cxa_guard_abort;
+using __cxxabiv1::__cxa_guard_acquire;
+using __cxxabiv1::__cxa_guard_release;
+using __cxxabiv1::__guard;
+
+// Returns `otherwise` at the time `until`.
+int Lock(const void* lock, LockMode mode, int64_t until, int otherwise) {
+  kernel->scheduler.Preempt();
+  return kernel->locks.Acquire(lock, mode, until) ? 0 : otherwise;
+}
+
+int Unlock(const void* lock) {
+  kernel->locks.Release(lock);
+  kernel->scheduler.Preempt();
+  return 0;
+}
+
+LockMode ModeOf(const pthread_mutex_t* mutex) {
+  return (mutex->__data.__kind & 3) == PTHREAD_MUTEX_RECURSIVE
+             ? LockMode::kRecursive
+             : LockMode::kExclusive;
+}
+
+int AwaitCondition(const void* condition, pthread_mutex_t* mutex,
+                   int64_t until) {
+  kernel->locks.Release(mutex);
+  const bool woken =
+      kernel->scheduler.Block(condition, "a condition variable", until);
+  kernel->locks.Acquire(mutex, ModeOf(mutex));
+  return woken ? 0 : ETIMEDOUT;
+}
+
+int AwaitSemaphore(sem_t* semaphore, int64_t until) {
+  while (sem_trywait(semaphore) != 0) {
+    if (!kernel->scheduler.Block(semaphore, "a response or semaphore", until)) {
+      return Failure(ETIMEDOUT);
+    }
+  }
+  return 0;
+}
+
+// One thread at a time runs the initializer of a static variable or of
+// call_once.
+void BeginInitializer(const void* key) {
+  kernel->locks.Acquire(key, LockMode::kExclusive);
+  ++self->initializers;
+}
+
+void EndInitializer(const void* key) {
+  if (self != nullptr && kernel->locks.Release(key)) {
+    --self->initializers;
+  }
+}
+
+// std::future, std::latch, atomic::wait and absl::Mutex wait here.
+int Futex(const int* word, int operation, int value, const timespec* timeout) {
+  const int command = operation & FUTEX_CMD_MASK;
+  if (command == FUTEX_WAKE || command == FUTEX_WAKE_BITSET) {
+    return kernel->scheduler.Wake(word, value);
+  }
+  if (command != FUTEX_WAIT && command != FUTEX_WAIT_BITSET) {
+    kernel->Refuse("used the futex operation " + std::to_string(command));
+  }
+  if (*word != value) {
+    return Failure(EAGAIN);
+  }
+  const int64_t until = command == FUTEX_WAIT ? After(timeout) : Until(timeout);
+  return kernel->scheduler.Block(word, "a future, latch or atomic", until)
+             ? 0
+             : Failure(ETIMEDOUT);
+}
+
+}  // namespace
+
+INTERPOSE(int, pthread_create, pthread_t* handle,
+          const pthread_attr_t* attributes, void* (*body)(void*),
+          void* argument) {
+  UNLESS_SIMULATED(pthread_create, handle, attributes, body, argument);
+  Thread* thread = kernel->scheduler.NewThread(
+      self->process, [body, argument] { return body(argument); }, attributes);
+  if (thread == nullptr) {
+    kernel->Refuse("could not start another thread (ulimit -u)");
+  }
+  thread->blocks_term = self->blocks_term;
+  *handle = thread->handle;
+  kernel->scheduler.Preempt();
+  return 0;
+}
+
+INTERPOSE(int, pthread_join, pthread_t handle, void** result) {
+  UNLESS_SIMULATED(pthread_join, handle, result);
+  const Thread* thread = kernel->scheduler.Find(handle);
+  if (thread == nullptr) {
+    kernel->Refuse("joined a thread that was started before Explore");
+  }
+  if (thread == self) {
+    return EDEADLK;
+  }
+  while (!thread->done) {
+    kernel->scheduler.Block(thread, "the end of another thread");
+  }
+  return REAL(pthread_join)(handle, result);
+}
+
+INTERPOSE(int, sched_yield) {
+  UNLESS_SIMULATED(sched_yield);
+  kernel->scheduler.SleepUntil(After(self->locks == 0 ? 50 : 1));
+  return 0;
+}
+
+#define INTERPOSE_LOCKS(type, mode, wait, attempt, timed, clocked)            \
+  INTERPOSE(int, wait, type lock) {                                           \
+    UNLESS_SIMULATED(wait, lock);                                             \
+    return Lock(lock, mode, kNever, 0);                                       \
+  }                                                                           \
+  INTERPOSE(int, attempt, type lock) {                                        \
+    UNLESS_SIMULATED(attempt, lock);                                          \
+    return Lock(lock, mode, 0, EBUSY);                                        \
+  }                                                                           \
+  INTERPOSE(int, timed, type lock, const timespec* time) {                    \
+    UNLESS_SIMULATED(timed, lock, time);                                      \
+    return Lock(lock, mode, Until(time), ETIMEDOUT);                          \
+  }                                                                           \
+  INTERPOSE(int, clocked, type lock, clockid_t clock, const timespec* time) { \
+    UNLESS_SIMULATED(clocked, lock, clock, time);                             \
+    return Lock(lock, mode, Until(time), ETIMEDOUT);                          \
+  }
+
+INTERPOSE_LOCKS(pthread_mutex_t*, ModeOf(lock), pthread_mutex_lock,
+                pthread_mutex_trylock, pthread_mutex_timedlock,
+                pthread_mutex_clocklock)
+INTERPOSE_LOCKS(pthread_rwlock_t*, LockMode::kShared, pthread_rwlock_rdlock,
+                pthread_rwlock_tryrdlock, pthread_rwlock_timedrdlock,
+                pthread_rwlock_clockrdlock)
+INTERPOSE_LOCKS(pthread_rwlock_t*, LockMode::kExclusive, pthread_rwlock_wrlock,
+                pthread_rwlock_trywrlock, pthread_rwlock_timedwrlock,
+                pthread_rwlock_clockwrlock)
+
+INTERPOSE(int, pthread_mutex_unlock, pthread_mutex_t* mutex) {
+  UNLESS_SIMULATED(pthread_mutex_unlock, mutex);
+  return Unlock(mutex);
+}
+
+INTERPOSE(int, pthread_rwlock_unlock, pthread_rwlock_t* lock) {
+  UNLESS_SIMULATED(pthread_rwlock_unlock, lock);
+  return Unlock(lock);
+}
+
+INTERPOSE(int, pthread_cond_wait, pthread_cond_t* condition,
+          pthread_mutex_t* mutex) {
+  UNLESS_SIMULATED(pthread_cond_wait, condition, mutex);
+  return AwaitCondition(condition, mutex, kNever);
+}
+
+INTERPOSE(int, pthread_cond_timedwait, pthread_cond_t* condition,
+          pthread_mutex_t* mutex, const timespec* time) {
+  UNLESS_SIMULATED(pthread_cond_timedwait, condition, mutex, time);
+  return AwaitCondition(condition, mutex, Until(time));
+}
+
+INTERPOSE(int, pthread_cond_clockwait, pthread_cond_t* condition,
+          pthread_mutex_t* mutex, clockid_t clock, const timespec* time) {
+  UNLESS_SIMULATED(pthread_cond_clockwait, condition, mutex, clock, time);
+  return AwaitCondition(condition, mutex, Until(time));
+}
+
+INTERPOSE(int, pthread_cond_signal, pthread_cond_t* condition) {
+  UNLESS_SIMULATED(pthread_cond_signal, condition);
+  kernel->scheduler.Wake(condition, 1);
+  return 0;
+}
+
+INTERPOSE(int, pthread_cond_broadcast, pthread_cond_t* condition) {
+  UNLESS_SIMULATED(pthread_cond_broadcast, condition);
+  kernel->scheduler.Wake(condition);
+  return 0;
+}
+
+INTERPOSE(int, sem_wait, sem_t* semaphore) {
+  UNLESS_SIMULATED(sem_wait, semaphore);
+  return AwaitSemaphore(semaphore, kNever);
+}
+
+INTERPOSE(int, sem_timedwait, sem_t* semaphore, const timespec* time) {
+  UNLESS_SIMULATED(sem_timedwait, semaphore, time);
+  return AwaitSemaphore(semaphore, Until(time));
+}
+
+INTERPOSE(int, sem_clockwait, sem_t* semaphore, clockid_t clock,
+          const timespec* time) {
+  UNLESS_SIMULATED(sem_clockwait, semaphore, clock, time);
+  return AwaitSemaphore(semaphore, Until(time));
+}
+
+INTERPOSE(int, sem_post, sem_t* semaphore) {
+  const int result = REAL(sem_post)(semaphore);
+  if (self != nullptr) {
+    kernel->scheduler.Wake(semaphore);
+    kernel->scheduler.Preempt();
+  }
+  return result;
+}
+
+INTERPOSE(int, pthread_once, pthread_once_t* once, void (*initialize)()) {
+  UNLESS_SIMULATED(pthread_once, once, initialize);
+  // std::call_once may throw.
+  const struct Scope {
+    const void* key;
+    ~Scope() { EndInitializer(key); }
+  } scope{once};
+  BeginInitializer(once);
+  return REAL(pthread_once)(once, initialize);
+}
+
+INTERPOSE(int, __cxa_guard_acquire, __guard* guard) {
+  UNLESS_SIMULATED(__cxa_guard_acquire, guard);
+  BeginInitializer(guard);
+  const int initializes = REAL(__cxa_guard_acquire)(guard);
+  if (initializes == 0) {
+    EndInitializer(guard);
+  }
+  return initializes;
+}
+
+INTERPOSE(void, __cxa_guard_release, __guard* guard) {
+  REAL(__cxa_guard_release)(guard);
+  EndInitializer(guard);
+}
+
+INTERPOSE(void, __cxa_guard_abort, __guard* guard) {
+  REAL(__cxa_guard_abort)(guard);
+  EndInitializer(guard);
+}
+
+INTERPOSE(intptr_t, syscall, intptr_t number, ...) {
+  std::array<void*, 6> words;
+  va_list arguments;
+  va_start(arguments, number);
+  for (void*& word : words) {
+    word = va_arg(arguments, void*);
+  }
+  va_end(arguments);
+  const auto integer = [&words](size_t i) {
+    return static_cast<int>(reinterpret_cast<intptr_t>(words[i]));
+  };
+  switch (self == nullptr ? SYS_mmap : number) {
+    case SYS_futex:
+      return Futex(static_cast<int*>(words[0]), integer(1), integer(2),
+                   static_cast<timespec*>(words[3]));
+    case SYS_getrandom:
+      return getrandom(words[0], integer(1), 0);
+    case SYS_gettid:
+      return gettid();
+    case SYS_write:
+      return write(integer(0), words[1], integer(2));
+    case SYS_membarrier:
+    case SYS_mmap:
+    case SYS_munmap:
+    case SYS_rt_sigprocmask:
+    case SYS_statx:
+      return REAL(syscall)(number, words[0], words[1], words[2], words[3],
+                           words[4], words[5]);
+    default:
+      kernel->Refuse("made the raw system call " + std::to_string(number));
+  }
+}
+
+}  // namespace raregistry::tools::app

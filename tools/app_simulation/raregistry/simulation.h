@@ -1,0 +1,213 @@
+// Tests an application's own code under faults, on virtual time. Link the
+// library raregistry-simulation into tests only. docs/simulation.md is the
+// manual. This API is experimental, and may change in the next release.
+//
+//   TEST(Bank, KeepsItsMoney) {
+//     auto report = raregistry::simulation::Explore({}, [](auto& world) {
+//       for (auto name : {"a", "b", "c"}) world.Start(name, BankMain);
+//       world.RunWithFaults(20s);
+//       EXPECT_EQ(TotalBalance(), 1000);
+//     });
+//     EXPECT_TRUE(report) << report;
+//   }
+//
+// Each seed runs the function in a forked process with a cluster of its own,
+// which every Client finds without options. Changes that the function makes to
+// variables are therefore invisible after Explore.
+#ifndef RAREGISTRY_TOOLS_APP_SIMULATION_RAREGISTRY_SIMULATION_H_
+#define RAREGISTRY_TOOLS_APP_SIMULATION_RAREGISTRY_SIMULATION_H_
+
+#include <raregistry/client.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <iosfwd>
+#include <string>
+#include <string_view>
+#include <utility>
+
+// These stay incomplete in a test that does not use GoogleTest.
+namespace testing {
+class EmptyTestEventListener;
+class TestPartResult;
+class UnitTest;
+}  // namespace testing
+
+namespace raregistry::simulation {
+
+using Duration = std::chrono::microseconds;
+
+// The kinds of fault that RunWithFaults may inject into programs and nodes.
+struct Faults {
+  bool kills = true;       // SIGKILL, and a restart
+  bool stops = true;       // SIGTERM, and a restart after the exit
+  bool freezes = true;     // no thread of the program runs
+  bool partitions = true;  // the machine reaches no other machine
+};
+
+struct Options {
+  int nodes = 3;  // 1 to 7
+  // The number of runs. RAREGISTRY_SEEDS=A..B overrides this and `first_seed`.
+  int seeds = 100;
+  Faults faults = {};
+  // Runs only this scenario, as in Report::scenario. RAREGISTRY_SCENARIO
+  // overrides it. Under a debugger, such a run does not fork.
+  std::string scenario = {};
+  uint64_t first_seed = 1;
+  // If true, the cluster has no programs of its own. The first `nodes` machines
+  // of World::Start are its members, and their programs must have a Member.
+  bool embedded = false;
+  // The test fails as hung after this much virtual time outside RunWithFaults.
+  Duration time_limit = std::chrono::minutes(5);
+  int jobs = 0;        // concurrent runs; 0 means one for each core
+  bool shrink = true;  // removes the faults that a failure does not need
+};
+
+class World;
+
+// A handle for scripted faults. Copies refer to the same program.
+class Program {
+ public:
+  // Ends the program at once; no destructor runs. It stays down until Restart.
+  void Kill() const;
+  // Sends SIGTERM and waits for the exit. The program stays down until Restart.
+  // The test fails if the program needs more than 60 s.
+  void Stop() const;
+  // Kills the program if it is running, and calls its function again.
+  void Restart() const;
+  // These two return at once.
+  void Freeze(Duration duration) const;
+  void Isolate(Duration duration) const;
+  bool running() const;
+
+ private:
+  friend class World;
+  explicit Program(size_t index) : index_(index) {}
+  size_t index_;
+};
+
+// Any simulated thread may call these functions.
+class World {
+ public:
+  // Runs `main` as a new program. Programs with the same `machine` share an
+  // address and a Member's data directory; the default is a machine called
+  // `name`. Names consist of letters, digits, '.', '-' and '_'.
+  //
+  // A program that returns or calls exit(0) is finished. With another exit
+  // code, it restarts after a second. Variables that `main` captures by
+  // reference survive kills. Declare them before any Client of the test, whose
+  // destructor lets the programs run.
+  Program Start(std::string_view name, std::function<void()> main,
+                std::string_view machine = {});
+  // The program of a node, from 1 to Options::nodes, unless nodes are embedded.
+  Program Node(int number);
+  // Injects random faults for `duration`, and restarts the programs that they
+  // have ended. It then waits until the cluster has a leader again, and the
+  // default lease of every killed program has expired.
+  void RunWithFaults(Duration duration);
+  // Shows `text` in the row of the calling program on the page.
+  void Note(std::string_view text);
+  // Ends the run as failed. Shrinking keeps `rule`, so put values that vary
+  // into `detail`.
+  [[noreturn]] void Fail(std::string_view rule, std::string_view detail = {});
+  // Returns a number from 0 to below - 1 that depends on the seed.
+  uint64_t Random(uint64_t below);
+};
+
+struct Report {
+  // True if every run has passed.
+  explicit operator bool() const { return failure.empty(); }
+
+  uint64_t seed = 0;          // of the failed run
+  std::string failure = {};   // what broke
+  std::string scenario = {};  // the seed and the remaining faults
+  std::string page = {};      // the path of an HTML file, if one was drawn
+  std::string faults = {};    // the remaining faults in words, one a line
+  std::string command = {};   // repeats the run
+  std::string remarks = {};   // the end of the run's output, and warnings
+  int passed = 0;             // the runs before the first failure
+  Duration simulated = {};    // the virtual time of those runs
+  // A hash of all thread switches and sent bytes, up to the first failure. It
+  // repeats for the same executable.
+  uint64_t digest = 0;
+};
+
+std::ostream& operator<<(std::ostream& out, const Report& report);
+
+namespace internal {
+
+// The parts that need the application's own libraries.
+struct Application {
+  std::function<void(World&)> test;
+  std::string (*run_node)();
+  std::string test_name;  // empty without GoogleTest
+};
+
+Report Explore(const Options& options, const Application& application);
+// Like World::Fail, but returns at once outside a simulation.
+void FailIfSimulated(std::string_view rule, std::string_view detail);
+
+// Returns the reason if the node fails.
+inline std::string RunNode() {
+  StopSignals stop;
+  const Member member;
+  while (!stop.WaitFor(std::chrono::seconds(1))) {
+    const Error error = member.error();
+    if (error.code != Code::kOk && error.code != Code::kWaiting) {
+      return error.message;
+    }
+  }
+  return "";
+}
+
+template <typename Listener, typename Part>
+struct FailureListener : Listener {
+  void OnTestPartResult(const Part& part) override {
+    if (part.failed()) {
+      const char* file = part.file_name();
+      FailIfSimulated(std::string(file == nullptr ? "GoogleTest" : file) + ":" +
+                          std::to_string(part.line_number()),
+                      part.summary());
+    }
+  }
+};
+
+template <typename UnitTest, typename Listener>
+void AppendOnce() {
+  static const bool appended =
+      (UnitTest::GetInstance()->listeners().Append(new Listener), true);
+  static_cast<void>(appended);
+}
+
+// Makes GoogleTest's failures end a run, and returns the current test's name.
+// It depends on `Test`, so that the order of includes does not matter.
+template <typename Test, typename UnitTest = ::testing::UnitTest>
+std::string JoinGoogleTest() {
+  if constexpr (requires { sizeof(UnitTest); }) {
+    AppendOnce<UnitTest, FailureListener<::testing::EmptyTestEventListener,
+                                         ::testing::TestPartResult>>();
+    if (const auto* info = UnitTest::GetInstance()->current_test_info()) {
+      return std::string(info->test_suite_name()) + "." + info->name();
+    }
+  }
+  return "";
+}
+
+}  // namespace internal
+
+// Runs `test(World&)` once for each seed, and reports the first failure. A run
+// fails through World::Fail, a GoogleTest assertion, an uncaught exception, a
+// crash, a deadlock, or a call that cannot be simulated.
+template <typename Test>
+[[nodiscard]] Report Explore(const Options& options, Test test) {
+  return internal::Explore(options,
+                           {.test = [&test](World& world) { test(world); },
+                            .run_node = &internal::RunNode,
+                            .test_name = internal::JoinGoogleTest<Test>()});
+}
+
+}  // namespace raregistry::simulation
+
+#endif  // RAREGISTRY_TOOLS_APP_SIMULATION_RAREGISTRY_SIMULATION_H_

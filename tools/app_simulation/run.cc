@@ -1,0 +1,312 @@
+#include "tools/app_simulation/run.h"
+
+#include <execinfo.h>
+#include <fcntl.h>
+#include <malloc.h>
+#include <sched.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <iterator>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "sim/scenario/field_text.h"
+#include "tools/app_simulation/deployment.h"
+#include "tools/app_simulation/kernel/real.h"
+
+namespace raregistry::tools::app {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kRunPrefix = "raregistry-run-";
+constexpr int64_t kWatchdogPeriod = 100'000;
+constexpr int64_t kSpinLimit = 10 * kSecond;  // of CPU time
+constexpr int kIdlePeriodsMax = 100;
+constexpr unsigned kCrashReportSeconds = 10;
+
+fs::path TemporaryDirectory() {
+  const char* directory = getenv("TEST_TMPDIR");
+  if (directory == nullptr) {
+    directory = getenv("TMPDIR");
+  }
+  std::error_code error;
+  return fs::weakly_canonical(
+      directory == nullptr || directory[0] == '\0' ? "/tmp" : directory, error);
+}
+
+void WriteFileText(const std::string& path, const std::string& text) {
+  std::ofstream(path, std::ios::binary) << text;
+}
+
+// Only one thread runs at a time, and waking a thread on another core is slow.
+void PinToCore(int offset) {
+  cpu_set_t allowed;
+  if (sched_getaffinity(0, sizeof allowed, &allowed) != 0) {
+    return;
+  }
+  int skip = offset % CPU_COUNT(&allowed);
+  int core = 0;
+  while (!CPU_ISSET(core, &allowed) || skip-- > 0) {
+    ++core;
+  }
+  CPU_ZERO(&allowed);
+  CPU_SET(core, &allowed);
+  sched_setaffinity(0, sizeof allowed, &allowed);
+}
+
+// Leaves holes in the heap, so that later allocations come in another order.
+void ShuffleHeap() {
+  sim::Draws draws(0, sim::Stream::kShape);
+  std::vector<void*> blocks(20'000);
+  for (void*& block : blocks) {
+    block = malloc(1 + draws.Below(uint64_t{32} << draws.Below(6)));
+  }
+  for (size_t i = 0; i < blocks.size() / 2; ++i) {
+    free(std::exchange(blocks[draws.Below(blocks.size())], nullptr));
+  }
+}
+
+// This is not async-signal-safe. If it hangs, the alarm ends the process.
+void OnCrash(int number) {
+  REAL(signal)(SIGALRM, SIG_DFL);
+  REAL(alarm)(kCrashReportSeconds);
+  void* frames[24];
+  backtrace_symbols_fd(frames, backtrace(frames, std::size(frames)),
+                       STDERR_FILENO);
+  kernel->Finish(std::string("crash: ") + strsignal(number),
+                 self == nullptr ? "" : "in " + Describe(*self));
+}
+
+void CatchCrashes() {
+  struct sigaction action = {};
+  action.sa_handler = &OnCrash;
+  action.sa_flags = SA_ONSTACK | SA_RESETHAND;
+  for (const int number : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP}) {
+    sigaction(number, &action, nullptr);
+  }
+}
+
+int64_t CpuTime() { return clock() * (kSecond / CLOCKS_PER_SEC); }
+
+// Tells a blocked thread from one that is starved of CPU or of a disk.
+bool AllThreadsSleep() {
+  std::error_code error;
+  int runnable = 0;
+  for (const auto& task : fs::directory_iterator("/proc/self/task", error)) {
+    const std::string status = ReadFileText(task.path() / "stat");
+    runnable += status.find(") S ") == std::string::npos;
+  }
+  return runnable <= 1;  // the watchdog itself
+}
+
+// Waits for the end of the run, or until no thread has been switched for long.
+Verdict Supervise(bool debugged) {
+  uint64_t steps = 0;
+  int64_t cpu_time = CpuTime();
+  int idle_periods = 0;
+  while (!kernel->AwaitEnd(kWatchdogPeriod)) {
+    const uint64_t now = kernel->scheduler.steps();
+    if (std::exchange(steps, now) != now || debugged) {
+      cpu_time = CpuTime();
+      idle_periods = 0;
+      continue;
+    }
+    idle_periods += AllThreadsSleep();
+    const bool spins = CpuTime() - cpu_time > kSpinLimit;
+    if (spins || idle_periods > kIdlePeriodsMax) {
+      return {std::string(kStuck),
+              Describe(*kernel->scheduler.running()) +
+                  (spins ? " has computed for 10 s without waiting; a loop "
+                           "that waits for another thread must sleep or yield"
+                         : " has been blocked for 10 s in a call that is not "
+                           "simulated")};
+    }
+  }
+  return kernel->verdict();
+}
+
+// Static linking, or linking libc first, would leave real time in effect.
+void RequireInterposition() {
+  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
+  if (since_epoch / std::chrono::microseconds(1) !=
+      kEpoch + kernel->scheduler.now()) {
+    kernel->Finish(
+        kUnsupported,
+        "libc's functions were not replaced; link glibc dynamically, "
+        "and link raregistry-simulation into the test itself");
+  }
+}
+
+std::string DescribeStatus(int status) {
+  return WIFSIGNALED(status)
+             ? std::string("crash: ") + strsignal(WTERMSIG(status))
+             : "crash: exit code " + std::to_string(WEXITSTATUS(status));
+}
+
+}  // namespace
+
+std::string ReadFileText(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::ostringstream text;
+  text << file.rdbuf();
+  return text.str();
+}
+
+// The lock distinguishes the directory of a living test. A directory is created
+// before it is locked, so a young one is left alone.
+void RemoveAbandonedRuns() {
+  std::error_code error;
+  const auto old = fs::file_time_type::clock::now() - std::chrono::minutes(1);
+  for (const auto& entry :
+       fs::directory_iterator(TemporaryDirectory(), error)) {
+    if (!entry.path().filename().string().starts_with(kRunPrefix) ||
+        entry.last_write_time(error) > old) {
+      continue;
+    }
+    const int directory = open(entry.path().c_str(),
+                               O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat about;
+    if (fstat(directory, &about) == 0 && about.st_uid == geteuid() &&
+        flock(directory, LOCK_EX | LOCK_NB) == 0) {
+      fs::remove_all(entry.path(), error);
+    }
+    close(directory);
+  }
+}
+
+Run::Run(RunSettings settings) : settings_(std::move(settings)) {
+  std::string path = TemporaryDirectory() / kRunPrefix;
+  if (mkdtemp(path.append("XXXXXX").data()) == nullptr) {
+    outcome_ = {std::string(kUnsupported),
+                "cannot create " + path + ": " + strerror(errno)};
+    return;
+  }
+  directory_ = path;
+  directory_lock_ = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  flock(directory_lock_, LOCK_EX);
+  settings_.debugged ? Execute() : Fork();
+}
+
+Run::~Run() {
+  if (child_ > 0) {
+    kill(child_, SIGKILL);
+    Wait();
+  }
+  std::error_code ignored;
+  fs::remove_all(directory_, ignored);
+  close(directory_lock_);
+}
+
+void Run::Fork() {
+  int ends[2] = {-1, -1};
+  std::cout.flush();
+  std::fflush(nullptr);  // or the child would write the buffers again
+  child_ = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+  if (child_ == 0) {
+    PrepareChild();
+    Execute();
+    _exit(0);
+  }
+  if (child_ < 0) {
+    outcome_ = {std::string(kUnsupported),
+                std::string("cannot fork: ") + strerror(errno)};
+  }
+  close(ends[1]);
+  pipe_ = ends[0];
+}
+
+void Run::PrepareChild() const {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  PinToCore(settings_.core);
+  mallopt(M_ARENA_MAX, 1);
+  // A killed program keeps its real descriptors.
+  rlimit files;
+  getrlimit(RLIMIT_NOFILE, &files);
+  files.rlim_cur = files.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &files);
+  dup2(open("/dev/null", O_RDONLY), STDIN_FILENO);
+  if (!settings_.prints) {
+    const int output = open((directory_ + "/output").c_str(),
+                            O_WRONLY | O_CREAT | O_APPEND, 0600);
+    dup2(output, STDOUT_FILENO);
+    dup2(output, STDERR_FILENO);
+  }
+  if (settings_.shuffles_heap) {
+    ShuffleHeap();
+  }
+  CatchCrashes();
+}
+
+void Run::Execute() const {
+  char** const real_environment = environ;
+  kernel = new Kernel(settings_.scenario.seed, directory_, settings_.debugged);
+  deployment = new Deployment(
+      *settings_.options, settings_.scenario,
+      [path = directory_ + "/scenario"](const Scenario& scenario) {
+        WriteFileText(path, ToText(scenario));
+      });
+  simulation::internal::Application application = *settings_.application;
+  application.test = [test = application.test](simulation::World& world) {
+    RequireInterposition();
+    test(world);
+  };
+  deployment->Launch(application);
+  kernel->scheduler.Start();
+  const Verdict verdict = Supervise(settings_.debugged);
+  environ = real_environment;
+  if (!verdict.rule.empty()) {
+    kernel->journal.Note("violation", verdict.rule + ": " + verdict.detail);
+    WriteFileText(directory_ + "/notes", kernel->journal.Finish());
+  }
+  const Outcome outcome{verdict.rule, verdict.detail, kernel->scheduler.now(),
+                        kernel->scheduler.digest().value()};
+  WriteFileText(directory_ + "/outcome", sim::JoinWords(sim::WordsOf(outcome)));
+  alarm(settings_.debugged ? 0 : kCrashReportSeconds);
+  std::fflush(nullptr);  // the traces, also those of killed nodes
+}
+
+const Outcome& Run::Wait() {
+  int status = 0;
+  while (child_ > 0 && waitpid(child_, &status, 0) < 0 && errno == EINTR) {
+  }
+  child_ = 0;
+  close(std::exchange(pipe_, -1));
+  if (!outcome_.rule.empty()) {
+    return outcome_;
+  }
+  const auto words = sim::SplitWords(ReadFileText(directory_ + "/outcome"));
+  if (!words.ok() || words->empty()) {
+    outcome_.rule =
+        status == 0 ? std::string(kUnsupported) : DescribeStatus(status);
+    outcome_.detail = "the run has left no result in " + directory_;
+  } else {
+    sim::FieldReader(*words).Read(&outcome_);
+  }
+  // The test's own file need not include GoogleTest, although its helpers do.
+  if (outcome_.rule.empty() &&
+      ReadFileText(directory_ + "/output").find(": Failure\n") !=
+          std::string::npos) {
+    outcome_.rule = "a GoogleTest assertion has failed";
+  }
+  if (std::exchange(settings_.scenario.drawn, false)) {
+    settings_.scenario.faults =
+        ParseScenario(ReadFileText(directory_ + "/scenario"))
+            .value_or(Scenario())
+            .faults;
+  }
+  return outcome_;
+}
+
+}  // namespace raregistry::tools::app

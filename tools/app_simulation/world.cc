@@ -1,0 +1,91 @@
+// The functions of simulation.h that simulated threads call.
+#include <raregistry/simulation.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+
+#include "tools/app_simulation/deployment.h"
+
+namespace raregistry::simulation {
+namespace {
+
+using tools::app::FaultKind;
+using tools::app::kernel;
+using tools::app::kNever;
+using tools::app::self;
+
+tools::app::Deployment& Current() {
+  if (self == nullptr) {
+    std::fputs(
+        "raregistry::simulation: World and Program work only inside the "
+        "function that Explore runs\n",
+        stderr);
+    std::abort();
+  }
+  return *tools::app::deployment;
+}
+
+// Duration::max() must not overflow.
+int64_t Bounded(Duration duration) {
+  return std::clamp<int64_t>(duration.count(), 0, kNever / 4);
+}
+
+}  // namespace
+
+void Program::Kill() const {
+  Current().Inject(index_, FaultKind::kKill, kNever);
+}
+
+void Program::Stop() const {
+  Current().Inject(index_, FaultKind::kStop, kNever);
+  Current().AwaitExit(index_);
+}
+
+void Program::Restart() const { Current().Restart(index_); }
+
+void Program::Freeze(Duration duration) const {
+  Current().Inject(index_, FaultKind::kFreeze, Bounded(duration));
+}
+
+void Program::Isolate(Duration duration) const {
+  Current().Inject(index_, FaultKind::kIsolate, Bounded(duration));
+}
+
+bool Program::running() const {
+  tools::app::Deployment& deployment = Current();
+  kernel->scheduler.Step();
+  return deployment.IsRunning(index_);
+}
+
+Program World::Start(std::string_view name, std::function<void()> main,
+                     std::string_view machine) {
+  return Program(Current().Start(name, std::move(main), machine));
+}
+
+Program World::Node(int number) { return Program(Current().Node(number)); }
+
+void World::RunWithFaults(Duration duration) {
+  Current().RunWithFaults(Bounded(duration));
+}
+
+void World::Note(std::string_view text) {
+  Current();
+  kernel->journal.Begin(this, self->process, std::string(text));
+  kernel->journal.End(this, "note", true);
+}
+
+void World::Fail(std::string_view rule, std::string_view detail) {
+  Current();
+  kernel->Finish(rule.empty() ? "World::Fail" : rule, detail);
+}
+
+uint64_t World::Random(uint64_t below) { return Current().Random(below); }
+
+void internal::FailIfSimulated(std::string_view rule, std::string_view detail) {
+  if (self != nullptr) {
+    kernel->Finish(rule, detail);
+  }
+}
+
+}  // namespace raregistry::simulation
