@@ -168,8 +168,8 @@ void DeclareListeners(RegistrydConfig* config, Flags* flags) {
              "address on which to listen for clients (default: this node's "
              "client address in --cluster)");
   flags->Add("also_listen", Parsed(ParseOneHost, &config->also_listen), "HOST",
-             "host on which to listen at this node's ports in --cluster, if "
-             "--peer_listen or --client_listen has another port");
+             "if --peer_listen or --client_listen has this host, also listen "
+             "there at this node's port in --cluster");
   flags->Add("http_listen", ParsedAddress(&config->http_listen), "ADDRESS",
              "address on which to serve the HTTP API, health checks and "
              "metrics, such as 127.0.0.1:7280 (default: HTTP is off)");

@@ -168,11 +168,17 @@ absl::Status Server::Impl::Bind() {
             : transport.Bind(override_address, listener);
     if (!taken.ok()) return taken;
     FillPort(own, *taken);
-    const uint16_t listed = ParseAddress(*own).value_or(Address()).port;
-    if (!options.also_listen.empty() && listed != ParseAddress(*taken)->port) {
-      const absl::StatusOr<std::string> also = transport.Bind(
-          ToString(Address{options.also_listen, listed}), listener);
-      if (!also.ok()) return also;
+    const Address bound = *ParseAddress(*taken);
+    const Address also{bound.host, ParseAddress(*own).value_or(bound).port};
+    if (bound.host == options.also_listen && also.port != bound.port) {
+      // A proxy or a port mapping may serve that port instead.
+      const absl::Status more =
+          transport.Bind(ToString(also), listener).status();
+      if (!more.ok()) {
+        options.log.Warn(std::string(more.message()),
+                         "; unless something forwards it to ", *taken,
+                         ", nothing reaches this node at ", *own);
+      }
     }
     const std::vector<std::string> places = transport.ListensAt(listener);
     if (places != std::vector<std::string>{*taken}) {

@@ -117,9 +117,7 @@ void WarnOfStrangers(const RegistrydConfig& config, const Log& log) {
   const std::string& clients =
       config.client_listen.empty() ? self.client_address : config.client_listen;
   if ((config.peer_tls.empty() && open(peers)) ||
-      (config.client_tls.empty() && open(clients)) ||
-      (!config.also_listen.empty() && !IsLoopback(config.also_listen) &&
-       (config.peer_tls.empty() || config.client_tls.empty()))) {
+      (config.client_tls.empty() && open(clients))) {
     log.Warn(
         "other machines can connect without TLS, and may be able to read and "
         "change every name; set peer_tls and client_tls to encrypt "

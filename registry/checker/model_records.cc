@@ -61,6 +61,7 @@ CommandReply Model::Do(raft::Index index, SessionId session,
   }
   reply = Do(index, session, Unregister{op.registry, op.key, 0, true});
   if (!op.record.has_value()) return reply;
+  if (reply.removed == 0 && op.token != Revision(0)) return reply;
   registry.records[op.key].Set(
       index, {*op.record, op.record->empty() ? raft::Index() : index});
   return {.removed = reply.removed};

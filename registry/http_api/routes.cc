@@ -27,8 +27,8 @@ struct RouteMethods {
   size_t segments;  // after the resource; 2 also stands for more
   std::string_view methods;
 };
-// The paths that do not accept every method. A key or a registry can also be a
-// parameter, so shorter paths than these may be valid.
+// The paths that do not accept every method. The parameters `registry` and
+// `key` count as segments.
 constexpr RouteMethods kRouteMethods[] = {
     {"accounts", 0, "GET, HEAD"},
     {"accounts", 1, "PUT, POST, DELETE"},
@@ -59,11 +59,13 @@ bool Lists(std::string_view methods, const std::string& method) {
 
 std::string_view AllowedMethods(const HttpTarget& target) {
   const std::vector<std::string>& path = target.path;
-  const bool in_query = target.parameters.contains("key") ||
-                        target.parameters.contains("registry");
-  if (path.size() >= 2 && path[0] == "v1" && !in_query &&
-      !path.back().empty()) {
-    const size_t segments = std::min<size_t>(path.size() - 2, 2);
+  if (path.size() >= 2 && path[0] == "v1" && !path.back().empty()) {
+    size_t segments = std::min<size_t>(path.size() - 2, 2);
+    if (target.parameters.contains("key")) {
+      segments = 2;
+    } else if (target.parameters.contains("registry")) {
+      segments = std::max<size_t>(segments, 1);
+    }
     for (const RouteMethods& route : kRouteMethods) {
       if (route.resource == path[1] && route.segments == segments) {
         return route.methods;

@@ -108,8 +108,12 @@ CommandReply StateMachine::Decide(const Context& at, ForceRelease&& operation) {
     return Reply(at.index, Error::kKindMismatch, ToString(registry->kind()));
   }
   const Record* const holder = FindHolder(*registry, operation.key);
-  if (holder != nullptr && operation.token != Revision() &&
-      holder->revision() != operation.token) {
+  const bool names_holder = operation.token != Revision();
+  // A free name does not do: a later holder may have written the record.
+  if (names_holder && holder == nullptr) {
+    return Reply(at.index, Error::kNotFound, "key");
+  }
+  if (names_holder && holder->revision() != operation.token) {
     CommandReply reply = Reply(at.index, Error::kAlreadyRegistered, "token");
     reply.current = ToRegistration(holder->view());
     return reply;

@@ -17,7 +17,8 @@ constexpr int64_t kStopPatience = 60 * kSecond;
 constexpr int64_t kSendPatience = kSecond;
 // An election and a client's backoff, or the lease of an actor.
 constexpr int64_t kRecoveryTime = 5 * kSecond;
-// The default lease, which the leader extends by an eighth, and an election.
+// An election, and the default lease, which the new leader extends by an
+// eighth.
 constexpr int64_t kLeaseExpiry = 13 * kSecond;
 
 int64_t VirtualNow() { return kernel->scheduler.now(); }
@@ -209,14 +210,14 @@ void Deployment::OnEnd(Slot* slot, int code) {
   }
   const int64_t downtime =
       slot->downtime.value_or(code == 0 ? kNever : kSecond);
-  if (code != 0) {
-    recovered_at_ = std::max(recovered_at_, VirtualNow() + kLeaseExpiry);
-  }
+  // Even an orderly exit leaves its names behind if the cluster is unreachable.
+  names_abandoned_ = true;
+  repaired_at_ = std::max(repaired_at_, VirtualNow());
   if (downtime == kNever) {
     return;
   }
   slot->restart_at = VirtualNow() + downtime;
-  recovered_at_ = std::max(recovered_at_, slot->restart_at + kRecoveryTime);
+  repaired_at_ = std::max(repaired_at_, slot->restart_at);
   kernel->scheduler.At(slot->restart_at, [this, slot] {
     if (slot->restart_at == VirtualNow()) {
       Boot(slot);
@@ -247,7 +248,7 @@ void Deployment::Inject(size_t program, FaultKind kind, int64_t length) {
     int64_t& until = kind == FaultKind::kFreeze ? process->frozen_until
                                                 : slot.machine->isolated_until;
     until = std::max(until, VirtualNow() + length);
-    recovered_at_ = std::max(recovered_at_, until + kRecoveryTime);
+    repaired_at_ = std::max(repaired_at_, until);
     return;
   }
   const bool stopping = slot.downtime.has_value();
@@ -362,7 +363,10 @@ void Deployment::AwaitRecovery() {
       AwaitExit(i);
     }
   }
-  kernel->scheduler.Block(nullptr, "RunWithFaults", recovered_at_);
+  kernel->scheduler.Block(
+      nullptr, "RunWithFaults",
+      repaired_at_ + (std::exchange(names_abandoned_, false) ? kLeaseExpiry
+                                                             : kRecoveryTime));
   for (const Machine* machine : node_machines_) {
     if (options_.embedded && !machine->ports_used.contains(kPeerPort) &&
         VirtualNow() > kSecond) {

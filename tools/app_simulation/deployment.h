@@ -81,7 +81,8 @@ class Deployment {
   sim::Draws random_;
   int64_t fault_time_ = 0;  // the sum of the durations of RunWithFaults
   int64_t time_limit_;
-  int64_t recovered_at_ = 0;
+  int64_t repaired_at_ = 0;  // the end of the last fault
+  bool names_abandoned_ = false;
   bool injecting_ = false;
   bool awaits_sends_ = false;
 };

@@ -243,9 +243,6 @@ void Run::PrepareChild() const {
     dup2(output, STDOUT_FILENO);
     dup2(output, STDERR_FILENO);
   }
-  if (settings_.shuffles_heap) {
-    ShuffleHeap();
-  }
   CatchCrashes();
 }
 
@@ -258,9 +255,12 @@ void Run::Execute() const {
         WriteFileText(path, ToText(scenario));
       });
   simulation::internal::Application application = *settings_.application;
-  application.test = [test = application.test](simulation::World& world) {
+  application.test = [this](simulation::World& world) {
     RequireInterposition();
-    test(world);
+    if (settings_.shuffles_heap) {
+      ShuffleHeap();
+    }
+    settings_.application->test(world);
   };
   deployment->Launch(application);
   kernel->scheduler.Start();

@@ -285,6 +285,11 @@ std::string RefusalWords(const registry::SaveRecord& save,
   return std::string(ToString(reply.error)) + CallWords(save, founding);
 }
 
+static std::string ForceWords(const registry::ForceRelease& force) {
+  return absl::StrCat("ForceRelease ", Name(force.registry, force.key),
+                      force.record ? ", with its record" : "");
+}
+
 std::string Words(const registry::Operation& operation,
                   raft::FoundingId founding) {
   return std::visit(
@@ -332,11 +337,7 @@ std::string Words(const registry::Operation& operation,
             return SaveWords(save, founding);
           },
           [](const registry::EndProcess& end) { return EndWords(end); },
-          [](const registry::ForceRelease& force) {
-            return absl::StrCat("ForceRelease ", Escaped(force.registry), "/",
-                                Escaped(force.key),
-                                force.record ? ", with its record" : "");
-          },
+          [](const registry::ForceRelease& force) { return ForceWords(force); },
           [](const registry::DropRegistry& drop) {
             return absl::StrCat("DropRegistry ", Escaped(drop.registry));
           },

@@ -9,10 +9,14 @@ namespace raregistry {
 namespace {
 
 constexpr std::string_view kWithout = "without_";  // a broken checker
+// Read at the start, because a simulated program has another environment.
+const char* const kNamed = std::getenv("RAREGISTRY_PLANTED");
 
 // "vote_forgotten" of "simulate_vote_forgotten".
 std::string_view Awake() {
-  if (const char* named = std::getenv("RAREGISTRY_PLANTED")) return named;
+  if (kNamed != nullptr) {
+    return kNamed;
+  }
   const std::string_view program = program_invocation_short_name;
   for (const std::string_view tool :
        {"simulate_", "model_check_", "registryd_"}) {

@@ -31,6 +31,8 @@ def load(nodes: Nodes, name: Parameters) -> Steps[Record]:
 
 def list_page(nodes: Nodes, where: Parameters) -> Steps[Page]:
     reply = yield from nodes.send(Request("GET", _PATH, where, expects="records"))
+    if reply.refused("not_found", "registry"):
+        return Page([], False)
     records = [to_record(one) for one in reply.accepted()["records"]]
     return Page(records, reply.fields["next"] is not None)
 
@@ -48,6 +50,8 @@ def save(nodes: Nodes, request: Request, kind: str) -> Steps[None]:
     except NotFound as error:
         if error.detail != "registry" or kind != "unique":
             raise
+        if request.method == "DELETE":
+            return
         where = {"registry": request.parameters["registry"], "kind": kind}
         yield from perform(nodes, Request("PUT", "/v1/registries", where))
         yield from perform(nodes, request)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 from collections.abc import AsyncIterator, Coroutine, Generator, Sequence
 from typing import Any, Callable, Optional, TypeVar, Union, overload
 
@@ -26,6 +27,7 @@ from raregistry._requests import Parameters
 from raregistry._runner import Runner
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 def _setter(event: asyncio.Event, orphaned: Callable[[], None]) -> Callable[[], None]:
@@ -169,6 +171,16 @@ class _Awaitable(Coroutine[Any, Any, T]):
         return awaited
 
 
+def _looks_async(function: F) -> F:
+    """Makes mocks treat a method that returns an awaitable as `async def`."""
+    mark = getattr(inspect, "markcoroutinefunction", None)  # since Python 3.12
+    if mark is not None:
+        mark(function)
+    marker = getattr(asyncio.coroutines, "_is_coroutine", None)
+    setattr(function, "_is_coroutine", marker)
+    return function
+
+
 class Listing(_Awaitable[Sequence[T]]):
     """Returns all items with `await`, or reads them page by page with `async for`."""
 
@@ -297,6 +309,7 @@ class Registry:
     async def wait(self, key: Key, timeout: float) -> Registration:
         return await _run(self._runner, self._core.wait(key, timeout))
 
+    @_looks_async
     def list(self, prefix: str = "") -> Listing[Registration]:
         async def items() -> AsyncIterator[Registration]:
             page = None
@@ -336,6 +349,7 @@ class Registry:
     ) -> None:
         await _run(self._runner, self._core.save(key, value, force, token))
 
+    @_looks_async
     def records(self, prefix: str = "") -> Listing[Record]:
         async def items() -> AsyncIterator[Record]:
             page = None

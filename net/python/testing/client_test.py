@@ -144,6 +144,15 @@ class ApiTest(NodeTest):
         self.assertEqual(self.names().load("k").value, b"")
         self.names().save("k", "v")
         self.assertEqual(self.sent("kind"), [None, None, "unique", None])
+        self.node.script = [refusal("not_found", "registry")] * 2
+        self.assertEqual(list(self.names().records()), [])
+        self.names().save("k", b"")
+        self.assertEqual(self.sent("kind")[4:], [None, None])
+
+    def test_a_mock_of_the_asyncio_registry_has_awaitable_listings(self):
+        registry = mock.create_autospec(raregistry.aio.Registry, instance=True)
+        self.assertIsInstance(registry.list, mock.AsyncMock)
+        self.assertIsInstance(registry.records, mock.AsyncMock)
 
     def test_a_block_that_outlasts_its_lease_logs_a_warning(self):
         records, logger = queue.Queue(), logging.getLogger("raregistry")

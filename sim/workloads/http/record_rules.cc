@@ -33,12 +33,10 @@ void HttpRecordRules::OnApply(registry::Revision revision,
             .contents,
         force->key);
     const uint64_t holder_before = before.empty() ? 0 : before[0].value();
-    // Any token is right for a free name.
-    const bool checked = token != 0 && holder_before != 0;
     return OnCommit(
         revision.value(),
         {.key = force->key, .value = *force->record, .token = token},
-        checked ? holder_before : token);
+        token != 0 ? holder_before : 0);
   }
   if (save == nullptr || save->registry != kCheckpoints) return;
   const auto holders =

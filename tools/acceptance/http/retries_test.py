@@ -90,6 +90,9 @@ class RetriesTest(HttpCase):
                 )
                 self.assertEqual((status, self.values()), (409, [2]))
                 self.assertEqual(self.stored(), "new")
+                self.ok("DELETE", f"{self.name}?session={self.other}")
+                self.refused(404, "not_found", request[0], path, *request[1:])
+                self.assertEqual(self.stored(), "new")
 
     def test_registryctl_forces_only_the_named_holder(self):
         token = f"--token={self.token()}"
@@ -158,12 +161,12 @@ class AccountsTest(HttpCase):
 
     def test_changes_of_accounts_act_again(self):
         create = "PUT", "accounts/a?allow=read:r"
-        self.assertIn("secret", self.as_admin(*create))
+        old = self.as_admin(*create)["secret"]
         self.as_admin("PUT", "accounts/a?allow=write:r")
         self.assertNotIn("secret", self.as_admin(*create, node="2"))
         first = self.as_admin("POST", "accounts/a")["secret"]
-        self.as_admin("POST", "accounts/a")
-        self.refused(401, "permission_denied", "GET", "registries", secret=first)
+        self.assertNotEqual(self.as_admin("POST", "accounts/a")["secret"], first)
+        self.refused(401, "permission_denied", "GET", "registries", secret=old)
         self.as_admin("DELETE", "accounts/a")
         self.as_admin(*create)
         self.as_admin("DELETE", "accounts/a", node="2")

@@ -104,8 +104,8 @@ class World {
   // The program of a node, from 1 to Options::nodes, unless nodes are embedded.
   Program Node(int number);
   // Injects random faults for `duration`, and restarts the programs that they
-  // have ended. It then waits until the cluster has a leader again, and the
-  // default lease of every killed program has expired.
+  // have ended. It returns 5 s after the last repair, for an election, or 13 s
+  // if a program has ended, so that a default lease has expired.
   void RunWithFaults(Duration duration);
   // Shows `text` in the row of the calling program on the page.
   void Note(std::string_view text);

@@ -27,7 +27,7 @@ def output(*words, **more):
 
 def symbols(file, which):
     lines = output("nm", "-D", "-C", which, file).splitlines()
-    return {line[19:] for line in lines}
+    return {line[19:] for line in lines if not line[17].islower() or line[17] in "wv"}
 
 
 def line_after(heading, report):
@@ -51,8 +51,10 @@ class SymbolsTest(unittest.TestCase):
         self.assertEqual(interposed & harmless, set())
 
     def test_only_the_api_and_functions_of_the_system_are_exported(self):
+        # The linker also exports the members of std::string that libstdc++ defines.
+        system = r"\w+|std::(random_device::|__cxx11::basic_string<).*"
+        allowed = f"{system}|raregistry::simulation::.*"
         for name in symbols(SIMULATION, "--defined-only"):
-            allowed = r"\w+|raregistry::simulation::.*|std::random_device::.*"
             self.assertRegex(name, f"^({allowed})$")
 
     def test_neither_protobuf_nor_the_client_library_is_needed(self):

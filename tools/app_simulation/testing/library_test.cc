@@ -143,6 +143,9 @@ TEST(LibraryTest, NestedCallsDoNotExhaustTheThreadLimit) {
       return message.text;
     });
     const Held outer = names.Start("outer", [&](const Message& message) {
+      // The job of "inner" is then queued before this one waits for it.
+      names.CallThen("inner", "", [](auto) {});
+      sleep_for(milliseconds(20));
       const auto reply = names.Call("inner", message.text);
       return reply ? *reply : reply.error().message;
     });
@@ -184,6 +187,27 @@ TEST(LibraryTest, ASlowServerDelaysNoOther) {
     }
     sleep_for(milliseconds(1'500));
     EXPECT_EQ(done.size(), 4);
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(LibraryTest, WatchesAndMonitorsHearOfEveryChange) {
+  const Report report = Explore(kInterleavings, [](World&) {
+    int changes = 0;
+    int ends = 0;
+    Client cluster;
+    const UniqueRegistry names = cluster.Unique("names");
+    const View view = names.Watch("", [&](const Change&) { ++changes; });
+    for (int round = 1; round <= 3; ++round) {
+      Held held = names.Hold("key");
+      const auto holder = names.Lookup("key");
+      ASSERT_TRUE(holder) << holder.error();
+      names.Monitor(*holder, [&](const Change&) { ++ends; });
+      sleep_for(milliseconds(200));
+      held = {};
+      sleep_for(milliseconds(200));
+      EXPECT_EQ(std::pair(changes, ends), std::pair(2 * round, round));
+    }
   });
   EXPECT_TRUE(report) << report;
 }
