@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 import urllib.error
 import urllib.parse
@@ -207,6 +208,34 @@ class PageTest(ClusterCase):
         self.cluster.end(self.node)
         self.see("#alerts", "the node does not respond")
         self.see("#view.stale", "after-the-election")
+
+    def test_three_name_views_in_an_outage_do_not_blame_the_node(self):
+        def all_see(part, text):
+            shown = f"view.document.getElementById('{part}')?.innerText"
+            self.browser.wait(f"views.every(view => {shown}?.includes('{text}'))")
+
+        self.open("registry=r&key=a")
+        self.browser.evaluate("void (views = [window])")
+        try:
+            # Background tabs do not poll, and equal requests use one connection at a
+            # time. Each view therefore has its own window and its own key.
+            for key in "bc":
+                script = f"void views.push(open('#registry=r&key={key}', '', 'popup'))"
+                self.browser.call(
+                    "Runtime.evaluate", expression=script, userGesture=True
+                )
+            all_see("state", "Live")
+            self.cluster.end(self.leader)
+            self.cluster.end(self.other)
+            pages = "views.map(view => view.document.body.innerText).join()"
+            # This covers two rounds of reads, which each wait 5 s for a leader.
+            deadline = time.monotonic() + 12
+            while time.monotonic() < deadline:
+                self.assertNotIn("does not respond", self.browser.evaluate(pages))
+                time.sleep(0.1)
+            all_see("alerts", "cluster has no leader")
+        finally:
+            self.browser.evaluate("views.slice(1).forEach(view => view.close())")
 
     def contend(self, machine, command):
         process = subprocess.Popen(
