@@ -120,6 +120,7 @@ struct Cluster::Node {
 
   std::vector<uint64_t> recorder_memory;  // outlives the process
   std::optional<registry::Recorder> recorder;
+  uint64_t history_bytes_at_death = 0;
   SimDisk disk;
   SimDiskQueue queue;
   Turns turns;

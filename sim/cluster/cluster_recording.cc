@@ -7,6 +7,7 @@
 #include "registry/ports/trace.h"
 #include "registry/replica/recording.h"
 #include "registry/replica/replay.h"
+#include "registry/watch/history.h"
 #include "sim/cluster/cluster_internal.h"
 
 namespace raregistry::sim {
@@ -61,6 +62,13 @@ void Cluster::CheckRecording(uint32_t node) {
   if (!report.ok()) {
     why = report.status().ToString();
   } else if (report->mismatch.has_value()) {
+    // A checkpoint omits a long history, so a replayed watch can get another
+    // response (registry/replica/checkpoint.cc).
+    const uint64_t history_bytes =
+        recorded.replica == nullptr
+            ? recorded.history_bytes_at_death
+            : recorded.replica->node().history().bytes();
+    if (history_bytes > registry::kHistoryOfCheckpoint) return;
     why = "step " + std::to_string(report->mismatch->step) + ": " +
           report->mismatch->what;
   } else if (recorded.replica != nullptr && reaches_present &&

@@ -25,7 +25,13 @@ absl::Status Cluster::PrepareDirectory(uint32_t node) {
   rejoin_effects_.power_cut_in_setup += booting.disk.dead() ? 1 : 0;
   if (!status.ok() || !booting.new_directory) return status;
   const auto identity = raft::storage::ReadIdentity(&booting.disk, kDataDir);
-  if (identity.ok()) booting.id = identity->node;
+  if (identity.ok()) {
+    // A founder's new disk can have its old incarnation for a moment.
+    if (IsChecked(node) && booting.id != identity->node) {
+      budget_.SetLost(copy(node), true);
+    }
+    booting.id = identity->node;
+  }
   if (booting.id.incarnation > kIncarnationsMax) {
     booting.outsider = true;
     return absl::OutOfRangeError("the checkers cannot follow this incarnation");
