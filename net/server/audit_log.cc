@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "registry/text/json.h"
 
 namespace raregistry::net {
 namespace {
@@ -16,7 +17,12 @@ constexpr std::ptrdiff_t kKindsMax = 10;
 
 // What clients wrote stays one word of one line.
 std::string Quoted(std::string_view text) {
-  return absl::StrCat("\"", absl::Utf8SafeCHexEscape(std::string(text)), "\"");
+  const std::string bytes(text);
+  return absl::StrCat("\"",
+                      registry::IsValidUtf8(text)
+                          ? absl::Utf8SafeCHexEscape(bytes)
+                          : absl::CHexEscape(bytes),
+                      "\"");
 }
 
 }  // namespace

@@ -35,6 +35,14 @@ TEST_F(AuditLogTest, WhatClientsWroteStaysText) {
   EXPECT_TRUE(lines_[0].ends_with(" result=ok revision=812")) << lines_[0];
 }
 
+TEST_F(AuditLogTest, TheLogStaysUtf8) {
+  log_.Tell({.action = "unregister", .registry = "caf\u00e9", .key = "\xff"},
+            "10.0.0.5", kNow);
+  ASSERT_EQ(lines_.size(), 1u);
+  EXPECT_NE(lines_[0].find("\"caf\u00e9\" key=\"\\xff\""), std::string::npos)
+      << lines_[0];
+}
+
 TEST_F(AuditLogTest, RefusalsOfOneKindAreCounted) {
   const Audited denied{.account = "orders",
                        .error = Error::kPermissionDenied,

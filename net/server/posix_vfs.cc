@@ -263,7 +263,14 @@ int PosixVfs::OpenAt(const std::string& path, int flags, unsigned mode) {
 
 absl::StatusOr<int> PosixVfs::OpenDescriptor(const std::string& path, int flags,
                                              unsigned mode) {
-  const int fd = OpenAt(path, flags, mode);
+  // Only a file that is certainly new changes its owner, never a link's target.
+  int fd = (flags & O_CREAT) != 0 ? OpenAt(path, flags | O_EXCL, mode) : -1;
+  if (fd >= 0) {
+    const Place at = Locate(path);
+    InheritOwner(fd, at.directory, at.name);
+  } else {
+    fd = OpenAt(path, flags, mode);
+  }
   if (fd < 0) return Failed("open", path, errno);
   return fd;
 }

@@ -368,7 +368,7 @@ class HttpTest(unittest.TestCase):
         held.close()
 
     def test_calls_a_server(self):
-        self.assertEqual(self.ask("/v1/calls/counters/visits")[0], 400)
+        self.assertEqual(self.ask("/v1/calls/counters/visits")[0], 405)
         nobody = self.ask("/v1/calls/counters/visits", "1", "POST", "x")
         self.assertEqual(nobody[0], 404)
         self.assertIn("is not a server", self.ask("/v1/calls/s/web/1", "1", "POST")[2])

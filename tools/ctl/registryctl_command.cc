@@ -253,7 +253,9 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
            "` shows them, and `registryctl records delete " + first +
            " --all` deletes them";
   }
-  if (error == Error::kAlreadyRegistered && command_.name == "records") {
+  // With a detail, --force has met a new holder, whom a retry would evict.
+  if (error == Error::kAlreadyRegistered && command_.name == "records" &&
+      detail.empty()) {
     return "pass --force to release the name first";
   }
   if (error == Error::kKindMismatch && command_.name == "records") {

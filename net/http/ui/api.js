@@ -55,6 +55,8 @@ export async function request(path, signal) {
     return await fetch(new URL(`../${path}`, import.meta.url), {
       headers: secret ? { Authorization: `Bearer ${secret}` } : {},
       redirect: "error",
+      // Chromium's cache would send equal requests of several windows one at a time.
+      cache: "no-store",
       signal: controller.signal,
     });
   } catch {

@@ -29,7 +29,7 @@ function clusterWarnings() {
   const { denied, stale, error, value } = clusterPoll;
   if (denied) return [];
   if (stale) {
-    const why = error?.message ?? "the node does not respond";
+    const why = error?.message ?? "the response is overdue";
     return [`The state of the cluster is unknown: ${why}. Any other node can also serve this page.`];
   }
   if (!value) return [];

@@ -48,7 +48,8 @@ def save(nodes: Nodes, request: Request, kind: str) -> Steps[None]:
     try:
         yield from perform(nodes, request)
     except NotFound as error:
-        if error.detail != "registry" or kind != "unique":
+        names_holder = "token" in request.parameters
+        if error.detail != "registry" or kind != "unique" or names_holder:
             raise
         if request.method == "DELETE":
             return

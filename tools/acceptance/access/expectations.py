@@ -184,6 +184,7 @@ OPERATIONS: dict[str, _Cases] = {
         (_SAVE | {"key": "a/h", "token": "$TOKEN"}, WRITE_KEY),
         (_SAVE_FREE, ADMIN_KEY),
     ],
+    "command.force_release": [(_REGISTRY | {"key": "a/k"}, ADMIN_KEY)],
     "command.save_record": [
         (_SAVE, WRITE_KEY),
         (_SAVE | {"calls": {"session": "$FOREIGN", "sequence": 1}}, WRITE_ALL),

@@ -47,6 +47,7 @@ RESTARTED = {
     "cluster_token": "other",
     "peer_listen": "127.0.0.1:7",
     "client_listen": "127.0.0.1:8",
+    "also_listen": "127.0.0.1",
     "http_listen": "127.0.0.1:9",
     "heartbeat_ms": "40",
     "election_ms": "400",

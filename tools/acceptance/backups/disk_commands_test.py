@@ -218,8 +218,10 @@ class UsersTest(DiskCase):
 
     def test_a_node_that_root_has_run_leaves_its_files_to_the_service(self):
         data = self.mount("run-once-as-root")
-        with self.serving(data, "--format=if_empty"):
-            pass
+        with self.serving(data, "--format=if_empty") as node:
+            node.kill()
+        with self.serving(data):
+            self.assertTrue(list(data.glob("traces/*-killed.trace")))
         self.assert_the_service_can_use(data)
 
     def test_each_command_as_root_and_as_the_service(self):

@@ -100,7 +100,7 @@ class RetriesTest(HttpCase):
         self.ok(*self.take(self.other, 2))
         self.cluster.ctl("unregister", self.registry, "k", "--force", token, code=1)
         put = "records", "put", self.registry, "k", "v", "--force", token
-        self.cluster.ctl(*put, code=1)
+        self.assertNotIn("pass --force", self.cluster.ctl(*put, code=1))
         self.assertEqual(self.values(), [2])
 
     def test_unguarded_requests_are_not_safe(self):

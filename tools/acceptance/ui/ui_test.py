@@ -231,7 +231,8 @@ class PageTest(ClusterCase):
             # This covers two rounds of reads, which each wait 5 s for a leader.
             deadline = time.monotonic() + 12
             while time.monotonic() < deadline:
-                self.assertNotIn("does not respond", self.browser.evaluate(pages))
+                text = self.browser.evaluate(pages)
+                self.assertNotRegex(text, "does not respond|is overdue")
                 time.sleep(0.1)
             all_see("alerts", "cluster has no leader")
         finally:
