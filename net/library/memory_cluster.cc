@@ -16,6 +16,9 @@
 #include "raft/storage/storage.h"
 #include "registry/replica/replica.h"
 
+// Only the library raregistry-simulation defines this, to refuse the call.
+extern "C" [[gnu::weak]] void raregistry_opens_memory_cluster();
+
 namespace raregistry {
 inline namespace v1 {
 namespace internal {
@@ -110,6 +113,9 @@ bool MemoryCluster::IsMeant(std::string_view endpoints) {
 
 std::shared_ptr<MemoryCluster> MemoryCluster::Open(const std::string& endpoints,
                                                    std::string* trouble) {
+  if (raregistry_opens_memory_cluster != nullptr) {
+    raregistry_opens_memory_cluster();
+  }
   static std::mutex mutex;
   static std::map<std::string, std::weak_ptr<MemoryCluster>> clusters;
   const std::lock_guard<std::mutex> lock(mutex);

@@ -66,27 +66,43 @@ void Deployment::Launch(const simulation::internal::Application& application) {
       if (const std::string error = run(); !error.empty()) {
         kernel->Finish("a node has failed", name + ": " + error);
       }
+      return 0;
     };
     Start(name, main, name);
   }
   Machine* machine = kernel->network.AddMachine("test.simulation");
-  Process* test = kernel->Spawn(
-      kTestName, machine, EnvironmentOf(kTestName, *machine),
-      [this, body = application.test]() -> int {
-        simulation::World world;
-        body(world);
-        if (!scenario_.faults.empty() &&
-            scenario_.faults.back().at_us >= fault_time_) {
-          kernel->Finish(kMisuse,
-                         "the scenario has faults after the end of "
-                         "RunWithFaults; does it belong to another test?");
-        }
-        kernel->Finish("", "");
-      });
+  Process* test =
+      kernel->Spawn(kTestName, machine, EnvironmentOf(kTestName, *machine),
+                    [this, body = application.test]() -> int {
+                      simulation::World world;
+                      body(world);
+                      CheckThatAllWasSimulated();
+                      kernel->Finish("", "");
+                    });
   test->on_end = [](int code) {
     kernel->Finish("exit", "the test exited with code " + std::to_string(code));
   };
   WatchTimeLimit(test);
+}
+
+void Deployment::CheckThatAllWasSimulated() const {
+  if (!scenario_.faults.empty() &&
+      scenario_.faults.back().at_us >= fault_time_) {
+    kernel->Finish(
+        kMisuse,
+        "the scenario has faults after the end of RunWithFaults; does "
+        "it belong to another test?");
+  }
+  for (const Slot& slot : slots_) {
+    for (const uint16_t port : slot.machine->loopback_ports_dialed) {
+      if (!slot.machine->ports_used.contains(port)) {
+        kernel->Finish(kUnsupported, "a program on " + slot.machine->name +
+                                         " connected to the local port " +
+                                         std::to_string(port) +
+                                         ", which is outside the simulation");
+      }
+    }
+  }
 }
 
 // The nodes' heartbeats never cease, so a hang shows only as passing time.
@@ -150,7 +166,7 @@ Machine* Deployment::MachineFor(const std::string& name) {
   return machine;
 }
 
-size_t Deployment::Start(std::string_view name, std::function<void()> main,
+size_t Deployment::Start(std::string_view name, std::function<int()> main,
                          std::string_view machine) {
   const std::string host(machine.empty() ? name : machine);
   CheckName(std::string(name));
@@ -161,10 +177,7 @@ size_t Deployment::Start(std::string_view name, std::function<void()> main,
   }
   // Each life gets a fresh copy of the function's own variables.
   Boot(&slots_.emplace_back(
-      Slot{std::string(name), MachineFor(host), [main = std::move(main)] {
-             main();
-             return 0;
-           }}));
+      Slot{std::string(name), MachineFor(host), std::move(main)}));
   return slots_.size() - 1;
 }
 
@@ -210,6 +223,7 @@ void Deployment::OnEnd(Slot* slot, int code) {
   }
   const int64_t downtime =
       slot->downtime.value_or(code == 0 ? kNever : kSecond);
+  slot->failed_exits += code != 0 && !slot->downtime.has_value();
   // Even an orderly exit leaves its names behind if the cluster is unreachable.
   names_abandoned_ = true;
   repaired_at_ = std::max(repaired_at_, VirtualNow());
@@ -374,6 +388,17 @@ void Deployment::AwaitRecovery() {
                                   " has started its embedded node");
     }
   }
+}
+
+std::string Deployment::DescribeExits() const {
+  std::string text;
+  for (const Slot& slot : slots_) {
+    if (slot.failed_exits > 0) {
+      text += slot.name + " has exited with an error " +
+              std::to_string(slot.failed_exits) + " times.\n";
+    }
+  }
+  return text;
 }
 
 uint64_t Deployment::Random(uint64_t below) {

@@ -32,7 +32,7 @@ class Deployment {
   void Launch(const simulation::internal::Application& application);
 
   // Programs are identified by their index; the nodes come first.
-  size_t Start(std::string_view name, std::function<void()> main,
+  size_t Start(std::string_view name, std::function<int()> main,
                std::string_view machine);
   size_t Node(int number) const;
   bool IsRunning(size_t program) const;
@@ -42,6 +42,8 @@ class Deployment {
   void Restart(size_t program);
   void RunWithFaults(int64_t duration);
   uint64_t Random(uint64_t below);
+  // A line for each program that has exited with an error of its own.
+  std::string DescribeExits() const;
 
  private:
   struct Slot {
@@ -52,6 +54,7 @@ class Deployment {
     std::optional<int64_t> downtime;  // of the fault that is ending it
     int64_t restart_at = kNever;
     uint64_t sends = 0;
+    int failed_exits = 0;
   };
   // A fault that waits for its victim to send.
   struct Armed {
@@ -67,6 +70,7 @@ class Deployment {
   bool IsNode(const Slot* slot) const;
   void Boot(Slot* slot);
   void OnEnd(Slot* slot, int code);
+  void CheckThatAllWasSimulated() const;
   void WatchTimeLimit(const Process* test);
   std::vector<Fault> FaultsOfPhase(int64_t duration);
   void StrikeDue(std::vector<Armed>* armed);

@@ -9,6 +9,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <deque>
+#include <iostream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -32,10 +33,19 @@ constexpr int64_t kShrinkBudget = 2'500 * kSecond;
 // A fault may be needed only for the luck of one seed.
 constexpr uint64_t kOtherSeeds = 3;
 
+// Other tracers, such as strace, would not survive the trap at the failure.
 bool IsDebugged() {
+  constexpr std::string_view kField = "TracerPid:\t";
   const std::string status = ReadFileText("/proc/self/status");
-  return status.find("TracerPid:") != std::string::npos &&
-         status.find("TracerPid:\t0\n") == std::string::npos;
+  const size_t at = status.find(kField);
+  if (at == status.npos) {
+    return false;
+  }
+  const std::string name = ReadFileText(
+      "/proc/" + std::to_string(std::atoi(&status[at + kField.size()])) +
+      "/comm");
+  return name.find("gdb") != name.npos || name.starts_with("lldb") ||
+         name == "rr\n";
 }
 
 int AllowedCores() {
@@ -224,11 +234,16 @@ void Explorer::CheckRepetition() {
 
 Report Explorer::Repeat(const Scenario& scenario) {
   RunSettings settings = SettingsFor(scenario);
-  settings.prints = getenv("RAREGISTRY_SCENARIO") != nullptr;
-  settings.debugged = IsDebugged();
+  const bool by_command = getenv("RAREGISTRY_SCENARIO") != nullptr;
+  // A run leaves its globals behind, so only one can use this process.
+  settings.debugged = by_command && kernel == nullptr && IsDebugged();
   Run run(std::move(settings));
-  if (!Count(run.Wait())) {
-    DescribeFailure(&run, application_->test_name, &report_);
+  const bool passed = Count(run.Wait());
+  if (by_command) {
+    std::cout << ReadFileText(run.directory() + "/output") << std::flush;
+  }
+  if (!passed) {
+    DescribeFailure(&run, application_->framework.test_name, &report_);
   }
   return report_;
 }
@@ -246,7 +261,7 @@ Report Explorer::Search() {
     CheckRepetition();
   }
   Show("drawing the page");
-  DescribeFailure(failed_.get(), application_->test_name, &report_);
+  DescribeFailure(failed_.get(), application_->framework.test_name, &report_);
   return report_;
 }
 

@@ -135,6 +135,10 @@ std::string DrawPage(const std::string& directory, const std::string& page) {
 
 std::string EndOfOutput(const std::string& directory) {
   std::string text = ReadFileText(directory + "/output");
+  if (const size_t error = text.find("ERROR: AddressSanitizer");
+      error != text.npos) {
+    return text.substr(error, kOutputBytesShown);
+  }
   text.erase(0, text.size() - std::min(text.size(), kOutputBytesShown));
   while (std::cmp_greater(std::ranges::count(text, '\n'), kOutputLinesShown)) {
     text.erase(0, text.find('\n') + 1);
@@ -169,6 +173,7 @@ void DescribeFailure(Run* run, const std::string& test_name,
                                                     fault.program + ", then ") +
                       InWords(fault) + "\n";
   }
+  report->remarks += outcome.exits;
   const std::string page = PagePath(test_name);
   if (const std::string why = DrawPage(run->directory(), page); !why.empty()) {
     unlink(page.c_str());
@@ -182,7 +187,8 @@ void DescribeFailure(Run* run, const std::string& test_name,
         "Bazel moves the page to this test's test.outputs in bazel-testlogs.\n";
   }
   if (const std::string output = EndOfOutput(run->directory());
-      !output.empty() && outcome.rule.starts_with("crash")) {
+      !output.empty() &&
+      (outcome.rule.starts_with("crash") || !outcome.exits.empty())) {
     report->remarks += "The run's output ends with:\n" + Indented(output);
   }
 }

@@ -18,6 +18,7 @@
 #include <iostream>
 #include <iterator>
 #include <sstream>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -34,7 +35,9 @@ constexpr std::string_view kRunPrefix = "raregistry-run-";
 constexpr int64_t kWatchdogPeriod = 100'000;
 constexpr int64_t kSpinLimit = 10 * kSecond;  // of CPU time
 constexpr int kIdlePeriodsMax = 100;
-constexpr unsigned kCrashReportSeconds = 10;
+constexpr uintmax_t kFreeBytesMin = 4 << 20;
+constexpr unsigned kCrashReportSeconds = 2;
+constexpr unsigned kFlushSeconds = 10;
 
 fs::path TemporaryDirectory() {
   const char* directory = getenv("TEST_TMPDIR");
@@ -46,8 +49,13 @@ fs::path TemporaryDirectory() {
       directory == nullptr || directory[0] == '\0' ? "/tmp" : directory, error);
 }
 
-void WriteFileText(const std::string& path, const std::string& text) {
-  std::ofstream(path, std::ios::binary) << text;
+// It allocates nothing. A stream would also lock the locale's mutex, which
+// changes the schedule if a simulated thread calls this.
+void WriteFileText(const std::string& path, std::string_view text) {
+  const int file =
+      open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  std::ignore = write(file, text.data(), text.size());
+  close(file);
 }
 
 // Only one thread runs at a time, and waking a thread on another core is slow.
@@ -78,18 +86,29 @@ void ShuffleHeap() {
   }
 }
 
-// This is not async-signal-safe. If it hangs, the alarm ends the process.
+constinit const std::string* outcome_path = nullptr;
+
+// The heap may be locked or corrupt. This therefore leaves a short outcome
+// before it tries the usual way, which the alarm ends if it hangs.
 void OnCrash(int number) {
+  char outcome[256];
+  std::snprintf(outcome, sizeof outcome, R"(rule="crash: %s" detail="in %s")",
+                sigdescr_np(number),
+                self == nullptr ? "the watchdog" : self->process->name.c_str());
+  WriteFileText(*outcome_path, outcome);
   REAL(signal)(SIGALRM, SIG_DFL);
   REAL(alarm)(kCrashReportSeconds);
   void* frames[24];
   backtrace_symbols_fd(frames, backtrace(frames, std::size(frames)),
                        STDERR_FILENO);
-  kernel->Finish(std::string("crash: ") + strsignal(number),
+  kernel->Finish(std::string("crash: ") + sigdescr_np(number),
                  self == nullptr ? "" : "in " + Describe(*self));
 }
 
-void CatchCrashes() {
+void CatchCrashes(const std::string& directory) {
+  outcome_path = new std::string(directory + "/outcome");
+  void* frame = nullptr;
+  backtrace(&frame, 1);  // Its first call allocates.
   struct sigaction action = {};
   action.sa_handler = &OnCrash;
   action.sa_flags = SA_ONSTACK | SA_RESETHAND;
@@ -111,14 +130,14 @@ bool AllThreadsSleep() {
   return runnable <= 1;  // the watchdog itself
 }
 
-// Waits for the end of the run, or until no thread has been switched for long.
+// Waits for the end of the run, or until virtual time has stood still for long.
 Verdict Supervise(bool debugged) {
-  uint64_t steps = 0;
+  int64_t before = 0;
   int64_t cpu_time = CpuTime();
   int idle_periods = 0;
   while (!kernel->AwaitEnd(kWatchdogPeriod)) {
-    const uint64_t now = kernel->scheduler.steps();
-    if (std::exchange(steps, now) != now || debugged) {
+    const int64_t now = kernel->scheduler.progress();
+    if (std::exchange(before, now) != now || debugged) {
       cpu_time = CpuTime();
       idle_periods = 0;
       continue;
@@ -147,6 +166,22 @@ void RequireInterposition() {
         "libc's functions were not replaced; link glibc dynamically, "
         "and link raregistry-simulation into the test itself");
   }
+}
+
+// GoogleTest prints "FILE:LINE: Failure".
+std::string FindFailedAssertion(const std::string& path) {
+  constexpr std::string_view kEnd = ": Failure";
+  std::ifstream output(path);
+  for (std::string line; std::getline(output, line);) {
+    if (line.size() > kEnd.size() && line.ends_with(kEnd)) {
+      line.resize(line.size() - kEnd.size());
+      const size_t colon = line.find_last_not_of("0123456789");
+      if (colon < line.size() - 1 && line[colon] == ':') {
+        return line;
+      }
+    }
+  }
+  return "";
 }
 
 std::string DescribeStatus(int status) {
@@ -237,18 +272,20 @@ void Run::PrepareChild() const {
   files.rlim_cur = files.rlim_max;
   setrlimit(RLIMIT_NOFILE, &files);
   dup2(open("/dev/null", O_RDONLY), STDIN_FILENO);
-  if (!settings_.prints) {
-    const int output = open((directory_ + "/output").c_str(),
-                            O_WRONLY | O_CREAT | O_APPEND, 0600);
-    dup2(output, STDOUT_FILENO);
-    dup2(output, STDERR_FILENO);
-  }
-  CatchCrashes();
+  const int output = open((directory_ + "/output").c_str(),
+                          O_WRONLY | O_CREAT | O_APPEND, 0600);
+  dup2(output, STDOUT_FILENO);
+  dup2(output, STDERR_FILENO);
+  CatchCrashes(directory_);
 }
 
 void Run::Execute() const {
   char** const real_environment = environ;
   kernel = new Kernel(settings_.scenario.seed, directory_, settings_.debugged);
+  kernel->framework = settings_.application->framework.instance;
+  if (!settings_.debugged) {
+    kernel->DisconnectRealSockets();
+  }
   deployment = new Deployment(
       *settings_.options, settings_.scenario,
       [path = directory_ + "/scenario"](const Scenario& scenario) {
@@ -271,9 +308,10 @@ void Run::Execute() const {
     WriteFileText(directory_ + "/notes", kernel->journal.Finish());
   }
   const Outcome outcome{verdict.rule, verdict.detail, kernel->scheduler.now(),
-                        kernel->scheduler.digest().value()};
+                        kernel->scheduler.digest().value(),
+                        deployment->DescribeExits()};
   WriteFileText(directory_ + "/outcome", sim::JoinWords(sim::WordsOf(outcome)));
-  alarm(settings_.debugged ? 0 : kCrashReportSeconds);
+  alarm(settings_.debugged ? 0 : kFlushSeconds);
   std::fflush(nullptr);  // the traces, also those of killed nodes
 }
 
@@ -290,15 +328,19 @@ const Outcome& Run::Wait() {
   if (!words.ok() || words->empty()) {
     outcome_.rule =
         status == 0 ? std::string(kUnsupported) : DescribeStatus(status);
-    outcome_.detail = "the run has left no result in " + directory_;
+    outcome_.detail = "the run has left no result";
   } else {
     sim::FieldReader(*words).Read(&outcome_);
   }
   // The test's own file need not include GoogleTest, although its helpers do.
   if (outcome_.rule.empty() &&
-      ReadFileText(directory_ + "/output").find(": Failure\n") !=
-          std::string::npos) {
-    outcome_.rule = "a GoogleTest assertion has failed";
+      settings_.application->framework.instance.empty()) {
+    outcome_.rule = FindFailedAssertion(directory_ + "/output");
+  }
+  std::error_code error;
+  if (fs::space(directory_, error).available < kFreeBytesMin) {
+    outcome_ = {std::string(kUnsupported),
+                TemporaryDirectory().string() + " is full; set TMPDIR"};
   }
   if (std::exchange(settings_.scenario.drawn, false)) {
     settings_.scenario.faults =

@@ -21,7 +21,8 @@ struct Outcome {
   std::string detail;
   int64_t at_us = 0;
   uint64_t digest = 0;
-  RAREGISTRY_FIELDS(rule, detail, at_us, digest)
+  std::string exits;  // Deployment::DescribeExits
+  RAREGISTRY_FIELDS(rule, detail, at_us, digest, exits)
 };
 
 struct RunSettings {
@@ -29,9 +30,8 @@ struct RunSettings {
   const simulation::internal::Application* application;
   Scenario scenario;
   int core = 0;                // modulo the number of allowed cores
-  bool prints = false;         // otherwise, output goes to the file "output"
   bool shuffles_heap = false;  // exposes code that depends on addresses
-  bool debugged = false;       // runs in this process
+  bool debugged = false;       // runs in this process, and prints
 };
 
 std::string ReadFileText(const std::string& path);

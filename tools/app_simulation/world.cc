@@ -26,6 +26,12 @@ tools::app::Deployment& Current() {
   return *tools::app::deployment;
 }
 
+// The fault may hit the caller's own program, which then stays in the sleep.
+void Strike(size_t program, FaultKind kind, int64_t length) {
+  Current().Inject(program, kind, length);
+  kernel->scheduler.SleepUntil(kernel->scheduler.now());
+}
+
 // Duration::max() must not overflow.
 int64_t Bounded(Duration duration) {
   return std::clamp<int64_t>(duration.count(), 0, kNever / 4);
@@ -33,23 +39,24 @@ int64_t Bounded(Duration duration) {
 
 }  // namespace
 
-void Program::Kill() const {
-  Current().Inject(index_, FaultKind::kKill, kNever);
-}
+void Program::Kill() const { Strike(index_, FaultKind::kKill, kNever); }
 
 void Program::Stop() const {
-  Current().Inject(index_, FaultKind::kStop, kNever);
+  Strike(index_, FaultKind::kStop, kNever);
   Current().AwaitExit(index_);
 }
 
-void Program::Restart() const { Current().Restart(index_); }
+void Program::Restart() const {
+  Current().Restart(index_);
+  kernel->scheduler.SleepUntil(kernel->scheduler.now());
+}
 
 void Program::Freeze(Duration duration) const {
-  Current().Inject(index_, FaultKind::kFreeze, Bounded(duration));
+  Strike(index_, FaultKind::kFreeze, Bounded(duration));
 }
 
 void Program::Isolate(Duration duration) const {
-  Current().Inject(index_, FaultKind::kIsolate, Bounded(duration));
+  Strike(index_, FaultKind::kIsolate, Bounded(duration));
 }
 
 bool Program::running() const {
@@ -58,8 +65,8 @@ bool Program::running() const {
   return deployment.IsRunning(index_);
 }
 
-Program World::Start(std::string_view name, std::function<void()> main,
-                     std::string_view machine) {
+Program World::Launch(std::string_view name, std::function<int()> main,
+                      std::string_view machine) {
   return Program(Current().Start(name, std::move(main), machine));
 }
 

@@ -21,10 +21,10 @@ void File::Close() {
   Notify();
 }
 
-// poll waits on the process, because it can wait for several files.
+// poll waits on the scheduler, because it can wait for several files.
 void File::Notify() {
   scheduler_->Wake(this);
-  scheduler_->Wake(owner_);
+  scheduler_->Wake(scheduler_);
   for (EpollFile* watcher : watchers_) {
     for (EpollFile::Interest& interest : watcher->interests_) {
       interest.changed = interest.changed || interest.file == this;

@@ -71,6 +71,14 @@ Kernel::Kernel(uint64_t seed, std::string directory, bool debugged)
       debugged_(debugged),
       real_sockets_(OpenSockets()) {}
 
+void Kernel::DisconnectRealSockets() const {
+  const int unusable = open("/dev/null", O_PATH | O_CLOEXEC);
+  for (const int descriptor : real_sockets_) {
+    dup2(unusable, descriptor);
+  }
+  close(unusable);
+}
+
 Process* Kernel::Spawn(std::string name, Machine* machine,
                        const std::vector<std::string>& environment,
                        std::function<int()> main) {
@@ -121,7 +129,8 @@ void Kernel::Terminate(Process* process) {
   const auto accepts = [process](const Thread* thread) {
     return thread->process == process && !thread->done && !thread->blocks_term;
   };
-  if (std::ranges::none_of(scheduler.threads(), accepts)) {
+  const auto found = std::ranges::find_if(scheduler.threads(), accepts);
+  if (found == scheduler.threads().end()) {
     process->term_pending = true;
     scheduler.Wake(&process->term_pending);
     return;
@@ -133,14 +142,20 @@ void Kernel::Terminate(Process* process) {
   if (action.sa_handler == SIG_IGN) {
     return;
   }
-  Thread* handler = scheduler.NewThread(process, [this, action]() -> void* {
-    siginfo_t info = {.si_signo = SIGTERM};
-    (action.sa_flags & SA_SIGINFO) != 0
-        ? action.sa_sigaction(SIGTERM, &info, nullptr)
-        : action.sa_handler(SIGTERM);
-    scheduler.Wake(&self->process->handlers);
-    return nullptr;
-  });
+  Thread* handler =
+      scheduler.NewThread(process, [action, victim = *found]() -> void* {
+        siginfo_t info = {.si_signo = SIGTERM};
+        (action.sa_flags & SA_SIGINFO) != 0
+            ? action.sa_sigaction(SIGTERM, &info, nullptr)
+            : action.sa_handler(SIGTERM);
+        if (victim->interruption == Interruption::kAlways ||
+            (victim->interruption == Interruption::kWithoutRestart &&
+             (action.sa_flags & SA_RESTART) == 0)) {
+          victim->interruption = Interruption::kHappened;
+          victim->wake_at = 0;
+        }
+        return nullptr;
+      });
   CHECK(handler != nullptr);
   handler->blocks_term = true;
 }

@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,7 @@ class Kernel {
   FileTable files;
   Network network;
   Journal journal;
+  std::span<const char> framework;  // the object with GoogleTest's mutex
 
   // `main` returns the exit code. `environment` has entries "NAME=VALUE".
   Process* Spawn(std::string name, Machine* machine,
@@ -61,6 +63,8 @@ class Kernel {
   const Verdict& verdict() const { return verdict_; }
 
   const std::string& directory() const { return directory_; }
+  // For uses that are not interposed, such as stdio. They then fail.
+  void DisconnectRealSockets() const;
   // Whether this is a real socket that was open before the run.
   bool IsRealSocket(int descriptor) const {
     return real_sockets_.contains(descriptor);

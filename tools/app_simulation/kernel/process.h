@@ -28,6 +28,7 @@ struct Machine {
   int64_t isolated_until = 0;
   int programs = 0;
   std::set<uint16_t> ports_used;  // every port that has had a listener
+  std::set<uint16_t> loopback_ports_dialed;
 };
 
 // One life of a program. It is never freed, because a kill parks its threads.
@@ -45,6 +46,9 @@ struct Process {
   std::function<void(int code)> on_end;  // 128 + N after signal N
 };
 
+// Whether a signal handler ends a thread's current wait.
+enum class Interruption { kNever, kWithoutRestart, kAlways, kHappened };
+
 struct Thread {
   int id = 0;
   Process* process = nullptr;
@@ -61,6 +65,7 @@ struct Thread {
   bool waits_for_idle = false;
   bool done = false;
   bool blocks_term = false;
+  Interruption interruption = Interruption::kNever;
 
   int locks = 0;
   int initializers = 0;  // of static variables, which are running

@@ -62,7 +62,7 @@ Scheduler::Scheduler(uint64_t seed)
 }
 
 Thread* Scheduler::NewThread(Process* process, std::function<void*()> body,
-                             const pthread_attr_t* attributes) {
+                             std::optional<const pthread_attr_t*> attributes) {
   Thread* thread = &all_.emplace_back();
   thread->id = static_cast<int>(all_.size());
   thread->process = process;
@@ -71,8 +71,16 @@ Thread* Scheduler::NewThread(Process* process, std::function<void*()> body,
     pthread_setspecific(exit_key_, thread);
     return body();
   };
-  if (REAL(pthread_create)(&thread->handle, attributes, &RunThread, thread) !=
-      0) {
+  // A sanitizer must see each thread once. It has seen an application's call.
+  const auto create = attributes.has_value()
+                          ? REAL(pthread_create)
+                          : reinterpret_cast<decltype(&pthread_create)>(
+                                dlsym(RTLD_DEFAULT, "pthread_create"));
+  Thread* const caller = std::exchange(self, nullptr);
+  const int error =
+      create(&thread->handle, attributes.value_or(nullptr), &RunThread, thread);
+  self = caller;
+  if (error != 0) {
     all_.pop_back();
     return nullptr;
   }
@@ -83,12 +91,14 @@ Thread* Scheduler::NewThread(Process* process, std::function<void*()> body,
 void* Scheduler::RunThread(void* thread) {
   AwaitBaton(static_cast<Thread*>(thread));
   self = static_cast<Thread*>(thread);
-  // For the report of a stack overflow.
-  self->signal_stack =
-      std::make_unique_for_overwrite<char[]>(kSignalStackBytes);
-  const stack_t stack{.ss_sp = self->signal_stack.get(),
-                      .ss_size = kSignalStackBytes};
-  sigaltstack(&stack, nullptr);
+  // For the report of a stack overflow. AddressSanitizer has its own.
+  stack_t stack;
+  if (sigaltstack(nullptr, &stack) == 0 && stack.ss_flags == SS_DISABLE) {
+    self->signal_stack =
+        std::make_unique_for_overwrite<char[]>(kSignalStackBytes);
+    stack = {.ss_sp = self->signal_stack.get(), .ss_size = kSignalStackBytes};
+    sigaltstack(&stack, nullptr);
+  }
   return self->body();
 }
 
@@ -100,9 +110,11 @@ void Scheduler::OnThreadExit(void* thread) {
     pthread_setspecific(scheduler->exit_key_, thread);
     return;
   }
-  const stack_t none{.ss_flags = SS_DISABLE};
-  sigaltstack(&none, nullptr);
-  self->signal_stack.reset();
+  if (self->signal_stack != nullptr) {
+    const stack_t none{.ss_flags = SS_DISABLE};
+    sigaltstack(&none, nullptr);
+    self->signal_stack.reset();
+  }
   self->done = true;
   scheduler->Wake(self);
   self = nullptr;
@@ -151,13 +163,13 @@ Thread* Scheduler::PickThread() {
     }
     CHECK_NE(soonest, kNever);
     now_ = soonest;
+    progress_.store(now_, std::memory_order_relaxed);
     draws_ = sim::Draws(seed_, sim::Stream::kTurn, now_);
   }
 }
 
 void Scheduler::Switch() {
   const int error = errno;
-  steps_.store(steps() + 1, std::memory_order_relaxed);
   Thread* next = PickThread();
   digest_.AddNumber(raft::Mix(now_, next->id));
   if (next != self) {

@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,13 +42,15 @@ class Scheduler {
   sim::Draws& draws() { return draws_; }
   raft::Digest& digest() { return digest_; }
   // These two may be read by the watchdog, which is not simulated.
-  uint64_t steps() const { return steps_.load(std::memory_order_relaxed); }
+  int64_t progress() const { return progress_.load(std::memory_order_relaxed); }
   const Thread* running() const { return running_.load(); }
   const std::vector<Thread*>& threads() const { return live_; }
 
-  // Returns nullptr if the system refuses another thread.
-  Thread* NewThread(Process* process, std::function<void*()> body,
-                    const pthread_attr_t* attributes = nullptr);
+  // Returns nullptr if the system refuses another thread. Only the interposed
+  // pthread_create passes `attributes`.
+  Thread* NewThread(
+      Process* process, std::function<void*()> body,
+      std::optional<const pthread_attr_t*> attributes = std::nullopt);
   // The newest thread with this handle, or nullptr.
   Thread* Find(pthread_t handle);
   // Passes the baton on. Call it once, from a thread that is not simulated.
@@ -80,7 +83,7 @@ class Scheduler {
   int64_t now_ = 0;
   sim::Draws draws_;
   raft::Digest digest_;
-  std::atomic<uint64_t> steps_ = 0;
+  std::atomic<int64_t> progress_ = 0;  // a copy of now_
   std::atomic<const Thread*> running_ = nullptr;
   pthread_key_t exit_key_ = {};
   std::deque<Thread> all_;

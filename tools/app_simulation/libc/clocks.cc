@@ -15,6 +15,16 @@ int64_t ReadClock() {
   return kEpoch + Now();
 }
 
+// Returns the time that a signal has left over.
+int64_t Sleep(int64_t until, timespec* rest = nullptr) {
+  const int64_t left =
+      IsInterrupted(nullptr, "a sleep", until) ? until - Now() : 0;
+  if (left > 0 && rest != nullptr) {
+    *rest = {left / kSecond, left % kSecond * 1'000};
+  }
+  return left;
+}
+
 void FillRandomly(void* buffer, size_t size) {
   std::generate_n(static_cast<unsigned char*>(buffer), size,
                   [] { return kernel->scheduler.draws().Next(); });
@@ -55,28 +65,25 @@ INTERPOSE(clock_t, clock) {
 
 INTERPOSE(int, nanosleep, const timespec* duration, timespec* rest) {
   UNLESS_SIMULATED(nanosleep, duration, rest);
-  kernel->scheduler.SleepUntil(After(duration));
-  return 0;
+  return Sleep(After(duration), rest) > 0 ? Failure(EINTR) : 0;
 }
 
 INTERPOSE(int, clock_nanosleep, clockid_t clock, int flags,
           const timespec* time, timespec* rest) {
   UNLESS_SIMULATED(clock_nanosleep, clock, flags, time, rest);
-  kernel->scheduler.SleepUntil((flags & TIMER_ABSTIME) != 0 ? Until(time)
-                                                            : After(time));
-  return 0;
+  const bool absolute = (flags & TIMER_ABSTIME) != 0;
+  return (absolute ? Sleep(Until(time)) : Sleep(After(time), rest)) > 0 ? EINTR
+                                                                        : 0;
 }
 
 INTERPOSE(int, usleep, useconds_t microseconds) {
   UNLESS_SIMULATED(usleep, microseconds);
-  kernel->scheduler.SleepUntil(After(int64_t{microseconds}));
-  return 0;
+  return Sleep(After(int64_t{microseconds})) > 0 ? Failure(EINTR) : 0;
 }
 
 INTERPOSE(unsigned, sleep, unsigned seconds) {
   UNLESS_SIMULATED(sleep, seconds);
-  kernel->scheduler.SleepUntil(After(seconds * kSecond));
-  return 0;
+  return Sleep(After(seconds * kSecond)) / kSecond;
 }
 
 INTERPOSE(ssize_t, getrandom, void* buffer, size_t size, unsigned flags) {
@@ -91,12 +98,25 @@ INTERPOSE(int, getentropy, void* buffer, size_t size) {
   return 0;
 }
 
-// Older releases of glibc do not declare it.
+// Older releases of glibc do not declare these three.
 INTERPOSE(uint32_t, arc4random) {
   if (self == nullptr) {
     return REAL_AS(uint32_t(*)(), arc4random)();
   }
   return static_cast<uint32_t>(kernel->scheduler.draws().Next());
+}
+
+INTERPOSE(uint32_t, arc4random_uniform, uint32_t below) {
+  if (self == nullptr) {
+    return REAL_AS(uint32_t(*)(uint32_t), arc4random_uniform)(below);
+  }
+  return kernel->scheduler.draws().Below(std::max<uint32_t>(below, 1));
+}
+
+INTERPOSE(void, arc4random_buf, void* buffer, size_t size) {
+  self == nullptr
+      ? REAL_AS(void (*)(void*, size_t), arc4random_buf)(buffer, size)
+      : FillRandomly(buffer, size);
 }
 
 // std::random_device::operator(), which may use an instruction of the CPU.

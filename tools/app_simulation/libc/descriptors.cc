@@ -1,5 +1,6 @@
 // Calls that take any descriptor. Files are real, except for syncs, allocation
 // and the release of locks by a kill.
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include <cstdarg>
+#include <cstdio>
 #include <filesystem>
 #include <string>
 
@@ -30,16 +32,18 @@ int SimulateSync() {
   return 0;
 }
 
-// A node locks its data directory before it changes anything in it.
-void RefuseForeignDirectory(int descriptor) {
-  std::error_code error;
-  const std::string path = std::filesystem::read_symlink(
-      "/proc/self/fd/" + std::to_string(descriptor), error);
-  if (std::filesystem::is_directory(path, error) &&
-      !path.starts_with(kernel->directory() + "/")) {
-    kernel->Refuse("locked the real directory " + path +
+void RefuseForeignDirectory(const std::string& path) {
+  if (!path.starts_with(kernel->directory() + "/")) {
+    kernel->Refuse("used the real directory " + path +
                    "; leave a Member's data_dir empty, because each simulated "
                    "machine has its own default");
+  }
+}
+
+void RefuseDuplicate(int descriptor) {
+  RefuseRealSocket(descriptor);
+  if (IsSimulated(descriptor)) {
+    kernel->Refuse("duplicated a socket");
   }
 }
 
@@ -121,18 +125,40 @@ INTERPOSE(int, close, int descriptor) {
   return 0;
 }
 
-INTERPOSE(int, dup, int descriptor) {
-  if (IsSimulated(descriptor)) {
-    kernel->Refuse("duplicated a socket");
+// libc closes these descriptors without calling `close`.
+INTERPOSE(int, fclose, FILE* file) {
+  if (self != nullptr) {
+    self->process->locked_files.erase(fileno(file));
   }
+  return REAL(fclose)(file);
+}
+
+INTERPOSE(int, closedir, DIR* directory) {
+  if (self != nullptr && directory != nullptr) {
+    self->process->locked_files.erase(dirfd(directory));
+  }
+  return REAL(closedir)(directory);
+}
+
+INTERPOSE(int, dup, int descriptor) {
+  RefuseDuplicate(descriptor);
   return REAL(dup)(descriptor);
 }
 
 INTERPOSE(int, dup2, int descriptor, int copy) {
-  if (IsSimulated(descriptor)) {
-    kernel->Refuse("duplicated a socket");
-  }
+  RefuseDuplicate(descriptor);
   return REAL(dup2)(descriptor, copy);
+}
+
+// The node's thread creates its data directory before it locks it.
+INTERPOSE(int, mkdir, const char* path, mode_t mode) {
+  if (self != nullptr &&
+      Describe(*self).find("(rareg-node)") != std::string::npos) {
+    std::error_code error;
+    RefuseForeignDirectory(
+        std::filesystem::absolute(path, error).lexically_normal());
+  }
+  return REAL(mkdir)(path, mode);
 }
 
 #define INTERPOSE_FCNTL(name)                              \
@@ -170,7 +196,13 @@ INTERPOSE(int, ioctl, int descriptor, uintptr_t request, ...) {
 
 INTERPOSE(int, flock, int descriptor, int operation) {
   UNLESS_SIMULATED(flock, descriptor, operation);
-  RefuseForeignDirectory(descriptor);
+  // A node locks its data directory before it changes anything in it.
+  std::error_code error;
+  const std::filesystem::path path = std::filesystem::read_symlink(
+      "/proc/self/fd/" + std::to_string(descriptor), error);
+  if (std::filesystem::is_directory(path, error)) {
+    RefuseForeignDirectory(path);
+  }
   self->process->locked_files.insert(descriptor);
   while (REAL(flock)(descriptor, operation | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK || (operation & LOCK_NB) != 0) {

@@ -42,6 +42,12 @@ INTERPOSE(int, gethostname, char* name, size_t size) {
   return 0;
 }
 
+// The variant of _FORTIFY_SOURCE.
+INTERPOSE(int, __gethostname_chk, char* name, size_t size, size_t room) {
+  CHECK_LE(size, room);
+  return Interposed_gethostname(name, size);
+}
+
 INTERPOSE(int, uname, utsname* names) {
   const int result = REAL(uname)(names);
   if (self != nullptr) {

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <ctime>
+#include <utility>
 
 #include "tools/app_simulation/kernel/kernel.h"
 #include "tools/app_simulation/kernel/real.h"
@@ -52,6 +53,15 @@ inline int64_t After(const timespec* timeout) {
 }
 inline int64_t Until(const timespec* time) {
   return time == nullptr ? kNever : After(Microseconds(*time) - kEpoch - Now());
+}
+
+// Like Scheduler::Block. Returns true if a signal handler has ended the wait.
+inline bool IsInterrupted(const void* key, const char* waits_for, int64_t until,
+                          Interruption when = Interruption::kAlways) {
+  self->interruption = when;
+  kernel->scheduler.Block(key, waits_for, until);
+  return std::exchange(self->interruption, Interruption::kNever) ==
+         Interruption::kHappened;
 }
 
 // Whether the descriptor is one of the simulation's, even if it is closed.

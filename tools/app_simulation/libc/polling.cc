@@ -21,6 +21,12 @@ int64_t AfterMilliseconds(int timeout) {
   return timeout < 0 ? kNever : Now() + int64_t{timeout} * 1'000;
 }
 
+void RefuseMask(const sigset_t* mask) {
+  if (mask != nullptr) {
+    kernel->Refuse("waited with a signal mask; use StopSignals");
+  }
+}
+
 int PollOnce(std::span<pollfd> files) {
   int count = 0;
   for (pollfd& one : files) {
@@ -45,7 +51,9 @@ int Poll(std::span<pollfd> files, int64_t until) {
     if (count > 0 || Now() >= until) {
       return count;
     }
-    kernel->scheduler.Block(self->process, "input", until);
+    if (IsInterrupted(&kernel->scheduler, "input", until)) {
+      return Failure(EINTR);
+    }
   }
 }
 
@@ -92,7 +100,9 @@ INTERPOSE(int, epoll_wait, int descriptor, epoll_event* events, int most,
     if (count > 0 || Now() >= until) {
       return count;
     }
-    kernel->scheduler.Block(epoll, "input", until);
+    if (IsInterrupted(epoll, "input", until)) {
+      return Failure(EINTR);
+    }
   }
   return Failure(EBADF);
 }
@@ -100,6 +110,7 @@ INTERPOSE(int, epoll_wait, int descriptor, epoll_event* events, int most,
 INTERPOSE(int, epoll_pwait, int descriptor, epoll_event* events, int most,
           int timeout, const sigset_t* mask) {
   UNLESS_SIMULATED(epoll_pwait, descriptor, events, most, timeout, mask);
+  RefuseMask(mask);
   return Interposed_epoll_wait(descriptor, events, most, timeout);
 }
 
@@ -118,7 +129,14 @@ INTERPOSE(int, __poll_chk, pollfd* files, nfds_t count, int timeout,
 INTERPOSE(int, ppoll, pollfd* files, nfds_t count, const timespec* timeout,
           const sigset_t* mask) {
   UNLESS_SIMULATED(ppoll, files, count, timeout, mask);
+  RefuseMask(mask);
   return Poll({files, count}, After(timeout));
+}
+
+INTERPOSE(int, __ppoll_chk, pollfd* files, nfds_t count,
+          const timespec* timeout, const sigset_t* mask, size_t room) {
+  CHECK_LE(count, room / sizeof *files);
+  return Interposed_ppoll(files, count, timeout, mask);
 }
 
 // Simulated descriptors do not fit into an fd_set.

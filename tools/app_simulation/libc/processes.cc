@@ -150,6 +150,7 @@ INTERPOSE(sighandler_t, signal, int number, sighandler_t handler) {
   UNLESS_SIMULATED(signal, number, handler);
   SignalAction action = {};
   action.sa_handler = handler;
+  action.sa_flags = SA_RESTART;
   return std::exchange(self->process->handlers[number], action).sa_handler;
 }
 
@@ -172,7 +173,7 @@ INTERPOSE(int, sigwait, const sigset_t* set, int* number) {
 
 INTERPOSE(int, pause) {
   UNLESS_SIMULATED(pause);
-  kernel->scheduler.Block(&self->process->handlers, "a signal");
+  IsInterrupted(nullptr, "a signal", kNever);
   return Failure(EINTR);
 }
 
@@ -193,6 +194,17 @@ INTERPOSE(int, kill, pid_t pid, int number) {
     kernel->Refuse("sent a signal to another process; use Program::Stop");
   }
   return REAL(kill)(pid, number);
+}
+
+// AddressSanitizer may start a real symbolizer for its report.
+[[gnu::weak]] INTERPOSE(void, __asan_on_error) { self = nullptr; }
+
+INTERPOSE(void, raregistry_opens_memory_cluster) {
+  if (self != nullptr) {
+    kernel->Refuse(
+        "used a `memory:` cluster, which no fault reaches; leave the Client's "
+        "endpoints empty");
+  }
 }
 
 // The library calls these around each handler of an actor.

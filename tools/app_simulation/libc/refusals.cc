@@ -1,22 +1,49 @@
 // The functions that end a run, because they would leave the simulation.
+#include <unistd.h>
+
+#include <cstdarg>
 #include <cstdint>
 
 #include "tools/app_simulation/libc/interpose.h"
 
 namespace raregistry::tools::app {
 
-// Each of these takes at most six integers or pointers, which the x86-64 and
-// AArch64 conventions pass in registers. One signature therefore forwards all.
-using AnyFunction = intptr_t (*)(void*, void*, void*, void*, void*, void*);
+// Each of these takes at most eight integers or pointers. In the conventions of
+// x86-64 and AArch64, one signature therefore forwards all of them.
+using Word = void*;
+using AnyFunction = intptr_t (*)(Word, Word, Word, Word, Word, Word, Word,
+                                 Word);
 
-#define REFUSE(name, advice)                                             \
-  INTERPOSE(intptr_t, name, void* a, void* b, void* c, void* d, void* e, \
-            void* f) {                                                   \
-    if (self != nullptr) {                                               \
-      kernel->Refuse("called " #name "; " advice);                       \
-    }                                                                    \
-    return REAL_AS(AnyFunction, name)(a, b, c, d, e, f);                 \
+#define REFUSE(name, advice)                                                \
+  INTERPOSE(intptr_t, name, Word a, Word b, Word c, Word d, Word e, Word f, \
+            Word g, Word h) {                                               \
+    if (self != nullptr) {                                                  \
+      kernel->Refuse("called " #name "; " advice);                          \
+    }                                                                       \
+    return REAL_AS(AnyFunction, name)(a, b, c, d, e, f, g, h);              \
   }
+
+// A function cannot forward these. The ones that they call here refuse.
+INTERPOSE(pid_t, vfork) { return fork(); }
+
+#define FORWARD_EXEC(name, ...)                                         \
+  INTERPOSE(int, name, const char* file, char* first, ...) {            \
+    va_list rest;                                                       \
+    va_start(rest, first);                                              \
+    char* words[kExecWordsMax + 1] = {first};                           \
+    for (size_t i = 0; i < kExecWordsMax && words[i] != nullptr; ++i) { \
+      words[i + 1] = va_arg(rest, char*);                               \
+    }                                                                   \
+    const int result =                                                  \
+        words[kExecWordsMax] == nullptr ? __VA_ARGS__ : Failure(E2BIG); \
+    va_end(rest);                                                       \
+    return result;                                                      \
+  }
+
+constexpr size_t kExecWordsMax = 256;
+FORWARD_EXEC(execl, execv(file, words))
+FORWARD_EXEC(execlp, execvp(file, words))
+FORWARD_EXEC(execle, execve(file, words, va_arg(rest, char**)))
 
 #define REFUSE_PROCESS(name) REFUSE(name, "start programs with World::Start")
 REFUSE_PROCESS(fork)
@@ -29,6 +56,7 @@ REFUSE_PROCESS(execv)
 REFUSE_PROCESS(execve)
 REFUSE_PROCESS(execvp)
 REFUSE_PROCESS(execvpe)
+REFUSE_PROCESS(fexecve)
 
 #define REFUSE_LOOKUP(name) REFUSE(name, "only getaddrinfo is simulated")
 REFUSE_LOOKUP(gethostbyaddr)
@@ -37,6 +65,14 @@ REFUSE_LOOKUP(gethostbyname2)
 REFUSE_LOOKUP(gethostbyname_r)
 REFUSE_LOOKUP(res_nquery)
 REFUSE_LOOKUP(res_query)
+REFUSE_LOOKUP(res_nsearch)
+REFUSE_LOOKUP(res_search)
+REFUSE_LOOKUP(getaddrinfo_a)
+REFUSE_LOOKUP(gethostbyaddr_r)
+REFUSE_LOOKUP(gethostbyname2_r)
+
+REFUSE(lockf, "only flock is simulated")
+REFUSE(lockf64, "only flock is simulated")
 
 #define REFUSE_SIGNALS(name) REFUSE(name, "use StopSignals, or a timed wait")
 REFUSE_SIGNALS(alarm)

@@ -75,6 +75,10 @@ Machine* MachineAt(Endpoint endpoint) {
                    ", which is outside the simulation; leave a Client's "
                    "endpoints empty, and replace other servers with fakes");
   }
+  // Another program of this machine may still begin to listen.
+  if (IsLoopback(endpoint.address)) {
+    own->loopback_ports_dialed.insert(endpoint.port);
+  }
   return machine;
 }
 
@@ -88,8 +92,11 @@ ssize_t Receive(File* file, std::span<char> buffer, int flags) {
                                ? socket->Peek(buffer)
                                : file->Read(buffer);
     if (result != -EAGAIN || !file->blocks || (flags & MSG_DONTWAIT) != 0 ||
-        !kernel->scheduler.Block(file, "input", until)) {
+        Now() >= until) {
       return result;
+    }
+    if (IsInterrupted(file, "input", until, Interruption::kWithoutRestart)) {
+      return -EINTR;
     }
   }
   return -EBADF;
@@ -163,7 +170,10 @@ INTERPOSE(int, accept4, int descriptor, sockaddr* address, socklen_t* size,
     if (!socket->blocks) {
       return Failure(EAGAIN);
     }
-    kernel->scheduler.Block(socket, "a connection");
+    if (IsInterrupted(socket, "a connection", kNever,
+                      Interruption::kWithoutRestart)) {
+      return Failure(EINTR);
+    }
   }
   return Failure(EINVAL);
 }
@@ -252,6 +262,13 @@ INTERPOSE(ssize_t, recvfrom, int descriptor, void* buffer, size_t size,
     *address_size = 0;
   }
   return Interposed_recv(descriptor, buffer, size, flags);
+}
+
+INTERPOSE(ssize_t, __recvfrom_chk, int descriptor, void* buffer, size_t size,
+          size_t room, int flags, sockaddr* address, socklen_t* address_size) {
+  CHECK_LE(size, room);
+  return Interposed_recvfrom(descriptor, buffer, size, flags, address,
+                             address_size);
 }
 
 INTERPOSE(ssize_t, recvmsg, int descriptor, msghdr* message, int flags) {

@@ -10,6 +10,8 @@
 
 #include <array>
 #include <cstdarg>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "tools/app_simulation/libc/interpose.h"
@@ -22,13 +24,49 @@ using __cxxabiv1::__cxa_guard_acquire;
 using __cxxabiv1::__cxa_guard_release;
 using __cxxabiv1::__guard;
 
+constexpr int64_t kAtomicPoll = 2'000;
+
+// One thread at a time runs the initializer of a static variable or of
+// call_once.
+void BeginInitializer(const void* key) {
+  kernel->locks.Acquire(key, LockMode::kExclusive);
+  ++self->initializers;
+}
+
+void EndInitializer(const void* key) {
+  if (self != nullptr && kernel->locks.Release(key)) {
+    --self->initializers;
+  }
+}
+
+bool IsStatic(const void* address) {
+  Dl_info library;
+  return dladdr(address, &library) != 0;
+}
+
+// GoogleTest reports a failure under this mutex. A switch there could let the
+// run end first.
+bool IsOfTestFramework(const void* mutex) {
+  return std::less_equal<const void*>()(kernel->framework.data(), mutex) &&
+         std::less<const void*>()(mutex,
+                                  std::to_address(kernel->framework.end()));
+}
+
 // Returns `otherwise` at the time `until`.
 int Lock(const void* lock, LockMode mode, int64_t until, int otherwise) {
+  if (IsOfTestFramework(lock)) {
+    BeginInitializer(lock);
+    return 0;
+  }
   kernel->scheduler.Preempt();
   return kernel->locks.Acquire(lock, mode, until) ? 0 : otherwise;
 }
 
 int Unlock(const void* lock) {
+  if (IsOfTestFramework(lock)) {
+    EndInitializer(lock);
+    return 0;
+  }
   kernel->locks.Release(lock);
   kernel->scheduler.Preempt();
   return 0;
@@ -58,35 +96,27 @@ int AwaitSemaphore(sem_t* semaphore, int64_t until) {
   return 0;
 }
 
-// One thread at a time runs the initializer of a static variable or of
-// call_once.
-void BeginInitializer(const void* key) {
-  kernel->locks.Acquire(key, LockMode::kExclusive);
-  ++self->initializers;
-}
-
-void EndInitializer(const void* key) {
-  if (self != nullptr && kernel->locks.Release(key)) {
-    --self->initializers;
-  }
-}
-
 // std::future, std::latch, atomic::wait and absl::Mutex wait here.
 int Futex(const int* word, int operation, int value, const timespec* timeout) {
   const int command = operation & FUTEX_CMD_MASK;
+  // For atomics that are not ints, libstdc++ hashes addresses into a table of
+  // static words. Collisions there must not show, so such waits poll instead.
+  const bool hashed =
+      reinterpret_cast<uintptr_t>(word) % 64 == 0 && IsStatic(word);
   if (command == FUTEX_WAKE || command == FUTEX_WAKE_BITSET) {
-    return kernel->scheduler.Wake(word, value);
+    return hashed ? 0 : kernel->scheduler.Wake(word, value);
   }
   if (command != FUTEX_WAIT && command != FUTEX_WAIT_BITSET) {
     kernel->Refuse("used the futex operation " + std::to_string(command));
   }
-  if (*word != value) {
+  if (!hashed && *word != value) {
     return Failure(EAGAIN);
   }
   const int64_t until = command == FUTEX_WAIT ? After(timeout) : Until(timeout);
-  return kernel->scheduler.Block(word, "a future, latch or atomic", until)
-             ? 0
-             : Failure(ETIMEDOUT);
+  const bool woken = kernel->scheduler.Block(
+      word, "a future, latch or atomic",
+      hashed ? std::min(until, After(kAtomicPoll)) : until);
+  return woken || Now() < until ? 0 : Failure(ETIMEDOUT);
 }
 
 }  // namespace
@@ -222,12 +252,20 @@ INTERPOSE(int, sem_post, sem_t* semaphore) {
 
 INTERPOSE(int, pthread_once, pthread_once_t* once, void (*initialize)()) {
   UNLESS_SIMULATED(pthread_once, once, initialize);
-  // std::call_once may throw.
+  BeginInitializer(once);
+  // std::async runs its whole task in call_once, with a flag on the heap. Such
+  // a task is ordinary code. The scope ends also if `initialize` throws.
   const struct Scope {
     const void* key;
-    ~Scope() { EndInitializer(key); }
-  } scope{once};
-  BeginInitializer(once);
+    int ordinary;
+    ~Scope() {
+      self->locks += ordinary;
+      self->initializers += ordinary;
+      EndInitializer(key);
+    }
+  } scope{once, IsStatic(once) ? 0 : 1};
+  self->locks -= scope.ordinary;
+  self->initializers -= scope.ordinary;
   return REAL(pthread_once)(once, initialize);
 }
 

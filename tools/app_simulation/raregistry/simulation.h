@@ -24,8 +24,10 @@
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
+#include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 // These stay incomplete in a test that does not use GoogleTest.
@@ -53,7 +55,7 @@ struct Options {
   int seeds = 100;
   Faults faults = {};
   // Runs only this scenario, as in Report::scenario. RAREGISTRY_SCENARIO
-  // overrides it. Under a debugger, such a run does not fork.
+  // overrides it; under a debugger, its first run then does not fork.
   std::string scenario = {};
   uint64_t first_seed = 1;
   // If true, the cluster has no programs of its own. The first `nodes` machines
@@ -95,12 +97,23 @@ class World {
   // address and a Member's data directory; the default is a machine called
   // `name`. Names consist of letters, digits, '.', '-' and '_'.
   //
-  // A program that returns or calls exit(0) is finished. With another exit
-  // code, it restarts after a second. Variables that `main` captures by
-  // reference survive kills. Declare them before any Client of the test, whose
-  // destructor lets the programs run.
-  Program Start(std::string_view name, std::function<void()> main,
-                std::string_view machine = {});
+  // `main` returns nothing or an exit code. A program that ends with a code
+  // other than 0, also through `exit`, restarts after a second. Variables that
+  // `main` captures by reference survive kills. Declare them before any Client
+  // of the test, whose destructor lets the programs run.
+  template <typename Main>
+  Program Start(std::string_view name, Main main,
+                std::string_view machine = {}) {
+    const auto run = [main = std::move(main)]() mutable {
+      if constexpr (std::is_same_v<decltype(main()), int>) {
+        return main();
+      } else {
+        main();
+        return 0;
+      }
+    };
+    return Launch(name, run, machine);
+  }
   // The program of a node, from 1 to Options::nodes, unless nodes are embedded.
   Program Node(int number);
   // Injects random faults for `duration`, and restarts the programs that they
@@ -114,6 +127,10 @@ class World {
   [[noreturn]] void Fail(std::string_view rule, std::string_view detail = {});
   // Returns a number from 0 to below - 1 that depends on the seed.
   uint64_t Random(uint64_t below);
+
+ private:
+  Program Launch(std::string_view name, std::function<int()> main,
+                 std::string_view machine);
 };
 
 struct Report {
@@ -138,11 +155,17 @@ std::ostream& operator<<(std::ostream& out, const Report& report);
 
 namespace internal {
 
+// Both are empty without GoogleTest.
+struct Framework {
+  std::string test_name;
+  std::span<const char> instance;
+};
+
 // The parts that need the application's own libraries.
 struct Application {
   std::function<void(World&)> test;
   std::string (*run_node)();
-  std::string test_name;  // empty without GoogleTest
+  Framework framework;
 };
 
 Report Explore(const Options& options, const Application& application);
@@ -181,18 +204,23 @@ void AppendOnce() {
   static_cast<void>(appended);
 }
 
-// Makes GoogleTest's failures end a run, and returns the current test's name.
-// It depends on `Test`, so that the order of includes does not matter.
+// Makes GoogleTest's failures end a run. It depends on `Test`, so that the
+// order of includes does not matter.
 template <typename Test, typename UnitTest = ::testing::UnitTest>
-std::string JoinGoogleTest() {
+Framework JoinGoogleTest() {
+  Framework framework;
   if constexpr (requires { sizeof(UnitTest); }) {
     AppendOnce<UnitTest, FailureListener<::testing::EmptyTestEventListener,
                                          ::testing::TestPartResult>>();
-    if (const auto* info = UnitTest::GetInstance()->current_test_info()) {
-      return std::string(info->test_suite_name()) + "." + info->name();
+    const UnitTest* instance = UnitTest::GetInstance();
+    framework.instance = {reinterpret_cast<const char*>(instance),
+                          sizeof *instance};
+    if (const auto* info = instance->current_test_info()) {
+      framework.test_name =
+          std::string(info->test_suite_name()) + "." + info->name();
     }
   }
-  return "";
+  return framework;
 }
 
 }  // namespace internal
@@ -205,7 +233,7 @@ template <typename Test>
   return internal::Explore(options,
                            {.test = [&test](World& world) { test(world); },
                             .run_node = &internal::RunNode,
-                            .test_name = internal::JoinGoogleTest<Test>()});
+                            .framework = internal::JoinGoogleTest<Test>()});
 }
 
 }  // namespace raregistry::simulation

@@ -6,21 +6,27 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <netdb.h>
+#include <poll.h>
 #include <rapidcheck/gtest.h>
 #include <raregistry/actors.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <future>
+#include <locale>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <shared_mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace raregistry::simulation {
 namespace {
@@ -78,12 +84,58 @@ TEST(FailureTest, AssertionsAndExceptionsEndTheRun) {
   EXPECT_FAILURE("the test exited with code 0", std::exit(0));
 }
 
+TEST(FailureTest, AnAssertionCountsEvenIfTheTestEndsAtOnce) {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    const Options options{
+        .nodes = 1, .seeds = 1, .first_seed = seed, .shrink = false};
+    EXPECT_FALSE(Explore(options, [](World& world) {
+      bool reached = false;
+      world.Start("a", [&] {
+        reached = true;
+        ADD_FAILURE();
+      });
+      while (!reached) {
+        std::this_thread::yield();
+      }
+    }));
+  }
+}
+
+TEST(FailureTest, TasksOfAsyncArePreempted) {
+  const Report report = Explore({.nodes = 1}, [](World& world) {
+    std::mutex mutex;
+    int count = 0;
+    const auto add = [&] {
+      for (int i = 0; i < 50; ++i) {
+        std::unique_lock lock(mutex);
+        const int read = count;
+        lock.unlock();
+        lock.lock();
+        count = read + 1;
+      }
+    };
+    {
+      const std::array tasks = {std::async(std::launch::async, add),
+                                std::async(std::launch::async, add)};
+    }
+    if (count != 100) {
+      world.Fail("lost");
+    }
+  });
+  EXPECT_EQ(report.failure, "lost");
+}
+
 TEST(FailureTest, ACrashNamesItsProgram) {
   EXPECT_FAILURE("(main) of web", world.Start("web", std::abort);
                  sleep_for(seconds(1)));
 #ifndef RAREGISTRY_SANITIZED
   const int depth = 0;
   EXPECT_FAILURE("Segmentation fault\nin thread", Recurse(&depth));
+  // libc aborts while it holds the heap's lock.
+  EXPECT_FAILURE("crash: Aborted\nin ", void (*volatile release)(void*) = free;
+                 void* block = malloc(5'000);
+                 void* volatile next = malloc(5'000); release(block);
+                 release(block); release(next));
 #endif
 }
 
@@ -161,6 +213,15 @@ TEST(RefusalTest, NothingReachesTheRealNetwork) {
   EXPECT_EQ(accept(listener, nullptr, nullptr), -1);
   const int real = Connect(INADDR_LOOPBACK, port);
   EXPECT_FAILURE("opened before Explore", EXPECT_EQ(write(real, "x", 1), 1));
+  FILE* stream = fdopen(dup(real), "w");
+  EXPECT_TRUE(Once([&](World&) {
+    EXPECT_TRUE(fputs("x", stream) < 0 || fflush(stream) < 0);
+  }));
+  fclose(stream);
+  EXPECT_FAILURE("outside the simulation", world.Start("a", pause, "m");
+                 world.Start(
+                     "b", [&] { Connect(INADDR_LOOPBACK, port); }, "m");
+                 sleep_for(seconds(1)));
   EXPECT_FAILURE("not TCP", socket(AF_INET, SOCK_DGRAM, 0));
   EXPECT_FAILURE("looked up the host database.invalid", addrinfo * found;
                  getaddrinfo("database.invalid", "1", nullptr, &found));
@@ -171,23 +232,30 @@ TEST(RefusalTest, NothingReachesTheRealNetwork) {
   close(listener);
 }
 
-TEST(RefusalTest, OtherProcessesAreRefused) {
+TEST(RefusalTest, OtherProcessesAndClustersAreRefused) {
   EXPECT_FAILURE("called fork", fork());
   EXPECT_FAILURE("called system", EXPECT_EQ(system("true"), 0));
   EXPECT_FAILURE("called alarm", alarm(1));
+  EXPECT_FAILURE("`memory:` cluster",
+                 const Client cluster({.endpoints = "memory:x"}));
+  EXPECT_FAILURE("called execv", execl("/bin/true", "true", nullptr));
+  EXPECT_FAILURE("called lockf", EXPECT_EQ(lockf(0, F_TLOCK, 0), 0));
 }
 
 TEST(RefusalTest, ARealDataDirectoryStaysUntouched) {
   const string directory =
       testing::TempDir() + "/data" + std::to_string(getpid());
-  std::filesystem::create_directory(directory);
-  const Report report =
-      Explore({.nodes = 1, .seeds = 1, .embedded = true}, [&](World& world) {
-        world.Start("a", [&] { Member({.data_dir = directory}).Wait(); });
-        sleep_for(seconds(5));
-      });
-  EXPECT_PRED_FORMAT2(IsSubstring, "leave a Member's data_dir", report.failure);
-  EXPECT_TRUE(std::filesystem::is_empty(directory));
+  for (const bool exists : {false, true}) {
+    const Report report =
+        Explore({.nodes = 1, .seeds = 1, .embedded = true}, [&](World& world) {
+          world.Start("a", [&] { Member({.data_dir = directory}).Wait(); });
+          sleep_for(seconds(5));
+        });
+    EXPECT_PRED_FORMAT2(IsSubstring, "leave a Member's data_dir",
+                        report.failure);
+    EXPECT_EQ(std::filesystem::create_directory(directory), !exists);
+    EXPECT_TRUE(std::filesystem::is_empty(directory));
+  }
 }
 
 TEST(RefusalTest, WrongUseIsExplained) {
@@ -238,6 +306,70 @@ TEST(ProgramTest, AKillRunsNoDestructorAndAStopDoes) {
   EXPECT_TRUE(report) << report;
 }
 
+TEST(ProgramTest, AKillEndsOnlyItsOwnProgramAndLocks) {
+  const Report report = Once([](World& world) {
+    bool continued = false;
+    std::optional<Program> own;
+    own = world.Start("a", [&] {
+      FILE* file = tmpfile();
+      flock(fileno(file), LOCK_EX);
+      fclose(file);
+      sleep_for(seconds(2));
+      own->Kill();
+      continued = true;
+    });
+    sleep_for(seconds(1));
+    FILE* file = tmpfile();
+    sleep_for(seconds(2));
+    EXPECT_FALSE(continued);
+    EXPECT_EQ(write(fileno(file), "x", 1), 1);
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(ProgramTest, PollSeesAnotherProgramsPipeAndASignal) {
+  const Report report = Once([](World& world) {
+    int ends[2];
+    ASSERT_EQ(pipe(ends), 0);
+    std::vector<int> results;
+    const Program program = world.Start("a", [&] {
+      signal(SIGTERM, [](int) {});
+      pollfd input{ends[0], POLLIN};
+      results.push_back(poll(&input, 1, -1));
+      results.push_back(poll(nullptr, 0, -1) < 0 ? errno : 0);
+    });
+    sleep_for(seconds(1));
+    ASSERT_EQ(write(ends[1], "x", 1), 1);
+    sleep_for(seconds(1));
+    program.Stop();
+    EXPECT_EQ(results, std::vector({1, EINTR}));
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(ProgramTest, NeitherAtomicsNorALocaleChangeARepetition) {
+  const std::locale before = std::locale::global(std::locale("C.UTF-8"));
+  const Report report = Once([](World& world) {
+    std::vector<std::unique_ptr<std::atomic<bool>>> flags;
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 8; ++i) {
+      auto* flag = flags.emplace_back(new std::atomic<bool>).get();
+      threads.emplace_back([flag] { flag->wait(false); });
+    }
+    world.RunWithFaults(seconds(1));
+    for (const auto& flag : flags) {
+      *flag = true;
+      flag->notify_all();
+      sleep_for(milliseconds(10));
+    }
+    threads.clear();
+    world.Fail("done");
+  });
+  std::locale::global(before);
+  EXPECT_EQ(report.failure, "done");
+  EXPECT_PRED_FORMAT2(testing::IsNotSubstring, "Warning", report.remarks);
+}
+
 TEST(ProgramTest, EachHasItsOwnEnvironmentSignalsAndExit) {
   static std::atomic<bool> asked = false;
   const Report report = Once([](World& world) {
@@ -245,7 +377,10 @@ TEST(ProgramTest, EachHasItsOwnEnvironmentSignalsAndExit) {
     world.Start("exits", [&] {
       EXPECT_EQ(getenv("MINE"), nullptr);
       setenv("MINE", "1", 1);
-      std::exit(++starts < 3 ? 1 : 0);
+      if (++starts == 1) {
+        std::exit(1);
+      }
+      return starts == 2 ? 1 : 0;
     });
     const Program handles = world.Start("handles", [] {
       signal(SIGTERM, [](int) { asked = true; });
