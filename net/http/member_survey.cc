@@ -96,8 +96,9 @@ void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
   }
   viewer->unanswered = std::max<size_t>(viewer->reports.size(), 1);
   // A node that waits to join a cluster knows no members.
-  if (viewer->reports.empty())
+  if (viewer->reports.empty()) {
     loop_->Post([this, viewer] { EndRound(viewer); });
+  }
 }
 
 void MemberSurvey::OnResult(const registry::CallResult& result,

@@ -6,6 +6,8 @@
 #include <cctype>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace raregistry::tools::app {
 namespace {
 
@@ -64,7 +66,7 @@ void Deployment::Launch(const simulation::internal::Application& application) {
     node_machines_[i - 1]->name = name;
     const auto main = [name, run = application.run_node] {
       if (const std::string error = run(); !error.empty()) {
-        kernel->Finish("a node has failed", name + ": " + error);
+        kernel->Finish("a node has failed", absl::StrCat(name, ": ", error));
       }
       return 0;
     };
@@ -130,8 +132,7 @@ std::vector<std::string> Deployment::EnvironmentOf(
   for (size_t i = 0; i < node_machines_.size(); ++i) {
     const std::string host = AddressText(node_machines_[i]->address) + ":";
     const std::string client = host + std::to_string(kClientPort);
-    cluster += "," + std::to_string(i + 1) + "=" + host +
-               std::to_string(kPeerPort) + "/" + client;
+    absl::StrAppend(&cluster, ",", i + 1, "=", host, kPeerPort, "/", client);
     endpoints.insert(node_machines_[i] == &machine ? 0 : endpoints.size(),
                      "," + client);
   }

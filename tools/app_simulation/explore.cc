@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "raft/base/digest.h"
 #include "sim/reduce.h"
 #include "tools/app_simulation/deployment.h"
@@ -284,8 +285,8 @@ Report internal::Explore(const Options& given, const Application& application) {
   }
   const auto scenario = app::ParseScenario(options.scenario);
   if (!scenario.ok()) {
-    return {.failure = "the scenario is invalid: " +
-                       std::string(scenario.status().message())};
+    return {.failure = absl::StrCat("the scenario is invalid: ",
+                                    scenario.status().message())};
   }
   return explorer.Repeat(*scenario);
 }

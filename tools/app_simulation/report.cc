@@ -96,7 +96,7 @@ std::string PagePath(const std::string& test_name) {
     directory = Variable("TMPDIR").empty() ? "/tmp" : Variable("TMPDIR");
   }
   std::string path = directory + "/" + name.substr(0, 200) + "-XXXXXX.html";
-  close(mkostemps(path.data(), std::strlen(".html"), O_CLOEXEC));
+  close(mkostemps(path.data(), sizeof(".html") - 1, O_CLOEXEC));
   return path;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "sim/scenario/field_text.h"
 
 namespace raregistry::tools::app {
@@ -96,8 +97,8 @@ absl::StatusOr<Scenario> ParseScenario(std::string_view text) {
                                     ? words.status()
                                     : ParseLine(*std::move(words), &scenario);
     if (!status.ok()) {
-      return absl::InvalidArgumentError("`" + std::string(line) +
-                                        "`: " + std::string(status.message()));
+      return absl::InvalidArgumentError(
+          absl::StrCat("`", std::string(line), "`: ", status.message()));
     }
   }
   std::ranges::stable_sort(scenario.faults, {}, &Fault::at_us);

@@ -1,7 +1,8 @@
 """The permission that each HTTP route and each binary operation needs.
 
-The source of these tables is the manual (docs/accounts.md and docs/reference/http-api.md), not the
-code. Each case runs on new objects, which the test puts in place of these words:
+The source of these tables is the manual (docs/accounts.md and
+docs/reference/http-api.md), not the code. Each case runs on new objects, which the
+test puts in place of these words:
 
   $R        a registry. The permitted account holds a/k in $SESSION, a/h in the session
             named $NAME, and a/p in process 1 of that. It has the metadata entry m.

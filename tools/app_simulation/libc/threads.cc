@@ -19,10 +19,12 @@
 namespace raregistry::tools::app {
 namespace {
 
+// NOLINTBEGIN(bugprone-reserved-identifier): the C++ ABI defines these names.
 using __cxxabiv1::__cxa_guard_abort;
 using __cxxabiv1::__cxa_guard_acquire;
 using __cxxabiv1::__cxa_guard_release;
 using __cxxabiv1::__guard;
+// NOLINTEND(bugprone-reserved-identifier)
 
 constexpr int64_t kAtomicPoll = 2'000;
 

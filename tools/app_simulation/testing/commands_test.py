@@ -80,7 +80,8 @@ class ReportTest(unittest.TestCase):
         calls = data["program_calls"]
         first, second = [call for call in calls if "for call" in call[3]]
         self.assertEqual(first[3], second[3])
-        self.assertEqual((first[0], first[4], second[4]), ("host", "killed", "returned"))
+        self.assertEqual(first[0], "host")
+        self.assertEqual((first[4], second[4]), ("killed", "returned"))
         self.assertIn("</script> a note", [call[3] for call in calls])
         self.assertEqual([fault["text"] for fault in data["faults"]], ["kill host"])
 

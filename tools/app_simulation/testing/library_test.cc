@@ -129,7 +129,7 @@ TEST(LibraryTest, CallbacksAndHooksFinishBeforeTheClientEnds) {
 }
 
 // Without faults, only the interleaving of threads varies.
-constexpr Options kInterleavings{.nodes = 1, .seeds = 20};
+const Options kInterleavings{.nodes = 1, .seeds = 20};
 
 TEST(LibraryTest, NestedCallsDoNotExhaustTheThreadLimit) {
   const Report report = Explore(kInterleavings, [](World&) {

@@ -224,7 +224,7 @@ TEST(RefusalTest, NothingReachesTheRealNetwork) {
                  sleep_for(seconds(1)));
   EXPECT_FAILURE("not TCP", socket(AF_INET, SOCK_DGRAM, 0));
   EXPECT_FAILURE("looked up the host database.invalid", addrinfo * found;
-                 getaddrinfo("database.invalid", "1", nullptr, &found));
+                 (void)getaddrinfo("database.invalid", "1", nullptr, &found));
   EXPECT_FAILURE(
       "TLS", const int server = socket(AF_INET, SOCK_STREAM, 0);
       send(Connect(INADDR_LOOPBACK, Listen(server)), "\x16\x03", 2, 0));
