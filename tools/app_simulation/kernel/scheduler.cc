@@ -10,6 +10,9 @@
 
 #include "tools/app_simulation/kernel/real.h"
 
+// NOLINTNEXTLINE(bugprone-reserved-identifier): the sanitizer's name.
+extern "C" [[gnu::weak]] void __asan_init();
+
 namespace raregistry::tools::app {
 namespace {
 
@@ -91,12 +94,13 @@ Thread* Scheduler::NewThread(Process* process, std::function<void*()> body,
 void* Scheduler::RunThread(void* thread) {
   AwaitBaton(static_cast<Thread*>(thread));
   self = static_cast<Thread*>(thread);
-  // For the report of a stack overflow. AddressSanitizer has its own.
-  stack_t stack;
-  if (sigaltstack(nullptr, &stack) == 0 && stack.ss_flags == SS_DISABLE) {
+  // For the report of a stack overflow. AddressSanitizer has its own, and would
+  // unmap this one when the thread ends.
+  if (__asan_init == nullptr) {
     self->signal_stack =
         std::make_unique_for_overwrite<char[]>(kSignalStackBytes);
-    stack = {.ss_sp = self->signal_stack.get(), .ss_size = kSignalStackBytes};
+    const stack_t stack{.ss_sp = self->signal_stack.get(),
+                        .ss_size = kSignalStackBytes};
     sigaltstack(&stack, nullptr);
   }
   return self->body();
