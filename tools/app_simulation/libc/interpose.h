@@ -37,7 +37,7 @@ inline ssize_t WithErrno(ssize_t result) {
 }
 inline int Failure(int error) { return static_cast<int>(WithErrno(-error)); }
 
-// Rounds up. Anything beyond a century is as good as forever.
+// Rounds up, and caps the time at about 190 years to prevent overflow.
 inline int64_t Microseconds(const timespec& time) {
   return std::clamp<int64_t>(time.tv_sec, -1, 6'000'000'000) * kSecond +
          (time.tv_nsec + 999) / 1'000;
