@@ -52,7 +52,7 @@ Reply Folded(registry::CallResult result) {
 registry::ClientOptions WithEntropy(registry::ClientOptions options) {
   if (options.nonce.empty()) options.nonce = RandomNonce();
   if (options.seed == 0) options.seed = RandomNumber();
-  return options;
+  return registry::WithLeaderCheck(std::move(options));
 }
 
 registry::ClientOptions OneMember(const std::string& endpoint) {

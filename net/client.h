@@ -32,7 +32,7 @@
 namespace raregistry::net {
 
 // `options` with a nonce and a seed from the system's entropy, where they are
-// empty and 0.
+// empty and 0, and with the default leader check.
 registry::ClientOptions WithEntropy(registry::ClientOptions options);
 
 // For asking one member alone: no session, no other endpoint.

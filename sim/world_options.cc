@@ -41,6 +41,18 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
   if (const WorkloadSpec* rejoin = FindWorkload(scenario, "rejoin")) {
     options.rejoin = raft::Millis(rejoin->Get("silence_ms"));
   }
+  for (const WorkloadSpec& spec : scenario.workloads) {
+    options.wall_clocks |= KindOf(spec).needs_wall_clocks(scenario, spec);
+  }
+  const WorkloadSpec* actors = FindWorkload(scenario, "actors");
+  if (actors != nullptr && actors->Has("messages")) {
+    Draws draws(scenario.seed, Stream::kShape, 45);
+    if (draws.Chance(250'000)) options.wall_clock_speed = 30;
+    // Durable actors then run before messages are possible.
+    if (draws.Chance(600'000)) {
+      options.old_versions = {raft::Version(4), raft::Version(4)};
+    }
+  }
   return options;
 }
 

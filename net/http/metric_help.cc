@@ -29,6 +29,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "TLS file, as a Unix timestamp."},
     {"raregistry_certificates_current",
      "Whether the node uses the TLS files that are now on disk."},
+    {"raregistry_clock_skew_seconds",
+     "The largest difference between the voters' wall clocks, or 0 if it is at "
+     "most 1 s."},
     {"raregistry_cluster_version",
      "The cluster version, which determines the available features."},
     {"raregistry_commit_index",
@@ -64,6 +67,18 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The time to write to the Raft log and sync it to disk."},
     {"raregistry_memory_full",
      "Whether new names are refused because a voter lacks memory."},
+    {"raregistry_message_bytes",
+     "The memory that the messages and timers of an actor type use."},
+    {"raregistry_message_longest_wait_seconds",
+     "The longest time for which a due message has been waiting for a host."},
+    {"raregistry_messages",
+     "The number of stored messages and timers, including failing and parked "
+     "messages."},
+    {"raregistry_messages_failing",
+     "The number of messages that have failed and will be retried."},
+    {"raregistry_messages_parked",
+     "The number of messages that wait for an operator, because their hosts "
+     "crashed or were lost three times in a row."},
     {"raregistry_peer_reached",
      "Whether this node can reach the member in the peer label."},
     {"raregistry_plaintext_connections",

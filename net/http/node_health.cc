@@ -53,8 +53,25 @@ std::string SecondsText(uint64_t micros) {
                       absl::Dec(micros % 1'000'000, absl::kZeroPad6));
 }
 
-// The text format of Prometheus, 0.0.4. Labels are fixed, or numbers of
-// members: none holds what a client writes.
+// A label whose value a client has chosen. One byte of invalid UTF-8 would make
+// Prometheus reject the whole page.
+std::string EscapedLabel(const char* name, std::string_view value) {
+  const bool is_text = registry::IsValidUtf8(value);
+  std::string label = absl::StrCat(name, "=\"");
+  for (const char c : value) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '\\' || c == '"' || c == '\n') {
+      label += {'\\', c == '\n' ? 'n' : c};
+    } else if (byte < 0x20 || byte == 0x7f || (byte > 0x7f && !is_text)) {
+      absl::StrAppend(&label, "\\\\x", absl::Hex(byte, absl::kZeroPad2));
+    } else {
+      label += c;
+    }
+  }
+  return label + '"';
+}
+
+// The text format of Prometheus, 0.0.4. The caller escapes the labels.
 class Exposition {
  public:
   template <typename T>
@@ -202,6 +219,26 @@ void AddWork(const NodeMetrics& figures, Exposition* out) {
   if (figures.turns == nullptr) return;
   out->AddTimes("raregistry_turn_seconds", *figures.turns);
   out->AddTimes("raregistry_commit_seconds", *figures.commits);
+}
+
+void AddMessages(const NodeMetrics& figures, Exposition* out) {
+  using registry::MessageTotals;
+  for (const auto& [name, field] :
+       {std::pair{"raregistry_messages", &MessageTotals::pending},
+        std::pair{"raregistry_messages_failing", &MessageTotals::failing},
+        std::pair{"raregistry_messages_parked", &MessageTotals::parked},
+        std::pair{"raregistry_message_bytes", &MessageTotals::bytes}}) {
+    for (const auto& [type, totals] : figures.messages) {
+      out->Add(name, "gauge", totals.*field, EscapedLabel("type", type));
+    }
+  }
+  for (const auto& [type, totals] : figures.messages) {
+    out->Add("raregistry_message_longest_wait_seconds", "gauge",
+             SecondsText(static_cast<uint64_t>(totals.longest_wait.value())),
+             EscapedLabel("type", type));
+  }
+  out->Add("raregistry_clock_skew_seconds", "gauge",
+           SecondsText(CounterOf(figures.status, "clock_skew_ms") * 1'000));
 }
 
 void AddTls(const NodeMetrics& figures, Exposition* out) {
@@ -390,6 +427,7 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
   if (figures_.has_value()) {
     AddListeners(*figures_, &out);
     AddWork(*figures_, &out);
+    AddMessages(*figures_, &out);
     out.Add("raregistry_config_current", "gauge",
             static_cast<int>(figures_->config_current));
     AddTls(*figures_, &out);

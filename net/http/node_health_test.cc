@@ -65,6 +65,24 @@ class SelfViewTest : public testing::Test {
   NodeHealth view{"/", "9.9.9", &syncs, kStart};
 };
 
+TEST_F(SelfViewTest, ReportsMessagesByTypeAndTheClockSkew) {
+  NodeMetrics figures = Well();
+  figures.messages["users"] = {5, 2, 1, 900, raft::Millis(1'500)};
+  figures.messages["a\"b\\c\n\x1b\xc3\xa9"] = {.pending = 7};
+  figures.messages["\xff"] = {.pending = 8};
+  figures.status.counters.emplace_back("clock_skew_ms", 2'500);
+  view.Hear(figures, kStart);
+  EXPECT_EQ(Metric(R"(raregistry_messages{type="users"})"), 5);
+  EXPECT_EQ(Metric(R"(raregistry_messages_failing{type="users"})"), 2);
+  EXPECT_EQ(Metric(R"(raregistry_messages_parked{type="users"})"), 1);
+  EXPECT_EQ(Metric(R"(raregistry_message_bytes{type="users"})"), 900);
+  EXPECT_EQ(Metric(R"(raregistry_message_longest_wait_seconds{type="users"})"),
+            1.5);
+  EXPECT_EQ(Metric(R"(raregistry_messages{type="a\"b\\c\n\\x1bé"})"), 7);
+  EXPECT_EQ(Metric(R"(raregistry_messages{type="\\xff"})"), 8);
+  EXPECT_EQ(Metric("raregistry_clock_skew_seconds"), 2.5);
+}
+
 TEST_F(SelfViewTest, ARequestCountsAsASuccessOnlyAfterItHasEnded) {
   const auto succeeded = [this](uint64_t open, uint64_t failed) {
     NodeMetrics figures = Well();

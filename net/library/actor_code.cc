@@ -1,7 +1,10 @@
 #include "net/library/actor_code.h"
 
+#include <cstdlib>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "net/library/actor_errors.h"
 #include "net/runtime/event_loop.h"
 
@@ -19,6 +22,17 @@ namespace {
 using registry::ActorResult;
 
 thread_local raft::Time call_deadline = raft::Time::Never();
+thread_local bool in_durable_handler = false;
+
+// Returns nullopt if the variable is neither true nor false.
+std::optional<bool> EnvironmentTakesMessages() {
+  const char* variable = std::getenv("RAREGISTRY_TAKE_MESSAGES");
+  const std::string text = absl::AsciiStrToLower(
+      absl::StripAsciiWhitespace(variable == nullptr ? "" : variable));
+  bool takes = text.empty() || text == "on";
+  if (takes || text == "off" || absl::SimpleAtob(text, &takes)) return takes;
+  return std::nullopt;
+}
 
 StopReason PublicStopReason(registry::ActorStopReason reason) {
   switch (reason) {
@@ -61,6 +75,9 @@ std::string MistakeIn(const HostSettings& settings) {
     return "the method " + Quoted(*settings.repeated_method) +
            " is defined twice";
   }
+  if (!EnvironmentTakesMessages().has_value()) {
+    return "RAREGISTRY_TAKE_MESSAGES must be 0 or 1";
+  }
   if (settings.threads == 0) return "HostOptions::threads must be at least 1";
   if (settings.event.max_active == 0) {
     return "HostOptions::max_active must be at least 1";
@@ -79,6 +96,12 @@ Answer CheckHost(const HostSettings& settings) {
   if (mistake.empty()) return {};
   return Problem(Code::kInvalid,
                  NotHostedText(settings.event.type) + ": " + mistake + ".");
+}
+
+uint64_t DeliveryThreads(const HostSettings& settings) {
+  const bool takes = settings.event.durable && settings.takes_messages &&
+                     EnvironmentTakesMessages().value_or(false);
+  return takes ? settings.threads - settings.threads / 2 : 0;
 }
 
 ActorResult RunningActor::Load(std::string_view bytes) {
@@ -103,11 +126,13 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
   }
   progress_->request.store(&request, std::memory_order_release);
   call_deadline = request.deadline;
+  in_durable_handler = code_->encode != nullptr;
   if (raregistry_handler_begins != nullptr) {
-    raregistry_handler_begins((Quoted(key_) + " runs " +
-                               Quoted(request.method) + " for call " +
-                               request.CallIdText())
-                                  .c_str());
+    raregistry_handler_begins(
+        (Quoted(key_) + " runs " + Quoted(request.method) +
+         (request.message ? " for message " : " for call ") +
+         request.CallIdText())
+            .c_str());
   }
   ActorResult result =
       Invoke(found->second, {.input = *request.text, .request = &request});
@@ -115,10 +140,12 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
     raregistry_handler_ends(result.ok() ? nullptr : result.text.c_str());
   }
   call_deadline = raft::Time::Never();
+  in_durable_handler = false;
   return result;
 }
 
 raft::Time RunningActor::CallDeadline() { return call_deadline; }
+bool RunningActor::InDurableHandler() { return in_durable_handler; }
 
 void RunningActor::Stop(registry::ActorStopReason reason) {
   stop_result_ = Invoke(code_->stop, {.reason = PublicStopReason(reason)});

@@ -46,11 +46,14 @@ struct HostSettings {
   ActorCode code;
   registry::HostActors event;
   size_t threads = 1;
+  bool takes_messages = true;
   std::optional<std::string> repeated_method;
 };
 
 // Returns kOk, or the mistake in the definition of the type or in its options.
 Answer CheckHost(const HostSettings& settings);
+// How many of the host's threads may run messages.
+uint64_t DeliveryThreads(const HostSettings& settings);
 
 // What a task is running. The background thread reads it.
 struct TaskProgress {
@@ -83,6 +86,8 @@ class RunningActor : public registry::ActorObject {
 
   // The deadline of the call whose handler runs on this thread, or Never.
   static raft::Time CallDeadline();
+  // Whether a handler of a durable actor runs on this thread.
+  static bool InDurableHandler();
 
   const registry::ActorResult& stop_result() const { return stop_result_; }
   // Whether a write has left a state that encodes to no bytes.

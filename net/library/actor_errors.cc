@@ -23,6 +23,11 @@ std::string ActorCauseText(const registry::MessageDone& done) {
   return text.ends_with('.') ? text : text + ".";
 }
 
+std::string NotSentText(const registry::SendToActor& send) {
+  return "The message " + Quoted(send.method) + " to " +
+         ActorText({send.registry, send.key}) + " was not sent";
+}
+
 }  // namespace
 
 std::string ActorText(const NameText& name) {
@@ -70,6 +75,42 @@ Answer OfActorCall(const NameText& name, std::string_view method,
       return WhyFailed(name, call + " failed",
                        registry::Failure{done.error, done.text});
   }
+}
+
+Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler) {
+  Answer wrong = CheckName({send.registry, send.key, /*unique=*/true});
+  if (wrong.code != Code::kOk) return wrong;
+  std::string why;
+  if (in_durable_handler) {
+    why =
+        "a durable actor's handler can run more than once, so it must use "
+        "WriteContext::Send";
+  } else if (send.method.empty() ||
+             send.method.size() > registry::kMethodBytesMax) {
+    why = "a method name must have 1 to " +
+          std::to_string(registry::kMethodBytesMax) + " bytes";
+  } else if (send.request.size() > registry::kValueBytesMax) {
+    why = "its request has " + std::to_string(send.request.size()) +
+          " bytes, and the limit is " +
+          std::to_string(registry::kValueBytesMax);
+  } else if (send.delay > registry::kDelayMax) {
+    why = "its delay is longer than 10 years";
+  }
+  if (why.empty()) return {};
+  return Problem(Code::kInvalid, NotSentText(send) + ": " + why + ".");
+}
+
+Answer OfSend(const registry::SendToActor& send,
+              const registry::CallResult& result) {
+  const registry::Error error = registry::ErrorOf(result);
+  if (error == registry::Error::kOk) return {};
+  if (error == registry::Error::kNotFound) {
+    return Problem(Code::kNotFound,
+                   NotSentText(send) +
+                       ": no program has ever hosted this type. Check its "
+                       "name, or start a program that calls Actors::Host.");
+  }
+  return WhyFailed({send.registry, send.key}, NotSentText(send), result);
 }
 
 Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {

@@ -22,6 +22,11 @@ std::string NotHostedText(const std::string& type);
 Answer OfActorCall(const NameText& name, std::string_view method,
                    const registry::MessageDone& done);
 
+// Returns kOk, or why Actors::Send must not store this message.
+Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler);
+Answer OfSend(const registry::SendToActor& send,
+              const registry::CallResult& result);
+
 // Converts the cause in an ActorHostChanged.
 Answer WhyNotHosted(const std::string& type, const registry::Failure& why);
 // The result of ActorHost::error. `cause` is kOk if no cause is known, and

@@ -30,6 +30,12 @@ bool IsUsableHost(const ActorHost* host) {
          !host->core->InForkedChild();
 }
 
+// A delay above the limit stays above it, and is refused later.
+raft::Duration DelayOf(int64_t milliseconds) {
+  return raft::Millis(std::clamp<int64_t>(
+      milliseconds, 0, registry::kDelayMax.value() / 1000 + 1));
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- invocations
@@ -62,6 +68,23 @@ void SetFailed(Invocation* invocation, std::string_view why) noexcept {
 void SetNotRun(Invocation* invocation, std::string_view why) noexcept {
   invocation->result = {registry::ActorResult::Status::kNotRun,
                         std::string(why)};
+}
+uint32_t FailuresOf(const Invocation* invocation) noexcept {
+  const registry::SharedMessage& message = invocation->request->message;
+  return message == nullptr ? 0 : message->failures;
+}
+void AddOutgoing(Invocation* invocation, int kind, std::string_view type,
+                 std::string_view key, std::string_view timer,
+                 std::string_view method, std::string_view request,
+                 int64_t delay) noexcept {
+  invocation->result.outgoing.push_back(
+      {.kind = static_cast<registry::OutgoingMessage::Kind>(kind),
+       .registry = std::string(type),
+       .key = std::string(key),
+       .timer = std::string(timer),
+       .method = std::string(method),
+       .request = std::string(request),
+       .delay = DelayOf(delay)});
 }
 
 // ------------------------------------------------------------------- settings
@@ -103,6 +126,9 @@ void SetMoveRate(HostSettings* settings, size_t per_second) noexcept {
 }
 void MoveVolatileActors(HostSettings* settings) noexcept {
   settings->event.move_volatile = true;
+}
+void TakeNoMessages(HostSettings* settings) noexcept {
+  settings->takes_messages = false;
 }
 
 // ---------------------------------------------------------------------- hosts
@@ -189,6 +215,18 @@ const Answer* CallActors(
   if (registry->core->InForkedChild()) return Give(InAForkedChild());
   return Give(registry->core->CallEach(registry->name, std::string(method),
                                        calls, timeout));
+}
+
+const Answer* SendToActor(Registry* registry, std::string_view key,
+                          std::string_view method, std::string_view request,
+                          int64_t delay) noexcept {
+  if (registry == nullptr) return Give(MovedFrom());
+  if (registry->core->InForkedChild()) return Give(InAForkedChild());
+  return Give(registry->core->StoreMessage({.registry = registry->name,
+                                            .key = std::string(key),
+                                            .method = std::string(method),
+                                            .request = std::string(request),
+                                            .delay = DelayOf(delay)}));
 }
 
 void CallActorThen(Registry* registry, std::string_view key,

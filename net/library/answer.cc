@@ -91,7 +91,8 @@ Answer Common(const NameText& name, const std::string& what, Error error,
         what +
             ": too many clients are waiting for this name. Try again later.");
   }
-  if (detail.find(registry::kTooManySessions) != detail.npos) {
+  if (detail.find(registry::kTooManySessions) != detail.npos ||
+      detail.starts_with(registry::kTooManyMessages)) {
     return Problem(code, what + ": " + detail + ".");
   }
   if (error == Error::kNoSpace) {

@@ -136,6 +136,7 @@ class Background {
   void Ask(registry::AskAboutName ask, Answered answered);
   void Ask(registry::ConfirmUpdate update, Answered answered);
   void Ask(registry::SaveOwnRecord save, Answered answered);
+  void Ask(registry::StoreMessage store, Answered answered);
   void Host(registry::HostActors event, std::shared_ptr<HostedActors> host);
   std::vector<registry::MethodCounts> CountsOf(
       registry::ActorHostId host) const;

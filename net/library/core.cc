@@ -330,6 +330,10 @@ registry::CallResult Core::Save(registry::SaveOwnRecord save) {
   return Await(std::move(save));
 }
 
+registry::CallResult Core::Store(registry::StoreMessage store) {
+  return Await(std::move(store));
+}
+
 Answer Core::Lookup(const NameText& name) {
   return Ask(name,
              registry::ReadOperation(registry::Lookup{name.registry, name.key}),

@@ -93,6 +93,7 @@ class Core {
   void CallAndForget(const NameText& name, std::string_view text,
                      int64_t timeout_ms, const std::string& method);
   std::vector<registry::MethodCounts> CountsOf(const HostedActors& host);
+  Answer StoreMessage(const registry::SendToActor& send);
   std::shared_ptr<HostedActors> Host(HostSettings settings);
   Answer Drain(HostedActors& host, int64_t timeout_ms);
   // Drains the host, and waits for its handlers and hooks.
@@ -135,6 +136,7 @@ class Core {
              Answer (*to_answer)(const NameText&, const registry::CallResult&));
   template <typename Request>
   registry::CallResult Await(Request request);
+  registry::CallResult Store(registry::StoreMessage store);
   void Report(const Answer& what);
   // At the end of Close.
   void DoLater(std::function<void()> work);

@@ -1,12 +1,16 @@
-// The part of Core that starts and ends actor hosts, and makes the kinds of
-// calls that only actors have.
+// The part of Core that starts and ends actor hosts, sends messages, and makes
+// the kinds of calls that only actors have.
+#include <chrono>
 #include <memory>
 #include <mutex>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "net/library/actor_errors.h"
 #include "net/library/core.h"
+#include "net/library/handles.h"
+#include "net/runtime/event_loop.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -18,6 +22,7 @@ std::shared_ptr<HostedActors> Core::Host(HostSettings settings) {
   const Answer wrong =
       invalid_.code != Code::kOk ? invalid_ : CheckHost(settings);
   settings.event.host = registry::ActorHostId(++last_host_);
+  settings.event.delivery_threads = DeliveryThreads(settings);
   registry::HostActors event = settings.event;
   HostedActors::Owner owner{
       .done = [queue = queue_](
@@ -81,6 +86,29 @@ void Core::CallAndForget(const NameText& name, std::string_view text,
   };
   StartCall(name, text, DeadlineAfter(timeout_ms), CallerDoes::kForget,
             std::nullopt, told, method);
+}
+
+// Host does not wait, so a type that has just got its first host may still be
+// unknown.
+Answer Core::StoreMessage(const registry::SendToActor& send) {
+  constexpr raft::Duration kPause = raft::Millis(50);
+  constexpr raft::Duration kLastAttempt = raft::Millis(250);
+  if (invalid_.code != Code::kOk) return invalid_;
+  const Answer wrong = CheckSend(send, RunningActor::InDurableHandler());
+  if (wrong.code != Code::kOk) return wrong;
+  const raft::Time deadline = DeadlineOfWait(INT64_MAX);
+  while (true) {
+    const registry::CallResult result =
+        Store({.send = send, .deadline = deadline});
+    const bool repeats = Is(result, registry::Error::kNotFound) ||
+                         Is(result, registry::Error::kSessionExpired);
+    // An attempt that the deadline cuts short has an unknown outcome.
+    if (!repeats || net::Now() + kLastAttempt >= deadline) {
+      return OfSend(send, result);
+    }
+    const LibraryWait waiting;
+    std::this_thread::sleep_for(std::chrono::microseconds(kPause.value()));
+  }
 }
 
 std::vector<registry::MethodCounts> Core::CountsOf(const HostedActors& host) {

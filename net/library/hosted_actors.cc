@@ -93,7 +93,9 @@ HostedActors::HostedActors(HostSettings settings, Threads* threads, Owner owner)
 registry::Pid HostedActors::Running() { return running_actor; }
 
 void HostedActors::Add(Work work, Lease lease) {
-  const bool is_stop = std::holds_alternative<registry::RunStop>(work);
+  const auto* batch = std::get_if<registry::RunBatch>(&work);
+  const bool is_stop = batch == nullptr;
+  const bool is_delivery = !is_stop && batch->is_delivery();
   auto task = std::make_shared<Task>(shared_from_this(), std::move(work),
                                      std::move(lease));
   if (tasks_.size() >= prune_at_) {
@@ -101,7 +103,8 @@ void HostedActors::Add(Work work, Lease lease) {
     prune_at_ = 2 * tasks_.size() + 1;
   }
   tasks_.push_back(task);
-  added_.push_back({[task = std::move(task)] { task->Run(); }, is_stop});
+  added_.push_back(
+      {[task = std::move(task)] { task->Run(); }, is_stop, is_delivery});
 }
 
 void HostedActors::HandOver() {

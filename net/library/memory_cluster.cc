@@ -13,6 +13,7 @@
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 #include "net/server/memory_vfs.h"
+#include "net/server/wall_clock.h"
 #include "raft/storage/storage.h"
 #include "registry/replica/replica.h"
 
@@ -44,6 +45,20 @@ class MemoryDisk : public registry::DiskQueue {
   const Done done_;
 };
 
+class ReplicaTurns : public net::TurnAdapter<registry::Replica> {
+ public:
+  explicit ReplicaTurns(registry::Replica* replica)
+      : TurnAdapter(replica), replica_(replica) {}
+  void OnTime(raft::Time now) override {
+    replica_->OnTime(now);
+    wall_clock_.Feed(replica_, now);
+  }
+
+ private:
+  registry::Replica* const replica_;
+  net::WallClock wall_clock_;
+};
+
 }  // namespace
 
 struct MemoryCluster::Impl {
@@ -54,7 +69,7 @@ struct MemoryCluster::Impl {
                     replica->OnDiskDone(job, std::move(status));
                   }};
   std::unique_ptr<registry::Replica> replica;
-  std::unique_ptr<net::TurnAdapter<registry::Replica>> turns;
+  std::unique_ptr<ReplicaTurns> turns;
   std::string endpoint;
   std::thread thread;
 
@@ -91,7 +106,7 @@ absl::Status MemoryCluster::Impl::Start() {
       net::Now());
   if (!booted.ok()) return booted.status();
   replica = *std::move(booted);
-  turns = std::make_unique<net::TurnAdapter<registry::Replica>>(replica.get());
+  turns = std::make_unique<ReplicaTurns>(replica.get());
   return transport.Start(turns.get());
 }
 

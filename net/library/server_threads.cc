@@ -70,6 +70,7 @@ void ServerThreads::QueueAll(std::vector<NewJob> all) {
   for (NewJob& one : all) {
     const Job job = slots_.Add();
     if (one.is_stop) slots_.MarkStop(job);
+    if (one.is_urgent) slots_.MarkUrgent(job);
     work_.emplace(job, std::move(one.work));
   }
   Dispatch(/*is_short=*/all.size() > 1 && waiting_ == 0);

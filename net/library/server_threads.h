@@ -27,6 +27,7 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
   struct NewJob {
     std::function<void()> work;
     bool is_stop = false;
+    bool is_urgent = false;
   };
 
   // `threads` is used until Drain returns. A `bound` of 0 means no limit.

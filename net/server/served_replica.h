@@ -23,6 +23,7 @@
 #include "net/server/peer_guard.h"
 #include "net/server/server_gates.h"
 #include "net/server/trace_file.h"
+#include "net/server/wall_clock.h"
 #include "registry/replica/replica.h"
 
 namespace raregistry::net {
@@ -76,6 +77,7 @@ class ServedReplica : public TurnHandler {
   void OnTime(raft::Time now) override {
     turn_begun_ = now;
     replica_->OnTime(now);
+    wall_clock_.Feed(replica_, now);
   }
   void OnAccepted(registry::ConnectionId connection,
                   registry::Listener listener) override {
@@ -143,8 +145,8 @@ class ServedReplica : public TurnHandler {
     }
   }
   raft::Time NextDeadline() const override {
-    return std::min(
-        {replica_->NextDeadline(), logger_->NextDeadline(), tell_at_});
+    return std::min({replica_->NextDeadline(), logger_->NextDeadline(),
+                     tell_at_, wall_clock_.NextDeadline()});
   }
 
  private:
@@ -187,6 +189,7 @@ class ServedReplica : public TurnHandler {
         .open_requests = load.commands + load.reads,
         .state_bytes = state.memory(),
         .state_limit_bytes = replica_->node().least_memory() / 2,
+        .messages = state.MessageTotalsByType(replica_->node().cluster_time()),
         .listeners = {{"peer",
                        transport_->FiguresOf(registry::Listener::kPeer)},
                       {"client",
@@ -237,6 +240,7 @@ class ServedReplica : public TurnHandler {
   MemberMeter meter_;
   std::unique_ptr<HealthMonitor> health_;
   raft::Time turn_begun_;
+  WallClock wall_clock_;
   const std::unique_ptr<ServerGates>* gates_ = nullptr;
   bool config_current_ = true;
   TcpTransport* guarded_ = nullptr;

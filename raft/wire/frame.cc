@@ -29,7 +29,7 @@ uint32_t FrameCrc(std::string_view frame) {
 
 bool IsKnown(uint16_t type) {
   return type >= static_cast<uint16_t>(FrameType::kHello) &&
-         type <= static_cast<uint16_t>(FrameType::kForwarded);
+         type <= static_cast<uint16_t>(FrameType::kClock);
 }
 
 // Heartbeats, answers and an append of one small entry fit in.
@@ -39,8 +39,7 @@ constexpr size_t kSmallFrameBytes = 128;
 constexpr std::array<std::string_view, kFrameErrors> kErrorNames = {
     "none",        "frame_too_large", "checksum", "unknown_type", "bad_flags",
     "bad_group",   "bad_hello",       "version",  "cluster",      "wrong_node",
-    "undecodable", "unexpected",      "stalled",
-    "stranger",
+    "undecodable", "unexpected",      "stalled",  "stranger",
 };
 
 }  // namespace
@@ -65,7 +64,8 @@ void EndFrame(size_t begin, FrameType type, std::string* out) {
   little_endian::PutAt(begin + kTypeAt, static_cast<uint16_t>(type), out);
   little_endian::PutAt(begin + kFlagsAt, uint16_t{0}, out);
   little_endian::PutAt(begin + kGroupAt, uint32_t{0}, out);
-  little_endian::PutAt(begin + kCrcAt, FrameCrc(std::string_view(*out).substr(begin)), out);
+  little_endian::PutAt(begin + kCrcAt,
+                       FrameCrc(std::string_view(*out).substr(begin)), out);
 }
 
 void AppendFrame(FrameType type, std::string_view payload, std::string* out) {

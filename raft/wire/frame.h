@@ -30,6 +30,7 @@ enum class FrameType : uint16_t {
   kStateMarks = 5,      // registry/wire/protocol_codec.h; from version 2 on
   kFounder = 6,         // codec.h: one FounderSays; from version 3 on
   kForwarded = 7,       // registry/protocol/forwarded.h; from cluster version 5
+  kClock = 8,  // registry/wire/protocol_codec.h; from cluster version 5
 };
 
 // Why a connection was refused. The first group is found by FrameDecoder, the

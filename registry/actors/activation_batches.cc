@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "registry/actors/activations.h"
+#include "registry/protocol/record_patch.h"
 
 namespace raregistry::registry {
 namespace {
@@ -127,7 +128,7 @@ void Activations::FormBatch(Actor* actor, Env* env) {
       return;
     }
     // A retry is likely to be a duplicate, which would undo the whole batch.
-    const bool alone = next->retry && !next->call.read_only;
+    const bool alone = next->alone || (next->retry && !next->call.read_only);
     const bool repeats_slot =
         std::ranges::any_of(batch, [&](const Request& other) {
           return other.slot == next->slot &&
@@ -167,9 +168,7 @@ void Activations::StartDeferred(HostedType* host, Env* env) {
   }
 }
 
-void Activations::StartBatch(Actor* actor, Env* env) {
-  FormBatch(actor, env);
-  if (actor->batch.empty()) return;
+RunBatch Activations::BeginRun(Actor* actor, Env* env) {
   HostedType& host = hosts_.at(actor->host);
   RunBatch run{.host = actor->host,
                .activation = actor->id,
@@ -185,6 +184,16 @@ void Activations::StartBatch(Actor* actor, Env* env) {
   ++host.running;
   InspectSoon(&host, *env);
   actor->last_start = env->now;
+  actor->phase = Phase::kRunning;
+  return run;
+}
+
+void Activations::StartBatch(Actor* actor, Env* env) {
+  FormBatch(actor, env);
+  if (actor->batch.empty()) return;
+  const HostedType& host = hosts_.at(actor->host);
+  RunBatch run = BeginRun(actor, env);
+  actor->delivered_last = false;
   run.requests.reserve(actor->batch.size());
   for (const Request& request : actor->batch) {
     run.requests.push_back(request.call);
@@ -198,12 +207,11 @@ void Activations::StartBatch(Actor* actor, Env* env) {
                 Lookup{host.settings.type, actor->key});
     }
   }
-  actor->phase = Phase::kRunning;
   env->Emit(std::move(run));
 }
 
-void Activations::OnBatchRun(BatchRun&& run, Env* env) {
-  Actor* actor = &actors_.at(run.activation);
+// Returns whether the batch has run.
+bool Activations::EndRun(Actor* actor, const BatchRun& run, Env* env) {
   HostedType& host = hosts_.at(actor->host);
   --host.running;
   actor->last_run = env->now;
@@ -213,13 +221,25 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
     actor->has_object = actor->started;
     if (!actor->started) --host.objects;
     actor->last_start = env->now;
-    Requeue(actor, actor->batch.begin(), env);
-    return Advance(actor, env);
+    return false;
   }
   host.stuck = false;
   actor->dirty = run.state.has_value();
-  if (run.broken.has_value()) return OnBroken(actor, *run.broken, env);
+  if (run.broken.has_value()) return false;
   if (!std::exchange(actor->started, true)) host.failed_starts.clear();
+  return true;
+}
+
+void Activations::OnBatchRun(BatchRun&& run, Env* env) {
+  Actor* actor = &actors_.at(run.activation);
+  if (DeliveryAt(*actor, Delivery::Stage::kRunning) != nullptr) {
+    return OnDeliveryRun(actor, std::move(run), env);
+  }
+  if (!EndRun(actor, run, env)) {
+    if (run.broken.has_value()) return OnBroken(actor, *run.broken, env);
+    Requeue(actor, actor->batch.begin(), env);
+    return Advance(actor, env);
+  }
   if (actor->batch.empty()) return Advance(actor, env);  // The name was lost.
   bool writes = false;
   auto request = actor->batch.begin();
@@ -256,22 +276,51 @@ void Activations::Requeue(Actor* actor, Requests::iterator first, Env* env) {
                       actor->batch.end());
 }
 
+void Activations::SetNextState(const Actor& actor, const Env& env,
+                               SaveRecord* save) {
+  if (actor.next_state == nullptr) return;
+  if (actor.state != nullptr && env.cluster_version >= kMessagesSince &&
+      actor.next_state->size() >= env.options.patch_from_bytes) {
+    save->value = MakePatch(*actor.state, *actor.next_state);
+  }
+  if (save->value.has_value()) {
+    save->base = actor.modified;
+  } else {
+    save->value = *actor.next_state;
+  }
+}
+
 void Activations::SendSave(Actor* actor, Env* env) {
   SaveRecord save{hosts_.at(actor->host).settings.type, actor->key,
                   actor->token};
   size_t bytes = kOverheadBytes + actor->key.size();
-  if (actor->next_state != nullptr) {
-    save.value = *actor->next_state;
-    bytes += actor->next_state->size();
+  SetNextState(*actor, *env, &save);
+  if (save.value.has_value()) bytes += save.value->size();
+  if (DeliveryAt(*actor, Delivery::Stage::kSaving) != nullptr) {
+    save.messages = ChangesOf(*actor);
   }
+  std::vector<OutgoingMessage>& outgoing = save.messages.outgoing;
   for (const Request& request : actor->batch) {
     if (request.call.read_only) continue;
     save.calls.push_back({request.call.session, request.slot,
                           request.call.sequence, !request.result.ok(),
                           request.result.text});
     bytes += request.result.text.size();
+    outgoing.insert(outgoing.end(), request.result.outgoing.begin(),
+                    request.result.outgoing.end());
   }
+  for (const OutgoingMessage& out : outgoing) bytes += out.size();
   actor->phase = Phase::kSaving;
+  // The client would hold the command, and so the actor, until its deadline.
+  if (!outgoing.empty() && env->cluster_version < kMessagesSince) {
+    AskForVersion(env);
+    actor->next_state = nullptr;
+    return OnSaveRefused(actor,
+                         Failure{Error::kUnavailable,
+                                 "messages and timers need cluster version 5; "
+                                 "upgrade all nodes"},
+                         env);
+  }
   saves_.emplace(actor->id.value(), bytes);
   save_bytes_ += bytes;
   env->Write({Env::Purpose::kSave, actor->id.value()}, kHostSession,
@@ -283,29 +332,51 @@ void Activations::OnSaved(Actor* actor, const CallResult& result, Env* env) {
   const auto* reply = std::get_if<CommandReply>(&result);
   const Error error = ErrorOf(result);
   if (error == Error::kOk) {
-    if (saved != nullptr) actor->state = std::move(saved);
+    if (saved != nullptr) {
+      actor->state = std::move(saved);
+      if (reply != nullptr) actor->modified = reply->revision;
+    }
     actor->dirty = false;
+    if (actor->has_delivery) OnDeliverySaved(actor, env);
     return CompleteBatch(actor, env);
   }
+  const bool of_messages =
+      reply != nullptr && (reply->detail == kMessageGone ||
+                           reply->detail.starts_with(kTypeNotHosted));
   if (reply != nullptr && !reply->conflicts.empty()) {
     OnConflict(actor, reply->conflicts, env);
   } else if (error == Error::kNoSpace || error == Error::kPermissionDenied ||
-             error == Error::kTooLarge) {
-    // The reads may have seen the refused changes, so they run again.
-    for (auto next = actor->batch.begin(); next != actor->batch.end();) {
-      const auto request = next++;
-      if (request->call.read_only) continue;
-      NoteRefusal(actor, *request);
-      Answer(
-          &actor->batch, request, CallOutcome::kFull,
-          "the host cannot save the actor's state: " + CauseOf(result).detail,
-          env);
-    }
-    Requeue(actor, actor->batch.begin(), env);
+             error == Error::kTooLarge || of_messages) {
+    return OnSaveRefused(actor, result, env);
   } else {
     // A delayed save could overwrite a newer one that has the same token.
     return Stop(actor->id, ActorStopReason::kLost, env);
   }
+  CompleteBatch(actor, env);
+}
+
+// The reads may have seen the refused changes, so they run again. If a message
+// may be the cause, so do the writes, each alone, and only its sender fails.
+void Activations::OnSaveRefused(Actor* actor, const CallResult& result,
+                                Env* env) {
+  if (DeliveryAt(*actor, Delivery::Stage::kSaving) != nullptr) {
+    OnDeliveryRefused(actor, result, env);
+  }
+  Requests& batch = actor->batch;
+  const bool again =
+      batch.size() > 1 && std::ranges::any_of(batch, [](const Request& one) {
+        return !one.result.outgoing.empty();
+      });
+  for (auto next = batch.begin(); next != batch.end();) {
+    const auto request = next++;
+    request->alone |= again && !request->result.outgoing.empty();
+    if (again || request->call.read_only) continue;
+    NoteRefusal(actor, *request);
+    Answer(&batch, request, CallOutcome::kFull,
+           "the host cannot save the actor's state: " + CauseOf(result).detail,
+           env);
+  }
+  Requeue(actor, batch.begin(), env);
   CompleteBatch(actor, env);
 }
 

@@ -26,6 +26,7 @@ void Activations::AddHost(const HostActors& settings) {
   host.settings = settings;
   host.settings.idle = std::clamp(settings.idle, raft::Millis(1), kIdleMax);
   host.session = settings.durable ? kHostSession : kVolatileSession;
+  if (!settings.durable) host.settings.delivery_threads = 0;
   std::set<std::string> names(settings.methods.begin(), settings.methods.end());
   names.insert(settings.reads.begin(), settings.reads.end());
   names.insert("");
@@ -85,6 +86,10 @@ void Activations::Activate(ActorHostId id, const ActorHeader& header,
 
 void Activations::Settle(Env* env) {
   for (auto& [id, host] : hosts_) StartDeferred(&host, env);
+  for (auto& [id, host] : hosts_) {
+    GrantThreads(&host, env);
+    if (!host.intake.asking) AskForDeliveries(&host, env);
+  }
   SendReleases(env);
   for (auto& [id, host] : hosts_) ContinueDrain(&host, env);
   while (!to_save_.empty() && save_bytes_ < env->options.save_bytes_max) {
@@ -183,8 +188,15 @@ void Activations::OnRegistered(Actor* actor, const CallResult& result,
     return Stop(actor->id, ActorStopReason::kLost, env);
   }
   // If the session has ended meanwhile, the command may have used the next one.
-  actor->session = reply->current->pid.session;
-  actor->token = reply->current->revision;
+  BeginActivation(actor, reply->current->pid.session, reply->current->revision,
+                  env);
+}
+
+void Activations::BeginActivation(Actor* actor, SessionId session,
+                                  Revision token, Env* env) {
+  const HostedType& host = hosts_.at(actor->host);
+  actor->session = session;
+  actor->token = token;
   actor->verify_at = env->now + kVerifyInterval;
   AnswerActivators(actor, CallOutcome::kReplied, "", env);
   StopWhenIdleFor(actor, std::max(host.settings.idle, kFirstRequestWait), env);
@@ -209,6 +221,7 @@ void Activations::OnLoaded(Actor* actor, CallResult* result, Env* env) {
   for (Registration& record : reply->registrations) {
     if (auto* bytes = std::get_if<std::string>(&record.value)) {
       actor->state = std::make_shared<const std::string>(std::move(*bytes));
+      actor->modified = record.modified;
     }
   }
   actor->phase = Phase::kIdle;
@@ -216,11 +229,13 @@ void Activations::OnLoaded(Actor* actor, CallResult* result, Env* env) {
 }
 
 void Activations::Advance(Actor* actor, Env* env) {
+  if (actor->has_delivery && StartDelivery(actor, env)) return;
   if (actor->phase == Phase::kIdle && !actor->stop.has_value() &&
       !Defer(actor)) {
     StartBatch(actor, env);
   }
   if (!actor->stop.has_value()) return;
+  if (actor->has_delivery) EndDelivery(actor, {}, env);
   AnswerAll(&actor->queue, CallOutcome::kNoProcess, "", env);
   if (actor->phase != Phase::kIdle) return;
   if (!actor->has_object) return Release(actor);
@@ -301,7 +316,8 @@ void Activations::ContinueDrain(HostedType* host, Env* env) {
 void Activations::Release(Actor* actor) {
   if (actor->session == SessionId()) return Erase(actor);
   actor->phase = Phase::kReleasing;
-  to_release_.push_back(actor->id);
+  // A name that ends before its delivery would count as a crash.
+  if (!actor->has_delivery) to_release_.push_back(actor->id);
 }
 
 // The names of a session that has ended need no command.
@@ -364,13 +380,16 @@ void Activations::OnTick(Env* env) {
     }
   }
   CheckQueues(env);
-  for (auto& [id, host] : hosts_) CheckHealth(&host, env);
+  for (auto& [id, host] : hosts_) {
+    CheckHealth(&host, env);
+    if (host.intake.check_at <= env->now) CheckDeliveries(&host, env);
+  }
   while (!idle_checks_.empty() && idle_checks_.begin()->first <= env->now) {
     Actor* actor = &actors_.at(ActivationId(idle_checks_.begin()->second));
     idle_checks_.erase(idle_checks_.begin());
     if (actor->idle_at > env->now) {
       StopWhenIdleFor(actor, actor->idle_at - env->now, env);
-    } else if (actor->phase == Phase::kIdle && actor->queue.empty()) {
+    } else if (actor->IsIdle()) {
       Stop(actor->id, ActorStopReason::kIdle, env);
     } else {
       StopWhenIdleFor(actor, kFirstRequestWait, env);
@@ -382,7 +401,9 @@ raft::Time Activations::NextDeadline(const Env& env) const {
   raft::Time next =
       idle_checks_.empty() ? raft::Time::Never() : idle_checks_.begin()->first;
   for (const auto& [id, host] : hosts_) {
-    next = std::min({next, host.inspect_at, host.prune_at, host.forgiven_at});
+    next = std::min({next, host.inspect_at, host.prune_at, host.forgiven_at,
+                     host.intake.check_at});
+    if (host.intake.ask_at > env.now) next = std::min(next, host.intake.ask_at);
   }
   if (!queue_checks_.empty()) {
     next = std::min(next, queue_checks_.begin()->first);

@@ -12,6 +12,7 @@
 //     lookup that starts after the handlers have run confirms the token
 //     instead.
 //   - An activation that does not know the result of a save ends.
+//   - A message is removed by the save that stores its effect.
 //
 // Volatile actors skip loading and saving, and run only while the lease is
 // valid.
@@ -61,6 +62,11 @@ class Activations {
   void OnCongestion(CallerCongested change, Env* env);
   void OnHostList(ActorHostId id, HostList list, const Pid& own, Env* env);
   void OnResponse(ClusterResponse&& response, Env* env);
+  void OnDeliveryResponse(ClusterResponse&& response, Env* env);
+  // Only a host that accepts activations takes messages.
+  void SetAccepting(ActorHostId id, bool accepting) {
+    hosts_.at(id).intake.accepting = accepting;
+  }
   // The time or a session has changed.
   void OnTick(Env* env);
   // Sends the commands that waited for a limit. It ends every step.
@@ -86,7 +92,7 @@ class Activations {
   size_t entries() const {
     return hosts_.size() + actors_.size() + idle_checks_.size() +
            queue_checks_.size() + to_register_.size() + to_save_.size() +
-           saves_.size();
+           saves_.size() + deliveries_.size();
   }
 
  private:
@@ -113,6 +119,20 @@ class Activations {
     uint32_t sent = 0;
     uint64_t omitted = 0;
   };
+  // How a host gets deliveries. It has one Due or Take outstanding at most.
+  struct Intake {
+    bool accepting = false;
+    bool asking = false;
+    bool own_only = false;  // it had no room for an actor of the last offer
+    bool cluster_full = false;
+    raft::Time ask_at;
+    std::vector<ActivationId> taking;  // as in the Take; 0: only closes
+    std::set<ActivationId> open;       // the actors that have a delivery
+    size_t behind_calls = 0;           // of those, at the last check
+    size_t threads = 0;                // that deliveries use or have reserved
+    std::list<ActivationId> waiting;   // for a thread
+    raft::Time check_at = raft::Time::Never();
+  };
   struct HostedType {
     HostActors settings;
     uint32_t session = 0;  // the number of the session that holds the names
@@ -138,6 +158,7 @@ class Activations {
     std::map<std::string, Declined> declined;
     raft::Time prune_at = raft::Time::Never();  // `declined`
     std::map<ActorReport::Kind, ReportLimit> reports;
+    Intake intake;
   };
   struct Request {
     CallTicket ticket;
@@ -147,7 +168,8 @@ class Activations {
     uint64_t round = 0;
     raft::Time arrived;
     ActorHostId host;
-    size_t method = 0;  // in HostedType::methods
+    size_t method = 0;   // in HostedType::methods
+    bool alone = false;  // the cluster has refused its batch
     ActorResult result;
   };
   using Requests = std::list<Request>;
@@ -168,6 +190,24 @@ class Activations {
     kStopping,
     kReleasing,
   };
+  struct Delivery {
+    enum class Stage : uint8_t {
+      kTaking,
+      kReading,
+      kWaiting,  // for its turn and a thread
+      kRunning,
+      kSaving,
+      kEnding,  // it returns the messages that have not run
+    };
+    Stage stage = Stage::kTaking;
+    raft::Time since;
+    bool has_thread = false;
+    bool listed = false;  // in Intake::waiting
+    bool singly = false;  // the cluster has refused a batch of it
+    std::vector<SharedMessage> messages;   // that are still taken
+    std::set<std::string> changed_timers;  // by calls
+    std::vector<ActorResult> results;      // of the first messages
+  };
   struct Actor {
     ActivationId id;
     ActorHostId host;
@@ -185,6 +225,7 @@ class Activations {
     Revision token;
     SharedText state;       // committed
     SharedText next_state;  // of the batch; null: unchanged
+    Revision modified;      // of the record with `state`
     raft::Time idle_at;
     raft::Time idle_check;  // its entry in idle_checks_
     raft::Time verify_at;
@@ -195,6 +236,8 @@ class Activations {
     bool last_resort = false;  // all hosts had refused it
     bool starved = false;      // its last batch got no thread in time
     bool released_early = false;
+    bool has_delivery = false;  // in deliveries_
+    bool delivered_last = false;
     raft::Time stays_until;    // although another host has the called method
     raft::Time reported_hung;  // the start of that handler
     std::vector<CallTicket> activators;
@@ -205,8 +248,10 @@ class Activations {
     Pid process() const { return {session, id.value()}; }
     // A new activation first gets time to receive its call.
     bool CanMakeRoom(raft::Time now) const {
-      return durable && (has_object || now >= verify_at) &&
-             phase == Phase::kIdle && queue.empty();
+      return durable && (has_object || now >= verify_at) && IsIdle();
+    }
+    bool IsIdle() const {
+      return phase == Phase::kIdle && queue.empty() && !has_delivery;
     }
   };
 
@@ -215,6 +260,8 @@ class Activations {
   void Advance(Actor* actor, Env* env);  // may erase the actor
   void OnRegistered(Actor* actor, const CallResult& result, Env* env);
   void OnLoaded(Actor* actor, CallResult* result, Env* env);
+  void BeginActivation(Actor* actor, SessionId session, Revision token,
+                       Env* env);
   void StopWhenIdleFor(Actor* actor, raft::Duration time, Env* env);
   void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
   void ContinueDrain(HostedType* host, Env* env);
@@ -230,9 +277,14 @@ class Activations {
   // activation_batches.cc: requests, batches and commits.
   void FormBatch(Actor* actor, Env* env);
   void StartBatch(Actor* actor, Env* env);
+  RunBatch BeginRun(Actor* actor, Env* env);
+  bool EndRun(Actor* actor, const BatchRun& run, Env* env);
   bool Defer(Actor* actor);
   void StartDeferred(HostedType* host, Env* env);
   void SendSave(Actor* actor, Env* env);
+  static void SetNextState(const Actor& actor, const Env& env,
+                           SaveRecord* save);
+  void OnSaveRefused(Actor* actor, const CallResult& result, Env* env);
   void Requeue(Actor* actor, Requests::iterator first, Env* env);
   void OnSaved(Actor* actor, const CallResult& result, Env* env);
   void OnConflict(Actor* actor, const std::vector<CallConflict>& conflicts,
@@ -244,6 +296,32 @@ class Activations {
                  Env* env);
   static void NoteRefusal(Actor* actor, const Request& request);
   static bool FollowsRefusal(const Actor& actor, const Request& request);
+
+  // activation_taking.cc: how a host gets messages.
+  void AskForVersion(Env* env);
+  void AskForDeliveries(HostedType* host, Env* env);
+  void OnDue(HostedType* host, CallResult* result, Env* env);
+  // Returns 0 if the host cannot take the actor now.
+  ActivationId PrepareTaking(HostedType* host, const DueActor& due, Env* env);
+  void OnTaken(HostedType* host, const CallResult& result, Env* env);
+  void PauseTaking(HostedType* host, const CallResult& result, Env* env);
+
+  // activation_deliveries.cc: how an actor runs and commits its messages.
+  void OnDeliveryRead(Actor* actor, CallResult* result, Env* env);
+  bool StartDelivery(Actor* actor, Env* env);
+  void GrantThreads(HostedType* host, Env* env);
+  void CheckDeliveries(HostedType* host, Env* env);
+  void OnDeliveryRun(Actor* actor, BatchRun&& run, Env* env);
+  MessageChanges ChangesOf(const Actor& actor) const;
+  void OnDeliverySaved(Actor* actor, Env* env);
+  void OnDeliveryRefused(Actor* actor, const CallResult& result, Env* env);
+  void FailDelivery(Actor* actor, const std::string& why, Env* env);
+  void EndDelivery(Actor* actor, MessageChanges changes, Env* env);
+  void CloseDelivery(Actor* actor);
+  void ReturnThread(Actor* actor);
+  void NoteResults(const Actor& actor, Env* env);
+  // Returns nullptr unless the actor has a delivery at this stage.
+  Delivery* DeliveryAt(const Actor& actor, Delivery::Stage stage);
 
   // activation_overload.cc: what gives way when there is too much work.
   raft::Time LatestStart(const Request& request, raft::Time now) const;
@@ -277,6 +355,8 @@ class Activations {
 
   std::map<ActorHostId, HostedType> hosts_;
   std::map<ActivationId, Actor> actors_;
+  std::map<ActivationId, Delivery> deliveries_;
+  raft::Time version_check_at_;  // Never while one is outstanding
   std::set<std::pair<raft::Time, uint64_t>> idle_checks_;
   std::set<std::pair<raft::Time, uint64_t>> queue_checks_;
   // The actors that have requests from each congested connection.

@@ -42,8 +42,13 @@ Failure CauseOf(const CallResult& result) {
         }
       },
       result);
-  if (cause.error == Error::kNoSpace &&
-      cause.detail.find(kTooManySessions) == std::string::npos) {
+  if (cause.detail.starts_with(kTooManyMessages)) {
+    cause.detail += " (see `registryctl messages list`)";
+  } else if (cause.error == Error::kNotFound &&
+             cause.detail.starts_with(kTypeNotHosted)) {
+    cause.detail = "no program has ever hosted the recipient's " + cause.detail;
+  } else if (cause.error == Error::kNoSpace &&
+             cause.detail.find(kTooManySessions) == std::string::npos) {
     cause.detail =
         "the cluster has no memory or disk space left for it (see `registryctl "
         "status` and the metric raregistry_records_full)";

@@ -36,6 +36,7 @@ struct ActorEnvironment {
   raft::Time now;
   ActorSessions sessions;
   OwnAddress own;
+  raft::Version cluster_version;  // at least; 0 until a durable host has asked
   uint64_t last_process = kFirstActorProcess;
   ActorEffects effects;  // empty between steps
 };

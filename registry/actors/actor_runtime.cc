@@ -83,7 +83,10 @@ void ActorRuntime::Parts::On(raft::Tick tick) {
 void ActorRuntime::Parts::On(const ActorSessions& sessions) {
   const ActorSessions before = std::exchange(env.sessions, sessions);
   calls.OnSession(before.ids[kCallerSession], &env);
-  if (Differ(before.founding, sessions.founding)) calls.ForgetLocations(&env);
+  if (Differ(before.founding, sessions.founding)) {
+    calls.ForgetLocations(&env);
+    env.cluster_version = raft::Version();
+  }
   activations.OnTick(&env);
   AdvanceHosts();
 }
@@ -109,6 +112,12 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
     case kConfirm:
     case kVerify:
       return activations.OnResponse(std::move(response), &env);
+    case kVersion:
+    case kDue:
+    case kTake:
+    case kReadDelivery:
+    case kEndDelivery:
+      return activations.OnDeliveryResponse(std::move(response), &env);
     case kSetUpHost:
       hosts.at(ActorHostId(response.tag.id))
           .entry.OnResponse(response.result, &env);
@@ -233,6 +242,7 @@ void ActorRuntime::Parts::AdvanceHosts() {
       lists_changed = true;
     }
     ActorHostChanged status{id, StateOf(host)};
+    activations.SetAccepting(id, status.state == ActorHostState::kAccepting);
     if (status.state == ActorHostState::kWaiting) {
       status.why = host.entry.trouble();
       if (activations.IsOutranked(id)) {

@@ -50,6 +50,11 @@ struct RequestTag {
     kConfirm,
     kVerify,
     kRelease,  // Activations
+    kVersion,
+    kDue,
+    kTake,
+    kReadDelivery,
+    kEndDelivery,  // Activations, for messages
   };
   Purpose purpose = Purpose::kLocate;
   uint64_t id = 0;

@@ -29,7 +29,9 @@
 
 namespace raregistry::registry {
 
-inline constexpr size_t kMethodBytesMax = 64;
+// The limits of what one handler sends.
+inline constexpr size_t kHandlerSendsMax = 256;
+inline constexpr size_t kHandlerSendBytesMax = 64 << 10;
 inline constexpr size_t kActorTypeBytesMax =
     kRegistryNameBytesMax - kActorHostsSuffix.size();
 // The beginning of a MessageDone's text. The address follows.
@@ -61,6 +63,7 @@ struct ActorsOptions {
   // A call ends when so many hosts have died with it. 0 means no limit.
   uint64_t host_crashes_max = 3;
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
+  size_t patch_from_bytes = 256;  // smaller states are always logged whole
 };
 
 // ------------------------------------------------- events of the application
@@ -81,9 +84,18 @@ struct HostActors {
   // Otherwise a burst would start more handlers than the thread pool lets wait.
   uint64_t batches_max = 128;
   std::vector<std::string> methods = {};  // the reads and the writes
+  // How many deliveries of messages may run at once. With 0, it takes none.
+  uint64_t delivery_threads = 0;
   bool operator==(const HostActors&) const = default;
-  RAREGISTRY_FIELDS(host, type, durable, reads, idle, max_active,
-                    moves_per_second, move_volatile, batches_max, methods)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("host", host), f("type", type), f("durable", durable), f("reads", reads),
+        f("idle", idle), f("max_active", max_active),
+        f("moves_per_second", moves_per_second),
+        f("move_volatile", move_volatile), f("batches_max", batches_max),
+        f("methods", methods);
+    if (delivery_threads > 0) f("delivery_threads", delivery_threads);
+  }
 };
 // May be repeated, also after the host has drained.
 struct DrainActors {
@@ -97,15 +109,21 @@ struct DrainActors {
 struct ActorResult {
   enum class Status : uint8_t {
     kOk,
-    kThrew,   // it may have changed the state before it failed
-    kNotRun,  // the method is unknown, or the request cannot be decoded
+    kThrew,    // it may have changed the state before it failed
+    kNotRun,   // the method is unknown, or the request cannot be decoded
+    kSkipped,  // a message after a failure in its queue, or a changed timer
   };
   Status status = Status::kOk;
   std::string text;     // the output, or the cause of the failure
   raft::Duration took;  // set by ExecuteBatch
+  std::vector<OutgoingMessage> outgoing = {};
   bool ok() const { return status == Status::kOk; }
   bool operator==(const ActorResult&) const = default;
-  RAREGISTRY_FIELDS(status, text, took)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("status", status), f("text", text), f("took", took);
+    if (!outgoing.empty()) f("outgoing", outgoing);
+  }
 };
 // The response to RunBatch, as ExecuteBatch (batch_execution.h) returns it.
 struct BatchRun {
@@ -168,6 +186,7 @@ struct ActorHostChanged {
 
 // Immutable bytes that the threads of handlers share with the Program.
 using SharedText = std::shared_ptr<const std::string>;
+using SharedMessage = std::shared_ptr<const ActorMessage>;
 
 struct ActorRequest {
   std::string method;
@@ -178,6 +197,7 @@ struct ActorRequest {
   Sequence sequence;
   raft::Time deadline = raft::Time::Never();  // the caller's
   raft::Time begin_by = raft::Time::Never();  // later, it could not finish
+  SharedMessage message = nullptr;            // null for a call
   // Is the same in every execution of a call, and differs between calls.
   std::string CallIdText() const;
   RAREGISTRY_FIELDS(method, read_only, session, sequence)
@@ -201,6 +221,8 @@ struct RunBatch {
   raft::Time begin_by = raft::Time::Never();  // no handler begins from then on
   std::vector<ActorRequest> requests;
   raft::Duration time = kBatchTime;
+  // Its requests are messages. It gets a thread before the waiting calls.
+  bool is_delivery() const { return requests.front().message != nullptr; }
   RAREGISTRY_FIELDS(host, activation, key, token, first, reload, requests)
 };
 

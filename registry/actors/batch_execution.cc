@@ -6,12 +6,20 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
 namespace {
 
 constexpr size_t kCauseBytesMax = 4 << 10;
+constexpr std::string_view kCannotSend = "a message or timer is invalid: ";
 constexpr size_t kBatchResponseBytes = kSavedResponsesBytesMax - kValueBytesMax;
+// A batch that sends ends sooner, so that one more handler still fits into the
+// log entry, and into kOutgoingMax.
+constexpr size_t kSendingBatchBytes = 32 << 10;
+constexpr size_t kBytesPerSend = 64;
+static_assert(kSendingBatchBytes / kBytesPerSend + kHandlerSendsMax <=
+              kOutgoingMax);
 
 std::string_view BytesOf(const SharedText& text) {
   return text == nullptr ? std::string_view() : std::string_view{*text};
@@ -40,12 +48,58 @@ bool LoadState(std::string_view bytes, ActorObject* object, BatchRun* run) {
                  "the actor's state cannot be loaded: ", run);
 }
 
+// The cluster would refuse the whole batch for one invalid message.
+ActorResult WithValidSends(ActorResult result) {
+  const auto fail = [](const auto&... why) {
+    return ActorResult{ActorResult::Status::kThrew,
+                       absl::StrCat(std::string(kCannotSend), why...)};
+  };
+  if (!result.ok()) result.outgoing.clear();
+  size_t bytes = 0;
+  for (const OutgoingMessage& out : result.outgoing) {
+    std::string field;
+    const Error error = ValidateOutgoing(out, &field);
+    if (error != Error::kOk) {
+      return fail(
+          "its ", field == "registry" ? "type" : field,
+          error == Error::kTooLarge ? " exceeds the limit" : " is empty");
+    }
+    bytes += out.size();
+  }
+  if (result.outgoing.size() <= kHandlerSendsMax &&
+      bytes <= kHandlerSendBytesMax) {
+    return result;
+  }
+  return fail("the handler sent ", result.outgoing.size(), " messages with ",
+              bytes, " bytes, and the limits are ", kHandlerSendsMax, " and ",
+              kHandlerSendBytesMax);
+}
+
+// Whether an earlier handler of the batch has failed in the message's queue, or
+// has cancelled or replaced this timer.
+bool IsSkipped(const ActorMessage& message, const RunBatch& batch,
+               const BatchRun& run) {
+  for (size_t i = 0; i < run.results.size(); ++i) {
+    const ActorResult& earlier = run.results[i];
+    if (!earlier.ok() && message.SharesQueueWith(*batch.requests[i].message)) {
+      return true;
+    }
+    if (message.kind == ActorMessage::Kind::kTimer &&
+        std::ranges::count(earlier.outgoing, message.source,
+                           &OutgoingMessage::timer) > 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // The new state is decoded again, so that a state which no later activation
 // could load is never committed.
 ActorResult RunDurableWrite(const RunBatch& batch, const ActorRequest& request,
                             ActorObject* object, BatchRun* run) {
   ActorResult result =
       Limited(object->Handle(request), "response", kValueBytesMax);
+  if (!result.outgoing.empty()) result = WithValidSends(std::move(result));
   if (result.ok()) {
     ActorResult state = Limited(object->Encode(), "state", kValueBytesMax);
     ActorResult loaded = state.ok() ? object->Load(state.text) : state;
@@ -62,7 +116,13 @@ ActorResult RunDurableWrite(const RunBatch& batch, const ActorRequest& request,
 
 }  // namespace
 
+// The time makes a message's ID unique across clusters. Unlike the founding ID,
+// it survives a restore.
 std::string ActorRequest::CallIdText() const {
+  if (message != nullptr) {
+    return absl::StrCat("m", absl::Hex(message->sent.micros()), "-",
+                        message->id.value());
+  }
   return absl::StrCat(absl::Hex(founding.value()), "-", session.value(), "-",
                       sequence.value());
 }
@@ -87,21 +147,30 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
     return run;
   }
   size_t bytes = 0;
+  size_t bytes_max = kBatchResponseBytes;
   const raft::Time start = object->Now();
   raft::Time now = start;
   for (const ActorRequest& request : batch.requests) {
-    if (bytes >= kBatchResponseBytes || run.broken.has_value() || too_late()) {
+    if (bytes >= bytes_max || run.broken.has_value() || too_late()) {
       break;
     }
     // The start hook does not count as waiting.
     const bool late = now >= request.deadline ||
                       (run.results.empty() ? taken : now) >= request.begin_by;
     if (late || now - start >= batch.time) break;
+    if (request.message && IsSkipped(*request.message, batch, run)) {
+      run.results.push_back({ActorResult::Status::kSkipped});
+      continue;
+    }
     run.results.push_back(
         batch.durable && !request.read_only
             ? RunDurableWrite(batch, request, object, &run)
             : Limited(object->Handle(request), "response", kMessageBytesMax));
     bytes += run.results.back().text.size();
+    for (const OutgoingMessage& out : run.results.back().outgoing) {
+      bytes += kBytesPerSend + out.size();
+      bytes_max = kSendingBatchBytes;
+    }
     const raft::Time before = std::exchange(now, object->Now());
     run.results.back().took = now - before;
   }
@@ -115,10 +184,14 @@ bool IsHandlersOwnFailure(std::string_view text) {
     return text.starts_with(prefix) &&
            text.find(" bytes, and the limit is ") != std::string_view::npos;
   };
-  constexpr std::array<std::string_view, 6> kOthers = {
-      "there is no method \"",         "the call is malformed",
-      "the request cannot be decoded", "the response cannot be encoded",
-      "the state cannot be encoded",   "the state cannot be decoded"};
+  constexpr std::array<std::string_view, 7> kOthers = {
+      kCannotSend,
+      "there is no method \"",
+      "the call is malformed",
+      "the request cannot be decoded",
+      "the response cannot be encoded",
+      "the state cannot be encoded",
+      "the state cannot be decoded"};
   return !exceeds("the response has ") && !exceeds("the state has ") &&
          std::ranges::none_of(kOthers, [&](std::string_view other) {
            return text.starts_with(other);

@@ -84,6 +84,9 @@ void HostEntry::Send(Step step, uint32_t session, CallBody body,
 }
 
 void HostEntry::OnResponse(const CallResult& result, ActorEnvironment* env) {
+  if (const auto* status = std::get_if<StatusReply>(&result)) {
+    env->cluster_version = std::max(env->cluster_version, status->version);
+  }
   Failure why = Apply(
       std::exchange(pending_, std::nullopt).value_or(Step::kRemove), result);
   if (why.error == Error::kOk) return;

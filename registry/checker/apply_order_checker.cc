@@ -232,6 +232,8 @@ Violation ApplyOrderChecker::ReadReturned(CallNumber call,
     const auto refused = RefusedByLimits(operation);
     if (refused.has_value() && *refused == reply) return std::nullopt;
   }
+  // It is only a hint, which the leader gives without asking a majority.
+  if (std::holds_alternative<DueActors>(operation)) return std::nullopt;
   if (reply.revision < floor) {
     return "stale: " + what + " was answered as of " + Number(reply.revision) +
            ", but was called after an answer had shown " + Number(floor);
@@ -313,6 +315,16 @@ Violation ApplyOrderChecker::JudgeRead(const ReadOperation& operation,
     }
   }
   expected.age = reply.age;
+  if (expected.messages.has_value() && reply.messages.has_value()) {
+    // The node adds these to the state's response.
+    const auto& list = std::get<ListMessages>(operation);
+    MessagePage& page = *expected.messages;
+    page.now = reply.messages->now;
+    if (list.token == Revision()) {
+      page.totals = model_.TotalsAt(list.registry, reply.revision);
+      page.totals.longest_wait = reply.messages->totals.longest_wait;
+    }
+  }
   if (reply != expected) {
     return Differs(what, raft::Describe(reply), raft::Describe(expected));
   }

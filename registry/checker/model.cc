@@ -74,6 +74,9 @@ void Model::Forget(raft::Index index) {
   for (auto& [name, registry] : registries_) {
     registry.registrations.Forget(index);
     for (auto& [key, versions] : registry.records) versions.Forget(index);
+    for (auto it = registry.messages.begin(); it != registry.messages.end();) {
+      it = it->second.Forget(index) ? registry.messages.erase(it) : ++it;
+    }
     registry.changes.erase(registry.changes.begin(),
                            registry.changes.upper_bound(index));
     for (auto it = registry.keys.begin(); it != registry.keys.end();) {
@@ -91,6 +94,7 @@ CommandReply Model::Apply(raft::Index index, const Command& command) {
   CHECK_LT(applied_, index);
   applied_ = index;
   by_ = command.by;
+  stamp_ = command.stamp;
   CommandReply reply;
   // Below version 4 an identity is ignored, whatever its length.
   std::optional<Command> anonymous;

@@ -63,6 +63,14 @@ class Model {
   void ForEachIn(const std::string& registry, const KeyRange& range,
                  raft::Index at, const SeeRegistration& f) const;
 
+  // Calls f(key, message) for the messages stored at `at`, by key and ID.
+  using SeeMessage =
+      std::function<void(const std::string& key, const ActorMessage&)>;
+  void ForEachMessage(const std::string& type, const KeyRange& range,
+                      raft::Index at, const SeeMessage& f) const;
+  // Without `longest_wait`, which depends on the node's clock.
+  MessageTotals TotalsAt(const std::string& type, raft::Index at) const;
+
   // The identity that a response must report for a session, open or ended.
   ProgramIdentity IdentityOf(SessionId session) const {
     const auto found = identities_.find(session);
@@ -82,6 +90,12 @@ class Model {
  private:
   using Holders = std::vector<Registration>;  // in order of revision
   using Described = std::map<std::string, Registration>;
+  using Mailbox = std::map<ActorMessageId, ActorMessage>;
+  struct LastInterruption {
+    SessionId session;
+    ClusterTime time;
+    bool cautious;
+  };
   struct RegistryModel {
     RegistryKind kind = RegistryKind::kUnique;
     raft::Index created;
@@ -93,6 +107,9 @@ class Model {
     std::map<std::string, Versions<Holders>> keys;
     Versions<uint64_t> registrations;
     std::map<raft::Index, std::vector<RegistrationChange>> changes;
+    std::map<std::string, Mailbox> mailboxes;  // at present; none is empty
+    std::map<MessagePlace, Versions<std::optional<ActorMessage>>> messages;
+    std::optional<LastInterruption> interruption;
   };
   struct SessionModel {
     std::string nonce;
@@ -160,6 +177,9 @@ class Model {
   CommandReply Do(raft::Index index, SessionId, const TakeAdminSecret& op);
   CommandReply Do(raft::Index index, SessionId session, const SaveRecord& op);
   CommandReply Do(raft::Index index, SessionId session, const ForceRelease& op);
+  CommandReply Do(raft::Index index, SessionId session, const SendToActor& op);
+  CommandReply Do(raft::Index, SessionId session, const TakeMessages& op);
+  CommandReply Do(raft::Index, SessionId, const ResolveMessages& op);
   std::optional<CommandReply> RefusedByReceipts(raft::Index index,
                                                 const SaveRecord& op) const;
   CommandReply ActIn(SessionId id, raft::Index index, const ActFor& op);
@@ -176,6 +196,26 @@ class Model {
   CommandReply DoFor(raft::Index index, SessionId session, const T& op) {
     return Do(index, session, op);
   }
+
+  // model_messages.cc. These act at the entry that is being applied.
+  void Store(RegistryModel* type, const std::string& key,
+             ActorMessage message) const;
+  void Erase(RegistryModel* type, const std::string& key,
+             ActorMessageId id) const;
+  static const Mailbox& MailboxOf(const RegistryModel& type,
+                                  const std::string& key);
+  bool WasHosted(const std::string& type) const;
+  std::optional<CommandReply> RefusedByMessages(const SaveRecord& op) const;
+  void SaveMessages(RegistryModel* type, const SaveRecord& op);
+  void Settle(RegistryModel* type, const SaveRecord& op);
+  // Returns whether the actor had a delivery, interrupted or not.
+  bool CloseIfInterrupted(RegistryModel* type, const std::string& key,
+                          Revision token);
+  bool MustWaitForOthers(const RegistryModel& type, SessionId session) const;
+  bool IsReplaceable(const std::string& type, const std::string& key,
+                     const Registration& holder);
+  bool Take(SessionId session, const std::string& name,
+            const TakeMessages::Actor& actor);
 
   // `why` registrations go, if some do.
   void SetHolders(raft::Index index, RegistryModel* registry,
@@ -203,6 +243,11 @@ class Model {
   ReadReply Answer(const Sessions& op, raft::Index at) const;
   ReadReply Answer(const ListAccounts& op, raft::Index at) const;
   ReadReply Answer(const ListRecords& op, raft::Index at) const;
+  ReadReply Answer(const ListMessages& op, raft::Index at) const;
+  ReadReply DeliveryAt(const ListMessages& op, raft::Index at) const;
+  ReadReply Answer(const DueActors&, raft::Index at) const {
+    return Answer(Backup(), at);
+  }
   ReadReply Answer(const Backup&, raft::Index) const {
     return {.error = Error::kInvalid,
             .detail = "operation"};  // not the state's
@@ -230,7 +275,8 @@ class Model {
   Versions<AccountTable> accounts_;
   std::set<std::string> taken_;
   std::map<SessionId, Versions<Revision>> owners_;
-  Revision by_;  // of the command that is applied
+  Revision by_;        // of the command that is applied
+  ClusterTime stamp_;  // likewise
 };
 
 // The limits of docs/internals/operations.md for a command (those checked when

@@ -60,6 +60,10 @@ CommandReply Model::ActIn(SessionId id, raft::Index index, const ActFor& op) {
   if (op.held != Revision(0) && op.held != session.held) {
     return Refuse(Error::kConflict, "held");
   }
+  const auto* send = std::get_if<SendToActor>(&op.what);
+  if (send != nullptr && send->session != SessionId() && send->session != id) {
+    return Refuse(Error::kNotFound, "session");
+  }
   if (n != 0 && n < session.mark) return Refuse(Error::kConflict, "sequence");
   if (const auto kept = session.replies.find(n);
       n != 0 && kept != session.replies.end()) {

@@ -106,6 +106,59 @@ MaybeRefusal CheckArguments(const ForceRelease& op) {
   if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
   return CheckValue(op.record.value_or(""));
 }
+template <typename T>
+MaybeRefusal CheckMessage(const T& message) {
+  if (auto refusal = CheckText(message.method, 64, "method")) return refusal;
+  if (CheckValue(message.request)) return Refusal{Error::kTooLarge, "request"};
+  if (message.delay.value() < 0) return Refusal{Error::kInvalid, "delay"};
+  if (message.delay.value() <= 3653 * kDayUs) return std::nullopt;
+  return Refusal{Error::kTooLarge, "delay"};
+}
+MaybeRefusal CheckArguments(const SendToActor& op) {
+  if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
+  return CheckMessage(op);
+}
+template <typename T>
+MaybeRefusal CheckKeys(const std::string& registry, const std::vector<T>& all,
+                       size_t max, const std::string& what) {
+  if (auto refusal = CheckText(registry, 255, "registry")) return refusal;
+  if (all.size() > max) return Refusal{Error::kTooLarge, what};
+  for (const T& one : all) {
+    if (auto refusal = CheckPlace(registry, one.key)) return refusal;
+  }
+  return std::nullopt;
+}
+MaybeRefusal CheckArguments(const TakeMessages& op) {
+  return CheckKeys(op.registry, op.actors, 64, "actors");
+}
+MaybeRefusal CheckArguments(const ResolveMessages& op) {
+  return CheckKeys(op.registry, op.messages, 128, "messages");
+}
+MaybeRefusal CheckPatchAndMessages(const SaveRecord& op) {
+  using Kind = OutgoingMessage::Kind;
+  const MessageChanges& changes = op.messages;
+  if (op.base != Revision() && op.value.value_or("").empty()) {
+    return Refusal{Error::kInvalid, "base"};
+  }
+  if (changes != MessageChanges() && op.token == Revision()) {
+    return Refusal{Error::kInvalid, "token"};
+  }
+  if (changes.outgoing.size() > 1024 ||
+      changes.done.size() + changes.failed.size() > 64) {
+    return Refusal{Error::kTooLarge, "messages"};
+  }
+  for (const OutgoingMessage& out : changes.outgoing) {
+    MaybeRefusal refusal = out.kind == Kind::kSend
+                               ? CheckPlace(out.registry, out.key)
+                               : CheckText(out.timer, 64, "timer");
+    if (!refusal && out.kind != Kind::kCancelTimer) refusal = CheckMessage(out);
+    if (refusal) return refusal;
+  }
+  for (const FailedMessage& failed : changes.failed) {
+    if (failed.error.size() > 256) return Refusal{Error::kTooLarge, "error"};
+  }
+  return std::nullopt;
+}
 MaybeRefusal CheckArguments(const SaveRecord& op) {
   if (auto refusal = CheckPlace(op.registry, op.key)) return refusal;
   if (auto refusal = CheckValue(op.value.value_or(""))) return refusal;
@@ -121,7 +174,7 @@ MaybeRefusal CheckArguments(const SaveRecord& op) {
     bytes += call.response.size();
   }
   if (bytes > kResponsesBytes) return Refusal{Error::kTooLarge, "responses"};
-  return std::nullopt;
+  return CheckPatchAndMessages(op);
 }
 MaybeRefusal CheckArguments(const StayOpen&) { return std::nullopt; }
 MaybeRefusal CheckArguments(const ActFor& op) {
@@ -131,11 +184,12 @@ MaybeRefusal CheckArguments(const ActFor& op) {
   }
   if (auto refusal = CheckIdentity(op.identity)) return refusal;
   const auto* save = std::get_if<SaveRecord>(&op.what);
-  if (save != nullptr && !save->calls.empty()) {
+  if (save != nullptr && (!save->calls.empty() || save->extended())) {
     return Refusal{Error::kInvalid, "calls"};
   }
-  const bool updates =
-      save != nullptr || std::holds_alternative<UpdateValue>(op.what);
+  const bool updates = save != nullptr ||
+                       std::holds_alternative<UpdateValue>(op.what) ||
+                       std::holds_alternative<SendToActor>(op.what);
   if (op.sequence.value() != 0 && !updates) {
     return Refusal{Error::kInvalid, "sequence"};
   }
@@ -244,6 +298,19 @@ MaybeRefusal CheckArguments(const List& op) {
 MaybeRefusal CheckArguments(const ListRecords& op) {
   if (auto refusal = CheckRange(op.registry, op.range)) return refusal;
   return CheckArguments(Keys{.registry = op.registry, .after = op.after});
+}
+MaybeRefusal CheckArguments(const DueActors& op) {
+  return CheckText(op.registry, 255, "registry");
+}
+MaybeRefusal CheckArguments(const ListMessages& op) {
+  if (auto refusal = CheckRange(op.registry, op.range)) return refusal;
+  if (op.after.has_value() && op.after->key.size() > 1024) {
+    return Refusal{Error::kTooLarge, "after"};
+  }
+  if (op.token != Revision() && op.range != KeyRange::OfKey(op.range.from)) {
+    return Refusal{Error::kInvalid, "range"};
+  }
+  return std::nullopt;
 }
 MaybeRefusal CheckArguments(const CountRange& op) {
   return CheckRange(op.registry, op.range);

@@ -135,6 +135,9 @@ CommandReply Model::Do(raft::Index index, SessionId, const DropRegistry& op) {
       return Refuse(Error::kConflict, "records");
     }
   }
+  if (!found->second.mailboxes.empty()) {
+    return Refuse(Error::kConflict, "messages");
+  }
   found->second.dropped = index;
   dropped_.emplace_back(op.registry, std::move(found->second));
   registries_.erase(found);

@@ -9,6 +9,41 @@
 #include "registry/checker/model_rules.h"
 
 namespace raregistry::registry::checker {
+namespace {
+
+// Returns nullopt if the patch is malformed.
+std::optional<std::string> Patched(const std::string& base,
+                                   const std::string& patch) {
+  size_t at = 0;
+  bool valid = true;
+  const auto number = [&] {
+    size_t value = 0;
+    for (size_t weight = 1; weight <= 128 * 128 && at < patch.size();
+         weight *= 128) {
+      const auto byte = static_cast<uint8_t>(patch[at++]);
+      value += byte % 128 * weight;
+      if (byte < 128 && value <= 65'536) return value;
+      if (byte < 128) break;
+    }
+    valid = false;
+    return size_t{0};
+  };
+  const size_t size = number();
+  std::string result;
+  while (valid && at < patch.size() && result.size() <= size) {
+    const size_t literal = number();
+    result += patch.substr(at, literal);
+    at += literal;
+    const size_t length = number();
+    const size_t offset = number();
+    if (offset + length > base.size()) return std::nullopt;
+    result += base.substr(offset, length);
+  }
+  if (!valid || size == 0 || result.size() != size) return std::nullopt;
+  return result;
+}
+
+}  // namespace
 
 CommandReply Model::Do(raft::Index index, SessionId session,
                        const SaveRecord& op) {
@@ -29,6 +64,15 @@ CommandReply Model::Do(raft::Index index, SessionId session,
     return reply;
   }
   if (auto refusal = RefusedByReceipts(index, op)) return *std::move(refusal);
+  if (auto refusal = RefusedByMessages(op)) return *std::move(refusal);
+  std::optional<std::string> value = op.value;
+  if (op.base != Revision()) {
+    const auto& [stored, modified] = registry.records[op.key].Latest();
+    if (modified != op.base) return Refuse(Error::kConflict, "base");
+    value = Patched(stored, *op.value);
+    if (!value.has_value()) return Refuse(Error::kInvalid, "patch");
+  }
+  SaveMessages(&registry, op);
   for (const SavedCall& call : op.calls) {
     sessions_.at(call.session).receipts[{op.registry, call.slot}] = call;
   }
@@ -39,7 +83,7 @@ CommandReply Model::Do(raft::Index index, SessionId session,
     reply.removed = versions.Latest().first.empty() ? 0 : 1;
     versions.Set(index, {});
   } else {
-    versions.Set(index, {*op.value, index});
+    versions.Set(index, {*value, index});
   }
   return reply;
 }

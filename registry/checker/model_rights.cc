@@ -43,8 +43,8 @@ template <typename T>
 Need NeedsFor(const T& op) {
   if constexpr (std::is_same_v<T, OpenSession>) {
     return {.right = Right::kRead, .partly = true};
-  } else if constexpr (std::is_same_v<T, SetMetadata> ||
-                       std::is_same_v<T, DropRegistry>) {
+  } else if constexpr (kIsOneOf<T, SetMetadata, DropRegistry,
+                                ResolveMessages>) {
     return {.right = Right::kAdmin, .registry = op.registry};
   } else if constexpr (std::is_same_v<T, CreateRegistry>) {
     return {.right = Right::kWrite, .registry = op.registry, .partly = true};
@@ -62,6 +62,12 @@ Need NeedsFor(const T& op) {
     return {.right = op.token == Revision(0) ? Right::kAdmin : Right::kWrite,
             .registry = op.registry,
             .range = op.calls.empty() ? KeyRange::OfKey(op.key) : KeyRange()};
+  } else if constexpr (std::is_same_v<T, SendToActor>) {
+    return {.right = Right::kCall,
+            .registry = op.registry,
+            .range = KeyRange::OfKey(op.key)};
+  } else if constexpr (std::is_same_v<T, TakeMessages>) {
+    return {.right = Right::kWrite, .registry = op.registry};
   } else if constexpr (std::is_same_v<T, ActFor>) {
     Need inside =
         std::visit([](const auto& what) { return NeedsFor(what); }, op.what);
@@ -81,7 +87,9 @@ template <typename T>
 Need ReadNeeds(const T& op) {
   if constexpr (std::is_same_v<T, ListRegistries>) {
     return {.right = Right::kRead, .partly = true};
-  } else if constexpr (std::is_same_v<T, ListRecords>) {
+  } else if constexpr (std::is_same_v<T, DueActors>) {
+    return {.right = Right::kWrite, .registry = op.registry};
+  } else if constexpr (kIsOneOf<T, ListRecords, ListMessages>) {
     return {.right = Right::kWrite, .registry = op.registry, .range = op.range};
   } else if constexpr (kIsOneOf<T, Sessions, Backup, ListAccounts>) {
     return {.right = Right::kCluster};

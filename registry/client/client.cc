@@ -120,6 +120,7 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
   UnparkDue(effects);
   ExpireCalls(effects);
   ExpireLinks(effects);
+  if (!closed_ && LeaderCheckDue() <= now_) CheckLeader(effects);
 }
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
@@ -141,6 +142,11 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
+  if (event.link == check_.link) {
+    check_.link = LinkId();
+    check_.next = now_ + options_.backoff_min;
+    CloseLeaderCheck(effects);
+  }
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
   trouble_ = TroubleWith(lane->route.address(), event.wrong);
@@ -178,7 +184,10 @@ void Client::NarrowWindow(LaneState* lane) const {
 
 void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
-  if (lane == nullptr) return;
+  if (lane == nullptr) {
+    if (event.link == check_.link) OnLeaderNamed(event.response, effects);
+    return;
+  }
   const auto it = lane->outstanding.find(event.response.id);
   if (it == lane->outstanding.end()) return;
   const Outstanding attempt = it->second;
@@ -323,6 +332,7 @@ void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
 
 void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
   closed_ = true;
+  CloseLeaderCheck(effects);
   while (!calls_.empty()) {
     GiveUp(calls_.begin()->first, Error::kUnavailable, "the client was closed",
            effects);
@@ -562,7 +572,7 @@ size_t Client::entries() const {
 
 raft::Time Client::NextDeadline() const {
   if (closed_) return raft::Time::Never();
-  raft::Time next = MembersDue();
+  raft::Time next = std::min(MembersDue(), LeaderCheckDue());
   for (const SessionState& session : sessions_) {
     next = std::min(next, KeepAliveDue(session));
   }

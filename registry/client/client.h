@@ -40,6 +40,7 @@
 #include "raft/base/types.h"
 #include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
+#include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
@@ -49,67 +50,6 @@ namespace raregistry::registry {
 // Names a call; chosen by the caller, unique among its unfinished calls. Calls
 // that wait are sent in the order of their ids.
 using CallId = raft::StrongNumber<struct CallIdTag>;
-
-struct ClientOptions {
-  // Client addresses of members, "host:port"; at least one. Which is asked
-  // first depends on `seed`; a member's hint may name others.
-  std::vector<std::string> endpoints;
-  // Different for every client object (from the host's entropy), kNonceBytesMin
-  // to kNonceBytesMax - 8 bytes: a session opened again appends a counter.
-  // Needed only with `open_session`.
-  std::string nonce;
-  // Of a program whose host answers JudgeProgram: registry/protocol/life.h.
-  std::string life;
-  raft::Duration session_ttl = raft::Millis(10'000);  // 0: permanent
-  // How long the session outlives this client's process, if nothing comes in
-  // between: its connection is closed then (registry/node/links.h). Absent, or
-  // not known in time: as long as the lease.
-  std::optional<raft::Duration> grace;
-  bool open_session = true;  // false: reads and status only
-  // After a lost session, open another one (SessionLost is told either way).
-  // Registrations of the lost one are gone.
-  bool reopen = false;
-  // Serve reads from a member of its own choice (by `seed`) over a second link,
-  // which takes work off the leader. Reads are linearizable either way.
-  bool read_any = false;
-  raft::Duration deadline = raft::Millis(5000);  // of a call that names none
-  // The client closes a link that has a request outstanding and has answered
-  // nothing for this long. After each such link without an answered call in
-  // between it waits twice as long, up to four times: otherwise it would leave
-  // a slow leader (one whose messages get lost, say) again and again just
-  // before the answer. But not longer than `deadline`, if that is longer than
-  // this; and not longer than TTL / keep_alives if a keep-alive is
-  // outstanding, so that a dead link does not cost the session.
-  raft::Duration attempt_timeout = raft::Millis(1000);
-  // The client gives up a dial that takes longer than this, or than a sixth of
-  // the TTL.
-  raft::Duration dial_timeout = raft::Millis(1000);
-  // Between failed attempts: doubles from min to max, jittered down to half.
-  raft::Duration backoff_min = raft::Millis(10);
-  raft::Duration backoff_max = raft::Millis(1000);
-  uint64_t seed = 0;  // disperses clients: first endpoint and jitter
-  // Requests outstanding at once on a link (reads and watches may have links of
-  // their own); below kReplyWindow. Further calls wait. Fewer after links that
-  // broke before a call was answered.
-  uint32_t in_flight_max = 64;
-  // Calls that wait; one more is answered `unavailable` at once.
-  uint32_t waiting_max = 4096;
-  // Sent in a TTL, and each is waited for as long as until the next.
-  uint32_t keep_alives = 3;
-  // Asks for the addresses of the members now and then, and tries them when all
-  // endpoints have failed: those may be one member, or members that were
-  // replaced since.
-  bool learn_members = true;
-  // Of a program: WantSession begins its sessions, which have the first link
-  // for themselves; see Client::Lane.
-  bool is_program = false;
-  // Of the sessions that this client opens.
-  ProgramIdentity identity = {};
-  // Every read asks for the identities of the sessions in its reply.
-  bool read_identities = false;
-
-  bool operator==(const ClientOptions&) const = default;
-};
 
 // OpenSession and the operations of a leader (IsSessionless) are refused as
 // `invalid`: the client opens its own session. EndSession{0} ends it.
@@ -382,6 +322,17 @@ class Client {
     raft::Time probe_at;
   };
 
+  struct LeaderCheck {  // See client_leader_check.cc.
+    LinkId link;        // to another member; 0: none
+    bool idle = false;  // it is open, and has answered
+    raft::Time next;    // the earliest time for the next step
+    raft::Time close_at = raft::Time::Never();
+    size_t dials = 0;
+    // The first leader that was named during the silence since this time.
+    std::pair<raft::Time, raft::NodeId> first_named;
+    raft::Term followed;  // the last term whose leader the client moved to
+  };
+
   // One link at a time, what is outstanding on it, and what waits for it.
   // Request ids rise, so the first outstanding one is the oldest.
   struct LaneState {
@@ -520,6 +471,14 @@ class Client {
   LaneState* TakeProbe(LinkId link);
   void OnProbeOpened(const LinkOpened& event, ClientEffects* effects);
 
+  // client_leader_check.cc: finding the successor of a silent leader.
+  raft::Time LeaderSilentSince() const;
+  raft::Time LeaderCheckDue() const;
+  void CheckLeader(ClientEffects* effects);
+  void AskWhoLeads(ClientEffects* effects);
+  void OnLeaderNamed(const ClientResponse& response, ClientEffects* effects);
+  void CloseLeaderCheck(ClientEffects* effects);
+
   // client_session.cc: the session's life.
   static bool Leased(const SessionState& session) {
     return session.ttl > raft::Duration(0);
@@ -566,6 +525,7 @@ class Client {
   uint64_t last_request_ = 0;
   LinkId last_link_;
   std::vector<LaneState> lanes_;  // by Lane
+  LeaderCheck check_;
   std::map<CallId, Call> calls_;  // a B-tree would keep moving the large values
   absl::btree_set<std::pair<raft::Time, CallId>> deadlines_;
   // Calls that are asked again then, and hold up no other until then.

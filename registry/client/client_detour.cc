@@ -84,6 +84,10 @@ Client::LaneState* Client::TakeProbe(LinkId link) {
 }
 
 void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
+  if (event.link == check_.link) {
+    return event.founding == founding_ ? AskWhoLeads(effects)
+                                       : CloseLeaderCheck(effects);
+  }
   LaneState* lane = TakeProbe(event.link);
   if (lane == nullptr) return;
   effects->push_back(CloseLink{event.link});

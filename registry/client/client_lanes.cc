@@ -218,8 +218,11 @@ void Client::Pump(ClientEffects* effects) {
     // Once in a while, if the secret was wrong from the beginning. Else:
     //   each keep-alive over a new link is denied at once
     //   a command, which comes next, waits for another link each time
-    if (lane.stale && lane.outstanding.empty() && !lane.leave.has_value() &&
-        (lane.known || now_ >= lane.once_until) && HasToSend(lane)) {
+    if (lane.stale &&
+        (&lane == &lanes_[0] ? lane.outstanding.size() == lane.patient
+                             : lane.outstanding.empty()) &&
+        !lane.leave.has_value() && (lane.known || now_ >= lane.once_until) &&
+        HasToSend(lane)) {
       lane.once_until = now_ + KeepAliveInterval(sessions_[0]);
       DropLink(&lane, lane.route.address(), effects);
     }
@@ -257,6 +260,11 @@ void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
     if (next == nullptr) return;
     if (!IsTooOldFor(*lane, *next)) {
       Send(lane, *next, effects);
+    } else if (lane == &lanes_[0]) {
+      // Only DueActors gets here, and must not drive the commands away.
+      GiveUp(*next, Error::kUnavailable,
+             lane->route.address() + " runs a release that is too old for this",
+             effects);
     } else if (options_.is_program && lane == &lanes_[1]) {
       MoveToThird(*next);
     } else {
@@ -270,6 +278,10 @@ void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
 
 Client::Lane Client::LaneFor(const Body& body) const {
   const auto* read = std::get_if<ReadRequest>(&body);
+  // It waits at the leader, whose silence only keep-alives reveal.
+  if (read != nullptr && std::holds_alternative<DueActors>(read->operation)) {
+    return Lane::kCommand;
+  }
   if (options_.is_program) {
     if (std::holds_alternative<Command>(body)) return Lane::kCommand;
     if (read == nullptr) return Lane::kRead;
@@ -382,12 +394,14 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
 }
 
 raft::Duration Client::PatienceOf(const ReadRequest* read) {
-  const auto* changes =
-      read != nullptr ? std::get_if<Changes>(&read->operation) : nullptr;
-  const auto* backup =
-      read != nullptr ? std::get_if<Backup>(&read->operation) : nullptr;
+  if (read == nullptr) return raft::Duration(0);
+  const ReadOperation& operation = read->operation;
   // It writes the whole state first.
-  if (backup != nullptr) return kBackupWaitMax;
+  if (std::holds_alternative<Backup>(operation)) return kBackupWaitMax;
+  if (const auto* due = std::get_if<DueActors>(&operation)) {
+    return std::min(due->wait, kChangesWaitMax);
+  }
+  const auto* changes = std::get_if<Changes>(&operation);
   return changes != nullptr ? std::min(changes->wait, kChangesWaitMax)
                             : raft::Duration(0);
 }

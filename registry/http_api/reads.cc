@@ -14,6 +14,7 @@
 #include "registry/http_api/listings.h"
 #include "registry/http_api/long_poll.h"
 #include "registry/http_api/lookup.h"
+#include "registry/http_api/message_exchanges.h"
 #include "registry/http_api/parameters.h"
 #include "registry/http_api/record_exchanges.h"
 #include "registry/text/words.h"
@@ -64,6 +65,9 @@ class ReadRouter {
     if (resource == "names") return has_key ? RouteName(now) : RouteNames();
     if (resource == "keys" && !has_key) return RouteKeys();
     if (resource == "records") return has_key ? RouteRecord() : RouteRecords();
+    if (resource == "messages") {
+      return RouteMessages();
+    }
     if (resource == "changes") return RouteChanges();
     if (resource == "history") return RouteHistory();
     if (resource != "metadata") return nullptr;
@@ -90,7 +94,7 @@ class ReadRouter {
     Allow({"registry", "key", "output", "prefix", "limit", "from", "count"});
     ParseValueOutput();
     const uint32_t limit = ParseLimit();
-    std::optional<Place> from = ParseFrom();
+    std::optional<Place> from = ParsePlace("from");
     if (parameters_.Flag("count")) return NewCountRead(query_);
     return NewNamesRead(query_, std::move(from), limit);
   }
@@ -111,6 +115,23 @@ class ReadRouter {
       list.after = std::move(after);
     }
     return NewRecordsRead(query_, std::move(list));
+  }
+
+  std::unique_ptr<HttpExchange> RouteMessages() {
+    if (parameters_.Has("method")) {
+      parameters_.Refuse(
+          "GET only lists messages; to send a message, use POST (curl -X "
+          "POST)");
+    }
+    Allow({"registry", "key", "after", "limit", "failing"});
+    ListMessages list{.registry = query_.registry,
+                      .range = query_.range(),
+                      .limit = ParseLimit(),
+                      .failing = parameters_.Flag("failing")};
+    if (const std::optional<Place> last = ParsePlace("after")) {
+      list.after = {last->key, ActorMessageId(last->revision.value())};
+    }
+    return NewMessagesRead(query_, std::move(list));
   }
 
   std::unique_ptr<HttpExchange> RouteKeys() {
@@ -227,15 +248,16 @@ class ReadRouter {
         parameters_.Count("limit").value_or(0), kKeysPageMax));
   }
 
-  // "REVISION,KEY"
-  std::optional<Place> ParseFrom() {
-    const std::string* from = parameters_.Text("from");
+  // "NUMBER,KEY"
+  std::optional<Place> ParsePlace(const std::string& name) {
+    const std::string* from = parameters_.Text(name);
     if (from == nullptr) return std::nullopt;
     const size_t comma = from->find(',');
     const auto revision = ParseInteger(from->substr(0, comma));
     if (comma == from->npos || !revision.ok() || *revision < 0) {
       parameters_.Refuse(
-          "the `from` parameter is invalid; to get the next page, use the path "
+          "the `" + name +
+          "` parameter is invalid; to get the next page, use the path "
           "from the `next` field of the previous response");
       return std::nullopt;
     }

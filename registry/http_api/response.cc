@@ -82,6 +82,10 @@ constexpr TitleRule kTitleRules[] = {
     {.error = Error::kNotFound,
      .equals = "record",
      .title = "the record does not exist"},
+    {.error = Error::kNotFound,
+     .equals = kTypeNotHosted,
+     .title = "no program has ever hosted this actor type; check its name, or "
+              "start a host first"},
     {.error = Error::kNotFound, .title = "nobody holds this name"},
     {.error = Error::kCompacted,
      .title = "the changes since that revision are not available; list the "
@@ -136,6 +140,15 @@ constexpr TitleRule kTitleRules[] = {
     {.error = Error::kTooLarge,
      .equals = "registrations",
      .title = "the name has too many holders to fit in one response"},
+    {.error = Error::kTooLarge,
+     .equals = "method",
+     .title = "the method name is longer than 64 bytes"},
+    {.error = Error::kTooLarge,
+     .equals = "delay",
+     .title = "the delay is longer than 10 years"},
+    {.error = Error::kTooLarge,
+     .equals = "request",
+     .title = "the request of a message is longer than 65,536 bytes"},
     {.error = Error::kTooLarge,
      .title = "a size limit was exceeded; the maximum is 1,024 bytes for a key "
               "and 65,536 bytes for a value"},
@@ -200,12 +213,20 @@ constexpr TitleRule kTitleRules[] = {
      .title = "the registry's kind (unique or duplicate) does not match the "
               "request"},
     {.error = Error::kOutcomeUnknown,
+     .equals = kTypeNotHosted,
+     .title = "no program has ever hosted this actor type; the outcome counts "
+              "as unknown because a request without first=true is a repeat"},
+    {.error = Error::kOutcomeUnknown,
      .title = "the request may or may not have taken effect; check the current "
               "state, or retry if the request is safe to repeat"},
     {.error = Error::kNoSpace,
      .equals = kDiskFull,
      .title = "the leader's disk is full, or a member is low on memory; names "
               "can be looked up and released, but not added"},
+    {.error = Error::kNoSpace,
+     .contains = kTooManyMessages,
+     .title = "too many messages are waiting; try again when the hosts have "
+              "caught up, or see `registryctl messages list TYPE`"},
     {.error = Error::kNoSpace,
      .contains = kTooManySessions,
      .title = "this account has reached its session limit; end unused "
@@ -240,6 +261,10 @@ constexpr TitleRule kTitleRules[] = {
      .equals = "records",
      .title = "the registry cannot be dropped while it contains records; list "
               "them with GET /v1/records/REGISTRY, and delete them first"},
+    {.error = Error::kConflict,
+     .equals = "messages",
+     .title = "the registry cannot be dropped while it has messages or timers; "
+              "remove them with `registryctl messages discard TYPE`"},
     {.error = Error::kConflict,
      .equals = "sequence",
      .title = "this session has already used a higher sequence number"},

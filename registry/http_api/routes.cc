@@ -39,6 +39,8 @@ constexpr RouteMethods kRouteMethods[] = {
     {"keys", 1, "GET, HEAD"},
     {"members", 0, "GET, HEAD"},
     {"members", 1, "PUT, DELETE"},
+    {"messages", 1, "GET, HEAD"},
+    {"messages", 2, "GET, HEAD, POST"},
     {"metadata", 1, "GET, HEAD"},
     {"metadata", 2, "GET, HEAD, PUT, DELETE"},
     {"names", 1, "GET, HEAD"},

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "registry/http_api/message_exchanges.h"
 #include "registry/http_api/one_command.h"
 #include "registry/http_api/parameters.h"
 #include "registry/http_api/record_exchanges.h"
@@ -48,7 +49,7 @@ class WriteParser {
           "unknown path or method; use PUT, POST or DELETE with "
           "/v1/names/REGISTRY/KEY, or PUT or DELETE with /v1/sessions/SESSION, "
           "/v1/registries/REGISTRY, /v1/records/REGISTRY/KEY or "
-          "/v1/metadata/REGISTRY/KEY");
+          "/v1/metadata/REGISTRY/KEY, or POST with /v1/messages/TYPE/KEY");
     }
     if (const auto& refusal = parameters_.refusal()) return *refusal;
     return exchange;
@@ -73,6 +74,9 @@ class WriteParser {
     const std::string& resource = path_[1];
     const bool put = request_.method == "PUT";
     if (request_.method == "POST") {
+      if (resource == "messages") {
+        return PostMessage();
+      }
       return resource == "names" ? PostName() : nullptr;
     }
     if (resource == "names") return put ? PutName() : DeleteName();
@@ -361,6 +365,25 @@ class WriteParser {
           "to remove the record");
     }
     return NewRecordWrite(std::move(write));
+  }
+
+  Exchange PostMessage() {
+    parameters_.Know({"method", "delay", "session", "session_number",
+                      "sequence", "first", "registry", "key"});
+    const std::string* method = parameters_.Text("method");
+    if (method == nullptr || method->empty()) {
+      parameters_.Refuse(
+          "the `method` parameter is missing; name the actor's method with "
+          "method=NAME");
+    }
+    SendToActor send{
+        .registry = registry_,
+        .key = key_,
+        .method = method == nullptr ? "" : *method,
+        .request = request_.body,
+        .delay = parameters_.Time("delay").value_or(raft::Duration(0))};
+    return NewMessageSend(std::move(send),
+                          ReadCallIdentity(request_.secret, &parameters_));
   }
 
   const HttpRequest& request_;

@@ -71,6 +71,11 @@ void Leases::Heard(SessionId session, raft::Time now) {
   back_.push_back(session);
 }
 
+bool Leases::HeardAsLeader(SessionId session) const {
+  const auto found = leases_.find(session.value());
+  return found == leases_.end() || found->second.heard >= floor_;
+}
+
 void Leases::StartLeading(raft::Time now) {
   leading_ = true;
   ++leadership_;

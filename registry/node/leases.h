@@ -104,6 +104,9 @@ class Leases {
   void StopLeading();
 
   bool leading() const { return leading_; }
+  raft::Time leading_since() const { return floor_; }
+  // False if the session has a lease, and was silent since StartLeading.
+  bool HeardAsLeader(SessionId session) const;
   // Its end is to be logged now, whatever its lease says: see Links. False: it
   // is under way already, or the session has no lease. Requires leading().
   bool EndNow(SessionId session);

@@ -74,6 +74,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const ClientClosed& closed) {
             access_.Drop(closed.connection);
             watchers_.Drop(closed.connection);
+            due_.Drop(closed.connection);
             backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
           },
@@ -95,6 +96,7 @@ void Node::Step(const Event& event, Effects* effects) {
           },
           [&](const RoomTried& tried) { OnRoomTried(tried, effects); },
           [&](const MemberMemory& told) { OnMemberMemory(told); },
+          [&](const ClockReading& one) { OnClockReading(one, effects); },
           [&](const ClientKnown& known) {
             access_.SetCaller(known.connection, known.caller);
           },
@@ -181,6 +183,9 @@ void Node::OnRoleMoved(Effects* effects) {
     AbandonPending(effects);
     // A keep-alive may wait for an entry of ours that is never committed.
     FailReads(reads_.TakeKeepAlives(), effects);
+    for (const DueRequests::Request& request : due_.TakeAll()) {
+      Answer(request.connection, request.id, NotLeader(), effects);
+    }
     leases_.StopLeading();
     links_.Clear();
     catch_up_log_.Clear();
@@ -252,6 +257,7 @@ void Node::OnFlush(Effects* effects) {
   StepRaft(raft::Flush{}, effects);
   FreeEnded();
   AnswerWatchers(effects);
+  if (due_.IsDue(state_, now_)) AnswerDue(effects);
   GoOnWithSnapshot(effects);
   TellStateMarks(effects);
 }
@@ -268,7 +274,7 @@ raft::Time Node::NextDeadline() const {
       {raft_.NextDeadline(), leases_.NextDeadline(), WatchersDeadline(),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
-      {deadline, snapshots_.NextDeadline(),
+      {deadline, snapshots_.NextDeadline(), due_.NextDeadline(),
        transfers_.empty() ? raft::Time::Never() : transfers_until_,
        changes_.empty() ? raft::Time::Never() : changes_.front().until});
 }
@@ -339,6 +345,21 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add("record_bytes", state_.record_bytes());
   add("records", state_.record_count());
   add("records_full", state_.record_count() > 0 && RecordsAreFull() ? 1 : 0);
+  uint64_t pending = 0;
+  uint64_t failing = 0;
+  uint64_t parked = 0;
+  for (const auto& [type, totals] :
+       state_.MessageTotalsByType(cluster_time())) {
+    pending += totals.pending;
+    failing += totals.failing;
+    parked += totals.parked;
+  }
+  add("messages", pending);
+  add("messages_failing", failing);
+  add("messages_parked", parked);
+  if (clock_.skew() > kClockSkewTolerated) {
+    add("clock_skew_ms", clock_.skew().value() / 1'000);
+  }
   add("disk_stalled", raft_.stall() == raft::Stall::kSyncOverdue ? 1 : 0);
   for (const raft::NodeId member : raft_.StalledMembers()) {
     add("stalled." + ToString(member), 1);

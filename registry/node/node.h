@@ -29,6 +29,8 @@
 #include "registry/node/audit.h"
 #include "registry/node/backups.h"
 #include "registry/node/catch_up_log.h"
+#include "registry/node/cluster_clock.h"
+#include "registry/node/due_requests.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/lost_sessions.h"
@@ -114,6 +116,7 @@ class Node {
   size_t watchers() const { return watchers_.size(); }
   const Limits& limits() const { return config_.limits; }
   Room room() const { return room_; }
+  ClusterTime cluster_time() const { return clock_.Read(now_); }
   NodeLoad load() const {
     return {.commands = batch_.size() + pending_.size(),
             .reads = reads_.size(),
@@ -156,7 +159,7 @@ class Node {
       change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
       memory_, least_memory_, early_, comparison_, states_disputed_, counters_,
       access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_,
-      pending_record_growth_);
+      pending_record_growth_, clock_, due_);
   }
 
  private:
@@ -302,16 +305,31 @@ class Node {
   bool CutOff() const;
   raft::Time WatchersDeadline() const;
 
+  // node_messages.cc: durable messages.
+  void OnClockReading(const ClockReading& reading, Effects* effects);
+  Failure Stamp(Command* command, raft::Bytes* payload) const;
+  int64_t MessageGrowthOf(const Command& command) const;
+  Failure RefusalForMessages(const Command& command) const;
+  void OnDue(ConnectionId connection, uint64_t request, const DueActors& asked,
+             Effects* effects);
+  bool IsVoterMissing() const;
+  void AnswerDue(Effects* effects);
+  void AddMessageTotals(const ListMessages& asked, MessagePage* page) const;
+
   // node_room.cc: a disk, or a memory, that is full.
   void OnRoomTried(const RoomTried& tried, Effects* effects);
   void OnMemberMemory(const MemberMemory& told);
   bool ShortOfMemory() const;
   bool RecordsAreFull() const;
+  bool ExceedsShare(uint64_t bytes, uint64_t percent) const;
   bool VoterHasLessThan(uint64_t needed) const;
-  // The memory that the command would add to the records; 0 without a limit.
+  // The memory that the command would add to records and messages; 0 without a
+  // limit.
   uint64_t RecordGrowthOf(const Command& command) const;
   void FreeMemoryForSnapshot();
   Failure RefusalForRoom(const Command& command) const;
+  // Parses the command, and checks what does not depend on the caller.
+  Failure RefusalForContent(const CommandRequest& body, Command* command);
   void ReleaseLogTo(raft::Index newest, Effects* effects);
   bool EarlySnapshotIsDue() const;
   void OnSnapshotTried(bool failed);
@@ -374,6 +392,8 @@ class Node {
   Quotas quotas_{config_};
   LostSessions lost_sessions_;
   PendingReads reads_;
+  ClusterClock clock_;
+  DueRequests due_;
 
   History history_;
   Watchers watchers_;

@@ -77,6 +77,32 @@ Failure NeedsVersion(raft::Version since, raft::Version version,
 
 }  // namespace
 
+Failure Node::RefusalForContent(const CommandRequest& body, Command* command) {
+  Failure failure;
+  failure.error =
+      ParseClientCommand(body.command.view(), command, &failure.detail);
+  // A node that stands in for an older release, in a replay or a simulation,
+  // refuses a newer operation as that release does: it cannot decode it.
+  if (VersionOf(command->operation) > config_.raft.versions.understands) {
+    *command = Command();
+    failure = Failure{.error = Error::kInvalid, .detail = "command"};
+  }
+  // Every member would apply it as invalid. Its client asks again: the cluster
+  // version rises when all members know the operation.
+  if (const raft::Version since = VersionOf(command->operation);
+      failure.error == Error::kOk && since > state_.version()) {
+    failure = NeedsVersion(since, state_.version(), raft_.version_held());
+  }
+  if (failure.error == Error::kOk && state_.version() == raft::kFirstVersion &&
+      DelaysForIdentity(&command->operation)) {
+    failure = Failure{.error = Error::kUnavailable, .detail = "a new leader"};
+  }
+  if (TtlOf(command->operation) > config_.session_ttl_max) {
+    failure = Failure{.error = Error::kInvalid, .detail = "ttl"};
+  }
+  return failure;
+}
+
 void Node::OnCommand(ConnectionId connection, uint64_t request,
                      const CommandRequest& body, Effects* effects) {
   ++counters_.commands;
@@ -86,33 +112,18 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     return;
   }
   Command command;
-  Failure failure;
-  failure.error =
-      ParseClientCommand(body.command.view(), &command, &failure.detail);
-  // A node that stands in for an older release, in a replay or a simulation,
-  // refuses a newer operation as that release does: it cannot decode it.
-  if (VersionOf(command.operation) > config_.raft.versions.understands) {
-    command = Command();
-    failure = Failure{.error = Error::kInvalid, .detail = "command"};
-  }
-  // Every member would apply it as invalid. Its client asks again: the cluster
-  // version rises when all members know the operation.
-  if (const raft::Version since = VersionOf(command.operation);
-      failure.error == Error::kOk && since > state_.version()) {
-    failure = NeedsVersion(since, state_.version(), raft_.version_held());
-  }
-  if (failure.error == Error::kOk && state_.version() == raft::kFirstVersion &&
-      DelaysForIdentity(&command.operation)) {
-    failure = Failure{.error = Error::kUnavailable, .detail = "a new leader"};
-  }
-  if (TtlOf(command.operation) > config_.session_ttl_max) {
-    failure = Failure{.error = Error::kInvalid, .detail = "ttl"};
-  }
+  Failure failure = RefusalForContent(body, &command);
   const uint64_t growth = RecordGrowthOf(command);
+  raft::Bytes payload = body.command;
+  const bool stamped = ChangesMessages(command.operation);
+  if (failure.error == Error::kOk && stamped) {
+    failure = Stamp(&command, &payload);
+  }
   if (failure.error == Error::kOk &&
-      (room_ != Room::kEnough ||
+      (stamped || room_ != Room::kEnough ||
        (growth > 0 ? RecordsAreFull() : ShortOfMemory()))) {
-    failure = RefusalForRoom(command);
+    failure = stamped && room_ == Room::kEnough ? RefusalForMessages(command)
+                                                : RefusalForRoom(command);
     if (failure.error == Error::kNoSpace) {
       ++counters_.commands_without_room;
       effects->emplace_back(raft::Probe{raft::ProbeId::kRefusedWithoutRoom});
@@ -128,7 +139,6 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       (quotas_.enabled() || !state_.accounts().anonymous_may_all())) {
     failure = RefusalForQuota(connection, command);
   }
-  raft::Bytes payload = body.command;
   if (failure.error != Error::kOk ||
       (access_.has_callers() &&
        !access_.Sign(state_, connection, leases_.leading(), &command, &payload,

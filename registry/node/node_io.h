@@ -117,6 +117,15 @@ struct StateMarksReceived {
   RAREGISTRY_FIELDS(from, marks)
 };
 
+// The wall clock of this node or of another member.
+struct ClockReading {
+  static constexpr std::string_view kName = "ClockReading";
+  raft::NodeId node;
+  ClusterTime time;
+  bool operator==(const ClockReading&) const = default;
+  RAREGISTRY_FIELDS(node, time)
+};
+
 // raft::TransferLeadership: the host itself hands over before it stops. There
 // is no answer to it; whether it was done, Node::raft() shows.
 struct Event
@@ -126,7 +135,7 @@ struct Event
                    raft::SnapshotRead, raft::SnapshotStored, StateReceived,
                    RoomTried, StateMarksReceived, raft::Founded,
                    raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
-                   raft::ChangeMembers, raft::PeerUnenrolled> {
+                   raft::ChangeMembers, raft::PeerUnenrolled, ClockReading> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 
@@ -184,6 +193,14 @@ struct SendStateMarks {
   RAREGISTRY_FIELDS(to, marks)
 };
 
+struct SendClockReading {
+  static constexpr std::string_view kName = "SendClockReading";
+  raft::NodeId to;
+  ClusterTime time;
+  bool operator==(const SendClockReading&) const = default;
+  RAREGISTRY_FIELDS(to, time)
+};
+
 // A majority had another state at `index` than this node. The host stops it at
 // once; it comes back as a new incarnation.
 struct StateDiffers {
@@ -196,13 +213,13 @@ struct StateDiffers {
 // The host's whole contract: Persists run in token order and losing one is a
 // crash; a Halt or StateDiffers is the end of the node; what is about snapshots
 // runs in order among itself; everything else may run whenever the host likes,
-// and losing a Send, SendStateMarks, Reply, StoreSnapshot or ReleaseLog is
+// and losing any kind of Send, or a Reply, StoreSnapshot or ReleaseLog is
 // allowed.
 struct Effect
     : std::variant<raft::Persist, raft::Send, Reply, raft::Probe, raft::Halt,
                    WriteSnapshot, AbandonSnapshot, raft::ReadSnapshot,
                    raft::StoreSnapshot, ReleaseLog, raft::MembersChanged,
-                   SendStateMarks, StateDiffers> {
+                   SendStateMarks, StateDiffers, SendClockReading> {
   RAREGISTRY_DECLARE_VARIANT(Effect);
 };
 using Effects = std::vector<Effect>;

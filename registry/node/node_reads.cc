@@ -22,6 +22,9 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
   if (const auto* changes = std::get_if<Changes>(&body.operation)) {
     return OnChanges(connection, request, *changes, body.identities, effects);
   }
+  if (const auto* due = std::get_if<DueActors>(&body.operation)) {
+    return OnDue(connection, request, *due, effects);
+  }
   if (const auto* backup = std::get_if<Backup>(&body.operation);
       backup != nullptr && backup->snapshot != raft::EntryId()) {
     failure = access_.Refusal(permissions(), connection, body.operation);
@@ -59,8 +62,13 @@ bool Node::AnswerAtOnce(const WaitingRead& read, Effects* effects) {
 }
 
 ReadReply Node::ReadFor(const WaitingRead& read) const {
-  return access_.Read(state_, read.connection,
-                      std::get<ReadOperation>(read.what), read.identities);
+  const auto& operation = std::get<ReadOperation>(read.what);
+  ReadReply reply =
+      access_.Read(state_, read.connection, operation, read.identities);
+  if (reply.messages.has_value()) {
+    AddMessageTotals(std::get<ListMessages>(operation), &*reply.messages);
+  }
+  return reply;
 }
 
 void Node::AnswerOld(const WaitingRead& read, Effects* effects) {

@@ -109,17 +109,23 @@ bool Node::ShortOfMemory() const {
   return VoterHasLessThan(2 * state_.memory());
 }
 
-// Saves that are not applied yet count, or a burst would use up the reserve.
 bool Node::RecordsAreFull() const {
-  const uint64_t needed = 2 * (state_.memory() + pending_record_growth_);
-  return VoterHasLessThan(needed * 100 / kRecordsPercentMax);
+  return ExceedsShare(state_.memory(), kRecordsPercentMax);
+}
+
+// Saves that are not applied yet count, or a burst would use up the reserve.
+bool Node::ExceedsShare(uint64_t bytes, uint64_t percent) const {
+  return VoterHasLessThan(2 * (bytes + pending_record_growth_) * 100 / percent);
 }
 
 uint64_t Node::RecordGrowthOf(const Command& command) const {
+  if (memory_.empty()) return 0;
   std::optional<SaveRecord> buffer;
   const SaveRecord* const save = SaveIn(command, &buffer);
-  if (save == nullptr || memory_.empty()) return 0;
-  return std::max<int64_t>(0, state_.RecordGrowth(*save));
+  return std::max<int64_t>(
+      0,
+      (save == nullptr ? 0 : state_.RecordGrowth(*save)) +
+          (ChangesMessages(command.operation) ? MessageGrowthOf(command) : 0));
 }
 
 bool Node::VoterHasLessThan(uint64_t needed) const {

@@ -337,6 +337,12 @@ void TraceWriter::HandOver(raft::NodeId to) {
   Append();
 }
 
+void TraceWriter::WallClock(ClusterTime reading) {
+  if (sink_ == nullptr) return;
+  record_.set_wall_clock(reading.micros());
+  Append();
+}
+
 void TraceWriter::AdminSecret(const std::string& sha256) {
   if (sink_ == nullptr) return;
   record_.set_admin_secret(sha256);

@@ -79,6 +79,7 @@ class TraceWriter {
   void TurnEnd();
   void HandOver(raft::NodeId to);
   void AdminSecret(const std::string& sha256);
+  void WallClock(ClusterTime reading);
 
   void Connected(ConnectionId connection);
   void Queued(size_t bytes);

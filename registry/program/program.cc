@@ -26,6 +26,7 @@ bool IsOfHost(const ProgramEvent& event) {
          std::holds_alternative<WatchNames>(event) ||
          std::holds_alternative<HostActors>(event) ||
          std::holds_alternative<SaveOwnRecord>(event) ||
+         std::holds_alternative<StoreMessage>(event) ||
          std::holds_alternative<StartMessage>(event);
 }
 

@@ -140,6 +140,7 @@ class Program {
   void OnEvent(ActorRequestReceived event, ProgramEffects* effects);
   void OnEvent(ActorLinkEvent event, ProgramEffects* effects);
   void OnEvent(SaveOwnRecord event, ProgramEffects* effects);
+  void OnEvent(StoreMessage event, ProgramEffects* effects);
   void UseActors(ProgramEffects* effects);
   void ToActors(ActorEvent&& event, ProgramEffects* effects);
   void SeeActorSessions(ProgramEffects* effects);

@@ -105,6 +105,18 @@ void Program::OnEvent(ActorRequestReceived event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 
+void Program::OnEvent(StoreMessage event, ProgramEffects* effects) {
+  if (stage_ >= Stage::kLeaves) {
+    effects->push_back(RequestCompleted{
+        event.question,
+        Failure{Error::kUnavailable, std::string(kProgramEnds)}});
+    return;
+  }
+  WantSessionFor(kCallerSession, effects);
+  StartOwn(event.question, Operation(std::move(event.send)), event.deadline,
+           kCallerSession, effects);
+}
+
 // A stop hook may save until the sessions end.
 void Program::OnEvent(SaveOwnRecord event, ProgramEffects* effects) {
   const auto refuse = [&](Error error, std::string_view why) {

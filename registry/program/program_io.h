@@ -125,6 +125,16 @@ struct SaveOwnRecord {
   RAREGISTRY_FIELDS(question, registry, key, token, value, deadline)
 };
 
+// Stores a durable message. RequestCompleted carries the result.
+struct StoreMessage {
+  static constexpr std::string_view kName = "StoreMessage";
+  QuestionId question;
+  SendToActor send;
+  raft::Time deadline;
+  bool operator==(const StoreMessage&) const = default;
+  RAREGISTRY_FIELDS(question, send, deadline)
+};
+
 // The program is about to exit. Every wait without a timeout returns, and no
 // new one begins. Servers begin no further messages.
 struct EndWaits {
@@ -149,7 +159,7 @@ struct ProgramEvent
                    ServerStopped, Listening, ProgramJudged, EndWaits,
                    EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
                    StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
-                   HandlersSeen, CallerCongested> {
+                   HandlersSeen, CallerCongested, StoreMessage> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 

@@ -37,16 +37,24 @@ class ServerSlots {
     if (queued_.contains(job)) stops_.insert(job);
   }
 
+  // The job begins before the unmarked ones. Ignored if it has begun.
+  void MarkUrgent(Job job) {
+    if (queued_.contains(job)) urgent_.insert(job);
+  }
+
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
     const bool reserve = active_ >= bound_;
-    const std::set<Job>& from = reserve ? stops_ : queued_;
+    const std::set<Job>& from = reserve           ? stops_
+                                : urgent_.empty() ? queued_
+                                                  : urgent_;
     if (from.empty() || (reserve && active_in_reserve_ > 0)) {
       return std::nullopt;
     }
     const Job job = *from.begin();
     queued_.erase(job);
     stops_.erase(job);
+    urgent_.erase(job);
     in_reserve_.emplace(job, reserve);
     ++CountOf(job);
     return job;
@@ -76,6 +84,7 @@ class ServerSlots {
   Job last_job_ = 0;
   std::set<Job> queued_;
   std::set<Job> stops_;             // of those queued
+  std::set<Job> urgent_;            // likewise
   std::map<Job, bool> in_reserve_;  // of each job that has begun
   size_t active_ = 0;
   size_t active_in_reserve_ = 0;

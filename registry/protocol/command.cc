@@ -11,9 +11,29 @@ uint64_t ProcessOf(const ActFor& act) {
       act.what);
 }
 
+const SendToActor* SendIn(const Operation& operation) {
+  const auto* act = std::get_if<ActFor>(&operation);
+  return act != nullptr ? std::get_if<SendToActor>(&act->what)
+                        : std::get_if<SendToActor>(&operation);
+}
+
+bool ChangesMessages(const Operation& operation) {
+  if (const auto* save = std::get_if<SaveRecord>(&operation)) {
+    return !save->messages.empty();
+  }
+  return SendIn(operation) != nullptr ||
+         std::holds_alternative<TakeMessages>(operation) ||
+         std::holds_alternative<ResolveMessages>(operation);
+}
+
 raft::Version VersionOf(const Operation& operation) {
   const auto* act = std::get_if<ActFor>(&operation);
-  if (act != nullptr && act->guarded()) return ActFor::kGuardedSince;
+  if (act != nullptr && act->guarded()) {
+    return SendIn(operation) != nullptr ? kMessagesSince
+                                        : ActFor::kGuardedSince;
+  }
+  const auto* save = std::get_if<SaveRecord>(&operation);
+  if (save != nullptr && save->extended()) return kMessagesSince;
   return std::visit(
       [](const auto& kind) {
         if constexpr (requires { kind.kSince; }) return kind.kSince;

@@ -1,5 +1,5 @@
-// The registry's vocabulary: commands (which enter the log), reads (which never
-// do) and their answers, as plain values. The wire form is
+// The registry's vocabulary: commands, which enter the log, and their replies,
+// as plain values. This header includes reads.h. The wire form is
 // registry.proto; what each operation means is docs/internals/operations.md.
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_COMMAND_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_COMMAND_H_
@@ -18,11 +18,11 @@
 #include "raft/base/variant.h"
 #include "raft/base/version.h"
 #include "registry/protocol/accounts.h"
-#include "registry/protocol/backup.h"
 #include "registry/protocol/error.h"
-#include "registry/protocol/history_page.h"
 #include "registry/protocol/identity.h"
 #include "registry/protocol/key_range.h"
+#include "registry/protocol/messages.h"
+#include "registry/protocol/reads.h"
 #include "registry/protocol/records.h"
 #include "registry/protocol/reply_parts.h"
 #include "registry/protocol/values.h"
@@ -234,7 +234,7 @@ struct ActFor {
   // Registrations are one for each process and key, in duplicate registries
   // too, so that a request may be repeated.
   using What = std::variant<StayOpen, Register, Claim, Unregister, UpdateValue,
-                            EndSession, EndProcess, SaveRecord>;
+                            EndSession, EndProcess, SaveRecord, SendToActor>;
 
   std::string nonce;
   // Opens the session, if none is open.
@@ -245,8 +245,8 @@ struct ActFor {
   //   the client's link to n1 breaks; it goes on at n2; n1 notices the end
   bool holds = false;
   Revision held;  // 0: whatever holds it
-  // The client's own number for an UpdateValue or SaveRecord, which rises: done
-  // once, whichever members are asked. 0: none.
+  // The client's own rising number for an UpdateValue, SaveRecord or
+  // SendToActor, which is then done once, whichever members are asked. 0: none.
   Sequence sequence;
   What what;
   // For Register and Claim: a registry of the other kind refuses the command
@@ -262,7 +262,8 @@ struct ActFor {
 
   bool guarded() const {
     return kind.has_value() || fenced ||
-           std::holds_alternative<SaveRecord>(what);
+           std::holds_alternative<SaveRecord>(what) ||
+           std::holds_alternative<SendToActor>(what);
   }
   bool operator==(const ActFor&) const = default;
   template <typename F>
@@ -304,7 +305,8 @@ struct Operation
                    Register, Unregister, UpdateValue, EndProcess, MarkSessions,
                    ForgetReplies, CloseSessions, Claim, SetMetadata,
                    DropRegistry, SetHost, ActFor, ChangeAccount,
-                   TakeAdminSecret, SaveRecord, ForceRelease> {
+                   TakeAdminSecret, SaveRecord, ForceRelease, SendToActor,
+                   TakeMessages, ResolveMessages> {
   RAREGISTRY_DECLARE_VARIANT(Operation);
 };
 
@@ -346,6 +348,11 @@ inline ProgramIdentity* IdentityIn(Operation* operation) {
 // ProgramIdentity is the exception, because a command is also valid without it.
 raft::Version VersionOf(const Operation& operation);
 
+// The message that the operation sends, also within an ActFor; or nullptr.
+const SendToActor* SendIn(const Operation& operation);
+// Whether the leader stamps the command.
+bool ChangesMessages(const Operation& operation);
+
 // One log entry. (session, sequence) names it for ever: applied once, however
 // often it is sent. Every sequence below `acknowledged` has been answered to
 // the client and its kept reply may be forgotten.
@@ -359,6 +366,7 @@ struct Command {
   // certificate, that its connection has shown. 0: neither. The leader adds it,
   // and no client may.
   Revision by;
+  ClusterTime stamp = {};  // set by the leader if ChangesMessages
   bool operator==(const Command&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -366,6 +374,7 @@ struct Command {
         f("acknowledged", acknowledged), f("operation", operation);
     // Unknown to release 1.1: traces hold digests of this.
     if (by != Revision()) f("by", by);
+    if (stamp != ClusterTime()) f("stamp", stamp);
   }
 };
 
@@ -394,194 +403,6 @@ struct CommandReply {
         f("removed", removed);
     // Unknown to release 1.2: traces and the state hold digests of this.
     if (!conflicts.empty()) f("conflicts", conflicts);
-    if (!identities.empty()) f("identities", identities);
-  }
-};
-
-// ----------------------------------------------------------------- reads
-
-struct Lookup {
-  static constexpr std::string_view kName = "Lookup";
-  std::string registry;
-  std::string key;
-  bool operator==(const Lookup&) const = default;
-  RAREGISTRY_FIELDS(registry, key)
-};
-// Number of registrations under `key`, or in the whole registry.
-struct Count {
-  static constexpr std::string_view kName = "Count";
-  std::string registry;
-  std::optional<std::string> key;
-  bool operator==(const Count&) const = default;
-  RAREGISTRY_FIELDS(registry, key)
-};
-// Keys of one process (with repeats for duplicates), or of the whole registry,
-// in byte order, after `after`, at most `limit` (0: kKeysPageMax).
-struct Keys {
-  static constexpr std::string_view kName = "Keys";
-  std::string registry;
-  std::optional<Pid> process;
-  std::optional<std::string> after;
-  uint32_t limit = 0;
-  bool operator==(const Keys&) const = default;
-  RAREGISTRY_FIELDS(registry, process, after, limit)
-};
-struct ListRegistries {
-  static constexpr std::string_view kName = "ListRegistries";
-  bool operator==(const ListRegistries&) const = default;
-  RAREGISTRY_FIELDS()
-};
-
-// A registration's place in its registry; they are in order of both.
-struct Place {
-  std::string key;
-  Revision revision;
-  auto operator<=>(const Place&) const = default;
-  RAREGISTRY_FIELDS(key, revision)
-};
-// Registrations with their keys and values: the next `limit` (0: kKeysPageMax)
-// after `after`.
-struct List {
-  static constexpr std::string_view kName = "List";
-  static constexpr raft::Version kSince{2};
-  std::string registry;
-  KeyRange range;
-  std::optional<Place> after;
-  uint32_t limit = 0;
-  bool operator==(const List&) const = default;
-  RAREGISTRY_FIELDS(registry, range, after, limit)
-};
-struct CountRange {
-  static constexpr std::string_view kName = "CountRange";
-  static constexpr raft::Version kSince{2};
-  std::string registry;
-  KeyRange range;
-  bool operator==(const CountRange&) const = default;
-  RAREGISTRY_FIELDS(registry, range)
-};
-// What has changed since the revision `after`, of one process if `process` is
-// set; the first `skip` changes are known already. If there are none, the
-// member waits for one, for as long as `wait`.
-struct Changes {
-  static constexpr std::string_view kName = "Changes";
-  static constexpr raft::Version kSince{2};
-  std::string registry;
-  KeyRange range;
-  std::optional<Pid> process;
-  Revision after;
-  uint64_t skip = 0;
-  raft::Duration wait;
-  // If not 0, the member responds at once with so many of its changes up to
-  // `through` (0: the newest), newest first. `skip` then counts from `through`.
-  uint32_t newest = 0;
-  Revision through = {};
-  bool operator==(const Changes&) const = default;
-  template <typename F>
-  void Fields(F&& f) const {
-    f("registry", registry), f("range", range), f("process", process),
-        f("after", after), f("skip", skip), f("wait", wait);
-    if (newest != 0) f("newest", newest), f("through", through);
-  }
-};
-
-// Who waits for a name, in order: the next `limit` (0: kKeysPageMax) places
-// after the one of the revision `after`.
-struct Queue {
-  static constexpr std::string_view kName = "Queue";
-  static constexpr raft::Version kSince{2};
-  std::string registry;
-  std::string key;
-  Revision after;
-  uint32_t limit = 0;
-  bool operator==(const Queue&) const = default;
-  RAREGISTRY_FIELDS(registry, key, after, limit)
-};
-struct Metadata {
-  static constexpr std::string_view kName = "Metadata";
-  static constexpr raft::Version kSince{2};
-  std::string registry;
-  bool operator==(const Metadata&) const = default;
-  RAREGISTRY_FIELDS(registry)
-};
-
-// The open sessions after `after`, by number: at most `limit` (0:
-// kKeysPageMax).
-struct Sessions {
-  static constexpr std::string_view kName = "Sessions";
-  static constexpr raft::Version kSince{2};
-  SessionId after;
-  uint32_t limit = 0;
-  bool operator==(const Sessions&) const = default;
-  RAREGISTRY_FIELDS(after, limit)
-};
-
-struct ReadOperation
-    : std::variant<Lookup, Count, Keys, ListRegistries, List, CountRange,
-                   Changes, Queue, Metadata, Sessions, Backup, ListAccounts,
-                   ListRecords> {
-  RAREGISTRY_DECLARE_VARIANT(ReadOperation);
-};
-
-// The release of a member that can answer it: see VersionOf(Operation). A read
-// is in no log, so it does not matter what the other members know.
-raft::Version VersionOf(const ReadOperation& operation);
-
-// How new the state must be that a read is answered from. Without a demand the
-// read is linearizable. With one, any member answers at once whose state meets
-// all that is asked for; otherwise the read is linearizable as well.
-inline constexpr raft::Duration kAgeUnknown{INT64_MAX};
-struct Freshness {
-  static constexpr std::string_view kName = "Freshness";
-  std::optional<Revision> at_least;
-  std::optional<raft::Duration> max_age;
-  bool linearizable() const { return !at_least && !max_age; }
-  bool operator==(const Freshness&) const = default;
-  RAREGISTRY_FIELDS(at_least, max_age)
-};
-
-// `revision` is the applied index that the answer reflects. A key that nobody
-// holds is kNotFound with that revision; so is a missing registry (`detail`
-// tells which: "key" or "registry").
-struct ReadReply {
-  static constexpr std::string_view kName = "ReadReply";
-  Error error = Error::kOk;
-  std::string detail;
-  Revision revision;
-  // Lookup, in order of revision; List and Metadata, each with its key in
-  // `keys`; Queue, as they will be, and `revision` is that of the place.
-  std::vector<Registration> registrations;
-  uint64_t count = 0;                       // Count, CountRange, Queue
-  std::vector<std::string> keys;            // Keys, List, Metadata
-  bool more = false;                        // another page follows
-  std::vector<RegistryInfo> registries;     // ListRegistries
-  std::vector<RegistrationChange> changes;  // Changes
-  std::vector<SessionInfo> sessions;        // Sessions
-  // Of the sessions in `registrations` that have one, by session; as many as
-  // kHostsBytesMax allows.
-  std::vector<Host> hosts;
-  // Of an answer that may be old: all that was committed so long ago is in it.
-  // Absent: it is linearizable.
-  std::optional<raft::Duration> age;
-  std::optional<BackupPiece> backup;  // Backup
-  std::vector<AccountInfo> accounts;  // ListAccounts
-  // Of the sessions in `registrations`, `changes` and `sessions`, if the
-  // request asks for them.
-  SessionIdentities identities = {};
-  std::optional<HistoryPage> history = {};  // Changes with `newest`
-  bool operator==(const ReadReply&) const = default;
-  template <typename F>
-  void Fields(F&& f) const {
-    f("error", error), f("detail", detail), f("revision", revision),
-        f("registrations", registrations), f("count", count), f("keys", keys),
-        f("more", more), f("registries", registries);
-    // Unknown to release 1.0: traces hold digests of this.
-    if (!changes.empty()) f("changes", changes);
-    if (!sessions.empty()) f("sessions", sessions);
-    if (!hosts.empty()) f("hosts", hosts);
-    if (age.has_value()) f("age", age);
-    if (backup.has_value()) f("backup", backup);
-    if (!accounts.empty()) f("accounts", accounts);
-    if (history.has_value()) f("history", history);
     if (!identities.empty()) f("identities", identities);
   }
 };

@@ -5,63 +5,17 @@
 #include <rapidcheck.h>
 
 #include <cstdint>
-#include <limits>
 #include <optional>
-#include <ostream>
 #include <string>
 #include <variant>
 #include <vector>
 
-#include "raft/base/digest.h"
+#include "registry/protocol/draws.h"
 #include "registry/protocol/members.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
-
-// How RapidCheck prints a counterexample (found by argument).
-template <typename T>
-requires raft::HasFields<T>
-void showValue(const T& value, std::ostream& out) {
-  out << raft::Describe(value);
-}
-
 namespace testing {
-
-template <typename T>
-struct Tag {};
-
-// Draws a T inside rc::gen::exec. Every number may have any value that its
-// field can hold, every text any bytes.
-template <typename T>
-T Draw() {
-  return DrawOf(Tag<T>());
-}
-
-inline uint64_t DrawNumber() {
-  return *rc::gen::oneOf(rc::gen::inRange<uint64_t>(0, 5),
-                         rc::gen::arbitrary<uint64_t>(),
-                         rc::gen::just(std::numeric_limits<uint64_t>::max()));
-}
-inline bool DrawBool() { return *rc::gen::arbitrary<bool>(); }
-inline std::string DrawBytes() {
-  return *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
-}
-template <typename Strong>
-Strong DrawStrong() {
-  return Strong(static_cast<typename Strong::rep>(DrawNumber()));
-}
-template <typename T>
-std::vector<T> DrawSome() {
-  const int size = *rc::gen::inRange(0, 5);
-  std::vector<T> some;
-  for (int i = 0; i < size; ++i) some.push_back(Draw<T>());
-  return some;
-}
-template <typename T>
-std::optional<T> DrawMaybe() {
-  if (!DrawBool()) return std::nullopt;
-  return Draw<T>();
-}
 
 inline SessionId DrawOf(Tag<SessionId>) { return DrawStrong<SessionId>(); }
 inline Revision DrawOf(Tag<Revision>) { return DrawStrong<Revision>(); }
@@ -118,6 +72,69 @@ inline SavedCall DrawOf(Tag<SavedCall>) {
           .failed = DrawBool(),
           .response = DrawBytes()};
 }
+inline ActorMessageId DrawOf(Tag<ActorMessageId>) {
+  return DrawStrong<ActorMessageId>();
+}
+inline ClusterTime DrawOf(Tag<ClusterTime>) {
+  return ClusterTime(*rc::gen::inRange<int64_t>(0, kClusterTimeMax.micros()));
+}
+inline OutgoingMessage DrawOf(Tag<OutgoingMessage>) {
+  return {static_cast<OutgoingMessage::Kind>(*rc::gen::inRange(0, 3)),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          Draw<raft::Duration>(),
+          Draw<ActorMessageId>()};
+}
+inline FailedMessage DrawOf(Tag<FailedMessage>) {
+  return {Draw<ActorMessageId>(), DrawBytes()};
+}
+inline SendToActor DrawOf(Tag<SendToActor>) {
+  return {DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          Draw<raft::Duration>(),
+          DrawBool(),
+          Draw<SessionId>()};
+}
+inline TakeMessages::Actor DrawOf(Tag<TakeMessages::Actor>) {
+  return {DrawBytes(), DrawNumber(), Draw<Revision>()};
+}
+inline MessagePlace DrawOf(Tag<MessagePlace>) {
+  return {DrawBytes(), Draw<ActorMessageId>()};
+}
+inline ActorMessage DrawOf(Tag<ActorMessage>) {
+  return {Draw<ActorMessageId>(),
+          static_cast<ActorMessage::Kind>(*rc::gen::inRange(0, 4)),
+          *rc::gen::inRange<uint8_t>(0, 4),
+          static_cast<uint32_t>(DrawNumber()),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          DrawBytes(),
+          Draw<ClusterTime>(),
+          Draw<ClusterTime>(),
+          Draw<ClusterTime>(),
+          Draw<Revision>(),
+          Draw<Revision>(),
+          Draw<SessionId>(),
+          Draw<Revision>()};
+}
+inline DueActor DrawOf(Tag<DueActor>) {
+  return {DrawBytes(), Draw<Pid>(), Draw<Revision>(), DrawBool()};
+}
+inline MessagePage DrawOf(Tag<MessagePage>) {
+  return {DrawSome<DueActor>(),
+          DrawSome<ActorMessage>(),
+          DrawMaybe<MessagePlace>(),
+          {DrawNumber(), DrawNumber(), DrawNumber(), DrawNumber(),
+           Draw<raft::Duration>()},
+          Draw<ClusterTime>(),
+          DrawBool()};
+}
 inline SaveRecord DrawOf(Tag<SaveRecord>) {
   return {.registry = DrawBytes(),
           .key = DrawBytes(),
@@ -125,9 +142,17 @@ inline SaveRecord DrawOf(Tag<SaveRecord>) {
           .value = DrawMaybe<std::string>(),
           .calls = DrawSome<SavedCall>()};
 }
+// An ActFor cannot carry one.
+inline SaveRecord DrawExtendedSave() {
+  SaveRecord save = Draw<SaveRecord>();
+  save.base = Draw<Revision>();
+  save.messages = {DrawSome<OutgoingMessage>(), DrawSome<ActorMessageId>(),
+                   DrawSome<FailedMessage>(), DrawBool()};
+  return save;
+}
 inline CallConflict DrawOf(Tag<CallConflict>) {
   return {.index = static_cast<uint32_t>(DrawNumber()),
-          .kind = static_cast<CallConflict::Kind>(*rc::gen::inRange(1, 4)),
+          .kind = static_cast<CallConflict::Kind>(*rc::gen::inRange(1, 5)),
           .failed = DrawBool(),
           .response = DrawBytes()};
 }
@@ -135,7 +160,7 @@ inline ActFor::What DrawOf(Tag<ActFor::What>) {
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
-  switch (*rc::gen::inRange(0, 8)) {
+  switch (*rc::gen::inRange(0, 9)) {
     case 0:
       return Register{
           .registry = a, .key = b, .value = Draw<Value>(), .process = n};
@@ -153,6 +178,8 @@ inline ActFor::What DrawOf(Tag<ActFor::What>) {
       return EndProcess{.process = n};
     case 6:
       return Draw<SaveRecord>();
+    case 7:
+      return Draw<SendToActor>();
     default:
       return StayOpen{};
   }
@@ -206,7 +233,7 @@ inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
   }
 }
 inline Operation DrawOf(Tag<Operation>) {
-  const int kind = *rc::gen::inRange(0, 20);
+  const int kind = *rc::gen::inRange(0, 24);
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
@@ -256,6 +283,14 @@ inline Operation DrawOf(Tag<Operation>) {
     case 18:
       return ForceRelease{a, b, DrawStrong<Revision>(),
                           Draw<SaveRecord>().value};
+    case 19:
+      return DrawExtendedSave();
+    case 20:
+      return Draw<SendToActor>();
+    case 21:
+      return TakeMessages{a, DrawSome<TakeMessages::Actor>()};
+    case 22:
+      return ResolveMessages{a, DrawSome<MessagePlace>(), DrawBool()};
     default:
       return EndProcess{.process = n};
   }
@@ -266,6 +301,7 @@ inline Command DrawOf(Tag<Command>) {
   command.sequence = DrawStrong<Sequence>();
   command.acknowledged = DrawStrong<Sequence>();
   command.operation = Draw<Operation>();
+  if (ChangesMessages(command.operation)) command.stamp = Draw<ClusterTime>();
   return command;
 }
 
@@ -288,7 +324,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
   const auto range = [] {
     return KeyRange{.from = DrawBytes(), .to = DrawMaybe<std::string>()};
   };
-  switch (*rc::gen::inRange(0, 13)) {
+  switch (*rc::gen::inRange(0, 15)) {
     case 0:
       return Lookup{.registry = registry, .key = DrawBytes()};
     case 1:
@@ -343,6 +379,16 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
                          .after = DrawMaybe<std::string>(),
                          .limit = *rc::gen::arbitrary<uint32_t>(),
                          .keys_only = DrawBool()};
+    case 12:
+      return DueActors{registry, Draw<SessionId>(), Draw<raft::Duration>(),
+                       static_cast<uint32_t>(DrawNumber()), DrawBool()};
+    case 13:
+      return ListMessages{registry,
+                          range(),
+                          DrawMaybe<MessagePlace>(),
+                          static_cast<uint32_t>(DrawNumber()),
+                          DrawBool(),
+                          Draw<Revision>()};
     default:
       return ListRegistries();
   }
@@ -385,6 +431,8 @@ inline ReadReply DrawOf(Tag<ReadReply>) {
   reply.changes = DrawSome<RegistrationChange>();
   reply.identities = DrawIdentities();
   if (DrawBool()) reply.age = kAgeUnknown;
+  reply.messages = DrawMaybe<MessagePage>();
+  if (reply.messages) reply.keys.resize(reply.messages->messages.size());
   if (DrawBool()) {
     reply.backup = BackupPiece{
         .cluster = DrawStrong<raft::ClusterId>(),

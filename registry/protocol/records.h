@@ -13,6 +13,7 @@
 #include "raft/base/fields.h"
 #include "raft/base/version.h"
 #include "registry/protocol/key_range.h"
+#include "registry/protocol/messages.h"
 #include "registry/protocol/values.h"
 
 namespace raregistry::registry {
@@ -50,9 +51,22 @@ struct SaveRecord {
   Revision token;
   std::optional<std::string> value;  // absent: unchanged; empty: deleted
   std::vector<SavedCall> calls;
+  // If not 0, `value` is a patch (record_patch.h) for the record that was last
+  // written at this revision.
+  Revision base = {};
+  MessageChanges messages = {};
+
   bool deletes() const { return value.has_value() && value->empty(); }
+  // Then it is another operation on the wire, which needs kMessagesSince.
+  bool extended() const { return base != Revision() || !messages.empty(); }
   bool operator==(const SaveRecord&) const = default;
-  RAREGISTRY_FIELDS(registry, key, token, value, calls)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("registry", registry), f("key", key), f("token", token),
+        f("value", value), f("calls", calls);
+    // Unknown to release 1.3: traces hold digests of this.
+    if (extended()) f("base", base), f("messages", messages);
+  }
 };
 
 // A call that made a SaveRecord fail with kConflict. The response lists all
@@ -64,6 +78,7 @@ struct CallConflict {
     kDuplicate = 1,  // `failed` and `response` are those of the receipt
     kObsolete = 2,   // the slot has a higher sequence
     kNoSession = 3,  // the session has ended or is permanent
+    kNotTaken = 4,   // `index` is in TakeMessages::actors
   };
   uint32_t index = 0;  // in SaveRecord::calls
   Kind kind = Kind::kDuplicate;

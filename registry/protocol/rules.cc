@@ -12,6 +12,19 @@ Rules RulesOf(const ActFor& op) {
   return rules;
 }
 
+Rules RulesOf(const ResolveMessages& op) {
+  AuditRule audit{.action = op.discard ? "message-discard" : "message-retry",
+                  .registry = op.registry};
+  if (op.messages.size() == 1) {
+    audit.key = op.messages[0].key;
+    audit.subject = std::to_string(op.messages[0].id.value());
+  } else {
+    audit.detail = std::to_string(op.messages.size()) + " messages";
+  }
+  return {Permission::ForRegistry(Right::kAdmin, op.registry),
+          OnFullDisk::kAccept, std::move(audit)};
+}
+
 Rules RulesOf(const ChangeAccount& op) {
   AuditRule audit =
       std::visit([](const auto& what) { return AuditOf(what); }, op.what);

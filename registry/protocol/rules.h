@@ -188,9 +188,13 @@ inline Rules RulesOf(const SaveRecord& op) {
   const Permission permission =
       op.calls.empty() ? Permission::ForKey(right, op.registry, op.key)
                        : Permission::ForRegistry(right, op.registry);
-  const OnFullDisk disk = op.deletes() && op.calls.empty()
-                              ? OnFullDisk::kAccept
-                              : OnFullDisk::kRefuse;
+  // A host must be able to end a delivery.
+  const bool shrinks =
+      op.value.has_value() ? op.deletes() : op.messages.of_delivery();
+  const OnFullDisk disk =
+      shrinks && op.calls.empty() && op.messages.outgoing.empty()
+          ? OnFullDisk::kAccept
+          : OnFullDisk::kRefuse;
   if (by_holder) return {permission, disk, NotAudited()};
   return {permission,
           disk,
@@ -213,6 +217,26 @@ inline Rules RulesOf(const ForceRelease& op) {
 // Has the rules of the wrapped operation, and those of OpenSession if it may
 // open a session.
 Rules RulesOf(const ActFor& op);
+
+// ------------------------------------------------------------------- messages
+
+inline Rules RulesOf(const SendToActor& op) {
+  return {Permission::ForKey(Right::kCall, op.registry, op.key),
+          OnFullDisk::kRefuse, NotAudited()};
+}
+inline Rules RulesOf(const TakeMessages& op) {
+  return {Permission::ForRegistry(Right::kWrite, op.registry),
+          OnFullDisk::kRefuse, NotAudited()};
+}
+Rules RulesOf(const ResolveMessages& op);
+inline Rules RulesOf(const DueActors& op) {
+  return {Permission::ForRegistry(Right::kWrite, op.registry),
+          OnFullDisk::kAccept, NotAudited()};
+}
+inline Rules RulesOf(const ListMessages& op) {
+  return {Permission::ForRange(Right::kWrite, op.registry, op.range),
+          OnFullDisk::kAccept, NotAudited()};
+}
 
 // ------------------------------------------------------------------- accounts
 

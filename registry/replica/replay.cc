@@ -507,6 +507,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
         return replica_->OnTurnEnd();
       case Kind::kHandOver:
         return replica_->HandOver(NodeIdOf(input.hand_over().to()));
+      case Kind::kWallClock:
+        return replica_->OnWallClock(ClusterTime(input.wall_clock()));
       case Kind::kAdminSecret:
         return replica_->SetAdminSecret(input.admin_secret());
       default:

@@ -439,6 +439,13 @@ void Replica::SetAdminSecret(const std::string& sha256) {
   Step(AdminSecret{sha256});
 }
 
+void Replica::OnWallClock(ClusterTime reading) {
+  if (halted()) return;
+  trace_.WallClock(reading);
+  Step(ClockReading{node_.raft().config().self,
+                    std::clamp(reading, ClusterTime(), kClusterTimeMax)});
+}
+
 bool Replica::HandingOver() const {
   if (halted() || now_ >= hand_over_until_) return false;
   const raft::Raft& raft = node_.raft();
@@ -499,6 +506,7 @@ void Replica::Perform(Effect* effect) {
           [this](raft::StoreSnapshot& store) { disk_.Store(std::move(store)); },
           [this](ReleaseLog& release) { disk_.Release(release); },
           [this](SendStateMarks& send) { connections_.QueueToPeer(send); },
+          [this](SendClockReading& send) { connections_.QueueToPeer(send); },
           [this](StateDiffers& differs) { Halt(differs); },
       },
       *effect);

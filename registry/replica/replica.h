@@ -99,6 +99,8 @@ class Replica : public TransportHandler, private ReplicaCore {
   void HandOver(raft::NodeId to);
   // Sets the configured hash of the administrator's secret (TakeAdminSecret).
   void SetAdminSecret(const std::string& sha256);
+  // A host calls this within a turn, about every kClockReadingInterval.
+  void OnWallClock(ClusterTime reading);
   // True from HandOver until another node leads or the transfer is abandoned,
   // for at most two election timeouts and two syncs. A stopping host keeps
   // serving meanwhile, because its vote may be needed and its clients must be

@@ -94,6 +94,7 @@ class ReplicaConnections {
   void MeetMembers(const std::vector<raft::Peer>& members);
   void QueueToPeer(const raft::Send& send);
   void QueueToPeer(const SendStateMarks& send);
+  void QueueToPeer(const SendClockReading& send);
   // Sends to all connected peers.
   void QueueToFounders(const raft::FounderSays& says);
   // `host_bytes` is the part of the reply that the host has added.

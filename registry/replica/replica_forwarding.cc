@@ -86,7 +86,8 @@ bool ReplicaConnections::Forward(ConnectionId id, const ClientRequest& request,
     return refuse(Error::kNotLeader, "");
   }
   const raft::Raft& raft = replica_->consensus();
-  if (std::holds_alternative<ReadRequest>(request.body) &&
+  const auto* read = std::get_if<ReadRequest>(&request.body);
+  if (read != nullptr && !std::holds_alternative<DueActors>(read->operation) &&
       raft.stall() == raft::Stall::kNone) {
     return false;
   }

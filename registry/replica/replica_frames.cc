@@ -137,6 +137,14 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
       Refuse(id, raft::FrameError::kUndecodable);
     }
   } else if (connection->kind == Kind::kAcceptedPeer &&
+             frame.type == raft::FrameType::kClock) {
+    ClockReading reading{.node = connection->peer->node};
+    if (DecodeClockReading(frame.payload, &reading.time)) {
+      replica_->Step(reading);
+    } else {
+      Refuse(id, raft::FrameError::kUndecodable);
+    }
+  } else if (connection->kind == Kind::kAcceptedPeer &&
              frame.type == raft::FrameType::kForwarded) {
     OnForwarded(id, *connection->peer, frame.payload);
   } else if (connection->kind == Kind::kClient &&
@@ -275,6 +283,19 @@ void ReplicaConnections::QueueToPeer(const SendStateMarks& send) {
   const size_t begin = raft::BeginFrame(&connection->out);
   EncodeStateMarks(send.marks, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kStateMarks, &connection->out);
+  FrameQueued(peer->dialled, connection);
+}
+
+void ReplicaConnections::QueueToPeer(const SendClockReading& send) {
+  const Peer* peer = FindPeer(send.to);
+  Connection* connection = WayTo(peer);
+  if (connection == nullptr || peer->versions.understands < kMessagesSince ||
+      !founding_->MayTalk(peer->node, peer->introduction)) {
+    return;
+  }
+  const size_t begin = raft::BeginFrame(&connection->out);
+  EncodeClockReading(send.time, &connection->out);
+  raft::EndFrame(begin, raft::FrameType::kClock, &connection->out);
   FrameQueued(peer->dialled, connection);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <tuple>
 
+#include "registry/protocol/messages.h"
 #include "registry/protocol/values.h"
 #include "registry/state/state_digest.h"
 
@@ -31,6 +32,17 @@ struct Receipt {
   std::string response;
   Revision modified;
   StateDigest digest = {};
+};
+
+// The latest interrupted delivery of a type.
+struct Interruption {
+  SessionId session;
+  ClusterTime time;
+  bool cautious = false;  // another session's was recent then, or cautious too
+
+  bool IsRecent(ClusterTime now) const {
+    return now < time + kCautionTime && time < now + kCautionTime;
+  }
 };
 
 struct SavedState {

@@ -30,8 +30,9 @@ struct SnapshotCut {
     kSessions = 1,  // with their kept replies
     kRegistrations = 2,
     kRecords = 3,
-    kReceipts = 4,
-    kOver = 5,
+    kMessages = 4,
+    kReceipts = 5,
+    kOver = 6,
   };
 
   raft::Index index;
@@ -45,6 +46,8 @@ struct SnapshotCut {
   SessionId session;
   absl::btree_set<SessionId> early;  // sessions taken before it came to them
   RecordKey last_record;
+  Revision last_type;  // of `last_message`
+  MessagePlace last_message;
   ReceiptKey last_receipt;
 
   std::string pending;  // records, written and not taken yet

@@ -11,6 +11,7 @@
 #include "raregistry/registry/wire/registry.pb.h"
 #include "registry/state/state_entries.h"
 #include "registry/wire/wire_accounts.h"
+#include "registry/wire/wire_messages.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
@@ -89,6 +90,10 @@ absl::Status SnapshotLoader::OnRecord(std::string_view bytes) {
       return On(record.mutable_stored_record());
     case wire::SnapshotRecord::kReceipt:
       return On(record.mutable_receipt());
+    case wire::SnapshotRecord::kMessage:
+      return On(record.mutable_message());
+    case wire::SnapshotRecord::kInterruption:
+      return On(record.interruption());
     case wire::SnapshotRecord::kEnd:
       return On(record.end());
     case wire::SnapshotRecord::KIND_NOT_SET:
@@ -341,6 +346,35 @@ absl::Status SnapshotLoader::On(wire::SnapshotReceipt* in) {
   return absl::OkStatus();
 }
 
+absl::Status SnapshotLoader::On(wire::SnapshotMessage* in) {
+  const Revision type(in->registry());
+  const std::string& key = in->key();
+  ActorMessage message;
+  if (state_.version_ < kMessagesSince || type == Revision() || key.empty() ||
+      key.size() > kKeyBytesMax || !FromWire(in->mutable_message(), &message) ||
+      message.id == ActorMessageId() || message.modified > state_.applied_ ||
+      message.request.size() > kValueBytesMax ||
+      (message.taken() && message.parked())) {
+    return Wrong("an invalid message");
+  }
+  if (state_.messages_.Find(type, key, message.id) != nullptr ||
+      (message.kind == ActorMessage::Kind::kTimer &&
+       state_.messages_.FindTimer(type, key, message.source) != nullptr)) {
+    return Wrong("a duplicate message");
+  }
+  state_.digest_ += DigestOf(type, key, message);
+  state_.messages_.Add(type, key, std::move(message));
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotLoader::On(const wire::SnapshotInterruption& in) {
+  if (state_.version_ < kMessagesSince) return Wrong("an invalid interruption");
+  state_.SetInterruption(Revision(in.registry()),
+                         Interruption{SessionId(in.session()),
+                                      ToClusterTime(in.time()), in.cautious()});
+  return absl::OkStatus();
+}
+
 absl::Status SnapshotLoader::CheckSavedState() const {
   const auto& records = state_.saved_.records;
   for (auto it = records.begin(); it != records.end();) {
@@ -350,6 +384,14 @@ absl::Status SnapshotLoader::CheckSavedState() const {
       return Wrong("a stored record without a unique registry");
     }
     it = records.lower_bound(RecordKey(found->first + 1, ""));
+  }
+  for (Revision type = state_.messages_.TypeAfter(Revision());
+       type != Revision(); type = state_.messages_.TypeAfter(type)) {
+    const auto found = state_.registries_.find(type);
+    if (found == state_.registries_.end() ||
+        found->second.kind() != RegistryKind::kUnique) {
+      return Wrong("a message without a unique registry");
+    }
   }
   for (const auto& [id, totals] : state_.saved_.totals) {
     const auto found = state_.sessions_.find(id);
@@ -380,7 +422,7 @@ absl::StatusOr<StateMachine> SnapshotLoader::Finish() {
   }
   if (failed_.ok()) failed_ = CheckSavedState();
   if (!failed_.ok()) return failed_;
-  // The digest already includes the records and receipts.
+  // The digest already includes the records, receipts and messages.
   state_.digest_ += state_.DigestOfTheRest();
   state_.digest_ += placed_;
   if (state_.digest_ != digest_) {

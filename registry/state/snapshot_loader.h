@@ -32,6 +32,8 @@ class SnapshotReplyKept;
 class SnapshotSession;
 class SnapshotStoredRecord;
 class SnapshotReceipt;
+class SnapshotMessage;
+class SnapshotInterruption;
 }  // namespace wire
 
 inline constexpr size_t kSnapshotLengthBytes = 4;
@@ -76,12 +78,14 @@ class SnapshotLoader {
   absl::Status On(wire::SnapshotAccount* account);
   absl::Status On(wire::SnapshotStoredRecord* in);
   absl::Status On(wire::SnapshotReceipt* in);
+  absl::Status On(wire::SnapshotMessage* in);
+  absl::Status On(const wire::SnapshotInterruption& in);
   absl::Status On(const wire::SnapshotEnd& end);
   absl::Status Place(Loose registration);
   absl::Status PlaceInQueue(Loose place);
   absl::Status PlaceMetadata(Loose entry);
   absl::Status Place(LooseReply reply);
-  // Records and receipts may precede their registries and sessions.
+  // Records, receipts and messages may precede their registries and sessions.
   absl::Status CheckSavedState() const;
   absl::Status Wrong(std::string_view why) const;
 

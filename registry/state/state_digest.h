@@ -33,6 +33,8 @@ enum class DigestDomain : uint64_t {
   kIdentity = 17,
   kStoredRecord = 18,
   kReceipt = 19,
+  kMessage = 20,
+  kInterruption = 21,
 };
 
 // The hash of one entry, field by field, in the order given.

@@ -111,6 +111,14 @@ inline StateDigest DigestOf(const ReceiptKey& key, const Receipt& receipt) {
                      receipt.sequence, receipt.failed, receipt.response,
                      receipt.modified);
 }
+inline StateDigest DigestOf(Revision type, std::string_view key,
+                            const ActorMessage& message) {
+  return EntryDigest(DigestDomain::kMessage, type, key, message);
+}
+inline StateDigest DigestOf(Revision type, const Interruption& last) {
+  return EntryDigest(DigestDomain::kInterruption, type, last.session, last.time,
+                     last.cautious);
+}
 
 }  // namespace raregistry::registry
 

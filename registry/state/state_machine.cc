@@ -92,6 +92,7 @@ void StateMachine::Advance(raft::Index index) {
 
 CommandReply StateMachine::Apply(raft::Index index, Command command) {
   Advance(index);
+  stamp_ = command.stamp;
   // As a member answers that does not know it.
   if (VersionOf(command.operation) > version_) {
     return Reply(index, Error::kInvalid, "command");
@@ -420,9 +421,9 @@ void StateMachine::AddRegistration(Registry* registry, std::string_view key,
 }
 
 void StateMachine::RemoveRegistration(Registry* registry, Record* record,
-                                      Reason reason) {
+                                      Reason reason, bool early) {
   sessions_.at(record->pid().session).RemoveHolding(*record);
-  DropFromRegistry(registry, record, reason);
+  DropFromRegistry(registry, record, reason, early);
 }
 
 void StateMachine::ChangeValue(Record* record, const Value& value,
@@ -442,7 +443,7 @@ void StateMachine::ChangeValue(Record* record, const Value& value,
 }
 
 void StateMachine::DropFromRegistry(Registry* registry, Record* record,
-                                    Reason reason) {
+                                    Reason reason, bool early) {
   if (cut_) CutRegistration(*record);
   const StateDigest share = DigestOf(*record);
   Session& owner = sessions_.at(record->pid().session);
@@ -454,7 +455,7 @@ void StateMachine::DropFromRegistry(Registry* registry, Record* record,
     owner.mutable_awaited()->erase({registry->created(), key});
     freed_.emplace_back(registry->created(), std::move(key));
   }
-  Tell(*record, std::nullopt, reason);
+  Tell(*record, std::nullopt, reason, early);
   registration_bytes_ -= record->size();
   registry->Remove(record);
 }
@@ -505,6 +506,7 @@ void StateMachine::RaiseLowWater(SessionId id, Session* session,
 StateDigest StateMachine::RecomputeDigest() const {
   StateDigest sum = DigestOfTheRest();
   sum += RecomputeSavedDigest();
+  sum += RecomputeMessageDigest();
   for (const auto& [created, registry] : registries_) {
     registry.ForEachFrom("", Revision(0), [&](const Record& record) {
       if (!Ended(record)) sum += DigestOf(record);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@
 #include "registry/protocol/command.h"
 #include "registry/state/accounts.h"
 #include "registry/state/change_log.h"
+#include "registry/state/message_store.h"
 #include "registry/state/registry.h"
 #include "registry/state/saved_state.h"
 #include "registry/state/session.h"
@@ -56,6 +58,10 @@ enum class NotExecuted : uint8_t {
   kRepeated,  // answered by the reply kept
   kCompacted,
 };
+
+// A message with only the kind and source, which select its queue.
+ActorMessage EnvelopeOf(const SendToActor& send, SessionId session);
+ActorMessage EnvelopeOf(const OutgoingMessage& out, const SaveRecord& save);
 
 class StateMachine : private StateTables {
  public:
@@ -108,6 +114,23 @@ class StateMachine : private StateTables {
   // negative.
   int64_t RecordGrowth(const SaveRecord& save) const;
   int64_t ReceiptGrowth(const SaveRecord& save) const;
+
+  // ---- messages and timers (state_machine_messages.cc)
+
+  const MessageStore& messages() const { return messages_; }
+  // Of the types that have messages.
+  std::map<std::string, MessageTotals> MessageTotalsByType(
+      ClusterTime now) const;
+  // How many bytes of messages `save` would add. May be negative.
+  int64_t MessageGrowth(const SaveRecord& save) const;
+  Revision OriginOf(const OutgoingMessage& out, Revision type,
+                    const SaveRecord& save) const;
+  // Returns nullptr if the name is free. The type must exist.
+  const Record* HolderOf(Revision type, std::string_view key) const;
+  // Whether a TakeMessages may take the name from this holder.
+  bool MayReplace(const Record& holder) const;
+  // Returns nullptr unless only one host at a time may take the type.
+  const Interruption* CautionOf(Revision type, ClusterTime now) const;
 
   // ---- who may do what (state_machine_accounts.cc)
 
@@ -219,7 +242,8 @@ class StateMachine : private StateTables {
   uint64_t memory() const {
     return registration_bytes_ + kRecordIndexBytes * registrations_ +
            kPlaceBytes * queued_ + kSessionBytes * sessions_.size() +
-           identity_bytes_ + record_bytes() + receipt_bytes();
+           identity_bytes_ + record_bytes() + receipt_bytes() +
+           messages_.bytes();
   }
 
  private:
@@ -237,7 +261,7 @@ class StateMachine : private StateTables {
     Revision by;
   };
 
-  // Everything except registrations, records and receipts.
+  // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
   void Advance(raft::Index index);
   void Rise(raft::Version version);
@@ -264,6 +288,9 @@ class StateMachine : private StateTables {
   CommandReply Decide(const Context& at, TakeAdminSecret&& operation);
   CommandReply Decide(const Context& at, SaveRecord&& operation);
   CommandReply Decide(const Context& at, ForceRelease&& operation);
+  CommandReply Decide(const Context& at, SendToActor&& operation);
+  CommandReply Decide(const Context& at, TakeMessages&& operation);
+  CommandReply Decide(const Context& at, ResolveMessages&& operation);
   CommandReply EndAll(const Context& at, std::vector<SessionId> sessions,
                       Reason reason);
 
@@ -280,8 +307,10 @@ class StateMachine : private StateTables {
   ReadReply Answer(const Sessions& operation) const;
   ReadReply Answer(const ListAccounts& operation) const;
   ReadReply Answer(const ListRecords& operation) const;
-  // Nor this: see Node.
+  ReadReply Answer(const ListMessages& operation) const;
+  // Nor these: see Node.
   ReadReply Answer(const Backup& operation) const;
+  ReadReply Answer(const DueActors& operation) const;
   void NameHosts(ReadReply* reply) const;
 
   Registry* FindRegistry(std::string_view name);
@@ -289,14 +318,16 @@ class StateMachine : private StateTables {
 
   // The only mutators of registrations: each keeps the registry, the owner's
   // reverse index, the count and the digest in step.
-  // `passed_on`: by PassOn.
+  // `passed_on` and `early`: the entry makes its changes in any order.
   void AddRegistration(Registry* registry, std::string_view key,
                        const Registration& registration,
                        bool passed_on = false);
-  void RemoveRegistration(Registry* registry, Record* record, Reason reason);
+  void RemoveRegistration(Registry* registry, Record* record, Reason reason,
+                          bool early = false);
   void ChangeValue(Record* record, const Value& value, Revision modified);
   // RemoveRegistration without the owner's reverse index.
-  void DropFromRegistry(Registry* registry, Record* record, Reason reason);
+  void DropFromRegistry(Registry* registry, Record* record, Reason reason,
+                        bool early = false);
   // What has changed about a record: `gone`, or the value `before`, or it is
   // new.
   void Tell(const Record& record, const std::optional<ValueView>& before,
@@ -353,6 +384,8 @@ class StateMachine : private StateTables {
 
   // state_machine_records.cc
   std::vector<CallConflict> ConflictsOf(const SaveRecord& save) const;
+  std::optional<CommandReply> ApplyExtension(const Context& at, Revision type,
+                                             SaveRecord* save);
   bool HasRecords(const Registry& registry) const;
   // These keep the digest, the totals and a running snapshot up to date. They
   // return whether the key had an entry.
@@ -365,6 +398,27 @@ class StateMachine : private StateTables {
   void RetireReceipts(SessionId id);
   uint64_t FreeReceipt(SessionId id);
   StateDigest RecomputeSavedDigest() const;
+
+  // state_machine_messages.cc. The first four keep the digest and a running
+  // snapshot up to date.
+  void PutMessage(Revision type, std::string_view key, ActorMessage message);
+  ActorMessage RemoveMessage(Revision type, std::string_view key,
+                             ActorMessageId id);
+  template <typename F>
+  void ChangeMessage(Revision type, std::string_view key, ActorMessageId id,
+                     F change);
+  void SetInterruption(Revision type, std::optional<Interruption> last);
+  // Returns nullptr if the type was never hosted.
+  const Registry* FindHosts(std::string_view type) const;
+  // The refusal of a save for its messages, if there is one.
+  std::optional<CommandReply> CheckMessages(const Context& at, Revision type,
+                                            const SaveRecord& save) const;
+  void SaveMessages(Revision type, SaveRecord* save);
+  void SettleDelivery(Revision type, const SaveRecord& save);
+  void CloseInterrupted(Revision type, const std::string& key);
+  bool TakeActor(const Context& at, Registry* registry,
+                 const TakeMessages::Actor& actor);
+  StateDigest RecomputeMessageDigest() const;
 
   // state_machine_registries.cc
   void ForgetDropped();
@@ -400,6 +454,8 @@ class StateMachine : private StateTables {
                    const Registration& entry);
   void CutRecord(const RecordKey& key, const StoredRecord& stored);
   void CutReceipt(const ReceiptKey& key, const Receipt& receipt);
+  void CutMessage(Revision type, std::string_view key,
+                  const ActorMessage& message);
   void WriteAccounts();
   void EmitSession(SessionId id, const Session& session);
   void WriteQueue(const Registry& registry, std::string_view key,
@@ -410,6 +466,7 @@ class StateMachine : private StateTables {
   void WalkOn(size_t bytes_wanted);
   void WalkRegistrations(size_t bytes_wanted);
   void WalkRecords(size_t bytes_wanted);
+  void WalkMessages(size_t bytes_wanted);
   void WalkReceipts(size_t bytes_wanted);
 
   raft::Index applied_;
@@ -437,6 +494,9 @@ class StateMachine : private StateTables {
   Accounts accounts_;
   Revision accounts_changed_;
   SavedState saved_;
+  MessageStore messages_;
+  std::map<Revision, Interruption> interruptions_;  // by type
+  ClusterTime stamp_;               // of the command that is being applied
   std::optional<SnapshotCut> cut_;  // not part of the state
 
   friend class SnapshotLoader;

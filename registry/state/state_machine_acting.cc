@@ -51,6 +51,11 @@ CommandReply StateMachine::ActIn(const Context& at, ActFor&& operation) {
   if (operation.held != Revision(0) && operation.held != session.held()) {
     return Reply(index, Error::kConflict, "held");
   }
+  // A session that was reopened under its name has forgotten what it sent.
+  if (const auto* send = std::get_if<SendToActor>(&operation.what);
+      send != nullptr && send->session != SessionId() && send->session != id) {
+    return Reply(index, Error::kNotFound, "session");
+  }
   const Sequence sequence = operation.sequence;
   if (sequence != Sequence(0)) {
     if (const CommandReply* kept = session.FindReply(sequence)) return *kept;

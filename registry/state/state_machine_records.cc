@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "registry/protocol/record_patch.h"
 #include "registry/state/reply.h"
 #include "registry/state/state_entries.h"
 #include "registry/state/state_machine.h"
@@ -84,6 +85,10 @@ CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
   }
   std::vector<CallConflict> conflicts = ConflictsOf(operation);
   if (!conflicts.empty()) return ConflictReply(at.index, std::move(conflicts));
+  if (operation.extended()) {
+    auto refusal = ApplyExtension(at, registry->created(), &operation);
+    if (refusal.has_value()) return *std::move(refusal);
+  }
 
   RecordKey key(registry->created(), std::move(operation.key));
   if (operation.deletes()) {
@@ -97,6 +102,24 @@ CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
         {call.sequence, call.failed, std::move(call.response), at.index});
   }
   return reply;
+}
+
+// Replaces a patch with its result, and changes the messages. Nothing may
+// refuse the save after that.
+std::optional<CommandReply> StateMachine::ApplyExtension(const Context& at,
+                                                         Revision type,
+                                                         SaveRecord* save) {
+  if (auto refusal = CheckMessages(at, type, *save)) return refusal;
+  if (save->base != Revision()) {
+    const StoredRecord* const old = FindRecord(save->registry, save->key);
+    if (old == nullptr || old->modified != save->base) {
+      return Reply(at.index, Error::kConflict, "base");
+    }
+    save->value = ApplyPatch(old->value, save->value.value_or(""));
+    if (!save->value) return Reply(at.index, Error::kInvalid, "patch");
+  }
+  SaveMessages(type, save);
+  return std::nullopt;
 }
 
 CommandReply StateMachine::Decide(const Context& at, ForceRelease&& operation) {
@@ -193,7 +216,9 @@ bool StateMachine::HasRecords(const Registry& registry) const {
 int64_t StateMachine::RecordGrowth(const SaveRecord& save) const {
   if (!save.value.has_value()) return 0;
   const StoredRecord* const old = FindRecord(save.registry, save.key);
-  return (save.deletes() ? 0 : SavedBytes(save.key, *save.value)) -
+  const auto size = static_cast<int64_t>(
+      save.base == Revision() ? save.value->size() : PatchedSize(*save.value));
+  return (save.deletes() ? 0 : SavedBytes(save.key, "") + size) -
          (old == nullptr ? 0 : SavedBytes(save.key, old->value));
 }
 

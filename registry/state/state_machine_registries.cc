@@ -83,6 +83,10 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   if (HasRecords(*registry)) {
     return Reply(at.index, Error::kConflict, "records");
   }
+  if (messages_.Has(registry->created())) {
+    return Reply(at.index, Error::kConflict, "messages");
+  }
+  SetInterruption(registry->created(), std::nullopt);
   digest_ -= DigestOf(*registry);
   for (const auto& [key, entry] : registry->metadata()) {
     digest_ -= MetadataDigest(*registry, key, entry);

@@ -8,6 +8,7 @@
 #include "registry/state/snapshot_loader.h"
 #include "registry/state/state_machine.h"
 #include "registry/wire/wire_accounts.h"
+#include "registry/wire/wire_messages.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
@@ -62,6 +63,14 @@ void StateMachine::BeginSnapshot() {
   head->set_digest_low(digest_.low);
   Write(record, &*cut_);
   WriteAccounts();
+  for (const auto& [type, last] : interruptions_) {
+    wire::SnapshotInterruption* const out = record.mutable_interruption();
+    out->set_registry(type.value());
+    out->set_session(last.session.value());
+    out->set_time(last.time.micros());
+    out->set_cautious(last.cautious);
+    Write(record, &*cut_);
+  }
 }
 
 // At once: there are few, and sessions name theirs.
@@ -141,6 +150,7 @@ void StateMachine::WalkOn(size_t bytes_wanted) {
     return;
   }
   if (cut.table == Table::kRecords) return WalkRecords(bytes_wanted);
+  if (cut.table == Table::kMessages) return WalkMessages(bytes_wanted);
   if (cut.table == Table::kReceipts) return WalkReceipts(bytes_wanted);
   WalkRegistrations(bytes_wanted);
 }
@@ -195,7 +205,23 @@ void StateMachine::WalkRecords(size_t bytes_wanted) {
       return;
     }
   }
-  cut.table = Table::kReceipts;
+  cut.table = Table::kMessages;
+}
+
+void StateMachine::WalkMessages(size_t bytes_wanted) {
+  SnapshotCut& cut = *cut_;
+  const auto write = [&](const std::string& key, const ActorMessage& message) {
+    CutMessage(cut.last_type, key, message);
+    cut.last_message = {key, message.id};
+    return cut.waiting() < bytes_wanted;
+  };
+  if (!messages_.ForEachAfter(cut.last_type, MessagePlace(cut.last_message),
+                              write)) {
+    return;
+  }
+  cut.last_type = messages_.TypeAfter(cut.last_type);
+  cut.last_message = {};
+  if (cut.last_type == Revision()) cut.table = Table::kReceipts;
 }
 
 void StateMachine::WalkReceipts(size_t bytes_wanted) {
@@ -274,6 +300,22 @@ void StateMachine::CutRecord(const RecordKey& key, const StoredRecord& stored) {
   out->set_key(std::get<std::string>(key));
   out->set_value(stored.value);
   out->set_modified(stored.modified.value());
+  Write(record, &cut);
+}
+
+void StateMachine::CutMessage(Revision type, std::string_view key,
+                              const ActorMessage& message) {
+  SnapshotCut& cut = *cut_;
+  if (message.modified > cut.index || cut.table > Table::kMessages ||
+      std::tie(type, key, message.id) <=
+          std::tie(cut.last_type, cut.last_message.key, cut.last_message.id)) {
+    return;
+  }
+  wire::SnapshotRecord record;
+  wire::SnapshotMessage* const out = record.mutable_message();
+  out->set_registry(type.value());
+  out->set_key(key.data(), key.size());
+  ToWire(message, out->mutable_message());
   Write(record, &cut);
 }
 

@@ -44,6 +44,18 @@ TEST(PlainDetailTest, KeepsTheTextThatAServerSent) {
       "the server failed: no connection to db");
 }
 
+TEST(PlainDetailTest, ExplainsTheRefusalsOfMessagesAndPatches) {
+  EXPECT_EQ(PlainDetail(Error::kNotFound, "type no connection to x"),
+            "no program has ever hosted the actor type no connection to x");
+  EXPECT_NE(PlainDetail(Error::kNotFound, kTypeNotHosted), kTypeNotHosted);
+  for (const std::string_view detail :
+       {kMessageGone, std::string_view("messages"), std::string_view("base")}) {
+    EXPECT_NE(PlainDetail(Error::kConflict, detail), detail);
+  }
+  EXPECT_EQ(PlainDetail(Error::kInvalid, "patch"),
+            "the patch does not fit the record");
+}
+
 TEST(PlainDetailTest, MatchesTheConstantsOfTheProtocol) {
   for (const std::string_view detail :
        {kWithoutSecret, kNeedsAccount, kNoReadIndex, kTooManyRequests,

@@ -6,6 +6,7 @@
 #include "registry/text/address.h"
 #include "registry/text/json.h"
 #include "registry/text/members.h"
+#include "registry/text/message_text.h"
 #include "registry/text/words.h"
 
 namespace raregistry::registry {
@@ -38,6 +39,34 @@ TEST(JsonTest, KnowsUtf8) {
         "\xf4\x90\x80\x80", "\xf5\x80\x80\x80", "a\xe2\x82"}) {
     EXPECT_FALSE(IsValidUtf8(bad));
   }
+}
+
+TEST(MessageTextTest, NamesEachState) {
+  const ClusterTime now(5'000);
+  EXPECT_EQ(MessageStateOf({}, now), "due");
+  EXPECT_EQ(MessageStateOf({.due = now}, now), "due");
+  EXPECT_EQ(MessageStateOf({.due = ClusterTime(5'001)}, now), "scheduled");
+  EXPECT_EQ(MessageStateOf({.failures = 1}, now), "failing");
+  EXPECT_EQ(MessageStateOf({.interruptions = 2}, now), "failing");
+  EXPECT_EQ(MessageStateOf({.interruptions = 3}, now), "parked");
+  EXPECT_EQ(MessageStateOf({.failures = 1, .token = Revision(7)}, now),
+            "running");
+}
+
+TEST(MessageTextTest, WritesTheIdAsAString) {
+  JsonWriter json;
+  WriteListedMessage("k",
+                     {.id = ActorMessageId((uint64_t{1} << 53) + 1),
+                      .kind = ActorMessage::Kind::kTimer,
+                      .interruptions = 3,
+                      .source = "t",
+                      .method = "m",
+                      .sent = ClusterTime(2'000)},
+                     ClusterTime(5'000), &json);
+  EXPECT_EQ(json.Take(),
+            R"({"key":"k","id":"9007199254740993","method":"m","request":"",)"
+            R"("timer":"t","state":"parked","sent_ms":2,"due_ms":null,)"
+            R"("failures":0,"interruptions":3,"last_error":""})");
 }
 
 TEST(WordsTest, ParsesAProcess) {

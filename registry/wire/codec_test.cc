@@ -23,16 +23,57 @@ using testing::Any;
 
 // ------------------------------------------------------------- round trips
 
-TEST(CommandCodec, TheSampleOfVersion5KeepsItsMeaning) {
-  std::ifstream file("testdata/commands/force_release.bin");
-  const std::string bytes(std::istreambuf_iterator<char>(file), {});
-  const Command command{
-      .session = SessionId(7),
-      .sequence = Sequence(1),
-      .operation = ForceRelease{"jobs", "import", Revision(42), "row 0"}};
-  EXPECT_EQ(DecodeCommand(bytes), command);
-  EXPECT_EQ(EncodeCommand(command), bytes);
-  EXPECT_EQ(VersionOf(command.operation), raft::Version(5));
+constexpr ClusterTime kSampleTime(1'800'000'000'000'000);
+
+std::string Sample(const std::string& name) {
+  std::ifstream file("testdata/commands/" + name + ".bin");
+  return std::string(std::istreambuf_iterator<char>(file), {});
+}
+
+TEST(CommandCodec, TheSamplesOfVersion5KeepTheirMeaning) {
+  using Kind = OutgoingMessage::Kind;
+  const raft::Duration delay = raft::Millis(2);
+  const ActorMessageId id(1024);
+  const SendToActor send{"cart", "ann", "Add",       "tea",
+                         delay,  true,  SessionId(9)};
+  const MessageChanges changes{
+      .outgoing = {{Kind::kSend, "mail", "bob", "", "Post", "hi", {}, id},
+                   {Kind::kSetTimer, "", "", "idle", "Expire", "", delay},
+                   {Kind::kCancelTimer, "", "", "old"}},
+      .done = {id},
+      .failed = {{ActorMessageId(2048), "why"}},
+      .finish = true};
+  const std::pair<const char*, Operation> samples[] = {
+      {"force_release", ForceRelease{"jobs", "import", Revision(42), "row 0"}},
+      {"send", send},
+      {"act_for_send",
+       ActFor{.nonce = "over-http", .sequence = Sequence(3), .what = send}},
+      {"take", TakeMessages{"cart", {{"ann", 5, Revision(42)}}}},
+      {"resolve", ResolveMessages{"cart", {{"ann", id}}, true}},
+      {"extended_save", SaveRecord{"cart",
+                                   "ann",
+                                   Revision(42),
+                                   "\x03\x01x\x02\x01",
+                                   {},
+                                   Revision(40),
+                                   changes}}};
+  for (const auto& [name, operation] : samples) {
+    SCOPED_TRACE(name);
+    Command command{SessionId(7), Sequence(1), Sequence(), operation};
+    if (ChangesMessages(operation)) command.stamp = kSampleTime;
+    EXPECT_EQ(DecodeCommand(Sample(name)), command);
+    EXPECT_EQ(EncodeCommand(command), Sample(name));
+    EXPECT_EQ(VersionOf(operation), raft::Version(5));
+  }
+}
+
+TEST(ProtocolCodec, TheSampleOfAClockReadingKeepsItsMeaning) {
+  ClusterTime reading;
+  ASSERT_TRUE(DecodeClockReading(Sample("clock_reading"), &reading));
+  EXPECT_EQ(reading, kSampleTime);
+  std::string bytes;
+  EncodeClockReading(reading, &bytes);
+  EXPECT_EQ(bytes, Sample("clock_reading"));
 }
 
 RC_GTEST_PROP(CommandCodec, RoundTrip, ()) {
@@ -180,13 +221,14 @@ TEST(CommandCodec, IgnoresFieldsOfALaterVersion) {
 // `act_for` would be applied by some members and not by others.
 RC_GTEST_PROP(CommandCodec, OnlyAGuardedCommandNeedsVersionFour, ()) {
   const ActFor act = *Any<ActFor>();
-  const bool guarded = act.kind.has_value() || act.fenced ||
+  const bool sends = std::holds_alternative<SendToActor>(act.what);
+  const bool guarded = act.kind.has_value() || act.fenced || sends ||
                        std::holds_alternative<SaveRecord>(act.what);
   wire::Command encoded;
   RC_ASSERT(encoded.ParseFromString(EncodeCommand({.operation = act})));
   RC_ASSERT(encoded.has_guarded_act_for() == guarded);
   RC_ASSERT(encoded.has_act_for() == !guarded);
-  RC_ASSERT(VersionOf(act).value() == (guarded ? 4u : 3u));
+  RC_ASSERT(VersionOf(act).value() == (sends ? 5u : guarded ? 4u : 3u));
 }
 
 TEST(ProtocolCodec, RefusesWhatItCannotHold) {

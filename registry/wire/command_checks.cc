@@ -133,6 +133,60 @@ void Check(const ForceRelease& operation, Checks* checks) {
       !operation.record || operation.record->size() <= kValueBytesMax,
       Error::kTooLarge, "value");
 }
+void CheckMessage(const std::string& method, const std::string& request,
+                  raft::Duration delay, Checks* checks) {
+  checks->Require(!method.empty(), Error::kInvalid, "method");
+  checks->Require(method.size() <= kMethodBytesMax, Error::kTooLarge, "method");
+  checks->Require(request.size() <= kValueBytesMax, Error::kTooLarge,
+                  "request");
+  checks->Require(delay >= raft::Duration(0), Error::kInvalid, "delay");
+  checks->Require(delay <= kDelayMax, Error::kTooLarge, "delay");
+}
+void Check(const OutgoingMessage& outgoing, Checks* checks) {
+  if (outgoing.kind == OutgoingMessage::Kind::kSend) {
+    checks->Registry(outgoing.registry);
+    checks->Key(outgoing.key);
+  } else {
+    checks->Require(!outgoing.timer.empty(), Error::kInvalid, "timer");
+    checks->Require(outgoing.timer.size() <= kTimerNameBytesMax,
+                    Error::kTooLarge, "timer");
+  }
+  if (outgoing.kind == OutgoingMessage::Kind::kCancelTimer) return;
+  CheckMessage(outgoing.method, outgoing.request, outgoing.delay, checks);
+}
+void CheckExtension(const SaveRecord& save, Checks* checks) {
+  const MessageChanges& changes = save.messages;
+  checks->Require(save.base == Revision() || (save.value && !save.deletes()),
+                  Error::kInvalid, "base");
+  checks->Require(changes.empty() || save.token != Revision(), Error::kInvalid,
+                  "token");
+  checks->Require(
+      changes.outgoing.size() <= kOutgoingMax &&
+          changes.done.size() + changes.failed.size() <= kDeliveryMessagesMax,
+      Error::kTooLarge, "messages");
+  for (const OutgoingMessage& one : changes.outgoing) Check(one, checks);
+  for (const FailedMessage& one : changes.failed) {
+    checks->Require(one.error.size() <= kMessageErrorBytesMax, Error::kTooLarge,
+                    "error");
+  }
+}
+void Check(const SendToActor& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  checks->Key(operation.key);
+  CheckMessage(operation.method, operation.request, operation.delay, checks);
+}
+void Check(const TakeMessages& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  checks->Require(operation.actors.size() <= kTakenActorsMax, Error::kTooLarge,
+                  "actors");
+  for (const auto& actor : operation.actors) checks->Key(actor.key);
+}
+void Check(const ResolveMessages& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  checks->Require(operation.messages.size() <= kResolvedMessagesMax,
+                  Error::kTooLarge, "messages");
+  for (const MessagePlace& place : operation.messages) checks->Key(place.key);
+}
 void Check(const SaveRecord& operation, Checks* checks) {
   checks->Registry(operation.registry);
   checks->Key(operation.key);
@@ -155,6 +209,7 @@ void Check(const SaveRecord& operation, Checks* checks) {
   }
   checks->Require(bytes <= kSavedResponsesBytesMax, Error::kTooLarge,
                   "responses");
+  if (operation.extended()) CheckExtension(operation, checks);
 }
 void Check(const StayOpen&, Checks*) {}
 void Check(const ActFor& operation, Checks* checks) {
@@ -162,10 +217,11 @@ void Check(const ActFor& operation, Checks* checks) {
                checks);
   checks->Identity(operation.identity);
   const auto* save = std::get_if<SaveRecord>(&operation.what);
-  checks->Require(save == nullptr || save->calls.empty(), Error::kInvalid,
-                  "calls");
+  checks->Require(save == nullptr || (save->calls.empty() && !save->extended()),
+                  Error::kInvalid, "calls");
   checks->Require(operation.sequence == Sequence(0) || save != nullptr ||
-                      std::holds_alternative<UpdateValue>(operation.what),
+                      std::holds_alternative<UpdateValue>(operation.what) ||
+                      std::holds_alternative<SendToActor>(operation.what),
                   Error::kInvalid, "sequence");
   const auto* end = std::get_if<EndSession>(&operation.what);
   checks->Require(end == nullptr || end->target == SessionId(0),
@@ -246,6 +302,18 @@ void Check(const ListRecords& operation, Checks* checks) {
   checks->Require(!operation.after || operation.after->size() <= kKeyBytesMax,
                   Error::kTooLarge, "after");
 }
+void Check(const DueActors& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+}
+void Check(const ListMessages& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  Check(operation.range, checks);
+  checks->Require(
+      !operation.after || operation.after->key.size() <= kKeyBytesMax,
+      Error::kTooLarge, "after");
+  checks->Require(operation.token == Revision() || operation.range.one(),
+                  Error::kInvalid, "range");
+}
 void Check(const CountRange& operation, Checks* checks) {
   checks->Registry(operation.registry);
   Check(operation.range, checks);
@@ -293,6 +361,12 @@ Error ValidateCommand(const Command& command, std::string* detail) {
     return Error::kInvalid;
   }
   return ValidateEntry(command, detail);
+}
+
+Error ValidateOutgoing(const OutgoingMessage& outgoing, std::string* detail) {
+  Checks checks;
+  Check(outgoing, &checks);
+  return checks.Result(detail);
 }
 
 Error ValidateRead(const ReadOperation& operation, std::string* detail) {

@@ -9,6 +9,7 @@
 #include "raft/base/limits.h"
 #include "registry/wire/generated_codec.h"
 #include "registry/wire/wire_accounts.h"
+#include "registry/wire/wire_messages.h"
 #include "registry/wire/wire_records.h"
 #include "registry/wire/wire_values.h"
 
@@ -110,7 +111,11 @@ void ToWire(const SetHost& in, wire::Command* out) {
   out->mutable_set_host()->set_address(in.address);
 }
 void ToWire(const SaveRecord& in, wire::Command* out) {
+  if (in.extended()) return registry::ToWire(in, out->mutable_extended_save());
   registry::ToWire(in, out->mutable_save_record());
+}
+void ToWire(const SendToActor& in, wire::Command* out) {
+  registry::ToWire(in, out->mutable_send());
 }
 void ToWire(const ForceRelease& in, wire::Command* out) {
   auto* operation = out->mutable_force_release();
@@ -144,6 +149,8 @@ void ToWire(const ActFor& in, wire::Command* out) {
           ToWire(what, guarded);
         } else if constexpr (std::is_same_v<What, SaveRecord>) {
           registry::ToWire(what, guarded->mutable_save_record());
+        } else if constexpr (std::is_same_v<What, SendToActor>) {
+          registry::ToWire(what, guarded->mutable_send());
         } else {
           ToWire(what, operation);
         }
@@ -294,6 +301,8 @@ bool FromWire(wire::GuardedActFor* in, ActFor* out) {
   }
   if (in->has_save_record()) {
     out->what = registry::FromWire(in->mutable_save_record());
+  } else if (in->has_send()) {
+    registry::FromWire(in->mutable_send(), &out->what.emplace<SendToActor>());
   } else if (in->has_end_process()) {
     out->what = EndProcess{in->end_process().process()};
   }
@@ -382,6 +391,14 @@ bool OperationFromWire(wire::Command* in, Operation* out) {
       return true;
     case wire::Command::kForceRelease:
       return OperationFromWire<ForceRelease>(in->mutable_force_release(), out);
+    case wire::Command::kExtendedSave:
+      return OperationFromWire<SaveRecord>(in->mutable_extended_save(), out);
+    case wire::Command::kSend:
+      return OperationFromWire<SendToActor>(in->mutable_send(), out);
+    case wire::Command::kTake:
+      return OperationFromWire<TakeMessages>(in->mutable_take(), out);
+    case wire::Command::kResolve:
+      return OperationFromWire<ResolveMessages>(in->mutable_resolve(), out);
     case wire::Command::OPERATION_NOT_SET:
       return false;  // nothing, or an operation of a later version
   }
@@ -398,6 +415,7 @@ void GeneratedEncode(const Command& command, std::string* bytes) {
   std::visit([&](const auto& operation) { ToWire(operation, &out); },
              command.operation);
   if (command.by != Revision()) out.set_by(command.by.value());
+  out.set_stamp(command.stamp.micros());
   out.AppendToString(bytes);
 }
 
@@ -426,6 +444,7 @@ bool GeneratedDecode(std::string_view payload, Command* command) {
   command->sequence = Sequence(in->sequence());
   command->acknowledged = Sequence(in->acknowledged());
   command->by = Revision(in->by());
+  command->stamp = ToClusterTime(in->stamp());
   return OperationFromWire(in, &command->operation);
 }
 

@@ -16,6 +16,9 @@ std::string EncodeCommand(const Command& command);
 // The same command, asked for by whoever has shown this: Command::by.
 std::string SignedBy(Revision by, std::string_view payload);
 
+// The same command with Command::stamp, which must not be 0.
+std::string StampedAt(ClusterTime stamp, std::string_view payload);
+
 // Empty if the bytes are no Command, name no operation that this version
 // knows, or hold a number that its field cannot hold. Says nothing about
 // limits: see the checks below. Never crashes, whatever the bytes.
@@ -35,6 +38,9 @@ Error ValidateCommand(const Command& command, std::string* detail);
 // entry, decoding, ValidateCommand. `command` is written only on kOk.
 Error ParseClientCommand(std::string_view payload, Command* command,
                          std::string* detail);
+
+// The part of ValidateEntry for one message or change of a timer.
+Error ValidateOutgoing(const OutgoingMessage& outgoing, std::string* detail);
 
 Error ValidateRead(const ReadOperation& operation, std::string* detail);
 

@@ -114,11 +114,11 @@ bool PutReply(const ReadReply& in, ReverseFieldWriter* out) {
   // here.
   const auto& [error, detail, revision, registrations, count, keys, more,
                registries, changes, sessions, hosts, age, backup, accounts,
-               identities, history] = in;
+               identities, history, messages] = in;
   if (registrations.size() > 1 || !keys.empty() || more ||
       !registries.empty() || !changes.empty() || !sessions.empty() ||
       !hosts.empty() || age || backup || !accounts.empty() ||
-      !identities.empty() || history) {
+      !identities.empty() || history || messages) {
     return false;
   }
   out->Number(Wire::kCountFieldNumber, count);
@@ -151,7 +151,10 @@ bool AppendMessage(const ReverseFieldWriter& message, std::string* out) {
 bool FastEncode(const Command& command, std::string* out) {
   using Wire = wire::Command;
   const auto* operation = std::get_if<Register>(&command.operation);
-  if (operation == nullptr || command.by != Revision()) return false;
+  if (operation == nullptr || command.by != Revision() ||
+      command.stamp != ClusterTime()) {
+    return false;
+  }
   ReverseFieldWriter message;
   message.Number(wire::Register::kProcessFieldNumber, operation->process);
   PutValue(wire::Register::kValueFieldNumber, operation->value, &message);
@@ -171,6 +174,7 @@ bool FastDecode(std::string_view bytes, Command* command) {
   command->sequence = Sequence(in.Number(Wire::kSequenceFieldNumber));
   command->acknowledged = Sequence(in.Number(Wire::kAcknowledgedFieldNumber));
   command->by = Revision();
+  command->stamp = ClusterTime();
   if (!in.Next(Wire::kRegisterFieldNumber, &bytes) || !in.done()) return false;
   FieldReader fields(bytes);
   auto& out = command->operation.emplace<Register>();

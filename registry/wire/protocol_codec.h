@@ -31,6 +31,10 @@ void EncodeStateMarks(const std::vector<StateMark>& marks, std::string* out);
 // Likewise false; also if the marks do not ascend.
 bool DecodeStateMarks(std::string_view bytes, std::vector<StateMark>* marks);
 
+// The same for the payload of a kClock frame.
+void EncodeClockReading(ClusterTime reading, std::string* out);
+bool DecodeClockReading(std::string_view bytes, ClusterTime* reading);
+
 // The same for the payload of a kForwarded frame.
 void EncodeForwarded(const Forwarded& message, std::string* out);
 bool DecodeForwarded(std::string_view bytes, Forwarded* message);

@@ -67,7 +67,7 @@ ListRecords FromWire(wire::ListRecords* in) {
 bool FromWire(wire::CallConflict* in, CallConflict* out) {
   using Kind = CallConflict::Kind;
   if (in->kind() < static_cast<uint32_t>(Kind::kDuplicate) ||
-      in->kind() > static_cast<uint32_t>(Kind::kNoSession)) {
+      in->kind() > static_cast<uint32_t>(Kind::kNotTaken)) {
     return false;
   }
   *out = {.index = in->index(),

@@ -11,6 +11,22 @@ namespace raregistry::sim {
 using raft::Describe;
 using raft::Index;
 
+namespace {
+
+std::vector<registry::TakeMessages::Actor> TakenActors(
+    const registry::TakeMessages& take, const registry::CommandReply& reply) {
+  std::vector<registry::TakeMessages::Actor> taken;
+  for (uint32_t i = 0; i < take.actors.size(); ++i) {
+    if (std::ranges::count(reply.conflicts, i,
+                           &registry::CallConflict::index) == 0) {
+      taken.push_back(take.actors[i]);
+    }
+  }
+  return taken;
+}
+
+}  // namespace
+
 void StateAgreement::StartFrom(registry::StateMachine state) {
   state_ = std::move(state);
   state_.TakeSessionChanges();
@@ -62,6 +78,16 @@ void UniqueOwner::Drop(registry::SessionId session, const uint64_t* process) {
   }
 }
 
+void UniqueOwner::Give(Index index, const Name& name, registry::Pid pid,
+                       Violations* violations) {
+  const auto [at, is_new] = owners_.try_emplace(name, pid);
+  if (is_new || at->second == pid) return;
+  violations->Add(Violation::Kind::kSafety, "unique_owner",
+                  "index " + Text(index) + " gives " + name.first + "/" +
+                      name.second + " to " + Describe(pid) + " while " +
+                      Describe(at->second) + " holds it");
+}
+
 void UniqueOwner::OnApplied(Index index, const registry::Command& command,
                             const registry::CommandReply& reply,
                             Violations* violations) {
@@ -80,14 +106,14 @@ void UniqueOwner::OnApplied(Index index, const registry::Command& command,
          kind->second == registry::RegistryKind::kDuplicate)) {
       return;
     }
-    const registry::Pid pid{command.session, op->process};
-    const auto [at, is_new] =
-        owners_.try_emplace(Name(op->registry, op->key), pid);
-    if (is_new || at->second == pid) return;
-    violations->Add(Violation::Kind::kSafety, "unique_owner",
-                    "index " + Text(index) + " gives " + op->registry + "/" +
-                        op->key + " to " + Describe(pid) + " while " +
-                        Describe(at->second) + " holds it");
+    Give(index, {op->registry, op->key}, {command.session, op->process},
+         violations);
+  } else if (const auto* op = std::get_if<registry::TakeMessages>(&operation)) {
+    for (const auto& actor : TakenActors(*op, reply)) {
+      const Name name(op->registry, actor.key);
+      if (actor.token != registry::Revision()) owners_.erase(name);
+      Give(index, name, {command.session, actor.process}, violations);
+    }
   } else if (const auto* op = std::get_if<registry::Unregister>(&operation)) {
     owners_.erase(Name(op->registry, op->key));
   } else if (const auto* op = std::get_if<registry::ForceRelease>(&operation)) {
@@ -211,6 +237,10 @@ void NoGhosts::OnApplied(Index index, const registry::Command& command,
     held_[{command.session, op->process}].insert({op->registry, op->key});
   } else if (const auto* op = std::get_if<registry::Claim>(&operation)) {
     held_[{command.session, op->process}].insert({op->registry, op->key});
+  } else if (const auto* op = std::get_if<registry::TakeMessages>(&operation)) {
+    for (const auto& actor : TakenActors(*op, reply)) {
+      held_[{command.session, actor.process}].insert({op->registry, actor.key});
+    }
   } else if (const auto* op =
                  std::get_if<registry::CloseSessions>(&operation)) {
     for (const registry::SessionId session : op->sessions) {

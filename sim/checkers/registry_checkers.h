@@ -55,7 +55,8 @@ class StateAgreement {
 };
 
 // A key of a unique registry has one owner at a time, and nobody gets it before
-// the last owner has given it up or was ended. Judged by the answers.
+// the last owner has given it up, was ended, or is replaced by a Take that
+// names a token. Judged by the answers.
 class UniqueOwner {
  public:
   void StartFrom(const registry::StateMachine& state);
@@ -64,6 +65,8 @@ class UniqueOwner {
 
  private:
   using Name = std::pair<std::string, std::string>;  // registry, key
+  void Give(raft::Index index, const Name& name, registry::Pid pid,
+            Violations* violations);
   void Drop(registry::SessionId session, const uint64_t* process);
 
   std::map<std::string, registry::RegistryKind> kinds_;

@@ -51,7 +51,9 @@ Cluster::Cluster(const ClusterOptions& options, Scheduler* scheduler,
     node.id = IdOf(i);
     if (enrollment_ != nullptr) node.id.incarnation = 0;
     node.outsider = i == size();
-    if (options_.old_release && !node.outsider) node.versions = {};
+    if (options_.old_release && !node.outsider) {
+      node.versions = options_.old_versions;
+    }
     node.ports =
         std::make_unique<Ports>(network_->transport(process), &node.queue);
     if (options_.cut.node == i && options_.cut.at > 0) {
@@ -200,6 +202,8 @@ void Cluster::OnStarted(uint32_t node) {
   }
   booting.allowed = std::max(booting.allowed, booting.versions.allows);
   booting.turns.NewLife();
+  booting.wall_clock_due = Instant();
+  booting.clocks_heard.clear();
   booting.turns.set_slowness(booting.slowness);
   network_->StartProcess(ProcessOf(node));
   if (booting.stranger.has_value()) return booting.turns.Request();
@@ -250,6 +254,9 @@ void Cluster::Observe(uint32_t node, const registry::Event& event,
       effects_.overloads_told +=
           failure != nullptr && failure->detail == registry::kOverloaded;
     }
+  }
+  if (const auto* reading = std::get_if<registry::ClockReading>(&event)) {
+    CheckClusterTime(node, *reading);
   }
   const raft::Raft& raft = at(node).replica->node().raft();
   if (raft.role() == raft::Role::kCandidate && raft.term() > newest_term_) {
@@ -317,6 +324,7 @@ void Cluster::RunTurn(uint32_t node) {
   while (goes_on) {
     ++effects_.turns;
     replica.OnTime(running.turns.Read());
+    if (options_.wall_clocks) ReadWallClock(node);
     if (applicant != nullptr) applicant->OnTime(running.turns.Read());
     const size_t left = inbox.size() - next;
     const size_t end = next + (most == 0 ? left : std::min(left, most));

@@ -33,6 +33,8 @@
 //   release        a member may be of the release before: today's code that
 //                  knows no cluster version above the first
 //   clock          offset, and a rate within the declared error
+//   wall clock     a small skew; one may be far off, or jump. All may run fast,
+//                  so that a short run reaches long retry delays
 #ifndef RAREGISTRY_SIM_CLUSTER_CLUSTER_H_
 #define RAREGISTRY_SIM_CLUSTER_CLUSTER_H_
 
@@ -108,8 +110,11 @@ struct ClusterOptions {
   NodeObserver observer;
   // The nodes start with empty disks and enroll, with this silence.
   std::optional<raft::Duration> rejoin;
-  Process spare = 0;  // the machine for clones; 0: there is none
-  bool grows = false;  // see LoseCluster
+  Process spare = 0;                 // the machine for clones; 0: there is none
+  bool grows = false;                // see LoseCluster
+  bool wall_clocks = false;          // the nodes read theirs
+  int64_t wall_clock_speed = 1;      // of all nodes
+  raft::Versions old_versions = {};  // of `old_release`
 
   uint32_t copies() const {
     return rejoin.has_value() || grows ? kNoCopy + 1 : nodes;
@@ -414,6 +419,10 @@ class Cluster {
   void OnHalt(uint32_t node);
   void OnRefusal(uint32_t node, const absl::Status& status);
   absl::Status OnFileOperation(uint32_t node, const FileOperation& operation);
+  // cluster_wall_clocks.cc
+  registry::ClusterTime WallTime() const;  // of a perfect clock
+  void ReadWallClock(uint32_t node);
+  void CheckClusterTime(uint32_t node, const registry::ClockReading& reading);
   // cluster_members.cc
   bool LoseCopy(uint32_t node);
   bool VotesAtLeader(uint32_t node) const;

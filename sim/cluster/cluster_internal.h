@@ -132,6 +132,8 @@ struct Cluster::Node {
   uint64_t boots = 0;
   uint64_t crashes = 0;
   uint64_t clocks = 0;
+  Instant wall_clock_due;
+  std::set<raft::NodeId> clocks_heard;  // in this life
   bool clock_lost = false;  // the machine lost power: another clock follows
   uint64_t file_operations_done = 0;
   uint64_t cut_at_file_operation = 0;  // 0: nowhere

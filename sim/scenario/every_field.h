@@ -26,6 +26,16 @@ void EveryField(const registry::ActFor& act, F&& f) {
   f("fenced", act.fenced);
 }
 
+// Likewise, for traces of release 1.3.
+template <typename F>
+void EveryField(const registry::SaveRecord& save, F&& f) {
+  save.Fields([&f](std::string_view name, const auto& field) {
+    if (name != "base" && name != "messages") f(name, field);
+  });
+  f("base", save.base);
+  f("messages", save.messages);
+}
+
 }  // namespace raregistry::sim
 
 #endif  // RAREGISTRY_SIM_SCENARIO_EVERY_FIELD_H_

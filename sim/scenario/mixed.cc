@@ -24,8 +24,10 @@ void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
   if (name == "rejoin") return AddRejoin(scenario);
   WorkloadSpec spec{name};
   AddWorkload(KindOf(spec).needs, draws, scenario);
+  Draws apart(scenario->seed, Stream::kShape, 44);
   for (const WorkloadOption& option : KindOf(spec).options) {
-    spec.Set(option.name, static_cast<uint32_t>(draws->Between(
+    Draws* const from = option.drawn_apart ? &apart : draws;
+    spec.Set(option.name, static_cast<uint32_t>(from->Between(
                               option.least_drawn, option.most_drawn)));
   }
   scenario->workloads.push_back(std::move(spec));

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/base/fields.h"
+#include "sim/scenario/colon_form.h"
 #include "sim/scenario/field_text.h"
 #include "sim/scenario/workload_text.h"
 #include "sim/scenario/workloads.h"
@@ -110,34 +111,18 @@ struct WordForm<registry::Acknowledgement> {
 };
 
 template <>
-struct WordForm<registry::SavedCall> {
-  static constexpr bool kShown = false;
-  static std::string Write(const registry::SavedCall& call) {
-    using field_text_internal::WriteWord;
-    std::string text = WriteWord(call.session) + ":" + WriteWord(call.slot) +
-                       ":" + WriteWord(call.sequence) + ":" +
-                       WriteWord(call.failed) + ":";
-    // Commas separate the calls of a list.
-    for (const char c : Quoted(call.response)) {
-      text += c == ',' ? "\\x2c" : std::string(1, c);
-    }
-    return text;
-  }
-  static bool Read(std::string_view text, registry::SavedCall* call) {
-    const auto next = [&text](auto* field) {
-      const size_t colon = text.find(':');
-      if (colon == std::string_view::npos) return false;
-      const std::string_view word = text.substr(0, colon);
-      text.remove_prefix(colon + 1);
-      return field_text_internal::ReadWord(word, field);
-    };
-    return next(&call->session) && next(&call->slot) && next(&call->sequence) &&
-           next(&call->failed) && Unquote(text, &call->response);
-  }
-  static std::string Wants() {
-    return "session:slot:sequence:failed:response (7:0:3:no:\"ok\")";
-  }
+struct WordForm<registry::SavedCall> : ColonForm<registry::SavedCall> {};
+template <>
+struct WordForm<registry::OutgoingMessage>
+    : ColonForm<registry::OutgoingMessage> {};
+template <>
+struct WordForm<registry::FailedMessage> : ColonForm<registry::FailedMessage> {
 };
+template <>
+struct WordForm<registry::MessagePlace> : ColonForm<registry::MessagePlace> {};
+template <>
+struct WordForm<registry::TakeMessages::Actor>
+    : ColonForm<registry::TakeMessages::Actor> {};
 
 // "n4:voter", "n4:learner", "n4:none"; "n4:promote", "n4:promote:n2": a learner
 // that will vote, in the place of n2. Where it is reached the world knows.

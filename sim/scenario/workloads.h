@@ -25,6 +25,8 @@ struct WorkloadOption {
   // The range from which `--world=mixed` draws it.
   uint32_t least_drawn = 0;
   uint32_t most_drawn = 1;
+  // Its draw leaves the rest of each seed's scenario as it is without it.
+  bool drawn_apart = false;
 };
 
 struct WorkloadKind {
@@ -45,6 +47,7 @@ struct WorkloadKind {
   Property<bool> allows_wild_clocks = Always(true);
   // Whether they hold if revisions repeat, as after RecoveryMethod::kFormat.
   Property<bool> allows_format = Always(false);
+  Property<bool> needs_wall_clocks = Always(false);
   Property<std::string> why_invalid = Always(std::string());
   std::unique_ptr<ProgramWorkload> (*make)(WorkloadHost* host,
                                            const WorkloadSpec& spec,

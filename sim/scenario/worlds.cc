@@ -128,6 +128,18 @@ Scenario DrawActors(const SeedOptions& options) {
   return scenario;
 }
 
+// Half of the runs have the fault families of `mixed`.
+Scenario DrawMessages(const SeedOptions& options) {
+  Draws draws(options.seed, Stream::kShape, 46);
+  Scenario scenario = draws.Chance(500'000) ? DrawMixed(options, "actors")
+                                            : DrawActors(options);
+  for (WorkloadSpec& spec : scenario.workloads) {
+    if (spec.name == "actors") spec.Set("messages", 1);
+  }
+  if (options.profile == Profile::kHealthy) scenario.plan.faults.clear();
+  return scenario;
+}
+
 Scenario DrawRejoin(SeedOptions options) {
   Draws draws(options.seed, Stream::kShape);
   options.seconds *= 3;  // A rejoin takes seconds.
@@ -150,7 +162,7 @@ Scenario DrawRejoin(SeedOptions options) {
 
 std::vector<std::string> Worlds() {
   return {kClusterWorld, "names",  "http",    "updates",  "race",
-          "rejoin",      "actors", "records", kMixedWorld};
+          "rejoin",      "actors", "records", "messages", kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
@@ -178,6 +190,7 @@ Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
   CHECK_EQ(std::ranges::count(Worlds(), world), 1);
   if (world == kClusterWorld) return DrawScenario(options);
   if (world == "actors") return DrawActors(options);
+  if (world == "messages") return DrawMessages(options);
   if (world == "rejoin" || world == kMixedWorld) {
     Scenario drawn =
         world == "rejoin" ? DrawRejoin(options) : DrawMixed(options);

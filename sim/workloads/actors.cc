@@ -13,13 +13,15 @@ namespace {
 class ActorsWorkload : public ProgramWorkload {
  public:
   ActorsWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
-      : hosting_(host,
+      : cluster_(host->cluster),
+        hosting_(host,
                  {.first_program = first,
                   .programs = spec.Get("programs"),
                   .small_limits = spec.Has("small"),
                   .has_operator = spec.Has("operators"),
                   .broken_leases = spec.Has("broken_leases"),
                   .nested = spec.Has("nested"),
+                  .messages = spec.Has("messages"),
                   .accounts = host->scenario.config.accounts,
                   .memory = host->scenario.config.bounds.memory,
                   .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
@@ -27,7 +29,7 @@ class ActorsWorkload : public ProgramWorkload {
     const Process next = first + spec.Get("programs");
     host->network->Listen(SpareProcess(host->scenario),
                           registry::Listener::kClient, kRefusingAddress);
-    if (spec.Has("operators")) {
+    if (spec.Has("operators") || spec.Has("messages")) {
       operator_ =
           host->Add(next, std::make_unique<RecordOperator>(&hosting_, next));
     }
@@ -44,16 +46,23 @@ class ActorsWorkload : public ProgramWorkload {
   }
   void OnRecovery() override {
     hosting_.history.OnRecovery(hosting_.world->state());
+    hosting_.messages.OnRecovery();
     for (HostingProgram* program : programs_) program->OnRecovery();
   }
   Finding Unsettled() override {
+    if (const std::optional<uint32_t> leader = cluster_->leader()) {
+      hosting_.leader_time = cluster_->replica(*leader)->node().cluster_time();
+    }
     const Finding finding =
         operator_ == nullptr ? Finding() : operator_->Unsettled();
     return finding.checker.empty() ? final_checks_.Poll() : finding;
   }
   void Count(Counters* counters) const override { hosting_.Count(counters); }
-  // This is enough for two rounds of FinalChecks.
-  int64_t extra_patience_us() const override { return 10'000'000; }
+  // This is enough for two rounds of FinalChecks. After a crash, a leader that
+  // misses a voter pauses deliveries for 30 s.
+  int64_t extra_patience_us() const override {
+    return hosting_.options.messages ? 40'000'000 : 10'000'000;
+  }
 
  private:
   std::vector<HostingProgram*> AddPrograms(WorkloadHost* host) {
@@ -70,6 +79,7 @@ class ActorsWorkload : public ProgramWorkload {
     return programs;
   }
 
+  Cluster* const cluster_;
   HostingContext hosting_;
   const std::vector<HostingProgram*> programs_;
   FinalChecks final_checks_{&hosting_, programs_};
@@ -89,6 +99,8 @@ const bool kActorsWorkload = RegisterWorkload(
                 {"broken_leases"},
                 {"nested"},  // Handlers call other actors, and block.
                 {"http"},    // See relayed_caller.h.
+                // Messages and timers, record patches and the leader check.
+                {.name = "messages", .drawn_apart = true},
             },
         .registries = {kDurableType, kDurableHosts, kVolatileType,
                        kVolatileHosts, kJobs},
@@ -102,6 +114,8 @@ const bool kActorsWorkload = RegisterWorkload(
             },
         .allows_wild_clocks =
             [](auto&, auto& spec) { return spec.Has("broken_leases"); },
+        .needs_wall_clocks = [](auto&,
+                                auto& spec) { return spec.Has("messages"); },
         .make = MakeWorkload<ActorsWorkload>,
     });
 

@@ -35,6 +35,7 @@ enum class Stream : uint64_t {
   kFrame = 14,       // (from, to, number): the fate of one frame
   kCorrupt = 15,     // (salt): where a bit changes
   kSwizzle = 16,     // (order, step): which link is next
+  kWallClock = 17,   // (node, number): the error of a wall clock
 };
 
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from benchmark import processes, report
 from benchmark.deployment import Deployment, Load
+from benchmark.peers import Etcd
 from benchmark.report import Comparison, Target
 from benchmark.settings import Settings
 from benchmark.stats import alternate, summary
@@ -35,7 +36,7 @@ class App(NamedTuple):
 
 
 @contextlib.contextmanager
-def _app(cluster: Deployment, mode: str) -> Iterator[App]:
+def start_app(cluster: Deployment, mode: str) -> Iterator[App]:
     argv = [cluster.settings.program("actor_app"), mode]
     env = os.environ | {"RAREGISTRY_ENDPOINTS": cluster.endpoints}
     with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
@@ -46,52 +47,66 @@ def _app(cluster: Deployment, mode: str) -> Iterator[App]:
 def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
     settings = cluster.settings
 
-    def rate(caller: App, method: str, in_flight: int, seconds: float) -> float:
-        result = caller.ask("run", method, size, actors, in_flight, seconds)
+    def rate(
+        caller: App, method: str, in_flight: int, seconds: float, state: int = size
+    ) -> float:
+        result = caller.ask("run", method, state, actors, in_flight, seconds)
         processes.settle(cluster.pids)
         return result["calls"] / result["seconds"]
 
     def activations() -> float:
         host.ask("reset")
-        with _app(cluster, "load") as caller:
+        with start_app(cluster, "load") as caller:
             return rate(caller, "pid", IN_FLIGHT, 0)
 
     def calls(method: str, in_flight: int) -> float:
-        with _app(cluster, "load") as caller:
+        with start_app(cluster, "load") as caller:
             rate(caller, method, in_flight, 0)  # locates the actors
             return rate(caller, method, in_flight, settings.seconds)
 
-    target = Target(0.4, at_least=True) if size == SMALL else None
-    rows: list[tuple[str, int, Callable[[], float], Target | None]] = [
-        ("Activations", IN_FLIGHT, activations, None),
-        ("Reads", IN_FLIGHT, lambda: calls("pid", IN_FLIGHT), None),
-        ("Durable writes", IN_FLIGHT, lambda: calls("fill", IN_FLIGHT), target),
-    ]
+    def small_writes() -> float:
+        with start_app(cluster, "load") as caller:
+            rate(caller, "fill", IN_FLIGHT, 0, SMALL)
+            result = rate(caller, "fill", IN_FLIGHT, settings.seconds, SMALL)
+            rate(caller, "fill", IN_FLIGHT, 0)
+        return result
+
+    def name(noun: str, state: int = size, in_flight: int = IN_FLIGHT) -> str:
+        return f"{noun}/s, {STATES[state]}, {in_flight:,} in flight"
+
+    writes, etcd = name("Durable writes"), "etcd, read and conditional write"
+    candidates: dict[str, Callable[[], float]] = {
+        name("Activations"): activations,
+        name("Reads"): lambda: calls("pid", IN_FLIGHT),
+        writes: lambda: calls("fill", IN_FLIGHT),
+        str(BASELINE): cluster.rate(BASELINE),
+    }
+    rows: list[tuple[str, str, Target | None]]
+    rows = [(row, str(BASELINE), None) for row in list(candidates)[:3]]
     if size == SMALL:
-        more = MORE_IN_FLIGHT
-        rows.append(("Durable writes", more, lambda: calls("fill", more), target))
-    with _app(cluster, "host") as host:
+        more = name("Durable writes", in_flight=MORE_IN_FLIGHT)
+        candidates[more] = lambda: calls("fill", MORE_IN_FLIGHT)
+        rows.append((more, writes, Target(1, at_least=True)))
+    else:
+        small = name("Durable writes", SMALL)
+        candidates[small] = small_writes
+        rows.append((writes, small, Target(0.5, at_least=True)))
+    with start_app(cluster, "host") as host, contextlib.ExitStack() as stack:
+        if settings.etcd:
+            peer = Etcd(stack, settings)
+            flags = {"update_keys": actors, "value_bytes": size}
+            candidates[etcd] = lambda: peer.measure(IN_FLIGHT, 1, **flags).rate
+            rows.append((writes, etcd, None))
         host.ask("ready")
-        with _app(cluster, "load") as writer:
+        with start_app(cluster, "load") as writer:
             rate(writer, "fill", IN_FLIGHT, 0)
-        *samples, baseline = alternate(
-            settings.rounds, *(row[2] for row in rows), cluster.rate(BASELINE)
-        )
-    return [
-        Comparison(
-            f"{noun}/s, {STATES[size]}, {in_flight:,} in flight",
-            values,
-            str(BASELINE),
-            baseline,
-            goal,
-        )
-        for (noun, in_flight, _, goal), values in zip(rows, samples)
-    ]
+        rates = dict(zip(candidates, alternate(settings.rounds, *candidates.values())))
+    return [Comparison(a, rates[a], b, rates[b], target) for a, b, target in rows]
 
 
 def _idle_cost(cluster: Deployment, actors: int, added: int, size: int) -> list[str]:
     """Measures growth, so that the host's buffers and thread pool cancel out."""
-    with _app(cluster, "host") as host, _app(cluster, "load") as caller:
+    with start_app(cluster, "host") as host, start_app(cluster, "load") as caller:
         status = f"{host.process.pid}/status"
 
         def usage(count: int) -> tuple[str, float, float]:
@@ -123,8 +138,10 @@ def durable(settings: Settings) -> None:
             idle.append(_idle_cost(cluster, actors, added, size))
     report.paragraph(
         f"One process hosts {actors:,} durable actors, and another process calls them "
-        "in turn. Requests and responses have a few bytes, and every write changes the "
-        "state. An activation is a new caller's first read of a stored, inactive actor."
+        "in turn. Requests and responses have a few bytes, and every write changes one "
+        "byte of an incompressible state. An activation is a new caller's first read "
+        "of a stored, inactive actor. In etcd, an update reads a key and writes it if "
+        "it is unchanged; the callers share one connection, and never conflict."
     )
     report.comparisons(rates)
     report.paragraph(
@@ -148,7 +165,7 @@ def _bare_rate(handler_ms: int, seconds: float) -> float:
 def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str]:
     seconds, timeout = (0.05, 1) if cluster.settings.smoke else (10, 5)
     capacity = 1_000 / handler_ms
-    with _app(cluster, "host") as host, _app(cluster, "load") as caller:
+    with start_app(cluster, "host") as host, start_app(cluster, "load") as caller:
 
         def latency_ms() -> float:
             return 1_000 * caller.ask("run", "sleep", handler_ms, 1, 1, 0)["seconds"]

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from benchmark import actors, bulk, features, latency, machine, peers, report
-from benchmark import scaling, throughput
+from benchmark import messages, scaling, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -31,9 +31,12 @@ SECTIONS = {
     "calls": Section("Calls by name", throughput.calls),
     "actors": Section("Actors", actors.durable),
     "overload": Section("An overloaded actor", actors.overload),
+    "messages": Section("Messages and timers", messages.transfers),
+    "timers": Section("Many timers", messages.many_timers, default=False),
     "bulk": Section("Import, backup and memory", bulk.import_and_backup),
     "backup": Section("Writes during a backup", bulk.backup_latency),
     "latency": Section("A single client", latency.single_client, short_samples=True),
+    "steady": Section("A steady load", latency.steady_load),
     "open_loop": Section("Latency against throughput", latency.open_loop),
     "failover": Section("Leader failure", latency.failover, short_samples=True),
     "http": Section("HTTP", features.http),
@@ -132,15 +135,15 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
-    programs["overload"] = programs["actors"]
+    programs |= dict.fromkeys(("overload", "messages", "timers"), "actor_app")
     for section, program in programs.items():
         if section in sections:
             settings.program(program)
     settings.program("registryctl")
     loadgen = settings.program("loadgen")
-    if sections & {"bulk", "backup", "open_loop", "failover", "scaling", "streams"}:
-        if "--rate" not in run(loadgen, "--help"):
-            raise BenchmarkError(f"{loadgen} is too old to have --rate; rebuild it")
+    paced = {"bulk", "backup", "steady", "open_loop", "failover", "scaling", "streams"}
+    if sections & paced and "--rate" not in run(loadgen, "--help"):
+        raise BenchmarkError(f"{loadgen} is too old to have --rate; rebuild it")
     if "large" in sections:
         scaling.check_memory(settings)
     if "open_loop" in sections:

@@ -85,6 +85,9 @@ class Deployment(Cluster):
         status = json.loads(run(self._registryctl, "status", *flags))
         return int(status["endpoints"][0][field])
 
+    def applied(self, node: str) -> int:
+        return self._status(node, "applied")
+
     def names(self, node: str) -> int:
         return self._status(node, "registrations")
 
@@ -200,13 +203,13 @@ class Deployment(Cluster):
 
     def restart(self, node: str) -> float:
         """Counts from the start of the process until it has applied the Raft log."""
-        applied = self._status(node, "applied")
+        applied = self.applied(node)
         self.end(node, signal.SIGTERM)
         start = time.monotonic()
         self.start(node, self.registryd)
         wait_for(
             f"node {node} to apply its Raft log",
-            lambda: self._status(node, "applied") >= applied,
+            lambda: self.applied(node) >= applied,
         )
         seconds = time.monotonic() - start
         self.wait_for_imported_names(node)

@@ -10,7 +10,9 @@ import (
 	"log"
 	"os"
 	"sort"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
@@ -24,6 +26,10 @@ var (
 	valueBytes  = flag.Int("value_bytes", 64, "size of each value")
 	warmup      = flag.Duration("warmup", 0, "load before the measurement")
 	duration    = flag.Duration("duration", time.Second, "length of the measurement")
+	rate        = flag.Float64("rate", 0, "scheduled requests per second; 0 is a closed loop")
+	updateKeys  = flag.Int("update_keys", 0, "read and rewrite so many keys instead of registering")
+	signal      = flag.Int("signal", 0, "send this to the leader, and measure the pause at a follower")
+	pids        = flag.String("pids", "", "process IDs in the order of the endpoints")
 	ctx         = context.Background()
 )
 
@@ -34,42 +40,76 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func findLeader() string {
+func findLeader() int {
 	for {
-		for _, address := range strings.Split(*endpoints, ",") {
+		for index, address := range strings.Split(*endpoints, ",") {
 			connection := must(grpc.Dial(address, grpc.WithInsecure()))
 			status := must(pb.NewMaintenanceClient(connection).Status(ctx, &pb.StatusRequest{}))
 			connection.Close()
 			if status.Leader == status.Header.MemberId {
-				return address
+				return index
 			}
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-func register(client pb.KVClient, put *pb.PutRequest) {
-	response := must(client.Txn(ctx, &pb.TxnRequest{
+// Puts the key if it was last written at this revision, which is 0 for an absent key.
+func putIf(ctx context.Context, client pb.KVClient, put *pb.PutRequest, revision int64) error {
+	response, err := client.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{{
 			Key:         put.Key,
-			Target:      pb.Compare_CREATE,
+			Target:      pb.Compare_MOD,
 			Result:      pb.Compare_EQUAL,
-			TargetUnion: &pb.Compare_CreateRevision{CreateRevision: 0},
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: revision},
 		}},
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}},
-	}))
-	if !response.Succeeded {
-		log.Fatalf("the key %s already exists", put.Key)
+	})
+	if err == nil && !response.Succeeded {
+		log.Fatalf("the key %s has changed", put.Key)
 	}
+	return err
+}
+
+func request(id, n int, client pb.KVClient, lease int64, value []byte) error {
+	if *updateKeys > 0 {
+		own := (*updateKeys + *callers - 1) / *callers
+		put := &pb.PutRequest{Key: []byte(fmt.Sprintf("actor-%d-%d", id, n%own)), Value: value}
+		revision := int64(0)
+		for _, stored := range must(client.Range(ctx, &pb.RangeRequest{Key: put.Key})).Kvs {
+			put.Value, revision = stored.Value, stored.ModRevision
+		}
+		put.Value[0]++
+		return putIf(ctx, client, put, revision)
+	}
+	attempt := ctx
+	if *signal != 0 {
+		// A follower drops what it has forwarded to a failed leader. A short timeout favors etcd.
+		limited, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+		defer cancel()
+		attempt = limited
+	}
+	key := fmt.Sprintf("%016x-%d-%d", lease, id, n)
+	return putIf(attempt, client, &pb.PutRequest{Key: []byte(key), Value: value, Lease: lease}, 0)
 }
 
 // Returns the latencies, in microseconds, of the responses that arrive in the measurement.
+// A latency includes failed attempts, and any wait after the scheduled start.
 func runCaller(id int, client pb.KVClient, lease int64, begin time.Time) (latencies []int) {
 	value := []byte(strings.Repeat("v", *valueBytes))
+	start := time.Now()
 	for n := 0; ; n++ {
-		start := time.Now()
-		key := fmt.Sprintf("%016x-%d-%d", lease, id, n)
-		register(client, &pb.PutRequest{Key: []byte(key), Value: value, Lease: lease})
+		if *rate > 0 {
+			seconds := float64(n**callers+id) / *rate
+			start = begin.Add(time.Duration(seconds*float64(time.Second)) - *warmup)
+			time.Sleep(time.Until(start))
+		}
+		if err := request(id, n, client, lease, value); err != nil {
+			if *signal == 0 {
+				log.Fatal(err)
+			}
+			continue
+		}
 		now := time.Now()
 		if now.Sub(begin) > *duration {
 			return latencies
@@ -77,6 +117,7 @@ func runCaller(id int, client pb.KVClient, lease int64, begin time.Time) (latenc
 		if now.After(begin) {
 			latencies = append(latencies, int(now.Sub(start).Microseconds()))
 		}
+		start = now
 	}
 }
 
@@ -84,16 +125,25 @@ func main() {
 	flag.Parse()
 	time.AfterFunc(*warmup+*duration+time.Minute, func() { log.Fatal("etcd does not respond") })
 	leader := findLeader()
+	addresses := strings.Split(*endpoints, ",")
+	address := addresses[leader]
+	if *signal != 0 {
+		address = addresses[(leader+1)%len(addresses)]
+	}
 	var clients []pb.KVClient
 	var leases []int64
 	for i := 0; i < *connections; i++ {
-		connection := must(grpc.Dial(leader, grpc.WithInsecure()))
+		connection := must(grpc.Dial(address, grpc.WithInsecure()))
 		// The lease outlasts the run, so that no sample pays for deleting keys.
-		request := &pb.LeaseGrantRequest{TTL: 86400}
-		leases = append(leases, must(pb.NewLeaseClient(connection).LeaseGrant(ctx, request)).ID)
+		grant := &pb.LeaseGrantRequest{TTL: 86400}
+		leases = append(leases, must(pb.NewLeaseClient(connection).LeaseGrant(ctx, grant)).ID)
 		clients = append(clients, pb.NewKVClient(connection))
 	}
 	begin := time.Now().Add(*warmup)
+	if *signal != 0 {
+		pid := must(strconv.Atoi(strings.Split(*pids, ",")[leader]))
+		time.AfterFunc(*warmup, func() { syscall.Kill(pid, syscall.Signal(*signal)) })
+	}
 	results := make(chan []int)
 	for i := 0; i < *callers; i++ {
 		go func(id int) {
@@ -113,6 +163,7 @@ func main() {
 		"elapsed_ms": duration.Milliseconds(),
 		"per_second": float64(len(all)) / duration.Seconds(),
 		"latency_us": map[string]int{"p50": all[len(all)/2], "p99": all[len(all)*99/100]},
+		"gap_us":     all[len(all)-1],
 		"errors":     map[string]int{},
 	})
 }

@@ -12,11 +12,13 @@ from benchmark.deployment import Deployment, Load
 from benchmark.parsing import Sample
 from benchmark.peers import Etcd
 from benchmark.processes import wait_for
+from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, number, summary
 
 COLUMNS = ["Responses/s", "p50, µs", "p99, µs"]
 UTILIZATIONS = (0.1, 0.3, 0.5, 0.7, 0.9, 1.1)
+STEADY_RATES = (2_000, 5_000)
 
 
 def _columns(samples: list[Sample]) -> list[tuple[float, ...]]:
@@ -49,13 +51,42 @@ def _pause_ms(settings: Settings, fault: signal.Signals) -> float:
             return stop().gap_ms
 
 
-def failover(settings: Settings) -> None:
-    faults = {
-        "The leader is killed (SIGKILL)": partial(_pause_ms, settings, signal.SIGKILL),
-        "The leader hangs (SIGSTOP)": partial(_pause_ms, settings, signal.SIGSTOP),
-    }
-    pauses = map(summary, alternate(settings.rounds, *faults.values()))
-    report.table(["Fault", "Pause in one client's writes, ms"], zip(faults, pauses))
+def _etcd_pause_ms(settings: Settings, fault: signal.Signals) -> float:
+    with contextlib.ExitStack() as stack:
+        etcd = Etcd(stack, settings)
+        return etcd.measure(1, 1, signal=fault.value, duration="2s").gap_ms
+
+
+def failover(settings: Settings) -> list[Comparison]:
+    rows = []
+    for name, fault in ("is killed", signal.SIGKILL), ("hangs", signal.SIGSTOP):
+        systems = [_pause_ms, _etcd_pause_ms] if settings.etcd else [_pause_ms]
+        candidates = (partial(system, settings, fault) for system in systems)
+        ours, *theirs = alternate(settings.rounds, *candidates)
+        name = f"Pause in one client's writes when the leader {name}, ms"
+        rows.append(Comparison(name, ours, "etcd", theirs[0] if theirs else []))
+    report.paragraph(
+        "The faults are SIGKILL and SIGSTOP. Both systems have election timeouts of "
+        "300 to 600 ms. etcd's client uses a follower, and retries every 50 ms."
+    )
+    return rows
+
+
+def steady_load(settings: Settings) -> list[Comparison]:
+    rows = []
+    with Deployment(settings) as cluster, contextlib.ExitStack() as stack:
+        etcd = Etcd(stack, settings) if settings.etcd else None
+        for rate in STEADY_RATES:
+            load = Load("register", 16, 64)
+            candidates = [partial(cluster.measure, load, rate=rate)]
+            if etcd:
+                candidates.append(partial(etcd.measure, 16 * 64, 16, rate=rate))
+            results = alternate(settings.rounds, *candidates)
+            ours, *theirs = ([one.p99_us for one in each] for each in results)
+            name = f"p99 at {rate:,} registrations/s, µs"
+            rows.append(Comparison(name, ours, "etcd", theirs[0] if theirs else []))
+    report.paragraph("16 connections send requests on a fixed schedule.")
+    return rows
 
 
 def open_loop(settings: Settings) -> None:

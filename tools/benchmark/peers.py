@@ -1,7 +1,9 @@
 """Finds, starts and loads etcd and Redis."""
 
 import contextlib
+import os
 import pathlib
+import signal
 import socket
 import tempfile
 
@@ -84,6 +86,7 @@ class Etcd:
                 ports[n],
                 settings.etcd.server,
                 *(f"--name=n{n}", f"--initial-cluster={members}", "--log-level=error"),
+                *("--heartbeat-interval=50", "--election-timeout=300"),  # as ours
                 f"--listen-client-urls={urls[n]}",
                 f"--advertise-client-urls={urls[n]}",
                 f"--listen-peer-urls={urls[n + 3]}",
@@ -92,16 +95,25 @@ class Etcd:
             for n in range(3)
         ]
 
-    def measure(self, callers: int, connections: int) -> parsing.Sample:
-        output = run(
-            self.driver,
-            *(f"--endpoints={self.endpoints}", f"--value_bytes={VALUE_BYTES}"),
-            *(f"--callers={callers}", f"--connections={connections}"),
+    def measure(self, callers: int, links: int, **flags: object) -> parsing.Sample:
+        """`links` is the number of connections. `flags` go to etcd_load.go."""
+        defaults: dict[str, object] = {
+            "endpoints": self.endpoints,
+            "pids": ",".join(map(str, self.pids)),
+            "value_bytes": VALUE_BYTES,
+            "callers": callers,
+            "connections": links,
             # Thousands of callers need longer to reach a steady state.
-            f"--warmup={2 * self.settings.warmup:f}s",
-            f"--duration={self.settings.seconds:f}s",
-            GOGC="800",  # leaves more of the shared cores to the servers
-        )
+            "warmup": f"{2 * self.settings.warmup:f}s",
+            "duration": f"{self.settings.seconds:f}s",
+        }
+        words = (f"--{name}={value}" for name, value in (defaults | flags).items())
+        # Rare garbage collection leaves more of the shared cores to the servers.
+        output = run(self.driver, *words, GOGC="800")
+        if "signal" in flags:
+            for pid in self.pids:
+                os.kill(pid, signal.SIGKILL)
+            return parsing.load_result(output)
         processes.settle(self.pids)
         return parsing.load_result(output)
 

@@ -57,12 +57,12 @@ class SmokeTest(unittest.TestCase):
         needs.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 16)
+        self.assertEqual(len(sections), 18)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
-        for target in ("≥ 11 |", "≥ 16 |", "≥ 1 |", "≥ 0.6 |", "≤ 1.2, ", "≤ 1.6, "):
+        for target in ("≥ 16 |", "≥ 1 |", "≥ 0.7 |", "≥ 0.25, ", "≤ 1.2, ", "≤ 1.6, "):
             self.assertIn(target, output)
-        self.assertRegex(output, r"Durable writes/s, 100 bytes.*≥ 0.4, ")
+        self.assertRegex(output, r"Durable writes/s, 16 KiB.*≥ 0.5, ")
         self.assertNotIn(self.directory, output)
 
     def test_a_signal_removes_processes_and_files(self):

@@ -14,8 +14,7 @@ from benchmark.stats import alternate, fastest
 
 PIPELINES = [(4, 64), (16, 64), (4, 256), (16, 256)]
 # Requests in flight over all connections, and connections.
-ETCD_256 = [(256, 1), (256, 4), (256, 16), (256, 100)]
-ETCD_MORE = [(1024, 1), (1024, 4), (2048, 1), (2048, 16)]
+ETCD_PIPELINES = [(256, 1), (256, 4), (1024, 1), (1024, 4), (2048, 1), (2048, 16)]
 
 
 def writes(settings: Settings) -> list[Comparison]:
@@ -31,29 +30,27 @@ def writes(settings: Settings) -> list[Comparison]:
             assert etcd
             return etcd.measure(*shape).rate
 
-        winner: list[tuple[int, int]] = []
-        for load, note, shapes, ratio in (
-            (Load("register", 256, 1), "", ETCD_256, 11),
-            (best, " (best setting of each)", ETCD_MORE, 16),
+        etcd_best = fastest(ETCD_PIPELINES, etcd_rate) if etcd else (1, 1)
+        for load, shape, target in (
+            (Load("register", 256, 1), (256, 256), None),
+            (Load("register", 1, 256), (256, 1), None),
+            (best, etcd_best, Target(16, at_least=True)),
         ):
             candidates, peer = [cluster.rate(load)], "etcd"
             if etcd:
-                winner = [fastest(winner + shapes, etcd_rate)]
                 stack.close()
-                etcd = Etcd(stack, settings)  # without the keys of the trials
-                callers, connections = winner[0]
-                candidates.append(partial(etcd_rate, winner[0]))
-                peer = f"etcd, {connections} × {callers / connections:g}"
+                etcd = Etcd(stack, settings)  # without the keys of earlier samples
+                candidates.append(partial(etcd_rate, shape))
+                peer = f"etcd, {shape[1]} × {shape[0] / shape[1]:g}"
             ours, *theirs = alternate(settings.rounds, *candidates)
             baseline = theirs[0] if theirs else []
-            target = Target(ratio, at_least=True)
+            note = " (best setting of each)" if target else ""
             rows.append(Comparison(f"{load}{note}", ours, peer, baseline, target))
     report.paragraph(
         "A registration in etcd is a create-if-absent transaction with a lease, sent "
         "over gRPC to the leader of three nodes. Separate trial runs select the best "
-        "settings, including etcd's number of connections for 256 requests in flight. "
-        "etcd starts each comparison empty and keeps its keys between the samples; "
-        "RaRegistry releases its names after each sample."
+        "settings. etcd starts each comparison empty and keeps its keys between the "
+        "samples; RaRegistry releases its names after each sample."
     )
     return rows
 
@@ -62,7 +59,7 @@ def lookups(settings: Settings) -> list[Comparison]:
     rows = []
     with Deployment(settings) as cluster, contextlib.ExitStack() as stack:
         redis = Redis(stack, settings) if settings.redis else None
-        for in_flight, ratio in ((1, 1.0), (16, 0.6)):
+        for in_flight, ratio in ((1, 1.0), (16, 0.7)):
             load = Load("lookup", 64, in_flight)
             candidates = [cluster.rate(load)]
             if redis:

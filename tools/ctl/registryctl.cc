@@ -35,7 +35,7 @@ and changes nothing.)",
      .summary = "remove an empty registry",
      .example = "registryctl drop services",
      .notes = R"(
-The command fails if the registry still contains names or records.)",
+The command fails if the registry still contains names, records or messages.)",
      .run = RunDrop},
     {.name = "register",
      .words = "REGISTRY KEY VALUE (--hold | --ttl=TIME [--session=TEXT])",
@@ -184,6 +184,30 @@ activates the actor if necessary. MESSAGE is then optional. Running the command
 again is a new call.)",
      .run = RunCall,
      .prints_values = true},
+    {.name = "send",
+     .words = "TYPE KEY METHOD [REQUEST] [--delay=TIME]",
+     .summary = "store a message for a durable actor, and print its ID",
+     .example = "registryctl send users ann remind 'renew' --delay=7d",
+     .notes = R"(
+The command returns when the cluster has stored the message, not when the actor
+has handled it. Running the command again sends another message. The messages of
+separate commands can run in any order.)",
+     .run = RunSend,
+     .prints_values = true},
+    {.name = "messages",
+     .words = "list|retry|discard TYPE [KEY] [--id=ID] [--failing]",
+     .summary = "list, retry or discard the messages and timers of actors",
+     .example = "registryctl messages list users --failing",
+     .notes = R"(
+Subcommands:
+  messages list TYPE      show each message's state, due time and last error
+  messages retry TYPE     run the failing and parked messages now; with --id,
+                          run that message now, even if it is a timer
+  messages discard TYPE   delete all messages and timers, or those that KEY,
+                          --id and --failing select
+
+`list` needs the `write` permission. `retry` and `discard` need `admin`.)",
+     .run = RunMessages},
     {.name = "update",
      .words = "REGISTRY KEY (--set=VALUE | --add=NUMBER [--create])",
      .summary = "set the value of a name, or add to a counter",
@@ -241,7 +265,8 @@ running program holds would make the name permanent, and the program could no
 longer register it.
 
 The names of active actors and of their hosts are never exported. To move
-durable actors, stop their hosts and pass --records.)",
+durable actors, stop their hosts and pass --records. Messages and timers are
+never exported; `registryctl backup` includes them.)",
      .run = RunExport},
     {.name = "backup",
      .words = "FILE",
@@ -416,8 +441,10 @@ int PrintWords(std::vector<std::string> words) {
     for (const std::string& name : CommandNames()) std::puts(name.c_str());
     return kDone;
   }
-  if (at < words.size() || !command->words.starts_with("REGISTRY"))
+  if (at < words.size() || !(command->words.starts_with("REGISTRY") ||
+                             command->words.starts_with("TYPE"))) {
     return kDone;
+  }
   Invocation invocation(*Find("registries"),
                         {"--output=value", "--timeout=1s"});
   return RunRegistries(&invocation);
@@ -431,7 +458,7 @@ struct Group {
 constexpr Group kGroups[] = {
     {"Read names", "lookup list keys count wait watch history"},
     {"Hold and change names", "run lock register update unregister"},
-    {"Use servers, actors and records", "call records"},
+    {"Use servers, actors and records", "call send messages records"},
     {"Manage registries and sessions",
      "create registries drop sessions end-session"},
     {"Import, export and back up", "import export backup"},

@@ -253,6 +253,15 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
            "` shows them, and `registryctl records delete " + first +
            " --all` deletes them";
   }
+  if (error == Error::kConflict && detail == "messages") {
+    return "discard the messages first; `registryctl messages list " + first +
+           "` shows them, and `registryctl messages discard " + first +
+           "` deletes them";
+  }
+  if (error == Error::kNotFound && detail == registry::kTypeNotHosted) {
+    return "start a host of the type " + first + " first, or check the name" +
+           HintOfRegistry(words_[0], ReadRegistries());
+  }
   // With a detail, --force has met a new holder, whom a retry would evict.
   if (error == Error::kAlreadyRegistered && command_.name == "records" &&
       detail.empty()) {

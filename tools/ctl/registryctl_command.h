@@ -222,6 +222,17 @@ int RunSessions(Invocation* ctl);
 int RunCompletion(Invocation* ctl);
 int RunCall(Invocation* ctl);
 int RunRecords(Invocation* ctl);
+int RunSend(Invocation* ctl);
+int RunMessages(Invocation* ctl);
+
+// Executes one command in a session that ends with it.
+registry::CommandReply DoOnce(const Invocation& ctl,
+                              registry::Operation operation);
+// Returns 0 if the status lacks the counter.
+uint64_t StatusCounter(const registry::StatusReply& status,
+                       std::string_view name);
+// Formats a Unix time, or "unknown" for 0.
+std::string LocalTimeText(int64_t unix_ms);
 
 // registryctl_session.cc: `register` and `unregister` with --session.
 int RegisterInSession(const Invocation& ctl, const std::string& session,

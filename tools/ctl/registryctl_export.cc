@@ -49,16 +49,31 @@ void PrintKind(const registry::RegistryInfo& info) {
   PrintJson(&json);
 }
 
-// A node of an older release would leave ListRecords unanswered.
-bool SupportsRecords(net::BlockingClient* client) {
-  const registry::CallResult result = client->Call(registry::StatusRequest{});
-  const auto* status = std::get_if<registry::StatusReply>(&result);
-  return status != nullptr && status->version >= registry::ListRecords::kSince;
+void WarnOfMessages(const Invocation& ctl, net::BlockingClient* client,
+                    const ReadReply& registries) {
+  for (const registry::RegistryInfo& info : registries.registries) {
+    if ((ctl.words() > 0 && info.name != ctl.word(0)) ||
+        info.kind != registry::RegistryKind::kUnique) {
+      continue;
+    }
+    const ReadReply page = ctl.Read(
+        client, registry::ListMessages{.registry = info.name, .limit = 1});
+    if (page.error == Error::kOk && page.keys.empty()) {
+      continue;
+    }
+    std::fprintf(stderr,
+                 "warning: the registry %s %s messages or timers, which "
+                 "`export` omits; `registryctl backup` includes them\n",
+                 Shown(info.name).c_str(),
+                 page.error == Error::kOk ? "has" : "may have");
+    if (page.error == Error::kUnavailable) {
+      return;
+    }
+  }
 }
 
 void WarnOfRecords(const Invocation& ctl, net::BlockingClient* client,
                    const ReadReply& registries) {
-  if (!SupportsRecords(client)) return;
   for (const registry::RegistryInfo& info : registries.registries) {
     if (ctl.words() > 0 && info.name != ctl.word(0)) continue;
     if (info.kind != registry::RegistryKind::kUnique) continue;
@@ -110,11 +125,26 @@ class Export {
       return absl::StrCat(Counts(), "; skipped ", left_out_,
                           " leased names (pass --leased to include them)");
     });
-    if (!with_records_) WarnOfRecords(ctl_, &client_, all);
+    WarnOfOmissions(all);
     return kDone;
   }
 
  private:
+  // A node of an older release would leave the newer reads unanswered.
+  void WarnOfOmissions(const ReadReply& registries) {
+    const registry::CallResult result = client_.Call(registry::StatusRequest{});
+    const auto* status = std::get_if<registry::StatusReply>(&result);
+    if (status == nullptr) {
+      return;
+    }
+    if (!with_records_ && status->version >= registry::ListRecords::kSince) {
+      WarnOfRecords(ctl_, &client_, registries);
+    }
+    if (StatusCounter(*status, "messages") > 0) {
+      WarnOfMessages(ctl_, &client_, registries);
+    }
+  }
+
   int FindPermanentSessions() {
     const ReadReply reply =
         ForEachSession(ctl_, &client_, [&](const registry::SessionInfo& info) {

@@ -14,13 +14,6 @@
 namespace raregistry::tools::registryctl {
 namespace {
 
-std::string LocalTimeText(int64_t unix_ms) {
-  if (unix_ms == 0) return "unknown";
-  static const absl::TimeZone zone = absl::LocalTimeZone();
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3S%Ez",
-                          absl::FromUnixMillis(unix_ms), zone);
-}
-
 // Joins pages until there are `limit` changes, or the history ends.
 registry::ReadReply ReadHistory(const Invocation& ctl, registry::Changes asked,
                                 size_t limit) {
@@ -87,6 +80,13 @@ void PrintHistory(const registry::ReadReply& reply) {
 }
 
 }  // namespace
+
+std::string LocalTimeText(int64_t unix_ms) {
+  if (unix_ms == 0) return "unknown";
+  static const absl::TimeZone zone = absl::LocalTimeZone();
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3S%Ez",
+                          absl::FromUnixMillis(unix_ms), zone);
+}
 
 int RunHistory(Invocation* ctl) {
   std::optional<std::string> prefix;

@@ -172,6 +172,34 @@ void PrintWaitingToJoin(const std::vector<Answer>& answers) {
   }
 }
 
+void PrintMessageTrouble(const std::vector<Answer>& answers) {
+  const StatusReply* newest = nullptr;
+  uint64_t skew_ms = 0;  // nodes report it only above 1 s
+  for (const Answer& answer : answers) {
+    if (const StatusReply* status = answer.status()) {
+      skew_ms = std::max(skew_ms, StatusCounter(*status, "clock_skew_ms"));
+      if (newest == nullptr || status->applied > newest->applied) {
+        newest = status;
+      }
+    }
+  }
+  if (skew_ms > 0) {
+    std::printf(
+        "the voters' clocks differ by %.1f s, so timers may run early or late; "
+        "synchronize the clocks\n",
+        static_cast<double>(skew_ms) / 1000);
+  }
+  const uint64_t parked =
+      newest == nullptr ? 0 : StatusCounter(*newest, "messages_parked");
+  if (parked > 0) {
+    std::printf(
+        "%s %s parked after crashing or losing a host three times; see "
+        "`registryctl messages list TYPE --failing`\n",
+        std::to_string(parked).c_str(),
+        parked == 1 ? "message is" : "messages are");
+  }
+}
+
 // Then every other command waits, and fails.
 void PrintNobodyLeads(const std::vector<Answer>& answers) {
   const StatusReply* one = nullptr;
@@ -253,6 +281,7 @@ void PrintAsTable(const std::vector<Answer>& answers,
   }
   PrintWithoutRoom(answers);
   PrintStalled(answers);
+  PrintMessageTrouble(answers);
   PrintVersionHeld(answers);
   PrintNotAsked(answers);
   for (const std::string& text : disagreements) {
@@ -261,6 +290,12 @@ void PrintAsTable(const std::vector<Answer>& answers,
 }
 
 }  // namespace
+
+uint64_t StatusCounter(const StatusReply& status, std::string_view name) {
+  const auto found = std::ranges::find(
+      status.counters, name, &std::pair<std::string, uint64_t>::first);
+  return found == status.counters.end() ? 0 : found->second;
+}
 
 int RunStatus(Invocation* ctl) {
   if (auto code = ctl->Parse(0, 0)) return *code;

@@ -27,16 +27,6 @@ constexpr raft::Duration kShortTtl = raft::Millis(10'000);
 // Between two looks at a lease that is held.
 constexpr raft::Duration kLook = raft::Millis(20);
 
-// One command in a session of its own, which ends with it.
-CommandReply DoOnce(const Invocation& ctl, registry::Operation operation) {
-  net::BlockingClient client({.client = ctl.WriteOptions(kShortTtl)});
-  const CommandReply reply = client.Do(std::move(operation));
-  if (client.session() != registry::SessionId()) {
-    client.Do(registry::EndSession{}, kEndTimeout);
-  }
-  return reply;
-}
-
 // Page by page, many at once. Names that come meanwhile may stay.
 CommandReply UnregisterAll(const Invocation& ctl, const std::string& prefix) {
   net::BlockingClient client({.client = ctl.WriteOptions(kShortTtl)});
@@ -413,6 +403,15 @@ int RunUpdate(Invocation* ctl) {
     }
   }
   return kDone;
+}
+
+CommandReply DoOnce(const Invocation& ctl, registry::Operation operation) {
+  net::BlockingClient client({.client = ctl.WriteOptions(kShortTtl)});
+  const CommandReply reply = client.Do(std::move(operation));
+  if (client.session() != registry::SessionId()) {
+    client.Do(registry::EndSession{}, kEndTimeout);
+  }
+  return reply;
 }
 
 int RunDrop(Invocation* ctl) {

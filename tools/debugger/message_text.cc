@@ -118,6 +118,11 @@ std::string Of(const registry::ReadReply& reply) {
   if (reply.error != registry::Error::kOk) {
     return std::string(ToString(reply.error));
   }
+  if (reply.messages.has_value()) {
+    return absl::StrCat(reply.messages->due.size(), " due actors, ",
+                        reply.messages->messages.size(), " messages, at ",
+                        reply.revision.value());
+  }
   if (!reply.registrations.empty()) {
     const registry::Registration& first = reply.registrations.front();
     return absl::StrCat("held by ", Words(first.pid), ", at ",
@@ -165,6 +170,32 @@ std::string Words(const registry::Value& value) {
 
 std::string Words(const registry::Pid& pid) {
   return absl::StrCat(pid.session.value(), ":", pid.local);
+}
+
+std::string Words(const registry::ActorMessage& message) {
+  using Kind = registry::ActorMessage::Kind;
+  std::string text = absl::StrCat("message ", message.id.value(), "  ",
+                                  Escaped(message.method), "(",
+                                  Words(registry::Value(message.request)), ")");
+  if (message.kind != Kind::kSingle) {
+    absl::StrAppend(&text,
+                    message.kind == Kind::kTimer       ? ", timer "
+                    : message.kind == Kind::kFromActor ? ", from "
+                                                       : ", from session ",
+                    Escaped(message.source));
+  }
+  if (message.taken()) {
+    absl::StrAppend(&text, ", taken with token ", message.token.value());
+  } else if (message.parked()) {
+    text += ", parked";
+  } else if (message.due != registry::ClusterTime()) {
+    absl::StrAppend(&text, ", due ", Milliseconds(message.due - message.sent),
+                    " after it was sent");
+  }
+  if (!message.retried()) return text;
+  return absl::StrCat(text, ", ", message.failures, " failures, ",
+                      int{message.interruptions}, " interruptions, error ",
+                      Words(registry::Value(message.error)));
 }
 
 std::string NameOf(const registry::Operation& operation) {
@@ -240,16 +271,95 @@ std::string EndWords(const registry::EndProcess& end) {
                       end.process);
 }
 
+std::string IdWords(registry::ActorMessageId id) {
+  return std::to_string(id.value());
+}
+
+// "a, b, c, d, e and 2 more"
+template <typename T, typename F>
+std::string ListWords(const std::vector<T>& all, F words) {
+  std::string text;
+  for (size_t i = 0; i < std::min(all.size(), kListShown); ++i) {
+    absl::StrAppend(&text, i == 0 ? "" : ", ", words(all[i]));
+  }
+  if (all.size() <= kListShown) return text;
+  return absl::StrCat(text, " and ", Grouped(all.size() - kListShown), " more");
+}
+
+template <typename T>
+std::string MethodWords(const T& message) {
+  return absl::StrCat(Escaped(message.method), "(",
+                      Words(registry::Value(message.request)), ")",
+                      message.delay == raft::Duration(0)
+                          ? ""
+                          : " after " + Milliseconds(message.delay));
+}
+
+std::string OutgoingWords(const registry::OutgoingMessage& out) {
+  using Kind = registry::OutgoingMessage::Kind;
+  if (out.kind == Kind::kCancelTimer) {
+    return "cancels the timer " + Escaped(out.timer);
+  }
+  return absl::StrCat(out.kind == Kind::kSend
+                          ? "sends " + Name(out.registry, out.key)
+                          : "sets the timer " + Escaped(out.timer) + " to",
+                      " ", MethodWords(out));
+}
+
+std::string ChangeWords(const registry::MessageChanges& changes) {
+  std::string words;
+  if (!changes.done.empty()) {
+    absl::StrAppend(&words, ", done: ", ListWords(changes.done, IdWords));
+  }
+  if (!changes.failed.empty()) {
+    absl::StrAppend(
+        &words, ", failed: ", ListWords(changes.failed, [](const auto& one) {
+          return IdWords(one.id) + " " + Words(registry::Value(one.error));
+        }));
+  }
+  if (changes.finish) words += ", ends the delivery";
+  if (changes.outgoing.empty()) return words;
+  return words + ", " + ListWords(changes.outgoing, OutgoingWords);
+}
+
+std::string OperationWords(const registry::SendToActor& send) {
+  return absl::StrCat("Send ", Name(send.registry, send.key), " ",
+                      MethodWords(send));
+}
+std::string OperationWords(const registry::TakeMessages& take) {
+  return "Take " + ListWords(take.actors, [&](const auto& actor) {
+           return Name(take.registry, actor.key);
+         });
+}
+std::string OperationWords(const registry::ResolveMessages& resolve) {
+  return (resolve.discard ? "discards " : "retries ") +
+         ListWords(resolve.messages, [&](const auto& place) {
+           return absl::StrCat("message ", IdWords(place.id), " of ",
+                               Name(resolve.registry, place.key));
+         });
+}
+std::string OperationWords(const registry::ForceRelease& force) {
+  return absl::StrCat("ForceRelease ", Name(force.registry, force.key),
+                      force.record ? ", with its record" : "");
+}
+template <typename T>
+std::string OperationWords(const T& what) {
+  return std::string(what.kName) + " " + Name(what.registry, what.key);
+}
+
 std::string SaveWords(const registry::SaveRecord& save,
                       raft::FoundingId founding) {
   std::string words = "Save " + Name(save.registry, save.key);
   if (save.deletes()) {
     words += ", deletes the record";
+  } else if (save.base != registry::Revision() && save.value.has_value()) {
+    absl::StrAppend(&words, ", a patch of ", Grouped(save.value->size()),
+                    " bytes for the record of entry ", save.base.value());
   } else if (save.value.has_value()) {
     absl::StrAppend(&words, " = ", Words(registry::Value(*save.value)));
   }
   absl::StrAppend(&words, ", token ", save.token.value());
-  return words + CallWords(save, founding);
+  return words + CallWords(save, founding) + ChangeWords(save.messages);
 }
 
 std::string GuardWords(const registry::ActFor& act) {
@@ -283,11 +393,6 @@ std::string RefusalWords(const registry::SaveRecord& save,
   }
   if (!words.empty()) return words;
   return std::string(ToString(reply.error)) + CallWords(save, founding);
-}
-
-static std::string ForceWords(const registry::ForceRelease& force) {
-  return absl::StrCat("ForceRelease ", Name(force.registry, force.key),
-                      force.record ? ", with its record" : "");
 }
 
 std::string Words(const registry::Operation& operation,
@@ -337,7 +442,6 @@ std::string Words(const registry::Operation& operation,
             return SaveWords(save, founding);
           },
           [](const registry::EndProcess& end) { return EndWords(end); },
-          [](const registry::ForceRelease& force) { return ForceWords(force); },
           [](const registry::DropRegistry& drop) {
             return absl::StrCat("DropRegistry ", Escaped(drop.registry));
           },
@@ -355,10 +459,7 @@ std::string Words(const registry::Operation& operation,
           [](const registry::SetHost& host) {
             return absl::StrCat("takes messages at ", Escaped(host.address));
           },
-          [](const auto& what) {
-            return std::string(what.kName) + " " +
-                   Name(what.registry, what.key);
-          }},
+          [](const auto& what) { return OperationWords(what); }},
       operation);
 }
 

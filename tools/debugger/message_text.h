@@ -16,6 +16,7 @@ namespace raregistry::tools {
 std::string Name(std::string_view registry, std::string_view key);  // "r/k"
 std::string Words(const registry::Value& value);
 std::string Words(const registry::Pid& pid);  // "17:0"
+std::string Words(const registry::ActorMessage& message);
 std::string Words(const registry::ReadOperation& operation);
 std::string Words(const registry::ClientResponse& response);
 // `founding` is the first part of a call ID, which reads "?" if it is unknown.

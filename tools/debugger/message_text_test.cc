@@ -21,5 +21,28 @@ TEST(WordsTest, AnActForShowsItsGuards) {
             "for an HTTP client: EndProcess, fenced process 7");
 }
 
+TEST(WordsTest, MessagesAndPatchesAreReadable) {
+  using Kind = registry::OutgoingMessage::Kind;
+  const registry::ActorMessageId id(1024);
+  const auto words = [](const registry::Operation& one) { return Words(one); };
+  EXPECT_EQ(words(registry::SendToActor{"cart", "ann", "Add", "tea"}),
+            "Send cart/ann Add(\"tea\")");
+  EXPECT_EQ(words(registry::TakeMessages{"cart", {{"ann"}, {"bob"}}}),
+            "Take cart/ann, cart/bob");
+  EXPECT_EQ(words(registry::ResolveMessages{"cart", {{"ann", id}}, true}),
+            "discards message 1024 of cart/ann");
+  registry::SaveRecord save{"cart", "ann", registry::Revision(7), "patch"};
+  save.base = registry::Revision(9);
+  save.messages = {{{Kind::kSend, "mail", "bob", "", "Post", "hi"},
+                    {Kind::kCancelTimer, "", "", "idle"}},
+                   {id},
+                   {},
+                   /*finish=*/true};
+  EXPECT_EQ(words(save),
+            "Save cart/ann, a patch of 5 bytes for the record of entry 9, "
+            "token 7, done: 1024, ends the delivery, sends mail/bob "
+            "Post(\"hi\"), cancels the timer idle");
+}
+
 }  // namespace
 }  // namespace raregistry::tools

@@ -285,6 +285,39 @@ void RunPrinter::Records(const std::string& pattern, const Stop& stop) const {
   }
 }
 
+void RunPrinter::Messages(const std::string& pattern, const Stop& stop) const {
+  const registry::StateMachine& state = stop.node.state();
+  for (const registry::RegistryInfo& info :
+       state.Read(registry::ListRegistries{}).registries) {
+    const auto print = [&](const std::string& key,
+                           const registry::ActorMessage& message) {
+      if (!Like(absl::StrCat(info.name, "/", key), pattern)) return true;
+      if (!json_) {
+        Print(absl::StrCat(Name(info.name, key), "  ", Words(message), "\n"));
+        return true;
+      }
+      const bool timer = message.kind == registry::ActorMessage::Kind::kTimer;
+      JsonWriter json;
+      json.BeginObject();
+      json.Key("registry").Text(info.name);
+      json.Key("key").Text(key);
+      json.Key("id").Unsigned(message.id.value());
+      json.Key(timer ? "timer" : "sender").Text(message.source);
+      json.Key("method").Text(message.method);
+      json.Key("request").Value(ShownValue(message.request));
+      json.Key("due_unix_us").Number(message.due.micros());
+      json.Key("token").Unsigned(message.token.value());
+      json.Key("failures").Unsigned(message.failures);
+      json.Key("interruptions").Unsigned(message.interruptions);
+      json.Key("error").Value(ShownValue(message.error));
+      json.EndObject();
+      Print(json.Take() + "\n");
+      return true;
+    };
+    state.messages().ForEachAfter(info.created, {}, print);
+  }
+}
+
 void RunPrinter::Sessions(const Stop& stop) const {
   registry::Sessions asked;
   for (bool more = true; more;) {
@@ -348,15 +381,17 @@ absl::Status RunPrinter::State(const std::string& what,
     Names(what.size() > 6 ? what.substr(6) : "", stop);
   } else if (what == "records" || what.starts_with("records=")) {
     Records(what.size() > 8 ? what.substr(8) : "", stop);
+  } else if (what == "messages" || what.starts_with("messages=")) {
+    Messages(what.size() > 9 ? what.substr(9) : "", stop);
   } else if (what == "sessions") {
     Sessions(stop);
   } else if (what == "log") {
     Log(stop);
   } else {
-    return absl::InvalidArgumentError(
-        absl::StrCat("there is no state '", what,
-                     "'; there are: members, names[=REGISTRY/KEY*], "
-                     "records[=REGISTRY/KEY*], sessions, log"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "there is no state '", what,
+        "'; there are: members, names[=REGISTRY/KEY*], "
+        "records[=REGISTRY/KEY*], messages[=REGISTRY/KEY*], sessions, log"));
   }
   return absl::OkStatus();
 }

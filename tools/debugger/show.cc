@@ -68,7 +68,8 @@ void DeclareShow(Flags* flags, ShowOptions* options) {
   flags->Switch("back", &options->back, "... at the last one");
   flags->Add("state", OrNothing(&options->state), "",
              "the state where it stops: at --break, --until or the end; also: "
-             "--state=names[=REGISTRY/KEY*], records[=...], sessions, log");
+             "--state=names[=REGISTRY/KEY*], records[=...], messages[=...], "
+             "sessions, log");
   flags->Add("why", OrNothing(&options->why), "",
              "what led to that turn; also: --why=PLACE");
   flags->Switch("interactive", &options->interactive,

@@ -77,7 +77,7 @@ class RunPrinter {
   void Story(const std::vector<RunEvent>& story) const;
   void Turn(const tools::Turn& turn, const std::vector<RunEvent>& story) const;
   void Why(const std::vector<RunEvent>& causes) const;
-  // `what`: members, names[=PATTERN], records[=PATTERN], sessions or log.
+  // `what`: members, sessions, log, or names, records or messages[=PATTERN].
   absl::Status State(const std::string& what, const Stop& stop) const;
 
  private:
@@ -86,6 +86,7 @@ class RunPrinter {
   void MembersJson(const Stop& stop) const;
   void Names(const std::string& pattern, const Stop& stop) const;
   void Records(const std::string& pattern, const Stop& stop) const;
+  void Messages(const std::string& pattern, const Stop& stop) const;
   void Sessions(const Stop& stop) const;
   void Log(const Stop& stop) const;
 

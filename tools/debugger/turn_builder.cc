@@ -175,6 +175,12 @@ void TurnBuilder::OnRequest(const registry::ClientReceived& received) {
     if (!command.has_value()) return;
     turn_->sessions.push_back(command->session);
     turn_->keys.push_back(NameOf(command->operation));
+    if (const auto* take =
+            std::get_if<registry::TakeMessages>(&command->operation)) {
+      for (const registry::TakeMessages::Actor& actor : take->actors) {
+        turn_->keys.push_back(absl::StrCat(take->registry, "/", actor.key));
+      }
+    }
     if (const auto* save =
             std::get_if<registry::SaveRecord>(&command->operation)) {
       open.save = *save;

@@ -185,3 +185,38 @@ tests:
         eval_time: 65m
         exp_samples:
           - {labels: '{alertname="RaregistryDiskFilling", job="d", severity="warn"}', value: 1}
+
+  # Only the type "slow" waits. For "quick", the node n2 is cut off and has an outdated state.
+  - interval: 1m
+    input_series:
+      - {series: 'raregistry_has_leader{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_leader{job="a", instance="n1"}', values: "1x10"}
+      - {series: 'raregistry_leader{job="a", instance="n2"}', values: "0x10"}
+      - {series: 'raregistry_message_longest_wait_seconds{job="a", instance="n1", type="slow"}', values: "0+60x10"}
+      - {series: 'raregistry_message_longest_wait_seconds{job="a", instance="n1", type="quick"}', values: "2x10"}
+      - {series: 'raregistry_message_longest_wait_seconds{job="a", instance="n2", type="quick"}', values: "0+60x10"}
+      - {series: 'raregistry_messages_parked{job="a", instance="n1", type="slow"}', values: "0x10"}
+      - {series: 'raregistry_messages_parked{job="a", instance="n1", type="quick"}', values: "0x4 1x5"}
+      - {series: 'raregistry_clock_skew_seconds{job="a", instance="n1"}', values: "2.5x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, type) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'count by (alertname, type) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaregistryMessagesWaiting", type="slow"}', value: 1}
+          - {labels: '{alertname="RaregistryMessagesParked", type="quick"}', value: 1}
+          - {labels: '{alertname="RaregistryClockSkew"}', value: 1}
+
+  # The messages of "flaky" recover after 10 minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'raregistry_has_leader{job="a", instance="n1"}', values: "1x40"}
+      - {series: 'raregistry_messages_failing{job="a", instance="n1", type="broken"}', values: "1x40"}
+      - {series: 'raregistry_messages_failing{job="a", instance="n1", type="flaky"}', values: "3x10 0x10 3x20"}
+    promql_expr_test:
+      - expr: 'count by (alertname, type) (ALERTS{alertstate="firing"})'
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RaregistryMessagesFailing", type="broken"}', value: 1}

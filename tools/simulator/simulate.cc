@@ -345,7 +345,8 @@ void DeclareSeeds(Flags* flags, Options* options) {
                 "clients, programs that wait for updates, "
                 "200 programs that want one name, one writer while nodes "
                 "lose their disks and rejoin, programs that host actors, "
-                "HTTP clients that write records, or a random mix");
+                "HTTP clients that write records, actors that send messages, "
+                "or a random mix");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Number("seconds", &each->seconds, 1, 3600, "S",
                 "simulated length of a run");

@@ -1,7 +1,10 @@
 // The actor types, and the number of active actors on each host of one type.
 
 import { formatQuery, get, parseQuery } from "./api.js";
-import { badge, button, controls, holder, link, note, number, pagedTable, text } from "./dom.js";
+import {
+  badge, button, controls, holder, link, note, number, pageOf, pagedTable, text,
+} from "./dom.js";
+import { TOTALS_COLUMNS, drawMessages, loadMessages, loadTotals, totalsCells } from "./messages.js";
 
 // These are defined in registry/protocol/records.h.
 const ACTOR_VALUE = "actor";
@@ -31,12 +34,16 @@ async function holdersOf(registry, key, signal) {
   return found.registrations ?? [];
 }
 
-async function loadTypes(signal) {
+async function loadTypes(route, signal) {
   const { registries } = await get("registries", {}, signal);
   const byName = new Map(registries.map((one) => [one.name, one]));
-  return registries
+  const types = registries
     .map((type) => ({ ...type, hosts: byName.get(type.name + HOSTS_SUFFIX) }))
     .filter(({ kind, hosts }) => kind === "unique" && hosts?.kind === "duplicate");
+  const { shown } = pageOf(route, types);
+  const totals = await loadTotals(shown.map((type) => type.name), signal);
+  shown.forEach((type, index) => (type.totals = totals[index]));
+  return types;
 }
 
 // Groups the first actors of a type by session.
@@ -102,23 +109,29 @@ async function loadHosts(type, signal) {
     if (host) host.count += actors.length;
     else hosts.push({ ...actor, state: "Leaving", count: actors.length });
   }
-  return { hosts, scanned, partial, extraPauseMs: scanned * PAUSE_PER_NAME_MS };
+  const messages = await loadMessages(type, signal);
+  const extraPauseMs = scanned * PAUSE_PER_NAME_MS + messages.pauseMs;
+  return { hosts, scanned, partial, messages, extraPauseMs };
 }
 
 export const actorTypesView = {
   title: () => "Actor types",
-  load: (route, signal) => loadTypes(signal),
+  load: loadTypes,
   draw: (route, types) =>
-    pagedTable(route, ["Type", "Hosts", "Active actors"], types,
-      ({ name, hosts, registrations }) =>
-        [link({ actors: name }, text(name)), number(hosts.registrations), number(registrations)],
+    pagedTable(route, ["Type", "Hosts", "Active actors", ...TOTALS_COLUMNS], types,
+      ({ name, hosts, registrations, totals }) => [
+        link({ actors: name }, text(name)),
+        number(hosts.registrations),
+        number(registrations),
+        ...totalsCells(totals),
+      ],
       "No program has hosted actors yet."),
 };
 
 export const actorHostsView = {
   title: ({ actors }) => [link({ actors: "" }, "Actor types"), " / ", text(actors)],
   load: ({ actors }, signal) => loadHosts(actors, signal),
-  draw(route, { hosts, scanned, partial }) {
+  draw(route, { hosts, scanned, partial, messages }) {
     const total = hosts.reduce((sum, host) => sum + host.count, 0);
     const toRow = (host) => [
       holder(host),
@@ -134,6 +147,7 @@ export const actorHostsView = {
       controls(
         button({ registry: route.actors }, "List the actors"),
         button({ registry: route.actors, records: "" }, "Records")),
+      drawMessages(messages),
     ];
   },
 };

@@ -5,9 +5,11 @@ const POLL_MS = 1000;
 const OVERDUE_MS = 3000;
 
 let secret = "";
+const deniedReads = new Set();
 
 export function setSecret(text) {
   secret = text;
+  deniedReads.clear();
 }
 
 export const hasSecret = () => secret !== "";
@@ -70,6 +72,17 @@ export async function get(resource, parameters, signal) {
   const { status } = response;
   const { title } = await response.json().catch(() => ({}));
   throw Object.assign(new Error(typeof title === "string" ? title : `error ${status}`), { status });
+}
+
+// Returns undefined if the account may not read this resource of the registry. Repeating a denied
+// request would fill the audit log.
+export async function getIfAllowed(resource, parameters, signal) {
+  const read = formatQuery({ resource, registry: parameters.registry });
+  if (deniedReads.has(read)) return undefined;
+  return get(resource, parameters, signal).catch((error) => {
+    if (![401, 403].includes(error.status)) throw error;
+    if (!signal.aborted) deniedReads.add(read);
+  });
 }
 
 // Repeats `load` while the tab is visible, and knows whether its last result is current.

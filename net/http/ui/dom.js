@@ -73,11 +73,16 @@ export function table(columns, rows, whenEmpty) {
 }
 
 // One page of a list that the API returns whole.
-export function pagedTable(route, columns, items, toRow, whenEmpty) {
+export function pageOf(route, items) {
   const last = Math.ceil(items.length / PAGE_SIZE) - 1;
   const page = Math.max(0, Math.min(parseInt(route.page) || 0, last));
+  return { page, last, shown: items.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE) };
+}
+
+export function pagedTable(route, columns, items, toRow, whenEmpty) {
+  const { page, last, shown } = pageOf(route, items);
   return [
-    table(columns, items.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE).map(toRow), whenEmpty),
+    table(columns, shown.map(toRow), whenEmpty),
     controls(
       page > 0 && button({ ...route, page: page - 1 }, "Previous", "prev"),
       page < last && button({ ...route, page: page + 1 }, "Next", "next")),

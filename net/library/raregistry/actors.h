@@ -12,6 +12,7 @@
 // A call to a durable actor changes its state at most once, and exactly once if
 // it succeeds. Its HANDLER may run more than once, so anything else that the
 // handler does (sending mail, calling another actor) must tolerate repetition.
+// Messages and timers (WriteContext) commit with the state instead.
 //
 // The rules of client.h for threads, lifetimes and compatibility apply here,
 // and this header includes client.h. docs/actors.md is the manual.
@@ -75,13 +76,90 @@ struct ActorContext {
   std::string_view call_id = {};
 };
 
+// A message or a change of a timer, as a handler requested it.
+struct Outgoing {
+  enum class Kind { kSend, kSetTimer, kCancelTimer };
+  Kind kind = Kind::kSend;
+  std::string type = {};  // `type` and `key` are empty for a timer
+  std::string key = {};
+  std::string timer = {};
+  std::string method = {};
+  std::string request = {};
+  std::chrono::milliseconds delay = {};
+  bool encoded = true;  // if false, the write fails
+};
+
+// A durable Write handler can take `WriteContext&` as its third parameter. Its
+// messages and timers commit together with its state, or not at all. A unit
+// test can construct a context, call the handler, and inspect `outgoing`.
+//
+// A message is a stored call to a Write method, without a response. It takes
+// effect exactly once; if its handler throws, it is retried. One handler can
+// send 256 messages with 64 KiB in all. A delay is at most 10 years, and a
+// negative one counts as 0. This needs cluster version 5 (docs/messages.md).
+class WriteContext : public ActorContext {
+ public:
+  explicit WriteContext(ActorContext context = {}) : ActorContext(context) {}
+  // Messages sent through a copy would be lost.
+  WriteContext(const WriteContext&) = delete;
+  WriteContext& operator=(const WriteContext&) = delete;
+
+  // Undelayed messages to one recipient take effect in the order of sending.
+  template <typename Request, typename Response>
+  void Send(std::string_view type, std::string_view to,
+            Method<Request, Response> method,
+            const std::type_identity_t<Request>& request,
+            std::chrono::milliseconds delay = {}) {
+    Add({.type = std::string(type), .key = std::string(to), .delay = delay},
+        method.name, request);
+  }
+  // Sends a delayed message to this actor. Replaces a timer of the same name,
+  // which has 1 to 64 bytes.
+  template <typename Request, typename Response>
+  void SetTimer(std::string_view name, Method<Request, Response> method,
+                const std::type_identity_t<Request>& request,
+                std::chrono::milliseconds delay) {
+    Add({.kind = Outgoing::Kind::kSetTimer,
+         .timer = std::string(name),
+         .delay = delay},
+        method.name, request);
+  }
+  // These overloads use std::string for requests.
+  void Send(std::string_view type, std::string_view to, std::string_view method,
+            std::string_view request = {},
+            std::chrono::milliseconds delay = {}) {
+    Send(type, to, TextMethod{method}, std::string(request), delay);
+  }
+  void SetTimer(std::string_view name, std::string_view method,
+                std::string_view request, std::chrono::milliseconds delay) {
+    SetTimer(name, TextMethod{method}, std::string(request), delay);
+  }
+  // Does nothing if there is no such timer.
+  void CancelTimer(std::string_view name) {
+    outgoing_.push_back(
+        {.kind = Outgoing::Kind::kCancelTimer, .timer = std::string(name)});
+  }
+  const std::vector<Outgoing>& outgoing() const { return outgoing_; }
+
+  // How often this message has failed before. It is 0 in a call.
+  uint32_t failures = 0;
+
+ private:
+  using TextMethod = Method<std::string, std::string>;
+  template <typename Request>
+  void Add(Outgoing next, std::string_view method, const Request& request);
+
+  std::vector<Outgoing> outgoing_;
+};
+
 // The definition of an actor type; use DurableActor or VolatileActor.
 //
 // A handler is `Response(State&, const Request&)`, optionally with a third
-// parameter `const ActorContext&`. One actor runs one handler at a time.
-// Different actors call the same function object concurrently, so it cannot be
-// `mutable`. A handler that returns nothing responds with Response(). It must
-// not call pthread_exit, which aborts the program.
+// parameter `const ActorContext&` or, in a durable Write, `WriteContext&`. One
+// actor runs one handler at a time. Different actors call the same function
+// object concurrently, so it cannot be `mutable`. A handler that returns
+// nothing responds with Response(). It must not call pthread_exit, which aborts
+// the program.
 template <typename State, bool kDurable>
 class ActorType {
  public:
@@ -173,6 +251,10 @@ struct HostOptions {
   size_t moves_per_second = 100;
   // Also moves volatile actors, although they lose their state when they move.
   bool move_volatile = false;
+  // If false, this host takes no messages or timers, but still serves calls.
+  // The environment variable RAREGISTRY_TAKE_MESSAGES=0 has the same effect.
+  // Messages use at most half of `threads`, rounded up.
+  bool take_messages = true;
 };
 
 // What one host has done for a method since it started.
@@ -275,6 +357,22 @@ class Actors {
       std::string_view method,
       const std::vector<std::pair<std::string, std::string>>& calls,
       Timeout timeout = {}) const;
+  // Stores a message (see WriteContext), and waits for that commit but not for
+  // the handler. After kOutcomeUnknown it may have been stored; after other
+  // errors it was not:
+  // - kNotFound: No program had ever hosted this type at Options::timeout.
+  // - kUnavailable: The cluster is unreachable or full, has too many messages
+  //   for this actor or type, or is below version 5.
+  // - kInvalid: A limit is exceeded, a permission is missing, or the caller is
+  //   a durable actor's handler, which must use WriteContext::Send.
+  template <typename Request, typename Response>
+  [[nodiscard]] Error Send(std::string_view key,
+                           Method<Request, Response> method,
+                           const std::type_identity_t<Request>& request,
+                           std::chrono::milliseconds delay = {}) const;
+  [[nodiscard]] Error Send(std::string_view key, std::string_view method,
+                           std::string_view request = {},
+                           std::chrono::milliseconds delay = {}) const;
 
  private:
   std::shared_ptr<internal::Registry> registry_;

@@ -36,6 +36,12 @@ void SetOutput(Invocation* invocation, std::string_view bytes) noexcept;
 void SetFailed(Invocation* invocation, std::string_view why) noexcept;
 // Like SetFailed, but the handler has not run.
 void SetNotRun(Invocation* invocation, std::string_view why) noexcept;
+uint32_t FailuresOf(const Invocation* invocation) noexcept;
+// `kind` is an Outgoing::Kind, and each `delay` is in milliseconds.
+void AddOutgoing(Invocation* invocation, int kind, std::string_view type,
+                 std::string_view key, std::string_view timer,
+                 std::string_view method, std::string_view request,
+                 int64_t delay) noexcept;
 
 using StateFunction = std::function<void(void* state, Invocation*)>;
 // `make` builds a state from the input. `encode` is empty for a volatile type.
@@ -52,6 +58,7 @@ void SetThreads(HostSettings* settings, size_t threads) noexcept;
 void SetMaxActive(HostSettings* settings, size_t actors) noexcept;
 void SetMoveRate(HostSettings* settings, size_t per_second) noexcept;
 void MoveVolatileActors(HostSettings* settings) noexcept;
+void TakeNoMessages(HostSettings* settings) noexcept;
 // Takes ownership of `settings`.
 ActorHost* StartHost(Registry* registry, HostSettings* settings) noexcept;
 void Close(ActorHost* host) noexcept;
@@ -80,6 +87,9 @@ const Answer* CallActors(
     Registry* registry, std::string_view method,
     const std::vector<std::pair<std::string, std::string>>& calls,
     int64_t timeout) noexcept;
+const Answer* SendToActor(Registry* registry, std::string_view key,
+                          std::string_view method, std::string_view request,
+                          int64_t delay) noexcept;
 
 // The Answer lists records as registrations with a key, a value and a revision.
 const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept;

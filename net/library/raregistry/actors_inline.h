@@ -52,19 +52,24 @@ inline constexpr const char* kCodecHint =
                   : "";
 
 // Protobuf encodes a string that is not UTF-8, but cannot decode it. With
-// `kVerify`, such a response fails its write before the commit.
+// `kVerify`, such a response or message is refused before the commit.
+template <bool kVerify, typename T>
+bool Encode(const T& value, std::string* bytes) {
+  if (!CodecOf<T>::Encode(value, bytes)) return false;
+  if constexpr (kVerify && HasStreams<T> && HasBuiltInCodec<T>) {
+    T copy;
+    return CodecOf<T>::Decode(*bytes, &copy);
+  }
+  return true;
+}
+
 template <bool kVerify, typename T>
 void Output(Invocation* invocation, const T& value, std::string_view failure) {
   if constexpr (std::same_as<T, std::string>) {
     SetOutput(invocation, value);
+  } else if (std::string bytes; internal::Encode<kVerify>(value, &bytes)) {
+    SetOutput(invocation, bytes);
   } else {
-    std::string bytes;
-    bool valid = CodecOf<T>::Encode(value, &bytes);
-    if constexpr (kVerify && HasStreams<T> && HasBuiltInCodec<T>) {
-      T copy;
-      valid = valid && CodecOf<T>::Decode(bytes, &copy);
-    }
-    if (valid) return SetOutput(invocation, bytes);
     SetFailed(invocation, std::string(failure) + kCodecHint<T>);
   }
 }
@@ -82,8 +87,8 @@ void Respond(Invocation* invocation, const F& handler,
              Arguments&... arguments) {
   static_assert(std::invocable<const F&, Arguments&...>,
                 "A handler takes (State&, const Request&), optionally followed "
-                "by const ActorContext&. A Read handler takes const State&. A "
-                "handler cannot be mutable.");
+                "by const ActorContext& or WriteContext&. A Read handler takes "
+                "const State&. A handler cannot be mutable.");
   constexpr std::string_view kFailure = "the response cannot be encoded";
   if constexpr (std::is_void_v<std::invoke_result_t<const F&, Arguments&...>>) {
     std::invoke(handler, arguments...);
@@ -94,8 +99,22 @@ void Respond(Invocation* invocation, const F& handler,
   }
 }
 
+inline void AddAllOutgoing(Invocation* invocation,
+                           const WriteContext& context) {
+  for (const Outgoing& next : context.outgoing()) {
+    if (!next.encoded) {
+      return SetFailed(invocation,
+                       "a message or timer is invalid: its request "
+                       "cannot be encoded");
+    }
+    AddOutgoing(invocation, static_cast<int>(next.kind), next.type, next.key,
+                next.timer, next.method, next.request, next.delay.count());
+  }
+}
+
 // `State` is const for a read.
-template <typename State, typename Request, typename Response, typename F>
+template <typename State, typename Request, typename Response,
+          bool kMaySend = false, typename F>
 StateFunction WrapHandler(F handler) {
   return [handler = std::move(handler)](void* erased, Invocation* invocation) {
     Catching(invocation, [&] {
@@ -111,6 +130,15 @@ StateFunction WrapHandler(F handler) {
         const ActorContext context = ContextOf(invocation);
         internal::Respond<Response, !std::is_const_v<State>>(
             invocation, handler, state, request, context);
+      } else if constexpr (std::invocable<const F&, State&, Request&,
+                                          WriteContext&>) {
+        static_assert(kMaySend,
+                      "Only a durable Write handler can take WriteContext&.");
+        WriteContext context(ContextOf(invocation));
+        context.failures = FailuresOf(invocation);
+        internal::Respond<Response, true>(invocation, handler, state, request,
+                                          context);
+        AddAllOutgoing(invocation, context);
       } else {
         internal::Respond<Response, !std::is_const_v<State>>(
             invocation, handler, state, request);
@@ -149,13 +177,11 @@ Result<Response> DecodeResponse(const Result<std::string>& bytes) {
 }
 
 template <typename Request>
-Error CannotEncode() {
-  return {
-      .code = Code::kInvalid,
-      .message =
-          std::string(
-              "The call was not sent, because its request cannot be encoded") +
-          kCodecHint<Request> + "."};
+Error CannotEncode(const std::string& what = "call") {
+  return {.code = Code::kInvalid,
+          .message = "The " + what +
+                     " was not sent, because its request cannot be encoded" +
+                     kCodecHint<Request> + "."};
 }
 
 inline std::shared_ptr<Registry> OpenUnique(Client* client,
@@ -172,13 +198,22 @@ inline Record RecordAt(const Answer* answer, size_t i) {
 
 }  // namespace internal
 
+template <typename Request>
+void WriteContext::Add(Outgoing next, std::string_view method,
+                       const Request& request) {
+  next.method = method;
+  next.encoded = internal::Encode<true>(request, &next.request);
+  outgoing_.push_back(std::move(next));
+}
+
 template <typename State, bool kDurable>
 template <typename Request, typename Response, typename F>
 auto ActorType<State, kDurable>::AddWrite(Method<Request, Response> method,
                                           F handler) -> ActorType& {
   handlers_.push_back(
       {std::string(method.name), false,
-       internal::WrapHandler<State, Request, Response>(std::move(handler))});
+       internal::WrapHandler<State, Request, Response, kDurable>(
+           std::move(handler))});
   return *this;
 }
 
@@ -249,6 +284,7 @@ ActorHost Actors::Host(ActorType<State, kDurable> type,
   SetMaxActive(settings, options.max_active);
   SetMoveRate(settings, options.moves_per_second);
   if (options.move_volatile) MoveVolatileActors(settings);
+  if (!options.take_messages) TakeNoMessages(settings);
   ActorHost host;
   host.host_ = {StartHost(registry_.get(), settings),
                 [](internal::ActorHost* h) { internal::Close(h); }};
@@ -325,6 +361,25 @@ inline std::vector<Result<std::string>> Actors::CallEach(
         internal::IsOk(all) ? internal::ReplyAt(all.get(), i) : all.get()));
   }
   return results;
+}
+
+template <typename Request, typename Response>
+Error Actors::Send(std::string_view key, Method<Request, Response> method,
+                   const std::type_identity_t<Request>& request,
+                   std::chrono::milliseconds delay) const {
+  std::string bytes;
+  if (!internal::Encode<true>(request, &bytes)) {
+    return internal::CannotEncode<Request>("message");
+  }
+  return Send(key, method.name, bytes, delay);
+}
+
+inline Error Actors::Send(std::string_view key, std::string_view method,
+                          std::string_view request,
+                          std::chrono::milliseconds delay) const {
+  const auto answer = internal::Own(internal::SendToActor(
+      registry_.get(), key, method, request, delay.count()));
+  return internal::ToError(answer.get());
 }
 
 inline Actors::Actors(Client& client, std::string_view type)

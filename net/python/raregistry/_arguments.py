@@ -5,6 +5,7 @@ An unexpected type on the background thread would release all names of the clien
 
 from __future__ import annotations
 
+import datetime
 import math
 import os
 from collections.abc import Iterable
@@ -15,6 +16,8 @@ from raregistry._answers import Invalid, Value, decode, encode, to_bytes
 Directory = Union[str, os.PathLike[str]]
 Key = Union[str, bytes]
 Endpoints = Union[str, Iterable[str]]
+Delay = Union[float, datetime.timedelta]
+_DELAY_MAX = 3653 * 86400  # the limit of the nodes
 
 
 def text(argument: object) -> str:
@@ -51,6 +54,15 @@ def seconds(argument: Any, name: str) -> float:
     if math.isnan(converted):
         raise ValueError(f"{name} must be a number of seconds, not NaN")
     return max(0.0, converted)
+
+
+def delay(argument: Delay) -> float:
+    if isinstance(argument, datetime.timedelta):
+        argument = argument.total_seconds()
+    converted = seconds(argument, "delay")
+    if converted > _DELAY_MAX:
+        raise Invalid("the delay is longer than 10 years", "too_large", detail="delay")
+    return converted
 
 
 def body(argument: Union[str, bytes]) -> bytes:

@@ -11,7 +11,7 @@ from typing import Any, Optional, TypeVar, Union, overload
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
 from raregistry._answers import Record, Value, decode
-from raregistry._arguments import Directory, Endpoints, Key
+from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
@@ -350,6 +350,21 @@ class Registry:
         """
         reply = _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
+
+    def send(
+        self,
+        key: Key,
+        message: Union[str, bytes] = b"",
+        *,
+        method: str,
+        delay: Delay = 0,
+    ) -> str:
+        """Stores a message for the durable actor `key`, and returns the message's ID.
+
+        The actor's `method` handles it after at least `delay` seconds. The message is
+        stored once, even if the client repeats the request.
+        """
+        return _run(self._runner, self._core.send(key, message, method, delay))
 
     def watch(self, prefix: str = "") -> Iterator[Change]:
         """Yields the current registrations and then each change.

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import math
 import os
 import weakref
 from collections.abc import Sequence
@@ -13,7 +14,7 @@ from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 from raregistry import _arguments, _operations, _records
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Record, to_member, to_registration
-from raregistry._arguments import Directory, Endpoints, Key
+from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._endpoints import Credentials, environment, parse_endpoints
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
@@ -235,6 +236,18 @@ class RegistryCore:
         where = self._where(key=key, method=method)
         request = dataclasses.replace(request, parameters=where)
         return Operation(lambda machine: machine.actors.call(request), writes=True)
+
+    def send(
+        self, key: Key, message: Union[str, bytes], method: str, delay: Delay
+    ) -> Operation[str]:
+        where = self._where(key=key, method=method)
+        if not where["method"]:
+            raise Invalid("the method name is empty", "invalid", detail="method")
+        where["delay"] = f"{math.ceil(_arguments.delay(delay) * 1000)}ms"
+        request = Request("POST", "/v1/messages", where, _arguments.body(message), "id")
+        return Operation(
+            lambda machine: machine.counters.send_message(request), writes=True
+        )
 
     def watch(self, prefix: str) -> WatchCore:
         return WatchCore(self.runner, _operations.Watch(self._where(prefix=prefix)))

@@ -1,4 +1,4 @@
-"""Lookups, counters, calls and watches. This module does no I/O."""
+"""Lookups, counters, messages, calls and watches. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from raregistry._answers import Invalid, to_registration, unknown_outcome
 from raregistry._nodes import Nodes
 from raregistry._requests import Parameters, Reply, Request, duration, lookup_request
 from raregistry._requests import call_timeout
-from raregistry._sessions import RETRY_PAUSE, Purpose, Sessions
+from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Gate, Steps
 
+_MESSAGES_SINCE = 5  # a cluster version
 _State = dict[tuple[str, int], Registration]  # by key and token
 
 
@@ -94,32 +95,63 @@ class Counters:
         self._turns = Gate(1)
 
     def change(self, request: Request) -> Steps[Registration]:
+        # A conflict is final: the cluster would have recognized an applied attempt,
+        # and an attempt that is still under way will meet the same conflict.
+        fields = yield from self._apply_once(request, ("conflict", "modified"))
+        return to_registration(request.parameters["key"], fields["registration"])
+
+    def send_message(self, request: Request) -> Steps[str]:
+        return str((yield from self._apply_once(request, ("too_large", None)))["id"])
+
+    def _apply_once(
+        self, request: Request, final: tuple[str, Optional[str]]
+    ) -> Steps[Json]:
+        """`final` is the error and detail of a refusal that holds for all attempts."""
         with self._turns.ticket() as ticket:
             yield from self._nodes.admission(ticket)
             reply = yield from self._send(request)
             if reply.refused("session_expired") and not reply.doubtful:
                 reply = yield from self._send(request)
-        # A conflict is final: the cluster would have recognized an applied attempt,
-        # and an attempt that is still under way will meet the same conflict.
-        if reply.refusal and reply.doubtful:
-            if not reply.refused("conflict", "modified"):
-                raise unknown_outcome(reply.refusal)
+        if reply.refusal and reply.doubtful and not reply.refused(*final):
+            raise unknown_outcome(reply.refusal)
         if reply.refused("session_expired"):
             raise Unavailable("the session expired repeatedly", "session_expired")
-        key = request.parameters["key"]
-        return to_registration(key, reply.accepted()["registration"])
+        return reply.accepted()
 
     def _send(self, request: Request) -> Steps[Reply]:
         session = yield from self._sessions.join(Purpose.COUNTERS)
         try:
             where: Parameters = {**request.parameters, "session": session.name}
             where["sequence"] = next(session.numbers)
+            if request.path == "/v1/messages":
+                yield from self._await_messages(session)
+                # `reply.doubtful` says better than the node whether this is a repeat.
+                where.update(session_number=session.number, first="true")
+                session.orders_messages = True
             request = dataclasses.replace(request, parameters=where)
             reply = yield from self._nodes.send(request)
             self._sessions.confirm(session, reply, None)
             return reply
         finally:
             self._sessions.leave(session)
+
+    def _await_messages(self, session: Session) -> Steps[None]:
+        """A new cluster reaches its version moments after it has started."""
+        clock = self._nodes.scheduler
+        deadline = clock.now + self._nodes.patience
+        while session.cluster_version < _MESSAGES_SINCE:
+            reply = yield from self._nodes.send(Request("GET", "/v1/status"))
+            version = reply.accepted().get("version", 0)
+            if version >= _MESSAGES_SINCE:
+                session.cluster_version = version
+            elif clock.now < deadline:
+                yield from clock.sleep(RETRY_PAUSE)
+            else:
+                raise Unavailable(
+                    f"messages need cluster version {_MESSAGES_SINCE}, but the cluster"
+                    f" is at version {version}: see `registryctl status`",
+                    "unavailable",
+                )
 
 
 class Watch:

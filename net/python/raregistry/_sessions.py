@@ -33,7 +33,7 @@ RETRY_PAUSE = 0.2
 class Purpose(enum.Enum):
     LOCKS = enum.auto()
     HOLDS = enum.auto()
-    COUNTERS = enum.auto()  # the session only numbers updates and actor calls
+    COUNTERS = enum.auto()  # the session only numbers updates, calls and messages
 
 
 class Session:
@@ -42,11 +42,13 @@ class Session:
         self.tied = tied
         self.name = ""
         self.number = 0  # 0 until the session is open
-        self.cluster_version = 0  # when the session was opened
+        self.cluster_version = 0  # the cluster has at least this version
         self.has_processes = False
         self.users = 0
         self.reserved = False  # for its first user, because it has no processes
         self.used = False  # since the last renewal
+        # It stays open while unused, because only its own messages keep their order.
+        self.orders_messages = False
         self.lease_end = -NEVER
         self.lapses = 0  # how often a renewal came after `lease_end`
         # The cluster ties the session to the stream request that it applied last, which
@@ -243,7 +245,7 @@ class Sessions:
         due = opened.exchange.started + self.lease / 3
         while not session.ended:
             yield Wait(due)
-            if not session.users and not session.used:
+            if not (session.users or session.used or session.orders_messages):
                 return self.end(session)
             session.used = session.users > 0
             reply = yield from self._keep_alive(session, request)

@@ -18,7 +18,7 @@ from typing import Any, Callable, Optional, TypeVar, Union, overload
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
 from raregistry._answers import Record, Value, decode
-from raregistry._arguments import Directory, Endpoints, Key
+from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
 from raregistry._core import WatchCore
 from raregistry._identity import own_identity
@@ -381,6 +381,16 @@ class Registry:
     ) -> Union[str, bytes]:
         reply = await _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
+
+    async def send(
+        self,
+        key: Key,
+        message: Union[str, bytes] = b"",
+        *,
+        method: str,
+        delay: Delay = 0,
+    ) -> str:
+        return await _run(self._runner, self._core.send(key, message, method, delay))
 
     def watch(self, prefix: str = "") -> Changes:
         return Changes(self._core.watch(prefix))

@@ -1,12 +1,13 @@
-"""When the client repeats an actor call, on virtual time with scripted nodes."""
+"""When the client repeats an actor call or a message, with scripted nodes."""
 
 import json
 import unittest
 from typing import Any, Optional, Union
 
-from raregistry import Invalid, OutcomeUnknown, Unavailable
+from raregistry import Invalid, NotFound, OutcomeUnknown, Unavailable
 from raregistry._machine import Call, Machine
 from raregistry._requests import PROBE, Exchange, Parameters, Request, Response, Send
+from raregistry._tasks import Steps
 
 Result = Union[None, Response, Unavailable]  # None: no response
 
@@ -21,27 +22,31 @@ def session(version: int) -> Response:
 
 
 OK = Response(200, b"ok")
+STORED = Response(200, b'{"id":"9216"}')
 LOST = Unavailable("connection reset")
 STOPPING = "this node did not relay the call: it is shutting down"
 
 
-class ActorCallsTest(unittest.TestCase):
+class ScriptedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.machine = Machine(["a", "b", "c"], 10, 5, "secret", {})
         self.session = session(5)
         self.freezes = False
         self.attempts: list[Parameters] = []
 
+    def begin(self, machine: Machine) -> Steps[Any]:
+        request = Request("POST", "/v1/calls", {}, b"", None, repeatable=False)
+        return machine.actors.call(request)
+
     def call(self, *script: Result) -> Any:
         """Returns the result or the error. The call must use the whole script."""
         self.attempts = []
         outcome: list[Any] = []
-        request = Request("POST", "/v1/calls", {}, b"", None, repeatable=False)
 
         def done(result: Any, error: Optional[Exception]) -> None:
             outcome.append(error or result)
 
-        self.machine.start(Call(lambda machine: machine.actors.call(request), done))
+        self.machine.start(Call(self.begin, done))
         now = self.machine.scheduler.now
         while not outcome:
             effects = self.machine.run(now)
@@ -58,7 +63,7 @@ class ActorCallsTest(unittest.TestCase):
         result: Result = self.session
         if exchange.request is PROBE:
             result = None if self.freezes else OK
-        elif exchange.request.path == "/v1/calls":
+        elif exchange.request.method == "POST":
             result = script[len(self.attempts)]
             self.attempts.append(exchange.request.parameters)
         if isinstance(result, Response):
@@ -69,6 +74,8 @@ class ActorCallsTest(unittest.TestCase):
     def sent(self, parameter: str) -> list[Any]:
         return [attempt.get(parameter) for attempt in self.attempts]
 
+
+class ActorCallsTest(ScriptedTest):
     def test_a_repeat_keeps_its_identity(self) -> None:
         script = (
             problem(503, "unavailable", STOPPING),
@@ -116,6 +123,51 @@ class ActorCallsTest(unittest.TestCase):
             self.session = response
             self.assertIsInstance(self.call(LOST), OutcomeUnknown)
             self.assertEqual(set(self.attempts[0]), {"timeout"})
+
+
+class MessagesTest(ScriptedTest):
+    def begin(self, machine: Machine) -> Steps[Any]:
+        request = Request("POST", "/v1/messages", {}, b"", "id")
+        return machine.counters.send_message(request)
+
+    def test_a_repeat_keeps_its_identity(self) -> None:
+        script = (LOST, problem(504, "outcome_unknown"), problem(503, "unavailable"))
+        self.assertEqual(self.call(*script, STORED), "9216")
+        self.assertEqual(self.attempts, self.attempts[:1] * 4)
+        self.assertEqual(self.sent("session_number"), [7] * 4)
+        self.call(STORED)
+        self.assertEqual(self.sent("sequence"), [2])
+
+    def test_only_a_first_attempt_is_refused_for_certain(self) -> None:
+        self.assertIsInstance(self.call(problem(404, "not_found")), NotFound)
+        self.assertIsInstance(self.call(LOST, problem(413, "too_large")), Invalid)
+        for name in ("not_found", "no_space", "session_expired"):
+            self.assertIsInstance(self.call(LOST, problem(400, name)), OutcomeUnknown)
+
+    def test_a_first_attempt_replaces_an_expired_session(self) -> None:
+        self.assertEqual(self.call(problem(409, "session_expired"), STORED), "9216")
+        self.assertEqual(self.sent("session"), ["secret-1", "secret-2"])
+
+    def test_an_idle_sender_keeps_its_session_and_so_its_order(self) -> None:
+        self.call(STORED)
+        now = 0.0
+        while now < 10 * self.machine.sessions.lease:
+            effects = self.machine.run(now)
+            for effect in effects:
+                if isinstance(effect, Send):
+                    self.respond(effect.exchange, ())
+            if not effects:
+                now = self.machine.next_time()
+        self.call(STORED)
+        self.assertEqual(self.sent("session"), ["secret-1"])
+
+    def test_nothing_is_sent_until_the_cluster_has_the_version(self) -> None:
+        self.session = Response(200, b'{"session":7,"cluster_version":4,"version":4}')
+        error = self.call()
+        self.assertIsInstance(error, Unavailable)
+        self.assertIn("cluster version 5", str(error))
+        self.session = Response(200, b'{"session":7,"version":5}')
+        self.assertEqual(self.call(STORED), "9216")
 
 
 if __name__ == "__main__":

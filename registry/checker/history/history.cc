@@ -31,6 +31,9 @@ constexpr std::string_view NameOf(const DropRegistry&) { return ""; }
 constexpr std::string_view NameOf(const SetHost&) { return ""; }
 constexpr std::string_view NameOf(const SaveRecord&) { return ""; }
 constexpr std::string_view NameOf(const ForceRelease&) { return ""; }
+constexpr std::string_view NameOf(const SendToActor&) { return ""; }
+constexpr std::string_view NameOf(const TakeMessages&) { return ""; }
+constexpr std::string_view NameOf(const ResolveMessages&) { return ""; }
 constexpr std::string_view NameOf(const ActFor&) { return ""; }
 constexpr std::string_view NameOf(const ChangeAccount&) { return ""; }
 constexpr std::string_view NameOf(const TakeAdminSecret&) { return ""; }
@@ -43,6 +46,8 @@ constexpr std::string_view NameOf(const ListRegistries&) {
 // Judged by the apply order alone (ApplyOrderChecker), and in no history.
 constexpr std::string_view NameOf(const List&) { return ""; }
 constexpr std::string_view NameOf(const ListRecords&) { return ""; }
+constexpr std::string_view NameOf(const DueActors&) { return ""; }
+constexpr std::string_view NameOf(const ListMessages&) { return ""; }
 constexpr std::string_view NameOf(const CountRange&) { return ""; }
 constexpr std::string_view NameOf(const Queue&) { return ""; }
 constexpr std::string_view NameOf(const Metadata&) { return ""; }
@@ -197,6 +202,9 @@ void WriteArguments(const DropRegistry&, Writer*) { CHECK(false); }
 void WriteArguments(const SetHost&, Writer*) { CHECK(false); }
 void WriteArguments(const SaveRecord&, Writer*) { CHECK(false); }
 void WriteArguments(const ForceRelease&, Writer*) { CHECK(false); }
+void WriteArguments(const SendToActor&, Writer*) { CHECK(false); }
+void WriteArguments(const TakeMessages&, Writer*) { CHECK(false); }
+void WriteArguments(const ResolveMessages&, Writer*) { CHECK(false); }
 void WriteArguments(const ActFor&, Writer*) { CHECK(false); }
 void WriteArguments(const ChangeAccount&, Writer*) { CHECK(false); }
 void WriteArguments(const TakeAdminSecret&, Writer*) { CHECK(false); }
@@ -223,6 +231,8 @@ void WriteArguments(const Keys& op, Writer* out) {
 void WriteArguments(const ListRegistries&, Writer*) {}
 void WriteArguments(const List&, Writer*) { CHECK(false); }
 void WriteArguments(const ListRecords&, Writer*) { CHECK(false); }
+void WriteArguments(const DueActors&, Writer*) { CHECK(false); }
+void WriteArguments(const ListMessages&, Writer*) { CHECK(false); }
 void WriteArguments(const CountRange&, Writer*) { CHECK(false); }
 void WriteArguments(const Queue&, Writer*) { CHECK(false); }
 void WriteArguments(const Metadata&, Writer*) { CHECK(false); }

@@ -58,7 +58,9 @@ class StateSampleTest : public RegistrationTest,
     };
     change("orders", CreateAccount{.grants = {{Right::kWrite, "u", "held"}},
                                    .certificates = {"orders.example"}});
-    change("anonymous", AllowAccount{{{Right::kRead}}});
+    // From version 5 on, a receipt needs the caller's permission.
+    change("anonymous",
+           AllowAccount{{{GetParam() < 5 ? Right::kRead : Right::kCall}}});
     if (GetParam() < 4) return;
     // More releases than a session lists, so that it has a floor too.
     for (uint64_t process = 2; process <= 600; process += 2) {
@@ -78,6 +80,36 @@ class StateSampleTest : public RegistrationTest,
              .operation = SaveRecord{"u", "free", Revision(), "state", {call}},
              .by = by.value()});
     }
+    if (GetParam() >= 5) AddMessages(by.value());
+  }
+
+  // An interrupted, a failed and a taken message, a timer and a queued message.
+  void AddMessages(Revision by) {
+    const auto run = [&](Operation operation) {
+      ++sequence_;
+      const CommandReply reply =
+          Apply({b_, sequence_, sequence_, std::move(operation), by,
+                 ClusterTime(1'800'000'000'000'000)});
+      EXPECT_EQ(reply.error, Error::kOk);
+      return reply.revision;
+    };
+    run(CreateRegistry{"u.hosts", kDuplicate});
+    run(SendToActor{"u", "crashes", "Add", "one"});
+    run(TakeMessages{"u", {{"crashes", 1}}});
+    run(EndProcess{1});
+    run(TakeMessages{"u", {{"crashes"}}});
+    const Revision sent = run(SendToActor{"u", "works", "Add", "two"});
+    run(SendToActor{
+        .registry = "u", .key = "works", .method = "Add", .unordered = true});
+    SaveRecord save{"u", "works", run(TakeMessages{"u", {{"works", 2}}})};
+    save.messages.failed = {{MessageIdAt(sent, 0), "why"}};
+    save.messages.outgoing = {
+        {.registry = "u", .key = "other", .method = "Add"},
+        {.kind = OutgoingMessage::Kind::kSetTimer,
+         .timer = "idle",
+         .method = "Expire",
+         .delay = raft::Millis(60'000)}};
+    run(save);
   }
 };
 
@@ -97,6 +129,8 @@ TEST_P(StateSampleTest, Reads) {
   EXPECT_EQ(loaded->has_identities(), GetParam() >= 4);
   EXPECT_EQ(loaded->FindRecord("u", "free") != nullptr, GetParam() >= 4);
   EXPECT_EQ(loaded->FindReceipt(a_, "u", 7) != nullptr, GetParam() >= 4);
+  EXPECT_EQ(loaded->Read(ListMessages{"u"}).keys.size(),
+            GetParam() >= 5 ? 5U : 0U);
 }
 
 // A member of the release that introduced the version must be able to load it.
@@ -118,7 +152,8 @@ TEST_P(StateSampleTest, DISABLED_Write) {
   ASSERT_TRUE(file.good());
 }
 
-INSTANTIATE_TEST_SUITE_P(Version, StateSampleTest, ::testing::Values(2, 3, 4),
+INSTANTIATE_TEST_SUITE_P(Version, StateSampleTest,
+                         ::testing::Values(2, 3, 4, 5),
                          ::testing::PrintToStringParamName());
 
 }  // namespace

@@ -35,6 +35,10 @@ inline constexpr char kCorrupt[] = "corrupt";
 inline constexpr char kUnknownMethod[] = "unknown";
 // Appends. Only some hosts have it, as during a rolling upgrade.
 inline constexpr char kNewMethod[] = "new";
+// Only messages have these two. Both append, except that the first throws until
+// it has failed twice, and the second mostly crashes its host.
+inline constexpr char kStubborn[] = "stubborn";
+inline constexpr char kPoison[] = "poison";
 // Stands for a direct write of a record, which replaces the list.
 inline constexpr char kPut[] = "put";
 

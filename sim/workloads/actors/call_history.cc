@@ -47,15 +47,29 @@ void CallHistory::OnHandled(uint64_t number, const std::string& state) {
   CheckRefusal(number);
 }
 
+// After a restore, a message can take effect again.
+void CallHistory::OnMessageDone(uint64_t number) {
+  calls_.at(number).version.reset();
+  Commit(number);
+}
+
+std::vector<uint64_t> CallHistory::CallsOf(
+    const registry::SaveRecord& save) const {
+  std::vector<uint64_t> numbers;
+  for (const registry::SavedCall& call : save.calls) {
+    if (!call.failed)
+      numbers.push_back(numbers_.at({call.session, call.sequence}));
+  }
+  return numbers;
+}
+
 void CallHistory::OnSaved(const registry::SaveRecord& save,
                           const std::string& stored) {
   if (save.key == kBallastKey) return;
   if (save.registry == kJobs || save.token == registry::Revision()) {
     Commit(std::stoull(save.value.value_or("")));
   }
-  for (const registry::SavedCall& call : save.calls) {
-    if (!call.failed) Commit(numbers_.at({call.session, call.sequence}));
-  }
+  for (const uint64_t number : CallsOf(save)) Commit(number);
   const std::string& expected = ObjectOf(save.registry, save.key)->state;
   if (stored == expected) return;
   violations_->Add(Violation::Kind::kSafety, "actor_linearizable",

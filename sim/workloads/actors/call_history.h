@@ -55,6 +55,13 @@ class CallHistory {
   void OnHandled(uint64_t number, const std::string& state);
   // The cluster has accepted `save`, and the record is now `stored`.
   void OnSaved(const registry::SaveRecord& save, const std::string& stored);
+  // Call this before OnSaved. MessageRules checks that it happens once.
+  void OnMessageDone(uint64_t number);
+  // Returns the numbers of the calls that take effect in `save`.
+  std::vector<uint64_t> CallsOf(const registry::SaveRecord& save) const;
+  const std::string& MethodOf(uint64_t number) const {
+    return calls_.at(number).method;
+  }
   void OnResult(uint64_t number, registry::Error error,
                 const std::string& text);
   // Continues from the records of a recovered cluster.

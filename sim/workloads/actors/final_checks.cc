@@ -87,7 +87,8 @@ std::string FinalChecks::WhyUnbalanced() const {
         state.Read(registry::Lookup{kDurableType, key}).registrations;
     const registry::ListedHost* first =
         BestHost(hosts, key, [](const auto&) { return true; });
-    if (!holders.empty() && holders[0].pid.session != first->process.session) {
+    if (!holders.empty() && !context_->messages.IsOfTake(holders[0].revision) &&
+        holders[0].pid.session != first->process.session) {
       return key + " is not on the host that ranks first for it";
     }
   }

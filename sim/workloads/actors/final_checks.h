@@ -4,7 +4,8 @@
 // so a failed round is repeated until the world's timeout.
 //   calls_succeed         all programs host, and all their calls succeed
 //   balanced              each durable actor ends up on the host that ranks
-//                         first for it, unless a host can be full
+//                         first for it, unless a host can be full or has
+//                         taken the actor for its messages
 //   no_moves_when_stable  after that, no actor is moved or lost
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_FINAL_CHECKS_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_FINAL_CHECKS_H_

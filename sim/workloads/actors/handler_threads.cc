@@ -46,10 +46,18 @@ class HandlerThreads::Object : public registry::ActorObject {
     ApplyMethod(request.method, call, &state_);
     if (request.method == kCorrupt) state_ += '!';
     threads_->context_->history.OnHandled(call, state_);
+    Result result{.text = SummaryOf(state_)};
     if (request.method == kFlaky && threads_->draws_.Chance(500'000)) {
-      return Threw("bad luck");
+      result = Threw("bad luck");
     }
-    return {.text = SummaryOf(state_)};
+    HostingContext* const context = threads_->context_;
+    if (durable_ && context->options.messages && !request.read_only) {
+      result.outgoing = context->plans.Of(call, key_, threads_->rests_);
+    }
+    if (request.message != nullptr && Fails(*request.message)) {
+      result.status = Result::Status::kThrew;
+    }
+    return result;
   }
   void Stop(registry::ActorStopReason) override {}
   raft::Time Now() override { return threads_->thread_clock_; }
@@ -61,6 +69,18 @@ class HandlerThreads::Object : public registry::ActorObject {
 
  private:
   static Result Threw(const char* why) { return {Result::Status::kThrew, why}; }
+
+  bool Fails(const registry::ActorMessage& message) {
+    if (threads_->crashed_) return true;
+    MessageRules& rules = threads_->context_->messages;
+    rules.OnHandler(message);
+    if (message.method == kPoison && !threads_->rests_ &&
+        threads_->draws_.Chance(800'000)) {
+      rules.OnCrash(key_, message);
+      threads_->crashed_ = true;
+    }
+    return message.method == kStubborn && message.failures < 2;
+  }
 
   HandlerThreads* const threads_;
   const std::string key_;
@@ -146,7 +166,7 @@ raft::Time HandlerThreads::NextFreeThread(registry::ActorHostId host) const {
 }
 
 void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
-  while (NextDeadline() <= now) {
+  while (NextDeadline() <= now && !crashed_) {
     Job job = std::move(jobs_.begin()->second);
     jobs_.erase(jobs_.begin());
     thread_clock_ = now;
@@ -159,7 +179,7 @@ void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
       activations_.at(batch->activation).since = now;
       registry::BatchRun run =
           ExecuteBatch(*batch, activations_.at(batch->activation).object.get());
-      MaybeCall(*batch);
+      if (!crashed_) MaybeCall(*batch);
       jobs_.emplace(thread_clock_, std::move(run));
     } else if (const auto* stop = std::get_if<registry::RunStop>(&job)) {
       ExecuteStop(*stop, activations_.at(stop->activation).object.get());

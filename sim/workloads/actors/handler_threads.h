@@ -42,6 +42,8 @@ class HandlerThreads {
   void Recall(registry::ActivationId id, registry::ProgramLink* link);
   registry::HandlersSeen Inspect(registry::ActorHostId host) const;
   bool has_new_method() const { return has_new_method_; }
+  // A handler has crashed the program.
+  bool crashed() const { return crashed_; }
   // Runs the jobs that are due, and passes their results to `link`.
   void Work(raft::Time now, registry::ProgramLink* link);
   raft::Time NextDeadline() const {
@@ -79,6 +81,7 @@ class HandlerThreads {
   raft::Time thread_clock_;      // as the running job sees it
   registry::SessionSeen lease_;  // of volatile actors
   bool rests_ = false;
+  bool crashed_ = false;
 };
 
 }  // namespace raregistry::sim

@@ -11,6 +11,8 @@
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/actors/call_history.h"
 #include "sim/workloads/actors/host_rules.h"
+#include "sim/workloads/actors/message_plans.h"
+#include "sim/workloads/actors/message_rules.h"
 #include "sim/workloads/actors/record_rules.h"
 
 namespace raregistry::sim {
@@ -23,6 +25,7 @@ struct HostingOptions {
   bool has_operator = false;
   bool broken_leases = false;
   bool nested = false;
+  bool messages = false;
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
   std::vector<registry::Grant> other_grants;  // that other workloads need
@@ -36,6 +39,9 @@ struct HostingContext {
         options(options),
         history(world->violations),
         records(world, &history, options.slots()),
+        plans(world->seed, &history),
+        messages(world, &history, &plans,
+                 options.memory * world->endpoints.size()),
         hosts(world, !options.has_operator && !options.broken_leases) {}
   HostingContext(const HostingContext&) = delete;
   HostingContext& operator=(const HostingContext&) = delete;
@@ -43,6 +49,7 @@ struct HostingContext {
   void OnApply(const registry::Command& command,
                const registry::CommandReply& reply) {
     if (world->state().not_executed() != registry::NotExecuted::kNo) return;
+    if (options.messages) messages.OnApply(command, reply);
     records.OnApply(command, reply);
     hosts.OnApply(command, reply);
   }
@@ -58,16 +65,20 @@ struct HostingContext {
     AddCounters("calls_", history.counts(), counters);
     AddCounters("saves_", records.counts(), counters);
     AddCounters("hosts_", hosts.counts(), counters);
+    if (options.messages) AddCounters("messages_", messages.counts(), counters);
   }
 
   ClientContext* const world;
   const HostingOptions options;
   CallHistory history;
   RecordRules records;
+  MessagePlans plans;
+  MessageRules messages;
   HostRules hosts;
   // Programs read this durable actor while the operator overwrites its record.
   uint64_t overwritten_key = 0;
   Instant overwritten_until;
+  registry::ClusterTime leader_time;  // at the last poll after the faults
 };
 
 }  // namespace raregistry::sim

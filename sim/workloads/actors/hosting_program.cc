@@ -117,6 +117,10 @@ void HostingProgram::RunTurn() {
     if (!run_.exit_by.has_value()) link->Do(std::move(call));
   }
   run_.threads->Work(now, link);
+  if (run_.threads->crashed()) {
+    world_->Narrate(process_, "is crashed by a message");
+    return Crash(/*power=*/false, /*down_us=*/50'000);
+  }
   if (!run_.exit_by.has_value()) UpdateHosts();
   link->OnTurnEnd();
   if (link->program().ended()) {
@@ -146,6 +150,7 @@ void HostingProgram::CheckDeadlines(raft::Time now) {
 void HostingProgram::Observe(const registry::ProgramEvent& event,
                              const registry::ProgramEffects& effects) {
   RecordProgramStep(*world_, process_, life_, event, effects);
+  if (context_->options.messages) CountLeaderChecks(event, effects);
   if (const auto* received = std::get_if<registry::ResponseReceived>(&event)) {
     if (const auto* failure =
             std::get_if<registry::Failure>(&received->response.body)) {
@@ -158,6 +163,21 @@ void HostingProgram::Observe(const registry::ProgramEvent& event,
     if (const auto* send = std::get_if<registry::SendActorRequest>(&effect)) {
       context_->history.OnAttempt(send->request);
     }
+  }
+}
+
+void HostingProgram::CountLeaderChecks(
+    const registry::ProgramEvent& event,
+    const registry::ProgramEffects& effects) {
+  const auto* received = std::get_if<registry::ResponseReceived>(&event);
+  const bool answered = received != nullptr && received->link == run_.probe;
+  leader_checks_.answered += answered;
+  for (const registry::ProgramEffect& effect : effects) {
+    const auto* open = std::get_if<registry::OpenLink>(&effect);
+    if (open != nullptr && open->probe) run_.probe = open->link;
+    const auto* close = std::get_if<registry::CloseLink>(&effect);
+    leader_checks_.followed +=
+        answered && close != nullptr && close->link == received->link;
   }
 }
 
@@ -176,7 +196,10 @@ void HostingProgram::OnEffect(registry::ProgramEffect effect) {
     OnDone(*done);
   } else if (const auto* saved =
                  std::get_if<registry::RequestCompleted>(&effect)) {
-    OnResult(saved->question.value(), registry::ErrorOf(saved->result), "");
+    const uint64_t number = saved->question.value();
+    const registry::Error error = registry::ErrorOf(saved->result);
+    context_->plans.IsMessage(number) ? context_->messages.OnSent(number, error)
+                                      : OnResult(number, error, "");
   } else if (const auto* changed =
                  std::get_if<registry::ActorHostChanged>(&effect)) {
     OnHostChanged(*changed);
@@ -331,6 +354,9 @@ std::string HostingProgram::WhyBusy() const {
 
 void HostingProgram::Count(Counters* counters) const {
   AddCounters("programs_", counts_, counters);
+  if (context_->options.messages) {
+    AddCounters("leader_checks_", leader_checks_, counters);
+  }
   if (context_->options.nested) {
     AddCounter("calls_nested", nested_calls_, counters);
   }

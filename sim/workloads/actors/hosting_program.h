@@ -37,6 +37,12 @@ struct HostingProgramCounts {
                     refused_for_memory, refused_for_permission)
 };
 
+struct LeaderCheckCounts {
+  uint64_t answered = 0;
+  uint64_t followed = 0;
+  RAREGISTRY_FIELDS(answered, followed)
+};
+
 class HostingProgram : public EmbeddingProgram {
  public:
   HostingProgram(HostingContext* context, Process process);
@@ -100,6 +106,7 @@ class HostingProgram : public EmbeddingProgram {
     uint64_t turns_until_fault = 0;
     const char* probe_due = nullptr;
     std::string failure;
+    registry::LinkId probe;  // the last link that only asks who leads
   };
 
   std::string Name() const;
@@ -109,6 +116,8 @@ class HostingProgram : public EmbeddingProgram {
   void CheckDeadlines(raft::Time now);
   void Observe(const registry::ProgramEvent& event,
                const registry::ProgramEffects& effects);
+  void CountLeaderChecks(const registry::ProgramEvent& event,
+                         const registry::ProgramEffects& effects);
   void OnEffect(registry::ProgramEffect effect);
   void OnDone(const registry::MessageDone& done);
   void CheckFounding(const registry::RunBatch& batch) const;
@@ -124,6 +133,7 @@ class HostingProgram : public EmbeddingProgram {
   void CallSeveral(Draws* draws);
   uint64_t Call(const char* type, uint64_t key, const char* method,
                 raft::Duration timeout);
+  void SendSeveral(Draws* draws);
   void UseLock(Draws* draws);
   void WriteSettings();
   void InjectFault();
@@ -140,6 +150,7 @@ class HostingProgram : public EmbeddingProgram {
   bool has_account_ = false;
   bool rests_ = false;
   HostingProgramCounts counts_;
+  LeaderCheckCounts leader_checks_;
 };
 
 }  // namespace raregistry::sim

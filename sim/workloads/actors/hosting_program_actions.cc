@@ -41,6 +41,13 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   actors.hung_after = raft::Millis(200);
   actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
   actors.slots = context_->options.slots();
+  actors.patch_from_bytes = SIZE_MAX;
+  if (context_->options.messages) {
+    actors.patch_from_bytes = 16;
+    // Otherwise the attempt would mostly end before the check has a result.
+    if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
+    client = registry::WithLeaderCheck(client);
+  }
   if (!context_->options.small_limits) return options;
   // The final calls of all programs must fit into one queue.
   actors.queue_max = context_->options.programs + draws->Below(3);
@@ -80,6 +87,10 @@ void HostingProgram::UpdateHosts() {
     }
     if (host.limited) event.max_active = 1 + draws.Below(2);
     if (event.move_volatile) event.batches_max = 2;
+    if (durable && context_->options.messages) {
+      event.methods.insert(event.methods.end(), {kStubborn, kPoison});
+      event.delivery_threads = draws.Chance(500'000) ? 1 : 8;
+    }
     run_.link->Do(std::move(event));
   }
 }
@@ -102,6 +113,8 @@ void HostingProgram::Act() {
   } else if (what < 800 &&
              world_->scheduler->now() < context_->overwritten_until) {
     Call(kDurableType, context_->overwritten_key, kGet, raft::Millis(1'000));
+  } else if (what >= 850 && context_->options.messages) {
+    SendSeveral(&draws);
   } else {
     CallSeveral(&draws);
   }
@@ -135,6 +148,19 @@ uint64_t HostingProgram::Call(const char* type, uint64_t key,
                                        .promised = call % 4 == 0,
                                        .method = method});
   return call;
+}
+
+void HostingProgram::SendSeveral(Draws* draws) {
+  const std::string key = ActorKey(draws->Below(kActorKeys));
+  for (uint64_t n = 1 + draws->Below(3); n > 0; --n) {
+    const registry::OutgoingMessage out = context_->plans.Draw(key, draws);
+    const bool unordered = draws->Chance(100'000);
+    run_.link->Do(registry::StoreMessage{
+        .question = registry::QuestionId(std::stoull(out.request)),
+        .send = {kDurableType, key, out.method, out.request, out.delay,
+                 unordered},
+        .deadline = turns_.Read() + raft::Millis(draws->Between(5, 2'000))});
+  }
 }
 
 // The program also tries to save with the token of a lock that it has lost.

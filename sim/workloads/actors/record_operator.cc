@@ -70,9 +70,13 @@ void RecordOperator::Connect() {
   options.seed = world_->seed;
   link_ = std::make_unique<registry::ClientLink>(
       options, world_->network->transport(process_), turns_.Read());
-  link_->SetCompletion([this](registry::CallId, const registry::CallResult&) {
-    waits_ = false;
-  });
+  link_->SetCompletion(
+      [this](registry::CallId, const registry::CallResult& result) {
+        if (resolves_) {
+          denied_ = ErrorOf(result) == registry::Error::kPermissionDenied;
+        }
+        waits_ = false;
+      });
   turns_.Request();
 }
 
@@ -126,6 +130,8 @@ void RecordOperator::RunTurn() {
       world_->Narrate(process_,
                       raft::Describe(planned_.front()).substr(0, 300));
     }
+    resolves_ =
+        std::holds_alternative<registry::ResolveMessages>(planned_.front());
     link_->Call(registry::CallId(++last_call_), std::move(planned_.front()));
     planned_.pop_front();
   }
@@ -137,6 +143,9 @@ void RecordOperator::RunTurn() {
 void RecordOperator::Plan(Draws* draws) {
   const HostingOptions& options = context_->options;
   if (options.accounts && !authenticated_) return Authenticate();
+  if (options.messages && (!options.has_operator || draws->Chance(300'000))) {
+    return PlanResolve(draws);
+  }
   if (options.accounts &&
       !context_->FindAccount(kRevocableAccount).has_value()) {
     planned_.emplace_back(registry::ChangeAccount{
@@ -227,6 +236,45 @@ void RecordOperator::PlanBallast() {
       Ballast(std::min<uint64_t>(target - used, registry::kValueBytesMax)));
 }
 
+// Any message may be hit, also while a handler runs for it.
+void RecordOperator::PlanResolve(Draws* draws) {
+  if (draws->Chance(500'000)) return;
+  const bool discard = draws->Chance(300'000);
+  registry::ResolveMessages resolve{.registry = kDurableType,
+                                    .discard = discard};
+  for (const auto& [key, message] : context_->messages.Stored()) {
+    if (resolve.messages.size() < registry::kResolvedMessagesMax &&
+        draws->Chance(message.retried() || message.taken() ? 300'000
+                                                           : 20'000)) {
+      resolve.messages.push_back({key, message.id});
+    }
+  }
+  if (!resolve.messages.empty()) planned_.emplace_back(std::move(resolve));
+}
+
+// The operator helps only the messages that have a long wait ahead. Without the
+// permission to do so, it cannot expect them to run.
+Finding RecordOperator::UndeliveredMessages() {
+  const auto stored = context_->messages.Stored();
+  if (stored.empty() || denied_) return {};
+  const registry::ClusterTime soon =
+      context_->leader_time + raft::Millis(3'000);
+  for (const auto& [key, message] : stored) {
+    const bool hopeless =
+        message.failures > 0 &&
+        (message.method == kUnknownMethod || message.method == kNewMethod);
+    if (message.taken() ||
+        !(hopeless || message.parked() || message.due > soon)) {
+      continue;
+    }
+    planned_.emplace_back(
+        registry::ResolveMessages{kDurableType, {{key, message.id}}, hopeless});
+    turns_.Request();
+  }
+  return {"never_lost", stored[0].first + " does not get " +
+                            raft::Describe(stored[0].second).substr(0, 400)};
+}
+
 bool RecordOperator::PlanRepair() {
   const registry::StateMachine& state = world_->state();
   if (state.FindRecord(kJobs, kBallastKey) != nullptr) {
@@ -247,7 +295,10 @@ bool RecordOperator::PlanRepair() {
 
 Finding RecordOperator::Unsettled() {
   if (world_->state().version() < registry::SaveRecord::kSince) return {};
-  if (!waits_ && planned_.empty() && !PlanRepair()) return {};
+  if (!waits_ && planned_.empty() &&
+      !(context_->options.has_operator && PlanRepair())) {
+    return UndeliveredMessages();
+  }
   turns_.Request();
   return {"calls_succeed", "the operator cannot finish its commands"};
 }

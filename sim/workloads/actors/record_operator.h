@@ -1,6 +1,7 @@
 // RecordOperator simulates an operator who interferes with running actors. It
 // removes their names, writes their records with token 0, fills the cluster's
-// memory, revokes permissions, and ends the sessions of living programs.
+// memory, revokes permissions, and ends the sessions of living programs. It
+// also retries and discards messages.
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_RECORD_OPERATOR_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_RECORD_OPERATOR_H_
 
@@ -38,6 +39,8 @@ class RecordOperator : public SimulatedClient {
   void HideFromPrograms(Draws* draws);
   void DelayResponses(bool delay);
   void PlanBallast();
+  void PlanResolve(Draws* draws);
+  Finding UndeliveredMessages();
   // Returns false if there is nothing to undo.
   bool PlanRepair();
 
@@ -54,6 +57,8 @@ class RecordOperator : public SimulatedClient {
   bool authenticated_ = false;
   bool waits_ = false;
   bool rests_ = false;
+  bool resolves_ = false;  // with the outstanding command
+  bool denied_ = false;    // the last Resolve
 };
 
 }  // namespace raregistry::sim

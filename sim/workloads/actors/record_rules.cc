@@ -67,7 +67,11 @@ void RecordRules::OnAccepted(const registry::Command& command,
   }
   counts_.of_several_calls += save.calls.size() > 1;
   counts_.deleting += save.value == "";
-  if (++counts_.committed % 32 == 1) CheckAccounting(command);
+  if (++counts_.committed % 32 == 1)
+    CheckAccounting(command, /*of_message=*/false);
+  if (counts_.committed % 32 == 2 && !save.messages.empty()) {
+    CheckAccounting(command, /*of_message=*/true);
+  }
 }
 
 void RecordRules::OnRefused(const registry::CommandReply& reply) {
@@ -82,14 +86,24 @@ void RecordRules::OnRefused(const registry::CommandReply& reply) {
 
 // All members would omit the same data from a digest, so comparing members
 // reveals nothing. Instead, two copies of the state get different records.
-void RecordRules::CheckAccounting(const registry::Command& command) {
+void RecordRules::CheckAccounting(const registry::Command& command,
+                                  bool of_message) {
   constexpr size_t kGrowth = 1'000;
-  const auto write = [&command](size_t bytes, registry::StateMachine* state) {
+  const auto write = [&](size_t bytes, registry::StateMachine* state) {
     registry::Command next = command;
     next.sequence = registry::Sequence(command.sequence.value() + 1);
     auto& save = std::get<registry::SaveRecord>(next.operation);
     save.calls.clear();
-    save.value = std::string(bytes, 'x');
+    save.base = {};
+    save.messages = {};
+    save.value = std::string(of_message ? 1 : bytes, 'x');
+    if (of_message) {
+      save.messages.outgoing = {
+          {.kind = registry::OutgoingMessage::Kind::kSetTimer,
+           .timer = "probe",
+           .method = kAppend,
+           .request = std::string(bytes, 'x')}};
+    }
     const raft::Index index(state->applied().value() + 1);
     return state->Apply(index, next).error == registry::Error::kOk &&
            state->not_executed() == registry::NotExecuted::kNo;

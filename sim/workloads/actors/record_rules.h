@@ -5,8 +5,8 @@
 //   obsolete_is_refused    the sequence in a slot never falls
 //   receipts_bounded       there is one receipt for each used slot of an open
 //                          session, and no other
-//   digest_covers_records  different records give different digests
-//   memory_is_counted      a larger record counts as more memory
+//   digest_covers_records  different records or messages give different digests
+//   memory_is_counted      a larger record or message counts as more memory
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_RECORD_RULES_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_RECORD_RULES_H_
 
@@ -52,7 +52,7 @@ class RecordRules {
   void OnAccepted(const registry::Command& command,
                   const registry::SaveRecord& save);
   void OnRefused(const registry::CommandReply& reply);
-  void CheckAccounting(const registry::Command& command);
+  void CheckAccounting(const registry::Command& command, bool of_message);
   void Fail(std::string_view checker, const registry::Command& command,
             const std::string& text);
 

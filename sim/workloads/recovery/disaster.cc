@@ -164,12 +164,16 @@ void Disaster::BeginFrom(uint32_t node) {
   }
   for (const auto& one : known_.Read(registry::ListRegistries{}).registries) {
     const registry::ListRecords list{.registry = one.name};
+    const registry::ListMessages messages{.registry = one.name};
     if (known_.Read(list).registrations ==
-        first->state.Read(list).registrations) {
+            first->state.Read(list).registrations &&
+        known_.Read(messages).messages ==
+            first->state.Read(messages).messages) {
       continue;
     }
-    host_->violations->Add(Violation::Kind::kSafety, "records_kept",
-                           "the recovery changes the records of " + one.name);
+    host_->violations->Add(
+        Violation::Kind::kSafety, "records_kept",
+        "the recovery changes the records or messages of " + one.name);
   }
   if (registry::LongestLease(first->state) > raft::Duration(0)) {
     host_->violations->Add(Violation::Kind::kSafety, "leases_end",

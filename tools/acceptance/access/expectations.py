@@ -6,8 +6,10 @@ test puts in place of these words:
 
   $R        a registry. The permitted account holds a/k in $SESSION, a/h in the session
             named $NAME, and a/p in process 1 of that. It has the metadata entry m.
+  $NUMBER   the number of the session named $NAME
   $TOKEN    the fencing token of a/h, which has a record; $OWN_TOKEN is that of a/k
   $EMPTY    a registry without names
+  $ACTORS   an actor type without hosts; $MESSAGE is the ID of a message for its a/k
   $NEW      a name that no registry and no account has
   $OTHER    another account, with the session $FOREIGN
   $FOLLOWER a node that does not lead
@@ -37,6 +39,11 @@ ADMIN_KEY = Need("admin:$R:a/", ("write:*", "admin:$R:b/,admin:elsewhere"))
 ADMIN_ALL = Need("admin:$R", ("write:*", "admin:$R:m,admin:elsewhere"))
 DROP = Need("admin:$EMPTY", ("write:*", "admin:$EMPTY:a/,admin:elsewhere"))
 CLUSTER = Need("cluster", ("admin:*",))
+SEND = Need("call:$ACTORS:a/", ("read:*", "admin:$ACTORS:b/,admin:elsewhere"))
+SAVE_AND_SEND = Need(
+    "write:$R:a/,call:$ACTORS:a/", ("call:*", "admin:$R:b/,admin:$ACTORS")
+)
+RESOLVE = Need("admin:$ACTORS", ("write:*", "admin:$ACTORS:a/,admin:elsewhere"))
 
 _NAME, _KEY = "/v1/names/{registry_name}", "/{key_path}"
 _CHANGES, _METADATA = "/v1/changes/{registry_name}", "/v1/metadata/{registry_name}"
@@ -118,6 +125,13 @@ ROUTES: dict[str, dict[str, Need]] = {
         "sessions/$FOREIGN": CLUSTER,
     },
     "POST /v1/calls/{registry_name}/{key_path}": {"calls/counters/visits": CALL},
+    "GET /v1/messages/{registry_name}": {"messages/$R?failing": WRITE_ALL},
+    "GET /v1/messages/{registry_name}/{key_path}": {"messages/$R/a/k": WRITE_KEY},
+    "POST /v1/messages/{registry_name}/{key_path}": {
+        "messages/$ACTORS/a/k?method=m": SEND,
+        "messages/$ACTORS/a/k?method=m&session=$NAME&session_number=$NUMBER"
+        "&sequence=1&first": SEND,
+    },
     "GET /v1/members": {"members": CLUSTER},
     "PUT /v1/members/{node}": {
         "members/8?peer=$ADDRESS&client=$ADDRESS&learner": CLUSTER
@@ -147,6 +161,8 @@ _HELD, _RANGE = _REGISTRY | {"key": "a/k"}, {"from": "a/", "to": "a0"}
 _PART = _REGISTRY | {"range": _RANGE}
 _SAVE = _HELD | {"token": "$OWN_TOKEN", "value": "v"}
 _SAVE_FREE = _REGISTRY | {"key": "a/new", "value": "v"}
+_SEND = {"registry": "$ACTORS", "key": "a/k", "method": "m"}
+_RESOLVE = {"registry": "$ACTORS", "messages": {"key": "a/k", "id": "$MESSAGE"}}
 _GRANTS = {"grants": [{"right": 1, "registry": "x"}]}
 _MEMBER = {"slot": 9, "incarnation": 1}
 _ADDRESSES = {"peer_address": "$ADDRESS", "client_address": "$ADDRESS"}
@@ -191,6 +207,14 @@ OPERATIONS: dict[str, _Cases] = {
         (_SAVE | {"calls": {"session": "$FOREIGN", "sequence": 1}}, WRITE_ALL),
         (_SAVE_FREE, ADMIN_KEY),
     ],
+    "command.extended_save": [
+        ({"save": _SAVE, "finish": True}, WRITE_KEY),
+        ({"save": _SAVE, "outgoing": _SEND}, SAVE_AND_SEND),
+    ],
+    "command.send": [(_SEND, SEND)],
+    "command.guarded_act_for.send": [(_SEND, SEND)],
+    "command.take": [(_REGISTRY | {"actors": {"key": "a/k"}}, WRITE_ALL)],
+    "command.resolve": [(_RESOLVE, RESOLVE), (_RESOLVE | {"discard": True}, RESOLVE)],
     "command.open_session": [({"nonce": "$NEW-session", "ttl_us": 10**8}, ANY)],
     "command.end_session": [({}, OWNER), ({"target": "$FOREIGN"}, CLUSTER)],
     "command.end_process": [({"process": 0}, OWNER)],
@@ -213,6 +237,8 @@ OPERATIONS: dict[str, _Cases] = {
     "read.list_registries": [({}, ANY)],
     "read.list": [(_PART, READ_KEY), (_REGISTRY, READ_ALL)],
     "read.list_records": [(_PART, WRITE_KEY), (_REGISTRY, WRITE_ALL)],
+    "read.list_messages": [(_PART, WRITE_KEY), (_REGISTRY, WRITE_ALL)],
+    "read.due": [(_REGISTRY | {"session": "$SESSION"}, WRITE_ALL)],
     "read.count_range": [(_PART, READ_KEY), (_REGISTRY, READ_ALL)],
     "read.changes": [
         (_PART | {"after": 1}, READ_KEY),

@@ -55,6 +55,8 @@ class MisplacedSecretTest(unittest.TestCase):
         lines += ["account @", "account remove @", "account secret @", "import @"]
         lines += ["account create a --allow=@", "account remove @ --output=json"]
         lines += ["member add @", "end-session @", "backup /missing/@"]
+        lines += ["send @ key m", "send s key m --delay=@", "messages @ s"]
+        lines += ["messages list @", "messages retry s --id=@"]
         for line in lines:
             self.assert_fails_discreetly(REGISTRYCTL, *line.split())
 

@@ -40,11 +40,12 @@ def request_of(operation, content, session):
         del path[path.index("update_value") + 1 :]
     sequence = next(NUMBERS)
     named = {"nonce": "$NAME"}
+    fenced = path[-1] not in ("save_record", "send")
     envelopes = {
         "command": {"session": session, "sequence": sequence, "acknowledged": sequence},
         "act_for": named,
         "act": named,
-        "guarded_act_for": {"act": named, "fenced": path[-1] != "save_record"},
+        "guarded_act_for": {"act": named, "fenced": fenced},
         "change_account": {"account": "$NEW" if path[-1] == "create" else "$OTHER"},
     }
     if path[-1] == "open_session":
@@ -65,6 +66,8 @@ class PermissionsTest(unittest.TestCase):
         cls.leader, cls.follower, _ = cls.cluster.roles()
         cls.anonymous_session = cls.open_session("")
         cls.allow("anonymous", "none")
+        cls.put("registries/actors?kind=unique")
+        cls.put("registries/actors.hosts?kind=duplicate")
         cls.refused = [cls.allow(f"refused{i}", "read:x") for i in range(2)]
         cls.refused = [(secret, cls.open_session(secret)) for secret in cls.refused]
         environment = {
@@ -135,6 +138,7 @@ class PermissionsTest(unittest.TestCase):
         n = next(NUMBERS)
         names = ("R", "EMPTY", "NEW", "OTHER", "NAME")
         words = {one: f"{one.lower()}-number-{n}" for one in names}
+        words["ACTORS"] = "actors"
         words["FOLLOWER"] = self.follower
         words["ADDRESS"] = f"127.0.0.1:{self.unused.getsockname()[1]}"
         with contextlib.ExitStack() as self.objects:
@@ -155,6 +159,11 @@ class PermissionsTest(unittest.TestCase):
                 target = fill(f"names/$R/{key}&session=$NAME&integer", words)
                 registration = self.put(target, "1", secret)["registration"]
             words["TOKEN"] = registration["revision"]
+            words["NUMBER"] = registration["session"]
+            sent = self.cluster.ask(
+                "POST", "messages/actors/a/k?method=m&delay=1h", secret=self.admin
+            )
+            words["MESSAGE"] = sent[1]["id"]
             held = {"registry": "$R", "key": "a/k", "value": {"integer": 2}}
             request = fill(request_of("command.register", held, session), words)
             response = self.ask(secret, request)
@@ -177,7 +186,11 @@ class PermissionsTest(unittest.TestCase):
             reads += [{one: {"registry": registry}} for one in ("list", "metadata")]
         reads.append({"queue": {"registry": words["R"], "key": "a/new"}})
         reads.append({"list_records": {"registry": words["R"]}})
+        reads.append({"list_messages": {"registry": words["ACTORS"]}})
         found = [self.ask(self.admin, {"read": read}) for read in reads]
+        found[-1] = found[-1]["messages"]
+        for clock in ("now", "longest_wait"):
+            found[-1].pop(clock, None)
         for response in found:
             self.assertNotEqual(response.get("error"), DENIED)
             response.pop("revision", None)

@@ -2,8 +2,11 @@
 #ifndef RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_APP_H_
 #define RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_APP_H_
 
+#include <raregistry/actors.h>
+
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <iostream>
 #include <map>
@@ -34,6 +37,18 @@ T NextArgument() {
   if (!(std::cin >> value)) ExitWithFailure("a command lacks an argument");
   return value;
 }
+
+// See bank.cc.
+inline constexpr size_t kAccountBytes = 100;
+inline constexpr int kCrashCode = 70;
+struct Account {
+  static Account Parse(const std::string& state);
+  int64_t balance = 0;
+  int64_t sent = 0;
+  int64_t received = 0;
+};
+void AddBankMethods(DurableActor<std::string>* type);
+Figures BankRuns();
 
 void RunRoomHost();
 void RunCheckingCaller();

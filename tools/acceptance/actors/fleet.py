@@ -44,10 +44,13 @@ class App:
                 text=True,
             )
 
-    def ask(self, *command: object) -> dict[str, float]:
-        assert self.process.stdin and self.process.stdout
+    def tell(self, *command: object) -> None:
         if self.process.poll() is None:
             print(*command, file=self.process.stdin, flush=True)
+
+    def ask(self, *command: object) -> dict[str, float]:
+        assert self.process.stdout
+        self.tell(*command)
         if not select.select([self.process.stdout], [], [], TIMEOUT)[0]:
             raise Failure(f"{self._name} did not respond to {command[0]}")
         if not (line := self.process.stdout.readline()):

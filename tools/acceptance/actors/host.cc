@@ -3,6 +3,8 @@
 #include <raregistry/actors.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <random>
 #include <stdexcept>
 #include <thread>
 
@@ -22,7 +24,11 @@ DurableActor<std::string> RoomType() {
   type.Read("pid",
             [pid = std::to_string(getpid())](auto&, auto&) { return pid; });
   type.Write("fill", [](auto& state, auto& size) {
-    state.resize(std::stoul(size), 'x');
+    if (state.size() != std::stoul(size)) {
+      state.resize(std::stoul(size));
+      std::mt19937 random;  // The bytes are incompressible.
+      std::ranges::generate(state, [&] { return static_cast<char>(random()); });
+    }
     ++state.at(0);  // An unchanged state would not be written to the Raft log.
     return "ok";
   });
@@ -30,6 +36,7 @@ DurableActor<std::string> RoomType() {
     std::this_thread::sleep_for(std::chrono::milliseconds(std::stoi(ms)));
     state = state == "a" ? "b" : "a";
   });
+  AddBankMethods(&type);
   return type;
 }
 
@@ -71,6 +78,7 @@ void RunRoomHost() {
   };
   ServeCommands({{"status", status},
                  {"ready", ready},
+                 {"runs", BankRuns},
                  {"reset", reset},
                  {"lock", lock},
                  {"locked", locked}});

@@ -54,6 +54,28 @@ class RoomLoad {
             {"seconds", MonotonicSeconds() - start}};
   }
 
+  // Sums the stored accounts. The pages are not one snapshot.
+  Figures Totals() {
+    Figures totals{{"balance", 0}, {"sent", 0}, {"received", 0}};
+    const Records records(cluster_, kRoomType);
+    for (std::string after;;) {
+      const auto page = records.List("", after);
+      if (!page) {
+        ExitWithFailure(page.error().message);
+      }
+      if (page->empty()) {
+        return totals;
+      }
+      for (const Record& record : *page) {
+        const Account account = Account::Parse(record.value);
+        totals["balance"] += static_cast<double>(account.balance);
+        totals["sent"] += static_cast<double>(account.sent);
+        totals["received"] += static_cast<double>(account.received);
+      }
+      after = page->back().key;
+    }
+  }
+
  private:
   void CallNext() {
     const size_t number = next_++;
@@ -88,6 +110,7 @@ class RoomLoad {
 void RunRoomLoad() {
   RoomLoad load;
   ServeCommands({{"run", [&] { return load.Run(); }},
+                 {"totals", [&] { return load.Totals(); }},
                  {"offer", [&] { return load.Offer(); }}});
 }
 

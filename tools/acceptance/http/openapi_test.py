@@ -208,6 +208,19 @@ class OpenApiTest(HttpCase):
         self.check("DELETE", "/v1/records/r/a")
         self.check("GET", "/v1/records/r/a", status=404)
 
+    def check_messages(self):
+        send = "/v1/messages/r/k?method=m"
+        self.check("POST", send, status=404)
+        self.check("PUT", "/v1/registries/r.hosts?kind=duplicate")
+        number = self.check("PUT", "/v1/sessions/my-session?ttl=10m")["session"]
+        self.check("POST", f"{send}&delay=7d", b"\xff")
+        send += f"&session=my-session&session_number={number}"
+        self.check("POST", f"{send}&sequence=2")
+        self.check("POST", f"{send}&sequence=1", status=504)
+        self.check("POST", f"{send}&sequence=1&first", status=409)
+        for path in ("", "?limit=1", "/k?max_age=1m", "/k?failing"):
+            self.check("GET", f"/v1/messages/r{path}")
+
     def check_removals(self):
         self.check("DELETE", "/v1/metadata/r/k")
         self.check("DELETE", "/v1/sessions/my-session?process=1")
@@ -247,6 +260,7 @@ class OpenApiTest(HttpCase):
         self.check_writes()
         self.check_reads(since)
         self.check_records()
+        self.check_messages()
         self.check_removals()
         self.check_calls()
         self.check_administration()

@@ -1,4 +1,7 @@
-"""Uses the status page of a real cluster. Arguments: registryd and registryctl."""
+"""Uses the status page of a real cluster.
+
+Arguments: registryd, registryctl and examples/users.
+"""
 
 import http.server
 import re
@@ -187,6 +190,27 @@ class PageTest(ClusterCase):
         for row, state in enumerate(("Stuck", "Unused", "Failing"), 1):
             self.see(f"#view tr:nth-child({row}) .bad", state)
 
+    def test_messages_are_counted_and_their_errors_are_text(self):
+        environment = {"RAREGISTRY_ENDPOINTS": self.cluster.endpoints}
+        self.enterContext(
+            subprocess.Popen([sys.argv[3]], env=environment, stdin=subprocess.PIPE)
+        )
+        self.cluster.ctl("wait", "users.hosts", "host")
+        self.cluster.ctl("send", "users", "ann", "set", "--delay=1h")
+        self.cluster.ctl("send", "users", "bob", MARKUP)
+        self.open("actors=")
+        self.see("#view td[data-label=Messages]", "2")
+        self.see("#view td[data-label=Failing]", "1")
+        self.browser.click("#view a[href*=users]")
+        self.see("#view td[data-label=Method]", MARKUP)
+        self.see("#view td[data-label=Error]", MARKUP)
+
+        admin = self.cluster.administrator()
+        allow = ("account", "allow", "anonymous", "--allow=read:*,write:users.hosts")
+        self.cluster.ctl(*allow, secret=admin)
+        self.see("#view", "needs the write permission")
+        self.see("#state", "Live")
+
     def test_a_killed_leader_a_lost_majority_and_a_lost_node(self):
         self.open("registry=r")
         self.see("#leader", f"n{self.leader}")
@@ -304,4 +328,4 @@ class PageTest(ClusterCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)

@@ -41,6 +41,9 @@ class ScriptedRun : public Run {
     Do(registry::EndProcess{process});
     Do(save);
     Do(registry::Register{"cart", "bob", "private", 1});
+    Do(registry::CreateRegistry{"cart.hosts",
+                                registry::RegistryKind::kDuplicate});
+    Do(registry::SendToActor{"cart", "ann", "Add", "private"});
   }
 
   void Play(const TurnBuilderOptions& /*options*/,
@@ -140,8 +143,10 @@ TEST(ScriptedRunTest, TheStateHasRecordsAndCanBeRedacted) {
   EXPECT_THAT(Printed(run, {.state = "records=cart/a*"}),
               HasSubstr("cart/ann  \"private\"  entry "));
   EXPECT_EQ(Printed(run, {.json = true, .state = "records=cart/b*"}), "");
+  EXPECT_THAT(Printed(run, {.state = "messages=cart/a*"}),
+              HasSubstr("  Add(\"private\"), from session "));
   RedactValues();
-  for (const char* what : {"records", "names"}) {
+  for (const char* what : {"records", "names", "messages"}) {
     for (const bool json : {false, true}) {
       const std::string state = Printed(run, {.json = json, .state = what});
       EXPECT_THAT(state, HasSubstr("cart"));

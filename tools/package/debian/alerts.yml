@@ -95,6 +95,36 @@ groups:
         annotations:
           summary: "The cluster is near its memory limit, so records and actor states cannot grow"
           action: "Delete records, or give every voter more memory"
+      - alert: RaregistryMessagesParked
+        expr: max by (job, type) (raregistry_messages_parked) > 0
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: "Messages for the actor type {{ $labels.type }} crashed or lost their hosts three times"
+          action: "Run registryctl messages list TYPE --failing; fix the handler and retry them, or discard them"
+      - alert: RaregistryMessagesFailing
+        # Each retry restarts the longest wait, so RaregistryMessagesWaiting misses these messages.
+        expr: max by (job, type) (raregistry_messages_failing) > 0
+        for: 30m
+        labels: {severity: warn}
+        annotations:
+          summary: "Messages for the actor type {{ $labels.type }} have been failing for 30 minutes"
+          action: "Run registryctl messages list TYPE --failing, which shows the errors"
+      - alert: RaregistryMessagesWaiting
+        # A node that is cut off still has messages that ran long ago.
+        expr: max by (job, type) (raregistry_message_longest_wait_seconds and on (job, instance) raregistry_leader == 1) > 300
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: "A due message for the actor type {{ $labels.type }} has waited more than 5 minutes"
+          action: "Run registryctl messages list TYPE, and start or add hosts"
+      - alert: RaregistryClockSkew
+        expr: max by (job) (raregistry_clock_skew_seconds) > 1
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "The voters' clocks differ by more than 1 s, so timers may run early or late"
+          action: "Check the time synchronization of the nodes"
       - alert: RaregistryStatesDiffer
         expr: raregistry_states_disputed == 1
         labels: {severity: page}

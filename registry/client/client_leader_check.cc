@@ -1,0 +1,108 @@
+// A leader that hangs or loses power closes no connection. While it is silent,
+// the client therefore asks another member who leads, on a link of its own. The
+// requests stay where they are until a successor is known, so a leader that is
+// only slow sees none of them twice.
+#include <algorithm>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "registry/client/client.h"
+
+namespace raregistry::registry {
+namespace {
+
+// The pause between two requests is this share of the silence so far.
+constexpr int64_t kLeaderChecksPerSilence = 16;
+// A leader with a slow disk is silent again and again.
+constexpr raft::Duration kLeaderCheckLingers = raft::Millis(5'000);
+
+}  // namespace
+
+raft::Time Client::LeaderSilentSince() const {
+  const LaneState& lane = lanes_[0];
+  if (lane.outstanding.empty() || lane.detour.has_value()) {
+    return raft::Time::Never();
+  }
+  const Outstanding& oldest = lane.outstanding.begin()->second;
+  return std::max(lane.last_answer, lane.awaited.empty()
+                                        ? oldest.sent + oldest.waits
+                                        : lane.awaited.begin()->first);
+}
+
+raft::Time Client::LeaderCheckDue() const {
+  const raft::Duration after = options_.leader_check.value_or(raft::Duration());
+  if (after <= raft::Duration()) return raft::Time::Never();
+  const raft::Time since = LeaderSilentSince();
+  if (since == raft::Time::Never()) return check_.close_at;
+  return std::min(check_.close_at, std::max(since + after, check_.next));
+}
+
+void Client::CheckLeader(ClientEffects* effects) {
+  if (check_.close_at <= now_) return CloseLeaderCheck(effects);
+  if (check_.idle) return AskWhoLeads(effects);
+  CloseLeaderCheck(effects);  // That member is silent too.
+  std::vector<std::string> others = command_lane().route.addresses();
+  std::erase(others, command_lane().route.address());
+  check_.next = now_ + options_.leader_check.value_or(raft::Duration());
+  if (others.empty()) return;
+  check_.link = ++last_link_;
+  check_.close_at = now_ + kLeaderCheckLingers;
+  effects->push_back(OpenLink{
+      check_.link, others[(options_.seed + check_.dials++) % others.size()],
+      /*probe=*/true});
+}
+
+void Client::AskWhoLeads(ClientEffects* effects) {
+  check_.idle = false;
+  check_.next = now_ + options_.leader_check.value_or(raft::Duration());
+  check_.close_at = now_ + kLeaderCheckLingers;
+  effects->push_back(SendRequest{
+      check_.link, {.id = ++last_request_, .body = StatusRequest{}}});
+}
+
+void Client::OnLeaderNamed(const ClientResponse& response,
+                           ClientEffects* effects) {
+  const auto* status = std::get_if<StatusReply>(&response.body);
+  const raft::Time since = LeaderSilentSince();
+  if (status == nullptr) return;  // The next step tries another member.
+  check_.idle = true;
+  if (since >= now_) return;
+  check_.next =
+      now_ +
+      raft::Duration((now_ - since).value() / kLeaderChecksPerSilence + 1);
+  if (check_.first_named.first != since) {
+    check_.first_named = {since, status->leader};
+  }
+  const auto& members = status->members;
+  const auto leader =
+      std::ranges::find(members, status->leader, &MemberStatus::node);
+  const std::string silent = command_lane().route.address();
+  const auto linked =
+      std::ranges::find(members, silent, &MemberStatus::client_address);
+  // Behind an alias, only a change of the leader shows that it is another node.
+  const raft::NodeId suspect =
+      linked != members.end() ? linked->node : check_.first_named.second;
+  if (leader == members.end() || leader->node == suspect ||
+      leader->client_address.empty() || status->term <= check_.followed) {
+    return;
+  }
+  check_.followed = status->term;
+  CloseLeaderCheck(effects);
+  trouble_ = silent + " does not answer";
+  for (LaneState& lane : lanes_) {
+    if (lane.route.link() != LinkId() && lane.route.address() == silent &&
+        !IsGraceLane(lane)) {
+      DropLink(&lane, leader->client_address, effects);
+    }
+  }
+}
+
+void Client::CloseLeaderCheck(ClientEffects* effects) {
+  if (check_.link != LinkId()) effects->push_back(CloseLink{check_.link});
+  check_.link = LinkId();
+  check_.idle = false;
+  check_.close_at = raft::Time::Never();
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,88 @@
+// The settings of a Client.
+#ifndef RAREGISTRY_REGISTRY_CLIENT_CLIENT_OPTIONS_H_
+#define RAREGISTRY_REGISTRY_CLIENT_CLIENT_OPTIONS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "registry/protocol/identity.h"
+
+namespace raregistry::registry {
+
+struct ClientOptions {
+  // Client addresses of members, "host:port"; at least one. Which is asked
+  // first depends on `seed`; a member's hint may name others.
+  std::vector<std::string> endpoints;
+  // Different for every client object (from the host's entropy), kNonceBytesMin
+  // to kNonceBytesMax - 8 bytes: a session opened again appends a counter.
+  // Needed only with `open_session`.
+  std::string nonce;
+  // Of a program whose host answers JudgeProgram: registry/protocol/life.h.
+  std::string life;
+  raft::Duration session_ttl = raft::Millis(10'000);  // 0: permanent
+  // How long the session outlives this client's process, if nothing comes in
+  // between: its connection is closed then (registry/node/links.h). Absent, or
+  // not known in time: as long as the lease.
+  std::optional<raft::Duration> grace;
+  bool open_session = true;  // false: reads and status only
+  // After a lost session, open another one (SessionLost is told either way).
+  // Registrations of the lost one are gone.
+  bool reopen = false;
+  // Serve reads from a member of its own choice (by `seed`) over a second link,
+  // which takes work off the leader. Reads are linearizable either way.
+  bool read_any = false;
+  raft::Duration deadline = raft::Millis(5000);  // of a call that names none
+  // The client closes a link that has a request outstanding and has answered
+  // nothing for this long. After each such link without an answered call in
+  // between it waits twice as long, up to four times: otherwise it would leave
+  // a slow leader (one whose messages get lost, say) again and again just
+  // before the answer. But not longer than `deadline`, if that is longer than
+  // this; and not longer than TTL / keep_alives if a keep-alive is
+  // outstanding, so that a dead link does not cost the session.
+  raft::Duration attempt_timeout = raft::Millis(1000);
+  // The client gives up a dial that takes longer than this, or than a sixth of
+  // the TTL.
+  raft::Duration dial_timeout = raft::Millis(1000);
+  // Between failed attempts: doubles from min to max, jittered down to half.
+  raft::Duration backoff_min = raft::Millis(10);
+  raft::Duration backoff_max = raft::Millis(1000);
+  uint64_t seed = 0;  // disperses clients: first endpoint and jitter
+  // Requests outstanding at once on a link (reads and watches may have links of
+  // their own); below kReplyWindow. Further calls wait. Fewer after links that
+  // broke before a call was answered.
+  uint32_t in_flight_max = 64;
+  // Calls that wait; one more is answered `unavailable` at once.
+  uint32_t waiting_max = 4096;
+  // Sent in a TTL, and each is waited for as long as until the next.
+  uint32_t keep_alives = 3;
+  // Asks for the addresses of the members now and then, and tries them when all
+  // endpoints have failed: those may be one member, or members that were
+  // replaced since.
+  bool learn_members = true;
+  // Of a program: WantSession begins its sessions, which have the first link
+  // for themselves; see Client::Lane.
+  bool is_program = false;
+  // Of the sessions that this client opens.
+  ProgramIdentity identity = {};
+  // Every read asks for the identities of the sessions in its reply.
+  bool read_identities = false;
+  // After so long a silence of the leader, the client asks other members who
+  // leads (LeaderCheck). 0: never. Absent: the host decides.
+  std::optional<raft::Duration> leader_check = {};
+
+  bool operator==(const ClientOptions&) const = default;
+};
+
+// The options of a client on a real network. The check begins shortly before
+// the default election timeout can have produced a new leader.
+inline ClientOptions WithLeaderCheck(ClientOptions options) {
+  if (!options.leader_check) options.leader_check = raft::Millis(250);
+  return options;
+}
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_CLIENT_CLIENT_OPTIONS_H_

@@ -1,0 +1,24 @@
+// The exchanges of /v1/messages.
+#ifndef RAREGISTRY_REGISTRY_HTTP_API_MESSAGE_EXCHANGES_H_
+#define RAREGISTRY_REGISTRY_HTTP_API_MESSAGE_EXCHANGES_H_
+
+#include <memory>
+#include <optional>
+
+#include "registry/http_api/call_sessions.h"
+#include "registry/http_api/exchange.h"
+#include "registry/http_api/read_exchange.h"
+#include "registry/protocol/messages.h"
+
+namespace raregistry::registry {
+
+// GET /v1/messages/TYPE and /v1/messages/TYPE/KEY
+std::unique_ptr<HttpExchange> NewMessagesRead(ReadQuery query,
+                                              ListMessages list);
+// POST /v1/messages/TYPE/KEY
+std::unique_ptr<HttpExchange> NewMessageSend(
+    SendToActor send, const std::optional<CallIdentity>& identity);
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_HTTP_API_MESSAGE_EXCHANGES_H_

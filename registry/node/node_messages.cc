@@ -1,0 +1,174 @@
+// The leader's decisions about durable messages: what time it is, which
+// commands have room, and which hosts get work.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "raft/base/limits.h"
+#include "registry/node/node.h"
+#include "registry/wire/command_codec.h"
+
+namespace raregistry::registry {
+namespace {
+
+constexpr uint64_t kQueueBytesMax = 4 << 20;
+constexpr uint64_t kRecipientBytesMax = 16 << 20;
+// Shares of the memory limit, in percent. Deliveries may use more than calls,
+// so that a backlog can drain while its entrance is closed.
+constexpr uint64_t kOriginPercentForCalls = 33;
+constexpr uint64_t kOriginPercentForDeliveries = 50;
+constexpr uint64_t kClusterPercentForDeliveries = 95;
+
+Failure TooMany(const std::string& which) {
+  return {Error::kNoSpace, std::string(kTooManyMessages) + which};
+}
+
+Failure RefusalForBacklog(const StateMachine& state, const std::string& type,
+                          const std::string& key, const ActorMessage& like) {
+  const Revision id = state.CreatedOf(type).value_or(Revision());
+  if (state.messages().BytesInQueueOf(id, key, like) >= kQueueBytesMax) {
+    return TooMany("of this sender wait for an actor of the type " + type);
+  }
+  if (state.messages().BytesFor(id, key) >= kRecipientBytesMax) {
+    return TooMany("wait for an actor of the type " + type);
+  }
+  return {Error::kOk};
+}
+
+}  // namespace
+
+void Node::OnClockReading(const ClockReading& reading, Effects* effects) {
+  clock_.OnReading(reading.node, reading.time, now_, raft_.members());
+  if (reading.node != config_.raft.self || state_.version() < kMessagesSince) {
+    return;
+  }
+  for (const raft::Peer& peer : raft_.peers()) {
+    effects->emplace_back(SendClockReading{peer.id, reading.time});
+  }
+}
+
+Failure Node::Stamp(Command* command, raft::Bytes* payload) const {
+  command->stamp = cluster_time();
+  *payload = raft::Bytes(StampedAt(command->stamp, payload->view()));
+  if (payload->size() <= raft::kEntryBytesMax) return {Error::kOk};
+  return {Error::kTooLarge, "command"};
+}
+
+int64_t Node::MessageGrowthOf(const Command& command) const {
+  if (const SendToActor* send = SendIn(command.operation)) {
+    return static_cast<int64_t>(MessageStore::BytesOf(
+        send->key.size() + send->method.size() + send->request.size()));
+  }
+  const auto* save = std::get_if<SaveRecord>(&command.operation);
+  return save == nullptr ? 0 : state_.MessageGrowth(*save);
+}
+
+// A backlog is charged to the type at which its chain began. A limit on every
+// queue would deadlock two full actors that send to each other.
+Failure Node::RefusalForMessages(const Command& command) const {
+  const Failure accepted{Error::kOk};
+  const Failure full{Error::kNoSpace, std::string(kDiskFull)};
+  const Failure of_origin = TooMany("that began at one type fill the memory");
+  const auto uses = [this](Revision origin, uint64_t percent) {
+    return ExceedsShare(state_.messages().BytesFrom(origin), percent);
+  };
+  if (state_.HasReply(command.session, command.sequence)) return accepted;
+  if (const SendToActor* send = SendIn(command.operation)) {
+    if (RecordsAreFull()) return full;
+    const Revision type = state_.CreatedOf(send->registry).value_or(Revision());
+    if (uses(type, kOriginPercentForCalls)) return of_origin;
+    const SessionId sender =
+        send->session == SessionId() ? command.session : send->session;
+    return RefusalForBacklog(state_, send->registry, send->key,
+                             EnvelopeOf(*send, sender));
+  }
+  const auto* save = std::get_if<SaveRecord>(&command.operation);
+  if (save == nullptr) return accepted;
+  const Revision type = state_.CreatedOf(save->registry).value_or(Revision());
+  const int64_t added = state_.MessageGrowth(*save);
+  const int64_t growth = added + state_.RecordGrowth(*save);
+  if (save->messages.of_delivery()) {
+    if (growth <= 0) return accepted;
+    for (const OutgoingMessage& out : save->messages.outgoing) {
+      if (added > 0 && uses(state_.OriginOf(out, type, *save),
+                            kOriginPercentForDeliveries)) {
+        return of_origin;
+      }
+    }
+    return ExceedsShare(state_.memory(), kClusterPercentForDeliveries)
+               ? full
+               : accepted;
+  }
+  if (growth > 0
+          ? RecordsAreFull()
+          : growth + state_.ReceiptGrowth(*save) > 0 && ShortOfMemory()) {
+    return full;
+  }
+  if (added <= 0) return accepted;
+  if (uses(type, kOriginPercentForCalls)) return of_origin;
+  for (const OutgoingMessage& out : save->messages.outgoing) {
+    const bool sends = out.kind == OutgoingMessage::Kind::kSend;
+    Failure refusal =
+        RefusalForBacklog(state_, sends ? out.registry : save->registry,
+                          sends ? out.key : save->key, EnvelopeOf(out, *save));
+    if (refusal.error != Error::kOk) return refusal;
+  }
+  return accepted;
+}
+
+void Node::OnDue(ConnectionId connection, uint64_t request,
+                 const DueActors& asked, Effects* effects) {
+  Failure refusal{Error::kOk};
+  if (!is_leader()) {
+    refusal = NotLeader();
+  } else if (due_.size() >= config_.limits.watchers) {
+    refusal = {Error::kUnavailable, std::string(kOverloaded)};
+  } else if (leases_.leading()) {
+    refusal = access_.Refusal(permissions(), connection, asked);
+  }
+  if (refusal.error != Error::kOk) {
+    return Answer(connection, request, std::move(refusal), effects);
+  }
+  due_.Add({connection, request, asked,
+            now_ + std::min(asked.wait, kChangesWaitMax)});
+}
+
+bool Node::IsVoterMissing() const {
+  return std::ranges::any_of(raft_.peers(), [this](const raft::Peer& peer) {
+    const raft::Member* member = raft_.members().Find(peer.id);
+    return member != nullptr && member->after == raft::Standing::kVoter &&
+           (!peer.follower.answered ||
+            now_ - peer.follower.heard_at > config_.raft.election);
+  });
+}
+
+void Node::AnswerDue(Effects* effects) {
+  const DueRequests::View view{state_, leases_, now_, cluster_time(),
+                               IsVoterMissing()};
+  for (DueRequests::Request& request : due_.TakeAnswered(view)) {
+    // The permission may have ended while the request waited.
+    Failure refusal =
+        access_.Refusal(permissions(), request.connection, request.asked);
+    if (refusal.error != Error::kOk) {
+      Answer(request.connection, request.id, std::move(refusal), effects);
+      continue;
+    }
+    Answer(request.connection, request.id,
+           ReadReply{.revision = state_.applied(),
+                     .messages = MessagePage{.due = std::move(request.offered),
+                                             .now = view.cluster_now,
+                                             .cluster_full = RecordsAreFull()}},
+           effects);
+  }
+}
+
+void Node::AddMessageTotals(const ListMessages& asked,
+                            MessagePage* page) const {
+  page->now = cluster_time();
+  if (asked.token != Revision()) return;
+  page->totals = state_.messages().TotalsOf(
+      state_.CreatedOf(asked.registry).value_or(Revision()), page->now);
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,234 @@
+// The leader's part in durable messages: cluster time, Due and admission.
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/node/testing/node_harness.h"
+
+namespace raregistry::registry {
+namespace {
+
+// The sessions a and b host the type "t".
+class NodeMessagesTest : public ::testing::Test {
+ protected:
+  using ActorKeys = std::vector<std::string>;
+  static constexpr int64_t kHourMs = 3'600'000;
+
+  NodeMessagesTest() : world(3, {}, raft::kNewestVersions) {
+    leader = world.Leader();
+    world.Run(raft::Millis(1'000));
+    a = world.Open(leader, kTtlMax);
+    b = world.Open(leader, kTtlMax);
+    Write(a, CreateRegistry{"t", RegistryKind::kUnique});
+    Write(a, CreateRegistry{"t.hosts", RegistryKind::kDuplicate});
+    for (const SessionId host : {a, b}) {
+      Write(host, registry::Register{"t.hosts", "host", ""});
+    }
+    SetClocks({0, 0, 0});
+  }
+
+  ClusterTime TrueTime() const {
+    return world.now() + raft::Duration(int64_t{1} << 50);
+  }
+  // The errors of the clocks, beginning with the leader's.
+  void SetClocks(std::array<int64_t, 3> errors_ms) {
+    for (size_t i = 0; i < 6; ++i) {
+      world.Step(leader,
+                 ClockReading{NodeHarness::Id((leader + i) % 3),
+                              TrueTime() + raft::Millis(errors_ms[i % 3])});
+    }
+  }
+  uint64_t Ask(SessionId session, const Operation& operation) {
+    // A client cannot choose the stamp.
+    return world.Ask(leader, Command{.session = session,
+                                     .sequence = ++sequence,
+                                     .operation = operation,
+                                     .stamp = ClusterTime(77)});
+  }
+  // Returns why it was refused; empty: it was not.
+  std::string Write(SessionId session, const Operation& operation) {
+    const uint64_t id = Ask(session, operation);
+    world.Settle();
+    return world.RefusalOf(id);
+  }
+  // Sends until the leader refuses, and returns why.
+  std::string Fill(SessionId session, const SendToActor& send) {
+    std::string refusal;
+    for (int n = 0; n < 1'000 && refusal.empty(); ++n) {
+      refusal = Write(session, send);
+    }
+    return refusal;
+  }
+  uint64_t AskDue(SessionId host) {
+    const uint64_t id = world.Ask(
+        leader, ReadRequest{DueActors{"t", host, raft::Millis(30'000)}});
+    world.Settle();
+    return id;
+  }
+  ActorKeys Offered(uint64_t id) const {
+    ActorKeys keys;
+    const ReadReply reply = world.As<ReadReply>(id);
+    for (const DueActor& actor : reply.messages.value().due) {
+      keys.push_back(actor.key + (actor.interrupted ? " interrupted" : ""));
+    }
+    return keys;
+  }
+  MessagePage Page() {
+    return world.Read(leader, ListMessages{"t"}).messages.value();
+  }
+  const StateMachine& state() { return world.node(leader).state(); }
+
+  NodeHarness world;
+  size_t leader = 0;
+  SessionId a;
+  SessionId b;
+  Sequence sequence;
+};
+
+TEST_F(NodeMessagesTest, OneWrongClockOfThreeIsHarmless) {
+  for (const int64_t error_ms : {kHourMs, -kHourMs}) {
+    for (size_t wrong = 0; wrong < 3; ++wrong) {
+      std::array<int64_t, 3> errors_ms = {};
+      errors_ms[wrong] = error_ms;
+      SetClocks(errors_ms);
+      world.Run(raft::Millis(100));
+      Write(a, SendToActor{"t", "k", "m"});
+      EXPECT_EQ(Page().messages.back().sent, TrueTime());
+    }
+  }
+  SetClocks({0, kHourMs, kHourMs});
+  EXPECT_EQ(Page().now, TrueTime() + raft::Millis(kHourMs));
+}
+
+TEST_F(NodeMessagesTest, ANodePassesOnOnlyItsOwnReading) {
+  Effects effects;
+  Node& node = world.node(leader);
+  node.Step(ClockReading{NodeHarness::Id((leader + 1) % 3), TrueTime()},
+            &effects);
+  EXPECT_TRUE(effects.empty());
+  node.Step(ClockReading{NodeHarness::Id(leader), TrueTime()}, &effects);
+  ASSERT_EQ(effects.size(), 2U);
+  EXPECT_EQ(std::get<SendClockReading>(effects[0]).time, TrueTime());
+}
+
+TEST_F(NodeMessagesTest, ASendWakesTheOldestHostAndThenTheNext) {
+  const uint64_t first = AskDue(a);
+  const uint64_t second = AskDue(b);
+  EXPECT_FALSE(world.answered(first));
+  Write(a, SendToActor{"t", "k", "m"});
+  EXPECT_EQ(Offered(first), ActorKeys{"k"});
+  EXPECT_FALSE(world.answered(second));
+  world.Run(raft::Millis(10));
+  EXPECT_EQ(Offered(second), ActorKeys{"k"});
+}
+
+TEST_F(NodeMessagesTest, AWaitingTimerAddsNoEntriesAndFiresOnTime) {
+  Write(a, SendToActor{"t", "k", "m", "", raft::Millis(20'000)});
+  const raft::Index last = world.node(leader).raft().last_index();
+  const uint64_t due = AskDue(a);
+  world.Run(raft::Millis(19'990));
+  EXPECT_FALSE(world.answered(due));
+  world.Run(raft::Millis(10));
+  EXPECT_EQ(Offered(due), ActorKeys{"k"});
+  EXPECT_EQ(world.node(leader).raft().last_index(), last);
+}
+
+TEST_F(NodeMessagesTest, AnotherHostGetsAnActorAfterTenSeconds) {
+  Write(a, registry::Register{"t", "k", "actor", 1});
+  Write(a, registry::Register{"t", "lock", "other", 1});
+  Write(a, SendToActor{"t", "lock", "m"});
+  Write(a, SendToActor{"t", "k", "m"});
+  const uint64_t due = AskDue(b);
+  world.Run(raft::Millis(9'990));
+  EXPECT_FALSE(world.answered(due));
+  world.Run(raft::Millis(510));
+  EXPECT_EQ(Offered(due), ActorKeys{"k"});
+}
+
+TEST_F(NodeMessagesTest, AWatchSeesTheRemovalsOfATakeFirst) {
+  TakeMessages take{"t"};
+  for (const char* key : {"k2", "k1"}) {
+    Write(a, registry::Register{"t", key, "actor", 1});
+    take.actors.push_back({key, 1, state().applied()});
+    Write(a, SendToActor{"t", key, "m"});
+  }
+  const Changes watch{.registry = "t", .after = state().applied()};
+  Write(b, take);
+  ActorKeys seen;
+  for (const RegistrationChange& change : world.Read(leader, watch).changes) {
+    seen.push_back((change.gone == Reason::kTakenAway ? "-" : "+") +
+                   change.key);
+  }
+  EXPECT_EQ(seen, (ActorKeys{"-k1", "-k2", "+k1", "+k2"}));
+}
+
+TEST_F(NodeMessagesTest, TheEndOfAHostOffersItsDeliveries) {
+  Write(a, SendToActor{"t", "k", "m"});
+  Write(a, TakeMessages{"t", {{"k", 1}}});
+  const uint64_t due = AskDue(b);
+  world.Run(raft::Millis(100));
+  EXPECT_FALSE(world.answered(due));
+  Write(a, EndSession{});
+  world.Run(raft::Millis(10));
+  EXPECT_EQ(Offered(due), ActorKeys{"k interrupted"});
+}
+
+TEST_F(NodeMessagesTest, DueEndsWithItsWaitOrWithTheLeadership) {
+  const uint64_t idle = AskDue(a);
+  world.Run(raft::Millis(30'000));
+  EXPECT_EQ(Offered(idle), ActorKeys());
+  const uint64_t due = AskDue(a);
+  world.CutOff(leader);
+  world.Run(raft::Millis(5'000));
+  EXPECT_EQ(world.As<Failure>(due).error, Error::kNotLeader);
+}
+
+TEST_F(NodeMessagesTest, QueuesAndRecipientsHaveLimits) {
+  SendToActor send{"t", "k", "m", std::string(kValueBytesMax, 'r')};
+  EXPECT_EQ(Fill(a, send),
+            "too many messages of this sender wait for an actor of the type t");
+  EXPECT_EQ(Page().totals.pending, 64U);
+  EXPECT_EQ(Write(b, send), "");
+  send.unordered = true;
+  EXPECT_EQ(Fill(a, send), "too many messages wait for an actor of the type t");
+  EXPECT_EQ(Page().totals.pending, 255U);
+  send.key = "other";
+  EXPECT_EQ(Write(a, send), "");
+}
+
+// The state may use 100,000 bytes.
+TEST_F(NodeMessagesTest, DeliveriesGoOnWhileTheEntranceIsClosed) {
+  const std::string full =
+      "too many messages that began at one type fill the memory";
+  world.Step(leader, MemberMemory{NodeHarness::Id(leader), 200'000});
+  // Commands that are not applied yet count too.
+  const SendToActor send{"t", "k", "m", std::string(600, 'r')};
+  for (int n = 0; n < 100; ++n) Ask(a, send);
+  world.Settle();
+  EXPECT_NEAR(state().messages().bytes(), 33'500, 1'000);
+  EXPECT_EQ(Write(b, send), full);
+
+  EXPECT_EQ(Write(a, TakeMessages{"t", {{"k", 1}}}), "");
+  SaveRecord save{"t", "k", state().applied()};
+  const std::vector<ActorMessage> taken = Page().messages;
+  const auto finish = [&](size_t which, size_t sent_bytes) {
+    save.messages = {.outgoing = {{.registry = "t",
+                                   .key = "next",
+                                   .method = "m",
+                                   .request = std::string(sent_bytes, 'r')}},
+                     .done = {taken[which].id}};
+    return Write(a, save);
+  };
+  EXPECT_EQ(finish(0, 20'000), "");
+  EXPECT_EQ(finish(1, 20'000), full);
+  world.Step(leader, MemberMemory{NodeHarness::Id(leader), 100});
+  EXPECT_EQ(finish(1, 100), "");
+  EXPECT_EQ(Write(a, ResolveMessages{"t", {{"k", taken[2].id}}, true}), "");
+}
+
+}  // namespace
+}  // namespace raregistry::registry

@@ -1,0 +1,288 @@
+// The rules for messages that hold while a fault continues. Each suite has the
+// name of its rule. All times are virtual.
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "sim/workloads/actors/message_script.h"
+
+namespace raregistry::sim {
+namespace {
+
+using Handler = MessageScript::Handler;
+using registry::OutgoingMessage;
+
+const registry::ActorResult kThrown{registry::ActorResult::Status::kThrew, "x"};
+
+class ScriptTest : public testing::Test, protected MessageScript {
+ protected:
+  // Sends a message whose request is the time at which it is due.
+  void SendAt(int ms, const std::string& key, int delay_ms = 0) {
+    Send({.registry = "t",
+          .key = key,
+          .request = std::to_string(ms + delay_ms),
+          .delay = raft::Millis(delay_ms)});
+    ++expected_;
+  }
+  // Each message of SendAt has taken effect, and within this time.
+  void ExpectDoneWithin(int limit_ms) {
+    int done = 0;
+    for (const Effect& effect : effects) {
+      if (effect.request.empty() || std::isdigit(effect.request[0]) == 0)
+        continue;
+      ++done;
+      const int late_ms = effect.ms - std::stoi(effect.request);
+      ASSERT_LE(late_ms, limit_ms) << effect.key << " at " << effect.request;
+      // Two correct wall clocks differ by up to 400 ms.
+      ASSERT_GE(late_ms, -400) << "never_early";
+    }
+    EXPECT_EQ(done, expected_);
+  }
+  registry::MessageTotals Totals() const {
+    return state().MessageTotalsByType({})["t"];
+  }
+  static std::string Key(int number) { return "k" + std::to_string(number); }
+
+  int expected_ = 0;
+};
+
+using NoLostWakeup = ScriptTest;
+
+TEST_F(NoLostWakeup, MessagesAndTimersAfterSilence) {
+  hosts.resize(2);
+  handle = [this](Handler* handler) {
+    if (handler->request != "set") return;
+    ++expected_;
+    handler->result.outgoing = {{.kind = OutgoingMessage::Kind::kSetTimer,
+                                 .timer = "a",
+                                 .method = "m",
+                                 .request = "70000",
+                                 .delay = raft::Millis(70'000)}};
+  };
+  Play(72'000, [this](int ms) {
+    if (ms == 0) Send({.registry = "t", .key = "timer", .request = "set"});
+    if (ms % 3'000 == 0 && ms < 9'000) SendAt(ms, "same");
+    if (ms == 9'000) SendAt(ms, "delayed", 2'500);
+  });
+  ExpectDoneWithin(1'000);
+}
+
+TEST_F(NoLostWakeup, MoreActorsThanOneOfferHolds) {
+  hosts.resize(2);
+  Play(4'000, [this](int ms) {
+    if (ms < 300) SendAt(ms, Key(ms), 2'000 - ms);
+    for (int i = 1; i < 10 && ms < 300; ++i)
+      SendAt(ms, Key(ms + i), 2'000 - ms);
+  });
+  ExpectDoneWithin(1'000);
+}
+
+TEST_F(NoLostWakeup, ANewLeaderFindsTheDueMessages) {
+  hosts.resize(2);
+  scenario.plan.faults = {
+      {1'000'000, Pause{.victim = {Victim::kLeader}, .length_us = 60'000'000}}};
+  Play(6'000, [this](int ms) {
+    if (ms < 100) SendAt(ms, Key(ms), 4'000);
+  });
+  ExpectDoneWithin(1'000);
+}
+
+using Isolation = ScriptTest;
+
+TEST_F(Isolation, AFailingQueueBlocksOnlyItself) {
+  hosts.resize(2);
+  handle = [](Handler* handler) {
+    if (handler->request == "fails") handler->result = kThrown;
+    if (handler->request != "start") return;
+    for (const char* request : {"fails", "blocked"}) {
+      handler->result.outgoing.push_back({.registry = "t",
+                                          .key = "shared",
+                                          .method = "m",
+                                          .request = request});
+    }
+  };
+  Play(10'000, [this](int ms) {
+    if (ms == 0) Send({.registry = "t", .key = "sender", .request = "start"});
+    if (ms % 100 == 0 && ms < 9'000) SendAt(ms, "shared");
+  });
+  ExpectDoneWithin(1'000);
+  EXPECT_EQ(std::ranges::count(effects, "blocked", &Effect::request), 0);
+}
+
+// The retries alone are ten seconds of work. A host asks for work about once a
+// second, and every third offer begins with the new messages.
+TEST_F(Isolation, RetriesDoNotStarveNewMessages) {
+  hosts.resize(1);
+  std::set<std::string> failed;
+  handle = [&](Handler* handler) {
+    if (handler->request != "fails") return;
+    handler->result = kThrown;
+    if (!failed.insert(handler->key).second) handler->ms = 100;
+  };
+  Play(14'000, [this](int ms) {
+    if (ms < 2'000) Send({.registry = "t", .key = Key(ms), .request = "fails"});
+    if (ms % 500 == 0 && ms >= 5'000 && ms < 10'000) SendAt(ms, Key(ms));
+  });
+  ExpectDoneWithin(4'000);
+}
+
+TEST_F(Isolation, AnUnhostedTypeOnlyWaits) {
+  hosts = {{.types = {"t", "gone"}}};
+  Play(4'000, [this](int ms) {
+    if (ms == 0) Do(0, registry::DrainActors{registry::ActorHostId(2)});
+    if (ms % 50 != 0 || ms < 500 || ms >= 3'000) return;
+    Send({.registry = "gone", .key = Key(ms), .request = "waits"});
+    SendAt(ms, Key(ms));
+  });
+  ExpectDoneWithin(1'000);
+  EXPECT_EQ(sends[registry::Error::kOk], 2 * expected_);
+  EXPECT_EQ(std::ssize(effects), expected_);
+}
+
+TEST_F(Isolation, ActorsLeaveAHostWhoseHandlersThrow) {
+  hosts.resize(2);
+  handle = [](Handler* handler) {
+    if (handler->host == 0) handler->result = kThrown;
+  };
+  Play(40'000, [this](int ms) {
+    if (ms % 100 == 0 && ms < 3'000) SendAt(ms, Key(ms));
+  });
+  ExpectDoneWithin(35'000);
+}
+
+TEST_F(Isolation, ActorsLeaveAHostWhoseHandlersHang) {
+  hosts.resize(2);
+  std::set<std::string> hung;
+  handle = [&](Handler* handler) {
+    if (handler->host != 0 || !handler->is_message) return;
+    handler->ms = 3'600'000;
+    hung.insert(handler->key);
+  };
+  Play(16'000, [this](int ms) {
+    if (ms < 300) Call(Key(ms));
+    if (ms >= 1'000 && ms < 1'300) SendAt(ms, Key(ms - 1'000));
+  });
+  EXPECT_EQ(hung.size(), kThreads / 2);
+  expected_ -= static_cast<int>(hung.size());
+  ExpectDoneWithin(13'000);
+}
+
+TEST_F(Isolation, ActorsLeaveAHostThatTakesNoMessages) {
+  hosts = {{.delivers = false}, {}};
+  Play(13'000, [this](int ms) {
+    if (ms < 200) Call(Key(ms));
+    if (ms >= 1'000 && ms < 1'200) SendAt(ms, Key(ms - 1'000));
+  });
+  ExpectDoneWithin(11'000);
+  EXPECT_GT(effects.back().ms, 10'000);
+}
+
+class Goodput : public ScriptTest {
+ protected:
+  // Handlers take 100 ms. Calls and messages each arrive five times too fast.
+  void ExpectGoodput(int keys) {
+    hosts.resize(1);
+    handle = [](Handler* handler) { handler->ms = 100; };
+    const int per_second = 10 * std::min<int>(keys, kThreads);
+    int started = 0;
+    Play(16'000, [&](int ms) {
+      for (; started * 1'000 < 5 * per_second * ms; ++started) {
+        Call(Key(started % keys));
+        SendAt(ms, Key(started % keys));
+      }
+    });
+    std::erase_if(effects, [](const Effect& one) { return one.ms < 6'000; });
+    const int capacity = 10 * per_second;
+    const int64_t calls = std::ranges::count(effects, "", &Effect::request);
+    EXPECT_GE(std::ssize(effects), capacity * 8 / 10);
+    EXPECT_GE(calls, capacity / 4);
+    EXPECT_GE(std::ssize(effects) - calls, capacity / 4);
+  }
+};
+
+TEST_F(Goodput, OfOneActor) { ExpectGoodput(1); }
+TEST_F(Goodput, OfAsManyActorsAsThreads) { ExpectGoodput(kThreads); }
+TEST_F(Goodput, OfManyActors) { ExpectGoodput(200); }
+
+class DrainsWhenFull : public ScriptTest {
+ protected:
+  static constexpr uint64_t kSpace = 200'000;
+  DrainsWhenFull() { scenario.config.bounds.memory = 2 * kSpace; }
+};
+
+TEST_F(DrainsWhenFull, TwoActorsSendToEachOther) {
+  hosts.resize(2);
+  handle = [](Handler* handler) {
+    handler->ms = 10;
+    if (handler->request[0] == 'a') return;
+    --handler->request[0];
+    handler->result.outgoing = {{.registry = "t",
+                                 .key = Key(handler->key == Key(0) ? 1 : 0),
+                                 .method = "m",
+                                 .request = handler->request}};
+  };
+  uint64_t most = 0;
+  Play(10'000, [&](int ms) {
+    most = std::max(most, state().messages().bytes());
+    if (ms >= 5'000) return;
+    for (const int key : {0, 1}) {
+      Send({.registry = "t",
+            .key = Key(key),
+            .request = std::string(1'000, 'e')});
+    }
+  });
+  EXPECT_GT(sends[registry::Error::kNoSpace], 0);
+  EXPECT_EQ(std::ssize(effects), 5 * sends[registry::Error::kOk]);
+  EXPECT_LE(most, kSpace / 3 + 2'000) << "memory_bounded";
+}
+
+TEST_F(DrainsWhenFull, ABlockedPipelineClosesOnlyItsEntrance) {
+  hosts = {{.types = {"first", "second", "gone", "t"}}};
+  handle = [](Handler* handler) {
+    if (handler->type == "t") return;
+    handler->result.outgoing = {
+        {.registry = handler->type == "first" ? "second" : "gone",
+         .key = "k",
+         .method = "m",
+         .request = handler->request}};
+  };
+  uint64_t most = 0;
+  Play(5'000, [&](int ms) {
+    most = std::max(most, state().messages().bytes());
+    if (ms == 0) Do(0, registry::DrainActors{registry::ActorHostId(3)});
+    if (ms < 500 || ms >= 4'000) return;
+    Send({.registry = "first", .key = "k", .request = std::string(1'000, 'x')});
+    if (ms % 100 == 0) SendAt(ms, "other");
+  });
+  ExpectDoneWithin(1'000);
+  EXPECT_GT(sends[registry::Error::kNoSpace], 0);
+  EXPECT_LE(most, kSpace / 3 + 4'000) << "memory_bounded";
+}
+
+using CrashesBounded = ScriptTest;
+
+TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
+  hosts.resize(3);
+  int crashes = 0;
+  handle = [&](Handler* handler) {
+    handler->crashes = handler->request == "poison";
+    crashes += handler->crashes ? 1 : 0;
+  };
+  registry::MessageTotals totals;
+  Play(150'000, [&](int ms) {
+    totals = Totals();
+    if (ms != 0) return;
+    Send({.registry = "t",
+          .key = "k",
+          .request = "poison",
+          .delay = raft::Millis(1'000)});
+    for (int i = 0; i < 5; ++i) SendAt(ms, "k", 1'000);
+  });
+  EXPECT_EQ(crashes, 3);
+  EXPECT_EQ(totals.parked, 1U);
+  ExpectDoneWithin(30'000);
+}
+
+}  // namespace
+}  // namespace raregistry::sim

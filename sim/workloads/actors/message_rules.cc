@@ -1,0 +1,298 @@
+#include "sim/workloads/actors/message_rules.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "sim/workloads/actors/application.h"
+
+namespace raregistry::sim {
+namespace {
+
+using registry::ActorMessage;
+using registry::ActorMessageId;
+using registry::OutgoingMessage;
+
+// Less than a stored message needs beyond its request.
+constexpr uint64_t kLeastMessageBytes = 300;
+
+}  // namespace
+
+template <typename F>
+void MessageRules::ForEachStored(const F& visit) const {
+  const registry::StateMachine& state = context_->state();
+  state.messages().ForEachAfter(
+      state.CreatedOf(kDurableType).value_or(registry::Revision()), {},
+      [&visit](const std::string& key, const ActorMessage& message) {
+        visit(key, message);
+        return true;
+      });
+}
+
+std::vector<std::pair<std::string, ActorMessage>> MessageRules::Stored() const {
+  std::vector<std::pair<std::string, ActorMessage>> all;
+  ForEachStored([&all](const std::string& key, const ActorMessage& message) {
+    all.emplace_back(key, message);
+  });
+  return all;
+}
+
+void MessageRules::OnApply(const registry::Command& command,
+                           const registry::CommandReply& reply) {
+  const registry::Operation& operation = command.operation;
+  const auto* save = std::get_if<registry::SaveRecord>(&operation);
+  if (command.stamp != registry::ClusterTime()) {
+    stamp_ = command.stamp;
+  } else if (save == nullptr || save->registry != kDurableType) {
+    return;
+  }
+  if (reply.error != registry::Error::kOk) {
+    counts_.saves_refused += reply.detail == registry::kMessageGone;
+  } else if (save != nullptr) {
+    OnSave(*save, reply.revision);
+  } else if (const auto* send =
+                 std::get_if<registry::SendToActor>(&operation)) {
+    ++counts_.of_programs;
+    const uint64_t number = std::stoull(send->request);
+    money_ += plans_->AmountOf(number);
+    Add(registry::MessageIdAt(reply.revision, 0),
+        {send->key, number,
+         send->unordered ? "" : std::to_string(command.session.value())},
+        send->delay);
+  } else if (const auto* resolve =
+                 std::get_if<registry::ResolveMessages>(&operation)) {
+    OnResolve(*resolve);
+  } else {
+    takes_.insert(reply.revision);
+  }
+  CompareWithState();
+  if (const int64_t money = CountMoney(); money != money_) {
+    context_->violations->Add(Violation::Kind::kSafety, "money_conserved",
+                              raft::Describe(command) + " turns " +
+                                  std::to_string(money_) + " into " +
+                                  std::to_string(money));
+  }
+}
+
+// Replays the handlers one by one, each with what it has sent.
+void MessageRules::OnSave(const registry::SaveRecord& save,
+                          registry::Revision revision) {
+  counts_.patches += save.base != registry::Revision();
+  const std::vector<OutgoingMessage>& outgoing = save.messages.outgoing;
+  size_t position = 0;
+  const auto replay = [&](uint64_t number, ActorMessageId cause) {
+    for (OutgoingMessage out : plans_->Of(number, save.key, /*quiet=*/true)) {
+      out.cause = cause;
+      if (position == outgoing.size() || outgoing[position] != out) {
+        return Fail(std::ranges::count(outgoing, out) > 0 ? "only_after_commit"
+                                                          : "never_lost",
+                    number, "is committed with other messages than it sent");
+      }
+      OnOutgoing(save.key, out, registry::MessageIdAt(revision, position++));
+    }
+  };
+  bool overwrites = save.token == registry::Revision();
+  for (const uint64_t number : history_->CallsOf(save)) {
+    overwrites |= history_->MethodOf(number) == kClear;
+    replay(number, ActorMessageId());
+  }
+  for (const ActorMessageId id : save.messages.done) {
+    const auto done = pending_.extract(id);
+    if (done.empty()) {
+      const bool cancelled = cancelled_.contains(id);
+      return Fail(cancelled ? "cancel_is_final" : "effect_once", cancelled_[id],
+                  "takes effect after the end of its ID " + raft::Describe(id));
+    }
+    OnDone(id, done.mapped());
+    replay(done.mapped().number, id);
+  }
+  if (position < outgoing.size()) {
+    Fail("only_after_commit", std::atoll(outgoing[position].request.c_str()),
+         "is sent by a handler that has not taken effect");
+  }
+  for (const registry::FailedMessage& failed : save.messages.failed) {
+    ++counts_.failed;
+    const auto found = pending_.find(failed.id);
+    if (found != pending_.end()) found->second.crashes = 0;
+  }
+  if (overwrites) money_ = CountMoney();
+}
+
+void MessageRules::OnDone(ActorMessageId id, const Pending& message) {
+  ++counts_.done;
+  counts_.timers_done += !message.timer.empty();
+  history_->OnMessageDone(message.number);
+  for (const auto& [earlier, other] : pending_) {
+    if (earlier > id || message.queue.empty()) return;
+    if (other.key != message.key || other.queue != message.queue) continue;
+    Fail("sender_order", message.number,
+         "overtakes message " + std::to_string(other.number));
+  }
+}
+
+void MessageRules::OnOutgoing(const std::string& sender,
+                              const OutgoingMessage& out, ActorMessageId id) {
+  if (out.kind == OutgoingMessage::Kind::kSend) {
+    ++counts_.of_actors;
+    return Add(id, {out.key, std::stoull(out.request), sender}, out.delay);
+  }
+  const auto old = std::ranges::find_if(pending_, [&](const auto& one) {
+    return one.second.key == sender && one.second.timer == out.timer;
+  });
+  if (old != pending_.end()) {
+    ++counts_.timers_removed;
+    counts_.taken_timers_removed += old->second.taken;
+    cancelled_[old->first] = old->second.number;
+    pending_.erase(old);
+  }
+  if (out.kind == OutgoingMessage::Kind::kCancelTimer) return;
+  Add(id, {sender, std::stoull(out.request), "", out.timer}, out.delay);
+}
+
+void MessageRules::OnResolve(const registry::ResolveMessages& resolve) {
+  for (const registry::MessagePlace& place : resolve.messages) {
+    const auto found = pending_.find(place.id);
+    if (found == pending_.end()) continue;
+    Pending& message = found->second;
+    if (resolve.discard) {
+      ++counts_.discarded;
+      money_ -= plans_->AmountOf(message.number);
+      cancelled_[place.id] = message.number;
+      pending_.erase(found);
+    } else if (!message.taken) {
+      ++counts_.retried;
+      message.due = {};
+      message.crashes = 0;
+    }
+  }
+}
+
+void MessageRules::Add(ActorMessageId id, Pending message,
+                       raft::Duration delay) {
+  if (refused_.contains(message.number)) {
+    Fail("no_effect_if_refused", message.number, "is stored after a refusal");
+  }
+  committed_.insert(message.number);
+  if (delay > raft::Duration(0)) {
+    message.queue.clear();
+    message.due = stamp_ + delay;
+  }
+  pending_[id] = std::move(message);
+}
+
+void MessageRules::CompareWithState() {
+  std::set<ActorMessageId> stored;
+  uint64_t bytes = 0;
+  ForEachStored([&](const std::string& key, const ActorMessage& message) {
+    const uint64_t number = std::stoull(message.request);
+    const auto found = pending_.find(message.id);
+    if (found == pending_.end() || found->second.number != number ||
+        found->second.key != key) {
+      return Fail(cancelled_.contains(message.id) ? "cancel_is_final"
+                  : committed_.contains(number)   ? "effect_once"
+                                                  : "only_after_commit",
+                  number, "is stored, but should not be");
+    }
+    stored.insert(message.id);
+    bytes += kLeastMessageBytes + message.request.size();
+    Pending& known = found->second;
+    // The clock can go back after a message has been due.
+    if (message.taken() && std::exchange(known.due, {}) > stamp_) {
+      Fail("never_early", number, "is taken before its time");
+    }
+    if (message.interruptions > known.interruptions) {
+      ++counts_.interrupted;
+      counts_.parked += message.parked();
+    }
+    known.taken = message.taken();
+    known.interruptions = message.interruptions;
+  });
+  for (const auto& [id, message] : pending_) {
+    if (!stored.contains(id)) Fail("never_lost", message.number, "is missing");
+  }
+  // The state may use half of a member's memory.
+  if (memory_ > 0 && bytes > memory_ / 4) {
+    Fail("memory_bounded", pending_.rbegin()->second.number,
+         "is stored beside " + std::to_string(bytes) + " bytes of messages");
+  }
+}
+
+int64_t MessageRules::CountMoney() const {
+  int64_t money = 0;
+  for (uint64_t key = 0; key < kActorKeys; ++key) {
+    const auto* record =
+        context_->state().FindRecord(kDurableType, ActorKey(key));
+    if (record != nullptr) money += plans_->BalanceOf(record->value);
+  }
+  ForEachStored([&](const std::string& /*key*/, const ActorMessage& message) {
+    money += plans_->AmountOf(std::stoull(message.request));
+  });
+  return money;
+}
+
+// A recovery must revert states and messages together.
+void MessageRules::OnRecovery() {
+  pending_.clear();
+  cancelled_.clear();
+  ForEachStored([this](const std::string& key, const ActorMessage& message) {
+    ++counts_.restored;
+    const uint64_t number = std::stoull(message.request);
+    const auto* record = context_->state().FindRecord(kDurableType, key);
+    if (record != nullptr &&
+        ("," + record->value).find("," + ListItem(number)) !=
+            std::string::npos) {
+      Fail("effect_once", number, "is restored together with its effect");
+    }
+    const bool is_timer = message.kind == ActorMessage::Kind::kTimer;
+    committed_.insert(number);
+    pending_[message.id] = {
+        .key = key,
+        .number = number,
+        .queue = message.ordered()
+                     ? message.source.substr(message.source.find('/') + 1)
+                     : "",
+        .timer = is_timer ? message.source : "",
+        .due = message.retried() || message.taken() ? registry::ClusterTime()
+                                                    : message.due,
+        .interruptions = message.interruptions,
+        .taken = message.taken()};
+  });
+  money_ = CountMoney();
+}
+
+void MessageRules::OnSent(uint64_t number, registry::Error error) {
+  if (error == registry::Error::kOutcomeUnknown) return;
+  const bool accepted = error == registry::Error::kOk;
+  if (!accepted) refused_.insert(number);
+  if (accepted == committed_.contains(number)) return;
+  Fail(accepted ? "never_lost" : "no_effect_if_refused", number,
+       "has the wrong result " + std::string(ToString(error)));
+}
+
+void MessageRules::OnHandler(const ActorMessage& message) {
+  const uint64_t number = std::stoull(message.request);
+  if (committed_.contains(number)) return;
+  Fail("only_after_commit", number, "runs before its commit");
+}
+
+// A delivery that has been closed meanwhile was counted then.
+void MessageRules::OnCrash(const std::string& key,
+                           const ActorMessage& message) {
+  ++counts_.crashes;
+  const registry::StateMachine& state = context_->state();
+  const ActorMessage* stored = state.messages().Find(
+      state.CreatedOf(kDurableType).value_or(registry::Revision()), key,
+      message.id);
+  if (stored == nullptr || stored->token != message.token) return;
+  Pending& known = pending_.at(message.id);
+  if (++known.crashes <= 3) return;
+  Fail("crashes_bounded", known.number, "crashes a fourth host");
+}
+
+void MessageRules::Fail(std::string_view checker, uint64_t number,
+                        const std::string& text) {
+  context_->violations->Add(
+      Violation::Kind::kSafety, checker,
+      "message or call " + std::to_string(number) + " " + text);
+}
+
+}  // namespace raregistry::sim

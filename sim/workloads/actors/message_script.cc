@@ -1,0 +1,302 @@
+#include "sim/workloads/actors/message_script.h"
+
+#include <deque>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "registry/actors/batch_execution.h"
+#include "registry/program/program_link.h"
+#include "sim/clients/program_workload.h"
+#include "sim/simulation.h"
+
+namespace raregistry::sim {
+namespace {
+
+// By then the nodes know each other's clocks.
+constexpr int64_t kScriptStartUs = 4'000'000;
+constexpr char kScriptMethod[] = "m";
+
+}  // namespace
+
+class MessageScript::Program : public SimulatedClient {
+ public:
+  Program(MessageScript* script, ClientContext* world, Process process,
+          size_t number)
+      : script_(script),
+        world_(world),
+        process_(process),
+        number_(number),
+        turns_(world->seed, process, world->scheduler,
+               NodeClock(Instant(), 0, 0)) {}
+
+  void Start() override {
+    world_->network->Listen(process_, registry::Listener::kClient, Address());
+    Begin();
+  }
+  void OnNetworkInput(NetworkInput input) override {
+    if (link_ == nullptr) return;
+    inbox_.push_back(std::move(input));
+    turns_.Request();
+  }
+  void OnEvent(const SimEvent& event) override {
+    if (event.kind == SimEvent::Kind::kRestart) return Begin();
+    if (event.kind == SimEvent::Kind::kClient) return on_tick();
+    if (turns_.OnEvent(event)) RunTurn();
+  }
+  void Rest() override {}
+  void Do(registry::ProgramEvent event) {
+    events_.push_back(std::move(event));
+    turns_.Request();
+  }
+  raft::Time time() const { return turns_.Read(); }
+
+  std::function<void()> on_tick;
+
+ private:
+  // An actor without a state, for the time of one batch.
+  struct Object : registry::ActorObject {
+    using Result = registry::ActorResult;
+
+    Result Load(std::string_view /*bytes*/) override { return {}; }
+    Result Encode() override { return {}; }
+    Result Start() override { return {}; }
+    Result Handle(const registry::ActorRequest& request) override {
+      if (program->crashed_) return {};
+      Handler handler = actor;
+      handler.request = *request.text;
+      handler.is_message = request.message != nullptr;
+      program->script_->handle(&handler);
+      program->crashed_ = handler.crashes;
+      clock = clock + raft::Millis(handler.ms);
+      return handler.result;
+    }
+    void Stop(registry::ActorStopReason /*reason*/) override {}
+    raft::Time Now() override { return clock; }
+
+    Program* program = nullptr;
+    Handler actor;
+    raft::Time clock;
+  };
+  struct Running {
+    registry::ActorHostId host;
+    raft::Time since;
+    registry::BatchRun run;
+  };
+
+  std::string Address() const { return "c" + std::to_string(process_) + ":1"; }
+
+  void Begin() {
+    turns_.NewLife();
+    world_->network->StartProcess(process_);
+    registry::ProgramOptions options;
+    options.client = registry::WithLeaderCheck(
+        {.endpoints = world_->endpoints,
+         .nonce = "scripted-program-" + std::to_string(process_) + "-" +
+                  std::to_string(turns_.life())});
+    link_ = std::make_unique<registry::ProgramLink>(
+        options, world_->network->transport(process_), time(),
+        [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
+    if (number_ == script_->hosts.size()) return;
+    const Host& host = script_->hosts[number_];
+    for (size_t i = 0; i < host.types.size(); ++i) {
+      Do(registry::HostActors{
+          .host = registry::ActorHostId(i + 1),
+          .type = host.types[i],
+          .durable = true,
+          .methods = {kScriptMethod},
+          .delivery_threads = host.delivers ? kThreads / 2 : 0});
+    }
+  }
+
+  void RunTurn() {
+    link_->OnTime(time());
+    for (const NetworkInput& input : std::exchange(inbox_, {})) {
+      Dispatch(input, link_.get());
+    }
+    for (auto& event : std::exchange(events_, {})) link_->Do(std::move(event));
+    while (!running_.empty() && running_.begin()->first <= time()) {
+      link_->Do(std::move(running_.extract(running_.begin()).mapped().run));
+    }
+    link_->OnTurnEnd();
+    for (; running_.size() < kThreads && !waiting_.empty();
+         waiting_.pop_front()) {
+      const registry::RunBatch& batch = waiting_.front();
+      Object object;
+      object.program = this;
+      object.actor = {number_,
+                      script_->hosts[number_].types[batch.host.value() - 1],
+                      batch.key};
+      object.clock = time();
+      registry::BatchRun run = ExecuteBatch(batch, &object);
+      running_.emplace(object.clock,
+                       Running{batch.host, time(), std::move(run)});
+    }
+    if (std::exchange(crashed_, false)) return Crash();
+    turns_.SetDeadline(std::min(
+        link_->NextDeadline(),
+        running_.empty() ? raft::Time::Never() : running_.begin()->first));
+  }
+
+  void Crash() {
+    world_->network->KillProcess(process_);
+    link_.reset();
+    waiting_.clear();
+    running_.clear();
+    turns_.Die();
+    world_->scheduler->After(1'000'000, {SimEvent::Kind::kRestart, process_});
+  }
+
+  void OnEffect(const registry::ProgramEffect& effect) {
+    if (const auto* batch = std::get_if<registry::RunBatch>(&effect)) {
+      waiting_.insert(batch->is_delivery() ? waiting_.begin() : waiting_.end(),
+                      *batch);
+    } else if (const auto* stop = std::get_if<registry::RunStop>(&effect)) {
+      link_->Do(registry::StopRun{stop->activation});
+    } else if (const auto* back = std::get_if<registry::RecallBatch>(&effect)) {
+      const auto matches = [back](const registry::RunBatch& one) {
+        return one.activation == back->activation;
+      };
+      if (std::erase_if(waiting_, matches) == 0) return;
+      link_->Do(
+          registry::BatchRun{.activation = back->activation, .recalled = true});
+    } else if (const auto* inspect =
+                   std::get_if<registry::InspectHandlers>(&effect)) {
+      registry::HandlersSeen seen{
+          inspect->host, {}, running_.size() < kThreads};
+      for (const auto& [end, one] : running_) {
+        if (one.host != inspect->host) continue;
+        seen.running.push_back({one.run.activation, kScriptMethod, one.since});
+      }
+      link_->Do(std::move(seen));
+    } else if (const auto* sent =
+                   std::get_if<registry::RequestCompleted>(&effect)) {
+      ++script_->sends[registry::ErrorOf(sent->result)];
+    } else if (std::holds_alternative<registry::Listen>(effect)) {
+      link_->Do(registry::Listening{.address = Address()});
+    }
+  }
+
+  MessageScript* const script_;
+  ClientContext* const world_;
+  const Process process_;
+  const size_t number_;
+  Turns turns_;
+  std::unique_ptr<registry::ProgramLink> link_;
+  std::vector<NetworkInput> inbox_;
+  std::vector<registry::ProgramEvent> events_;
+  std::deque<registry::RunBatch> waiting_;
+  std::multimap<raft::Time, Running> running_;  // by their end
+  bool crashed_ = false;
+};
+
+class MessageScript::Workload : public ProgramWorkload {
+ public:
+  static inline MessageScript* script = nullptr;
+  static inline const std::function<void(int)>* tick = nullptr;
+
+  Workload(WorkloadHost* host, const WorkloadSpec& /*spec*/, Process first)
+      : world(host) {
+    script->workload_ = this;
+    for (size_t i = 0; i <= script->hosts.size(); ++i) {
+      const auto process = static_cast<Process>(first + i);
+      programs.push_back(host->Add(
+          process, std::make_unique<Program>(script, host, process, i)));
+    }
+    const SimEvent event{SimEvent::Kind::kClient, first};
+    host->scheduler->After(kScriptStartUs, event);
+    programs[0]->on_tick = [this, event] {
+      if (world->scheduler->now() > Instant(world->scenario.config.length_us)) {
+        return;
+      }
+      (*tick)(Ms());
+      world->scheduler->After(kTickMs * 1'000, event);
+    };
+  }
+
+  void OnApply(const raft::Entry& /*entry*/,
+               const std::optional<registry::Command>& command,
+               const registry::CommandReply& reply) override {
+    if (!command.has_value() || reply.error != registry::Error::kOk ||
+        world->state().not_executed() != registry::NotExecuted::kNo) {
+      return;
+    }
+    if (const auto* send =
+            std::get_if<registry::SendToActor>(&command->operation)) {
+      requests_[registry::MessageIdAt(reply.revision, 0)] = send->request;
+    }
+    const auto* save = std::get_if<registry::SaveRecord>(&command->operation);
+    if (save == nullptr) return;
+    size_t position = 0;
+    for (const registry::OutgoingMessage& out : save->messages.outgoing) {
+      requests_[registry::MessageIdAt(reply.revision, position++)] =
+          out.request;
+    }
+    for (const registry::ActorMessageId id : save->messages.done) {
+      script->effects.push_back({Ms(), save->key, requests_.at(id)});
+    }
+    script->effects.insert(script->effects.end(), save->calls.size(),
+                           {Ms(), save->key, ""});
+  }
+
+  WorkloadHost* const world;
+  std::vector<Program*> programs;
+
+ private:
+  int Ms() const {
+    return static_cast<int>((world->scheduler->now().value() - kScriptStartUs) /
+                            1'000);
+  }
+
+  std::map<registry::ActorMessageId, std::string> requests_;
+};
+
+void MessageScript::Play(int length_ms, const std::function<void(int)>& tick) {
+  static const bool kRegistered = RegisterWorkload(
+      "script", {.processes = [](auto&, auto&) -> uint32_t {
+                   return Workload::script->hosts.size() + 1;
+                 },
+                 .needs_wall_clocks = WorkloadKind::Always(true),
+                 .make = MakeWorkload<Workload>});
+  ASSERT_TRUE(kRegistered);
+  Workload::script = this;
+  Workload::tick = &tick;
+  scenario.workloads = {{"script"}};
+  scenario.config.clients = 1;
+  scenario.config.length_us = kScriptStartUs + int64_t{1'000} * length_ms;
+  scenario.plan.heal_at_us = scenario.config.length_us;
+  for (TimedFault& timed : scenario.plan.faults) timed.at_us += kScriptStartUs;
+  for (const Violation& violation : Simulate(scenario).violations) {
+    ADD_FAILURE() << violation.checker << ": " << violation.text;
+  }
+  std::erase_if(effects, [=](const Effect& one) { return one.ms > length_ms; });
+}
+
+void MessageScript::Send(registry::SendToActor send) {
+  Program* const client = workload_->programs.back();
+  send.method = kScriptMethod;
+  client->Do(registry::StoreMessage{registry::QuestionId(++last_id_),
+                                    std::move(send),
+                                    client->time() + raft::Millis(5'000)});
+}
+
+void MessageScript::Call(const std::string& key) {
+  Program* const client = workload_->programs.back();
+  client->Do(
+      registry::StartMessage{.message = registry::MessageId(++last_id_),
+                             .registry = "t",
+                             .key = key,
+                             .deadline = client->time() + raft::Millis(5'000),
+                             .method = kScriptMethod});
+}
+
+const registry::StateMachine& MessageScript::state() const {
+  return workload_->world->state();
+}
+
+void MessageScript::Do(size_t host, registry::ProgramEvent event) {
+  workload_->programs[host]->Do(std::move(event));
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,73 @@
+// MessageScript runs programs whose handlers and load a test defines, with a
+// simulated cluster. Tests can so demand progress while a fault continues.
+#ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_MESSAGE_SCRIPT_H_
+#define RAREGISTRY_SIM_WORKLOADS_ACTORS_MESSAGE_SCRIPT_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "registry/program/program_io.h"
+#include "registry/state/state_machine.h"
+#include "sim/scenario/scenario.h"
+
+namespace raregistry::sim {
+
+class MessageScript {
+ public:
+  static constexpr size_t kThreads = 4;  // of a program
+  static constexpr int kTickMs = 10;
+  struct Host {
+    std::vector<std::string> types = {"t"};
+    bool delivers = true;  // false: as with library 1.3
+  };
+  // One execution of a handler. The test sets the fields from `result` on.
+  struct Handler {
+    size_t host = 0;
+    std::string type;
+    std::string key;
+    std::string request;
+    bool is_message = false;
+    registry::ActorResult result = {};
+    int ms = 1;
+    bool crashes = false;  // the program restarts after a second
+  };
+  // A committed effect of a message, or of a call with an empty request.
+  struct Effect {
+    int ms = 0;
+    std::string key;
+    std::string request;
+  };
+
+  // Calls `tick` every kTickMs, with the time since the hosts became ready.
+  void Play(int length_ms, const std::function<void(int ms)>& tick);
+
+  // These are for `tick`. They use a program that hosts nothing.
+  void Send(registry::SendToActor send);
+  void Call(const std::string& key);
+  const registry::StateMachine& state() const;
+  // Passes an event to a host. Its ActorHostIds count its types from 1.
+  void Do(size_t host, registry::ProgramEvent event);
+
+  // The settings.
+  Scenario scenario;
+  std::vector<Host> hosts;
+  std::function<void(Handler*)> handle = [](Handler*) {};
+
+  // The results.
+  std::vector<Effect> effects;
+  std::map<registry::Error, int> sends;
+
+ private:
+  class Program;
+  class Workload;
+
+  Workload* workload_ = nullptr;
+  uint64_t last_id_ = 0;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_ACTORS_MESSAGE_SCRIPT_H_

@@ -1,0 +1,155 @@
+"""Sends and manages durable messages through HTTP, Python and registryctl.
+
+Arguments: registryd, registryctl and examples/users.
+"""
+
+import asyncio
+import datetime
+import json
+import subprocess
+import sys
+
+import raregistry
+import raregistry.aio
+from http_case import HttpCase, main
+from http_test_cluster import PATIENCE, Cluster, until
+
+
+class MessagesTest(HttpCase):
+    def setUp(self):
+        super().setUp()
+        self.await_version()
+        self.ok("PUT", f"registries/{self.registry}.hosts?kind=duplicate")
+        self.address = f"localhost:{self.cluster.http['1']}"
+        self.client = raregistry.Client(self.address, timeout=PATIENCE)
+        self.addCleanup(self.client.close)
+
+    def start_host(self):
+        """The host drains when its input is closed at the end of the test."""
+        environment = {"RAREGISTRY_ENDPOINTS": self.cluster.endpoints}
+        self.enterContext(
+            subprocess.Popen([sys.argv[3]], env=environment, stdin=subprocess.PIPE)
+        )
+        self.ok("GET", "names/users.hosts/host?wait=50s")
+        self.addCleanup(self.cluster.ctl, "messages", "discard", "users")
+        return self.client.unique("users")
+
+    def messages(self, *words):
+        return json.loads(self.cluster.ctl("messages", *words, "--output=json"))
+
+    def test_every_interface_reaches_the_actor(self):
+        users = self.start_host()
+
+        async def send():
+            async with raregistry.aio.Client(self.address, timeout=PATIENCE) as client:
+                return await client.unique("users").send("aio", "aio", method="set")
+
+        self.ok("POST", "messages/users/http?method=set&delay=10ms", "http", node="2")
+        self.cluster.ctl("send", "users", "ctl", "set", "ctl")
+        self.assertTrue(asyncio.run(send()).isdigit())
+        for value in ("first", "second", "python"):
+            users.send("python", value, method="set")
+        until(lambda: not self.messages("list", "users")["messages"])
+        for key in ("http", "ctl", "aio", "python"):
+            self.assertEqual(users.call(key, "", method="get"), key)
+
+    def test_retry_leaves_delayed_messages_alone(self):
+        users = self.start_host()
+        later = users.send("k", "v", method="set", delay=datetime.timedelta(days=7))
+        failing = users.send("k", method="\x1b[2Jrename")
+        (found,) = until(lambda: self.ok("GET", "messages/users?failing")["messages"])
+        self.assertEqual(found["id"], failing)
+        self.assertIn("rename", found["last_error"])
+        table = self.cluster.ctl("messages", "list", "users", "--failing")
+        self.assertIn(r"\x1b[2Jrename", table)
+        self.assertNotIn("\x1b", table)
+        self.assertNotIn("wait because", table)
+        until(lambda: self.cluster.metrics("3").get('messages_failing{type="users"}'))
+
+        until(lambda: self.messages("retry", "users")["retried"] == 1)
+        (timer,) = self.messages("list", "users", f"--id={later}")["messages"]
+        self.assertEqual(timer["state"], "scheduled")
+        self.assertEqual(timer["due_ms"] - timer["sent_ms"], 7 * 86_400_000)
+        self.assertEqual(self.messages("discard", "users", "--failing")["discarded"], 1)
+        self.assertEqual(self.messages("retry", "users", f"--id={later}")["retried"], 1)
+        until(lambda: users.call("k", method="get") == b"v")
+        gone = self.cluster.ctl("messages", "retry", "users", f"--id={later}", code=1)
+        self.assertIn("no such message", gone)
+
+    def test_discard_goes_through_all_pages(self):
+        name = self.registry
+        for _ in range(21):
+            send = f"messages/{name}/many?method=m"
+            for link in [self.start("POST", send) for _ in range(50)]:
+                self.assertEqual(self.finish(link)[0], 200)
+                link.close()
+        last = self.cluster.ctl("send", name, "z", "m", "--output=value").strip()
+        listed = self.messages("list", name)
+        self.assertEqual(len({one["id"] for one in listed["messages"]}), 1051)
+        (found,) = self.messages("list", name, f"--id={last}")["messages"]
+        self.assertEqual(found["key"], "z")
+        self.assertEqual(self.messages("retry", name)["retried"], 0)
+        self.assertEqual(self.messages("discard", name, "many")["discarded"], 1050)
+        self.assertEqual(self.messages("list", name)["totals"]["pending"], 1)
+
+    def test_list_says_why_messages_wait(self):
+        name, session = self.registry, self.new_session()
+        self.cluster.ctl("send", name, "k", "m")
+        self.assertIn("no program hosts", self.cluster.ctl("messages", "list", name))
+        for process, (entry, cause) in enumerate(
+            (("a volatile", "volatile"), ("b", "1.3"), ("c durable stuck", "hang")), 1
+        ):
+            host = f"names/{name}.hosts/host?session={session}&process={process}"
+            self.ok("PUT", host, entry)
+            self.assertIn(cause, self.messages("list", name)["waiting_because"])
+
+    def test_drop_and_export_mention_messages(self):
+        name = self.registry
+        self.cluster.ctl("send", name, "k", "m", "--delay=1h")
+        self.assertIn("messages discard", self.cluster.ctl("drop", name, code=1))
+        refusal = self.refused(409, "conflict", "DELETE", f"registries/{name}")
+        self.assertIn("messages or timers", refusal["title"])
+        until(lambda: all(self.counts_messages(node) for node in "123"))
+        export = [sys.argv[2], f"--endpoints={self.cluster.endpoints}", "export", name]
+        run = subprocess.run(export, capture_output=True, text=True, check=True)
+        self.assertIn("has messages or timers", run.stderr)
+        self.cluster.ctl("messages", "discard", name)
+        self.cluster.ctl("drop", name)
+
+    def counts_messages(self, node):
+        return f'messages{{type="{self.registry}"}}' in self.cluster.metrics(node)
+
+    def test_failures_name_their_cause(self):
+        name = self.registry
+        for words, code, cause in (
+            (("send", name[1:], "k", "m"), 1, f"did you mean {name}"),
+            (("send", name, "k"), 2, "METHOD is missing"),
+            (("send", name, "k", "m" * 65), 1, "64 bytes"),
+            (("send", name, "k", "m", "--delay=4000d"), 1, "10 years"),
+            (("messages", "retyr", name), 2, "did you mean retry"),
+            (("messages", "list"), 2, "TYPE is missing"),
+            (("messages", "discard", name, ""), 2, "KEY is empty"),
+        ):
+            self.assertIn(cause, self.cluster.ctl(*words, code=code))
+        with self.assertRaisesRegex(raregistry.NotFound, "ever hosted"):
+            self.client.unique("nobody").send("k", method="m")
+        with self.assertRaisesRegex(raregistry.Invalid, "10 years"):
+            self.client.unique(name).send("k", method="m", delay=float("inf"))
+
+    def test_an_older_cluster_names_the_version(self):
+        old = Cluster(sys.argv[1], sys.argv[2], "cluster_version = 4\n", size=1)
+        self.addCleanup(old.close)
+        until(lambda: old.metrics("1").get("cluster_version") == 4)
+        status, refusal = old.ask("POST", "messages/t/k?method=m")
+        self.assertEqual(status, 503)
+        self.assertIn("version 5", refusal["detail"])
+        self.assertIn("version 5", old.ctl("messages", "list", "t", code=3))
+        sent = old.ctl("send", "t", "k", "m", "--timeout=3s", code=3)
+        self.assertIn("version 5", sent)
+        with raregistry.Client(f"localhost:{old.http['1']}") as client:
+            with self.assertRaisesRegex(raregistry.Unavailable, "version 5"):
+                client.unique("t").send("k", method="m")
+
+
+if __name__ == "__main__":
+    main()
