@@ -88,6 +88,14 @@ TEST_F(UniqueOwnerTest, NobodyTakesAKeyThatIsHeld) {
   EXPECT_EQ(Broken(violations), "unique_owner");
 }
 
+TEST_F(UniqueOwnerTest, ATakeReplacesAHolderOnlyWithAToken) {
+  Tell(
+      In(2, 1, registry::TakeMessages{"u", {{"k", 1, registry::Revision(3)}}}));
+  EXPECT_EQ(Broken(violations), "");
+  Tell(In(3, 1, registry::TakeMessages{"u", {{"k", 1}}}));
+  EXPECT_EQ(Broken(violations), "unique_owner");
+}
+
 TEST_F(UniqueOwnerTest, EveryWayToGiveItUp) {
   Tell(In(1, 50, registry::Unregister{.registry = "u", .key = "k"}));
   Register(2, "u", "k");

@@ -155,6 +155,21 @@ TEST(ScenarioTextTest, TheGuardsOfActForAreRead) {
   EXPECT_TRUE(Read(ToText(scenario)).scenario == scenario);
 }
 
+TEST(ScenarioTextTest, TheMessagesOfASaveAreReadBackEqual) {
+  const registry::SaveRecord save{
+      .calls = {{registry::SessionId(7), 0, registry::Sequence(3), true, ":,"}},
+      .base = registry::Revision(4),
+      .messages = {
+          .outgoing = {{.kind = registry::OutgoingMessage::Kind::kSetTimer,
+                        .timer = "a:b, c",
+                        .delay = raft::Millis(5)}},
+          .failed = {{registry::ActorMessageId(9), "x"}}}};
+  Scenario scenario;
+  scenario.operations = {{.at_us = 5, .body = registry::Operation(save)}};
+  EXPECT_TRUE(Read(ToText(scenario)).scenario.operations ==
+              scenario.operations);
+}
+
 TEST(ScenarioTextTest, AConfigurationIsReadBackEqual) {
   Scenario scenario;
   int64_t next = 10;

@@ -58,10 +58,10 @@ class ActorsWorkload : public ProgramWorkload {
     return finding.checker.empty() ? final_checks_.Poll() : finding;
   }
   void Count(Counters* counters) const override { hosting_.Count(counters); }
-  // This is enough for two rounds of FinalChecks. After a crash, a leader that
-  // misses a voter pauses deliveries for 30 s.
+  // 10 s are enough for two rounds of FinalChecks. After a crash, a leader that
+  // misses a voter pauses deliveries for 30 s by a clock that can go back 40 s.
   int64_t extra_patience_us() const override {
-    return hosting_.options.messages ? 40'000'000 : 10'000'000;
+    return hosting_.options.messages ? 80'000'000 : 10'000'000;
   }
 
  private:

@@ -88,6 +88,27 @@ TEST_F(NoLostWakeup, ANewLeaderFindsTheDueMessages) {
   ExpectDoneWithin(1'000);
 }
 
+// An interrupted delivery would be retried only after five seconds.
+TEST_F(NoLostWakeup, ADrainReturnsMessagesWithoutPenalty) {
+  hosts.resize(3);
+  handle = [](Handler* handler) { handler->ms = 10; };
+  Play(4'000, [this](int ms) {
+    if (ms < 3'000) SendAt(ms, Key(ms % 70));
+    if (ms == 1'000 || ms == 2'000) {
+      Do(ms / 1'000, registry::DrainActors{registry::ActorHostId(1)});
+    }
+  });
+  ExpectDoneWithin(1'000);
+}
+
+TEST_F(NoLostWakeup, AFullHostMakesRoom) {
+  hosts = {{.max_active = 3}};
+  Play(4'000, [this](int ms) {
+    if (ms < 300) SendAt(ms, Key(ms));
+  });
+  ExpectDoneWithin(1'000);
+}
+
 using Isolation = ScriptTest;
 
 TEST_F(Isolation, AFailingQueueBlocksOnlyItself) {
@@ -125,6 +146,30 @@ TEST_F(Isolation, RetriesDoNotStarveNewMessages) {
     if (ms % 500 == 0 && ms >= 5'000 && ms < 10'000) SendAt(ms, Key(ms));
   });
   ExpectDoneWithin(4'000);
+}
+
+TEST_F(Isolation, ARefusedSaveFailsOnlyItsOffender) {
+  hosts.resize(1);
+  handle = [](Handler* handler) {
+    if (handler->request != "offends") return;
+    handler->result.outgoing = {
+        {.registry = "never", .key = "k", .method = "m"}};
+  };
+  registry::MessageTotals totals;
+  Play(3'000, [&](int ms) {
+    totals = Totals();
+    if (ms > 0) return;
+    for (int i = 0; i < 6; ++i) {
+      SendAt(ms, "k");
+      if (i != 2) continue;
+      Send({.registry = "t",
+            .key = "k",
+            .request = "offends",
+            .unordered = true});
+    }
+  });
+  ExpectDoneWithin(1'000);
+  EXPECT_EQ(totals.failing, 1U);
 }
 
 TEST_F(Isolation, AnUnhostedTypeOnlyWaits) {
@@ -260,6 +305,26 @@ TEST_F(DrainsWhenFull, ABlockedPipelineClosesOnlyItsEntrance) {
   EXPECT_LE(most, kSpace / 3 + 4'000) << "memory_bounded";
 }
 
+// The messages of three origins fill the cluster until it refuses all sends.
+TEST_F(DrainsWhenFull, DeliveriesStartInAFullCluster) {
+  hosts = {{.types = {"t", "u", "v", "w"}}};
+  bool broken = true;
+  handle = [&](Handler* handler) {
+    if (broken) handler->result = kThrown;
+  };
+  uint64_t most = 0;
+  Play(12'000, [&](int ms) {
+    most = std::max(most, state().memory());
+    broken = ms < 2'000;
+    for (const std::string& type : hosts[0].types) {
+      if (broken) Send({type, Key(ms % 200), "", std::string(500, 'x')});
+    }
+  });
+  EXPECT_GT(most, kSpace * 85 / 100);
+  EXPECT_LE(most, kSpace) << "memory_bounded";
+  EXPECT_EQ(std::ssize(effects), sends[registry::Error::kOk]);
+}
+
 using CrashesBounded = ScriptTest;
 
 TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
@@ -282,6 +347,25 @@ TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
   EXPECT_EQ(crashes, 3);
   EXPECT_EQ(totals.parked, 1U);
   ExpectDoneWithin(30'000);
+}
+
+// After the first two crashes, each host has restarted before the next crashes.
+TEST_F(CrashesBounded, ManyMessagesCrashOneHostAtATime) {
+  hosts.resize(3);
+  int now_ms = 0;
+  std::vector<int> crashes;
+  handle = [&](Handler* handler) {
+    handler->crashes = true;
+    if (now_ms < 30'000) crashes.push_back(now_ms);  // Later, it stands still.
+  };
+  Play(30'000, [&](int ms) {
+    now_ms = ms;
+    if (ms % 200 == 0) Send({.registry = "t", .key = Key(ms), .request = "x"});
+  });
+  ASSERT_GT(crashes.size(), 5U);
+  for (size_t i = 3; i < crashes.size(); ++i) {
+    EXPECT_GT(crashes[i] - crashes[i - 1], 1'000) << "crash " << i;
+  }
 }
 
 }  // namespace

@@ -105,6 +105,7 @@ class MessageScript::Program : public SimulatedClient {
           .host = registry::ActorHostId(i + 1),
           .type = host.types[i],
           .durable = true,
+          .max_active = host.max_active,
           .methods = {kScriptMethod},
           .delivery_threads = host.delivers ? kThreads / 2 : 0});
     }

@@ -22,6 +22,7 @@ class MessageScript {
   struct Host {
     std::vector<std::string> types = {"t"};
     bool delivers = true;  // false: as with library 1.3
+    uint64_t max_active = 100'000;
   };
   // One execution of a handler. The test sets the fields from `result` on.
   struct Handler {

@@ -161,6 +161,20 @@ TEST(ActorsTest, CallsKeepTheirPromisesThroughFaults) {
   }
 }
 
+TEST(ActorsTest, MessagesKeepTheirPromisesThroughFaults) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 15 && !HasFailure(); ++seed) {
+    RunWell(DrawWorld("messages", {.seed = seed}), &sums);
+  }
+  for (const char* name :
+       {"messages_of_programs", "messages_of_actors", "messages_timers_done",
+        "messages_taken_timers_removed", "messages_failed", "messages_crashes",
+        "messages_retried", "messages_discarded", "messages_patches",
+        "leader_checks_followed"}) {
+    EXPECT_GT(sums[name], 0U) << name;
+  }
+}
+
 TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
   Scenario scenario = DrawWorld("actors", {.seed = 1});
   const auto file = ParseScenario(ToText(scenario));
