@@ -28,14 +28,18 @@ void Activations::AskForDeliveries(HostedType* host, Env* env) {
   Intake& intake = host->intake;
   const size_t open =
       intake.open.size() - std::min(intake.open.size(), intake.behind_calls);
-  if (!intake.accepting || intake.ask_at > env->now || host->stuck ||
-      intake.threads >= host->settings.delivery_threads ||
-      open >= kTakenActorsMax) {
-    return;
-  }
-  if (env->cluster_version < kMessagesSince) {
+  if (!intake.accepting || intake.ask_at > env->now) return;
+  // A host that takes no messages still needs the version, to send and patch.
+  const bool needs_version =
+      host->settings.durable && env->options.patch_from_bytes != SIZE_MAX;
+  if (env->cluster_version < kMessagesSince &&
+      (needs_version || host->settings.delivery_threads > 0)) {
     intake.ask_at = env->now + kRefusedTakePause;
     return AskForVersion(env);
+  }
+  if (host->stuck || intake.threads >= host->settings.delivery_threads ||
+      open >= kTakenActorsMax) {
+    return;
   }
   intake.asking = true;
   const raft::Duration wait =

@@ -20,7 +20,8 @@ class HostEntry {
   explicit HostEntry(const HostActors& settings)
       : host_(settings.host),
         type_(settings.type),
-        marks_(HostMarks(settings.durable, settings.methods)),
+        marks_(HostMarks(settings.durable, settings.methods) +
+               std::string(settings.delivery_threads > 0 ? kMessagesMark : "")),
         durable_(settings.durable),
         checks_version_(settings.durable) {}
 

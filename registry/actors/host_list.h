@@ -42,6 +42,7 @@ struct ListedHost {
 };
 using HostList = std::vector<ListedHost>;  // in order of registration
 
+inline constexpr std::string_view kMessagesMark = " messages";  // it takes them
 std::string HostMarks(bool durable, const std::vector<std::string>& methods);
 std::string_view HealthMark(HostHealth health);
 // If so, the volatile hosts serve nothing, because they ignore stored states.

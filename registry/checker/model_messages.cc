@@ -281,6 +281,7 @@ void Model::Settle(RegistryModel* type, const SaveRecord& op) {
         });
     if (blocked || op.messages.finish) Store(type, op.key, Returned(one));
   }
+  if (op.messages.done.empty() && op.messages.failed.empty()) return;
   // The next immediate, delayed and retried message each note the time.
   std::map<int, ActorMessage> next;
   for (const ActorMessage* one : FrontsOf(mailbox)) {

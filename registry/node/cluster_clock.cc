@@ -15,16 +15,27 @@ void ClusterClock::OnReading(raft::NodeId node, ClusterTime reading,
     return one.first != node && members.Find(one.first) == nullptr;
   });
   std::vector<raft::Duration> voters;
+  misses_voter_ = false;
   for (const raft::Member& member : members.members) {
-    const auto found = offsets_.find(member.node);
-    if (found != offsets_.end() && member.after == raft::Standing::kVoter) {
+    if (member.after != raft::Standing::kVoter) continue;
+    if (const auto found = offsets_.find(member.node);
+        found != offsets_.end()) {
       voters.push_back(std::max(found->second.previous, found->second.last));
+    } else {
+      misses_voter_ = true;
     }
   }
   if (voters.empty()) voters.push_back(offset);
   std::ranges::sort(voters);
   median_ = voters[(voters.size() - 1) / 2];
   skew_ = raft::Duration(voters.back().value() - voters.front().value());
+}
+
+std::optional<ClusterTime> ClusterClock::ClockOf(raft::NodeId node,
+                                                 raft::Time now) const {
+  const auto found = offsets_.find(node);
+  if (found == offsets_.end()) return std::nullopt;
+  return std::min(now + found->second.last, kClusterTimeMax);
 }
 
 ClusterTime ClusterClock::Read(raft::Time now) const {

@@ -4,6 +4,7 @@
 #define RAREGISTRY_REGISTRY_NODE_CLUSTER_CLOCK_H_
 
 #include <map>
+#include <optional>
 
 #include "raft/base/types.h"
 #include "raft/io/membership.h"
@@ -24,10 +25,22 @@ class ClusterClock {
   // Silent voters are extrapolated. Of two middle values, the lower one counts.
   ClusterTime Read(raft::Time now) const;
   raft::Duration skew() const { return skew_; }
+  std::optional<ClusterTime> ClockOf(raft::NodeId node, raft::Time now) const;
+
+  // Members exchange readings only from kMessagesSince on.
+  void BeginExchange(raft::Time now) {
+    settles_at_ = now + kClockReadingInterval + kClockReadingInterval;
+  }
+  bool exchanges() const { return settles_at_ != raft::Time::Never(); }
+  // Whether every running voter has had the time to report. Before that, this
+  // node's own wrong clock could fire all timers.
+  bool IsSettled(raft::Time now) const {
+    return !misses_voter_ || now >= settles_at_;
+  }
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
-    f(offsets_, median_, skew_);
+    f(offsets_, median_, skew_, misses_voter_, settles_at_);
   }
 
  private:
@@ -41,6 +54,8 @@ class ClusterClock {
   std::map<raft::NodeId, Offsets> offsets_;
   raft::Duration median_;
   raft::Duration skew_;
+  bool misses_voter_ = false;
+  raft::Time settles_at_ = raft::Time::Never();
 };
 
 }  // namespace raregistry::registry

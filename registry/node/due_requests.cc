@@ -15,6 +15,11 @@ constexpr raft::Duration kDeliveryCheckInterval = raft::Millis(50);
 constexpr raft::Duration kExamineInterval = raft::Millis(500);
 constexpr size_t kScannedPerLineMax = 512;
 constexpr int64_t kRestPerScannedUs = 5;
+// A scan that keeps filling the hosts returns to the beginning of its line in
+// one of so many examinations.
+constexpr uint32_t kExaminationsPerRewind = 8;
+// A host whose session has ended asks again, with its new session.
+constexpr raft::Duration kEndedSessionWait = raft::Millis(100);
 // While only one host at a time may take a type: the pauses after an
 // interruption, in which the supervisor restarts the crashed host, and how long
 // a slow delivery delays that host's next one.
@@ -89,6 +94,7 @@ class DueRequests::Examination {
     }
     if (oldest.offered.empty()) return false;
     type_.unheld_from = type_.check_deliveries_at = view_.now + kOfferTime;
+    type_.taking.clear();
     ExamineBy(type_.unheld_from);
     return true;
   }
@@ -131,9 +137,14 @@ class DueRequests::Examination {
     MessageStore::Position& cursor = type_.cursors[line];
     const ClusterTime now = view_.cluster_now;
     auto next = actors.lower_bound(cursor);
+    withheld_ = false;
     for (size_t n = 0; next != actors.end(); ++n, ++scanned_) {
-      if (hosts_.empty()) return;
+      if (hosts_.empty()) {
+        if (n > 0 && type_.rotation % kExaminationsPerRewind == 0) cursor = {};
+        return;
+      }
       if (n == kScannedPerLineMax) {
+        if (withheld_) return;
         cursor = next->first;
         return ExamineBy(view_.now);
       }
@@ -176,11 +187,15 @@ class DueRequests::Examination {
   }
 
   void OfferToAny(DueActor actor) {
-    if (view_.now < type_.unheld_from) return ExamineBy(type_.unheld_from);
+    if (view_.now < type_.unheld_from) {
+      withheld_ = true;
+      return ExamineBy(type_.unheld_from);
+    }
     const auto host = std::ranges::find_if(
         hosts_, [](const Request* one) { return !one->asked.own_only; });
     if (host == hosts_.end()) return;
-    offers_to_any_ = true;
+    if (!std::exchange(offers_to_any_, true)) type_.taking.clear();
+    type_.taking.insert((*host)->asked.session);
     Offer(*host, std::move(actor));
   }
 
@@ -204,11 +219,16 @@ class DueRequests::Examination {
   bool one_host_ = false;
   bool offers_ = false;
   bool offers_to_any_ = false;
+  bool withheld_ = false;  // an unheld actor of the line, until `unheld_from`
 };
 
 void DueRequests::Add(Request request) {
   Type& type = types_[request.asked.registry];
   type.examine_at = deadline_ = raft::Time();
+  // A host asks again only after its Take.
+  if (type.taking.erase(request.asked.session) > 0 && type.taking.empty()) {
+    type.unheld_from = raft::Time();
+  }
   type.waiting.push_back(std::move(request));
   ++size_;
 }
@@ -229,6 +249,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
   for (auto& [name, type] : types_) {
     if (type.waiting.empty()) continue;
     const Revision id = state.CreatedOf(name).value_or(Revision());
+    if (!view.clock_settled) type.rest_until = view.now + kOfferTime;
     if (!state.messages().Has(id) || !view.leases.leading()) {
       type.examine_at = raft::Time::Never();
     } else if (view.now < type.rest_until) {
@@ -244,7 +265,10 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
         });
     std::ranges::move(done, std::back_inserter(answered));
     type.waiting.erase(done.begin(), done.end());
-    for (const Request& request : type.waiting) {
+    for (Request& request : type.waiting) {
+      if (view.leases.leading() && !state.HasSession(request.asked.session)) {
+        request.until = std::min(request.until, view.now + kEndedSessionWait);
+      }
       deadline_ = std::min({deadline_, request.until, type.examine_at});
     }
   }

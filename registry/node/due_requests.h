@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ class DueRequests {
     raft::Time now;
     ClusterTime cluster_now;
     bool voter_missing = false;
+    bool clock_settled = true;
   };
 
   void Add(Request request);
@@ -64,8 +66,9 @@ class DueRequests {
   struct Type {
     std::vector<Request> waiting;  // the oldest is first
     raft::Time examine_at;
-    raft::Time rest_until;   // limits the time spent on fruitless scans
-    raft::Time unheld_from;  // gives the last host time to take its offer
+    raft::Time rest_until;       // limits the time spent on fruitless scans
+    raft::Time unheld_from;      // gives the last host time to take its offer
+    std::set<SessionId> taking;  // the hosts that it waits for
     raft::Time check_deliveries_at;
     raft::Time last_offer;
     uint32_t rotation = 0;

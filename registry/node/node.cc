@@ -66,6 +66,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const raft::PeerOpened& opened) {
             mark_soon_ = true;
             StepRaft(opened, effects);
+            SendClock(effects);
           },
           [&](const raft::PersistDone& done) { StepRaft(done, effects); },
           [&](const ClientReceived& received) { OnClient(received, effects); },
@@ -257,6 +258,7 @@ void Node::OnFlush(Effects* effects) {
   StepRaft(raft::Flush{}, effects);
   FreeEnded();
   AnswerWatchers(effects);
+  if (!clock_.exchanges()) SendClock(effects);
   if (due_.IsDue(state_, now_)) AnswerDue(effects);
   GoOnWithSnapshot(effects);
   TellStateMarks(effects);

@@ -307,9 +307,11 @@ class Node {
 
   // node_messages.cc: durable messages.
   void OnClockReading(const ClockReading& reading, Effects* effects);
+  void SendClock(Effects* effects);
   Failure Stamp(Command* command, raft::Bytes* payload) const;
   int64_t MessageGrowthOf(const Command& command) const;
   Failure RefusalForMessages(const Command& command) const;
+  Failure RefusalForBacklogs(const Command& command) const;
   void OnDue(ConnectionId connection, uint64_t request, const DueActors& asked,
              Effects* effects);
   bool IsVoterMissing() const;

@@ -1,7 +1,9 @@
 // The leader's decisions about durable messages: what time it is, which
 // commands have room, and which hosts get work.
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -24,31 +26,51 @@ Failure TooMany(const std::string& which) {
   return {Error::kNoSpace, std::string(kTooManyMessages) + which};
 }
 
-Failure RefusalForBacklog(const StateMachine& state, const std::string& type,
-                          const std::string& key, const ActorMessage& like) {
-  const Revision id = state.CreatedOf(type).value_or(Revision());
-  if (state.messages().BytesInQueueOf(id, key, like) >= kQueueBytesMax) {
-    return TooMany("of this sender wait for an actor of the type " + type);
+struct Recipient {
+  std::string_view type;
+  std::string_view key;
+  bool operator==(const Recipient&) const = default;
+};
+
+// Visits the recipient, the envelope and the size of each new message.
+template <typename F>
+void ForEachSent(const Command& command, F visit) {
+  if (const SendToActor* send = SendIn(command.operation)) {
+    const SessionId sender =
+        send->session == SessionId() ? command.session : send->session;
+    visit(Recipient{send->registry, send->key}, EnvelopeOf(*send, sender),
+          MessageStore::BytesOf(send->request.size()));
+  } else if (const auto* save = std::get_if<SaveRecord>(&command.operation)) {
+    for (const OutgoingMessage& out : save->messages.outgoing) {
+      if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
+      visit(out.kind == OutgoingMessage::Kind::kSend
+                ? Recipient{out.registry, out.key}
+                : Recipient{save->registry, save->key},
+            EnvelopeOf(out, *save), MessageStore::BytesOf(out.request.size()));
+    }
   }
-  if (state.messages().BytesFor(id, key) >= kRecipientBytesMax) {
-    return TooMany("wait for an actor of the type " + type);
-  }
-  return {Error::kOk};
 }
 
 }  // namespace
 
 void Node::OnClockReading(const ClockReading& reading, Effects* effects) {
   clock_.OnReading(reading.node, reading.time, now_, raft_.members());
-  if (reading.node != config_.raft.self || state_.version() < kMessagesSince) {
-    return;
-  }
+  if (reading.node == config_.raft.self) SendClock(effects);
+}
+
+void Node::SendClock(Effects* effects) {
+  if (state_.version() < kMessagesSince) return;
+  const std::optional<ClusterTime> own =
+      clock_.ClockOf(config_.raft.self, now_);
+  if (!own.has_value()) return;
+  if (!clock_.exchanges()) clock_.BeginExchange(now_);
   for (const raft::Peer& peer : raft_.peers()) {
-    effects->emplace_back(SendClockReading{peer.id, reading.time});
+    effects->emplace_back(SendClockReading{peer.id, *own});
   }
 }
 
 Failure Node::Stamp(Command* command, raft::Bytes* payload) const {
+  if (!clock_.IsSettled(now_)) return {Error::kUnavailable, "a new leader"};
   command->stamp = cluster_time();
   *payload = raft::Bytes(StampedAt(command->stamp, payload->view()));
   if (payload->size() <= raft::kEntryBytesMax) return {Error::kOk};
@@ -62,6 +84,38 @@ int64_t Node::MessageGrowthOf(const Command& command) const {
   }
   const auto* save = std::get_if<SaveRecord>(&command.operation);
   return save == nullptr ? 0 : state_.MessageGrowth(*save);
+}
+
+// The unapplied commands are examined only if they could reach a limit.
+Failure Node::RefusalForBacklogs(const Command& command) const {
+  Failure refusal{Error::kOk};
+  ForEachSent(command, [&](Recipient to, const ActorMessage& like, uint64_t) {
+    if (refusal.error != Error::kOk) return;
+    const Revision type = state_.CreatedOf(to.type).value_or(Revision());
+    uint64_t queue = state_.messages().BytesInQueueOf(type, to.key, like);
+    uint64_t all = state_.messages().BytesFor(type, to.key);
+    const auto reaches_limit = [&](uint64_t more) {
+      return (like.ordered() && queue + more >= kQueueBytesMax) ||
+             all + more >= kRecipientBytesMax;
+    };
+    const auto add = [&](const PendingEntry& entry) {
+      ForEachSent(entry.command, [&](Recipient other, const ActorMessage& sent,
+                                     uint64_t bytes) {
+        all += other == to ? bytes : 0;
+        queue += other == to && sent.SharesQueueWith(like) ? bytes : 0;
+      });
+    };
+    if (!reaches_limit(0) && reaches_limit(pending_record_growth_)) {
+      std::ranges::for_each(batch_, add);
+      std::ranges::for_each(pending_, add);
+    }
+    if (reaches_limit(0)) {
+      refusal = TooMany(
+          std::string(queue >= kQueueBytesMax ? "of this sender " : "") +
+          "wait for an actor of the type " + std::string(to.type));
+    }
+  });
+  return refusal;
 }
 
 // A backlog is charged to the type at which its chain began. A limit on every
@@ -78,10 +132,7 @@ Failure Node::RefusalForMessages(const Command& command) const {
     if (RecordsAreFull()) return full;
     const Revision type = state_.CreatedOf(send->registry).value_or(Revision());
     if (uses(type, kOriginPercentForCalls)) return of_origin;
-    const SessionId sender =
-        send->session == SessionId() ? command.session : send->session;
-    return RefusalForBacklog(state_, send->registry, send->key,
-                             EnvelopeOf(*send, sender));
+    return RefusalForBacklogs(command);
   }
   const auto* save = std::get_if<SaveRecord>(&command.operation);
   if (save == nullptr) return accepted;
@@ -107,14 +158,7 @@ Failure Node::RefusalForMessages(const Command& command) const {
   }
   if (added <= 0) return accepted;
   if (uses(type, kOriginPercentForCalls)) return of_origin;
-  for (const OutgoingMessage& out : save->messages.outgoing) {
-    const bool sends = out.kind == OutgoingMessage::Kind::kSend;
-    Failure refusal =
-        RefusalForBacklog(state_, sends ? out.registry : save->registry,
-                          sends ? out.key : save->key, EnvelopeOf(out, *save));
-    if (refusal.error != Error::kOk) return refusal;
-  }
-  return accepted;
+  return RefusalForBacklogs(command);
 }
 
 void Node::OnDue(ConnectionId connection, uint64_t request,
@@ -144,8 +188,9 @@ bool Node::IsVoterMissing() const {
 }
 
 void Node::AnswerDue(Effects* effects) {
-  const DueRequests::View view{state_, leases_, now_, cluster_time(),
-                               IsVoterMissing()};
+  const DueRequests::View view{
+      state_,         leases_,          now_,
+      cluster_time(), IsVoterMissing(), clock_.IsSettled(now_)};
   for (DueRequests::Request& request : due_.TakeAnswered(view)) {
     // The permission may have ended while the request waited.
     Failure refusal =

@@ -119,7 +119,7 @@ bool Node::ExceedsShare(uint64_t bytes, uint64_t percent) const {
 }
 
 uint64_t Node::RecordGrowthOf(const Command& command) const {
-  if (memory_.empty()) return 0;
+  if (memory_.empty() && !ChangesMessages(command.operation)) return 0;
   std::optional<SaveRecord> buffer;
   const SaveRecord* const save = SaveIn(command, &buffer);
   return std::max<int64_t>(

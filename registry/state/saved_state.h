@@ -20,6 +20,7 @@ using RecordKey = std::tuple<Revision, std::string>;
 struct StoredRecord {
   std::string value;  // never empty
   Revision modified;
+  bool patched = false;  // by its last write, which selects the hash function
   StateDigest digest = {};  // cached, so that each value is hashed only once
 };
 

@@ -318,11 +318,13 @@ absl::Status SnapshotLoader::On(wire::SnapshotStoredRecord* in) {
   if (state_.version_ < SaveRecord::kSince || in->key().empty() ||
       in->key().size() > kKeyBytesMax || in->value().empty() ||
       in->value().size() > kValueBytesMax || modified <= registry ||
-      modified > state_.applied_) {
+      modified > state_.applied_ ||
+      (in->patched() && state_.version_ < kMessagesSince)) {
     return Wrong("an invalid stored record");
   }
-  if (state_.PutRecord({registry, std::move(*in->mutable_key())},
-                       {std::move(*in->mutable_value()), modified})) {
+  if (state_.PutRecord(
+          {registry, std::move(*in->mutable_key())},
+          {std::move(*in->mutable_value()), modified, in->patched()})) {
     return Wrong("a duplicate stored record");
   }
   return absl::OkStatus();

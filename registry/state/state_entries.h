@@ -102,6 +102,10 @@ inline StateDigest DigestOf(SessionId id, Sequence sequence,
 inline StateDigest DigestOf(const RecordKey& place,
                             const StoredRecord& record) {
   const auto& [registry, key] = place;
+  if (record.patched) {
+    return EntryDigest(DigestDomain::kPatchedRecord, registry, key,
+                       LaneDigestOf(record.value), record.modified);
+  }
   return EntryDigest(DigestDomain::kStoredRecord, registry, key, record.value,
                      record.modified);
 }

@@ -200,7 +200,8 @@ void StateMachine::SaveMessages(Revision type, SaveRecord* save) {
 // ---------------------------------------------------------------- deliveries
 
 // Postpones the failed messages, and returns their successors to the queues.
-// An actor whose delivery has ended goes to the back of the line.
+// An actor that has run a message goes to the back of the line. Otherwise it
+// keeps waiting, so that another host can relieve an overloaded one.
 void StateMachine::SettleDelivery(Revision type, const SaveRecord& save) {
   const std::string& key = save.key;
   std::vector<ActorMessage> stopped;
@@ -223,6 +224,7 @@ void StateMachine::SettleDelivery(Revision type, const SaveRecord& save) {
       ChangeMessage(type, key, taken->id, EndTaking);
     }
   }
+  if (save.messages.done.empty() && save.messages.failed.empty()) return;
   for (const auto line : {MessageStore::kImmediate, MessageStore::kTimed,
                           MessageStore::kRetries}) {
     const ActorMessage* next = messages_.First(type, key, line);

@@ -94,7 +94,8 @@ CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
   if (operation.deletes()) {
     reply.removed = DeleteRecord(key) ? 1 : 0;
   } else if (operation.value.has_value()) {
-    PutRecord(std::move(key), {*std::move(operation.value), at.index});
+    PutRecord(std::move(key), {*std::move(operation.value), at.index,
+                               operation.base != Revision()});
   }
   for (SavedCall& call : operation.calls) {
     PutReceipt(

@@ -300,6 +300,7 @@ void StateMachine::CutRecord(const RecordKey& key, const StoredRecord& stored) {
   out->set_key(std::get<std::string>(key));
   out->set_value(stored.value);
   out->set_modified(stored.modified.value());
+  out->set_patched(stored.patched);
   Write(record, &cut);
 }
 

@@ -75,9 +75,12 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
   }
   bool has_old = false;
   bool has_stuck = false;
+  bool has_paused = false;
   for (const registry::ListedHost& host : hosts) {
     has_old |= !host.durable.has_value();
-    if (host.durable.value_or(false)) {
+    if (host.marks.find(registry::kMessagesMark) == std::string::npos) {
+      has_paused |= host.durable.value_or(false);
+    } else {
       if (host.health != registry::HostHealth::kStuck) {
         return "";
       }
@@ -86,6 +89,10 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
   }
   if (has_stuck) {
     return "the handlers on all durable hosts of this type hang";
+  }
+  if (has_paused) {
+    return "the durable hosts of this type take no messages; check "
+           "RAREGISTRY_TAKE_MESSAGES and HostOptions::take_messages";
   }
   return has_old ? "hosts with library release 1.3 run no messages, and this "
                    "type has no newer durable host"

@@ -104,6 +104,22 @@ TEST_F(NodeMessagesTest, OneWrongClockOfThreeIsHarmless) {
   EXPECT_EQ(Page().now, TrueTime() + raft::Millis(kHourMs));
 }
 
+TEST(ClusterClockTest, SettlesWithAllVotersOrAfterTwoReadings) {
+  raft::Membership members;
+  for (size_t i = 0; i < 2; ++i) {
+    members.members.push_back(
+        {.node = NodeHarness::Id(i), .after = raft::Standing::kVoter});
+  }
+  const raft::Time now(5);
+  ClusterClock clock;
+  clock.OnReading(NodeHarness::Id(0), ClusterTime(100), now, members);
+  clock.BeginExchange(now);
+  EXPECT_FALSE(clock.IsSettled(now + kClockReadingInterval));
+  EXPECT_TRUE(clock.IsSettled(now + raft::Millis(2'000)));
+  clock.OnReading(NodeHarness::Id(1), ClusterTime(100), now, members);
+  EXPECT_TRUE(clock.IsSettled(now));
+}
+
 TEST_F(NodeMessagesTest, ANodePassesOnOnlyItsOwnReading) {
   Effects effects;
   Node& node = world.node(leader);
@@ -175,6 +191,56 @@ TEST_F(NodeMessagesTest, TheEndOfAHostOffersItsDeliveries) {
   Write(a, EndSession{});
   world.Run(raft::Millis(10));
   EXPECT_EQ(Offered(due), ActorKeys{"k interrupted"});
+}
+
+TEST_F(NodeMessagesTest, TheRequestOfAnEndedSessionDoesNotKeepWaiting) {
+  const uint64_t due = AskDue(a);
+  Write(a, EndSession{});
+  Write(b, SendToActor{"t", "k", "m", "", raft::Millis(kHourMs)});
+  world.Run(raft::Millis(200));
+  EXPECT_EQ(Offered(due), ActorKeys());
+}
+
+TEST_F(NodeMessagesTest, ALongLineIsOfferedOldestFirstWithoutPauses) {
+  constexpr int kActors = 700;
+  for (int i = 0; i < kActors; ++i) {
+    Ask(a, SendToActor{"t", std::to_string(i), "m"});
+    world.Settle();
+  }
+  for (int next = 0; next < 3 * static_cast<int>(kTakenActorsMax);) {
+    TakeMessages take{"t"};
+    const uint64_t due = AskDue(a);
+    ASSERT_TRUE(world.answered(due));
+    for (const std::string& key : Offered(due)) {
+      ASSERT_EQ(key, std::to_string(next++));
+      take.actors.push_back({key, static_cast<uint64_t>(next)});
+    }
+    Write(a, take);
+  }
+}
+
+TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
+  Write(a, SendToActor{"t", "k", "m"});
+  const uint64_t due = AskDue(b);
+  Write(a, TakeMessages{"t", {{"k", 1}}});
+  ASSERT_EQ(Offered(due), ActorKeys{"k"});
+  const Revision token = Page().messages.front().token;
+  world.Run(kHolderPatience);
+  Write(a, SaveRecord{.registry = "t",
+                      .key = "k",
+                      .token = token,
+                      .messages = {.finish = true}});
+  const uint64_t again = AskDue(b);
+  ASSERT_TRUE(world.answered(again));
+  EXPECT_EQ(Offered(again), ActorKeys{"k"});
+}
+
+TEST_F(NodeMessagesTest, UnappliedMessagesCountTowardTheLimits) {
+  for (int i = 0; i < 100; ++i) {
+    Ask(a, SendToActor{"t", "k", "m", std::string(kValueBytesMax, 'r')});
+  }
+  world.Settle();
+  EXPECT_EQ(Page().totals.pending, 64U);
 }
 
 TEST_F(NodeMessagesTest, DueEndsWithItsWaitOrWithTheLeadership) {

@@ -96,9 +96,13 @@ class MessagesTest(HttpCase):
         name, session = self.registry, self.new_session()
         self.cluster.ctl("send", name, "k", "m")
         self.assertIn("no program hosts", self.cluster.ctl("messages", "list", name))
-        for process, (entry, cause) in enumerate(
-            (("a volatile", "volatile"), ("b", "1.3"), ("c durable stuck", "hang")), 1
-        ):
+        causes = {
+            "a volatile": "volatile",
+            "b": "1.3",
+            "c durable": "RAREGISTRY_TAKE_MESSAGES",
+            "d durable messages stuck": "hang",
+        }
+        for process, (entry, cause) in enumerate(causes.items(), 1):
             host = f"names/{name}.hosts/host?session={session}&process={process}"
             self.ok("PUT", host, entry)
             self.assertIn(cause, self.messages("list", name)["waiting_because"])
