@@ -319,6 +319,16 @@ inline CommandReply DrawOf(Tag<CommandReply>) {
   return reply;
 }
 
+inline ListMessages DrawListMessages(const std::string& registry,
+                                     const KeyRange& range) {
+  return {registry,
+          std::move(range),
+          DrawMaybe<MessagePlace>(),
+          static_cast<uint32_t>(DrawNumber()),
+          DrawBool(),
+          Draw<Revision>()};
+}
+
 inline ReadOperation DrawOf(Tag<ReadOperation>) {
   const std::string registry = DrawBytes();
   const auto range = [] {
@@ -330,8 +340,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
     case 1:
       return Count{.registry = registry, .key = DrawMaybe<std::string>()};
     case 2: {
-      Keys keys{.registry = registry};
-      keys.process = DrawMaybe<Pid>();
+      Keys keys{.registry = registry, .process = DrawMaybe<Pid>()};
       keys.after = DrawMaybe<std::string>();
       keys.limit = *rc::gen::arbitrary<uint32_t>();
       return keys;
@@ -383,12 +392,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
       return DueActors{registry, Draw<SessionId>(), Draw<raft::Duration>(),
                        static_cast<uint32_t>(DrawNumber()), DrawBool()};
     case 13:
-      return ListMessages{registry,
-                          range(),
-                          DrawMaybe<MessagePlace>(),
-                          static_cast<uint32_t>(DrawNumber()),
-                          DrawBool(),
-                          Draw<Revision>()};
+      return DrawListMessages(registry, range());
     default:
       return ListRegistries();
   }
