@@ -322,7 +322,7 @@ inline CommandReply DrawOf(Tag<CommandReply>) {
 inline ListMessages DrawListMessages(const std::string& registry,
                                      const KeyRange& range) {
   return {registry,
-          std::move(range),
+          range,
           DrawMaybe<MessagePlace>(),
           static_cast<uint32_t>(DrawNumber()),
           DrawBool(),
