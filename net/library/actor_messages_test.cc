@@ -78,6 +78,17 @@ TEST(Messages, AFailedMessageIsReportedAndRetriedWithTheSameId) {
   EXPECT_NE(reports.Take().message.find("not yet"), std::string::npos);
 }
 
+TEST(Messages, AMessageToAReadFails) {
+  Channel<Error> reports;
+  Options options = InMemory();
+  options.report = reports.Sink();
+  Client cluster(options);
+  const Actors notes(cluster, "notes");
+  auto host = notes.Host(Notes());
+  ASSERT_TRUE(Has(notes.Send("ann", "get"), Code::kOk));
+  EXPECT_NE(reports.Take().message.find("needs a Write"), std::string::npos);
+}
+
 TEST(Messages, AnInvalidSendFailsItsHandlerWithTheCause) {
   Client cluster(InMemory());
   const Actors notes(cluster, "notes");

@@ -83,9 +83,11 @@ bool Activations::StartDelivery(Actor* actor, Env* env) {
   actor->delivered_last = true;
   RunBatch run = BeginRun(actor, env);
   for (const SharedMessage& message : delivery->messages) {
-    run.requests.push_back({.method = message->method,
-                            .text = SharedText(message, &message->request),
-                            .message = message});
+    run.requests.push_back(
+        {.method = message->method,
+         .read_only = host.methods[FindMethod(host, message->method)].read_only,
+         .text = SharedText(message, &message->request),
+         .message = message});
     if (delivery->singly) break;
   }
   env->Emit(std::move(run));

@@ -162,6 +162,12 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
       run.results.push_back({ActorResult::Status::kSkipped});
       continue;
     }
+    if (request.message && request.read_only) {
+      run.results.push_back(
+          {ActorResult::Status::kNotRun,
+           "a message needs a Write method, and this is a Read"});
+      continue;
+    }
     run.results.push_back(
         batch.durable && !request.read_only
             ? RunDurableWrite(batch, request, object, &run)

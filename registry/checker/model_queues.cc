@@ -135,8 +135,11 @@ CommandReply Model::Do(raft::Index index, SessionId, const DropRegistry& op) {
       return Refuse(Error::kConflict, "records");
     }
   }
-  if (!found->second.mailboxes.empty()) {
-    return Refuse(Error::kConflict, "messages");
+  for (const auto& [name, type] : registries_) {
+    if ((name == op.registry || name + ".hosts" == op.registry) &&
+        !type.mailboxes.empty()) {
+      return Refuse(Error::kConflict, "messages");
+    }
   }
   found->second.dropped = index;
   dropped_.emplace_back(op.registry, std::move(found->second));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
+#include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -49,7 +51,9 @@ class DueRequests::Examination {
       Scan(static_cast<MessageStore::Line>((first + i) % MessageStore::kTaken));
     }
     if (!offers_) {
-      for (DueActor& actor : abandoned_) OfferToAny(std::move(actor));
+      for (auto& [actor, interruptions] : abandoned_) {
+        OfferToAny(std::move(actor), interruptions);
+      }
     }
     if (offers_to_any_) type_.unheld_from = view_.now + kOfferTime;
     if (offers_) {
@@ -166,13 +170,15 @@ class DueRequests::Examination {
 
   void Consider(const std::string& key, const ActorMessage& first) {
     const Record* const holder = view_.state.HolderOf(id_, key);
-    if (holder == nullptr) return OfferToAny({.key = key});
+    if (holder == nullptr) return OfferToAny({.key = key}, first.interruptions);
     const auto actor = [&] {
       return DueActor{key, holder->pid(), holder->revision()};
     };
     for (Request* host : hosts_) {
       if (host->asked.session == holder->pid().session) {
-        return Offer(host, actor());
+        if (MayGet(*host, first.interruptions))
+          Offer(host, actor(), first.interruptions);
+        return;
       }
     }
     // After an outage, the holder first gets its chance.
@@ -182,27 +188,45 @@ class DueRequests::Examination {
         view_.now >= view_.leases.leading_since() + kHolderPatience &&
         abandoned_.size() < kTakenActorsMax &&
         view_.state.MayReplace(*holder)) {
-      abandoned_.push_back(actor());
+      abandoned_.emplace_back(actor(), first.interruptions);
     }
   }
 
-  void OfferToAny(DueActor actor) {
+  // A message that the next crash would park shares its host with no other
+  // suspect, so that a harmless message is not parked with a crashing one.
+  bool MayGet(const Request& host, uint8_t interruptions) {
+    if (interruptions == 0) return true;
+    if (!suspects_.has_value()) {
+      suspects_.emplace();
+      for (const auto& [position, actor] :
+           store_.ActorsIn(id_, MessageStore::kTaken)) {
+        uint8_t& most = (*suspects_)[actor.first->taker];
+        most = std::max(most, actor.first->interruptions);
+      }
+    }
+    const uint8_t most = (*suspects_)[host.asked.session];
+    return most == 0 || std::max(most, interruptions) + 1 < kInterruptionsMax;
+  }
+
+  void OfferToAny(DueActor actor, uint8_t interruptions) {
     if (view_.now < type_.unheld_from) {
       withheld_ = true;
       return ExamineBy(type_.unheld_from);
     }
-    const auto host = std::ranges::find_if(
-        hosts_, [](const Request* one) { return !one->asked.own_only; });
+    const auto host = std::ranges::find_if(hosts_, [&](const Request* one) {
+      return !one->asked.own_only && MayGet(*one, interruptions);
+    });
     if (host == hosts_.end()) return;
     if (!std::exchange(offers_to_any_, true)) type_.taking.clear();
     type_.taking.insert((*host)->asked.session);
-    Offer(*host, std::move(actor));
+    Offer(*host, std::move(actor), interruptions);
   }
 
   // An actor can be in several lines.
-  void Offer(Request* host, DueActor actor) {
+  void Offer(Request* host, DueActor actor, uint8_t interruptions) {
     if (!offered_.insert(actor.key).second) return;
     offers_ = true;
+    if (interruptions > 0) (*suspects_)[host->asked.session] = interruptions;
     host->offered.push_back(std::move(actor));
     if (one_host_) hosts_ = {host};
     if (!HasRoom(*host)) std::erase(hosts_, host);
@@ -213,7 +237,9 @@ class DueRequests::Examination {
   const Revision id_;
   Type& type_;
   std::vector<Request*> hosts_;  // that may get more
-  std::vector<DueActor> abandoned_;
+  std::vector<std::pair<DueActor, uint8_t>> abandoned_;
+  // The most interruptions of a message that each host has, or is offered.
+  std::optional<std::map<SessionId, uint8_t>> suspects_;
   std::set<std::string> offered_;
   int64_t scanned_ = 0;
   bool one_host_ = false;

@@ -347,18 +347,20 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add("record_bytes", state_.record_bytes());
   add("records", state_.record_count());
   add("records_full", state_.record_count() > 0 && RecordsAreFull() ? 1 : 0);
-  uint64_t pending = 0;
-  uint64_t failing = 0;
-  uint64_t parked = 0;
+  MessageTotals all;
+  bool cautious = false;
   for (const auto& [type, totals] :
        state_.MessageTotalsByType(cluster_time())) {
-    pending += totals.pending;
-    failing += totals.failing;
-    parked += totals.parked;
+    all.pending += totals.pending;
+    all.failing += totals.failing;
+    all.parked += totals.parked;
+    cautious |= state_.CautionOf(state_.CreatedOf(type).value_or(Revision()),
+                                 cluster_time()) != nullptr;
   }
-  add("messages", pending);
-  add("messages_failing", failing);
-  add("messages_parked", parked);
+  add("messages", all.pending);
+  add("messages_failing", all.failing);
+  add("messages_parked", all.parked);
+  if (cautious) add("messages_cautious", 1);
   if (clock_.skew() > kClockSkewTolerated) {
     add("clock_skew_ms", clock_.skew().value() / 1'000);
   }

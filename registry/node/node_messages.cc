@@ -14,8 +14,11 @@
 namespace raregistry::registry {
 namespace {
 
-constexpr uint64_t kQueueBytesMax = 4 << 20;
+// With little memory, a recipient gets a quarter of its origin's share. A queue
+// gets a quarter of the recipient's.
+constexpr uint64_t kRecipientBytesMin = 1 << 20;
 constexpr uint64_t kRecipientBytesMax = 16 << 20;
+constexpr uint64_t kRecipientsPerMemory = 24;
 // Shares of the memory limit, in percent. Deliveries may use more than calls,
 // so that a backlog can drain while its entrance is closed.
 constexpr uint64_t kOriginPercentForCalls = 33;
@@ -88,6 +91,9 @@ int64_t Node::MessageGrowthOf(const Command& command) const {
 
 // The unapplied commands are examined only if they could reach a limit.
 Failure Node::RefusalForBacklogs(const Command& command) const {
+  const uint64_t all_max = std::clamp(least_memory_ / kRecipientsPerMemory,
+                                      kRecipientBytesMin, kRecipientBytesMax);
+  const uint64_t queue_max = all_max / 4;
   Failure refusal{Error::kOk};
   ForEachSent(command, [&](Recipient to, const ActorMessage& like, uint64_t) {
     if (refusal.error != Error::kOk) return;
@@ -95,8 +101,8 @@ Failure Node::RefusalForBacklogs(const Command& command) const {
     uint64_t queue = state_.messages().BytesInQueueOf(type, to.key, like);
     uint64_t all = state_.messages().BytesFor(type, to.key);
     const auto reaches_limit = [&](uint64_t more) {
-      return (like.ordered() && queue + more >= kQueueBytesMax) ||
-             all + more >= kRecipientBytesMax;
+      return (like.ordered() && queue + more >= queue_max) ||
+             all + more >= all_max;
     };
     const auto add = [&](const PendingEntry& entry) {
       ForEachSent(entry.command, [&](Recipient other, const ActorMessage& sent,
@@ -110,9 +116,9 @@ Failure Node::RefusalForBacklogs(const Command& command) const {
       std::ranges::for_each(pending_, add);
     }
     if (reaches_limit(0)) {
-      refusal = TooMany(
-          std::string(queue >= kQueueBytesMax ? "of this sender " : "") +
-          "wait for an actor of the type " + std::string(to.type));
+      refusal =
+          TooMany(std::string(queue >= queue_max ? "of this sender " : "") +
+                  "wait for an actor of the type " + std::string(to.type));
     }
   });
   return refusal;

@@ -83,7 +83,12 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   if (HasRecords(*registry)) {
     return Reply(at.index, Error::kConflict, "records");
   }
-  if (messages_.Has(registry->created())) {
+  // Without TYPE.hosts, nothing could send to the type.
+  std::string_view type = operation.registry;
+  if (type.ends_with(kActorHostsSuffix))
+    type.remove_suffix(kActorHostsSuffix.size());
+  if (messages_.Has(registry->created()) ||
+      messages_.Has(CreatedOf(type).value_or(Revision()))) {
     return Reply(at.index, Error::kConflict, "messages");
   }
   SetInterruption(registry->created(), std::nullopt);

@@ -100,16 +100,20 @@ absl::StatusOr<raft::Duration> ParseDuration(std::string_view text) {
     std::string_view name;
     int64_t micros;
   };
-  constexpr Unit kUnits[] = {
-      {"us", 1},         {"ms", 1000},         {"s", 1'000'000},
-      {"m", 60'000'000}, {"h", 3'600'000'000}, {"d", 86'400'000'000}};
+  constexpr Unit kUnits[] = {{"us", 1},
+                             {"ms", 1000},
+                             {"s", 1'000'000},
+                             {"m", 60'000'000},
+                             {"min", 60'000'000},
+                             {"h", 3'600'000'000},
+                             {"d", 86'400'000'000}};
   const size_t digits =
       std::min(text.find_first_not_of("0123456789"), text.size());
   for (const Unit& unit : kUnits) {
     if (text.substr(digits) != unit.name) continue;
     const absl::StatusOr<int64_t> number = ParseInteger(text.substr(0, digits));
-    if (!number.ok()) break;
-    if (*number > INT64_MAX / 1000 / unit.micros) {
+    if (digits == 0) break;
+    if (!number.ok() || *number > INT64_MAX / 1000 / unit.micros) {
       return Invalid(Quoted(text) + " exceeds the maximum duration");
     }
     return raft::Duration(*number * unit.micros);

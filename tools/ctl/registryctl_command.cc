@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "net/client.h"
 #include "net/library/endpoints.h"
 #include "net/library/print.h"
@@ -254,8 +255,9 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
            " --all` deletes them";
   }
   if (error == Error::kConflict && detail == "messages") {
-    return "discard the messages first; `registryctl messages list " + first +
-           "` shows them, and `registryctl messages discard " + first +
+    const std::string type(absl::StripSuffix(first, ".hosts"));
+    return "discard the messages first; `registryctl messages list " + type +
+           "` shows them, and `registryctl messages discard " + type +
            "` deletes them";
   }
   if (error == Error::kNotFound && detail == registry::kTypeNotHosted) {
@@ -287,7 +289,9 @@ registry::ReadReply Invocation::ReadRegistries() const {
 std::string Invocation::HintOfRegistry(const std::string& name,
                                        const registry::ReadReply& all) {
   std::vector<std::string> names;
-  for (const auto& info : all.registries) names.push_back(Shown(info.name));
+  for (const auto& info : all.registries) {
+    if (info.name != name) names.push_back(Shown(info.name));
+  }
   return Hint("", Shown(name), names);
 }
 

@@ -161,9 +161,17 @@ class MessagesCommand {
     const int code = ForEachPage([&]() -> int {
       registry::ResolveMessages part{list_.registry, {}, discard};
       for (size_t i = 0; i < keys_.size(); ++i) {
-        part.messages.push_back({keys_[i], page_.messages[i].id});
-        if (part.messages.size() < registry::kResolvedMessagesMax &&
-            i + 1 < keys_.size()) {
+        const ActorMessage& one = page_.messages[i];
+        // Any kill of a host interrupts harmless messages.
+        if (discard && list_.failing && !id_.has_value() && one.failures == 0 &&
+            !one.parked()) {
+          ++kept_;
+        } else {
+          part.messages.push_back({keys_[i], one.id});
+        }
+        if (part.messages.empty() ||
+            (part.messages.size() < registry::kResolvedMessagesMax &&
+             i + 1 < keys_.size())) {
           continue;
         }
         const registry::CommandReply reply = writer.Do(part);
@@ -287,9 +295,15 @@ class MessagesCommand {
       return;
     }
     std::printf("%s %s\n", verb, MessageCount(changed).c_str());
-    if (skipped > 0) {
+    if (kept_ > 0) {
+      std::printf(
+          "kept %s that never failed, but lost a host; to discard "
+          "those too, use --id or omit --failing\n",
+          MessageCount(kept_).c_str());
+    }
+    if (skipped > kept_) {
       std::printf("skipped %s that a host is running or has finished\n",
-                  MessageCount(skipped).c_str());
+                  MessageCount(skipped - kept_).c_str());
     }
   }
 
@@ -301,6 +315,7 @@ class MessagesCommand {
   registry::MessagePage page_;
   std::vector<std::string> keys_;  // of page_.messages
   uint64_t selected_ = 0;          // on the pages that were visited
+  uint64_t kept_ = 0;
 };
 
 }  // namespace

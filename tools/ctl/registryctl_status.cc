@@ -189,6 +189,11 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
         "synchronize the clocks\n",
         static_cast<double>(skew_ms) / 1000);
   }
+  if (newest != nullptr && StatusCounter(*newest, "messages_cautious") > 0) {
+    std::puts(
+        "hosts of an actor type have crashed while they ran messages, so only "
+        "one host at a time takes them, until a minute passes without a crash");
+  }
   const uint64_t parked =
       newest == nullptr ? 0 : StatusCounter(*newest, "messages_parked");
   if (parked > 0) {

@@ -235,6 +235,27 @@ TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
   EXPECT_EQ(Offered(again), ActorKeys{"k"});
 }
 
+TEST_F(NodeMessagesTest, AMessageBeforeParkingSharesNoHostWithASuspect) {
+  Write(a, SendToActor{"t", "k", "m"});
+  Write(a, SendToActor{"t", "l", "m"});
+  const auto take = [&](uint64_t process) {
+    Write(a, TakeMessages{"t", {{"k", process}, {"l", process}}});
+  };
+  for (uint64_t process = 1; process < kInterruptionsMax; ++process) {
+    take(process);
+    Write(a, EndProcess{process});
+    take(0);
+    world.Run(raft::Millis(process == 1 ? 10'000 : 120'000));
+  }
+  EXPECT_EQ(Page().messages.front().interruptions, kInterruptionsMax - 1);
+  const ActorKeys first = Offered(AskDue(a));
+  ASSERT_EQ(first.size(), 1U);
+  Write(a, TakeMessages{"t", {{first[0], 9}}});
+  EXPECT_FALSE(world.answered(AskDue(a)));
+  EXPECT_EQ(Offered(AskDue(b)).size(), 1U);
+  EXPECT_EQ(Page().totals.pending, 2U);
+}
+
 TEST_F(NodeMessagesTest, UnappliedMessagesCountTowardTheLimits) {
   for (int i = 0; i < 100; ++i) {
     Ask(a, SendToActor{"t", "k", "m", std::string(kValueBytesMax, 'r')});

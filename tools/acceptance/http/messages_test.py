@@ -110,7 +110,9 @@ class MessagesTest(HttpCase):
     def test_drop_and_export_mention_messages(self):
         name = self.registry
         self.cluster.ctl("send", name, "k", "m", "--delay=1h")
-        self.assertIn("messages discard", self.cluster.ctl("drop", name, code=1))
+        for registry in name, f"{name}.hosts":
+            hint = self.cluster.ctl("drop", registry, code=1)
+            self.assertIn(f"messages discard {name}`", hint)
         refusal = self.refused(409, "conflict", "DELETE", f"registries/{name}")
         self.assertIn("messages or timers", refusal["title"])
         until(lambda: all(self.counts_messages(node) for node in "123"))
