@@ -338,15 +338,13 @@ TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
   Play(150'000, [&](int ms) {
     totals = Totals();
     if (ms != 0) return;
-    Send({.registry = "t",
-          .key = "k",
-          .request = "poison",
-          .delay = raft::Millis(1'000)});
-    for (int i = 0; i < 5; ++i) SendAt(ms, "k", 1'000);
+    for (int i = 0; i < 20; ++i) SendAt(ms, "k");
+    Send({.registry = "t", .key = "k", .request = "poison"});
   });
   EXPECT_EQ(crashes, 3);
   EXPECT_EQ(totals.parked, 1U);
   ExpectDoneWithin(30'000);
+  EXPECT_GT(effects.back().ms, 5'000) << "they shared no delivery with it";
 }
 
 // After the first two crashes, each host has restarted before the next crashes.
