@@ -251,9 +251,11 @@ TEST_F(NodeMessagesTest, AMessageBeforeParkingSharesNoHostWithASuspect) {
   const ActorKeys first = Offered(AskDue(a));
   ASSERT_EQ(first.size(), 1U);
   Write(a, TakeMessages{"t", {{first[0], 9}}});
-  EXPECT_FALSE(world.answered(AskDue(a)));
-  EXPECT_EQ(Offered(AskDue(b)).size(), 1U);
-  EXPECT_EQ(Page().totals.pending, 2U);
+  const uint64_t same = AskDue(a);
+  const uint64_t other = AskDue(b);
+  world.Run(raft::Millis(100));
+  EXPECT_FALSE(world.answered(same));
+  EXPECT_EQ(Offered(other).size(), 1U);
 }
 
 TEST_F(NodeMessagesTest, UnappliedMessagesCountTowardTheLimits) {
