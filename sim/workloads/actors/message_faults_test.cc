@@ -220,6 +220,7 @@ TEST_F(Isolation, ActorsLeaveAHostThatTakesNoMessages) {
     if (ms >= 1'000 && ms < 1'200) SendAt(ms, Key(ms - 1'000));
   });
   ExpectDoneWithin(11'000);
+  ASSERT_FALSE(effects.empty());
   EXPECT_GT(effects.back().ms, 10'000);
 }
 
@@ -344,6 +345,7 @@ TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
   EXPECT_EQ(crashes, 3);
   EXPECT_EQ(totals.parked, 1U);
   ExpectDoneWithin(30'000);
+  ASSERT_FALSE(effects.empty());
   EXPECT_GT(effects.back().ms, 5'000) << "they shared no delivery with it";
 }
 
