@@ -285,12 +285,14 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
       type.examine_at = view.now + kExamineInterval;
       Examination(view, id, &type).Run();
     }
-    const auto done = std::ranges::stable_partition(
-        type.waiting, [&view](const Request& request) {
-          return request.offered.empty() && view.now < request.until;
-        });
-    std::ranges::move(done, std::back_inserter(answered));
-    type.waiting.erase(done.begin(), done.end());
+    for (auto next = type.waiting.begin(); next != type.waiting.end();) {
+      if (next->offered.empty() && view.now < next->until) {
+        ++next;
+        continue;
+      }
+      answered.push_back(std::move(*next));
+      next = type.waiting.erase(next);
+    }
     for (Request& request : type.waiting) {
       if (view.leases.leading() && !state.HasSession(request.asked.session)) {
         request.until = std::min(request.until, view.now + kEndedSessionWait);
