@@ -86,6 +86,18 @@ void InheritOwner(int file, int directory, const char* name) {
   }
 }
 
+// After fstat has read a file's times, Linux updates them at the next write,
+// and a sync may then write the inode too. Some sandboxes forbid statx.
+bool IsDeleted(int file) {
+  struct statx links;
+  if (statx(file, "", AT_EMPTY_PATH, STATX_NLINK, &links) == 0 &&
+      (links.stx_mask & STATX_NLINK) != 0) {
+    return links.stx_nlink == 0;
+  }
+  struct stat info;
+  return fstat(file, &info) == 0 && info.st_nlink == 0;
+}
+
 // Owns a descriptor. Errors of close are not looked at: whatever had to be
 // durable was synced before.
 class Descriptor {
@@ -152,9 +164,7 @@ class PosixFile : public File {
     // failure at all means that the state of the dirty pages is unknown.
     if (fdatasync(fd_.get()) != 0) return Failed("fdatasync", path_, errno);
     // A restart would not find what was written to a deleted segment.
-    struct stat info;
-    if (path_.find("/wal/") != std::string::npos &&
-        fstat(fd_.get(), &info) == 0 && info.st_nlink == 0) {
+    if (path_.find("/wal/") != std::string::npos && IsDeleted(fd_.get())) {
       return absl::UnknownError(path_ +
                                 " was deleted or replaced while in use");
     }

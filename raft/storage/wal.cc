@@ -49,8 +49,8 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Start(
 
 // What the old segment did not use is given back only when there is a new one.
 // That is not full at once:
-//   the last batch has 1 MiB, the disk 1.1 MiB; the segment takes that batch, and
-//   nothing more; the next one needs 16 MiB; nobody can be elected
+//   the last batch has 1 MiB, the disk 1.1 MiB; the segment takes that batch,
+//   and nothing more; the next one needs 16 MiB; nobody can be elected
 absl::Status Wal::StartSmaller(const SegmentHeader& header,
                                std::span<const Persist> first_batch) {
   absl::Status status;
@@ -209,12 +209,15 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
 // when it reaches into blocks never written before, goes on with zeros for a
 // stretch. Preallocated blocks must be marked as written in the file system's
 // own journal at their first sync, which makes that sync slower by a third;
-// this way one sync in many pays for all of them.
+// this way one sync in several pays for all of them. The stretch is a small
+// multiple of the batch, so that this sync is not much slower than the others.
 void Wal::PadAndZeroAhead(uint64_t begin) {
+  constexpr uint64_t kBatchesAhead = 6;
   buffer_.resize(RoundUp(buffer_.size(), options_.block_bytes), '\0');
   const uint64_t end = begin + buffer_.size();
   if (end <= zeroed_) return;
-  zeroed_ = std::min(size_, end + options_.zero_ahead_bytes);
+  zeroed_ = std::min({size_, end + options_.zero_ahead_bytes,
+                      end + kBatchesAhead * buffer_.size()});
   buffer_.resize(zeroed_ - begin, '\0');
 }
 
