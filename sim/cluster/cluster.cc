@@ -323,7 +323,12 @@ void Cluster::RunTurn(uint32_t node) {
   bool goes_on = true;
   while (goes_on) {
     ++effects_.turns;
-    replica.OnTime(running.turns.Read());
+    const raft::Time before = running.turn_time;
+    replica.OnTime(running.turn_time = running.turns.Read());
+    // A real host reads the wall clock in the first turn after a jump.
+    if (running.turn_time > before + registry::kClockReadingInterval) {
+      running.wall_clock_due = Instant();
+    }
     if (options_.wall_clocks) ReadWallClock(node);
     if (applicant != nullptr) applicant->OnTime(running.turns.Read());
     const size_t left = inbox.size() - next;

@@ -133,6 +133,7 @@ struct Cluster::Node {
   uint64_t crashes = 0;
   uint64_t clocks = 0;
   Instant wall_clock_due;
+  raft::Time turn_time;  // on its own monotonic clock
   std::set<raft::NodeId> clocks_heard;  // in this life
   bool clock_lost = false;  // the machine lost power: another clock follows
   uint64_t file_operations_done = 0;
