@@ -145,7 +145,11 @@ HttpClients::Entry* HttpClients::FindOrAdd(const std::string& secret) {
   if (!IsVerified(sha256) && !Evict(/*adds_unverified=*/true)) return nullptr;
   Entry& entry = entries_[secret];
   entry.sha256 = std::move(sha256);
-  entry.client = std::make_unique<AsyncClient>(loop_, options_, gate_,
+  registry::ClientOptions options = options_;
+  // The leader checks of all accounts would be a burst of unpaced handshakes.
+  if (gate_ != nullptr && !secret.empty())
+    options.leader_check = raft::Duration();
+  entry.client = std::make_unique<AsyncClient>(loop_, std::move(options), gate_,
                                                SecretToSend(secret));
   entry.number = ++last_entry_;
   entry.client->link().SetObserver(

@@ -144,7 +144,10 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
   if (event.link == check_.link) {
     check_.link = LinkId();
-    check_.next = now_ + options_.backoff_min;
+    // The pause grows with the leader's silence.
+    const raft::Duration silence = now_ - std::min(now_, LeaderSilentSince());
+    check_.next =
+        now_ + options_.backoff_min + raft::Duration(silence.value() / 4);
     CloseLeaderCheck(effects);
   }
   LaneState* lane = LaneOf(event.link);

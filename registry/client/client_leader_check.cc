@@ -44,7 +44,8 @@ void Client::CheckLeader(ClientEffects* effects) {
   CloseLeaderCheck(effects);  // That member is silent too.
   std::vector<std::string> others = command_lane().route.addresses();
   std::erase(others, command_lane().route.address());
-  check_.next = now_ + options_.leader_check.value_or(raft::Duration());
+  // Each dial gets twice the time of the one before.
+  check_.next = now_ + (now_ - LeaderSilentSince());
   if (others.empty()) return;
   check_.link = ++last_link_;
   check_.close_at = now_ + kLeaderCheckLingers;
@@ -71,20 +72,31 @@ void Client::OnLeaderNamed(const ClientResponse& response,
   check_.next =
       now_ +
       raft::Duration((now_ - since).value() / kLeaderChecksPerSilence + 1);
-  if (check_.first_named.first != since) {
-    check_.first_named = {since, status->leader};
-  }
   const auto& members = status->members;
   const auto leader =
       std::ranges::find(members, status->leader, &MemberStatus::node);
   const std::string silent = command_lane().route.address();
   const auto linked =
       std::ranges::find(members, silent, &MemberStatus::client_address);
-  // Behind an alias, only a change of the leader shows that it is another node.
+  // Behind an alias, only a later term shows that the leader is another node.
+  if (check_.first_named.first != since) {
+    check_.first_named = {since, status->leader};
+    if (linked == members.end()) {
+      check_.followed = std::max(check_.followed, status->term);
+    }
+  }
   const raft::NodeId suspect =
       linked != members.end() ? linked->node : check_.first_named.second;
-  if (leader == members.end() || leader->node == suspect ||
-      leader->client_address.empty() || status->term <= check_.followed) {
+  if (status->leader == suspect && suspect.valid()) {
+    check_.followed = std::max(check_.followed, status->term);
+  }
+  // Such a request cannot be repeated, and may itself have changed the leader.
+  const auto is_about_cluster = [](const auto& call) {
+    return call.second.maybe_done && IsAboutCluster(call.second.body);
+  };
+  if (leader == members.end() || leader->client_address.empty() ||
+      status->term <= check_.followed ||
+      std::ranges::any_of(calls_, is_about_cluster)) {
     return;
   }
   check_.followed = status->term;

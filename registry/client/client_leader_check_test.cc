@@ -94,6 +94,24 @@ TEST_F(LeaderCheckTest, ASlowLeaderKeepsItsRequests) {
   EXPECT_EQ(hand.ResultOf(1), Error::kOk);
 }
 
+TEST_F(LeaderCheckTest, AnOutdatedMemberDoesNotSendTheClientBack) {
+  RunWithLeader(leader, raft::Term(6), hand.now + Millis(400));
+  RunWithLeader(Follower(), raft::Term(5), hand.now + Millis(400));
+  EXPECT_TRUE(hand.closes.empty());
+}
+
+TEST_F(LeaderCheckTest, RefusedDialsBackOff) {
+  for (const Time end = hand.now + Millis(2'000); hand.now < end;) {
+    hand.RunTo(hand.now + Millis(1));
+    if (hand.link != leader_link &&
+        std::exchange(opened, hand.link) != hand.link) {
+      hand.Step(LinkClosed{hand.link});
+    }
+  }
+  EXPECT_GT(hand.dials.size(), 3U);
+  EXPECT_LT(hand.dials.size(), 12U);
+}
+
 TEST_F(LeaderCheckTest, APromptLeaderCausesNoCheck) {
   hand.RunTo(hand.now + Millis(200));
   hand.Answer(command, CommandReply{});

@@ -141,7 +141,8 @@ def durable(settings: Settings) -> None:
         "in turn. Requests and responses have a few bytes, and every write changes one "
         "byte of an incompressible state. An activation is a new caller's first read "
         "of a stored, inactive actor. In etcd, an update reads a key and writes it if "
-        "it is unchanged; the callers share one connection, and never conflict."
+        "it is unchanged; the callers share one connection and never conflict, and the "
+        "history is compacted before each sample."
     )
     report.comparisons(rates)
     report.paragraph(

@@ -111,11 +111,13 @@ func runCaller(id int, client pb.KVClient, lease int64, begin time.Time) (latenc
 			continue
 		}
 		now := time.Now()
-		if now.Sub(begin) > *duration {
-			return latencies
-		}
-		if now.After(begin) {
+		ended := now.Sub(begin) > *duration
+		// A pause that lasts beyond the end must not disappear.
+		if now.After(begin) && (!ended || *rate > 0 || *signal != 0) {
 			latencies = append(latencies, int(now.Sub(start).Microseconds()))
+		}
+		if ended {
+			return latencies
 		}
 		start = now
 	}
@@ -138,6 +140,11 @@ func main() {
 		grant := &pb.LeaseGrantRequest{TTL: 86400}
 		leases = append(leases, must(pb.NewLeaseClient(connection).LeaseGrant(ctx, grant)).ID)
 		clients = append(clients, pb.NewKVClient(connection))
+	}
+	if *updateKeys > 0 {
+		// RaRegistry keeps no old versions either. An empty etcd refuses this.
+		latest := must(clients[0].Range(ctx, &pb.RangeRequest{Key: []byte("actor")})).Header
+		clients[0].Compact(ctx, &pb.CompactionRequest{Revision: latest.Revision, Physical: true})
 	}
 	begin := time.Now().Add(*warmup)
 	if *signal != 0 {

@@ -87,6 +87,7 @@ class Etcd:
                 settings.etcd.server,
                 *(f"--name=n{n}", f"--initial-cluster={members}", "--log-level=error"),
                 *("--heartbeat-interval=50", "--election-timeout=300"),  # as ours
+                f"--quota-backend-bytes={8 << 30}",
                 f"--listen-client-urls={urls[n]}",
                 f"--advertise-client-urls={urls[n]}",
                 f"--listen-peer-urls={urls[n + 3]}",
