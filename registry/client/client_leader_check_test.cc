@@ -112,6 +112,19 @@ TEST_F(LeaderCheckTest, RefusedDialsBackOff) {
   EXPECT_LT(hand.dials.size(), 12U);
 }
 
+TEST(LeaderCheck, AProgramWithOneEndpointLearnsTheOthersAtOnce) {
+  ClientOptions options = WithLeaderCheck(Options());
+  options.endpoints.resize(1);
+  options.is_program = options.learn_members = true;
+  options.open_session = false;
+  Hand hand(options);
+  hand.Start(1, ReadOperation(Lookup{"r", "k"}));
+  hand.Open();
+  EXPECT_TRUE(std::ranges::any_of(hand.requests, [](const ClientRequest& one) {
+    return std::holds_alternative<StatusRequest>(one.body);
+  }));
+}
+
 TEST_F(LeaderCheckTest, APromptLeaderCausesNoCheck) {
   hand.RunTo(hand.now + Millis(200));
   hand.Answer(command, CommandReply{});

@@ -89,7 +89,12 @@ raft::Time Client::MembersDue() const {
 
 // Not over the link of a program's sessions, if there is another one: see Lane.
 void Client::AskForMembers(ClientEffects* effects) {
-  if (members_due_ == raft::Time()) members_due_ = now_ + kMembersFirst;
+  // A program with one endpoint could otherwise not leave a failed leader.
+  const bool at_once = options_.is_program && options_.endpoints.size() == 1 &&
+                       options_.leader_check > raft::Duration();
+  if (members_due_ == raft::Time()) {
+    members_due_ = at_once ? now_ : now_ + kMembersFirst;
+  }
   if (MembersDue() > now_) return;
   for (LaneState* lane : {&lanes_[1], &lanes_[0], &lanes_[2]}) {
     if (!lane->route.Ready(now_) || lane->leave.has_value()) continue;

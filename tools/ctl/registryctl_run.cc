@@ -265,6 +265,15 @@ int RunWait(Invocation* ctl) {
         return kDone;
       }
     } else if (net::Now() >= until) {
+      // A watch that has lost the cluster is as silent as an unchanged name.
+      net::BlockingClient client({.client = options});
+      const registry::ReadReply last =
+          ctl->Read(&client, registry::Count{ctl->word(0), ctl->word(1)});
+      if (last.error != Error::kOk && last.error != Error::kNotFound) {
+        return ctl->Report(last.error, last.detail);
+      }
+      complete = (last.count == 0) != gone;
+      if (!complete) continue;  // The watch is about to report the change.
       return gone ? ctl->Report(Error::kAlreadyRegistered, "key",
                                 holders.begin()->second)
                   : ctl->Report(Error::kNotFound, missing ? "registry" : "key");

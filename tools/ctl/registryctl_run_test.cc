@@ -77,6 +77,15 @@ TEST_F(RunTest, TheNameIsThereWhileTheCommandRuns) {
   EXPECT_EQ(Run({"run", "services", "web", "x"}), 125);
 }
 
+TEST_F(RunTest, AWaitThatLosesTheClusterDoesNotClaimThatTheNameIsFree) {
+  const Child wait = Start({"wait", "missing", "web", "--timeout=3s"});
+  while (Read("errors").find("still waiting") == std::string::npos) {
+    usleep(1'000);
+  }
+  cluster_.reset();
+  EXPECT_EQ(wait->Wait(), 3);
+}
+
 TEST_F(RunTest, ReplicasShareANameOfADuplicateRegistry) {
   ASSERT_EQ(Run({"create", "pool", "--kind=duplicate"}), 0);
   std::string out;
