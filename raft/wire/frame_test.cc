@@ -133,7 +133,7 @@ TEST(FrameTest, NamesTheReason) {
   EXPECT_EQ(DecodeWhole(FrameWith(0, 4, UINT32_MAX)).error,
             FrameError::kFrameTooLarge);
   EXPECT_EQ(DecodeWhole(FrameWith(8, 2, 0)).error, FrameError::kUnknownType);
-  EXPECT_EQ(DecodeWhole(FrameWith(8, 2, 8)).error, FrameError::kUnknownType);
+  EXPECT_EQ(DecodeWhole(FrameWith(8, 2, 9)).error, FrameError::kUnknownType);
   EXPECT_EQ(DecodeWhole(FrameWith(10, 2, 1)).error, FrameError::kBadFlags);
   EXPECT_EQ(DecodeWhole(FrameWith(12, 4, 1)).error, FrameError::kBadGroup);
   EXPECT_EQ(DecodeWhole("GET / HTTP/1.1\r\n\r\n").error,
