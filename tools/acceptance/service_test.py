@@ -126,7 +126,10 @@ class ServiceTest(unittest.TestCase):
             pass
         wanted = set(re.findall(r"raregistry_\w+", pathlib.Path(ALERTS).read_text()))
         self.assertGreater(len(wanted), 8)
-        self.assertEqual({name for name in wanted if name not in text}, set())
+        # These exist only for a type that has messages.
+        per_type = "messages_failing messages_parked message_longest_wait_seconds"
+        missing = {name for name in wanted if name not in text}
+        self.assertEqual(missing, {f"raregistry_{name}" for name in per_type.split()})
 
 
 if __name__ == "__main__":

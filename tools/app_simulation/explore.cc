@@ -33,6 +33,7 @@ constexpr int kNodesMax = 7;
 constexpr int64_t kShrinkBudget = 2'500 * kSecond;
 // A fault may be needed only for the luck of one seed.
 constexpr uint64_t kOtherSeeds = 3;
+constexpr uint32_t kOtherMoments = 8;
 
 // Other tracers, such as strace, would not survive the trap at the failure.
 bool IsDebugged() {
@@ -210,12 +211,17 @@ void Explorer::Shrink() {
     return Try(without(begin, end));
   });
   for (size_t i = count(); i-- > 0 && count() > 1;) {
-    Scenario candidate = without(i, i + 1);
-    for (uint64_t tries = 0; tries < kOtherSeeds; ++tries) {
-      ++candidate.seed;
-      if (Try(candidate)) {
-        break;
-      }
+    const Scenario fewer = without(i, i + 1);
+    bool removed = false;
+    for (Scenario other = fewer;
+         !removed && ++other.seed <= fewer.seed + kOtherSeeds;) {
+      removed = Try(other);
+    }
+    // It may also have moved the moment at which the last fault strikes.
+    Scenario moved = fewer;
+    uint32_t& sends = moved.faults.back().after_sends;
+    for (sends = 1; !removed && sends <= kOtherMoments; ++sends) {
+      removed = Try(moved);
     }
   }
 }
