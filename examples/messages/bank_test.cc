@@ -16,6 +16,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr int kAccounts = 4;
+constexpr int64_t kTotal = 400;
 
 Payment PaymentOf(uint64_t to, int64_t amount) {
   Payment payment;
@@ -73,10 +74,10 @@ void KeepsItsMoney(raregistry::simulation::World& world) {
   world.RunWithFaults(seconds(20));
   teller.Stop();
   // A deposit that two crashes have interrupted waits for up to two minutes.
-  for (int i = 0; i < 20 && Total(accounts) != kAccounts * 100; ++i) {
+  for (int i = 0; i < 20 && Total(accounts) != kTotal; ++i) {
     std::this_thread::sleep_for(seconds(10));
   }
-  EXPECT_EQ(Total(accounts), kAccounts * 100);
+  EXPECT_EQ(Total(accounts), kTotal);
 }
 
 TEST(Bank, KeepsItsMoney) {

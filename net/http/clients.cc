@@ -147,8 +147,9 @@ HttpClients::Entry* HttpClients::FindOrAdd(const std::string& secret) {
   entry.sha256 = std::move(sha256);
   registry::ClientOptions options = options_;
   // The leader checks of all accounts would be a burst of unpaced handshakes.
-  if (gate_ != nullptr && !secret.empty())
+  if (gate_ != nullptr && !secret.empty()) {
     options.leader_check = raft::Duration();
+  }
   entry.client = std::make_unique<AsyncClient>(loop_, std::move(options), gate_,
                                                SecretToSend(secret));
   entry.number = ++last_entry_;

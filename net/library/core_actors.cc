@@ -94,7 +94,7 @@ Answer Core::StoreMessage(const registry::SendToActor& send) {
   constexpr raft::Duration kPause = raft::Millis(50);
   constexpr raft::Duration kLastAttempt = raft::Millis(250);
   if (invalid_.code != Code::kOk) return invalid_;
-  const Answer wrong = CheckSend(send, RunningActor::InDurableHandler());
+  Answer wrong = CheckSend(send, RunningActor::InDurableHandler());
   if (wrong.code != Code::kOk) return wrong;
   const raft::Time deadline = DeadlineOfWait(INT64_MAX);
   while (true) {

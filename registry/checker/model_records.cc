@@ -18,7 +18,7 @@ std::optional<std::string> Patched(const std::string& base,
   bool valid = true;
   const auto number = [&] {
     size_t value = 0;
-    for (size_t weight = 1; weight <= 128 * 128 && at < patch.size();
+    for (size_t weight = 1; weight <= size_t{128} * 128 && at < patch.size();
          weight *= 128) {
       const auto byte = static_cast<uint8_t>(patch[at++]);
       value += byte % 128 * weight;

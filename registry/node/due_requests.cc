@@ -176,8 +176,9 @@ class DueRequests::Examination {
     };
     for (Request* host : hosts_) {
       if (host->asked.session == holder->pid().session) {
-        if (MayGet(*host, first.interruptions))
+        if (MayGet(*host, first.interruptions)) {
           Offer(host, actor(), first.interruptions);
+        }
         return;
       }
     }

@@ -127,9 +127,9 @@ Failure Node::RefusalForBacklogs(const Command& command) const {
 // A backlog is charged to the type at which its chain began. A limit on every
 // queue would deadlock two full actors that send to each other.
 Failure Node::RefusalForMessages(const Command& command) const {
-  const Failure accepted{Error::kOk};
-  const Failure full{Error::kNoSpace, std::string(kDiskFull)};
-  const Failure of_origin = TooMany("that began at one type fill the memory");
+  Failure accepted{Error::kOk};
+  Failure full{Error::kNoSpace, std::string(kDiskFull)};
+  Failure of_origin = TooMany("that began at one type fill the memory");
   const auto uses = [this](Revision origin, uint64_t percent) {
     return ExceedsShare(state_.messages().BytesFrom(origin), percent);
   };

@@ -85,8 +85,9 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   }
   // Without TYPE.hosts, nothing could send to the type.
   std::string_view type = operation.registry;
-  if (type.ends_with(kActorHostsSuffix))
+  if (type.ends_with(kActorHostsSuffix)) {
     type.remove_suffix(kActorHostsSuffix.size());
+  }
   if (messages_.Has(registry->created()) ||
       messages_.Has(CreatedOf(type).value_or(Revision()))) {
     return Reply(at.index, Error::kConflict, "messages");

@@ -29,7 +29,7 @@ void Cluster::ReadWallClock(uint32_t node) {
   int64_t error_us = Draws(options_.seed, Stream::kWallClock, node, 0)
                          .Between(-kWallClockSkewUs, kWallClockSkewUs);
   Draws draws(options_.seed, Stream::kWallClock);
-  if (draws.Below(2 * size()) == node) {
+  if (draws.Below(uint64_t{2} * size()) == node) {
     const int64_t jumps = draws.Chance(500'000) ? now.value() / 2'500'000 : 0;
     const int64_t errors_s[] = {-86'400, -20, 0, 20, 3'600};
     error_us +=

@@ -53,8 +53,8 @@ def _pause_ms(settings: Settings, fault: signal.Signals) -> float:
 
 def _etcd_pause_ms(settings: Settings, fault: signal.Signals) -> float:
     with contextlib.ExitStack() as stack:
-        etcd = Etcd(stack, settings)
-        return etcd.measure(1, 1, signal=fault.value, duration="2s").gap_ms
+        sample = Etcd(stack, settings).measure(1, 1, signal=fault.value, duration="2s")
+    return sample.gap_ms
 
 
 def failover(settings: Settings) -> list[Comparison]:

@@ -79,9 +79,7 @@ TEST_F(RunTest, TheNameIsThereWhileTheCommandRuns) {
 
 TEST_F(RunTest, AWaitThatLosesTheClusterDoesNotClaimThatTheNameIsFree) {
   const Child wait = Start({"wait", "missing", "web", "--timeout=3s"});
-  while (Read("errors").find("still waiting") == std::string::npos) {
-    usleep(1'000);
-  }
+  sleep(1);
   cluster_.reset();
   EXPECT_EQ(wait->Wait(), 3);
 }

@@ -21,7 +21,7 @@ namespace {
 class MessageHistory {
  public:
   // Counts results and situations in `seen`.
-  MessageHistory(uint64_t seed, std::map<std::string, int>* seen)
+  MessageHistory(uint64_t seed, std::map<std::string, uint64_t>* seen)
       : seed_(seed), seen_(*seen) {
     machine_.Apply(raft::Entry{
         .index = raft::Index(1),
@@ -290,7 +290,7 @@ class MessageHistory {
 
   uint64_t seed_;
   uint64_t draws_ = 0;
-  std::map<std::string, int>& seen_;
+  std::map<std::string, uint64_t>& seen_;
   StateMachine machine_;
   checker::Model model_;
   ClusterTime now_{int64_t{1} << 50};
@@ -304,7 +304,7 @@ class MessageHistory {
 };
 
 TEST(MessageModel, RepliesAndSnapshotsMatchTheModel) {
-  std::map<std::string, int> seen;
+  std::map<std::string, uint64_t> seen;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     MessageHistory history(seed, &seen);

@@ -261,13 +261,15 @@ TEST(MessageStoreTest, AWaitingTimerCountsAboutItsHeapUse) {
                .kind = ActorMessage::Kind::kTimer,
                .source = "expire",
                .method = "Expire",
-               .due = ClusterTime(1 + raft::Mix(1, i) % 1'000'000'000)});
+               .due = ClusterTime(
+                   static_cast<int64_t>(1 + raft::Mix(1, i) % 1'000'000'000))});
   }
   const uint64_t used = (mallinfo2().uordblks - before) / kTimers;
   if (used == 0) GTEST_SKIP() << "another allocator is in use";
   RecordProperty("bytes_per_timer", std::to_string(used));
   EXPECT_LE(used, 400U);
-  EXPECT_NEAR(store.bytes() / kTimers, used, used / 10);
+  EXPECT_GE(store.bytes() / kTimers, used - used / 10);
+  EXPECT_LE(store.bytes() / kTimers, used + used / 10);
 }
 
 }  // namespace

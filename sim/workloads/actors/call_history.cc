@@ -57,8 +57,9 @@ std::vector<uint64_t> CallHistory::CallsOf(
     const registry::SaveRecord& save) const {
   std::vector<uint64_t> numbers;
   for (const registry::SavedCall& call : save.calls) {
-    if (!call.failed)
+    if (!call.failed) {
       numbers.push_back(numbers_.at({call.session, call.sequence}));
+    }
   }
   return numbers;
 }

@@ -29,8 +29,9 @@ class ScriptTest : public testing::Test, protected MessageScript {
   void ExpectDoneWithin(int limit_ms) {
     int done = 0;
     for (const Effect& effect : effects) {
-      if (effect.request.empty() || std::isdigit(effect.request[0]) == 0)
+      if (effect.request.empty() || std::isdigit(effect.request[0]) == 0) {
         continue;
+      }
       ++done;
       const int late_ms = effect.ms - std::stoi(effect.request);
       ASSERT_LE(late_ms, limit_ms) << effect.key << " at " << effect.request;
@@ -72,8 +73,9 @@ TEST_F(NoLostWakeup, MoreActorsThanOneOfferHolds) {
   hosts.resize(2);
   Play(4'000, [this](int ms) {
     if (ms < 300) SendAt(ms, Key(ms), 2'000 - ms);
-    for (int i = 1; i < 10 && ms < 300; ++i)
+    for (int i = 1; i < 10 && ms < 300; ++i) {
       SendAt(ms, Key(ms + i), 2'000 - ms);
+    }
   });
   ExpectDoneWithin(1'000);
 }

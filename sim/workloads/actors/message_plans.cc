@@ -22,8 +22,9 @@ registry::OutgoingMessage MessagePlans::Draw(const std::string& key,
                                 .method = method,
                                 .request = std::to_string(number)};
   if (draws->Chance(30'000)) out.request.append(2'000, ' ');
-  if (draws->Chance(150'000))
+  if (draws->Chance(150'000)) {
     out.delay = raft::Millis(draws->Between(1, 1'500));
+  }
   return out;
 }
 

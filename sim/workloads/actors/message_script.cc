@@ -212,7 +212,7 @@ class MessageScript::Workload : public ProgramWorkload {
         return;
       }
       (*tick)(Ms());
-      world->scheduler->After(kTickMs * 1'000, event);
+      world->scheduler->After(kTickMs * int64_t{1'000}, event);
     };
   }
 

@@ -67,8 +67,9 @@ void RecordRules::OnAccepted(const registry::Command& command,
   }
   counts_.of_several_calls += save.calls.size() > 1;
   counts_.deleting += save.value == "";
-  if (++counts_.committed % 32 == 1)
+  if (++counts_.committed % 32 == 1) {
     CheckAccounting(command, /*of_message=*/false);
+  }
   if (counts_.committed % 32 == 2 && !save.messages.empty()) {
     CheckAccounting(command, /*of_message=*/true);
   }
