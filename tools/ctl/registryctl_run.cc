@@ -243,16 +243,17 @@ int RunWait(Invocation* ctl) {
   bool told = false;
   bool missing = false;    // the registry, by the last news
   bool not_found = false;  // ... by the answer whose news come next
+  raft::Time answer_by = begun + patience;
+  registry::Failure hindered{Error::kUnavailable};
   while (true) {
-    const raft::Time until = complete && timeout.has_value()
-                                 ? begun + *timeout
-                                 : raft::Time::Never();
+    const raft::Time until = !timeout.has_value() ? raft::Time::Never()
+                             : complete           ? begun + *timeout
+                                                  : answer_by;
     const auto [news, failure] = names.Next(until);
     if (failure.has_value()) {
+      hindered = *failure;
       not_found = failure->error == Error::kNotFound;
-      const bool late =
-          !complete && timeout.has_value() && net::Now() - begun >= patience;
-      if (!not_found && (late || ExitCodeOf(failure->error) == kRefused)) {
+      if (!not_found && ExitCodeOf(failure->error) == kRefused) {
         return ctl->Report(failure->error, failure->detail);
       }
       if (!std::exchange(told, true)) SayStillWaiting(*ctl, *failure);
@@ -264,15 +265,18 @@ int RunWait(Invocation* ctl) {
         PrintHolders(*ctl, news->revision, holders);
         return kDone;
       }
-    } else if (net::Now() >= until) {
+    } else if (!complete) {
+      return ctl->Report(hindered.error, hindered.detail);
+    } else {
       // A watch that has lost the cluster is as silent as an unchanged name.
       net::BlockingClient client({.client = options});
       const registry::ReadReply last =
-          ctl->Read(&client, registry::Count{ctl->word(0), ctl->word(1)});
+          client.Read(registry::Count{ctl->word(0), ctl->word(1)});
       if (last.error != Error::kOk && last.error != Error::kNotFound) {
         return ctl->Report(last.error, last.detail);
       }
       complete = (last.count == 0) != gone;
+      answer_by = net::Now() + kWait;
       if (!complete) continue;  // The watch is about to report the change.
       return gone ? ctl->Report(Error::kAlreadyRegistered, "key",
                                 holders.begin()->second)
