@@ -1,6 +1,7 @@
 // Reads a file as `registryd restore` reads a backup. Checksums would keep a
 // fuzzer out of the state's decoder, so the input is also read as the content
-// of a file whose checksums are correct.
+// of a file whose checksums are correct, and likewise as each small file of a
+// data directory.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -11,10 +12,15 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/base/check.h"
+#include "raft/storage/format/disk_record.h"
+#include "raft/storage/format/head_checksum.h"
+#include "raft/storage/format/identity.h"
+#include "raft/storage/format/little_endian.h"
 #include "raft/storage/format/snapshot_format.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/snapshot_reader.h"
 #include "registry/ports/snapshot_worker.h"
+#include "registry/recovery/recovery_record.h"
 
 namespace raregistry::registry {
 namespace {
@@ -89,10 +95,39 @@ void FuzzBackup(std::string_view bytes) {
   }
 }
 
+// The files share a header: magic, version, checksum and size.
+template <typename Record, typename Decode>
+void FuzzSmallFile(std::string_view bytes, std::string (*encode)(const Record&),
+                   Decode decode) {
+  namespace storage = raft::storage;
+  constexpr size_t kMagicBytes = 8;
+  constexpr size_t kSizeAt = 16;
+  decode(bytes).IgnoreError();
+  if (bytes.size() < kSizeAt + sizeof(uint32_t)) return;
+  std::string file(bytes);
+  file.replace(0, kMagicBytes, encode(Record()), 0, kMagicBytes);
+  storage::PutAt<uint32_t>(kSizeAt, static_cast<uint32_t>(file.size()), &file);
+  storage::PutAt<uint32_t>(storage::kHeadChecksumAt,
+                           storage::HeadChecksum(file), &file);
+  const absl::StatusOr<Record> record = decode(file);
+  if (record.ok()) CHECK(decode(encode(*record)) == record);
+}
+
+void FuzzSmallFiles(std::string_view bytes) {
+  namespace storage = raft::storage;
+  FuzzSmallFile(bytes, EncodeRecoveryRecord, DecodeRecoveryRecord);
+  FuzzSmallFile(bytes, storage::EncodeDiskRecord, storage::DecodeDiskRecord);
+  FuzzSmallFile(bytes, storage::EncodeIdentity, [](std::string_view file) {
+    return storage::DecodeIdentity(file);
+  });
+}
+
 }  // namespace
 }  // namespace raregistry::registry
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  raregistry::registry::FuzzBackup({reinterpret_cast<const char*>(data), size});
+  const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  raregistry::registry::FuzzBackup(bytes);
+  raregistry::registry::FuzzSmallFiles(bytes);
   return 0;
 }

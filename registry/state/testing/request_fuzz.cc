@@ -12,12 +12,44 @@
 
 #include "raft/base/check.h"
 #include "raft/base/version.h"
+#include "registry/protocol/record_patch.h"
 #include "registry/state/state_machine.h"
 #include "registry/wire/command_codec.h"
+#include "registry/wire/fast_codec.h"
+#include "registry/wire/generated_codec.h"
 #include "registry/wire/protocol_codec.h"
 
 namespace raregistry::registry {
 namespace {
+
+template <typename Message>
+void FuzzFastDecode(std::string_view payload) {
+  Message fast;
+  if (!FastDecode(payload, &fast)) return;
+  Message generated;
+  CHECK(GeneratedDecode(payload, &generated));
+  CHECK(fast == generated);
+}
+
+// The payload is read as a patch, and as the value that a patch must produce.
+void FuzzPatch(std::string_view base, std::string_view payload) {
+  if (const auto patched = ApplyPatch(base, payload)) {
+    CHECK_EQ(patched->size(), PatchedSize(payload));
+  }
+  if (const auto patch = MakePatch(base, payload)) {
+    CHECK(ApplyPatch(base, *patch) == payload);
+  }
+}
+
+void FuzzClockReading(std::string_view payload) {
+  ClusterTime reading;
+  if (!DecodeClockReading(payload, &reading)) return;
+  std::string encoded;
+  EncodeClockReading(reading, &encoded);
+  ClusterTime again;
+  CHECK(DecodeClockReading(encoded, &again));
+  CHECK(again == reading);
+}
 
 void FuzzResponse(std::string_view payload) {
   ClientResponse response;
@@ -91,10 +123,17 @@ StateMachine PreparedState() {
 
 void FuzzPayloads(std::string_view bytes) {
   StateMachine state = PreparedState();
+  std::string_view previous;
   while (!bytes.empty()) {
     const size_t size = static_cast<uint8_t>(bytes.front());
     const std::string_view payload = bytes.substr(1, size);
     bytes.remove_prefix(1 + payload.size());
+    FuzzFastDecode<Command>(payload);
+    FuzzFastDecode<ClientRequest>(payload);
+    FuzzFastDecode<ClientResponse>(payload);
+    FuzzPatch(previous, payload);
+    previous = payload;
+    FuzzClockReading(payload);
     FuzzResponse(payload);
     FuzzStateMarks(payload);
     FuzzForwarded(payload);
