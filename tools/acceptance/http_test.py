@@ -169,15 +169,18 @@ class HttpTest(unittest.TestCase):
                 os.killpg(run.pid, signal.SIGKILL)
 
     def start_lock_script(self):
-        """Its `report` prints the token, and ends when standard input does."""
+        """Its `report` prints the token, and has a child that reads all input."""
         page = pathlib.Path(sys.argv[3]).read_text()
         blocks = re.findall(r"(?:^    .*\n)+", page, re.M)
         script = next(block for block in blocks if "renew()" in block)
         script = script.replace("localhost:7280", f"localhost:{self.http['1']}")
-        report = 'exec 3<&0; report() { echo "$1"; read -r _ <&3; }\n'
+        programs = self.enterContext(tempfile.TemporaryDirectory())
+        report = pathlib.Path(programs, "report")
+        report.write_text('#!/bin/sh\ncat <&3 &\necho "$1"\nwait\nexit 7\n')
+        report.chmod(0o755)
         run = self.enterContext(
             subprocess.Popen(
-                ["sh", "-c", report + script],
+                ["sh", "-c", f'exec 3<&0; PATH="{programs}:$PATH"\n{script}'],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
             )
@@ -195,7 +198,7 @@ class HttpTest(unittest.TestCase):
         first.stdin.close()
         self.assertGreater(int(second.stdout.readline()), token)
         second.stdin.close()
-        self.assertEqual((first.wait(), second.wait()), (0, 0))
+        self.assertEqual((first.wait(), second.wait()), (7, 7))
         self.assertEqual(self.ask("/v1/names/locks/nightly")[0], 404)
 
     def test_the_lock_script_stops_its_work_when_the_session_ends(self):
@@ -203,7 +206,15 @@ class HttpTest(unittest.TestCase):
         run.stdout.readline()
         (holder,) = self.get("/v1/names/locks/nightly")["registrations"]
         self.ctl("end-session", str(holder["session"]))
-        run.wait(timeout=30)  # The script waits for `report`, whose input is open.
+        self.assertNotEqual(run.wait(timeout=30), 0)
+        self.assertEqual(run.stdout.read(), b"")  # The child of `report` has ended too.
+
+    def test_the_lock_script_stops_its_work_and_releases_the_lock_on_sigterm(self):
+        run = self.start_lock_script()
+        run.stdout.readline()
+        run.terminate()
+        self.assertEqual((run.wait(timeout=30), run.stdout.read()), (1, b""))
+        self.assertEqual(self.ask("/v1/names/locks/nightly")[0], 404)
 
     def test_members(self):
         status = self.get("/v1/status", "2")
