@@ -273,7 +273,8 @@ never exported; `registryctl backup` includes them.)",
      .summary = "save the state of the cluster to a file",
      .example = "registryctl backup /var/backups/names-$(date +%F)",
      .notes = R"(
-The backup contains all registries, names, records and sessions at one revision.
+The backup contains all registries, names, records, messages, timers, sessions
+and accounts at one revision.
 FILE is a path, or - for standard output. --timeout limits how long the backup
 may stall, not how long it may take in total.
 
