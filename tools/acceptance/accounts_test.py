@@ -210,6 +210,26 @@ class AccountsTest(unittest.TestCase):
         said = self.ctl("status", code=3)
         self.assertIn("RAREGISTRY_SECRET", said)
 
+    def test_a_lock_that_is_lost_with_its_secret_names_that_cause(self):
+        admin = self.administrator()
+        create = ("account", "create", "a", "--allow=write:locks", "--output=value")
+        secret = self.ctl(*create, secret=admin).strip()
+        lock = subprocess.Popen(
+            [REGISTRYCTL, f"--endpoints=127.0.0.1:{self.ports[3]}", "lock", "job"]
+            + ["--ttl=3s", "--", "sh", "-c", "echo held; exec sleep 600"],
+            env=self.environment(secret),
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
+        self.addCleanup(lock.kill)
+        self.assertEqual(lock.stdout.readline(), "held\n")
+        for _ in range(2):
+            self.ctl("account", "secret", "a", secret=admin)
+        _, said = lock.communicate()
+        self.assertEqual(lock.returncode, 123)
+        self.assertRegex(said, "was lost .*secret")
+
     def test_slips(self):
         said = self.ctl("account", "allow", "a", code=2)
         self.assertIn("--allow=none", said)

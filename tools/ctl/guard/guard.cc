@@ -367,10 +367,10 @@ class Guard {
   }
 
   std::string WhyLost() const {
-    return "the name " + Shown(command_.key) + " was lost (" +
-           (lost_ ? "it was unregistered, or another program holds it"
-                  : "the cluster is not responding") +
-           ")";
+    std::string why = lost_ ? "it was unregistered, or another program holds it"
+                            : "its lease could not be renewed";
+    if (!lost_ && !Trouble().empty()) why += "; " + Trouble();
+    return "the name " + Shown(command_.key) + " was lost (" + why + ")";
   }
 
   raft::Duration Left() const { return valid_until_ - net::Now(); }
