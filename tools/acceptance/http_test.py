@@ -169,14 +169,14 @@ class HttpTest(unittest.TestCase):
                 os.killpg(run.pid, signal.SIGKILL)
 
     def start_lock_script(self):
-        """Its `report` prints the token, and has a child that reads all input."""
+        """Its `report` prints the token. A child ignores SIGTERM and reads input."""
         page = pathlib.Path(sys.argv[3]).read_text()
         blocks = re.findall(r"(?:^    .*\n)+", page, re.M)
         script = next(block for block in blocks if "renew()" in block)
         script = script.replace("localhost:7280", f"localhost:{self.http['1']}")
         programs = self.enterContext(tempfile.TemporaryDirectory())
         report = pathlib.Path(programs, "report")
-        report.write_text('#!/bin/sh\ncat <&3 &\necho "$1"\nwait\nexit 7\n')
+        report.write_text('#!/bin/sh\ntrap "" TERM; cat <&3 & echo $1; wait; exit 7')
         report.chmod(0o755)
         run = self.enterContext(
             subprocess.Popen(
