@@ -181,6 +181,16 @@ TEST_F(ActorMessageTest, TakeReplacesOnlyActivationsOfHosts) {
   EXPECT_EQ(Save({.finish = true}).error, Error::kNotOwner);
 }
 
+TEST_F(ActorMessageTest, OnlyTheCurrentTokenReadsADelivery) {
+  Do(a_, Register{"u", "k", "actor", 1});
+  const Revision former = TokenOf("k");
+  Send(a_, "m");
+  ASSERT_EQ(Take(b_), Methods{"m"});
+  const ListMessages read{
+      .registry = "u", .range = KeyRange::OfKey("k"), .token = former};
+  EXPECT_EQ(machine_.Read(read).error, Error::kNotOwner);
+}
+
 TEST_F(ActorMessageTest, ADiscardedMessageRefusesTheWholeSave) {
   const ActorMessageId id = Send(a_, "m");
   Take(a_);

@@ -74,6 +74,11 @@ class HandlerThreads::Object : public registry::ActorObject {
     if (threads_->crashed_) return true;
     MessageRules& rules = threads_->context_->messages;
     rules.OnHandler(message);
+    if (message.token != token_) {
+      threads_->context_->world->violations->Add(
+          Violation::Kind::kSafety, "runs_own_delivery",
+          "message " + message.request + " was taken by another activation");
+    }
     if (message.method == kPoison && !threads_->rests_ &&
         threads_->draws_.Chance(800'000)) {
       rules.OnCrash(key_, message);

@@ -103,6 +103,18 @@ TEST_F(NoLostWakeup, ADrainReturnsMessagesWithoutPenalty) {
   ExpectDoneWithin(1'000);
 }
 
+// The drained hosts still wait for offers, but ignore them.
+TEST_F(NoLostWakeup, AnIgnoredOfferGoesToTheNextHost) {
+  hosts.resize(4);
+  Play(4'000, [this](int ms) {
+    for (size_t host = 0; host < 3 && ms == 0; ++host) {
+      Do(host, registry::DrainActors{registry::ActorHostId(1)});
+    }
+    if (ms == 2'000) SendAt(ms, "k");
+  });
+  ExpectDoneWithin(1'000);
+}
+
 TEST_F(NoLostWakeup, AFullHostMakesRoom) {
   hosts = {{.max_active = 3}};
   Play(4'000, [this](int ms) {

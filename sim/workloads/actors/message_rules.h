@@ -4,8 +4,7 @@
 //                      state change the sum of all balances and transfers
 //   effect_once        no message takes effect twice
 //   never_lost         a message stays until it is done, cancelled or
-//   discarded,
-//                      and is delivered after the faults end
+//                      discarded, and is delivered after the faults end
 //   only_after_commit  only what a committed handler or Send has sent is stored
 //                      or run
 //   sender_order       no message overtakes an earlier one in its queue
