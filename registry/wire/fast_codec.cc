@@ -22,7 +22,7 @@ void PutValue(int field, const Value& value, ReverseFieldWriter* out) {
 }
 
 bool GetValue(std::string_view bytes, Value* value) {
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   if (std::string_view text; in.Next(wire::Value::kTextFieldNumber, &text)) {
     value->emplace<std::string>(text);
     return in.done();
@@ -49,9 +49,9 @@ void PutRegistration(int field, const Registration& in,
 
 bool GetRegistration(std::string_view bytes, Registration* out) {
   using Wire = wire::Registration;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   if (!in.Next(Wire::kPidFieldNumber, &bytes)) return false;
-  FieldReader pid(bytes);
+  ProtoReader pid(bytes);
   out->pid.session = SessionId(pid.Number(wire::Pid::kSessionFieldNumber));
   out->pid.local = pid.Number(wire::Pid::kLocalFieldNumber);
   if (!GetValue(in.Bytes(Wire::kValueFieldNumber), &out->value)) return false;
@@ -69,7 +69,7 @@ void PutOutcome(const Reply& in, ReverseFieldWriter* out) {
 }
 
 template <typename Wire, typename Reply>
-bool GetOutcome(FieldReader* in, Reply* out) {
+bool GetOutcome(ProtoReader* in, Reply* out) {
   const uint64_t error = in->Number(Wire::kErrorFieldNumber);
   if (std::string_view detail; in->Next(Wire::kDetailFieldNumber, &detail)) {
     out->detail = detail;
@@ -93,7 +93,7 @@ bool PutReply(const CommandReply& in, ReverseFieldWriter* out) {
 
 bool GetReply(std::string_view bytes, CommandReply* out) {
   using Wire = wire::CommandReply;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   if (!GetOutcome<Wire>(&in, out)) return false;
   out->session = SessionId(in.Number(Wire::kSessionFieldNumber));
   if (in.Next(Wire::kCurrentFieldNumber, &bytes) &&
@@ -132,7 +132,7 @@ bool PutReply(const ReadReply& in, ReverseFieldWriter* out) {
 
 bool GetReply(std::string_view bytes, ReadReply* out) {
   using Wire = wire::ReadReply;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   if (!GetOutcome<Wire>(&in, out)) return false;
   const bool found = in.Next(Wire::kRegistrationsFieldNumber, &bytes);
   out->count = in.Number(Wire::kCountFieldNumber);
@@ -169,14 +169,14 @@ bool FastEncode(const Command& command, std::string* out) {
 
 bool FastDecode(std::string_view bytes, Command* command) {
   using Wire = wire::Command;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   command->session = SessionId(in.Number(Wire::kSessionFieldNumber));
   command->sequence = Sequence(in.Number(Wire::kSequenceFieldNumber));
   command->acknowledged = Sequence(in.Number(Wire::kAcknowledgedFieldNumber));
   command->by = Revision();
   command->stamp = ClusterTime();
   if (!in.Next(Wire::kRegisterFieldNumber, &bytes) || !in.done()) return false;
-  FieldReader fields(bytes);
+  ProtoReader fields(bytes);
   auto& out = command->operation.emplace<Register>();
   out.registry = fields.Bytes(wire::Register::kRegistryFieldNumber);
   out.key = fields.Bytes(wire::Register::kKeyFieldNumber);
@@ -211,18 +211,18 @@ bool FastEncode(const ClientRequest& request, std::string* out) {
 
 bool FastDecode(std::string_view bytes, ClientRequest* request) {
   using Wire = wire::ClientRequest;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   request->id = in.Number(Wire::kIdFieldNumber);
   request->forward_term = raft::Term();
   if (in.Next(Wire::kCommandFieldNumber, &bytes)) {
     request->body = CommandRequest{raft::Bytes::Copy(bytes)};
     return in.done();
   }
-  FieldReader read(in.Bytes(Wire::kReadFieldNumber));
+  ProtoReader read(in.Bytes(Wire::kReadFieldNumber));
   if (!read.Next(wire::Read::kLookupFieldNumber, &bytes)) return false;
   auto& out = request->body.emplace<ReadRequest>();
   out.identities = read.Number(wire::Read::kIdentitiesFieldNumber) != 0;
-  FieldReader fields(bytes);
+  ProtoReader fields(bytes);
   auto& lookup = std::get<Lookup>(out.operation);
   lookup.registry = fields.Bytes(wire::Lookup::kRegistryFieldNumber);
   lookup.key = fields.Bytes(wire::Lookup::kKeyFieldNumber);
@@ -243,7 +243,7 @@ bool FastEncode(const ClientResponse& response, std::string* out) {
 
 bool FastDecode(std::string_view bytes, ClientResponse* response) {
   using Wire = wire::ClientResponse;
-  FieldReader in(bytes);
+  ProtoReader in(bytes);
   response->id = in.Number(Wire::kIdFieldNumber);
   response->forward_term = raft::Term();
   if (in.Next(Wire::kCommandFieldNumber, &bytes)) {

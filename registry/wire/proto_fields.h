@@ -17,9 +17,9 @@ constexpr char BytesTag(int field) { return static_cast<char>(field << 3 | 2); }
 // The caller asks for the fields that it knows in ascending order, and then
 // checks done(). A field that is unknown, repeated, out of order or malformed
 // is never consumed, so done() is false.
-class FieldReader {
+class ProtoReader {
  public:
-  explicit FieldReader(std::string_view message) : rest_(message) {}
+  explicit ProtoReader(std::string_view message) : rest_(message) {}
 
   bool done() const { return rest_.empty(); }
   bool Next(int field, uint64_t* number) {
