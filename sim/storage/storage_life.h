@@ -20,7 +20,7 @@
 
 namespace raregistry::sim {
 
-inline constexpr char kDataDir[] = "data/n1";
+constexpr char kDataDir[] = "data/n1";
 
 inline const raft::storage::Identity& TheIdentity() {
   static const auto* const identity = new raft::storage::Identity{

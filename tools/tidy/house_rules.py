@@ -4,6 +4,7 @@ Looks at our own .cc and .h files, handed in as data:
   - a file has at most 600 lines, a function at most 70;
   - includes point one way: raft <- registry <- {sim, net} <- tools;
   - so they do between folders: no two of them need each other;
+  - no two files define a type or an inline constant with the same qualified name;
   - raft/ and registry/ never walk a hash table: its order differs between runs.
 
 The C++ is not parsed but scanned, after comments and literals are blanked out;
@@ -12,6 +13,7 @@ clang-format's layout does the rest.
 
 import os
 import re
+from collections.abc import Iterator
 
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
@@ -190,6 +192,32 @@ def check_order(path, code, tables):
             yield f"{path}:{number}: walks the hash table {name}"
 
 
+def shared_names(code: str) -> Iterator[str]:
+    """The types and inline constants of named namespaces, which the linker merges."""
+    definition = re.compile(
+        r"(?:class|struct|union|enum(?: class)?) (\w+)(?: final)?(?: :.*| \{.*)?$"
+        r"|inline const(?:expr)? [^(=]* (k\w+)\b"
+    )
+    depth = 0
+    namespaces: list[str] = []
+    for line in code.splitlines():
+        if opened := re.match(r"(?:inline )?namespace ?([\w:]*) ?\{\s*$", line):
+            namespaces.append(opened[1])
+        elif depth == len(namespaces) and all(namespaces):
+            if match := definition.match(line.rstrip()):
+                yield "::".join([*namespaces, match[1] or match[2]])
+        depth += line.count("{") - line.count("}")
+        del namespaces[depth:]
+
+
+def check_one_definition(codes: dict[str, str]) -> Iterator[str]:
+    first: dict[str, str] = {}
+    for path in sorted(codes):
+        for name in shared_names(codes[path]):
+            if "::" in name and first.setdefault(name, path) != path:
+                yield f"{path}: {name} is also defined in {first[name]}"
+
+
 def violations_of(texts):
     """All violations in {path from the root: text of the file}."""
     codes = {path: blank_literals(text) for path, text in texts.items()}
@@ -206,4 +234,5 @@ def violations_of(texts):
             path, codes[path], tables[os.path.dirname(path)]
         )
     violations += check_circles(texts)
+    violations += check_one_definition(codes)
     return violations

@@ -172,5 +172,19 @@ class OrderTest(unittest.TestCase):
         self.assertEqual(len(found(self.member + walk, "registry/x.cc")), 1)
 
 
+class OneDefinitionTest(unittest.TestCase):
+    def test_the_same_qualified_name_in_two_files(self):
+        for body in "class Reader {\n};", "inline constexpr int kReader = 1;":
+            text = f"namespace a::b {{\n{body}\n}}\n"
+            (violation,) = found(text, raft__y=text)
+            self.assertRegex(violation, "a::b::k?Reader is also defined in raft/x.cc")
+            self.assertEqual(found(text, raft__y=text.replace("::b", "::c")), [])
+
+    def test_private_and_forward_declarations_are_no_conflict(self):
+        for body in "namespace {\nclass A {};\n}", "class A;":
+            text = f"namespace a {{\n{body}\n}}\n"
+            self.assertEqual(found(text, raft__y=text), [])
+
+
 if __name__ == "__main__":
     unittest.main()
