@@ -308,8 +308,9 @@ void StateMachine::CutMessage(Revision type, std::string_view key,
                               const ActorMessage& message) {
   SnapshotCut& cut = *cut_;
   if (message.modified > cut.index || cut.table > Table::kMessages ||
-      std::tie(type, key, message.id) <=
-          std::tie(cut.last_type, cut.last_message.key, cut.last_message.id)) {
+      std::tuple(type, key, message.id) <=
+          std::tuple(cut.last_type, std::string_view(cut.last_message.key),
+                     cut.last_message.id)) {
     return;
   }
   wire::SnapshotRecord record;
