@@ -104,6 +104,30 @@ class ProgramTest : public testing::Test {
   std::vector<ProgramEffect> told_;
 };
 
+TEST(ProgramViewTest, AViewOutlastsATimeoutThatIsShorterThanARoundTrip) {
+  ProgramOptions options = Options();
+  options.client.deadline = Millis(1);
+  Program program(options, Time(0));
+  ProgramEffects effects;
+  program.Step(WatchNames{.view = ViewId(1), .registry = "r"}, &effects);
+  bool listed = false;
+  for (int round = 1; round < 10 && !listed; ++round) {
+    const ProgramEffects earlier = std::exchange(effects, {});
+    program.Step(raft::Tick{Time(0) + Millis(int64_t{20} * round)}, &effects);
+    for (const ProgramEffect& effect : earlier) {
+      listed |= std::holds_alternative<ViewResponse>(effect);
+      if (const auto* open = std::get_if<OpenLink>(&effect)) {
+        program.Step(LinkOpened{.link = open->link}, &effects);
+      } else if (const auto* send = std::get_if<SendRequest>(&effect)) {
+        const ClientResponse response{
+            .id = send->request.id, .body = ReadReply{.revision = Revision(9)}};
+        program.Step(ResponseReceived{send->link, response}, &effects);
+      }
+    }
+  }
+  EXPECT_TRUE(listed);
+}
+
 // A message of it runs still, and its thread has left it.
 TEST_F(ProgramTest, AReleasedServerIsNotAskedWhenItsSessionEnds) {
   StartServer();
