@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -12,8 +13,6 @@
 #include "net/library/server_for_tests.h"
 
 namespace {
-
-#if !defined(__SANITIZE_THREAD__)  // starts no thread after such a fork
 
 // The lease outlasts the test, so only the end of a connection frees the names.
 [[noreturn]] void RunBusyProgram(const std::string& endpoint) {
@@ -37,9 +36,19 @@ namespace {
 }
 
 TEST(KilledTest, TheNamesOfABusyProgramDoNotWaitForTheLease) {
-  raregistry::ServerForTests server;
+  // The fork precedes all threads, which could hold a sanitizer's locks.
+  std::array<int, 2> channel{};
+  ASSERT_EQ(pipe(channel.data()), 0);
   const pid_t program = fork();
-  if (program == 0) RunBusyProgram(server.endpoint());
+  if (program == 0) {
+    close(channel[1]);
+    std::array<char, 128> text{};
+    if (read(channel[0], text.data(), text.size() - 1) <= 0) _exit(1);
+    RunBusyProgram(text.data());
+  }
+  raregistry::ServerForTests server;
+  const std::string endpoint = server.endpoint();
+  ASSERT_GT(write(channel[1], endpoint.data(), endpoint.size()), 0);
   raregistry::Client cluster(
       {.endpoints = server.endpoint(), .timeout = std::chrono::seconds(20)});
   auto names = cluster.Unique("busy");
@@ -61,7 +70,5 @@ TEST(KilledTest, TheNamesOfABusyProgramDoNotWaitForTheLease) {
     EXPECT_TRUE(next) << next.error();
   }
 }
-
-#endif
 
 }  // namespace
