@@ -47,7 +47,7 @@ TEST(KilledTest, TheNamesOfABusyProgramDoNotWaitForTheLease) {
     RunBusyProgram(text.data());
   }
   raregistry::ServerForTests server;
-  const std::string endpoint = server.endpoint();
+  const std::string& endpoint = server.endpoint();
   ASSERT_GT(write(channel[1], endpoint.data(), endpoint.size()), 0);
   raregistry::Client cluster(
       {.endpoints = server.endpoint(), .timeout = std::chrono::seconds(20)});
