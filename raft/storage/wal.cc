@@ -209,15 +209,17 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
 // when it reaches into blocks never written before, goes on with zeros for a
 // stretch. Preallocated blocks must be marked as written in the file system's
 // own journal at their first sync, which makes that sync slower by a third;
-// this way one sync in several pays for all of them. The stretch is a small
-// multiple of the batch, so that this sync is not much slower than the others.
+// this way one sync in several pays for all of them. After a batch of one
+// block, as from a single client, the stretch is short, to keep that sync fast.
 void Wal::PadAndZeroAhead(uint64_t begin) {
-  constexpr uint64_t kBatchesAhead = 6;
+  constexpr uint64_t kBlocksAhead = 6;
   buffer_.resize(RoundUp(buffer_.size(), options_.block_bytes), '\0');
   const uint64_t end = begin + buffer_.size();
   if (end <= zeroed_) return;
-  zeroed_ = std::min({size_, end + options_.zero_ahead_bytes,
-                      end + kBatchesAhead * buffer_.size()});
+  zeroed_ = std::min(size_, end + options_.zero_ahead_bytes);
+  if (buffer_.size() <= options_.block_bytes) {
+    zeroed_ = std::min(zeroed_, end + kBlocksAhead * options_.block_bytes);
+  }
   buffer_.resize(zeroed_ - begin, '\0');
 }
 
