@@ -332,13 +332,16 @@ void Program::OnEvent(EndView event, ProgramEffects*) {
 }
 
 void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
-  raft::Duration limit = options_.client.deadline;
   for (ViewsEffect& effect : views) {
     if (auto* kind = std::get_if<AskForKind>(&effect)) {
       kind->ask.question = NextQuestion();
       kinds_.emplace(kind->ask.question, kind->view);
       for_names_.emplace_back(std::move(kind->ask));
     } else if (auto* ask = std::get_if<ViewRequest>(&effect)) {
+      // A retry must be able to succeed even if the client's timeout is shorter
+      // than a round trip.
+      raft::Duration limit = options_.client.deadline;
+      if (ask->retry) limit = std::max(limit, options_.client.attempt_timeout);
       const raft::Time deadline =
           now_ + limit + Client::PatienceOf(&ask->request);
       StartOwn(ask->view, std::move(ask->request), deadline, 0, effects);
@@ -347,9 +350,6 @@ void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
     } else if (auto* gone = std::get_if<RegistrationGone>(&effect)) {
       effects->push_back(std::move(*gone));
     } else if (auto* hindered = std::get_if<ViewHindered>(&effect)) {
-      // The retry follows. It must be able to succeed even if the client's
-      // timeout is shorter than a round trip.
-      limit = std::max(limit, options_.client.attempt_timeout);
       effects->push_back(std::move(*hindered));
     } else {
       effects->push_back(std::move(std::get<ViewOver>(effect)));

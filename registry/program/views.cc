@@ -50,11 +50,11 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
                   .from_stop = event.from_stop}});
 }
 
-void Views::Ask(ViewId id, Open* open, ViewsEffects* effects) {
+void Views::Ask(ViewId id, Open* open, ViewsEffects* effects, bool retry) {
   open->asks = true;
-  effects->push_back(ViewRequest{id, open->seeks_end
-                                         ? ReadRequest{open->since_begin}
-                                         : open->view.Next()});
+  effects->push_back(ViewRequest{
+      id, open->seeks_end ? ReadRequest{open->since_begin} : open->view.Next(),
+      retry});
 }
 
 void Views::TakeMore(ViewId view, ViewsEffects* effects) {
@@ -101,7 +101,7 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   auto* reply = std::get_if<ReadReply>(&result);
   if (reply == nullptr) {
     effects->push_back(ViewHindered{view, std::get<Failure>(result)});
-    return Ask(view, &open, effects);
+    return Ask(view, &open, effects, /*retry=*/true);
   }
   if (error == Error::kNotFound) {
     effects->push_back(ViewHindered{view, {error, reply->detail}});

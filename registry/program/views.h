@@ -27,6 +27,7 @@ struct AskForKind {
 struct ViewRequest {
   ViewId view;
   ReadRequest request;
+  bool retry = false;  // the last request has failed
 };
 using ViewsEffect = std::variant<AskForKind, ViewRequest, ViewResponse,
                                  RegistrationGone, ViewHindered, ViewOver>;
@@ -66,7 +67,7 @@ class Views {
     bool stale = false;      // ... and was made for another cluster
   };
 
-  void Ask(ViewId id, Open* open, ViewsEffects* effects);
+  void Ask(ViewId id, Open* open, ViewsEffects* effects, bool retry = false);
   // Moves `until_gone` to the holder's present registration, or else to its
   // last one in `changes`. Returns whether it has a present one.
   static bool FollowUpdates(Open* open,
