@@ -95,7 +95,7 @@ absl::Status Wal::Append(std::span<const Persist> batch) {
   WalState state = state_;
   buffer_.clear();
   EncodeBatch(batch, end_, header_.owner, header_.sequence, &state, &buffer_);
-  PadAndZeroAhead(end_);
+  PadAndZeroAhead(end_, batch);
   absl::Status status = file_->Write(end_, buffer_);
   if (status.ok()) status = file_->Sync();
   if (!status.ok()) return Halt(status);
@@ -209,15 +209,16 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
 // when it reaches into blocks never written before, goes on with zeros for a
 // stretch. Preallocated blocks must be marked as written in the file system's
 // own journal at their first sync, which makes that sync slower by a third;
-// this way one sync in several pays for all of them. After a batch of one
-// block, as from a single client, the stretch is short, to keep that sync fast.
-void Wal::PadAndZeroAhead(uint64_t begin) {
+// this way one sync in several pays for all of them. After one small entry, as
+// from a single client, the stretch is short, to keep that sync fast.
+void Wal::PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch) {
   constexpr uint64_t kBlocksAhead = 6;
   buffer_.resize(RoundUp(buffer_.size(), options_.block_bytes), '\0');
   const uint64_t end = begin + buffer_.size();
   if (end <= zeroed_) return;
   zeroed_ = std::min(size_, end + options_.zero_ahead_bytes);
-  if (buffer_.size() <= options_.block_bytes) {
+  if (batch.size() == 1 && batch[0].entries.size() <= 1 &&
+      buffer_.size() <= options_.block_bytes) {
     zeroed_ = std::min(zeroed_, end + kBlocksAhead * options_.block_bytes);
   }
   buffer_.resize(zeroed_ - begin, '\0');
@@ -246,7 +247,7 @@ absl::Status Wal::StartSegment(SegmentHeader header,
   buffer_.resize(block, '\0');
   EncodeBatch(first_batch, block, header.owner, header.sequence, &state,
               &buffer_);
-  PadAndZeroAhead(0);
+  PadAndZeroAhead(0, first_batch);
 
   if (status.ok()) status = file->Write(0, buffer_);
   if (status.ok()) status = file->Sync();

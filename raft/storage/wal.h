@@ -78,7 +78,7 @@ class Wal {
   absl::Status HoldReserve();
   absl::Status HoldRoom();
   absl::Status Halt(const absl::Status& why);
-  void PadAndZeroAhead(uint64_t begin);
+  void PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch);
 
   Vfs* const vfs_;
   const std::string dir_;

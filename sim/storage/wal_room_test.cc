@@ -1,5 +1,6 @@
 // A log whose disk is full: what it holds back for a start, how it gets going
 // again, and what it gives back.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -213,6 +214,37 @@ TEST(TakeBatch, TakesWhatFits) {
   waiting[0].entries[0].payload = raft::Bytes(std::string(9000, 'x'));
   EXPECT_EQ(TakeBatch(options, &waiting).size(), 1u);
   EXPECT_EQ(waiting.size(), 1u);
+}
+
+TEST(WalZeroing, IsShortOnlyAfterASingleSmallEntry) {
+  SimDisk disk;
+  ASSERT_TRUE(disk.MakeDir("data").ok());
+  ASSERT_TRUE(raft::storage::Format(&disk, kDataDir, TheIdentity()).ok());
+  auto opened =
+      raft::storage::Open(&disk, kDataDir, {.segment_bytes = 4 << 20});
+  ASSERT_TRUE(opened.ok());
+  uint64_t last = 0;
+  // The most blocks that one of 100 appends writes, after 100 others.
+  const auto most_blocks = [&](int entries, size_t payload_bytes) {
+    uint64_t most = 0;
+    for (int i = 0; i < 200; ++i) {
+      const uint64_t before = disk.effects().bytes_written;
+      Persist persist{.term = Term(1)};
+      for (int n = 0; n < entries; ++n) {
+        persist.entries.push_back(
+            {.index = Index(++last),
+             .term = Term(1),
+             .payload = raft::Bytes(std::string(payload_bytes, 'x'))});
+      }
+      EXPECT_TRUE(opened->storage->Append({persist}).ok());
+      most = std::max(most, disk.effects().bytes_written - before);
+      if (i < 100) most = 0;
+    }
+    return most / 4096;
+  };
+  EXPECT_EQ(most_blocks(1, 100), 1U + 6);
+  EXPECT_EQ(most_blocks(2, 100), 1U + 64);
+  EXPECT_EQ(most_blocks(1, 5'000), 2U + 64);
 }
 
 }  // namespace
