@@ -252,8 +252,7 @@ void Activations::OnBatchRun(BatchRun&& run, Env* env) {
   if (!actor->durable || actor->batch.empty()) return CompleteBatch(actor, env);
   if (!writes) {
     actor->phase = Phase::kConfirming;
-    return env->Read({Env::Purpose::kConfirm, actor->id.value()},
-                     Lookup{hosts_.at(actor->host).settings.type, actor->key});
+    return hosts_.at(actor->host).to_confirm.push_back(actor->id);
   }
   // A write is saved even if it changed nothing. Otherwise the retry of a
   // withdrawal could report insufficient funds after its first attempt

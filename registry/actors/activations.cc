@@ -87,6 +87,7 @@ void Activations::Activate(ActorHostId id, const ActorHeader& header,
 void Activations::Settle(Env* env) {
   for (auto& [id, host] : hosts_) StartDeferred(&host, env);
   for (auto& [id, host] : hosts_) {
+    if (!host.to_confirm.empty()) SendConfirmations(&host, env);
     GrantThreads(&host, env);
     if (!host.intake.asking) AskForDeliveries(&host, env);
   }
@@ -119,6 +120,7 @@ void Activations::OnResponse(ClusterResponse&& response, Env* env) {
   using enum RequestTag::Purpose;
   const auto [purpose, id] = response.tag;
   CallResult& result = response.result;
+  if (purpose == kConfirmGroup) return OnGroupConfirmed(id, result, env);
   if (purpose == kSave) save_bytes_ -= saves_.extract(id).mapped();
   if (purpose == kRelease && id == 0) releases_orphan_ = false;
   Actor* actor = Find(ActivationId(id));
@@ -145,13 +147,6 @@ void Activations::OnResponse(ClusterResponse&& response, Env* env) {
     }
     Erase(actor);
   }
-}
-
-bool Activations::StillHolds(const Actor& actor, const CallResult& lookup) {
-  const ReadReply* reply = LookupReplyIn(lookup);
-  return reply != nullptr && !reply->registrations.empty() &&
-         reply->registrations.front().pid == actor.process() &&
-         reply->registrations.front().revision == actor.token;
 }
 
 // In a full cluster, the names of idle actors would keep other actors from
@@ -404,6 +399,7 @@ raft::Time Activations::NextDeadline(const Env& env) const {
     next = std::min({next, host.inspect_at, host.prune_at, host.forgiven_at,
                      host.intake.check_at});
     if (host.intake.ask_at > env.now) next = std::min(next, host.intake.ask_at);
+    if (!host.to_confirm.empty()) next = std::min(next, host.confirm_at);
   }
   if (!queue_checks_.empty()) {
     next = std::min(next, queue_checks_.begin()->first);

@@ -6,11 +6,9 @@
 //
 // Guarantees for durable actors:
 //   - The state is loaded after the name is registered, and saved with the
-//   name's
-//     token, so that no write of another activation is lost.
+//     name's token, so that no write of another activation is lost.
 //   - A response is sent after its batch is committed. For a batch of reads, a
-//     lookup that starts after the handlers have run confirms the token
-//     instead.
+//     cluster read that starts after the handlers have run confirms the token.
 //   - An activation that does not know the result of a save ends.
 //   - A message is removed by the save that stores its effect.
 //
@@ -92,7 +90,7 @@ class Activations {
   size_t entries() const {
     return hosts_.size() + actors_.size() + idle_checks_.size() +
            queue_checks_.size() + to_register_.size() + to_save_.size() +
-           saves_.size() + deliveries_.size();
+           saves_.size() + deliveries_.size() + groups_.size();
   }
 
  private:
@@ -158,6 +156,8 @@ class Activations {
     std::map<std::string, Declined> declined;
     raft::Time prune_at = raft::Time::Never();  // `declined`
     std::map<ActorReport::Kind, ReportLimit> reports;
+    std::vector<ActivationId> to_confirm;
+    raft::Time confirm_at;  // not before
     Intake intake;
   };
   struct Request {
@@ -272,7 +272,13 @@ class Activations {
   void ReleaseOrphan(const Pid& process, Env* env);
   static void AnswerActivators(Actor* actor, CallOutcome outcome,
                                const std::string& text, Env* env);
+
+  // activation_confirmations.cc: whether actors still hold their names.
   static bool StillHolds(const Actor& actor, const CallResult& lookup);
+  Actor* FindConfirming(ActivationId id);
+  void SendConfirmations(HostedType* host, Env* env);
+  void ConfirmAlone(const Actor& actor, Env* env);
+  void OnGroupConfirmed(uint64_t group, const CallResult& result, Env* env);
 
   // activation_batches.cc: requests, batches and commits.
   void FormBatch(Actor* actor, Env* env);
@@ -368,6 +374,8 @@ class Activations {
   std::list<ActivationId> to_save_;
   std::map<uint64_t, size_t> saves_;  // the size of each outstanding save
   size_t save_bytes_ = 0;
+  // The actors of each outstanding CountHeld, by the first of them.
+  std::map<uint64_t, std::vector<ActivationId>> groups_;
   size_t queued_bytes_ = 0;
   std::array<SessionId, 3> leased_ = {};  // 0 without a valid lease
   // Sessions that may hold a name without an activation, because a command had

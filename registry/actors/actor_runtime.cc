@@ -110,6 +110,7 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
     case kLoad:
     case kSave:
     case kConfirm:
+    case kConfirmGroup:
     case kVerify:
       return activations.OnResponse(std::move(response), &env);
     case kVersion:

@@ -48,6 +48,7 @@ struct RequestTag {
     kLoad,
     kSave,
     kConfirm,
+    kConfirmGroup,
     kVerify,
     kRelease,  // Activations
     kVersion,

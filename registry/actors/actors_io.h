@@ -64,6 +64,9 @@ struct ActorsOptions {
   uint64_t host_crashes_max = 3;
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
   size_t patch_from_bytes = 256;  // smaller states are always logged whole
+  // Reads that finish within this time are confirmed together. The default
+  // joins those of one turn of the event loop.
+  raft::Duration confirm_interval = raft::Micros(1);
 };
 
 // ------------------------------------------------- events of the application

@@ -135,6 +135,99 @@ TEST_F(ActorsTest, AReadRunsAgainAfterARefusedSave) {
   EXPECT_EQ(Answers(), (Outcomes{{1, kReplied}, {3, kFull}, {2, kReplied}}));
 }
 
+// Durable actors that each run one read.
+class ConfirmationTest : public ActorsTest {
+ protected:
+  ConfirmationTest() {
+    env_.cluster_version = CountHeld::kSince;
+    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
+  }
+
+  static Registration Holder(uint64_t n) {
+    return {{SessionId(3), kFirstActorProcess + n}, {}, Revision(100 + n)};
+  }
+  void Start(uint64_t actors, size_t key_bytes = 4) {
+    for (uint64_t n = 1; n <= actors; ++n) {
+      std::string key = std::to_string(n);
+      key.resize(key_bytes, '.');
+      activations_.Activate(ActorHostId(1), {key}, {}, &env_);
+      activations_.OnResponse(Respond(CommandReply{.current = Holder(n)}),
+                              &env_);
+      activations_.OnResponse(Respond(ReadReply{}), &env_);
+    }
+    Answers();
+  }
+  // Runs a read in each actor, and returns the requests sent in this turn.
+  std::vector<ClusterRequest> Read(uint64_t first, uint64_t last) {
+    for (uint64_t n = first; n <= last; ++n) {
+      activations_.OnRequest({ConnectionId(1), n}, Holder(n).pid,
+                             {.method = "get",
+                              .timeout = raft::Millis(1'000),
+                              .session = SessionId(9),
+                              .sequence = Sequence(n)},
+                             "", &env_);
+      activations_.OnBatchRun({Take<RunBatch>().at(0).activation, {{}}}, &env_);
+    }
+    return Take<ClusterRequest>();
+  }
+  std::vector<ClusterRequest> NextTurn() {
+    env_.now = env_.now + env_.options.confirm_interval;
+    return Take<ClusterRequest>();
+  }
+  static const CountHeld* Joint(const ClusterRequest& request) {
+    return std::get_if<CountHeld>(&std::get<ReadOperation>(request.body));
+  }
+};
+
+TEST_F(ConfirmationTest, TheFirstReadGoesAtOnceAndTheOthersTogether) {
+  Start(4);
+  EXPECT_EQ(Read(1, 3).size(), 1U);
+  EXPECT_EQ(activations_.NextDeadline(env_), raft::Time(1));
+  const ClusterRequest joint = NextTurn().at(0);
+  EXPECT_EQ(*Joint(joint),
+            (CountHeld{"rooms",
+                       SessionId(3),
+                       {{"2...", Revision(102)}, {"3...", Revision(103)}}}));
+  EXPECT_TRUE(Read(4, 4).empty());  // It ran after the request was sent.
+  activations_.OnResponse({joint.tag, ReadReply{.count = 2}}, &env_);
+  EXPECT_EQ(Answers(), (Outcomes{{2, kReplied}, {3, kReplied}}));
+}
+
+TEST_F(ConfirmationTest, OnlyTheActorThatLostItsNameIsRefused) {
+  Start(3);
+  Read(1, 3);
+  activations_.OnResponse({NextTurn().at(0).tag, ReadReply{.count = 1}}, &env_);
+  EXPECT_EQ(Answers(), Outcomes());
+  const std::vector<ClusterRequest> lookups = Take<ClusterRequest>();
+  activations_.OnResponse({lookups.at(0).tag, ReadReply{Error::kNotFound}},
+                          &env_);
+  activations_.OnResponse(
+      {lookups.at(1).tag, ReadReply{.registrations = {Holder(3)}}}, &env_);
+  EXPECT_EQ(Answers(), (Outcomes{{2, kNoProcess}, {3, kReplied}}));
+}
+
+TEST_F(ConfirmationTest, AGroupHasFewNames) {
+  Start(68);
+  Read(1, 68);
+  const std::vector<ClusterRequest> joint = NextTurn();
+  EXPECT_EQ(Joint(joint.at(0))->names.size(), CountHeld::kNamesMax);
+  EXPECT_EQ(Joint(joint.at(1))->names.size(), 3U);
+}
+
+TEST_F(ConfirmationTest, AGroupHasFewLongKeys) {
+  Start(6, kKeyBytesMax);
+  Read(1, 6);
+  const std::vector<ClusterRequest> joint = NextTurn();
+  EXPECT_EQ(Joint(joint.at(0))->names.size(), 4U);
+  EXPECT_EQ(Joint(joint.at(1)), nullptr);
+}
+
+TEST_F(ConfirmationTest, AnOlderClusterGetsLookupsAtOnce) {
+  env_.cluster_version = raft::Version(4);
+  Start(3);
+  EXPECT_EQ(Read(1, 3).size(), 3U);
+}
+
 TEST_F(ActorsTest, ARevokedCallIsRefusedWithTheRestOfItsRound) {
   Activate();
   Receive(1, 1);

@@ -237,6 +237,7 @@ class Model {
   ReadReply Answer(const ListRegistries& op, raft::Index at) const;
   ReadReply Answer(const List& op, raft::Index at) const;
   ReadReply Answer(const CountRange& op, raft::Index at) const;
+  ReadReply Answer(const CountHeld& op, raft::Index at) const;
   ReadReply Answer(const Changes& op, raft::Index at) const;
   ReadReply Answer(const Queue& op, raft::Index at) const;
   ReadReply Answer(const Metadata& op, raft::Index at) const;

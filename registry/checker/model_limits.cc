@@ -315,6 +315,13 @@ MaybeRefusal CheckArguments(const ListMessages& op) {
 MaybeRefusal CheckArguments(const CountRange& op) {
   return CheckRange(op.registry, op.range);
 }
+MaybeRefusal CheckArguments(const CountHeld& op) {
+  if (auto refusal = CheckText(op.registry, 255, "registry")) return refusal;
+  std::string keys;
+  for (const CountHeld::Name& name : op.names) keys += name.key;
+  if (op.names.size() <= 64 && keys.size() <= 4096) return std::nullopt;
+  return Refusal{Error::kTooLarge, "names"};
+}
 MaybeRefusal CheckArguments(const Changes& op) {
   return CheckRange(op.registry, op.range);
 }

@@ -182,4 +182,25 @@ ReadReply Model::Answer(const ListRecords& op, raft::Index at) const {
   return reply;
 }
 
+ReadReply Model::Answer(const CountHeld& op, raft::Index at) const {
+  const RegistryModel* registry = FindAt(op.registry, at);
+  if (registry == nullptr) {
+    return {.error = Error::kNotFound, .detail = "registry", .revision = at};
+  }
+  if (registry->kind == RegistryKind::kDuplicate) {
+    return {
+        .error = Error::kKindMismatch, .detail = "duplicate", .revision = at};
+  }
+  ReadReply reply;
+  for (const CountHeld::Name& name : op.names) {
+    const auto found = registry->keys.find(name.key);
+    if (found == registry->keys.end()) continue;
+    for (const Registration& holder : found->second.At(at)) {
+      reply.count +=
+          holder.pid.session == op.session && holder.revision == name.token;
+    }
+  }
+  return reply;
+}
+
 }  // namespace raregistry::registry::checker

@@ -94,8 +94,8 @@ Need ReadNeeds(const T& op) {
   } else if constexpr (kIsOneOf<T, Sessions, Backup, ListAccounts>) {
     return {.right = Right::kCluster};
   } else {
-    static_assert(kIsOneOf<T, Lookup, Count, Keys, List, CountRange, Changes,
-                           Queue, Metadata>);
+    static_assert(kIsOneOf<T, Lookup, Count, Keys, List, CountRange, CountHeld,
+                           Changes, Queue, Metadata>);
     Need need{.right = Right::kRead, .registry = op.registry};
     if constexpr (std::is_same_v<T, Metadata>) need.partly = true;
     if constexpr (requires { op.range; }) need.range = op.range;

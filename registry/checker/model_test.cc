@@ -149,6 +149,7 @@ class Pair {
       Ask(decoder.Read(target));
       return;
     }
+    if (decoder.Below(4) == 0) AskForHeld(&decoder, target);
     if (decoder.Below(4) == 0) AskForChanges(&decoder, target);
     const uint64_t back = decoder.Below(8);
     Command command;
@@ -190,6 +191,18 @@ class Pair {
   }
   void Open(const std::string& nonce) {
     sessions_.push_back(Do({{}, {}, {}, OpenSession{nonce, {}}}).session);
+  }
+  // Mostly names that are held, some of them with a wrong token or session.
+  void AskForHeld(Decoder* decoder, SessionId session) {
+    CountHeld held{decoder->Registry(), session, {{decoder->Key(), index_}}};
+    const ReadReply all = machine_.Read(List{held.registry});
+    for (size_t i = 0; i < all.keys.size(); ++i) {
+      held.names.push_back(
+          {all.keys[i], all.registrations[i].revision + decoder->Below(3) / 2});
+    }
+    if (decoder->Below(10) == 0) held.names.resize(64 + decoder->Below(2));
+    if (decoder->Below(10) == 0) held.names[0].key.resize(4096);
+    Ask(held);
   }
   // What ended sessions held is freed a little, and told.
   void Follow(uint64_t freed) {

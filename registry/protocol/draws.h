@@ -43,6 +43,7 @@ inline bool DrawBool() { return *rc::gen::arbitrary<bool>(); }
 inline std::string DrawBytes() {
   return *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
 }
+inline std::string DrawOf(Tag<std::string>) { return DrawBytes(); }
 template <typename Strong>
 Strong DrawStrong() {
   return Strong(static_cast<typename Strong::rep>(DrawNumber()));

@@ -19,7 +19,6 @@ namespace testing {
 
 inline SessionId DrawOf(Tag<SessionId>) { return DrawStrong<SessionId>(); }
 inline Revision DrawOf(Tag<Revision>) { return DrawStrong<Revision>(); }
-inline std::string DrawOf(Tag<std::string>) { return DrawBytes(); }
 inline Error DrawOf(Tag<Error>) {
   return static_cast<Error>(*rc::gen::inRange(0, 18));
 }
@@ -329,12 +328,15 @@ inline ListMessages DrawListMessages(const std::string& registry,
           Draw<Revision>()};
 }
 
+inline CountHeld::Name DrawOf(Tag<CountHeld::Name>) {
+  return {DrawBytes(), Draw<Revision>()};
+}
 inline ReadOperation DrawOf(Tag<ReadOperation>) {
   const std::string registry = DrawBytes();
   const auto range = [] {
     return KeyRange{.from = DrawBytes(), .to = DrawMaybe<std::string>()};
   };
-  switch (*rc::gen::inRange(0, 15)) {
+  switch (*rc::gen::inRange(0, 16)) {
     case 0:
       return Lookup{.registry = registry, .key = DrawBytes()};
     case 1:
@@ -370,10 +372,8 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
                    .limit = *rc::gen::arbitrary<uint32_t>()};
     case 7:
       return Metadata{.registry = registry};
-    case 8: {
-      const auto after = DrawStrong<SessionId>();
-      return Sessions{.after = after, .limit = *rc::gen::arbitrary<uint32_t>()};
-    }
+    case 8:
+      return Sessions{Draw<SessionId>(), *rc::gen::arbitrary<uint32_t>()};
     case 9:
       return Backup{
           .snapshot = {DrawStrong<raft::Index>(), DrawStrong<raft::Term>()},
@@ -393,6 +393,9 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
                        static_cast<uint32_t>(DrawNumber()), DrawBool()};
     case 13:
       return DrawListMessages(registry, range());
+    case 14:
+      return CountHeld{registry, Draw<SessionId>(),
+                       DrawSome<CountHeld::Name>()};
     default:
       return ListRegistries();
   }

@@ -84,6 +84,25 @@ struct CountRange {
   bool operator==(const CountRange&) const = default;
   RAREGISTRY_FIELDS(registry, range)
 };
+// How many of these unique names the session holds with these fencing tokens.
+// The limits keep a waiting request about as small as the other reads.
+struct CountHeld {
+  static constexpr std::string_view kName = "CountHeld";
+  static constexpr raft::Version kSince{5};
+  static constexpr size_t kNamesMax = 64;
+  static constexpr size_t kAllKeysBytesMax = 4096;
+  struct Name {
+    std::string key;
+    Revision token;
+    bool operator==(const Name&) const = default;
+    RAREGISTRY_FIELDS(key, token)
+  };
+  std::string registry;
+  SessionId session;
+  std::vector<Name> names;
+  bool operator==(const CountHeld&) const = default;
+  RAREGISTRY_FIELDS(registry, session, names)
+};
 // What has changed since the revision `after`, of one process if `process` is
 // set; the first `skip` changes are known already. If there are none, the
 // member waits for one, for as long as `wait`.
@@ -143,7 +162,7 @@ struct Sessions {
 struct ReadOperation
     : std::variant<Lookup, Count, Keys, ListRegistries, List, CountRange,
                    Changes, Queue, Metadata, Sessions, Backup, ListAccounts,
-                   ListRecords, DueActors, ListMessages> {
+                   ListRecords, DueActors, ListMessages, CountHeld> {
   RAREGISTRY_DECLARE_VARIANT(ReadOperation);
 };
 
@@ -175,7 +194,7 @@ struct ReadReply {
   // Lookup, in order of revision; List and Metadata, each with its key in
   // `keys`; Queue, as they will be, and `revision` is that of the place.
   std::vector<Registration> registrations;
-  uint64_t count = 0;                       // Count, CountRange, Queue
+  uint64_t count = 0;                       // the three counts, and Queue
   std::vector<std::string> keys;            // Keys, List, Metadata
   bool more = false;                        // another page follows
   std::vector<RegistryInfo> registries;     // ListRegistries

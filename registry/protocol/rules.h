@@ -295,6 +295,10 @@ inline Rules RulesOf(const CountRange& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
           OnFullDisk::kAccept, NotAudited()};
 }
+inline Rules RulesOf(const CountHeld& op) {
+  return {Permission::ForRegistry(Right::kRead, op.registry),
+          OnFullDisk::kAccept, NotAudited()};
+}
 inline Rules RulesOf(const Changes& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
           OnFullDisk::kAccept, NotAudited()};

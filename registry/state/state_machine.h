@@ -300,6 +300,7 @@ class StateMachine : private StateTables {
   ReadReply Answer(const ListRegistries& operation) const;
   ReadReply Answer(const List& operation) const;
   ReadReply Answer(const CountRange& operation) const;
+  ReadReply Answer(const CountHeld& operation) const;
   // Not the state's: see History.
   ReadReply Answer(const Changes& operation) const;
   ReadReply Answer(const Queue& operation) const;
@@ -392,6 +393,8 @@ class StateMachine : private StateTables {
   bool PutRecord(RecordKey key, StoredRecord record);
   bool DeleteRecord(const RecordKey& key);
   bool PutReceipt(ReceiptKey key, Receipt receipt);
+  bool PatchInPlace(const RecordKey& key, StoredRecord* record,
+                    std::string_view patch, Revision modified);
   // Removes a session's receipts from the state. FreeReceipt later frees them
   // one at a time, and returns the work done in the units of FreeEnded: 0 when
   // none is left.

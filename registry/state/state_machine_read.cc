@@ -242,6 +242,22 @@ ReadReply StateMachine::Answer(const ListRecords& operation) const {
   return reply;
 }
 
+ReadReply StateMachine::Answer(const CountHeld& operation) const {
+  const Registry* registry = FindRegistry(operation.registry);
+  if (registry == nullptr) return NotFound("registry");
+  if (registry->kind() != RegistryKind::kUnique) {
+    return {.error = Error::kKindMismatch,
+            .detail = std::string(ToString(registry->kind()))};
+  }
+  ReadReply reply;
+  for (const CountHeld::Name& name : operation.names) {
+    const Record* const holder = FindHolder(*registry, name.key);
+    reply.count += holder != nullptr && holder->revision() == name.token &&
+                   holder->pid().session == operation.session;
+  }
+  return reply;
+}
+
 ReadReply StateMachine::Answer(const CountRange& operation) const {
   const Registry* registry = FindRegistry(operation.registry);
   if (registry == nullptr) return NotFound("registry");

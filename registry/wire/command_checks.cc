@@ -318,6 +318,14 @@ void Check(const CountRange& operation, Checks* checks) {
   checks->Registry(operation.registry);
   Check(operation.range, checks);
 }
+void Check(const CountHeld& operation, Checks* checks) {
+  checks->Registry(operation.registry);
+  size_t bytes = 0;
+  for (const CountHeld::Name& name : operation.names) bytes += name.key.size();
+  checks->Require(operation.names.size() <= CountHeld::kNamesMax &&
+                      bytes <= CountHeld::kAllKeysBytesMax,
+                  Error::kTooLarge, "names");
+}
 void Check(const Changes& operation, Checks* checks) {
   checks->Registry(operation.registry);
   Check(operation.range, checks);

@@ -43,6 +43,16 @@ void ToWire(const CountRange& in, wire::Read* out) {
   out->mutable_count_range()->set_registry(in.registry);
   ToWire(in.range, out->mutable_count_range()->mutable_range());
 }
+void ToWire(const CountHeld& in, wire::Read* out) {
+  wire::CountHeld* const held = out->mutable_count_held();
+  held->set_registry(in.registry);
+  held->set_session(in.session.value());
+  for (const auto& [key, token] : in.names) {
+    wire::CountHeld::Name* const name = held->add_names();
+    name->set_key(key);
+    name->set_token(token.value());
+  }
+}
 void ToWire(const Changes& in, wire::Read* out) {
   auto* changes = out->mutable_changes();
   changes->set_registry(in.registry);
@@ -73,6 +83,24 @@ void ToWire(const Sessions& in, wire::Read* out) {
 
 void ToWire(const ListAccounts& in, wire::Read* out) {
   out->set_list_accounts(in.after);
+}
+
+Keys FromWire(wire::Keys* in) {
+  Keys keys{.registry = std::move(*in->mutable_registry()),
+            .limit = in->limit()};
+  if (in->has_process()) keys.process = registry::FromWire(in->process());
+  if (in->has_after()) keys.after = in->after();
+  return keys;
+}
+
+CountHeld FromWire(wire::CountHeld* in) {
+  CountHeld held{std::move(*in->mutable_registry()), SessionId(in->session())};
+  for (wire::CountHeld::Name& name : *in->mutable_names()) {
+    if (held.names.size() > CountHeld::kNamesMax) break;  // enough to refuse it
+    held.names.push_back(
+        {std::move(*name.mutable_key()), Revision(name.token())});
+  }
+  return held;
 }
 
 List FromWire(wire::List* in) {
@@ -117,16 +145,9 @@ bool ReadFromWire(wire::Read* in, ReadOperation* out) {
       if (in->count().has_key()) count.key = in->count().key();
       return true;
     }
-    case wire::Read::kKeys: {
-      auto& keys = out->emplace<Keys>();
-      keys.registry = std::move(*in->mutable_keys()->mutable_registry());
-      if (in->keys().has_process()) {
-        keys.process = registry::FromWire(in->keys().process());
-      }
-      if (in->keys().has_after()) keys.after = in->keys().after();
-      keys.limit = in->keys().limit();
+    case wire::Read::kKeys:
+      *out = FromWire(in->mutable_keys());
       return true;
-    }
     case wire::Read::kListRegistries:
       *out = ListRegistries();
       return true;
@@ -141,6 +162,9 @@ bool ReadFromWire(wire::Read* in, ReadOperation* out) {
           .registry = std::move(*in->mutable_count_range()->mutable_registry()),
           .range =
               registry::FromWire(in->mutable_count_range()->mutable_range())};
+      return true;
+    case wire::Read::kCountHeld:
+      *out = FromWire(in->mutable_count_held());
       return true;
     case wire::Read::kChanges:
       return FromWire(in->mutable_changes(), &out->emplace<Changes>());

@@ -121,6 +121,9 @@ struct WordForm<registry::FailedMessage> : ColonForm<registry::FailedMessage> {
 template <>
 struct WordForm<registry::MessagePlace> : ColonForm<registry::MessagePlace> {};
 template <>
+struct WordForm<registry::CountHeld::Name>
+    : ColonForm<registry::CountHeld::Name> {};
+template <>
 struct WordForm<registry::TakeMessages::Actor>
     : ColonForm<registry::TakeMessages::Actor> {};
 

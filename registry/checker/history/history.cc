@@ -49,6 +49,7 @@ constexpr std::string_view NameOf(const ListRecords&) { return ""; }
 constexpr std::string_view NameOf(const DueActors&) { return ""; }
 constexpr std::string_view NameOf(const ListMessages&) { return ""; }
 constexpr std::string_view NameOf(const CountRange&) { return ""; }
+constexpr std::string_view NameOf(const CountHeld&) { return ""; }
 constexpr std::string_view NameOf(const Queue&) { return ""; }
 constexpr std::string_view NameOf(const Metadata&) { return ""; }
 constexpr std::string_view NameOf(const Sessions&) { return ""; }
@@ -234,6 +235,7 @@ void WriteArguments(const ListRecords&, Writer*) { CHECK(false); }
 void WriteArguments(const DueActors&, Writer*) { CHECK(false); }
 void WriteArguments(const ListMessages&, Writer*) { CHECK(false); }
 void WriteArguments(const CountRange&, Writer*) { CHECK(false); }
+void WriteArguments(const CountHeld&, Writer*) { CHECK(false); }
 void WriteArguments(const Queue&, Writer*) { CHECK(false); }
 void WriteArguments(const Metadata&, Writer*) { CHECK(false); }
 void WriteArguments(const Sessions&, Writer*) { CHECK(false); }

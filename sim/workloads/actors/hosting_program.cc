@@ -162,6 +162,11 @@ void HostingProgram::Observe(const registry::ProgramEvent& event,
   for (const registry::ProgramEffect& effect : effects) {
     if (const auto* send = std::get_if<registry::SendActorRequest>(&effect)) {
       context_->history.OnAttempt(send->request);
+    } else if (const auto* ask = std::get_if<registry::SendRequest>(&effect)) {
+      const auto* read = std::get_if<registry::ReadRequest>(&ask->request.body);
+      counts_.joint_confirmations +=
+          read != nullptr &&
+          std::holds_alternative<registry::CountHeld>(read->operation);
     }
   }
 }

@@ -33,8 +33,10 @@ struct HostingProgramCounts {
   uint64_t clock_faults = 0;
   uint64_t refused_for_memory = 0;
   uint64_t refused_for_permission = 0;
+  uint64_t joint_confirmations = 0;
   RAREGISTRY_FIELDS(drains, exits, kills, unreachable, clock_faults,
-                    refused_for_memory, refused_for_permission)
+                    refused_for_memory, refused_for_permission,
+                    joint_confirmations)
 };
 
 struct LeaderCheckCounts {

@@ -48,6 +48,8 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
     if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
     client = registry::WithLeaderCheck(client);
   }
+  // Simulated reads rarely finish in the same turn.
+  if (client.seed % 2 == 0) actors.confirm_interval = raft::Millis(100);
   if (!context_->options.small_limits) return options;
   // The final calls of all programs must fit into one queue.
   actors.queue_max = context_->options.programs + draws->Below(3);

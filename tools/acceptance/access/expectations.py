@@ -240,6 +240,7 @@ OPERATIONS: dict[str, _Cases] = {
     "read.list_messages": [(_PART, WRITE_KEY), (_REGISTRY, WRITE_ALL)],
     "read.due": [(_REGISTRY | {"session": "$SESSION"}, WRITE_ALL)],
     "read.count_range": [(_PART, READ_KEY), (_REGISTRY, READ_ALL)],
+    "read.count_held": [(_REGISTRY | {"session": "$FOREIGN"}, READ_ALL)],
     "read.changes": [
         (_PART | {"after": 1}, READ_KEY),
         (_REGISTRY | {"after": 1}, READ_ALL),
