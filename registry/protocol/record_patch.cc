@@ -34,6 +34,23 @@ bool TakePatchNumber(std::string_view* in, size_t* number) {
   return false;
 }
 
+struct PatchPiece {
+  std::string_view added;
+  size_t length = 0;  // of the copied range
+  size_t from = 0;
+};
+
+bool TakePatchPiece(std::string_view* patch, size_t base_size,
+                    PatchPiece* piece) {
+  size_t added = 0;
+  if (!TakePatchNumber(patch, &added) || added > patch->size()) return false;
+  piece->added = patch->substr(0, added);
+  patch->remove_prefix(added);
+  return TakePatchNumber(patch, &piece->length) &&
+         TakePatchNumber(patch, &piece->from) &&
+         piece->from + piece->length <= base_size;
+}
+
 size_t CommonPrefix(std::string_view a, std::string_view b) {
   const size_t most = std::min(a.size(), b.size());
   size_t n = 0;
@@ -123,21 +140,30 @@ std::optional<std::string> ApplyPatch(std::string_view base,
   std::string result;
   result.reserve(size);
   while (!patch.empty() && result.size() <= size) {
-    size_t length = 0;
-    size_t from = 0;
-    if (!TakePatchNumber(&patch, &length) || length > patch.size()) {
-      return std::nullopt;
-    }
-    result += patch.substr(0, length);
-    patch.remove_prefix(length);
-    if (!TakePatchNumber(&patch, &length) || !TakePatchNumber(&patch, &from) ||
-        from + length > base.size()) {
-      return std::nullopt;
-    }
-    result += base.substr(from, length);
+    PatchPiece piece;
+    if (!TakePatchPiece(&patch, base.size(), &piece)) return std::nullopt;
+    result.append(piece.added).append(base.substr(piece.from, piece.length));
   }
   if (result.size() != size) return std::nullopt;
   return result;
+}
+
+std::optional<std::vector<Overwrite>> OverwritesOf(size_t base_size,
+                                                   std::string_view patch) {
+  size_t size = 0;
+  if (!TakePatchNumber(&patch, &size) || size == 0) return std::nullopt;
+  std::vector<Overwrite> overwrites;
+  size_t offset = 0;
+  while (!patch.empty() && offset <= size) {
+    PatchPiece piece;
+    if (!TakePatchPiece(&patch, base_size, &piece)) return std::nullopt;
+    if (!piece.added.empty()) overwrites.push_back({offset, piece.added});
+    offset += piece.added.size();
+    if (piece.length > 0 && piece.from != offset) return std::nullopt;
+    offset += piece.length;
+  }
+  if (offset != size) return std::nullopt;
+  return overwrites;
 }
 
 size_t PatchedSize(std::string_view patch) {

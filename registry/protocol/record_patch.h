@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace raregistry::registry {
 
@@ -20,6 +21,15 @@ std::optional<std::string> MakePatch(std::string_view base,
 // Returns nullopt if the patch is malformed, or its result is no valid record.
 std::optional<std::string> ApplyPatch(std::string_view base,
                                       std::string_view patch);
+// New bytes at an offset of the stored value. They point into the patch.
+struct Overwrite {
+  size_t offset = 0;
+  std::string_view bytes;
+};
+// Returns nullopt unless the patch is valid and moves nothing. The offsets
+// refer to the value after it is resized to PatchedSize.
+std::optional<std::vector<Overwrite>> OverwritesOf(size_t base_size,
+                                                   std::string_view patch);
 // The size of the result, as the patch claims it.
 size_t PatchedSize(std::string_view patch);
 

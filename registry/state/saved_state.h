@@ -21,7 +21,9 @@ struct StoredRecord {
   std::string value;  // never empty
   Revision modified;
   bool patched = false;  // by its last write, which selects the hash function
-  StateDigest digest = {};  // cached, so that each value is hashed only once
+  // Cached, so that each value is hashed only once.
+  uint64_t word_sum = 0;  // only if patched
+  StateDigest digest = {};
 };
 
 // The caller's session, the name of the registry, and the slot. With the name,

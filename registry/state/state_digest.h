@@ -2,7 +2,6 @@
 #ifndef RAREGISTRY_REGISTRY_STATE_STATE_DIGEST_H_
 #define RAREGISTRY_REGISTRY_STATE_STATE_DIGEST_H_
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -52,26 +51,22 @@ StateDigest EntryDigest(DigestDomain domain, const Fields&... fields) {
   return {.high = both.value(0), .low = both.value(1)};
 }
 
-// FORMAT. In a plain digest, each word waits for the one before. For a small
-// change to a large record, that would be most of a node's work.
-inline uint64_t LaneDigestOf(std::string_view text) {
-  constexpr size_t kLanes = 8;
-  raft::Digests<kLanes> lanes;
-  raft::Digest all;
-  all.AddNumber(text.size());
-  std::array<uint64_t, kLanes> words;
-  for (; text.size() >= sizeof words; text.remove_prefix(sizeof words)) {
-    std::memcpy(words.data(), text.data(), sizeof words);
-#pragma GCC unroll 8
-    for (size_t i = 0; i < kLanes; ++i) {
-      lanes.AddNumberTo(i, words[i]);
-    }
+// FORMAT. Sums a hash of each 8-byte word that overlaps [begin, end), and of
+// its offset. Unlike a plain digest, the sum can follow a small change to a
+// large record without reading the rest. The last word is padded with zeros.
+inline uint64_t WordSumOf(std::string_view text, size_t begin, size_t end) {
+  constexpr uint64_t kOffsetFactor = 0xd1342543de82ef95;
+  uint64_t sum = 0;
+  uint64_t word = 0;
+  size_t at = begin - begin % sizeof word;
+  for (; at < end && at + sizeof word <= text.size(); at += sizeof word) {
+    std::memcpy(&word, &text[at], sizeof word);
+    sum += raft::Mix(word ^ (at * kOffsetFactor));
   }
-  for (size_t i = 0; i < kLanes; ++i) {
-    all.AddNumber(lanes.value(i));
-  }
-  all.AddText(text);
-  return all.value();
+  if (at >= end) return sum;
+  word = 0;
+  std::memcpy(&word, &text[at], text.size() - at);
+  return sum + raft::Mix(word ^ (at * kOffsetFactor));
 }
 
 }  // namespace raregistry::registry

@@ -99,12 +99,13 @@ inline StateDigest DigestOf(SessionId id, Sequence sequence,
                             const CommandReply& reply) {
   return EntryDigest(DigestDomain::kReply, id, sequence, reply);
 }
+// For a patched record, this trusts its `word_sum`.
 inline StateDigest DigestOf(const RecordKey& place,
                             const StoredRecord& record) {
   const auto& [registry, key] = place;
   if (record.patched) {
     return EntryDigest(DigestDomain::kPatchedRecord, registry, key,
-                       LaneDigestOf(record.value), record.modified);
+                       record.value.size(), record.word_sum, record.modified);
   }
   return EntryDigest(DigestDomain::kStoredRecord, registry, key, record.value,
                      record.modified);

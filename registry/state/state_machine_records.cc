@@ -54,6 +54,23 @@ bool MayCall(const Accounts& accounts, AccountId caller,
                 {Right::kCall, save.registry, KeyRange::OfKey(save.key)});
 }
 
+void ComputeDigest(const RecordKey& key, StoredRecord* record) {
+  if (record->patched) {
+    record->word_sum = WordSumOf(record->value, 0, record->value.size());
+  }
+  record->digest = DigestOf(key, *record);
+}
+
+// A new buffer has exactly the size that the memory limit counts.
+void ResizePatched(size_t size, StoredRecord* record) {
+  const size_t kept = std::min(size, record->value.size());
+  std::string resized(size, '\0');
+  record->value.copy(resized.data(), kept);
+  record->word_sum -= WordSumOf(record->value, kept, record->value.size());
+  record->word_sum += WordSumOf(resized, kept, size);
+  record->value.swap(resized);
+}
+
 CommandReply ConflictReply(raft::Index index,
                            std::vector<CallConflict> conflicts) {
   const bool only_duplicates =
@@ -105,19 +122,22 @@ CommandReply StateMachine::Decide(const Context& at, SaveRecord&& operation) {
   return reply;
 }
 
-// Replaces a patch with its result, and changes the messages. Nothing may
-// refuse the save after that.
+// Applies a patch in place or replaces it with its result, and changes the
+// messages. Nothing may refuse the save after that.
 std::optional<CommandReply> StateMachine::ApplyExtension(const Context& at,
                                                          Revision type,
                                                          SaveRecord* save) {
   if (auto refusal = CheckMessages(at, type, *save)) return refusal;
   if (save->base != Revision()) {
-    const StoredRecord* const old = FindRecord(save->registry, save->key);
-    if (old == nullptr || old->modified != save->base) {
+    const auto old = saved_.records.find(std::tie(type, save->key));
+    if (old == saved_.records.end() || old->second.modified != save->base) {
       return Reply(at.index, Error::kConflict, "base");
     }
-    save->value = ApplyPatch(old->value, save->value.value_or(""));
-    if (!save->value) return Reply(at.index, Error::kInvalid, "patch");
+    const std::string patch = std::exchange(save->value, {}).value_or("");
+    if (!PatchInPlace(old->first, &old->second, patch, at.index)) {
+      save->value = ApplyPatch(old->second.value, patch);
+      if (!save->value) return Reply(at.index, Error::kInvalid, "patch");
+    }
   }
   SaveMessages(type, save);
   return std::nullopt;
@@ -224,7 +244,7 @@ int64_t StateMachine::RecordGrowth(const SaveRecord& save) const {
 }
 
 bool StateMachine::PutRecord(RecordKey key, StoredRecord record) {
-  record.digest = DigestOf(key, record);
+  ComputeDigest(key, &record);
   const auto [entry, added] = saved_.records.try_emplace(std::move(key));
   const auto& name = std::get<std::string>(entry->first);
   if (!added) {
@@ -237,6 +257,30 @@ bool StateMachine::PutRecord(RecordKey key, StoredRecord record) {
   // Assigning a short value would keep the buffer of a long one.
   std::swap(entry->second, record);
   return !added;
+}
+
+// Hashes only the changed bytes. Returns false, and changes nothing, if
+// the patch needs ApplyPatch or the record has no word sum yet.
+bool StateMachine::PatchInPlace(const RecordKey& key, StoredRecord* record,
+                                std::string_view patch, Revision modified) {
+  if (!record->patched) return false;
+  const auto overwrites = OverwritesOf(record->value.size(), patch);
+  if (!overwrites.has_value()) return false;
+  if (cut_) CutRecord(key, *record);
+  if (const size_t size = PatchedSize(patch); size != record->value.size()) {
+    saved_.record_bytes += size - record->value.size();
+    ResizePatched(size, record);
+  }
+  for (const auto& [offset, bytes] : *overwrites) {
+    record->word_sum -= WordSumOf(record->value, offset, offset + bytes.size());
+    bytes.copy(&record->value[offset], bytes.size());
+    record->word_sum += WordSumOf(record->value, offset, offset + bytes.size());
+  }
+  record->modified = modified;
+  digest_ -= record->digest;
+  record->digest = DigestOf(key, *record);
+  digest_ += record->digest;
+  return true;
 }
 
 bool StateMachine::DeleteRecord(const RecordKey& key) {
@@ -320,7 +364,10 @@ uint64_t StateMachine::FreeReceipt(SessionId id) {
 
 StateDigest StateMachine::RecomputeSavedDigest() const {
   StateDigest sum;
-  for (const auto& [key, record] : saved_.records) sum += DigestOf(key, record);
+  for (auto [key, record] : saved_.records) {
+    ComputeDigest(key, &record);
+    sum += record.digest;
+  }
   for (const auto& [key, receipt] : saved_.receipts) {
     if (HasSession(std::get<SessionId>(key))) sum += DigestOf(key, receipt);
   }

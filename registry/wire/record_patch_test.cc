@@ -67,6 +67,34 @@ TEST(RecordPatch, RestoresEditsAndSurvivesDamage) {
   EXPECT_GT(refused, 1'000);
 }
 
+TEST(RecordPatch, OverwritesGiveTheSameResultAsThePatch) {
+  int overwritten = 0;
+  for (uint64_t seed = 1; seed <= 5'000; ++seed) {
+    SCOPED_TRACE(seed);
+    PatchDraws draws(seed);
+    std::string value = draws.Text(100 + draws.Below(1'000));
+    std::string next = value;
+    if (draws.Below(2) == 0) next.resize(next.size() + draws.Below(40) - 20);
+    for (size_t n = draws.Below(4); n > 0; --n) {
+      next[draws.Below(next.size())] ^= 1;
+    }
+    std::string patch = MakePatch(value, next).value_or("");
+    if (!patch.empty() && draws.Below(2) == 0) {
+      patch[draws.Below(patch.size())] = static_cast<char>(draws.Below(256));
+    }
+    const std::optional<std::string> expected = ApplyPatch(value, patch);
+    const auto overwrites = OverwritesOf(value.size(), patch);
+    if (!overwrites.has_value()) continue;
+    ++overwritten;
+    value.resize(PatchedSize(patch));
+    for (const auto& [offset, bytes] : *overwrites) {
+      value.replace(offset, bytes.size(), bytes);
+    }
+    ASSERT_EQ(value, expected);
+  }
+  EXPECT_GT(overwritten, 2'000);
+}
+
 TEST(RecordPatch, ChangesAtBothEndsMakeASmallPatch) {
   std::string base;
   for (int i = 0; i < 10'000; ++i) base += std::to_string(i) + ",";
@@ -89,6 +117,7 @@ TEST(RecordPatch, RefusesMalformedPatches) {
         "\x81\x80\x04\x00\x04\x00"s,  // more than a record may have
         "\x83\x80\x80\x00\x01x\x02\x01"s}) {
     EXPECT_EQ(ApplyPatch("abcd", patch), std::nullopt);
+    EXPECT_FALSE(OverwritesOf(4, patch).has_value());
   }
 }
 

@@ -191,8 +191,10 @@ class MessageHistory {
   void ChangeValueOf(SaveRecord* save) {
     const StoredRecord* old = machine_.FindRecord(save->registry, save->key);
     save->value = old == nullptr ? std::string(80, 'v') : old->value;
-    save->value->resize(80);
-    save->value->at(Below(80)) = static_cast<char>(Below(256));
+    if (save->value->size() < 70 || Below(2) == 0) {
+      save->value->resize(70 + Below(20), 'w');
+    }
+    save->value->at(Below(save->value->size())) = static_cast<char>(Below(256));
     if (old == nullptr) return;
     std::optional<std::string> patch = MakePatch(old->value, *save->value);
     if (!patch.has_value()) return;

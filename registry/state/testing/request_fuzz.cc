@@ -36,6 +36,14 @@ void FuzzPatch(std::string_view base, std::string_view payload) {
   if (const auto patched = ApplyPatch(base, payload)) {
     CHECK_EQ(patched->size(), PatchedSize(payload));
   }
+  if (const auto overwrites = OverwritesOf(base.size(), payload)) {
+    std::string value(base);
+    value.resize(PatchedSize(payload));
+    for (const auto& [offset, bytes] : *overwrites) {
+      value.replace(offset, bytes.size(), bytes);
+    }
+    CHECK(ApplyPatch(base, payload) == value);
+  }
   if (const auto patch = MakePatch(base, payload)) {
     CHECK(ApplyPatch(base, *patch) == payload);
   }

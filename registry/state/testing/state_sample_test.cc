@@ -110,6 +110,14 @@ class StateSampleTest : public RegistrationTest,
          .method = "Expire",
          .delay = raft::Millis(60'000)}};
     run(save);
+    // Two patches: "state" becomes "slate", and then "plate" in place.
+    for (const std::string patch :
+         {"\x05\x02sl\x03\x02", "\x05\x01p\x04\x01"}) {
+      SaveRecord patched{"u", "free", Revision(), patch};
+      patched.base = machine_.FindRecord("u", "free")->modified;
+      run(patched);
+    }
+    EXPECT_EQ(machine_.FindRecord("u", "free")->value, "plate");
   }
 };
 
