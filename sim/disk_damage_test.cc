@@ -175,6 +175,23 @@ TEST(DiskDamageTest, FullDisksStopNobody) {
   EXPECT_EQ(sums["nodes_halted"], 0u);
 }
 
+TEST(DiskDamageTest, PacedSyncsSurviveCrashesAndFullDisks) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    Scenario scenario =
+        ThreeNodes(seed, {{400'000, DiskFull{{0}, 0, 300'000}},
+                          {kDamageUs, Crash{.victim = {Victim::kLeader},
+                                            .power = true,
+                                            .down_us = kDownUs}}});
+    scenario.config.bounds.node.sync_spacing_us = 20'000;
+    scenario.config.bounds.node.sync_stall_us = 0;
+    const SimulationResult result = Simulate(scenario);
+    ExpectNothingWrong(result, scenario);
+    sums.Add(result);
+  }
+  EXPECT_GT(sums["syncs_paced"], 100U);
+}
+
 TEST(DiskDamageTest, AFullOrReadOnlyDiskHoldsItsNodeUpAndNobodyElse) {
   Sums sums;
   for (uint64_t seed = 1; seed <= 10; ++seed) {

@@ -112,6 +112,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "voters has the same data."},
     {"raregistry_stuck",
      "Whether the node's event loop has made no progress for 30 s."},
+    {"raregistry_syncs_paced_total",
+     "The number of log syncs that this node delayed and enlarged, because its "
+     "disk stalled repeatedly under frequent syncs."},
     {"raregistry_tls_handshakes_total",
      "The number of TLS handshakes, by outcome."},
     {"raregistry_turn_seconds",

@@ -411,6 +411,8 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
             CounterOf(status, "anonymous_requests"));
     out.Add("raregistry_catch_ups_abandoned_total", "counter",
             CounterOf(status, "catch_ups_abandoned"));
+    out.Add("raregistry_syncs_paced_total", "counter",
+            CounterOf(status, "syncs_paced"));
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);
     const auto binary = [&](const char* result, uint64_t count) {
       out.Add("raregistry_requests_total", "counter", count,

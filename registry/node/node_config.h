@@ -65,6 +65,9 @@ struct Limits {
   uint64_t sessions_per_account = 0;
   uint64_t history_bytes = kHistoryBytes;
   uint64_t catch_up_bytes = kCatchUpBytesMax;  // see CatchUpLog
+  // See SyncPacer.
+  uint64_t sync_spacing_us = 2'000;
+  uint64_t sync_stall_us = 8'000;
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -81,7 +84,8 @@ struct Limits {
            in(history_drops, kRegistriesMax) &&
            in(changes_bytes, kLookupBytesMax) &&
            in(history_bytes, kHistoryBytes) &&
-           catch_up_bytes <= kCatchUpBytesMax;
+           catch_up_bytes <= kCatchUpBytesMax && sync_spacing_us <= 1'000'000 &&
+           sync_stall_us <= 1'000'000;
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
@@ -89,7 +93,7 @@ struct Limits {
                     snapshot_message_bytes, freed_per_turn, watchers,
                     history_changes, history_drops, changes_bytes,
                     requests_per_second, sessions_per_account, history_bytes,
-                    catch_up_bytes)
+                    catch_up_bytes, sync_spacing_us, sync_stall_us)
 };
 
 struct NodeConfig {

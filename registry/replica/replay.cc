@@ -49,6 +49,8 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   options->limits.requests_per_second = told.requests_per_second();
   options->limits.sessions_per_account = told.sessions_per_account();
   options->limits.catch_up_bytes = told.catch_up_bytes();
+  options->limits.sync_spacing_us = told.sync_spacing_us();
+  options->limits.sync_stall_us = told.sync_stall_us();
   if (told.history_bytes() > 0) {
     options->limits.history_bytes = told.history_bytes();
   }

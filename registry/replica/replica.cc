@@ -152,6 +152,8 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_history_changes(options.limits.history_changes);
   told->set_history_bytes(options.limits.history_bytes);
   told->set_catch_up_bytes(options.limits.catch_up_bytes);
+  told->set_sync_spacing_us(options.limits.sync_spacing_us);
+  told->set_sync_stall_us(options.limits.sync_stall_us);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);

@@ -25,6 +25,9 @@ ReplicaDisk::ReplicaDisk(const ReplicaOptions* options, const Ports& ports,
       replica_(replica),
       storage_(std::move(opened.storage)),
       version_(opened.recovered.identity.version),
+      pacer_(
+          raft::Micros(static_cast<int64_t>(options->limits.sync_spacing_us)),
+          raft::Micros(static_cast<int64_t>(options->limits.sync_stall_us))),
       worker_(std::make_shared<SnapshotWorker>(
           SnapshotWorker::Options{
               .data_dir = options->data_dir,
@@ -66,8 +69,8 @@ void ReplicaDisk::Submit() {
 
 raft::Time ReplicaDisk::NextDeadline() const {
   if (wal_job_ != 0) return raft::Time::Never();
-  return remember_.has_value() ? std::min(room_try_at_, remember_at_)
-                               : room_try_at_;
+  return std::min({room_try_at_, paced_until_,
+                   remember_.has_value() ? remember_at_ : raft::Time::Never()});
 }
 
 void ReplicaDisk::Halt() {
@@ -85,6 +88,10 @@ void ReplicaDisk::AddCounters(StatusReply* status) const {
   counters.emplace_back("room_tries", counters_.room_tries);
   counters.emplace_back("appends_put_off", counters_.appends_put_off);
   counters.emplace_back("syncs", counters_.syncs);
+  // Traces of earlier releases have digests of a status without it.
+  if (counters_.syncs_paced > 0) {
+    counters.emplace_back("syncs_paced", counters_.syncs_paced);
+  }
   counters.emplace_back("wal_entries", counters_.wal_entries);
   counters.emplace_back("wal_records", counters_.wal_records);
 }
@@ -107,20 +114,42 @@ void ReplicaDisk::SubmitWal() {
   if (due && room_ == Room::kShort) return SubmitRelease();
   // While the log waits for room nothing is confirmed to the node, so it says
   // nothing that the disk does not know.
-  if (!persists_.empty() && (due || room_ != Room::kNone)) SubmitAppend();
+  if (persists_.empty() || (!due && room_ == Room::kNone)) return;
+  const raft::Time next = NextSync();
+  if (next <= replica_->now()) return SubmitAppend();
+  paced_until_ = next;
+}
+
+// A write without entries, such as a vote, does not wait. Nothing waits while
+// the clock stands still or the disk is nearly full.
+raft::Time ReplicaDisk::NextSync() const {
+  if (room_ != Room::kEnough || turns_at_one_time_ >= kTurnsOfStandingClock) {
+    return raft::Time();
+  }
+  uint64_t entries = 0;
+  for (const raft::Persist& persist : persists_) {
+    if (persist.entries.empty()) return raft::Time();
+    entries += persist.entries.size();
+  }
+  return pacer_.NextSync(entries);
 }
 
 void ReplicaDisk::SubmitAppend() {
   wal_job_ = ++last_job_;
   append_next_ = false;
   ++counters_.syncs;
+  counters_.syncs_paced +=
+      std::exchange(paced_until_, raft::Time::Never()) != raft::Time::Never();
   wal_batch_ = std::make_shared<std::vector<raft::Persist>>(
       raft::storage::TakeBatch(options_->storage, &persists_));
   wal_token_ = wal_batch_->back().token;
   counters_.wal_records += wal_batch_->size();
+  uint64_t entries = 0;
   for (const raft::Persist& persist : *wal_batch_) {
-    counters_.wal_entries += persist.entries.size();
+    entries += persist.entries.size();
   }
+  counters_.wal_entries += entries;
+  pacer_.OnBegin(replica_->now(), entries);
   wal_result_ = std::make_shared<WalResult>();
   queue_->Submit(
       DiskLane::kWal, wal_job_,
@@ -194,7 +223,6 @@ void ReplicaDisk::SubmitRaise() {
 // A clock that is seen to stand needs no such patience: without its heartbeats
 // a leader may take many seconds for 128 turns.
 void ReplicaDisk::CountTurn() {
-  constexpr uint64_t kTurnsOfStandingClock = 8;
   const raft::Time now = replica_->now();
   if (std::exchange(last_turn_at_, now) != now) turns_at_one_time_ = 0;
   if (++turns_at_one_time_ % kTurnsOfStandingClock == 0 &&
@@ -214,6 +242,7 @@ void ReplicaDisk::CountTurn() {
 // Told at each try: see RoomTried.
 void ReplicaDisk::OnRoom(Room room) {
   const Room before = std::exchange(room_, room);
+  if (room != Room::kEnough) paced_until_ = raft::Time::Never();
   room_try_at_ = raft::Time::Never();
   if (room != Room::kEnough) {
     room_try_at_ = replica_->now() +
@@ -255,6 +284,7 @@ void ReplicaDisk::OnWalDone(uint64_t job, absl::Status status,
   wal_result_.reset();
   version_ = std::max(version_, result.version);
   const auto batch = std::exchange(wal_batch_, nullptr);
+  if (batch != nullptr) pacer_.OnEnd(replica_->now());
   const bool remembered = std::exchange(remembering_, false);
   if (remembered && status.ok()) replica_->Remembered();
   if (remembered && !status.ok()) {

@@ -23,6 +23,7 @@
 #include "registry/protocol/protocol.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_options.h"
+#include "registry/replica/sync_pacer.h"
 
 namespace raregistry::registry {
 
@@ -71,11 +72,12 @@ class ReplicaDisk {
     f(last_job_, wal_token_, persists_, release_through_, released_through_,
       release_rest_, append_next_, version_, raise_to_, remember_, remembering_,
       remember_at_, room_, room_try_at_, turns_without_try_, turns_before_try_,
-      last_turn_at_, turns_at_one_time_, counters_);
+      last_turn_at_, turns_at_one_time_, pacer_, paced_until_, counters_);
   }
 
  private:
   static constexpr uint64_t kTurnsBeforeTry = 64;
+  static constexpr uint64_t kTurnsOfStandingClock = 8;
 
   // The status reports these counters by name.
   struct Counters {
@@ -87,11 +89,13 @@ class ReplicaDisk {
     uint64_t room_tries = 0;       // for a spare segment on a full disk
     uint64_t appends_put_off = 0;  // there was not even room for the log
     uint64_t syncs = 0;            // WAL jobs: one sync each
+    uint64_t syncs_paced = 0;      // those that waited for the SyncPacer
     uint64_t wal_records = 0;      // Persists in them
     uint64_t wal_entries = 0;      // log entries in those
   };
 
   void SubmitWal();
+  raft::Time NextSync() const;
   void SubmitAppend();
   void SubmitRelease();
   void SubmitRaise();
@@ -136,6 +140,8 @@ class ReplicaDisk {
   uint64_t turns_before_try_ = kTurnsBeforeTry;
   raft::Time last_turn_at_;
   uint64_t turns_at_one_time_ = 0;
+  SyncPacer pacer_;
+  raft::Time paced_until_ = raft::Time::Never();  // unless an append waits
 
   // The bulk lane: snapshots. The worker is shared with its jobs.
   std::shared_ptr<SnapshotWorker> worker_;

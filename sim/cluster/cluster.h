@@ -163,6 +163,7 @@ struct ClusterEffects {
   uint64_t snapshots_taken = 0;
   uint64_t snapshots_installed = 0;  // another node's, by a running node
   uint64_t log_releases = 0;
+  uint64_t syncs_paced = 0;
   // Full disks: commands refused because of one; appends that had to wait.
   uint64_t commands_without_room = 0;
   uint64_t appends_put_off = 0;
@@ -182,9 +183,9 @@ struct ClusterEffects {
                     peer_queues_full, client_queues_full, clocks_changed,
                     terms_begun, clean_stops, transfers_begun, campaigns_asked,
                     snapshots_taken, snapshots_installed, log_releases,
-                    commands_without_room, appends_put_off, disks_replaced,
-                    boots_unfounded, releases_changed, releases_refused,
-                    recordings)
+                    syncs_paced, commands_without_room, appends_put_off,
+                    disks_replaced, boots_unfounded, releases_changed,
+                    releases_refused, recordings)
 };
 
 struct RejoinEffects {

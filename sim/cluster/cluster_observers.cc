@@ -188,6 +188,7 @@ void Cluster::AddCounters(const Replica& replica, ClusterEffects* effects) {
     if (name == "snapshots_taken") effects->snapshots_taken += count;
     if (name == "snapshots_installed") effects->snapshots_installed += count;
     if (name == "log_releases") effects->log_releases += count;
+    if (name == "syncs_paced") effects->syncs_paced += count;
     if (name == "commands_without_room") {
       effects->commands_without_room += count;
     }

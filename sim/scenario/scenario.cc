@@ -119,6 +119,13 @@ WorldConfig DrawConfig(const SeedOptions& options) {
   config.links.delay_us = draws.Between(30, 1'500);
   config.links.jitter_us = draws.Between(10, 300);
   config.bounds = DrawBounds(options.seed);
+  // Simulated loads are too light for the real thresholds of the SyncPacer.
+  if (Draws pacing(options.seed, Stream::kShape, 61);
+      options.profile == Profile::kDisk && pacing.Chance(250'000)) {
+    config.bounds.node.sync_spacing_us =
+        static_cast<uint64_t>(pacing.Between(2'000, 20'000));
+    config.bounds.node.sync_stall_us = 0;
+  }
   return config;
 }
 
