@@ -72,7 +72,6 @@ void AddCountsOfDisks(const Cluster& of, bool unrecoverable,
       {"operations_without_room", disk.full},
       {"commands_without_room", cluster.commands_without_room},
       {"appends_put_off", cluster.appends_put_off},
-      {"syncs_paced", cluster.syncs_paced},
       {"operations_on_read_only", disk.read_only},
       {"boots_failed", cluster.boots_failed},
       {"disks_replaced", cluster.disks_replaced},
@@ -101,6 +100,7 @@ void AddCountsOfDisks(const Cluster& of, bool unrecoverable,
       {"disk_operations", disk.operations},
       {"disk_bytes_written", disk.bytes_written},
       {"syncs", disk.syncs},
+      {"syncs_paced", cluster.syncs_paced},
   };
   result->faults.insert(result->faults.end(), faults.begin(), faults.end());
   result->counts.insert(result->counts.end(), counts.begin(), counts.end());
