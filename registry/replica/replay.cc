@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "raft/base/check.h"
@@ -203,7 +204,16 @@ class TraceRun::Player : public Transport, public DiskQueue {
     return Next(Expect::kQueued) ? record_.still_queued().bytes() : 0;
   }
   void Close(ConnectionId) override {}
-  void Submit(DiskLane, uint64_t, std::function<absl::Status()>) override {}
+  void Submit(DiskLane lane, uint64_t job,
+              std::function<absl::Status()>) override {
+    jobs_.emplace(lane, job);
+  }
+  // A damaged trace may end a job that the replica has not submitted.
+  bool EndJob(DiskLane lane, uint64_t job) {
+    if (jobs_.erase({lane, job}) > 0 || replica_->halted()) return true;
+    Mismatch("the end of a disk job that was not submitted");
+    return false;
+  }
 
   absl::Status Boot() {
     absl::StatusOr<bool> read = reader_.Next(&record_);
@@ -331,6 +341,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   }
 
   void FeedBulk(const wire::TraceBulkDone& done) {
+    if (!EndJob(DiskLane::kBulk, done.job())) return;
     absl::StatusOr<BulkResult> result =
         BulkResultOf(done, state_bytes_, leases_per_check_);
     state_bytes_.clear();
@@ -497,6 +508,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
       case Kind::kEnded:
         return replica_->OnEnded(ConnectionId(input.ended()));
       case Kind::kDiskDone:
+        if (!EndJob(DiskLane::kWal, input.disk_done().job())) return;
         return replica_->OnWalDone(
             input.disk_done().job(),
             absl::Status(
@@ -535,7 +547,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
   uint64_t spare_connection_ = 0;
   size_t leases_per_check_ = 0;
   raft::Time now_;
-  std::string state_bytes_;  // of the record that follows
+  std::string state_bytes_;                       // of the record that follows
+  std::set<std::pair<DiskLane, uint64_t>> jobs_;  // in flight
   std::unique_ptr<Replica> replica_;
 };
 

@@ -349,6 +349,16 @@ TEST_F(TraceTest, AnotherSeedIsAnotherHistory) {
   EXPECT_TRUE(report->mismatch.has_value());
 }
 
+TEST_F(TraceTest, TheEndOfAnUnknownDiskJobIsAMismatch) {
+  std::vector<wire::TraceRecord> records = Parse(first_life);
+  for (wire::TraceRecord& record : records) {
+    if (record.has_disk_done()) record.mutable_disk_done()->set_job(999);
+  }
+  const absl::StatusOr<ReplayReport> report = ReplayTrace(Write(records));
+  ASSERT_TRUE(report.ok()) << report.status();
+  EXPECT_TRUE(report->mismatch.has_value());
+}
+
 TEST_F(TraceTest, ATraceThatWasCutOffIsReplayedAsFarAsItGoes) {
   const absl::StatusOr<ReplayReport> whole = ReplayTrace(first_life);
   for (size_t cut = 1; cut < first_life.size() / 2; cut += 997) {
