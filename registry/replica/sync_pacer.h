@@ -4,10 +4,9 @@
 // by half the spacing, and the stalls disappear.
 //
 // Pacing begins after repeated stalls between frequent syncs. It ends after a
-// fixed period, or when the load rises or falls. Clients that wait for their
-// responses would send less under pacing. If it begins for them all the same,
-// it ends at once, and each such failure doubles the pause before the next
-// attempt.
+// fixed period, or when the load rises or falls. Pacing lowers the throughput
+// of closed-loop clients, which wait for each response. The pacer detects that
+// drop and stops, with exponential backoff before it tries again.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_SYNC_PACER_H_
 #define RAREGISTRY_REGISTRY_REPLICA_SYNC_PACER_H_
 
