@@ -103,7 +103,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: raregistry}
       containers:
         - name: registryd
-          image: registry.example.org/raregistry:1.4.0
+          image: registry.example.org/raregistry:1.5.0
           args: [--config=/etc/raregistry/registryd.conf]
           ports:
             - {name: peer, containerPort: 7101}

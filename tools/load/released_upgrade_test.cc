@@ -43,5 +43,9 @@ TEST(ReleasedUpgrade, FromCa17524) {
   ExpectUpgrade("ca17524", raft::Version(4));
 }
 
+TEST(ReleasedUpgrade, From121344c) {
+  ExpectUpgrade("121344c", raft::Version(5));
+}
+
 }  // namespace
 }  // namespace raregistry::tools
