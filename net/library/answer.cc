@@ -239,13 +239,22 @@ Answer CheckRange(const std::string& registry, std::string_view prefix) {
   return {};
 }
 
-Answer ChangesMayBeMissing(const std::string& registry) {
-  return Problem(
-      Code::kOutcomeUnknown,
-      "A Watch on the registry " + Quoted(registry) +
-          " may have missed changes: the cluster no longer has the changes "
-          "that were made during an outage. The Watch will report the "
-          "differences between the old and the new state, and then continue.");
+Answer ChangesMayBeMissing(const std::string& registry,
+                           registry::ReloadCause cause) {
+  return Problem(Code::kOutcomeUnknown,
+                 "A Watch on the registry " + Quoted(registry) +
+                     " may have missed changes, because " +
+                     std::string(Explain(cause)) +
+                     ". The Watch will report the differences between the old "
+                     "and the new state, and then continue.");
+}
+
+Answer TooManyWatches(const std::string& registry, std::string_view detail) {
+  return Problem(Code::kUnavailable,
+                 "The node has refused a watch on the registry " +
+                     Quoted(registry) + " (" + std::string(detail) +
+                     "). This program's watches will be late until it has "
+                     "fewer of them. Watch a common prefix instead.");
 }
 
 Answer WhyNotWatched(const std::string& registry, bool unique,

@@ -104,7 +104,10 @@ Answer TakesNoMessages(const NameText& name, const std::string& trouble);
 
 // Checks the range of a View, List or Wait. Returns kOk, or the exceeded limit.
 Answer CheckRange(const std::string& registry, std::string_view prefix);
-Answer ChangesMayBeMissing(const std::string& registry);
+Answer ChangesMayBeMissing(const std::string& registry,
+                           registry::ReloadCause cause);
+// `detail` begins with registry::kTooManyWatches.
+Answer TooManyWatches(const std::string& registry, std::string_view detail);
 Answer WhyNotWatched(const std::string& registry, bool unique,
                      const registry::CallResult& result);
 // `what` names the operation on the registry that timed out.

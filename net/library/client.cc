@@ -57,6 +57,11 @@ std::string_view MessageOf(const Answer* answer) noexcept {
 bool IsPermissionDenied(const Answer* answer) noexcept {
   return answer->permission_denied;
 }
+bool RefusalOf(const Answer* answer, std::string_view* text) noexcept {
+  if (answer->refusal.has_value()) *text = *answer->refusal;
+  return answer->refusal.has_value();
+}
+// For programs that were compiled with the headers of release 1.4.
 const std::string* RefusalOf(const Answer* answer) noexcept {
   return answer->refusal.has_value() ? &*answer->refusal : nullptr;
 }

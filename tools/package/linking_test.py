@@ -49,6 +49,19 @@ PROTOBUF = "_ZN6google8protobuf11MessageLite14ParseFromArrayEPKvi"
 LOADER = "_ZN6google8protobuf8internal20AddDescriptorsRunnerC1EPKNS1_15DescriptorTableE"
 STAND_INS = {"libprotobuf.so.999": PROTOBUF, "libssl.so.0": "SSL_CTX_new"}
 
+ABI_PROGRAM = """
+#include <raregistry/actors.h>
+#include <cstdio>
+int main() {
+  raregistry::Client cluster({.endpoints = "memory:abi"});
+  auto missing = cluster.Unique("s").Lookup("k");
+  auto results = raregistry::Actors(cluster, "t").CallEach("get", {{"", ""}});
+  if (missing.error().code == raregistry::Code::kNotFound && !results.at(0)) {
+    std::printf("linked");
+  }
+}
+"""
+
 
 def shell(command):
     variables = os.environ | {"PKG_CONFIG_PATH": f"{lib}/pkgconfig"}
@@ -130,6 +143,13 @@ class LinkingTest(unittest.TestCase):
         flags = flags.replace("-lraregistry", "-l:libraregistry.a")
         shell(f"g++ -shared program.o -o plugin.so -Wl,--no-undefined {flags}")
         self.assertEqual(shell("g++ ./plugin.so -o program; ./program"), "held")
+
+    def test_programs_with_other_standard_containers_link(self):
+        (work / "abi.cc").write_text(ABI_PROGRAM)
+        flags = "-D_GLIBCXX_USE_CXX11_ABI=0 -D_GLIBCXX_DEBUG"
+        package = "$(pkg-config --cflags --libs raregistry)"
+        shell(f"g++ -std=c++20 {flags} abi.cc -o abi {package}")
+        self.assertEqual(shell("./abi"), "linked")
 
     def test_installed_files_load_only_installed_and_system_libraries(self):
         loaded = shell(f"ldd {lib}/../bin/* {lib}/libraregistry.so")

@@ -83,10 +83,10 @@ void CallActorThen(Registry* registry, std::string_view key,
                    int64_t timeout, void (*then)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept;
 // Unless the Answer is an error, ReplyAt gives the result of each call.
-const Answer* CallActors(
-    Registry* registry, std::string_view method,
-    const std::vector<std::pair<std::string, std::string>>& calls,
-    int64_t timeout) noexcept;
+// `calls` has the key and then the request of each of the `count` calls.
+const Answer* CallActors(Registry* registry, std::string_view method,
+                         const std::string_view* calls, size_t count,
+                         int64_t timeout) noexcept;
 const Answer* SendToActor(Registry* registry, std::string_view key,
                           std::string_view method, std::string_view request,
                           int64_t delay) noexcept;

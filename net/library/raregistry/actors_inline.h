@@ -352,8 +352,15 @@ inline std::vector<Result<std::string>> Actors::CallEach(
     std::string_view method,
     const std::vector<std::pair<std::string, std::string>>& calls,
     Timeout timeout) const {
-  const auto all = internal::Own(internal::CallActors(
-      registry_.get(), method, calls, internal::Milliseconds(timeout)));
+  std::vector<std::string_view> texts;
+  texts.reserve(2 * calls.size());
+  for (const auto& [key, request] : calls) {
+    texts.emplace_back(key);
+    texts.emplace_back(request);
+  }
+  const auto all = internal::Own(
+      internal::CallActors(registry_.get(), method, texts.data(), calls.size(),
+                           internal::Milliseconds(timeout)));
   std::vector<Result<std::string>> results;
   results.reserve(calls.size());
   for (size_t i = 0; i < calls.size(); ++i) {

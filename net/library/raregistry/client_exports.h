@@ -38,7 +38,7 @@ void Free(const Answer* answer) noexcept;
 int CodeOf(const Answer* answer) noexcept;
 std::string_view MessageOf(const Answer* answer) noexcept;
 bool IsPermissionDenied(const Answer* answer) noexcept;
-const std::string* RefusalOf(const Answer* answer) noexcept;  // or nullptr
+bool RefusalOf(const Answer* answer, std::string_view* text) noexcept;
 int64_t NumberOf(const Answer* answer) noexcept;
 size_t SizeOf(const Answer* answer) noexcept;
 std::string_view KeyAt(const Answer* answer, size_t i) noexcept;

@@ -50,7 +50,7 @@ inline Error ToError(const Answer* answer) {
   error.code = static_cast<Code>(CodeOf(answer));
   error.message = MessageOf(answer);
   error.permission_denied = IsPermissionDenied(answer);
-  if (const std::string* text = RefusalOf(answer)) error.refusal = *text;
+  if (std::string_view text; RefusalOf(answer, &text)) error.refusal = text;
   if (error.code != Code::kOk && SizeOf(answer) > 0) {
     error.holder = RegistrationAt(answer, 0);
   }
