@@ -290,6 +290,21 @@ RC_GTEST_PROP(ImportFileProperty, AnyBytesAreReadOrRefused, ()) {
 // --------------------------------------------------------------------- blocks
 
 // Blocks end anywhere: within a character, a quoted field, an escape.
+TEST(ImportFileTest, AnEndlessLineIsRefusedWithoutReadingItAll) {
+  const std::string cell(1'000, 'a');
+  for (const std::string start : {"", "registry,key,value\n", "{\"key\":\""}) {
+    for (const std::string& piece : {cell, cell + ","}) {
+      std::FILE* file = std::tmpfile();
+      std::fputs(start.c_str(), file);
+      for (int i = 0; i < 4'000; ++i) std::fputs(piece.c_str(), file);
+      std::rewind(file);
+      EXPECT_FALSE(ImportReader(file, /*integers=*/false).Next().ok());
+      EXPECT_LT(std::ftell(file), 2 << 20) << start << piece.back();
+      std::fclose(file);
+    }
+  }
+}
+
 TEST(ImportFileTest, EntriesAcrossBlocks) {
   std::string text;
   std::vector<ImportLine> expected;

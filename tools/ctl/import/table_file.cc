@@ -75,8 +75,12 @@ absl::Status TableFile::FindHeading() {
       above.emplace_back(characters_->line(), line);
     }
     const size_t number = characters_->line();
-    while (characters_->line() == number &&
-           characters_->Next() != Characters::kEnd) {
+    for (size_t length = 0; characters_->line() == number &&
+                            characters_->Next() != Characters::kEnd;) {
+      if (++length > kEntryMax) {
+        return AtLine(number, absl::StrCat("the line is longer than 1 MiB; ",
+                                           std::string(kNoHeading)));
+      }
     }
   }
   if (between_ == '\0') {
@@ -162,8 +166,13 @@ absl::StatusOr<std::optional<TableFile::Row>> TableFile::NextRow() {
     characters_->SkipMark();
     Row row{.line = characters_->line()};
     row.fields.reserve(kTitles.size());
+    size_t bytes = 0;
     do {
       if (absl::Status read = ReadField(&row); !read.ok()) return read;
+      bytes += row.fields.back().text.size();
+      if (bytes > kEntryMax) {
+        return AtLine(row.line, "the row exceeds the maximum entry size");
+      }
     } while (characters_->Next() == between_);  // else the row has ended
     if (characters_->Peek() == '\n') characters_->Next();  // of \r\n
     // Spreadsheets write columns that were never used.
