@@ -52,7 +52,8 @@ void Raft::Step(const Input& input, Outputs* outputs) {
 }
 
 Time Raft::NextDeadline() const {
-  if (commit_ < committable_ || election_resumed_) return now_;
+  if (commit_ < std::min(committable_, commit_limit_)) return now_;
+  if (election_resumed_) return now_;
   if (role_ == Role::kLeader) {
     if (peers_.empty()) {
       return SyncOverdueAt() > now_ ? SyncOverdueAt() : Time::Never();
@@ -154,7 +155,7 @@ void Raft::On(const PeerClosed& closed) {
   }
 }
 
-void Raft::On(const Flush&) {
+void Raft::On(const Flush& flush) {
   StandIfDue();
   AnnounceRole();  // before what it sends
   SettleMembers();
@@ -166,7 +167,7 @@ void Raft::On(const Flush&) {
   }
   EmitPersist();
   outbox_.EndTurn(persisted_, issued_, outputs_);
-  commit_limit_ = commit_ + kCommitStepEntries;
+  commit_limit_ = commit_ + (flush.hold_commit ? 0 : kCommitStepEntries);
 }
 
 // The Persist that makes term and vote durable as they are now.

@@ -100,10 +100,19 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The number of actor calls that this node has received over HTTP, by "
      "outcome."},
     {"raregistry_request_seconds", "The latency of HTTP requests."},
+    {"raregistry_requests_queued_total",
+     "The number of commands and status requests that waited for a later "
+     "turn."},
+    {"raregistry_requests_shed_total",
+     "The number of commands and status requests that were refused, because "
+     "too many were waiting for a later turn."},
     {"raregistry_requests_total",
      "The number of requests that this node has handled, by protocol and "
      "outcome."},
     {"raregistry_sessions", "The number of open sessions in the cluster."},
+    {"raregistry_snapshots_abandoned_total",
+     "The number of snapshots that were given up, because writes waited too "
+     "long for them."},
     {"raregistry_state_bytes", "The memory that the replicated state uses."},
     {"raregistry_state_limit_bytes",
      "The largest state that fits the node with the least memory."},
@@ -127,6 +136,8 @@ constexpr MetricHelpEntry kMetricHelp[] = {
     {"raregistry_watchers",
      "The number of watch requests that are waiting for a change on this "
      "node."},
+    {"raregistry_watches_refused_total",
+     "The number of watch requests that were refused at the node's limit."},
 };
 
 }  // namespace

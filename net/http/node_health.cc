@@ -413,6 +413,11 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
             CounterOf(status, "catch_ups_abandoned"));
     out.Add("raregistry_syncs_paced_total", "counter",
             CounterOf(status, "syncs_paced"));
+    for (const char* name : {"requests_queued", "requests_shed",
+                             "snapshots_abandoned", "watches_refused"}) {
+      out.Add(absl::StrCat("raregistry_", name, "_total"), "counter",
+              CounterOf(status, name));
+    }
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);
     const auto binary = [&](const char* result, uint64_t count) {
       out.Add("raregistry_requests_total", "counter", count,

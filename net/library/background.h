@@ -181,6 +181,7 @@ class Background {
   void On(const registry::JudgeProgram& judge);
   void On(const registry::ViewResponse& news);
   void On(const registry::RegistrationGone& gone);
+  void On(const registry::ViewHindered& hindered);
   void On(const registry::ViewOver& over);
   void On(const registry::ProgramLeaves& leaves);
   void On(const registry::ActorHostChanged& changed);
@@ -211,6 +212,7 @@ class Background {
 
   const std::string listen_;
   const Report report_;
+  raft::Time report_watch_limit_at_;  // the earliest time to do so again
   net::EventLoop loop_;
   const std::shared_ptr<BackgroundQueue> queue_;
   const std::shared_ptr<net::TlsGate> to_cluster_;  // null: plaintext

@@ -44,7 +44,9 @@ void Background::On(const registry::ViewResponse& news) {
   const Watching& watching = found->second;
   watching.state->Heard(news.news);
   if (watching.watcher == nullptr || !news.news.has_value()) return;
-  if (news.gap) report_(ChangesMayBeMissing(watching.state->registry()));
+  if (news.gap) {
+    report_(ChangesMayBeMissing(watching.state->registry(), news.news->reload));
+  }
   if (!news.news->changes.empty()) TellWatcher(news.view, watching, *news.news);
 }
 
@@ -88,6 +90,15 @@ void Background::On(const registry::RegistrationGone& gone) {
                 [&] { watcher->each(change); });
   });
   watcher->worker->Retire();
+}
+
+// One report a minute stands for all refused watches.
+void Background::On(const registry::ViewHindered& hindered) {
+  if (!hindered.why.detail.starts_with(registry::kTooManyWatches)) return;
+  const auto found = views_.find(hindered.view);
+  if (found == views_.end() || net::Now() < report_watch_limit_at_) return;
+  report_watch_limit_at_ = net::Now() + raft::Millis(60'000);
+  report_(TooManyWatches(found->second.state->registry(), hindered.why.detail));
 }
 
 void Background::On(const registry::ViewOver& over) {

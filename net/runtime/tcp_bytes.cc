@@ -31,40 +31,55 @@ void TcpTransport::Impl::OnSocketEvent(uint64_t key, uint32_t flags) {
   if ((flags & ~EPOLLOUT) != 0) MarkReadable(connection);
 }
 
-void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection) {
+void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
+                                      bool busy) {
   if (std::exchange(connection->in_readable, true)) return;
-  readable_.push_back(connection);
+  if (options_.client_bytes_per_turn == 0 || connection->listening == nullptr ||
+      connection->listening->listener != registry::Listener::kClient) {
+    return readable_.push_back(connection);
+  }
+  (busy ? busy_clients_ : readable_clients_).push_back(connection);
 }
 
+// Heartbeats come first. A keep-alive fits into the short first read of its
+// connection, so it does not wait for the clients that send much.
 void TcpTransport::Impl::Read(Arena* arena) {
+  constexpr size_t kFirstReadBytes = 4 << 10;
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->ready) AcceptFrom(listening.get());
   }
-  // Those that become readable again wait for the next turn.
-  for (size_t left = readable_.size(); left > 0; --left) {
-    if (arena->free_size() == 0) return;
-    const ConnectionPtr connection = std::move(readable_.front());
-    readable_.pop_front();
-    connection->in_readable = false;
-    if (connection->open) ReadFrom(connection, arena);
-  }
+  const size_t whole = options_.read_bytes_per_turn;
+  size_t most = options_.client_bytes_per_turn;
+  ReadQueue(&readable_, arena->free_size() - std::min(most, arena->free_size()),
+            whole, arena);
+  most -= ReadQueue(&readable_clients_, busy_clients_.empty() ? most : most / 2,
+                    kFirstReadBytes, arena);
+  ReadQueue(&busy_clients_, most, whole, arena);
 }
 
-void TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
-                                  Arena* arena) {
-  const size_t room =
-      std::min(options_.read_bytes_per_turn, arena->free_size());
-  const Transfer got = connection->socket.Receive(arena->free_begin(), room);
-  switch (got.result) {
-    case Transfer::Result::kMoved:
-      break;
-    case Transfer::Result::kNotNow:
-      return;
-    case Transfer::Result::kEnded:
-      return OnInputEnded(connection);
-    case Transfer::Result::kBroken:
-      return Broke(connection);
+size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
+                                     size_t most, size_t least, Arena* arena) {
+  most = std::min(most, arena->free_size());
+  size_t bytes = 0;
+  // Those that become readable again wait for the next turn.
+  for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
+    const ConnectionPtr connection = std::move(queue->front());
+    queue->pop_front();
+    connection->in_readable = false;
+    if (!connection->open) continue;
+    const size_t share = std::max((most - bytes) / left, least);
+    bytes += ReadFrom(connection, std::min(share, most - bytes), arena);
   }
+  return bytes;
+}
+
+size_t TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
+                                    size_t most, Arena* arena) {
+  const size_t room = std::min(options_.read_bytes_per_turn, most);
+  const Transfer got = connection->socket.Receive(arena->free_begin(), room);
+  if (got.result == Transfer::Result::kEnded) OnInputEnded(connection);
+  if (got.result == Transfer::Result::kBroken) Broke(connection);
+  if (got.result != Transfer::Result::kMoved) return 0;
   ++counters_.reads;
   counters_.bytes_in += got.size;
   Tell({.kind = Delivery::Kind::kBytes,
@@ -72,7 +87,10 @@ void TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
         .bytes = arena->Keep(got.size)});
   // A short read has emptied the socket; bytes that have come since cause an
   // event. An end that came together with these bytes was told with them.
-  if (got.size == room || connection->ends) MarkReadable(connection);
+  if (got.size == room || connection->ends) {
+    MarkReadable(connection, /*busy=*/got.size == room);
+  }
+  return got.size;
 }
 
 // Every later event of a half-closed connection reads its end again.
@@ -185,7 +203,8 @@ void TcpTransport::Impl::WriteTo(const ConnectionPtr& connection) {
 }
 
 bool TcpTransport::Impl::HasMore() const {
-  return !readable_.empty() || !deliveries_.empty() || !dirty_.empty() ||
+  return !readable_.empty() || !readable_clients_.empty() ||
+         !busy_clients_.empty() || !deliveries_.empty() || !dirty_.empty() ||
          std::ranges::any_of(listening_ports_, [](const auto& listening) {
            return listening->ready;
          });

@@ -328,6 +328,8 @@ void TcpTransport::Impl::Shutdown() {
   for (const auto& [id, connection] : ordered) Forget(connection.get());
   listening_ports_.clear();
   readable_.clear();
+  readable_clients_.clear();
+  busy_clients_.clear();
   dirty_.clear();
   deliveries_.clear();
 }

@@ -29,6 +29,9 @@ struct TcpOptions {
   // A connection delivers at most this much in one turn, so that a fast sender
   // cannot starve the others.
   size_t read_bytes_per_turn = 256 << 10;
+  // The same for all connections of the client listener together, which are
+  // then read after the others. 0: no limit.
+  size_t client_bytes_per_turn = 0;
   // A connection whose sent bytes stay unacknowledged for so long is given up
   // (TCP_USER_TIMEOUT; left alone, Linux goes on for a quarter of an hour). A
   // dialled peer connection only sends: a path that silently swallows is

@@ -101,8 +101,12 @@ class TcpTransport::Impl : public Participant,
   void Broke(const ConnectionPtr& connection,
              Delivery::Kind how = Delivery::Kind::kClosed);
   void Forget(Connection* connection);
-  void MarkReadable(const ConnectionPtr& connection);
-  void ReadFrom(const ConnectionPtr& connection, Arena* arena);
+  void MarkReadable(const ConnectionPtr& connection, bool busy = false);
+  // These two return the bytes read. `most` is for all of the queue together,
+  // and each connection may take `least` of it.
+  size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
+                   Arena* arena);
+  size_t ReadFrom(const ConnectionPtr& connection, size_t most, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
   void WriteTo(const ConnectionPtr& connection);
   void MarkDirty(const ConnectionPtr& connection);
@@ -126,8 +130,13 @@ class TcpTransport::Impl : public Participant,
   uint64_t last_id_ = 0;
   absl::flat_hash_map<uint64_t, ConnectionPtr> connections_;
 
-  std::deque<ConnectionPtr> readable_;  // the first has waited longest
-  std::vector<ConnectionPtr> dirty_;    // have output to write
+  // The connections that may have input. The first has waited longest. The last
+  // two are only for `client_bytes_per_turn`; a busy client had more input than
+  // its last read took.
+  std::deque<ConnectionPtr> readable_;
+  std::deque<ConnectionPtr> readable_clients_;
+  std::deque<ConnectionPtr> busy_clients_;
+  std::vector<ConnectionPtr> dirty_;  // have output to write
   std::vector<Delivery> deliveries_;
   TcpCounters counters_;
 };

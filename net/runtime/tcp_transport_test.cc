@@ -439,6 +439,37 @@ TEST_F(TcpTransportTest, AFloodDoesNotStarveAQuietConnection) {
   flooder.join();
 }
 
+TEST_F(TcpTransportTest, PeersAndQuietClientsAreReadBeforeAFlood) {
+  constexpr size_t kPerTurn = 64 << 10;
+  Recorder node;
+  TcpTransport transport(&loop_, {.client_bytes_per_turn = kPerTurn});
+  const std::string clients = *transport.Bind("127.0.0.1:0", Listener::kClient);
+  const std::string peers = *transport.Bind("127.0.0.1:0", Listener::kPeer);
+  ASSERT_TRUE(transport.Start(&node).ok());
+  std::vector<std::unique_ptr<RawSocket>> floods(20);
+  for (auto& flood : floods) flood = std::make_unique<RawSocket>(clients);
+  RawSocket quiet(clients);
+  RawSocket peer(peers);
+  loop_.RunUntil([&] { return node.accepted_.size() == 22; });
+  std::vector<std::string> of_turn;
+  size_t all = 0;
+  node.on_bytes = [&](ConnectionId, std::string_view bytes) {
+    of_turn.emplace_back(bytes);
+    all += bytes.size();
+  };
+  for (auto& flood : floods) flood->Write(std::string(30'000, 'f'));
+  for (int turn = 0; turn < 3; ++turn) loop_.Turn(Time());
+  EXPECT_LE(all, 3 * kPerTurn);
+  of_turn.clear();
+  quiet.Write("keep-alive");
+  peer.Write("heartbeat");
+  loop_.Turn(Time());
+  ASSERT_GT(of_turn.size(), 2u);
+  EXPECT_EQ(of_turn[0], "heartbeat");
+  EXPECT_EQ(of_turn[1], "keep-alive");
+  loop_.RunUntil([&] { return all == 20 * 30'000 + 19; });
+}
+
 TEST_F(TcpTransportTest, TheTurnsTimeIsReadAfterItsBytes) {
   RawSocket raw(address_);
   loop_.RunUntil([&] { return !server_.accepted_.empty(); });

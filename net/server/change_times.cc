@@ -7,7 +7,8 @@ namespace raregistry::net {
 void ChangeTimes::OnApplied(raft::Index applied, int64_t unix_ms,
                             const Kept& kept) {
   const raft::Index after = this->applied();
-  while (!spans_.empty() && spans_.front().through <= kept.begin) {
+  while (spans_.size() >= kSpansMax ||
+         (!spans_.empty() && spans_.front().through <= kept.begin)) {
     spans_.pop_front();
   }
   while (!spans_.empty() && spans_.back().through <= kept.through &&

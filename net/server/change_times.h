@@ -29,10 +29,12 @@ class ChangeTimes {
   raft::Index applied() const {
     return spans_.empty() ? raft::Index() : spans_.back().through;
   }
-  // It is bounded by the history, because a span without a change is dropped.
   size_t size() const { return spans_.size(); }
 
  private:
+  // A quiet registry keeps old changes while others go on. A span without a
+  // change is dropped, so the times of so many later changes are kept at least.
+  static constexpr size_t kSpansMax = 200'000;
   struct Span {
     raft::Index after;
     raft::Index through;

@@ -43,8 +43,8 @@ const char* StallText(raft::Stall stall) {
 
 }  // namespace
 
-void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
-                         bool catching_up) {
+void ClusterLogger::Look(registry::Replica* replica, raft::Time begun,
+                         raft::Time now, bool catching_up) {
   registry::LostSessions lost = replica->TakeLostSessions();
   if (catching_up) lost = {};
   sessions_.Write(lost, now, options_->log);
@@ -74,12 +74,7 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
         learns ? " --learner" : "");
   }
   for (const registry::Audited& what : replica->TakeAudited()) {
-    audit_.Tell(
-        what,
-        registry::IsForwarded(what.connection)
-            ? absl::StrCat("n", int{registry::ForwarderOf(what.connection)})
-            : transport_->WhoIs(what.connection).host,
-        now);
+    audit_.Tell(what, HostOf(what.connection), now);
   }
   audit_.Look(now);
   LookAtTrouble(*replica, now);
@@ -87,8 +82,50 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time now,
   LookAtConnections(now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
+  LookAtLoad(replica->node(), begun, now);
   LookAtHealth(replica->node(), now);
   LookAtForwarding(now);
+}
+
+std::string ClusterLogger::HostOf(registry::ConnectionId connection) const {
+  return registry::IsForwarded(connection)
+             ? absl::StrCat("n", int{registry::ForwarderOf(connection)})
+             : transport_->WhoIs(connection).host;
+}
+
+void ClusterLogger::LookAtLoad(const registry::Node& node, raft::Time begun,
+                               raft::Time now) {
+  if (long_turns_.OnTurn(begun, now)) {
+    const registry::WorkCause& cause = node.last_turn().cause;
+    std::string client;
+    if (cause.session != registry::SessionId()) {
+      client = absl::StrCat("session ", cause.session.value());
+    }
+    if (const auto* who = node.state().FindIdentity(cause.session)) {
+      absl::StrAppend(&client, " (", EscapeForLog(who->program), " on ",
+                      EscapeForLog(who->machine), ")");
+    }
+    if (const std::string host = HostOf(cause.connection); !host.empty()) {
+      absl::StrAppend(&client, client.empty() ? "a client" : "", " at ", host);
+    }
+    options_->log.Warn(
+        LongTurns::Describe(now - begun, node.last_turn(), client));
+  }
+  if (node.watches_refused() != watches_refused_ &&
+      IsWarningDue(now, &tell_watches_at_)) {
+    options_->log.Warn(
+        "refusing watches because this node has ", node.watchers(),
+        "; it holds at most ", node.limits().watchers,
+        ", and fewer with little memory. Let programs watch a common prefix "
+        "instead of many keys");
+  }
+  watches_refused_ = node.watches_refused();
+  if (std::exchange(snapshots_abandoned_, node.snapshots_abandoned()) !=
+      node.snapshots_abandoned()) {
+    options_->log.Warn(
+        "abandoned a snapshot because writes were waiting for it; the node "
+        "will try again. Check the disk, or give this node more memory");
+  }
 }
 
 void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {
@@ -110,7 +147,7 @@ void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {
   }
   const raft::Duration sync = raft.TimeOfSyncs(1);
   if (sync >= kSlowSync && raft.load().persists > 0 &&
-      IsWarningDue(now, &tell_slow_at_)) {
+      !long_turns_.Explain(sync, now) && IsWarningDue(now, &tell_slow_at_)) {
     options_->log.Warn(
         "the disk is slow: the last syncs of the Raft log took at least ",
         sync.value() / 1000,

@@ -11,6 +11,7 @@
 
 #include "net/runtime/tcp_transport.h"
 #include "net/server/audit_log.h"
+#include "net/server/long_turns.h"
 #include "net/server/server.h"
 #include "net/server/session_log.h"
 #include "net/tls/log_text.h"
@@ -33,7 +34,9 @@ class ClusterLogger {
   // Call this once per event-loop iteration. A problem is logged once, and only
   // if it lasts for a while, because scripts start nodes one after another.
   // Sessions that end while the node is `catching_up` ended in the past.
-  void Look(registry::Replica* replica, raft::Time now, bool catching_up);
+  void Look(registry::Replica* replica, raft::Time begun, raft::Time now,
+            bool catching_up);
+  const LongTurns& long_turns() const { return long_turns_; }
   raft::Time NextDeadline() const;
 
   // Call this with each event of the node. A peer is up once it sends a
@@ -52,6 +55,8 @@ class ClusterLogger {
   void LookAtRemoval(const raft::Raft& raft, raft::Time now);
   void LookAtConnections(raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
+  void LookAtLoad(const registry::Node& node, raft::Time begun, raft::Time now);
+  std::string HostOf(registry::ConnectionId connection) const;
   void LookAtNode(const registry::Node& node);
   void LookAtHealth(const registry::Node& node, raft::Time now);
   void LookAtForwarding(raft::Time now);
@@ -79,6 +84,10 @@ class ClusterLogger {
   raft::Time tell_slow_at_;
   raft::Time tell_majority_at_;
   raft::Time tell_forwarding_at_;
+  raft::Time tell_watches_at_;
+  LongTurns long_turns_;
+  uint64_t watches_refused_ = 0;
+  uint64_t snapshots_abandoned_ = 0;
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};
   uint64_t turned_away_ = 0;        // connections, as last told

@@ -96,7 +96,9 @@ void HealthMonitor::AddTimes(registry::ReadReply* reply) {
   NoteApplied();  // The page may have changes of this turn.
   registry::HistoryPage& page = *reply->history;
   const raft::Index oldest = node_->history().oldest();
-  if (oldest > page.begin) page.begin_unix_ms = times_.TimeOf(oldest);
+  if (oldest > raft::Index()) {
+    page.begin_unix_ms = times_.TimeOf(std::max(oldest, page.begin + 1));
+  }
   for (size_t i = 0; i < page.notes.size(); ++i) {
     page.notes[i].unix_ms = times_.TimeOf(reply->changes[i].revision);
   }

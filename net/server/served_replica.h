@@ -63,6 +63,13 @@ class ServedReplica : public TurnHandler {
   void SetConfigCurrent(bool current) { config_current_ = current; }
   void AddHealthTo(registry::StatusReply* status) const {
     health_->AddTo(status);
+    // A long turn delays the readings of the clocks, which then seem to differ.
+    std::erase_if(status->counters, [this](const auto& counter) {
+      return counter.first == "clock_skew_ms" &&
+             logger_->long_turns().Explain(
+                 raft::Millis(static_cast<int64_t>(counter.second)),
+                 turn_begun_);
+    });
   }
   void AddTimesTo(registry::ReadReply* reply) { health_->AddTimes(reply); }
   void Hear(const registry::Event& event, const registry::Effects& effects) {
@@ -127,7 +134,7 @@ class ServedReplica : public TurnHandler {
     // Flush now, because the last iterations matter most if the node is killed.
     if (trace_ != nullptr) trace_->Flush();
     const raft::Time now = Now();
-    logger_->Look(replica_, now, health_->was_catching_up());
+    logger_->Look(replica_, turn_begun_, now, health_->was_catching_up());
     if (front_ != nullptr) {
       meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
     }
@@ -203,7 +210,7 @@ class ServedReplica : public TurnHandler {
     for (const auto& [name, count] : figures.status.counters) {
       if (name == "permissions_pending") told_pending_at_ = state.applied();
     }
-    health_->AddTo(&figures.status);
+    AddHealthTo(&figures.status);
     meter_.AddTo(&figures);
     front_->Tell(std::move(figures));
   }

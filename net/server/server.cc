@@ -70,7 +70,8 @@ size_t DescriptorLimit() {
 // Clients get what the log and the dialled connections do not need.
 TcpOptions MakeTcpOptions(size_t descriptors, const ServerGates& gates) {
   constexpr size_t kReserve = 512;
-  TcpOptions options{.resets = false};
+  TcpOptions options{.client_bytes_per_turn = registry::kClientBytesPerTurn,
+                     .resets = false};
   options.accepted_clients_max = std::min(
       options.accepted_clients_max,
       descriptors > 2 * kReserve ? descriptors - kReserve : descriptors / 2);

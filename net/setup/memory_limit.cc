@@ -43,16 +43,18 @@ uint64_t LimitOfGroups(const std::string& top, std::string path,
   return limit;
 }
 
-// The shares leave an eighth of `spare` and more for the overhead of the heap.
+// The shares fit into `spare` together, for a leader of five members.
 // The minimums keep the largest messages flowing.
 void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
   constexpr uint64_t kMib = 1 << 20;
   const auto lower = [](auto* bound, uint64_t share, uint64_t minimum) {
     *bound = std::min<uint64_t>(*bound, std::max(share, minimum));
   };
-  lower(&options->limits.history_bytes, spare / 4, kMib);
+  lower(&options->limits.history_bytes, spare / 8, kMib);
   lower(&options->limits.catch_up_bytes, spare / 4, kMib);
-  lower(&options->raft_limits.uncommitted_bytes, spare / 8, 4 * kMib);
+  lower(&options->limits.request_bytes, spare / 32, kMib);
+  lower(&options->limits.snapshot_copy_bytes, spare / 16, kMib);
+  lower(&options->raft_limits.uncommitted_bytes, spare / 16, 4 * kMib);
   options->all_client_queues_bytes_max = std::max(spare / 8, 4 * kMib);
   lower(&options->client_queue_bytes_max, spare / 8, 4 * kMib);
   lower(&options->peer_queue_bytes_max, spare / 32, 4 * kMib);

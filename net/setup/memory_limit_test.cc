@@ -79,12 +79,14 @@ TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
     // The state has as much room as in release 1.2.
     EXPECT_EQ(options.memory, (limit - process_and_log) / 6 * 5);
     const uint64_t state = options.memory / 2 / 5 * 6;
-    EXPECT_LE(process_and_log + state + kRecorder + limits.history_bytes +
-                  limits.catch_up_bytes +
-                  options.raft_limits.uncommitted_bytes +
-                  options.all_client_queues_bytes_max +
-                  kFollowers * options.peer_queue_bytes_max,
-              limit);
+    EXPECT_LE(
+        process_and_log + state + kRecorder + limits.history_bytes +
+            limits.catch_up_bytes + limits.snapshot_copy_bytes +
+            (2 + registry::kWatchBytesPerRequestByte) * limits.request_bytes +
+            options.raft_limits.uncommitted_bytes +
+            options.all_client_queues_bytes_max +
+            kFollowers * options.peer_queue_bytes_max,
+        limit);
   }
 }
 

@@ -210,8 +210,15 @@ struct Founded {
 // Persist and at most a few messages per peer: batching is here, once.
 struct Flush {
   static constexpr std::string_view kName = "Flush";
+  // The owner has not applied all that is committed, so the commit index stays
+  // where it is during the next turn.
+  bool hold_commit = false;
   bool operator==(const Flush&) const = default;
-  RAREGISTRY_FIELDS()
+  template <typename F>
+  void Fields(F&& f) const {
+    // Unknown to release 1.4: traces hold digests of this.
+    if (hold_commit) f("hold_commit", hold_commit);
+  }
 };
 
 struct Input

@@ -98,6 +98,12 @@ FrameDecoder::Result FrameDecoder::Refuse(FrameError error) {
   return Result::kBad;
 }
 
+void FrameDecoder::Shrink() {
+  if (buffer_.capacity() <= kRoomKept / 8 + 2 * buffered_bytes()) return;
+  buffer_.substr(consumed_).swap(buffer_);
+  consumed_ = 0;
+}
+
 FrameDecoder::Result FrameDecoder::Next(Frame* frame) {
   if (error_ != FrameError::kNone) return Result::kBad;
   const std::string_view rest = std::string_view(buffer_).substr(consumed_);

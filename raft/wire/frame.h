@@ -94,6 +94,9 @@ class FrameDecoder {
   void Feed(std::string_view bytes);
   // Call until it does not return kFrame.
   Result Next(Frame* frame);
+  // Frees most of the memory that the buffered bytes do not need. This
+  // invalidates the last frame.
+  void Shrink();
 
   FrameError error() const { return error_; }  // kNone unless kBad was returned
   size_t buffered_bytes() const { return buffer_.size() - consumed_; }

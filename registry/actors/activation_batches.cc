@@ -308,7 +308,9 @@ void Activations::SendSave(Actor* actor, Env* env) {
     outgoing.insert(outgoing.end(), request.result.outgoing.begin(),
                     request.result.outgoing.end());
   }
-  for (const OutgoingMessage& out : outgoing) bytes += out.size();
+  for (const OutgoingMessage& out : outgoing) {
+    bytes += kOverheadBytes + out.size();
+  }
   actor->phase = Phase::kSaving;
   // The client would hold the command, and so the actor, until its deadline.
   if (!outgoing.empty() && env->cluster_version < kMessagesSince) {

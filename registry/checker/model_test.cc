@@ -123,6 +123,7 @@ class Pair {
  public:
   Pair() {
     machine_.TellChanges();
+    machine_.BoundCosts(/*process_names_max=*/1);
     machine_.Apply(raft::Entry{
         .index = ++index_,
         .kind = raft::EntryKind::kVersion,
@@ -207,8 +208,7 @@ class Pair {
   // What ended sessions held is freed a little, and told.
   void Follow(uint64_t freed) {
     machine_.FreeEnded(freed);
-    history_.Follow(machine_.changes(), machine_.told_through(),
-                    [](const ChangeView&) {});
+    history_.Follow(machine_.changes(), machine_.applied(), machine_.holds());
     machine_.ClearChanges();
   }
   void AskForChanges(Decoder* decoder, SessionId session) {

@@ -246,9 +246,10 @@ bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
   const auto* failure = std::get_if<Failure>(&response.body);
   const auto* id = std::get_if<CallId>(&attempt.asker);
   if (failure == nullptr || id == nullptr) return false;
+  const bool limited = failure->detail.starts_with(kTooManyRequests) ||
+                       failure->detail.starts_with(kTooManyWatches);
   const bool told = failure->error == Error::kUnavailable &&
-                    (failure->detail.starts_with(kNeedsVersion) ||
-                     failure->detail.starts_with(kTooManyRequests));
+                    (limited || failure->detail.starts_with(kNeedsVersion));
   // Release 1.0 takes a later operation for damaged bytes.
   const bool misread =
       failure->error == Error::kInvalid && failure->detail == "command";
@@ -256,7 +257,7 @@ bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
   const auto call = calls_.find(*id);
   if (call == calls_.end() || call->second.request != response.id) return false;
   const auto* command = std::get_if<Command>(&call->second.body);
-  if (command == nullptr) return failure->detail.starts_with(kTooManyRequests);
+  if (command == nullptr) return limited;
   return told || VersionOf(command->operation) > lane.version;
 }
 
@@ -271,6 +272,9 @@ void Client::Park(const LaneState& lane, CallId id, const Failure& failure) {
   call.request = 0;
   call.parked_until = now_ + options_.backoff_max;
   parked_.emplace(call.parked_until, id);
+  // Retries would only make the program's watches take turns, unnoticed.
+  const std::string& why = failure.detail;
+  if (why.starts_with(kTooManyWatches)) call.fails_with = why;
   refusal_ = trouble_ =
       lane.route.address() +
       (failure.error == Error::kInvalid
@@ -283,7 +287,9 @@ void Client::UnparkDue(ClientEffects* effects) {
     const CallId id = parked_.begin()->second;
     parked_.erase(parked_.begin());
     calls_.at(id).parked_until = raft::Time::Never();
-    Requeue(id, effects);
+    const std::string why = calls_.at(id).fails_with;
+    why.empty() ? Requeue(id, effects)
+                : GiveUp(id, Error::kUnavailable, why, effects);
   }
 }
 

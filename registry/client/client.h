@@ -287,6 +287,7 @@ class Client {
     // answer, or was answered `outcome_unknown`.
     bool maybe_done = false;
     raft::Time parked_until = raft::Time::Never();  // Never: it is not
+    std::string fails_with = {};  // at `parked_until`, unless it is empty
   };
 
   // Where a request came from: a call, or this machine for its session.

@@ -120,6 +120,7 @@ ReadRequest View::Next() const {
 
 std::optional<ViewUpdate> View::Take(ReadReply reply) {
   if (reply.error == Error::kCompacted) {
+    reload_ = reply.reload;
     BeginList();
     return std::nullopt;
   }
@@ -192,7 +193,8 @@ std::optional<ViewUpdate> View::EndList(Revision revision) {
   if (revision < newest_page_) return std::nullopt;
   ViewUpdate news{.changes = Difference(registrations_, list_, revision),
                   .revision = revision,
-                  .listed = true};
+                  .listed = true,
+                  .reload = reload_};
   news.identities = list_identities_.All();
   for (const RegistrationChange& change : news.changes) {
     if (change.gone == Reason::kNone) continue;

@@ -34,6 +34,7 @@ struct ViewUpdate {
   // The identities of the sessions in `changes` and, if `listed`, of all
   // sessions in the view.
   SessionIdentities identities = {};
+  ReloadCause reload = {};  // why the view has listed its names again
 };
 
 // The identities of the sessions that appear in a copy of a registry.
@@ -98,6 +99,7 @@ class View {
   // newest page's have been applied. Applying a change again has no effect.
   bool listing_ = true;
   bool paged_ = false;  // it has all its pages
+  ReloadCause reload_ = ReloadCause::kUnknown;
   std::optional<Place> last_;
   Revision first_page_;
   Revision newest_page_;

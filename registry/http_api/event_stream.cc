@@ -39,7 +39,7 @@ std::optional<HttpResponse> EventStreamExchange::Take(const CallResult& result,
 std::optional<HttpResponse> EventStreamExchange::OnReply(const ReadReply& reply,
                                                          raft::Time) {
   if (reply.error == Error::kCompacted) {
-    Reset();
+    Reset(reply.reload);
     return std::nullopt;
   }
   // A registry that does not exist yet is empty.
@@ -115,8 +115,8 @@ void EventStreamExchange::OnChanges(const ReadReply& reply) {
 // The reset itself changes the reader's id:
 //   the reader clears its copy, and the connection breaks
 //   with its old id, a node with a longer history would send it no list
-void EventStreamExchange::Reset() {
-  SendSignal(kListEventId, "reset");
+void EventStreamExchange::Reset(ReloadCause cause) {
+  SendSignal(kListEventId, "reset", cause);
   listed_through_.reset();
   page_ = {};
   ReadPage();
@@ -183,10 +183,12 @@ void EventStreamExchange::SendChange(std::string_view id,
 
 // A browser passes a named event only to the listeners for that name, and an
 // unnamed one only to `onmessage` and its like. So a signal is sent both ways.
-void EventStreamExchange::SendSignal(std::string_view id,
-                                     std::string_view name) {
+void EventStreamExchange::SendSignal(std::string_view id, std::string_view name,
+                                     ReloadCause cause) {
   JsonWriter json;
-  json.BeginObject().Key("event").Text(name).EndObject();
+  json.BeginObject().Key("event").Text(name);
+  if (cause != ReloadCause::kUnknown) json.Key("cause").Text(ToString(cause));
+  json.EndObject();
   const std::string data = json.Take();
   SendEvent(id, name, data);
   SendEvent(id, "", data);

@@ -57,7 +57,7 @@ class EventStreamExchange final : public ReadExchange {
   void OnCatchUp(const ReadReply& reply);
   void OnChanges(const ReadReply& reply);
 
-  void Reset();
+  void Reset(ReloadCause cause = ReloadCause::kUnknown);
   void ReadPage();
   void CatchUp();
   void SendPage();
@@ -67,7 +67,8 @@ class EventStreamExchange final : public ReadExchange {
                  std::string_view data);
   void SendChange(std::string_view id, const RegistrationChange& change,
                   const SessionIdentities& identities);
-  void SendSignal(std::string_view id, std::string_view name);
+  void SendSignal(std::string_view id, std::string_view name,
+                  ReloadCause cause = ReloadCause::kUnknown);
 
   const uint32_t page_size_;
   Phase phase_ = Phase::kProbing;

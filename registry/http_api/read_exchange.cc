@@ -45,6 +45,9 @@ void ReadExchange::Read(ReadOperation operation, const Freshness& freshness) {
 }
 
 HttpResponse ReadExchange::RespondWithError(const ReadReply& reply) const {
+  if (reply.reload != ReloadCause::kUnknown && !query_.values_only) {
+    return ReloadResponse(reply.reload, ReportedAge());
+  }
   return ErrorResponse(reply.error, reply.detail, query_.values_only,
                        /*holder=*/std::nullopt, ReportedAge());
 }

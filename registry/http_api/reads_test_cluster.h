@@ -32,6 +32,7 @@ class TestCluster {
           .kind = raft::EntryKind::kVersion,
           .payload = raft::Bytes(raft::EncodeVersion(raft::kNewestVersion))});
       node.state.TellChanges();
+      node.state.BoundCosts(/*process_names_max=*/100);
       node.history.Begin(Revision(1));
     }
   }
@@ -92,21 +93,20 @@ class TestCluster {
   void Free(size_t node, uint64_t freed) {
     auto& [state, history] = nodes_[node];
     state.FreeEnded(freed);
-    history.Follow(state.changes(), state.told_through(),
-                   [](const ChangeView&) {});
+    history.Follow(state.changes(), state.applied(), state.holds());
     state.ClearChanges();
-    for (const auto& [name, at] : state.TakeDrops()) history.AddDrop(name, at);
+    for (const RegistryDrop& drop : state.TakeDrops()) history.AddDrop(drop);
   }
 
   // The cases are those of Node::AnswerOrWait.
   ReadReply ReadChanges(const Member& node, const Changes& asked) const {
     const auto& [state, history] = node;
     const std::optional<Revision> registry = state.CreatedOf(asked.registry);
-    if ((!registry.has_value() && asked.after < history.begin()) ||
-        history.DroppedSince(asked.registry, asked.after)) {
+    if (history.WhyReload(asked.registry, registry, asked.after)) {
       return {.error = Error::kCompacted,
               .detail = "changes",
-              .revision = std::max(asked.after, history.through())};
+              .revision = std::max(
+                  asked.after, history.through(registry.value_or(Revision())))};
     }
     if (registry.has_value()) {
       return history.Read(asked, *registry, changes_bytes_);

@@ -95,6 +95,10 @@ constexpr TitleRule kTitleRules[] = {
      .title = "this account has exceeded its request rate limit; try again in "
               "a second"},
     {.error = Error::kUnavailable,
+     .contains = kTooManyWatches,
+     .title = "the node has no room for another watch; watch a common prefix "
+              "instead of many keys, or use another node"},
+    {.error = Error::kUnavailable,
      .contains = kNeedsVersion,
      .title = "the request needs a newer cluster version; `registryctl status` "
               "shows which node is blocking the upgrade"},
@@ -362,6 +366,15 @@ HttpResponse ErrorResponse(Error error, std::string_view detail, bool bare,
   }
   if (bare) response.body.clear();
   return response;
+}
+
+HttpResponse ReloadResponse(ReloadCause cause,
+                            std::optional<raft::Duration> age) {
+  constexpr Error kError = Error::kCompacted;
+  return Problem(StatusOf(kError, "changes"), ToString(kError), "changes",
+                 "the changes since that revision are not available, because " +
+                     std::string(Explain(cause)) + "; list the names again",
+                 std::nullopt, age, {});
 }
 
 HttpResponse ServerErrorResponse(Error error, std::string_view detail) {

@@ -40,6 +40,9 @@ HttpResponse ErrorResponse(
     const std::optional<Registration>& holder = std::nullopt,
     std::optional<raft::Duration> age = std::nullopt,
     const SessionIdentities& identities = {});
+// ErrorResponse for `compacted`, with the cause in its title.
+HttpResponse ReloadResponse(ReloadCause cause,
+                            std::optional<raft::Duration> age);
 // The response to a failed call without a method.
 HttpResponse ServerErrorResponse(Error error, std::string_view detail);
 // The response to a failed actor call.

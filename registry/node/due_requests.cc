@@ -29,6 +29,12 @@ constexpr raft::Duration kCrashPause = raft::Millis(2'000);
 constexpr raft::Duration kCrashPauseWithoutVoter = raft::Millis(30'000);
 constexpr raft::Duration kCautiousRound = raft::Millis(1'000);
 
+// TakeAnswered visits every request. With more than so many, it pauses between
+// its runs, and ends only so many requests of hosts that got no offer.
+constexpr size_t kRequestsWithoutRest = 64;
+constexpr int64_t kRestPerRequestUs = 2;
+constexpr size_t kTimeoutsPerRunMax = 1'024;
+
 bool HasRoom(const DueRequests::Request& request) {
   const uint32_t limit = request.asked.limit;
   return request.offered.size() <
@@ -256,11 +262,13 @@ void DueRequests::Add(Request request) {
   if (type.taking.erase(request.asked.session) > 0 && type.taking.empty()) {
     type.unheld_from = raft::Time();
   }
+  ++of_connection_[request.connection];
   type.waiting.push_back(std::move(request));
   ++size_;
 }
 
 void DueRequests::Drop(ConnectionId connection) {
+  if (of_connection_.erase(connection) == 0) return;
   for (auto& [name, type] : types_) {
     size_ -= std::erase_if(type.waiting, [connection](const Request& request) {
       return request.connection == connection;
@@ -268,7 +276,33 @@ void DueRequests::Drop(ConnectionId connection) {
   }
 }
 
+void DueRequests::TakeFinished(const View& view, Type* type,
+                               std::vector<Request>* out) {
+  size_t kept = 0;
+  for (Request& request : type->waiting) {
+    const bool may_time_out = !view.paced || out->size() < kTimeoutsPerRunMax;
+    if (request.offered.empty() &&
+        (view.now < request.until || !may_time_out)) {
+      Request& place = type->waiting[kept++];
+      if (&place != &request) place = std::move(request);
+      continue;
+    }
+    const auto count = of_connection_.find(request.connection);
+    if (--count->second == 0) of_connection_.erase(count);
+    out->push_back(std::move(request));
+  }
+  type->waiting.resize(kept);
+}
+
 std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
+  if (view.now < rest_until_) {
+    deadline_ = rest_until_;
+    return {};
+  }
+  if (view.paced && size_ > kRequestsWithoutRest) {
+    rest_until_ = view.now +
+                  raft::Micros(kRestPerRequestUs * static_cast<int64_t>(size_));
+  }
   const StateMachine& state = view.state;
   const bool changed = std::exchange(seen_, state.applied()) != state.applied();
   std::vector<Request> answered;
@@ -286,14 +320,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
       type.examine_at = view.now + kExamineInterval;
       Examination(view, id, &type).Run();
     }
-    for (auto next = type.waiting.begin(); next != type.waiting.end();) {
-      if (next->offered.empty() && view.now < next->until) {
-        ++next;
-        continue;
-      }
-      answered.push_back(std::move(*next));
-      next = type.waiting.erase(next);
-    }
+    TakeFinished(view, &type, &answered);
     for (Request& request : type.waiting) {
       if (view.leases.leading() && !state.HasSession(request.asked.session)) {
         request.until = std::min(request.until, view.now + kEndedSessionWait);
@@ -316,6 +343,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAll() {
     std::ranges::move(type.waiting, std::back_inserter(all));
   }
   size_ = 0;
+  of_connection_.clear();
   return all;
 }
 

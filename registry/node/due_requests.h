@@ -39,6 +39,7 @@ class DueRequests {
     ClusterTime cluster_now;
     bool voter_missing = false;
     bool clock_settled = true;
+    bool paced = false;  // false for the traces of releases before 1.5
   };
 
   void Add(Request request);
@@ -59,7 +60,7 @@ class DueRequests {
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
-    f(types_, size_, deadline_, seen_);
+    f(types_, size_, deadline_, seen_, rest_until_, of_connection_);
   }
 
  private:
@@ -77,9 +78,13 @@ class DueRequests {
   };
   class Examination;
 
+  void TakeFinished(const View& view, Type* type, std::vector<Request>* out);
+
   std::map<std::string, Type> types_;
   size_t size_ = 0;
   raft::Time deadline_;
+  raft::Time rest_until_;  // after a visit to many requests
+  std::map<ConnectionId, size_t> of_connection_;  // the number of its requests
   raft::Index seen_;  // applied at the last examination
 };
 

@@ -42,7 +42,7 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       role_(raft_.role()),
       term_(raft_.term()),
       history_(config.limits.history_changes, config.limits.history_drops,
-               config.limits.history_bytes),
+               config.limits.history_bytes, /*pooled=*/!budget_.limited()),
       snapshots_(loaded.bytes) {
   CHECK(config_.limits.valid());
   CHECK_EQ(state_.applied(), raft_.snapshot().index);
@@ -74,10 +74,16 @@ void Node::Step(const Event& event, Effects* effects) {
           // nobody, which is allowed (node_io.h).
           [&](const ClientClosed& closed) {
             access_.Drop(closed.connection);
+            backlog_.Drop(closed.connection);
             watchers_.Drop(closed.connection);
             due_.Drop(closed.connection);
             backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
+          },
+          [&](const OutputFull& output) {
+            backlog_.OnOutput(output);
+            if (output.connection == ConnectionId()) return;
+            watchers_.Pause(output.connection, output.full);
           },
           [&](const raft::Flush&) { OnFlush(effects); },
           [&](const raft::TransferLeadership& transfer) {
@@ -225,6 +231,11 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
                    OnKeepAlive(connection, id, request, effects);
                  },
                  [&](const StatusRequest& request) {
+                   // It samples the messages of each actor type.
+                   budget_.Spend(
+                       Job::kCommands,
+                       WorkOf(64 + 32 * state_.messages().type_count(), 0),
+                       {connection, SessionId(), request.kName});
                    const Rules rules = RulesOf(request);
                    Failure refusal = access_.Refusal(permissions(), connection,
                                                      rules.permission.need());
@@ -252,26 +263,46 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
 // after a pause, the keep-alives that waited in the sockets have been heard by
 // now.
 void Node::OnFlush(Effects* effects) {
+  if (HasUnapplied()) ApplyThrough(raft_.commit(), effects);
+  if (reads_put_off_) AnswerAppliedReads(effects);
   ProposeNews();
   ProposeBatch(effects);
   RequestReadIndex(effects);
-  StepRaft(raft::Flush{}, effects);
+  StepRaft(raft::Flush{.hold_commit = HasUnapplied()}, effects);
+  while (auto next = backlog_.Take(state_, &budget_)) {
+    Respond(next->first, next->second, effects);
+  }
   FreeEnded();
   AnswerWatchers(effects);
   if (!clock_.exchanges()) SendClock(effects);
   if (due_.IsDue(state_, now_)) AnswerDue(effects);
   GoOnWithSnapshot(effects);
   TellStateMarks(effects);
+  budget_.EndTurn();
 }
 
 void Node::FreeEnded() {
   const uint64_t applied = std::exchange(applied_in_turn_, 0);
-  const uint64_t most = config_.limits.freed_per_turn;
-  state_.FreeEnded(most + std::min(applied, UINT64_MAX - most));
+  if (!budget_.limited()) {
+    const uint64_t most = config_.limits.freed_per_turn;
+    return state_.FreeEnded(most + std::min(applied, UINT64_MAX - most));
+  }
+  const uint64_t before = state_.work();
+  const SessionId session =
+      state_.freeing() ? state_.freeing_session() : SessionId();
+  state_.FreeEnded(WaitsForSnapshot() ? 0 : UINT64_MAX,
+                   budget_.Left(Job::kFreeing));
+  budget_.Spend(Job::kFreeing, state_.work() - before, {.session = session});
+}
+
+bool Node::HasWorkLeft() const {
+  return ((state_.freeing() || HasUnapplied()) && !WaitsForSnapshot()) ||
+         reads_put_off_ || backlog_.ready() || history_.busy() ||
+         (watchers_.has_woken() && !backlog_.output_full());
 }
 
 raft::Time Node::NextDeadline() const {
-  if (state_.freeing()) return now_;
+  if (HasWorkLeft()) return now_;
   const raft::Time deadline = std::min(
       {raft_.NextDeadline(), leases_.NextDeadline(), WatchersDeadline(),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
@@ -319,7 +350,7 @@ NodeSizes Node::sizes() const {
   const PendingReads::Sizes reads = reads_.sizes();
   return {.of_turn = batch_.size() + batch_payloads_.size() +
                      acknowledged_.size() + reads.of_turn,
-          .counted_reads = reads.counted,
+          .counted_reads = reads.counted + backlog_.size(),
           .asked_reads = reads.rounds,
           .complete_soon = reads.unapplied_indexes,
           .complete_at = reads.last_unapplied,
@@ -340,6 +371,8 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
     std::ranges::sort(status->counters);
   };
   add("catch_ups_abandoned", catch_up_log_.abandoned());
+  add("watches_refused", counters_.watches_refused);
+  add("snapshots_abandoned", counters_.snapshots_abandoned);
   add("permissions_pending",
       PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_) ? 1 : 0);
   add("receipt_bytes", state_.receipt_bytes());

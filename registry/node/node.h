@@ -36,8 +36,10 @@
 #include "registry/node/lost_sessions.h"
 #include "registry/node/node_config.h"
 #include "registry/node/node_io.h"
+#include "registry/node/pending_load.h"
 #include "registry/node/pending_reads.h"
 #include "registry/node/quotas.h"
+#include "registry/node/read_backlog.h"
 #include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
 #include "registry/protocol/members.h"
@@ -67,7 +69,8 @@ struct LoadedState {
 struct NodeLoad {
   size_t commands = 0;
   size_t reads = 0;  // keep-alives included
-  // Whether some of them could be answered now; never so between two steps.
+  // Whether some of them have their index applied, and the turn's budget would
+  // allow to answer them; never so between two steps.
   bool reads_due = false;
   size_t transfers = 0;
   size_t changes = 0;  // of members
@@ -107,6 +110,16 @@ class Node {
   // When the host must begin a turn at the latest.
   raft::Time NextDeadline() const;
 
+  // Whether this turn has the budget for one more request that is not a read or
+  // a keep-alive, and whether a command of this size may enter the log soon.
+  // Step takes every request all the same; Intake lets them wait.
+  bool TakesRequests() const { return budget_.Has(Job::kCommands); }
+  bool HasRoomFor(size_t command_bytes) const {
+    return !budget_.limited() ||
+           load_.HasRoom(command_bytes, budget_.share(),
+                         config_.raft.limits.uncommitted_bytes);
+  }
+
   // Observers, for status, checkers and tests.
   const raft::Raft& raft() const { return raft_; }
   const StateMachine& state() const { return state_; }
@@ -119,8 +132,8 @@ class Node {
   ClusterTime cluster_time() const { return clock_.Read(now_); }
   NodeLoad load() const {
     return {.commands = batch_.size() + pending_.size(),
-            .reads = reads_.size(),
-            .reads_due = reads_.HasDue(state_.applied()),
+            .reads = reads_.size() + backlog_.size(),
+            .reads_due = !reads_put_off_ && reads_.HasDue(state_.applied()),
             .transfers = transfers_.size(),
             .changes = changes_.size()};
   }
@@ -136,6 +149,9 @@ class Node {
   // boot.
   uint64_t expiries_refused() const { return counters_.expiries_refused; }
   uint64_t reads_received() const { return counters_.reads; }
+  uint64_t watches_refused() const { return counters_.watches_refused; }
+  uint64_t snapshots_abandoned() const { return counters_.snapshots_abandoned; }
+  const TurnWork& last_turn() const { return budget_.last_turn(); }
   StatusReply Status() const;
 
   // What an operator may want to know, since the last call.
@@ -143,10 +159,11 @@ class Node {
   LostSessions TakeLostSessions();
 
   // For checkpoints (registry/replica/checkpoint.cc), between two turns. False
-  // while a snapshot is taken, or while what an ended session held is freed.
+  // while a snapshot is taken, while what an ended session held is freed, and
+  // while entries or changes wait for the next turn.
   bool CanBeSaved() const {
     return !snapshots_.taking().has_value() && !state_.snapshotting() &&
-           !state_.freeing();
+           !state_.freeing() && !history_.busy() && !HasUnapplied();
   }
   // Applies the log up to `through`, for a node that is to go on from there.
   void CatchUp(raft::Index through);
@@ -158,8 +175,8 @@ class Node {
       watchers_, leader_lost_at_, transfer_asked_, transfers_, transfers_until_,
       change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
       memory_, least_memory_, early_, comparison_, states_disputed_, counters_,
-      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_,
-      pending_record_growth_, clock_, due_);
+      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_, load_,
+      clock_, due_, backlog_, reads_put_off_);
   }
 
  private:
@@ -171,8 +188,8 @@ class Node {
   struct PendingEntry {
     ConnectionId connection;
     uint64_t request = 0;
-    Command command;             // what the entry holds, decoded
-    uint64_t record_growth = 0;  // RecordGrowthOf, when the command arrived
+    Command command;               // what the entry holds, decoded
+    PendingLoad::Share load = {};  // as estimated when the command arrived
   };
   using KeepAlive = PendingReads::KeepAlive;
   using WaitingRead = PendingReads::Read;
@@ -215,6 +232,8 @@ class Node {
     uint64_t commands_without_room = 0;  // refused: the disk is full
     uint64_t watches = 0;                // requests for changes, from clients
     uint64_t watches_woken = 0;  // ... that waited until there were some
+    uint64_t watches_refused = 0;      // too many wait
+    uint64_t snapshots_abandoned = 0;  // their disk held up the log for long
     uint64_t anonymous = 0;      // requests of clients that showed nothing
     uint64_t denied = 0;         // requests, before the log or any answer
   };
@@ -233,6 +252,8 @@ class Node {
   void OnClient(const ClientReceived& event, Effects* effects);
   void OnFlush(Effects* effects);
   void FreeEnded();
+  bool HasWorkLeft() const;
+  bool HasUnapplied() const { return state_.applied() < raft_.commit(); }
   void AddNonzeroCounters(StatusReply* status) const;
   bool is_leader() const { return role_ == raft::Role::kLeader; }
   // Its state may be outdated, so the leader serves reads and watches better.
@@ -261,6 +282,7 @@ class Node {
                          Effects* effects);
   void RefuseBatch(const Failure& failure, Effects* effects);
   void OnCommitted(raft::Index through, Effects* effects);
+  void ApplyThrough(raft::Index through, Effects* effects);
   void ApplyEntry(const raft::Entry& entry, Effects* effects);
   std::optional<PendingEntry> TakePending(const raft::Entry& entry);
   void AbandonPending(Effects* effects);
@@ -290,8 +312,10 @@ class Node {
   void BeginBackup(const WaitingRead& read, Effects* effects);
   ReadReply ReadFor(const WaitingRead& read) const;
   bool IsFresh(const Freshness& asked, raft::Duration age_max) const;
-  bool AnswerAtOnce(const WaitingRead& read, Effects* effects);
-  void AnswerOld(const WaitingRead& read, Effects* effects);
+  bool HasRoomToWait(const WaitingRead& read) const;
+  void Serve(WaitingRead&& read, Effects* effects);
+  void Respond(const WaitingRead& read, Job job, Effects* effects);
+  void RefuseRead(const WaitingRead& read, Effects* effects);
 
   // node_watches.cc: requests for changes.
   void OnChanges(ConnectionId connection, uint64_t request,
@@ -300,7 +324,10 @@ class Node {
   void AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
   void FollowState();
   void FollowChanges();
+  Failure RefusalForWatch(ConnectionId connection) const;
+  void WakeForRegistriesAndAccounts();
   void AnswerWatchers(Effects* effects);
+  void AnswerWatchersWithoutBudget(Effects* effects);
   void NoteLeader();
   bool CutOff() const;
   raft::Time WatchersDeadline() const;
@@ -331,7 +358,7 @@ class Node {
   void FreeMemoryForSnapshot();
   Failure RefusalForRoom(const Command& command) const;
   // Parses the command, and checks what does not depend on the caller.
-  Failure RefusalForContent(const CommandRequest& body, Command* command);
+  Failure RefusalForContent(raft::Bytes* payload, Command* command);
   void ReleaseLogTo(raft::Index newest, Effects* effects);
   bool EarlySnapshotIsDue() const;
   void OnSnapshotTried(bool failed);
@@ -354,6 +381,12 @@ class Node {
 
   // node_snapshots.cc: taking snapshots, and going on from one.
   void GoOnWithSnapshot(Effects* effects);
+  // Whether so many old copies wait for the disk that the state must not
+  // change.
+  bool WaitsForSnapshot() const {
+    return budget_.limited() &&
+           state_.snapshot_backlog() > config_.limits.snapshot_copy_bytes;
+  }
   void BeginSnapshotIfDue(Effects* effects);
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);
@@ -374,6 +407,7 @@ class Node {
   Leases leases_;
   Links links_;
   raft::Time now_;
+  TurnBudget budget_{config_.limits.work_per_turn};
   // As of the last step of raft_; what pending_ and leases_ belong to.
   raft::Role role_;
   raft::Term term_;
@@ -386,7 +420,7 @@ class Node {
   // and only entries of the term led.
   std::deque<PendingEntry> pending_;
   raft::Index pending_first_;
-  uint64_t pending_record_growth_ = 0;  // the sum over batch_ and pending_
+  PendingLoad load_;  // of batch_ and pending_
   // By keep-alives of this turn, and there is something to forget.
   std::vector<Acknowledgement> acknowledged_;
 
@@ -394,11 +428,13 @@ class Node {
   Quotas quotas_{config_};
   LostSessions lost_sessions_;
   PendingReads reads_;
+  bool reads_put_off_ = false;  // some are due, and wait for the next turn
+  ReadBacklog backlog_;
   ClusterClock clock_;
   DueRequests due_;
 
   History history_;
-  Watchers watchers_;
+  Watchers watchers_{/*in_order=*/!budget_.limited()};
   Revision registries_seen_;  // by those who wait for one
   // The last change of accounts in the log while it is not applied yet
   // (pending_permissions.h); afterwards the last one that watchers have seen.

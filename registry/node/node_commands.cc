@@ -77,10 +77,9 @@ Failure NeedsVersion(raft::Version since, raft::Version version,
 
 }  // namespace
 
-Failure Node::RefusalForContent(const CommandRequest& body, Command* command) {
+Failure Node::RefusalForContent(raft::Bytes* payload, Command* command) {
   Failure failure;
-  failure.error =
-      ParseClientCommand(body.command.view(), command, &failure.detail);
+  failure.error = ParseClientCommand(payload->view(), command, &failure.detail);
   // A node that stands in for an older release, in a replay or a simulation,
   // refuses a newer operation as that release does: it cannot decode it.
   if (VersionOf(command->operation) > config_.raft.versions.understands) {
@@ -92,6 +91,15 @@ Failure Node::RefusalForContent(const CommandRequest& body, Command* command) {
   if (const raft::Version since = VersionOf(command->operation);
       failure.error == Error::kOk && since > state_.version()) {
     failure = NeedsVersion(since, state_.version(), raft_.version_held());
+  }
+  // The version may rise before the entry, and release 1.4 skips no field. So a
+  // stray field of a later version must not enter the log at all.
+  if (failure.error == Error::kOk) {
+    if (auto kept = WithoutLaterFields(payload->view(), state_.version())) {
+      *payload = raft::Bytes(*std::move(kept));
+      failure.error =
+          ParseClientCommand(payload->view(), command, &failure.detail);
+    }
   }
   if (failure.error == Error::kOk && state_.version() == raft::kFirstVersion &&
       DelaysForIdentity(&command->operation)) {
@@ -108,13 +116,17 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   ++counters_.commands;
   if (!is_leader()) {
     ++counters_.commands_refused;
+    budget_.Spend(Job::kCommands, kItemWork);
     Answer(connection, request, NotLeader(), effects);
     return;
   }
   Command command;
-  Failure failure = RefusalForContent(body, &command);
-  const uint64_t growth = RecordGrowthOf(command);
   raft::Bytes payload = body.command;
+  Failure failure = RefusalForContent(&payload, &command);
+  budget_.Spend(
+      Job::kCommands, WorkOfChecking(command, payload.size()),
+      {connection, command.session, OperationName(command.operation)});
+  const uint64_t growth = RecordGrowthOf(command);
   const bool stamped = ChangesMessages(command.operation);
   if (failure.error == Error::kOk && stamped) {
     failure = Stamp(&command, &payload);
@@ -151,13 +163,15 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     leases_.Heard(command.session, now_);
     links_.Heard(command.session, connection, /*grace=*/std::nullopt);
   }
-  pending_record_growth_ += growth;
-  batch_.push_back({connection, request, std::move(command), growth});
+  PendingLoad::Share load = load_.Add(state_, command, payload.size(), growth);
+  batch_.push_back({connection, request, std::move(command), std::move(load)});
   batch_payloads_.push_back(std::move(payload));
 }
 
 Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
   const auto count_opening = [this] {
+    budget_.Spend(Job::kCommands,
+                  kStepWork * (batch_.size() + pending_.size()));
     const auto opens = [this](const PendingEntry& entry) {
       return Quotas::OpensAnonymousSession(state_, entry.command);
     };
@@ -248,7 +262,7 @@ void Node::OnProposalRefused(const raft::ProposalRefused& refused,
 
 void Node::RefuseBatch(const Failure& failure, Effects* effects) {
   for (const PendingEntry& entry : batch_) {
-    pending_record_growth_ -= entry.record_growth;
+    load_.Remove(entry.load);
     if (entry.connection == kSelf) continue;
     ++counters_.commands_refused;
     Answer(entry.connection, entry.request, failure, effects);
@@ -263,11 +277,29 @@ void Node::RefuseBatch(const Failure& failure, Effects* effects) {
 
 void Node::OnCommitted(raft::Index through, Effects* effects) {
   snapshots_.OnCommitted(now_);
-  if (state_.applied() < accounts_seen_ && accounts_seen_ <= through) {
-    watchers_.WakeAll(history_.through());
-  }
-  while (state_.applied() < through) {
-    ApplyEntry(raft_.entry(state_.applied() + 1), effects);
+  ApplyThrough(through, effects);
+}
+
+// What the budget leaves over is applied in the next turns, and the commit
+// index waits for it.
+void Node::ApplyThrough(raft::Index through, Effects* effects) {
+  while (state_.applied() < through && budget_.Has(Job::kApply) &&
+         !WaitsForSnapshot()) {
+    const raft::Entry& entry = raft_.entry(state_.applied() + 1);
+    if (entry.index == accounts_seen_) watchers_.WakeAll(history_);
+    const ConnectionId connection =
+        !pending_.empty() && entry.index == pending_first_
+            ? pending_.front().connection
+            : kSelf;
+    const auto work = [this] {
+      return state_.work() + WorkOf(0, 2 * state_.snapshot_backlog());
+    };
+    const uint64_t before = work();
+    ApplyEntry(entry, effects);
+    WorkCause cause = state_.last_command();
+    cause.connection = connection;
+    budget_.Spend(Job::kApply,
+                  work() - before + WorkOf(0, entry.payload.size()), cause);
   }
   TellLeases();
   AnswerAppliedReads(effects);
@@ -346,7 +378,7 @@ std::optional<Node::PendingEntry> Node::TakePending(const raft::Entry& entry) {
   PendingEntry pending = std::move(pending_.front());
   pending_.pop_front();
   ++pending_first_;
-  pending_record_growth_ -= pending.record_growth;
+  load_.Remove(pending.load);
   return pending;
 }
 
@@ -355,7 +387,7 @@ std::optional<Node::PendingEntry> Node::TakePending(const raft::Entry& entry) {
 // long. The client asks again, with the same sequence.
 void Node::AbandonPending(Effects* effects) {
   for (const PendingEntry& entry : pending_) {
-    pending_record_growth_ -= entry.record_growth;
+    load_.Remove(entry.load);
     if (entry.connection == kSelf) continue;
     ++counters_.outcome_unknown;
     effects->emplace_back(raft::Probe{raft::ProbeId::kDeposedWithCommands});

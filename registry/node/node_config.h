@@ -12,6 +12,7 @@
 #include "registry/node/catch_up_log.h"
 #include "registry/node/leases.h"
 #include "registry/protocol/protocol.h"
+#include "registry/scheduling/turn_budget.h"
 #include "registry/watch/history.h"
 
 namespace raregistry::registry {
@@ -39,10 +40,16 @@ inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
 // 0.2 ms, during which requests have to wait.
 inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
 
-// What ended sessions held is freed in each turn: so many registrations, and
-// one more for each entry that the turn has applied, so that it never grows
-// without end. A fifth of a millisecond.
-inline constexpr uint64_t kFreedPerTurn = 256;
+// The memory of the reads that wait, and likewise of the commands that wait for
+// their turn. Watches wait for long, so they get several times as much.
+inline constexpr uint64_t kRequestBytesMax = 32 << 20;
+inline constexpr uint64_t kWatchBytesPerRequestByte = 4;
+// Old copies that wait for a snapshot's disk. Above it, log entries wait.
+inline constexpr uint64_t kSnapshotCopyBytesMax = 256 << 20;
+
+// When a limit on waiting requests is reached, a reserve above it still takes
+// keep-alives, and the requests of clients that have few waiting.
+constexpr uint64_t WithReserve(uint64_t limit) { return limit + limit / 8; }
 
 // How much of a node's bounds is used; see raft::Limits, which are beside
 // these.
@@ -55,7 +62,9 @@ struct Limits {
   uint64_t snapshot_slice_bytes = kSnapshotSliceBytes;
   // Of slices that go to a follower together; one goes always.
   uint64_t snapshot_message_bytes = raft::kSnapshotPieceBytesMax;
-  uint64_t freed_per_turn = kFreedPerTurn;
+  // Only without `work_per_turn`: the registrations of ended sessions that a
+  // turn frees, beside one for each entry that it has applied.
+  uint64_t freed_per_turn = 256;
   uint64_t watchers = kWatchersMax;
   uint64_t history_changes = kHistoryChanges;
   uint64_t history_drops = kRegistriesMax;
@@ -68,6 +77,11 @@ struct Limits {
   // See SyncPacer.
   uint64_t sync_spacing_us = 2'000;
   uint64_t sync_stall_us = 8'000;
+  // See TurnBudget. 0 is for the traces of releases before 1.5, and also turns
+  // off the two limits below.
+  uint64_t work_per_turn = kWorkPerTurn;
+  uint64_t request_bytes = kRequestBytesMax;
+  uint64_t snapshot_copy_bytes = kSnapshotCopyBytesMax;
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -85,7 +99,9 @@ struct Limits {
            in(changes_bytes, kLookupBytesMax) &&
            in(history_bytes, kHistoryBytes) &&
            catch_up_bytes <= kCatchUpBytesMax && sync_spacing_us <= 1'000'000 &&
-           sync_stall_us <= 1'000'000;
+           sync_stall_us <= 1'000'000 && work_per_turn <= kWorkPerTurn &&
+           in(request_bytes, kRequestBytesMax) &&
+           in(snapshot_copy_bytes, kSnapshotCopyBytesMax);
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
@@ -93,7 +109,8 @@ struct Limits {
                     snapshot_message_bytes, freed_per_turn, watchers,
                     history_changes, history_drops, changes_bytes,
                     requests_per_second, sessions_per_account, history_bytes,
-                    catch_up_bytes, sync_spacing_us, sync_stall_us)
+                    catch_up_bytes, sync_spacing_us, sync_stall_us,
+                    work_per_turn, request_bytes, snapshot_copy_bytes)
 };
 
 struct NodeConfig {

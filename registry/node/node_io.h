@@ -126,16 +126,26 @@ struct ClockReading {
   RAREGISTRY_FIELDS(node, time)
 };
 
+// A client has not read so many of its responses that further reads and watches
+// must wait, or it has caught up again. Connection 0: all clients together.
+struct OutputFull {
+  static constexpr std::string_view kName = "OutputFull";
+  ConnectionId connection;
+  bool full = false;
+  bool operator==(const OutputFull&) const = default;
+  RAREGISTRY_FIELDS(connection, full)
+};
+
 // raft::TransferLeadership: the host itself hands over before it stops. There
 // is no answer to it; whether it was done, Node::raft() shows.
 struct Event
-    : std::variant<raft::Tick, raft::Receive, raft::PeerClosed,
-                   raft::PersistDone, ClientReceived, ClientClosed, raft::Flush,
-                   raft::TransferLeadership, SnapshotWritten,
-                   raft::SnapshotRead, raft::SnapshotStored, StateReceived,
-                   RoomTried, StateMarksReceived, raft::Founded,
-                   raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
-                   raft::ChangeMembers, raft::PeerUnenrolled, ClockReading> {
+    : std::variant<
+          raft::Tick, raft::Receive, raft::PeerClosed, raft::PersistDone,
+          ClientReceived, ClientClosed, raft::Flush, raft::TransferLeadership,
+          SnapshotWritten, raft::SnapshotRead, raft::SnapshotStored,
+          StateReceived, RoomTried, StateMarksReceived, raft::Founded,
+          raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
+          raft::ChangeMembers, raft::PeerUnenrolled, ClockReading, OutputFull> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 

@@ -29,31 +29,6 @@ Failure TooMany(const std::string& which) {
   return {Error::kNoSpace, std::string(kTooManyMessages) + which};
 }
 
-struct Recipient {
-  std::string_view type;
-  std::string_view key;
-  bool operator==(const Recipient&) const = default;
-};
-
-// Visits the recipient, the envelope and the size of each new message.
-template <typename F>
-void ForEachSent(const Command& command, F visit) {
-  if (const SendToActor* send = SendIn(command.operation)) {
-    const SessionId sender =
-        send->session == SessionId() ? command.session : send->session;
-    visit(Recipient{send->registry, send->key}, EnvelopeOf(*send, sender),
-          MessageStore::BytesOf(send->request.size()));
-  } else if (const auto* save = std::get_if<SaveRecord>(&command.operation)) {
-    for (const OutgoingMessage& out : save->messages.outgoing) {
-      if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
-      visit(out.kind == OutgoingMessage::Kind::kSend
-                ? Recipient{out.registry, out.key}
-                : Recipient{save->registry, save->key},
-            EnvelopeOf(out, *save), MessageStore::BytesOf(out.request.size()));
-    }
-  }
-}
-
 }  // namespace
 
 void Node::OnClockReading(const ClockReading& reading, Effects* effects) {
@@ -104,16 +79,9 @@ Failure Node::RefusalForBacklogs(const Command& command) const {
       return (like.ordered() && queue + more >= queue_max) ||
              all + more >= all_max;
     };
-    const auto add = [&](const PendingEntry& entry) {
-      ForEachSent(entry.command, [&](Recipient other, const ActorMessage& sent,
-                                     uint64_t bytes) {
-        all += other == to ? bytes : 0;
-        queue += other == to && sent.SharesQueueWith(like) ? bytes : 0;
-      });
-    };
-    if (!reaches_limit(0) && reaches_limit(pending_record_growth_)) {
-      std::ranges::for_each(batch_, add);
-      std::ranges::for_each(pending_, add);
+    if (!reaches_limit(0) && reaches_limit(load_.record_growth())) {
+      all += load_.BytesFor(to);
+      queue += load_.BytesInQueueOf(to, like);
     }
     if (reaches_limit(0)) {
       refusal =
@@ -195,8 +163,9 @@ bool Node::IsVoterMissing() const {
 
 void Node::AnswerDue(Effects* effects) {
   const DueRequests::View view{
-      state_,         leases_,          now_,
-      cluster_time(), IsVoterMissing(), clock_.IsSettled(now_)};
+      state_,           leases_,          now_,
+      cluster_time(),   IsVoterMissing(), clock_.IsSettled(now_),
+      budget_.limited()};
   for (DueRequests::Request& request : due_.TakeAnswered(view)) {
     // The permission may have ended while the request waited.
     Failure refusal =

@@ -5,6 +5,7 @@
 
 #include "registry/node/node.h"
 #include "registry/node/pending_permissions.h"
+#include "registry/node/read_cost.h"
 #include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"
 
@@ -36,7 +37,15 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
   snapshots_.OnRead(now_);
   WaitingRead read{connection, request, body.operation, body.freshness,
                    body.identities};
-  if (AnswerAtOnce(read, effects)) return;
+  // A vector and a queue need as much again as the read itself.
+  read.bytes = 2 * sizeof(read) + HeapBytesOf(body.operation);
+  // As long as a leader is known, a newer answer costs one round trip.
+  const raft::Duration most =
+      raft_.leader().valid() ? config_.raft.heartbeat : kAgeUnknown;
+  if (IsFresh(read.freshness, most)) {
+    read.unconfirmed = true;
+    return Serve(std::move(read), effects);
+  }
   if (IsStalledFollower()) return FailRead(read, effects);
   Wait(std::move(read), effects);
 }
@@ -52,15 +61,6 @@ bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {
           reads_.Age(now_) <= std::min(*asked.max_age, age_max));
 }
 
-bool Node::AnswerAtOnce(const WaitingRead& read, Effects* effects) {
-  // As long as a leader is known, a newer answer costs one round trip.
-  const raft::Duration most =
-      raft_.leader().valid() ? config_.raft.heartbeat : kAgeUnknown;
-  if (!IsFresh(read.freshness, most)) return false;
-  AnswerOld(read, effects);
-  return true;
-}
-
 ReadReply Node::ReadFor(const WaitingRead& read) const {
   const auto& operation = std::get<ReadOperation>(read.what);
   ReadReply reply =
@@ -71,21 +71,73 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
   return reply;
 }
 
-void Node::AnswerOld(const WaitingRead& read, Effects* effects) {
+void Node::Serve(WaitingRead&& read, Effects* effects) {
+  if (backlog_.IsClearFor(read.connection, budget_)) {
+    Respond(read, Job::kReads, effects);
+  } else if (read.unconfirmed && !HasRoomToWait(read)) {
+    RefuseRead(read, effects);
+  } else {
+    backlog_.Add(std::move(read));
+  }
+}
+
+// A read without a read index fails with `unavailable`, never with an empty
+// result: a caller that took the name for free would start a second holder.
+void Node::Respond(const WaitingRead& read, Job job, Effects* effects) {
+  if (read.unconfirmed && !IsFresh(read.freshness, kAgeUnknown)) {
+    ++counters_.reads_failed;
+    budget_.Spend(job, kItemWork);
+    Failure failure{.error = Error::kUnavailable,
+                    .detail = std::string(kNoReadIndex)};
+    // Not ourselves: then the client can do better elsewhere.
+    if (!is_leader() && (raft_.leader().valid() || IsOutside())) {
+      failure = NotLeader();
+    }
+    return Answer(read.connection, read.request, std::move(failure), effects);
+  }
+  const auto& operation = std::get<ReadOperation>(read.what);
+  const WorkCause cause{read.connection, SessionId(), OperationName(operation)};
+  const std::optional<uint64_t> skipping =
+      budget_.limited() ? WorkOfSkipping(state_, operation) : 0;
+  if (!skipping.has_value()) {
+    budget_.Spend(job, budget_.share(), cause);
+    return RefuseRead(read, effects);
+  }
   ReadReply reply = ReadFor(read);
-  reply.age = reads_.Age(now_);
+  if (read.unconfirmed) reply.age = reads_.Age(now_);
+  budget_.Spend(
+      job, *skipping + WorkOfSearch(operation, reply) + WorkOfResponse(reply),
+      cause);
   Answer(read.connection, read.request, std::move(reply), effects);
 }
 
-void Node::Wait(WaitingRead&& read, Effects* effects) {
-  if (reads_.size() >= config_.limits.waiting_reads) {
-    ++counters_.reads_failed;
-    Answer(read.connection, read.request,
-           Failure{.error = Error::kUnavailable,
-                   .detail = std::string(kOverloaded)},
-           effects);
-    return;
+void Node::RefuseRead(const WaitingRead& read, Effects* effects) {
+  ++counters_.reads_failed;
+  Answer(
+      read.connection, read.request,
+      Failure{.error = Error::kUnavailable, .detail = std::string(kOverloaded)},
+      effects);
+}
+
+// A flood of reads must not cost other clients their leases.
+bool Node::HasRoomToWait(const WaitingRead& read) const {
+  const Limits& limits = config_.limits;
+  const uint64_t count = reads_.size() + backlog_.size();
+  if (!budget_.limited()) return count < limits.waiting_reads;
+  if (std::holds_alternative<KeepAlive>(read.what)) {
+    return count < WithReserve(limits.waiting_reads);
   }
+  const uint64_t bytes = reads_.bytes() + backlog_.bytes();
+  if (count < limits.waiting_reads && bytes < limits.request_bytes) return true;
+  // The other half of the reserve is for keep-alives alone.
+  return 2 * count + 1 <
+             limits.waiting_reads + WithReserve(limits.waiting_reads) &&
+         bytes < WithReserve(limits.request_bytes) && backlog_.size() > 0 &&
+         !backlog_.Has(read.connection);
+}
+
+void Node::Wait(WaitingRead&& read, Effects* effects) {
+  if (!HasRoomToWait(read)) return RefuseRead(read, effects);
   reads_.Add(std::move(read));
 }
 
@@ -116,16 +168,23 @@ void Node::FailReads(const std::vector<WaitingRead>& reads, Effects* effects) {
 
 void Node::AnswerAppliedReads(Effects* effects) {
   reads_.OnApplied(state_.applied());
+  reads_put_off_ = false;
   while (reads_.HasDue(state_.applied())) {
-    for (const WaitingRead& read : reads_.TakeDue()) {
+    // Reads may use a second share to enter the backlog, so that keep-alives
+    // need not wait for other responses.
+    reads_put_off_ = budget_.spent(Job::kReads) / 2 >= budget_.share();
+    if (reads_put_off_) return;
+    for (WaitingRead& read : reads_.TakeDue()) {
       if (const auto* keep_alive = std::get_if<KeepAlive>(&read.what)) {
         AnswerKeepAlive(read, *keep_alive, effects);
+        budget_.Spend(Job::kReads, kItemWork / 2);
       } else if (std::holds_alternative<Backup>(
                      std::get<ReadOperation>(read.what))) {
         BeginBackup(read, effects);
       } else {
-        Answer(read.connection, read.request, ReadFor(read), effects);
+        Serve(std::move(read), effects);
       }
+      budget_.Spend(Job::kReads, 4 * kStepWork);
     }
   }
 }
@@ -145,18 +204,14 @@ void Node::BeginBackup(const WaitingRead& read, Effects* effects) {
   }
 }
 
-// `unavailable`, never an empty result: a caller that took the name for free
-// would start a second holder.
 void Node::FailRead(const WaitingRead& read, Effects* effects) {
-  if (IsFresh(read.freshness, kAgeUnknown)) return AnswerOld(read, effects);
-  ++counters_.reads_failed;
-  Failure failure{.error = Error::kUnavailable,
-                  .detail = std::string(kNoReadIndex)};
-  // Not ourselves: then the client can do better elsewhere.
-  if (!is_leader() && (raft_.leader().valid() || IsOutside())) {
-    failure = NotLeader();
+  WaitingRead unconfirmed = read;
+  unconfirmed.unconfirmed = true;
+  // A failure is short, and tells the client to try another node.
+  if (!IsFresh(read.freshness, kAgeUnknown)) {
+    return Respond(unconfirmed, Job::kReads, effects);
   }
-  Answer(read.connection, read.request, std::move(failure), effects);
+  Serve(std::move(unconfirmed), effects);
 }
 
 }  // namespace raregistry::registry

@@ -115,7 +115,7 @@ bool Node::RecordsAreFull() const {
 
 // Saves that are not applied yet count, or a burst would use up the reserve.
 bool Node::ExceedsShare(uint64_t bytes, uint64_t percent) const {
-  return VoterHasLessThan(2 * (bytes + pending_record_growth_) * 100 / percent);
+  return VoterHasLessThan(2 * (bytes + load_.record_growth()) * 100 / percent);
 }
 
 uint64_t Node::RecordGrowthOf(const Command& command) const {

@@ -28,6 +28,9 @@ void Node::CatchUp(raft::Index through) {
     state_.FreeEnded(UINT64_MAX);
     state_.TakeSessionChanges();
     FollowChanges();
+    TurnBudget unlimited;
+    history_.Advance(&unlimited, nullptr);
+    budget_.EndTurn();
   }
   registries_seen_ = state_.registries_changed();
   accounts_seen_ =
@@ -36,8 +39,18 @@ void Node::CatchUp(raft::Index through) {
 
 // At the turn's end, when what was committed is applied.
 void Node::GoOnWithSnapshot(Effects* effects) {
-  if (snapshots_.NextDeadline() <= now_) {
-    effects->emplace_back(snapshots_.TakeSlice(config_.limits, now_, &state_));
+  if (budget_.limited()) {
+    snapshots_.OnBacklog(config_, now_, state_.snapshot_backlog(),
+                         /*needed=*/HasUnapplied() || state_.freeing());
+  }
+  if (snapshots_.IsStuck(now_)) {
+    ++counters_.snapshots_abandoned;
+    snapshots_.OnAbandoned(config_.limits, &state_);
+    effects->emplace_back(AbandonSnapshot{});
+  } else if (snapshots_.NextDeadline() <= now_) {
+    WriteSnapshot write = snapshots_.TakeSlice(config_.limits, now_, &state_);
+    budget_.Spend(Job::kSnapshot, WorkOf(0, 8 * write.slice.size()));
+    effects->emplace_back(std::move(write));
   } else {
     BeginSnapshotIfDue(effects);
   }

@@ -47,19 +47,24 @@ bool MayHaveAccountField(std::string_view payload) {
 }
 
 // A ChangeAccount without a signature is always denied, and changes nothing.
+// With stray fields, the meaning of an entry depends on the version at its
+// index, which is not known here. So any version counts.
 std::optional<Operation> AccountChangeIn(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommand ||
       !MayHaveAccountField(entry.payload.view())) {
     return std::nullopt;
   }
-  const std::optional<Command> command = DecodeCommand(entry.payload.view());
-  if (!command.has_value()) return std::nullopt;
-  const bool changes =
-      std::holds_alternative<TakeAdminSecret>(command->operation) ||
-      (std::holds_alternative<ChangeAccount>(command->operation) &&
-       command->by != Revision());
-  if (!changes) return std::nullopt;
-  return command->operation;
+  for (raft::Version version = ChangeAccount::kSince;
+       version <= raft::kNewestVersion; ++version) {
+    const auto command = DecodeEntry(entry.payload.view(), version);
+    if (command.has_value() &&
+        (std::holds_alternative<TakeAdminSecret>(command->operation) ||
+         (std::holds_alternative<ChangeAccount>(command->operation) &&
+          command->by != Revision()))) {
+      return command->operation;
+    }
+  }
+  return std::nullopt;
 }
 
 // The newest one in (after, through]; 0: none.

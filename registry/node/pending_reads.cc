@@ -7,6 +7,15 @@
 #include "raft/base/check.h"
 
 namespace raregistry::registry {
+namespace {
+
+uint64_t TotalBytesOf(const std::vector<PendingReads::Read>& reads) {
+  uint64_t bytes = 0;
+  for (const PendingReads::Read& read : reads) bytes += read.bytes;
+  return bytes;
+}
+
+}  // namespace
 
 std::optional<raft::ReadId> PendingReads::BeginRound(raft::Time now) {
   if (of_turn_.empty()) return std::nullopt;
@@ -22,11 +31,23 @@ PendingReads::Round PendingReads::TakeRound(raft::ReadId id) {
   Round round = std::move(found->second);
   rounds_.erase(found);
   size_ -= round.reads.size();
+  bytes_ -= TotalBytesOf(round.reads);
   return round;
 }
 
 void PendingReads::AwaitIndex(raft::Index index, Round round) {
+  bytes_ += TotalBytesOf(round.reads);
   size_ += round.reads.size();
+  // The node handles a group at once, so a large round becomes several groups.
+  constexpr ptrdiff_t kGroupReads = 2'048;
+  if (std::ssize(round.reads) > kGroupReads) {
+    for (auto next = round.reads.begin(); next != round.reads.end();) {
+      const auto first = std::make_move_iterator(next);
+      next += std::min(kGroupReads, round.reads.end() - next);
+      ready_.emplace(index, std::vector(first, std::make_move_iterator(next)));
+    }
+    round.reads.clear();
+  }
   if (!round.reads.empty()) ready_.emplace(index, std::move(round.reads));
   // Keep one element per index: a stalled disk may stop this node from applying
   // entries while its clients continue to read.
@@ -55,6 +76,7 @@ std::vector<PendingReads::Read> PendingReads::TakeDue() {
   std::vector<Read> reads = std::move(ready_.begin()->second);
   ready_.erase(ready_.begin());
   size_ -= reads.size();
+  bytes_ -= TotalBytesOf(reads);
   return reads;
 }
 
@@ -103,6 +125,7 @@ PendingReads::Sizes PendingReads::sizes() const {
 
 void PendingReads::Add(Read&& read) {
   ++size_;
+  bytes_ += read.bytes;
   of_turn_.push_back(std::move(read));
 }
 

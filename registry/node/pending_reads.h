@@ -32,6 +32,9 @@ class PendingReads {
     std::variant<ReadOperation, KeepAlive> what;
     Freshness freshness;  // if it cannot be linearizable
     bool identities = false;
+    // It has no read index, and relies on `freshness`.
+    bool unconfirmed = false;
+    uint32_t bytes = 0;  // of memory; 0 for a keep-alive
   };
   // Reads that share a read index.
   struct Round {
@@ -71,11 +74,13 @@ class PendingReads {
   // An upper bound on the time since the state held all committed entries.
   raft::Duration Age(raft::Time now) const;
   size_t size() const { return size_; }
+  uint64_t bytes() const { return bytes_; }
   Sizes sizes() const;
 
   template <typename F>
   void EachField(F& f) {
-    f(of_turn_, last_id_, rounds_, ready_, size_, complete_soon_, complete_at_);
+    f(of_turn_, last_id_, rounds_, ready_, size_, bytes_, complete_soon_,
+      complete_at_);
   }
 
  private:
@@ -85,6 +90,7 @@ class PendingReads {
   // By the index that must be applied first.
   std::multimap<raft::Index, std::vector<Read>> ready_;
   size_t size_ = 0;  // reads in the three containers above
+  uint64_t bytes_ = 0;
   // The unapplied read indexes, and when each was requested.
   std::deque<std::pair<raft::Index, raft::Time>> complete_soon_;
   // The state holds everything that was committed at this time.

@@ -16,13 +16,15 @@ SnapshotProgress SnapshotTaker::Progress(const Limits& limits) const {
   return {.bytes_applied = bytes_applied_,
           .bytes_taken = bytes_taken_,
           .next_due_at = DueAt(limits),
-          .full_speed = full_speed_};
+          .full_speed = full_speed_ || hurries_};
 }
 
 bool SnapshotTaker::CanBegin(const raft::Raft& raft,
                              const StateMachine& state) const {
   // Skipping the registrations of ended sessions would take long.
   if (state.freeing() || taking_.has_value()) return false;
+  // The members that it names are those at the commit index.
+  if (state.applied() < raft.commit()) return false;
   // A snapshot names the members, which a joining node may not know yet.
   return !raft.members().members.empty() && raft.KnowsCommittedMembers();
 }
@@ -92,7 +94,30 @@ void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
                                now - slice_begun_at_, urgent);
 }
 
+// The patience doubles with each abandoned snapshot, so that a slow disk gets
+// one in the end.
+void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
+                              uint64_t bytes, bool needed) {
+  const uint64_t most = config.limits.snapshot_copy_bytes;
+  const bool writing = slice_at_ == raft::Time::Never();
+  hurries_ = bytes > most / 8;
+  if (hurries_ && !writing) slice_at_ = now;
+  if (bytes <= most || !needed || !writing) {
+    abandon_at_ = raft::Time::Never();
+  } else if (abandon_at_ == raft::Time::Never()) {
+    abandon_at_ = now + raft::Duration(config.raft.election.value()
+                                       << std::min(abandoned_, 8U));
+  }
+}
+
+void SnapshotTaker::OnAbandoned(const Limits& limits, StateMachine* state) {
+  OnFailed(limits, state);
+  abandon_at_ = raft::Time::Never();
+  ++abandoned_;
+}
+
 void SnapshotTaker::OnFinished() {
+  abandoned_ = 0;
   failed_ = false;
   taking_.reset();
   unreadable_ = false;  // the unreadable snapshot was an older one

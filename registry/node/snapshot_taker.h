@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_REGISTRY_NODE_SNAPSHOT_TAKER_H_
 #define RAREGISTRY_REGISTRY_NODE_SNAPSHOT_TAKER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -46,12 +47,20 @@ class SnapshotTaker {
   // Sets NextDeadline after a slice has been written.
   void ScheduleSlice(const NodeConfig& config, raft::Time now, bool urgent,
                      bool backup_waits);
-  // When TakeSlice is due. Never while a slice is being written.
-  raft::Time NextDeadline() const { return slice_at_; }
+  // Call it in every turn. `bytes` wait for TakeSlice. Many of them end the
+  // pauses; too many hold up changes of the state, which may be `needed`.
+  void OnBacklog(const NodeConfig& config, raft::Time now, uint64_t bytes,
+                 bool needed);
+  // Whether one slice has held up the state for so long that a later snapshot
+  // is the lesser harm.
+  bool IsStuck(raft::Time now) const { return now >= abandon_at_; }
+  // When TakeSlice is due, or IsStuck becomes true.
+  raft::Time NextDeadline() const { return std::min(slice_at_, abandon_at_); }
 
   // Each of these ends the snapshot in progress.
   void OnFinished();
   void OnFailed(const Limits& limits, StateMachine* state);
+  void OnAbandoned(const Limits& limits, StateMachine* state);
   void OnInstalled(uint64_t snapshot_bytes);  // another node's snapshot
 
   // The outcomes of reading a stored snapshot.
@@ -67,7 +76,7 @@ class SnapshotTaker {
   void EachField(F& f) {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
       unreadable_, retake_at_, retake_pause_, active_at_, committed_at_,
-      failed_);
+      failed_, abandoned_);
   }
 
  private:
@@ -83,6 +92,9 @@ class SnapshotTaker {
   raft::Time committed_at_;
   bool full_speed_ = false;
   raft::Time slice_at_ = raft::Time::Never();
+  bool hurries_ = false;  // because of its backlog
+  raft::Time abandon_at_ = raft::Time::Never();
+  uint32_t abandoned_ = 0;  // snapshots since the last one that was finished
   uint64_t bytes_taken_ = 0;
   uint64_t last_bytes_;  // of the last snapshot that was taken or loaded
   bool unreadable_ = false;

@@ -212,7 +212,8 @@ void Views::OnOtherCluster() {
   seen_ = Revision();
   for (auto& [id, open] : open_) {
     // As if a member had forgotten what happened since.
-    open.view.Take(ReadReply{.error = Error::kCompacted});
+    open.view.Take(
+        {.error = Error::kCompacted, .reload = ReloadCause::kOtherCluster});
     open.stale = open.asks;
     open.seeks_end = false;
   }

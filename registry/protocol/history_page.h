@@ -28,6 +28,20 @@ enum class RemovalCause : uint8_t {
 };
 std::string_view ToString(RemovalCause cause);
 
+// FORMAT. Why the changes that a watch asks for are gone, so that the watch has
+// to list its names again.
+enum class ReloadCause : uint8_t {
+  kUnknown = 0,         // A node of release 1.4 or earlier does not say.
+  kLoadedSnapshot = 1,  // The node has started, or has caught up, since then.
+  kTooManyChanges = 2,  // The registry has had more changes than a node keeps.
+  kMemory = 3,          // They do not fit into the node's memory.
+  kDropped = 4,         // The registry was dropped, or may have been.
+  kOtherCluster = 5,    // Only a client finds this: the cluster was replaced.
+};
+std::string_view ToString(ReloadCause cause);
+// A clause for users, which can follow "because".
+std::string_view Explain(ReloadCause cause);
+
 struct HistoryNote {
   RemovalCause cause = RemovalCause::kNone;
   // When the node applied the change; 0 if unknown. The host adds this after

@@ -156,6 +156,8 @@ struct ClientRequest {
 
 // The detail of a kUnavailable that a request gets when too many wait.
 inline constexpr std::string_view kOverloaded = "overloaded";
+// How that detail begins for a watch, if the node has no room for another one.
+inline constexpr std::string_view kTooManyWatches = "too many watches: ";
 // ... and that of a write while nobody knows which member's state is right; see
 // state_comparison.h.
 inline constexpr std::string_view kStatesDisputed =

@@ -213,6 +213,7 @@ struct ReadReply {
   SessionIdentities identities = {};
   std::optional<HistoryPage> history = {};   // Changes with `newest`
   std::optional<MessagePage> messages = {};  // DueActors, ListMessages
+  ReloadCause reload = {};                   // Changes that fail: kCompacted
   bool operator==(const ReadReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -228,6 +229,7 @@ struct ReadReply {
     if (!accounts.empty()) f("accounts", accounts);
     if (history.has_value()) f("history", history);
     if (messages.has_value()) f("messages", messages);
+    if (reload != ReloadCause::kUnknown) f("reload", reload);
     if (!identities.empty()) f("identities", identities);
   }
 };

@@ -32,7 +32,8 @@ bool Replica::CanBeSaved() const {
 
 template <typename F>
 void Replica::EachField(F& f) {
-  f(now_, node_, founding_, connections_, disk_, turns_, hand_over_until_);
+  f(now_, node_, founding_, connections_, disk_, intake_, turns_,
+    hand_over_until_);
 }
 
 void Replica::SaveCheckpoint() {

@@ -52,6 +52,11 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   options->limits.catch_up_bytes = told.catch_up_bytes();
   options->limits.sync_spacing_us = told.sync_spacing_us();
   options->limits.sync_stall_us = told.sync_stall_us();
+  options->limits.work_per_turn = told.work_per_turn();
+  if (told.work_per_turn() > 0) {
+    options->limits.request_bytes = told.request_bytes();
+    options->limits.snapshot_copy_bytes = told.snapshot_copy_bytes();
+  }
   if (told.history_bytes() > 0) {
     options->limits.history_bytes = told.history_bytes();
   }
@@ -112,6 +117,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.storage.block_bytes = header.block_bytes();
   // A trace of before they could be set says nothing of them.
   options.limits.freed_per_turn = UINT64_MAX;
+  options.limits.work_per_turn = 0;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
   if (header.has_limits()) TakeLimits(header.limits(), &options);

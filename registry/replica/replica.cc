@@ -154,6 +154,9 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_catch_up_bytes(options.limits.catch_up_bytes);
   told->set_sync_spacing_us(options.limits.sync_spacing_us);
   told->set_sync_stall_us(options.limits.sync_stall_us);
+  told->set_work_per_turn(options.limits.work_per_turn);
+  told->set_request_bytes(options.limits.request_bytes);
+  told->set_snapshot_copy_bytes(options.limits.snapshot_copy_bytes);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);
@@ -392,6 +395,9 @@ void Replica::OnBulkDone(uint64_t job, absl::Status status, BulkResult result) {
 void Replica::OnTurnEnd() {
   if (halted()) return;
   trace_.TurnEnd();
+  while (std::optional<ClientReceived> received = intake_.Take(node_)) {
+    StepNode(*std::move(received));
+  }
   Step(raft::Flush{});
   Found();
   if (trace_.wants_checkpoint() && CanBeSaved()) SaveCheckpoint();
@@ -457,6 +463,7 @@ bool Replica::HandingOver() const {
 
 raft::Time Replica::NextDeadline() const {
   if (halted()) return raft::Time::Never();
+  if (intake_.IsReady(node_)) return now_;
   const raft::Time hand_over =
       HandingOver() ? hand_over_until_ : raft::Time::Never();
   return std::min({node_.NextDeadline(), connections_.NextDeadline(),
@@ -464,6 +471,24 @@ raft::Time Replica::NextDeadline() const {
 }
 
 void Replica::Step(const Event& event) {
+  if (const auto* received = std::get_if<ClientReceived>(&event)) {
+    const Intake::Verdict verdict = intake_.Offer(*received, node_);
+    if (verdict == Intake::Verdict::kRefused) {
+      Reply reply{received->connection,
+                  {received->request.id,
+                   Failure{Error::kUnavailable, std::string(kOverloaded)}}};
+      connections_.QueueToClient(&reply);
+    }
+    if (verdict != Intake::Verdict::kPass) return;
+  } else if (const auto* closed = std::get_if<ClientClosed>(&event)) {
+    intake_.Drop(closed->connection);
+  } else if (const auto* output = std::get_if<OutputFull>(&event)) {
+    intake_.OnOutput(*output);
+  }
+  StepNode(event);
+}
+
+void Replica::StepNode(const Event& event) {
   CHECK(effects_.empty());
   node_.Step(event, &effects_);
   trace_.Step(event, effects_);
@@ -567,6 +592,7 @@ StatusReply Replica::Status() const {
 void Replica::AddCounters(StatusReply* status) const {
   connections_.AddCounters(status);
   disk_.AddCounters(status);
+  intake_.AddCounters(status);
   status->counters.emplace_back("turns", turns_);
   std::sort(status->counters.begin(), status->counters.end());
 }

@@ -6,6 +6,7 @@
 // Its parts:
 //
 //   ReplicaConnections  framing, hello, peer identity, dialing, output limits
+//   Intake              requests that wait for room in a turn
 //   ReplicaFounding     which nodes belong to this node's cluster
 //   ReplicaDisk         disk jobs, and the work that waits for them
 //   TraceWriter         the trace of the node's inputs and effects
@@ -32,6 +33,7 @@
 #include "registry/ports/ports.h"
 #include "registry/ports/snapshot_worker.h"
 #include "registry/ports/trace.h"
+#include "registry/replica/intake.h"
 #include "registry/replica/replica_connections.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_disk.h"
@@ -53,6 +55,7 @@ struct ReplicaSizes {
   ConnectionsSizes connections;
   size_t persists = 0;  // that wait for the disk
   size_t bulk = 0;      // work on snapshots, likewise
+  uint64_t intake_bytes = 0;
   bool operator==(const ReplicaSizes&) const = default;
 };
 
@@ -137,7 +140,8 @@ class Replica : public TransportHandler, private ReplicaCore {
   ReplicaSizes sizes() const {
     return {.connections = connections_.sizes(),
             .persists = disk_.persists(),
-            .bulk = disk_.bulk()};
+            .bulk = disk_.bulk(),
+            .intake_bytes = intake_.bytes()};
   }
   // The node's status with this replica's own counters.
   StatusReply Status() const;
@@ -163,6 +167,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   const raft::Raft& consensus() const override { return node_.raft(); }
   raft::Version version() const override { return node_.state().version(); }
   void Remembered() override;
+  void StepNode(const Event& event);
   void Found();
   void Perform(Effect* effect);
   void EndTurn();
@@ -185,6 +190,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   Node node_;
   ReplicaConnections connections_;
   ReplicaDisk disk_;
+  Intake intake_;
 
   Observer observer_;
   uint64_t turns_ = 0;

@@ -32,12 +32,14 @@ ReplicaConnections::ReplicaConnections(const ReplicaOptions* options,
 
 void ReplicaConnections::OnTime() {
   ExpireConnections();
+  PollClientQueues();
   DialDue();
 }
 
 raft::Time ReplicaConnections::NextDeadline() const {
   raft::Time deadline =
       deadlines_.empty() ? raft::Time::Never() : deadlines_.begin()->first;
+  deadline = std::min(deadline, output_.NextDeadline());
   for (const auto& [node, peer] : peers_) {
     if (peer.dialled == kNoConnection) {
       deadline = std::min(deadline, peer.dial_at);
@@ -209,6 +211,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   SetDeadline(id, &found->second, raft::Time::Never());
   connections_.erase(found);
   if (door == Kind::kClient) {
+    output_.OnClosed(id);
     StopForwarding(id);
     if (greeted) replica_->Step(ClientClosed{id, ended});
   } else if (peer == nullptr) {

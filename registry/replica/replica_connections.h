@@ -37,6 +37,7 @@
 #include "registry/ports/trace.h"
 #include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
+#include "registry/replica/output_meter.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_founding.h"
 #include "registry/replica/replica_options.h"
@@ -128,7 +129,7 @@ class ReplicaConnections {
     }
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
-      sent_to_clients_, tunnels_, remote_clients_);
+      sent_to_clients_, tunnels_, remote_clients_, output_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -309,6 +310,7 @@ class ReplicaConnections {
   void FrameQueued(ConnectionId id, Connection* connection);
   size_t Send(ConnectionId id, std::string bytes);
   void LimitClientQueues();
+  void PollClientQueues();
 
   const ReplicaOptions* const options_;
   const raft::ClusterId cluster_;
@@ -328,6 +330,7 @@ class ReplicaConnections {
   // Connections without an accepted hello, or in the middle of a frame.
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
   size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
+  OutputMeter output_{*options_};
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

@@ -97,6 +97,8 @@ bool ReplicaConnections::TellBrowser(ConnectionId id, Connection* connection,
 void ReplicaConnections::WaitForRest(ConnectionId id, Connection* connection,
                                      bool anew) {
   if (!connection->greeted) return;  // the hello's own deadline stands
+  // Thousands of clients may each have sent one large command.
+  if (connection->kind == Kind::kClient) connection->decoder.Shrink();
   if (connection->decoder.buffered_bytes() == 0) {
     SetDeadline(id, connection, raft::Time::Never());
   } else if (anew || connection->deadline == raft::Time::Never()) {
@@ -383,6 +385,23 @@ void ReplicaConnections::LimitClientQueues() {
   }
 }
 
+void ReplicaConnections::PollClientQueues() {
+  if (replica_->halted()) return;
+  const raft::Time now = replica_->now();
+  for (const ConnectionId id : output_.TakeToPoll(now)) {
+    Connection& connection = connections_.at(id);
+    connection.queued = Send(id, "");
+    output_.OnQueued(id, connection.queued, now);
+  }
+  for (const ConnectionId id : output_.FindStuck(now)) {
+    ++counters_.clients_overrun;
+    Drop(id);
+  }
+  for (const OutputFull& change : output_.TakeChanges(now)) {
+    replica_->Step(change);
+  }
+}
+
 void ReplicaConnections::SendQueued() {
   CloseBrokenTunnels();
   LimitClientQueues();
@@ -399,6 +418,9 @@ void ReplicaConnections::SendQueued() {
       connection->host_bytes = 0;
       connection->queued =
           Send(id, std::exchange(connection->out, std::string()));
+      if (connection->kind == Kind::kClient) {
+        output_.OnQueued(id, connection->queued, replica_->now());
+      }
     }
     if (connection->kind == Kind::kClient &&
         (connection->overrun ||

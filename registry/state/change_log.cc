@@ -30,7 +30,8 @@ struct Head {
     return sizeof(Head) + key_bytes + value_bytes + before_bytes;
   }
 };
-static_assert(std::is_trivially_copyable_v<Head> && sizeof(Head) == 64);
+static_assert(std::is_trivially_copyable_v<Head> &&
+              sizeof(Head) == kRegistrationBytes);
 
 std::string_view BytesOf(const ValueView& value) {
   if (const auto* text = std::get_if<std::string_view>(&value)) return *text;
@@ -129,7 +130,9 @@ void ChangeLog::RemoveFirst() {
 }
 
 void ChangeLog::Clear() {
+  constexpr size_t kKeptBytesMax = 4 << 20;
   bytes_.clear();
+  if (bytes_.capacity() > kKeptBytesMax) bytes_.shrink_to_fit();
   begin_ = 0;
   count_ = 0;
   last_ = Revision(0);

@@ -49,6 +49,20 @@ struct SessionDeparture {
   ProgramIdentity identity;
 };
 
+// The removals of an ended session or process are told as they are freed. Until
+// then, they hold back the later changes of each registry that they concern.
+struct ChangeHold {
+  Revision registry;
+  Revision revision;
+  bool released = false;  // all of these removals have been told
+};
+
+struct RegistryDrop {
+  std::string name;
+  Revision registry;
+  Revision revision;
+};
+
 // `by_holder` tells whether a session was ended by its own client.
 RemovalCause RemovalCauseOf(Reason reason, bool by_holder);
 
@@ -57,7 +71,7 @@ class ChangeLog {
  public:
   void Add(const ChangeView& change);
   void RemoveFirst();  // requires !empty()
-  void Clear();        // keeps the memory
+  void Clear();        // keeps the memory of an ordinary turn
 
   bool empty() const { return count_ == 0; }
   uint64_t count() const { return count_; }
@@ -67,7 +81,10 @@ class ChangeLog {
   // Whether the revisions never fall, and no change is early.
   bool in_order() const { return in_order_; }
   void Reserve(size_t bytes) { bytes_.reserve(bytes); }
+  // The changes lie between these two offsets, and each takes its size().
+  size_t begin() const { return begin_; }
   size_t bytes() const { return bytes_.size(); }
+  ChangeView At(size_t at) const;
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
@@ -86,7 +103,6 @@ class ChangeLog {
 
  private:
   size_t BytesAt(size_t at) const;
-  ChangeView At(size_t at) const;
 
   std::string bytes_;
   size_t begin_ = 0;  // the bytes before this offset were removed

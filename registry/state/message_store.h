@@ -88,6 +88,7 @@ class MessageStore {
                           const ActorMessage& like) const;
   uint64_t BytesFrom(Revision origin) const;
   uint64_t bytes() const { return bytes_; }
+  size_t type_count() const { return types_.size(); }
   bool empty() const { return types_.empty(); }
 
  private:

@@ -4,14 +4,26 @@
 #include <vector>
 
 #include "raft/base/check.h"
+#include "registry/state/session.h"
 
 namespace raregistry::registry {
+
+uint64_t MemoryOfMetadata(std::string_view key, const Value& value) {
+  return 2 * sizeof(Registration) + key.size() + TextBytesOf(value);
+}
+
+// The queue, the waiter's session and the holder's session each have the key.
+uint64_t MemoryOfPlace(std::string_view key, const Value& value) {
+  return 3 * key.size() + TextBytesOf(value);
+}
 
 Registry::Registry(const Registry& other)
     : name_(other.name_),
       kind_(other.kind_),
       created_(other.created_),
       registrations_(other.registrations_),
+      unfreed_(other.unfreed_),
+      largest_(other.largest_),
       queues_(other.queues_),
       metadata_(other.metadata_),
       dropped_(other.dropped_) {
@@ -48,6 +60,7 @@ Record* Registry::Restore(std::string_view key,
     return nullptr;
   }
   ++registrations_;
+  NoteSize(*record);
   return record.release();
 }
 
@@ -59,6 +72,7 @@ Record::Owned Registry::Remove(Record* record) {
 
 void Registry::Free(Record* record) {
   ++registrations_;
+  --unfreed_;
   Remove(record);
 }
 

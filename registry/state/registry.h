@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_REGISTRY_STATE_REGISTRY_H_
 #define RAREGISTRY_REGISTRY_STATE_REGISTRY_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -14,6 +15,10 @@
 #include "registry/state/record.h"
 
 namespace raregistry::registry {
+
+// The memory of one item of metadata, and of the texts of a queue position.
+uint64_t MemoryOfMetadata(std::string_view key, const Value& value);
+uint64_t MemoryOfPlace(std::string_view key, const Value& value);
 
 // A container that knows one rule: in a unique registry a key has at most one
 // holder. Who may do what is StateMachine's business.
@@ -60,8 +65,18 @@ class Registry {
   Record::Owned Remove(Record* record);
   // So many registrations are of a session that has just ended. Each is to be
   // freed later.
-  void Uncount(uint64_t registrations) { registrations_ -= registrations; }
+  void Uncount(uint64_t registrations) {
+    registrations_ -= registrations;
+    unfreed_ += registrations;
+  }
   void Free(Record* record);
+  uint64_t unfreed() const { return unfreed_; }
+
+  // No record is larger. Not part of the replicated state.
+  size_t largest() const { return largest_; }
+  void NoteSize(const Record& record) {
+    largest_ = std::max(largest_, record.size());
+  }
 
   // ---- who waits for a name of a unique registry. Somebody holds it, whose
   // session is open: between two entries a free name has no queue.
@@ -113,6 +128,8 @@ class Registry {
   RegistryKind kind_;
   Revision created_;
   uint64_t registrations_ = 0;
+  uint64_t unfreed_ = 0;
+  size_t largest_ = 0;
   RadixTree<Record> records_;
   absl::btree_map<std::string, Places, std::less<>> queues_;
   Metadata metadata_;

@@ -5,6 +5,26 @@
 #include "raft/base/check.h"
 
 namespace raregistry::registry {
+namespace {
+
+// A map node with a reply, and the allocator's overhead.
+constexpr uint64_t kKeptReplyBytes = 320;
+
+}  // namespace
+
+uint64_t TextBytesOf(const Value& value) {
+  const auto* text = std::get_if<std::string>(&value);
+  return text == nullptr ? 0 : text->size();
+}
+
+uint64_t TextBytesOf(const CommandReply& reply) {
+  uint64_t bytes = reply.current ? TextBytesOf(reply.current->value) : 0;
+  if (reply.previous) bytes += TextBytesOf(*reply.previous);
+  for (const CallConflict& conflict : reply.conflicts) {
+    bytes += sizeof(conflict) + conflict.response.size();
+  }
+  return bytes;
+}
 
 const CommandReply* Session::FindReply(Sequence sequence) const {
   if (replies_.empty() || replies_.rbegin()->first < sequence) return nullptr;
@@ -20,6 +40,7 @@ void Session::KeepReply(Sequence sequence, const CommandReply& reply,
   replies_.try_emplace(replies_.end(), sequence, KeptReply{reply, digest});
   CHECK_EQ(replies_.size(), kept + 1);
   replies_digest_ += digest;
+  reply_bytes_ += kKeptReplyBytes + TextBytesOf(reply);
 }
 
 StateDigest Session::RaiseLowWater(Sequence mark) {
@@ -27,6 +48,8 @@ StateDigest Session::RaiseLowWater(Sequence mark) {
   if (mark <= low_water_) return forgotten;
   low_water_ = mark;
   while (KeepsReplyBelow(mark)) {
+    reply_bytes_ -=
+        kKeptReplyBytes + TextBytesOf(replies_.begin()->second.reply);
     forgotten += replies_.begin()->second.digest;
     replies_.erase(replies_.begin());
   }
@@ -96,6 +119,58 @@ std::vector<Record*> Session::TakeHoldings(uint64_t process) {
   }
   holdings_.erase(first, end);
   return records;
+}
+
+bool Session::HoldsMoreThan(uint64_t process, uint64_t count) const {
+  if (holdings_.size() <= count) return false;
+  auto it = holdings_.lower_bound(Bound{.process = process});
+  for (; it != holdings_.end() && it->process == process; ++it) {
+    if (count-- == 0) return true;
+  }
+  return false;
+}
+
+std::pair<Session::Holdings::iterator, Session::Holdings::iterator>
+Session::RangeOf(uint64_t process) {
+  return {holdings_.lower_bound(Bound{.process = process}),
+          holdings_.lower_bound(
+              Bound{.process = process, .registry = Revision(UINT64_MAX)})};
+}
+
+void Session::MoveHoldings(Holdings::iterator first, Holdings::iterator end,
+                           StateDigest (*share_of)(const Record&),
+                           Session* to) {
+  for (auto it = first; it != end; ++it) {
+    const StateDigest share = share_of(*it->record);
+    CountOut(it->record->registry(), share);
+    to->CountIn(it->record->registry(), share);
+    to->AddHolding(it->record);
+  }
+  holdings_.erase(first, end);
+}
+
+Session Session::SplitOff(uint64_t process,
+                          StateDigest (*share_of)(const Record&)) {
+  Session part("", ttl_);
+  const auto [first, end] = RangeOf(process);
+  auto own = first;
+  for (auto other = holdings_.begin(); own != end; ++own, ++other) {
+    if (other == first) other = end;
+    if (other == holdings_.end()) break;
+  }
+  if (own == end) {
+    MoveHoldings(first, end, share_of, &part);
+    return part;
+  }
+  std::swap(holdings_, part.holdings_);
+  std::swap(counts_, part.counts_);
+  std::swap(registration_count_, part.registration_count_);
+  std::swap(registrations_digest_, part.registrations_digest_);
+  part.MoveHoldings(part.holdings_.begin(), part.RangeOf(process).first,
+                    share_of, this);
+  part.MoveHoldings(part.RangeOf(process).second, part.holdings_.end(),
+                    share_of, this);
+  return part;
 }
 
 Record* Session::TakeOne() {

@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_REGISTRY_STATE_SESSION_H_
 #define RAREGISTRY_REGISTRY_STATE_SESSION_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -67,6 +68,10 @@ struct HoldingOrder {
   }
 };
 
+// The bytes of the values and responses in a reply.
+uint64_t TextBytesOf(const CommandReply& reply);
+uint64_t TextBytesOf(const Value& value);
+
 // A container without rights or clocks. Copyable, deeply.
 class Session {
  public:
@@ -110,6 +115,10 @@ class Session {
   // below it. Returns the sum of their digests.
   StateDigest RaiseLowWater(Sequence mark);
   size_t reply_count() const { return replies_.size(); }
+  // The memory of the kept replies, beyond the few that every session has.
+  uint64_t reply_memory() const {
+    return reply_bytes_ - std::min(reply_bytes_, kUsualReplyBytes);
+  }
   bool KeepsReplyBelow(Sequence mark) const {
     return !replies_.empty() && replies_.begin()->first < mark;
   }
@@ -155,6 +164,10 @@ class Session {
   // Removes and returns all that one process holds, in order of (registry,
   // key, revision).
   std::vector<Record*> TakeHoldings(uint64_t process);
+  bool HoldsMoreThan(uint64_t process, uint64_t count) const;
+  // Moves what one process holds, with its sums, into a session of its own. It
+  // visits either these registrations or all the others, whichever are fewer.
+  Session SplitOff(uint64_t process, StateDigest (*share_of)(const Record&));
   // Where its processes wait for names, and which names of its own others wait
   // for, as (registry, key).
   const absl::btree_set<QueuePlace>& places() const { return places_; }
@@ -198,6 +211,12 @@ class Session {
     CommandReply reply;
     StateDigest digest;
   };
+  using Holdings = absl::btree_set<Holding, HoldingOrder>;
+  static constexpr uint64_t kUsualReplyBytes = 2 << 10;
+
+  std::pair<Holdings::iterator, Holdings::iterator> RangeOf(uint64_t process);
+  void MoveHoldings(Holdings::iterator first, Holdings::iterator end,
+                    StateDigest (*share_of)(const Record&), Session* to);
 
   std::string nonce_;
   raft::Duration ttl_;
@@ -212,10 +231,11 @@ class Session {
   // A B-tree would keep moving the large values.
   std::map<Sequence, KeptReply> replies_;
   StateDigest replies_digest_;
+  uint64_t reply_bytes_ = 0;
   uint64_t registration_count_ = 0;
   StateDigest registrations_digest_;
   absl::btree_map<Revision, uint64_t> counts_;
-  absl::btree_set<Holding, HoldingOrder> holdings_;
+  Holdings holdings_;
   absl::btree_set<QueuePlace> places_;
   absl::btree_set<std::pair<Revision, std::string>> awaited_;
 };

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -50,8 +51,11 @@ struct SnapshotCut {
   MessagePlace last_message;
   ReceiptKey last_receipt;
 
-  std::string pending;  // records, written and not taken yet
-  size_t taken = 0;     // of them
+  // Records, written and not taken yet. One growing string would need three
+  // times their memory.
+  std::deque<std::string> pending;
+  size_t taken = 0;  // of the first chunk
+  size_t pending_bytes = 0;
   uint64_t records = 0;
 
   // Whether the cursor has passed a registration.
@@ -61,7 +65,7 @@ struct SnapshotCut {
     return in_keys && std::tie(at_key, at) <=
                           std::tuple<std::string_view, Revision>(key, revision);
   }
-  size_t waiting() const { return pending.size() - taken; }
+  size_t waiting() const { return pending_bytes; }
 };
 
 }  // namespace raregistry::registry

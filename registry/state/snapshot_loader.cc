@@ -221,6 +221,7 @@ absl::Status SnapshotLoader::PlaceInQueue(Loose loose) {
   }
   Registry& registry = found->second;
   const Revision revision = loose.registration.revision;
+  state_.text_bytes_ += MemoryOfPlace(loose.key, loose.registration.value);
   if (!waiting->second.mutable_places()
            ->insert({pid.local, loose.registry, loose.key, revision})
            .second ||
@@ -234,6 +235,7 @@ absl::Status SnapshotLoader::PlaceInQueue(Loose loose) {
 
 absl::Status SnapshotLoader::PlaceMetadata(Loose loose) {
   Registry& registry = state_.registries_.at(loose.registry);
+  state_.text_bytes_ += MemoryOfMetadata(loose.key, loose.registration.value);
   if (!registry.mutable_metadata()
            ->try_emplace(std::move(loose.key), std::move(loose.registration))
            .second) {
@@ -307,8 +309,10 @@ absl::Status SnapshotLoader::Place(LooseReply loose) {
       session.FindReply(loose.sequence) != nullptr) {
     return Wrong("no such reply can be kept");
   }
+  state_.text_bytes_ -= session.reply_memory();
   session.KeepReply(loose.sequence, loose.reply,
                     DigestOf(loose.session, loose.sequence, loose.reply));
+  state_.text_bytes_ += session.reply_memory();
   return absl::OkStatus();
 }
 

@@ -49,7 +49,7 @@ std::variant<Value, Error> Changed(
 // ------------------------------------------------------------------- entries
 
 CommandReply StateMachine::Apply(raft::Index index, std::string_view payload) {
-  std::optional<Command> command = DecodeCommand(payload);
+  std::optional<Command> command = DecodeEntry(payload, version_);
   if (command) return Apply(index, std::move(*command));
   Advance(index);
   return Reply(index, Error::kInvalid, "command");
@@ -88,11 +88,14 @@ void StateMachine::Advance(raft::Index index) {
   CHECK_EQ(index, applied_ + 1);
   applied_ = index;
   not_executed_ = NotExecuted::kNo;
+  work_ += kItemWork;
 }
 
 CommandReply StateMachine::Apply(raft::Index index, Command command) {
   Advance(index);
   stamp_ = command.stamp;
+  last_command_ = {.session = command.session,
+                   .operation = OperationName(command.operation)};
   // As a member answers that does not know it.
   if (VersionOf(command.operation) > version_) {
     return Reply(index, Error::kInvalid, "command");
@@ -244,6 +247,7 @@ CommandReply StateMachine::Decide(const Context& at,
 }
 
 CommandReply StateMachine::Decide(const Context& at, MarkSessions&& operation) {
+  work_ += WorkOf(operation.sessions.size(), 0);
   for (const SessionId id : operation.sessions) {
     const auto found = sessions_.find(id);
     if (found == sessions_.end()) continue;
@@ -276,6 +280,7 @@ CommandReply StateMachine::Decide(const Context& at, SetHost&& operation) {
 
 CommandReply StateMachine::Decide(const Context& at,
                                   ForgetReplies&& operation) {
+  work_ += WorkOf(operation.acknowledged.size(), 0);
   for (const auto& [id, below] : operation.acknowledged) {
     const auto found = sessions_.find(id);
     if (found != sessions_.end()) RaiseLowWater(id, &found->second, below);
@@ -389,6 +394,10 @@ CommandReply StateMachine::Decide(const Context& at, UpdateValue&& operation) {
 CommandReply StateMachine::Decide(const Context& at, EndProcess&& operation) {
   Session& session = sessions_.at(at.session);
   LeaveQueues(session, operation.process);
+  if (session.HoldsMoreThan(operation.process, process_names_max_)) {
+    return Removed(at.index,
+                   RemoveLargeProcess({at.session, operation.process}));
+  }
   return Removed(at.index, RemoveProcess(&session, operation.process));
 }
 
@@ -435,6 +444,7 @@ void StateMachine::ChangeValue(Record* record, const Value& value,
   registration_bytes_ -= record->size();
   record->SetValue(ViewOf(value), modified);
   registration_bytes_ += record->size();
+  registries_.at(record->registry()).NoteSize(*record);
   const StateDigest share = DigestOf(*record);
   sessions_.at(record->pid().session).ChangeShare(share_before, share);
   Tell(*record, ViewOf(before), Reason::kNone);
@@ -491,7 +501,10 @@ void StateMachine::KeepReply(SessionId id, Session* session, Sequence sequence,
   if (cut_) CutSession(id, *session);
   const StateDigest share = DigestOf(id, sequence, reply);
   digest_ += share;
+  text_bytes_ -= session->reply_memory();
   session->KeepReply(sequence, reply, share);
+  text_bytes_ += session->reply_memory();
+  work_ += WorkOf(0, TextBytesOf(reply));
 }
 
 void StateMachine::RaiseLowWater(SessionId id, Session* session,
@@ -500,7 +513,11 @@ void StateMachine::RaiseLowWater(SessionId id, Session* session,
   if (cut_) CutSession(id, *session);
   digest_ -= LowWaterDigest(id, session->low_water());
   digest_ += LowWaterDigest(id, mark);
+  const uint64_t replies = session->reply_count();
+  text_bytes_ -= session->reply_memory();
   digest_ -= session->RaiseLowWater(mark);
+  text_bytes_ += session->reply_memory();
+  work_ += 4 * kStepWork * (replies - session->reply_count());
 }
 
 StateDigest StateMachine::RecomputeDigest() const {

@@ -22,6 +22,7 @@
 #include "raft/base/version.h"
 #include "raft/io/message.h"
 #include "registry/protocol/command.h"
+#include "registry/scheduling/turn_budget.h"
 #include "registry/state/accounts.h"
 #include "registry/state/change_log.h"
 #include "registry/state/message_store.h"
@@ -83,6 +84,26 @@ class StateMachine : private StateTables {
   // Answers from the state at applied(); whether that is recent enough is the
   // caller's question (ReadIndex).
   ReadReply Read(const ReadOperation& operation) const;
+
+  // ---- costs. None of this is part of the state or its digest.
+
+  // From here on, a process with more names than this is freed step by step, as
+  // a session is. memory() then also counts the texts of kept replies, of queue
+  // positions and of metadata. Releases before 1.5 did neither.
+  void BoundCosts(uint64_t process_names_max) {
+    process_names_max_ = process_names_max;
+  }
+  // The work of all entries and all freeing so far, as TurnBudget counts it.
+  uint64_t work() const { return work_; }
+  // The session and the operation of the last command.
+  const WorkCause& last_command() const { return last_command_; }
+  // For estimates. nullptr: there is no such registry.
+  const Registry* FindRegistry(std::string_view name) const;
+  // Whether its session or process has ended, so that it only waits to be
+  // freed.
+  bool Ended(const Record& record) const {
+    return freeing() && FindEnd(record) != nullptr;
+  }
 
   // ---- machines and programs (state_machine_identities.cc)
 
@@ -171,6 +192,8 @@ class StateMachine : private StateTables {
   // last; then snapshotting() is over. Requires snapshotting(). O(bytes).
   bool TakeSlice(size_t bytes_max, std::string* out);
   void AbandonSnapshot() { cut_.reset(); }
+  // Bytes that wait for TakeSlice, mostly old copies of what has changed.
+  uint64_t snapshot_backlog() const { return cut_ ? cut_->waiting() : 0; }
 
   // The revision that created a registry; nullopt: there is none.
   std::optional<Revision> CreatedOf(std::string_view registry) const;
@@ -209,13 +232,16 @@ class StateMachine : private StateTables {
   const std::vector<SessionDeparture>& departures() const {
     return departures_;
   }
+  // Only after BoundCosts.
+  const std::vector<ChangeHold>& holds() const { return holds_; }
   void ClearChanges() {
+    holds_.clear();
     departures_.clear();
     changes_.Clear();
     ended_identities_.clear();
   }
-  // Names of registries that were dropped since the last call, and when.
-  std::vector<std::pair<std::string, Revision>> TakeDrops();
+  // The registries that were dropped since the last call.
+  std::vector<RegistryDrop> TakeDrops();
   // The last entry since the start that created or dropped a registry.
   Revision registries_changed() const { return registries_changed_; }
   // The changes of all revisions up to this one have been told.
@@ -226,10 +252,13 @@ class StateMachine : private StateTables {
   // At the revision of its end, all that a session held is free, for every
   // answer and for the digest. To take a million registrations out of memory
   // lasts longer than anybody should wait, so the host does that in steps: at
-  // most `most` registrations, receipts and replies in each. How far a replica
-  // has come shows in nothing but its speed.
-  void FreeEnded(uint64_t most);
-  bool freeing() const { return !ended_.empty(); }
+  // most `most` registrations, receipts and replies in each, and until
+  // `work_max` is used. How far a replica has come shows in nothing but its
+  // speed.
+  void FreeEnded(uint64_t most, uint64_t work_max = UINT64_MAX);
+  bool freeing() const { return !freeing_.empty(); }
+  // Whose names are freed next. Requires freeing().
+  SessionId freeing_session() const { return freeing_.front().session; }
 
   uint64_t session_count() const { return sessions_.size(); }
   uint64_t registration_count() const { return registrations_; }
@@ -243,7 +272,7 @@ class StateMachine : private StateTables {
     return registration_bytes_ + kRecordIndexBytes * registrations_ +
            kPlaceBytes * queued_ + kSessionBytes * sessions_.size() +
            identity_bytes_ + record_bytes() + receipt_bytes() +
-           messages_.bytes();
+           messages_.bytes() + (bounds_costs() ? text_bytes_ : 0);
   }
 
  private:
@@ -261,6 +290,14 @@ class StateMachine : private StateTables {
     Revision by;
   };
 
+  // An end whose registrations are not all freed.
+  struct End {
+    SessionId session;
+    std::optional<uint64_t> process;  // absent: the whole session
+    raft::Index at;
+  };
+
+  bool bounds_costs() const { return process_names_max_ != UINT64_MAX; }
   // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
   void Advance(raft::Index index);
@@ -315,7 +352,6 @@ class StateMachine : private StateTables {
   void NameHosts(ReadReply* reply) const;
 
   Registry* FindRegistry(std::string_view name);
-  const Registry* FindRegistry(std::string_view name) const;
 
   // The only mutators of registrations: each keeps the registry, the owner's
   // reverse index, the count and the digest in step.
@@ -333,6 +369,7 @@ class StateMachine : private StateTables {
   // new.
   void Tell(const Record& record, const std::optional<ValueView>& before,
             Reason gone, bool early = false) {
+    work_ += WorkOf(1, record.size());
     if (!telling_) return;
     changes_.Add({.registry = record.registry(),
                   .revision = applied_,
@@ -363,6 +400,9 @@ class StateMachine : private StateTables {
   void AddPlace(Registry* registry, const std::string& key, Registration place);
   Registration RemovePlace(Registry* registry, const std::string& key,
                            Revision revision);
+  // Also tells the holder's session if nobody waits anymore.
+  void LeaveQueue(Registry* registry, const std::string& key,
+                  Revision revision);
   // Removes the places of one process, or of all.
   void LeaveQueues(const Session& session, std::optional<uint64_t> process);
   void NoteAwaited(const Registry& registry, const std::string& key);
@@ -429,12 +469,13 @@ class StateMachine : private StateTables {
   // state_machine_ends.cc
   // Ends an open session and all it holds; returns how many registrations.
   uint64_t RemoveSession(SessionId id, Reason reason, bool by_holder = false);
+  uint64_t RemoveLargeProcess(Pid pid);
+  void BeginFreeing(const End& end, const Session& holder);
+  void EndFreeing(const Session& holder);
   void Free(Record* record, bool early);
   // The holder of a key in a unique registry; nullptr: the key is free, and
   // what an ended session left there is gone.
   Record* MakeRoom(Registry* registry, std::string_view key);
-  // Whether its session has ended, so that it is only there to be freed.
-  bool Ended(const Record& record) const;
   bool EndedBy(raft::Index index, const Record& record) const;
   // The first registration under a key, or nullptr if nobody holds it.
   const Record* FindHolder(const Registry& registry,
@@ -474,7 +515,11 @@ class StateMachine : private StateTables {
 
   raft::Index applied_;
   raft::Version version_ = raft::kFirstVersion;
-  std::deque<SessionId> freeing_;  // the same, in the order of their ends
+  std::deque<End> freeing_;  // in the order of the ends
+  uint64_t process_names_max_ = UINT64_MAX;
+  uint64_t work_ = 0;
+  WorkCause last_command_;
+  uint64_t text_bytes_ = 0;  // of kept replies, queue positions and metadata
   absl::btree_map<std::string, SessionId, std::less<>> session_of_nonce_;
   absl::btree_map<std::string, Revision, std::less<>> registry_of_name_;
   uint64_t registrations_ = 0;
@@ -492,7 +537,8 @@ class StateMachine : private StateTables {
   ChangeLog changes_;
   std::vector<EndedIdentity> ended_identities_;
   std::vector<SessionDeparture> departures_;
-  std::vector<std::pair<std::string, Revision>> drops_;
+  std::vector<ChangeHold> holds_;
+  std::vector<RegistryDrop> drops_;
   Revision registries_changed_;
   Accounts accounts_;
   Revision accounts_changed_;

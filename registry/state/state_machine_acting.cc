@@ -167,7 +167,7 @@ CommandReply StateMachine::DecideFor(const Context& at,
                                            .key = operation.key});
     if (place != places.end() && place->process == operation.process &&
         place->registry == registry->created() && place->key == operation.key) {
-      RemovePlace(registry, operation.key, place->revision);
+      LeaveQueue(registry, operation.key, place->revision);
       return Reply(at.index);
     }
   }

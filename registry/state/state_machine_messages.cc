@@ -45,6 +45,7 @@ ActorMessage EnvelopeOf(const OutgoingMessage& out, const SaveRecord& save) {
 
 void StateMachine::PutMessage(Revision type, std::string_view key,
                               ActorMessage message) {
+  work_ += WorkOf(3, MessageStore::BytesOf(key, message));
   message.modified = applied_;
   digest_ += DigestOf(type, key, message);
   messages_.Add(type, key, std::move(message));
@@ -55,6 +56,7 @@ ActorMessage StateMachine::RemoveMessage(Revision type, std::string_view key,
   ActorMessage message = messages_.Remove(type, key, id);
   if (cut_) CutMessage(type, key, message);
   digest_ -= DigestOf(type, key, message);
+  work_ += WorkOf(3, MessageStore::BytesOf(key, message));
   return message;
 }
 
@@ -288,6 +290,7 @@ bool StateMachine::TakeActor(const Context& at, Registry* registry,
   }
   const MessageStore::Messages batch =
       messages_.NextDelivery(type, actor.key, stamp_);
+  work_ += WorkOf(1, 0) + 4 * kStepWork * batch.size();
   if (batch.empty() || actor.process == 0 || actor.token != token) return false;
   const auto& takers = messages_.TakersOf(type);
   if (CautionOf(type, stamp_) != nullptr &&

@@ -28,20 +28,16 @@ bool StateMachine::KeepsReplyBelow(SessionId session, Sequence mark) const {
   return found != sessions_.end() && found->second.KeepsReplyBelow(mark);
 }
 
-std::vector<std::pair<std::string, Revision>> StateMachine::TakeDrops() {
+std::vector<RegistryDrop> StateMachine::TakeDrops() {
   return std::exchange(drops_, {});
 }
 
 raft::Index StateMachine::told_through() const {
-  return freeing_.empty() ? applied_ : ended_.at(freeing_.front()).at - 1;
-}
-
-bool StateMachine::Ended(const Record& record) const {
-  return !ended_.empty() && ended_.contains(record.pid().session);
+  return freeing_.empty() ? applied_ : freeing_.front().at - 1;
 }
 
 bool StateMachine::EndedBy(raft::Index index, const Record& record) const {
-  return Ended(record) && ended_.at(record.pid().session).at <= index;
+  return Ended(record) && FindEnd(record)->at <= index;
 }
 
 }  // namespace raregistry::registry

@@ -61,6 +61,8 @@ void StateMachine::AddPlace(Registry* registry, const std::string& key,
   const Revision created = registry->created();
   digest_ += QueuedDigest(*registry, key, place);
   ++queued_;
+  text_bytes_ += MemoryOfPlace(key, place.value);
+  work_ += WorkOf(3, 0);
   sessions_.at(place.pid.session)
       .mutable_places()
       ->insert({place.pid.local, created, key, place.revision});
@@ -86,16 +88,23 @@ Registration StateMachine::RemovePlace(Registry* registry,
   Registration place = registry->Dequeue(key, revision);
   digest_ -= QueuedDigest(*registry, key, place);
   --queued_;
+  text_bytes_ -= MemoryOfPlace(key, place.value);
+  work_ += WorkOf(3, TextBytesOf(place.value));
   sessions_.at(place.pid.session)
       .mutable_places()
       ->erase({place.pid.local, registry->created(), key, revision});
-  const Record* const holder = FindHolder(*registry, key);
-  if (registry->FindQueue(key) == nullptr && holder != nullptr) {
+  return place;
+}
+
+void StateMachine::LeaveQueue(Registry* registry, const std::string& key,
+                              Revision revision) {
+  RemovePlace(registry, key, revision);
+  if (registry->FindQueue(key) != nullptr) return;
+  if (const Record* const holder = FindHolder(*registry, key)) {
     sessions_.at(holder->pid().session)
         .mutable_awaited()
         ->erase({registry->created(), key});
   }
-  return place;
 }
 
 void StateMachine::LeaveQueues(const Session& session,
@@ -108,23 +117,24 @@ void StateMachine::LeaveQueues(const Session& session,
     leaving.push_back(*it);
   }
   for (const QueuePlace& place : leaving) {
-    RemovePlace(&registries_.at(place.registry), place.key, place.revision);
+    LeaveQueue(&registries_.at(place.registry), place.key, place.revision);
   }
 }
 
 void StateMachine::PassOn(Revision index) {
   std::vector<std::pair<Revision, std::string>> freed =
       std::exchange(freed_, {});
-  std::sort(freed.begin(), freed.end());
+  if (!std::ranges::is_sorted(freed)) std::ranges::sort(freed);
   for (const auto& [created, key] : freed) {
     Registry& registry = registries_.at(created);
     const Registry::Places* queue = registry.FindQueue(key);
     if (queue == nullptr) continue;  // they have all left with this entry
+    const bool others_wait = queue->size() > 1;
     Registration next = RemovePlace(&registry, key, queue->begin()->first);
     next.revision = next.modified = index;
     CHECK(MakeRoom(&registry, key) == nullptr);
     AddRegistration(&registry, key, next, /*passed_on=*/true);
-    if (registry.FindQueue(key) != nullptr) NoteAwaited(registry, key);
+    if (others_wait) NoteAwaited(registry, key);
   }
 }
 

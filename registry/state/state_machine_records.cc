@@ -244,6 +244,7 @@ int64_t StateMachine::RecordGrowth(const SaveRecord& save) const {
 }
 
 bool StateMachine::PutRecord(RecordKey key, StoredRecord record) {
+  work_ += WorkOf(1, record.value.size());
   ComputeDigest(key, &record);
   const auto [entry, added] = saved_.records.try_emplace(std::move(key));
   const auto& name = std::get<std::string>(entry->first);
@@ -269,6 +270,7 @@ bool StateMachine::PatchInPlace(const RecordKey& key, StoredRecord* record,
   if (cut_) CutRecord(key, *record);
   if (const size_t size = PatchedSize(patch); size != record->value.size()) {
     saved_.record_bytes += size - record->value.size();
+    work_ += WorkOf(0, size);
     ResizePatched(size, record);
   }
   for (const auto& [offset, bytes] : *overwrites) {
@@ -320,6 +322,7 @@ int64_t StateMachine::ReceiptGrowth(const SaveRecord& save) const {
 }
 
 bool StateMachine::PutReceipt(ReceiptKey key, Receipt receipt) {
+  work_ += WorkOf(2, 0);
   receipt.digest = DigestOf(key, receipt);
   const auto [entry, added] = saved_.receipts.try_emplace(std::move(key));
   const auto& [session, registry, slot] = entry->first;
@@ -358,6 +361,7 @@ uint64_t StateMachine::FreeReceipt(SessionId id) {
   saved_.receipt_bytes -= SavedBytes(registry, entry->second.response);
   const uint64_t work =
       1 + entry->second.response.size() / kBytesPerFreeingStep;
+  work_ += WorkOf(1, entry->second.response.size());
   saved_.receipts.erase(entry);
   return work;
 }

@@ -40,6 +40,7 @@ CommandReply StateMachine::Decide(const Context& at, SetMetadata&& operation) {
   }
   Registry::Metadata& metadata = *registry->mutable_metadata();
   size_t bytes = 0;
+  work_ += kStepWork * metadata.size();
   for (const auto& [key, entry] : metadata) {
     if (key != operation.key) bytes += MetadataBytes(key, entry.value);
   }
@@ -54,11 +55,13 @@ CommandReply StateMachine::Decide(const Context& at, SetMetadata&& operation) {
       before != metadata.end()) {
     if (cut_) CutMetadata(*registry, before->first, before->second);
     digest_ -= MetadataDigest(*registry, before->first, before->second);
+    text_bytes_ -= MemoryOfMetadata(before->first, before->second.value);
     revision = before->second.revision;
     reply.previous = std::move(before->second.value);
     metadata.erase(before);
   }
   if (operation.value) {
+    text_bytes_ += MemoryOfMetadata(operation.key, *operation.value);
     const auto added =
         metadata.try_emplace(std::move(operation.key),
                              Registration{.value = *std::move(operation.value),
@@ -96,12 +99,17 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   digest_ -= DigestOf(*registry);
   for (const auto& [key, entry] : registry->metadata()) {
     digest_ -= MetadataDigest(*registry, key, entry);
+    text_bytes_ -= MemoryOfMetadata(key, entry.value);
+    work_ += kItemWork;
   }
   registry->Drop(at.index);
   dropped_.push_back(registry->created());
   registry_of_name_.erase(operation.registry);
   registries_changed_ = at.index;
-  if (telling_) drops_.emplace_back(std::move(operation.registry), at.index);
+  if (telling_) {
+    drops_.push_back(
+        {std::move(operation.registry), registry->created(), at.index});
+  }
   return Reply(at.index);
 }
 
@@ -112,8 +120,7 @@ void StateMachine::ForgetDropped() {
   std::erase_if(dropped_, [this](Revision created) {
     if (cut_ && created <= cut_->index) return false;
     const auto registry = registries_.find(created);
-    if (!freeing_.empty() &&
-        ended_.at(freeing_.front()).at <= registry->second.dropped()) {
+    if (freeing() && freeing_.front().at <= registry->second.dropped()) {
       return false;
     }
     registries_.erase(registry);

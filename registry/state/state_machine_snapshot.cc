@@ -17,13 +17,18 @@ namespace {
 using Table = SnapshotCut::Table;
 
 void Write(const wire::SnapshotRecord& record, SnapshotCut* cut) {
-  std::string& out = cut->pending;
+  constexpr size_t kChunkBytes = 32 << 10;
+  if (cut->pending.empty() || cut->pending.back().size() >= kChunkBytes) {
+    cut->pending.emplace_back();
+  }
+  std::string& out = cut->pending.back();
   const size_t at = out.size();
   out.append(kSnapshotLengthBytes, '\0');
   CHECK(record.AppendToString(&out));
   const size_t length = out.size() - at - kSnapshotLengthBytes;
   CHECK_LE(length, kSnapshotRecordBytesMax);
   raft::little_endian::PutAt(at, static_cast<uint32_t>(length), &out);
+  cut->pending_bytes += out.size() - at;
   ++cut->records;
 }
 
@@ -102,12 +107,17 @@ bool StateMachine::TakeSlice(size_t bytes_max, std::string* out) {
   while (cut.waiting() < bytes_max && cut.table != Table::kOver) {
     WalkOn(bytes_max);
   }
-  const size_t bytes = std::min(bytes_max, cut.waiting());
-  out->append(cut.pending, cut.taken, bytes);
-  cut.taken += bytes;
-  // Moves what is left once it is the smaller part.
-  if (cut.taken * 2 > cut.pending.size()) {
-    cut.pending.erase(0, cut.taken);
+  size_t left = std::min(bytes_max, cut.waiting());
+  cut.pending_bytes -= left;
+  out->reserve(out->size() + left);
+  while (left > 0) {
+    const std::string& chunk = cut.pending.front();
+    const size_t bytes = std::min(left, chunk.size() - cut.taken);
+    out->append(chunk, cut.taken, bytes);
+    left -= bytes;
+    cut.taken += bytes;
+    if (cut.taken < chunk.size()) break;
+    cut.pending.pop_front();
     cut.taken = 0;
   }
   if (cut.waiting() > 0 || cut.table != Table::kOver) return true;

@@ -3,6 +3,8 @@
 #ifndef RAREGISTRY_REGISTRY_STATE_STATE_TABLES_H_
 #define RAREGISTRY_REGISTRY_STATE_STATE_TABLES_H_
 
+#include <utility>
+
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
 #include "registry/protocol/command.h"
@@ -31,6 +33,12 @@ class StateTables {
     Session session;
   };
   absl::btree_map<SessionId, EndedSession> ended_;
+  // Likewise, what a process held when it ended at an index. The same process
+  // may register names again afterward.
+  absl::btree_map<std::pair<Pid, raft::Index>, EndedSession> ended_processes_;
+
+  // The end that has released a registration, or nullptr.
+  const EndedSession* FindEnd(const Record& record) const;
 };
 
 }  // namespace raregistry::registry

@@ -1,45 +1,15 @@
 #include "registry/watch/history.h"
 
-#include <iterator>
-#include <tuple>
-
-#include "raft/base/check.h"
-#include "raft/base/digest.h"
+#include <algorithm>
 
 namespace raregistry::registry {
 namespace {
 
-using Change = std::pair<Revision, RegistrationChange>;  // and its registry
-
-ChangeView AsView(const Change& change) {
-  const RegistrationChange& of = change.second;
-  ChangeView view{.registry = change.first,
-                  .revision = of.revision,
-                  .key = of.key,
-                  .registration = ViewOf(of.registration),
-                  .gone = of.gone};
-  if (of.before.has_value()) view.before = ViewOf(*of.before);
-  return view;
-}
-
-// Changes of one revision are told in this order: what is gone, then what
-// stands, each in the order of processes, keys and revisions.
-bool IsBefore(const Change& a, const Change& b) {
-  const Registration& one = a.second.registration;
-  const Registration& other = b.second.registration;
-  const bool one_stands = a.second.gone == Reason::kNone;
-  const bool other_stands = b.second.gone == Reason::kNone;
-  return std::tie(one_stands, one.pid, a.first, a.second.key, one.revision) <
-         std::tie(other_stands, other.pid, b.first, b.second.key,
-                  other.revision);
-}
-
-uint64_t HashOf(Revision registry, std::string_view key) {
-  raft::Digest digest;
-  digest.Add(registry);
-  digest.AddText(key);
-  return digest.value();
-}
+// Sorting a block costs as much as scanning it ten times, so one read sorts
+// few.
+constexpr size_t kSortsPerRead = 8;
+// Identities may use this part of the bytes.
+constexpr uint64_t kIdentitiesPart = 8;
 
 }  // namespace
 
@@ -48,93 +18,165 @@ bool Matches(const Changes& asked, const ChangeView& change) {
          (!asked.process || *asked.process == change.registration.pid);
 }
 
-// Two bits for each key: of 256 changes of other keys, one block in 270 says
-// that it may have the key.
-void History::Block::NoteKey(Revision registry, std::string_view key) {
-  const uint64_t hash = HashOf(registry, key);
-  for (const uint64_t bit : {hash % kBits, (hash >> 32) % kBits}) {
-    keys_[bit / 64] |= uint64_t{1} << (bit % 64);
-  }
-}
-
-bool History::Block::MayHave(Revision registry, std::string_view key) const {
-  const uint64_t hash = HashOf(registry, key);
-  const auto has = [this](uint64_t bit) {
-    return (keys_[bit / 64] >> (bit % 64) & 1) != 0;
-  };
-  return has(hash % kBits) && has((hash >> 32) % kBits);
-}
+History::History(uint64_t changes_max, uint64_t drops_max, uint64_t bytes_max,
+                 bool pooled)
+    : changes_max_(changes_max),
+      drops_max_(drops_max),
+      bytes_max_(bytes_max),
+      pooled_(pooled) {}
 
 void History::Begin(Revision at) {
-  *this = History(changes_max_, drops_max_, bytes_max_);
-  begin_ = through_ = at;
+  *this = History(changes_max_, drops_max_, bytes_max_, pooled_);
+  begin_ = applied_ = all_ = at;
 }
 
-void History::Append(const ChangeView& change) {
-  CHECK_GT(change.revision, through_);
-  if (blocks_.empty() || blocks_.back().changes.count() == kBlockChanges) {
-    const size_t usual = blocks_.empty() ? 0 : blocks_.back().changes.bytes();
-    blocks_.emplace_back().changes.Reserve(usual);
-  } else if (blocks_.back().changes.bytes() + change.size() > kBlockBytes) {
-    blocks_.emplace_back().changes.Reserve(kBlockBytes);
+const RegistryHistory* History::Find(Revision registry) const {
+  const auto found = registries_.find(pooled_ ? Revision() : registry);
+  return found == registries_.end() ? nullptr : &found->second;
+}
+
+RegistryHistory& History::Touch(Revision registry) {
+  if (pooled_) registry = Revision();
+  busy_.insert(registry);
+  return registries_.try_emplace(registry, begin_).first->second;
+}
+
+// ------------------------------------------------------------------ recording
+
+void History::Add(const std::vector<ChangeHold>& holds,
+                  const ChangeLog& changes, Revision through) {
+  if (pooled_) {
+    pooled_shown_ = this->through();
+    Touch(Revision());
   }
-  Block& block = blocks_.back();
-  block.changes.Add(change);
-  block.NoteKey(change.registry, change.key);
-  ++size_;
-  bytes_ += change.size();
-}
-
-std::vector<ChangeLog> History::Settle(const ChangeLog& changes,
-                                       Revision through) {
-  changes.ForEach([this](const ChangeView& change) {
-    // Or it was forgotten before it was whole.
-    if (change.revision > begin_) {
-      CHECK_GT(change.revision, through_);
-      Waiting& waiting = waiting_[change.revision];
-      (change.early ? waiting.early : waiting.changes)
-          .emplace_back(change.registry, change.ToChange());
-      ++size_;
-      bytes_ += change.size();
+  applied_ = std::max(applied_, through);
+  for (const ChangeHold& hold : holds) {
+    RegistryHistory& history = Touch(hold.registry);
+    history.OnHold(hold);
+    if (history.held()) {
+      held_.insert(hold.registry);
+    } else {
+      held_.erase(hold.registry);
     }
+  }
+  RegistryHistory* history = nullptr;
+  Revision registry;
+  changes.ForEach([&](const ChangeView& change) {
+    if (history == nullptr || change.registry != registry) {
+      registry = change.registry;
+      history = &Touch(registry);
+    }
+    bytes_ -= history->bytes();
+    history->Add(change, changes.in_order(), applied_);
+    bytes_ += history->bytes();
+    newest_ = std::max(newest_, change.revision);
     return true;
   });
-  ForgetTooMany();
-  std::vector<ChangeLog> settled;
-  while (!waiting_.empty() && waiting_.begin()->first <= through) {
-    settled.push_back(InOrder(std::move(waiting_.begin()->second)));
-    waiting_.erase(waiting_.begin());
-    settled.back().ForEach([this](const ChangeView& change) {
-      --size_;  // until it is appended
-      bytes_ -= change.size();
-      return true;
-    });
+  if (!changes.empty()) {
+    for (const Revision one : busy_) {
+      Trim(&registries_.at(one), changes_max_, UINT64_MAX);
+    }
   }
-  return settled;
+  ForgetIdentities();
+  FitBytes();
 }
 
-ChangeLog History::InOrder(Waiting waiting) {
-  std::sort(waiting.early.begin(), waiting.early.end(), IsBefore);
-  std::vector<Change> all;
-  all.reserve(waiting.changes.size() + waiting.early.size());
-  std::merge(std::move_iterator(waiting.changes.begin()),
-             std::move_iterator(waiting.changes.end()),
-             std::move_iterator(waiting.early.begin()),
-             std::move_iterator(waiting.early.end()), std::back_inserter(all),
-             IsBefore);
-  ChangeLog log;
-  for (const Change& change : all) log.Add(AsView(change));
-  return log;
+void History::Trim(RegistryHistory* history, uint64_t count_max,
+                   uint64_t bytes_max) {
+  bytes_ -= history->bytes();
+  history->Trim(count_max, bytes_max, applied_);
+  bytes_ += history->bytes();
 }
 
-void History::ForgetTooMany() {
-  while (size_ > changes_max_ || (size_ > 0 && bytes() > bytes_max_)) {
-    ForgetFirst();
+void History::FitBytes() {
+  // Every further registry can have two blocks that are partly unused.
+  const uint64_t further = std::max<size_t>(registries_.size(), 1) - 1;
+  const uint64_t most =
+      bytes_max_ -
+      std::min(bytes_max_ / 2, 2 * ChangeQueue::kBlockBytes * further);
+  while (bytes() > most && bytes_ > 0) {
+    const auto largest = std::ranges::max_element(
+        registries_, {}, [](const auto& one) { return one.second.bytes(); });
+    const uint64_t has = largest->second.bytes();
+    // At most an eighth, because another registry may then be the largest.
+    const uint64_t less = pooled_ ? 1 : std::min(bytes() - most, has / 8 + 1);
+    Trim(&Touch(largest->first), changes_max_, has - less);
+    ForgetIdentities();
+  }
+}
+
+void History::Advance(TurnBudget* budget, ChangeListener* listener) {
+  while (busy() && budget->Has(Job::kWakeups)) {
+    const auto next = busy_.upper_bound(last_visited_);
+    const Revision registry = next == busy_.end() ? *busy_.begin() : *next;
+    last_visited_ = registry;
+    RegistryHistory& history = registries_.at(registry);
+    // Announcing comes first, so that a long backlog is not settled in vain.
+    if (!Announce(registry, &history, budget, listener) ||
+        !history.Settle(applied_, budget) ||
+        !Announce(registry, &history, budget, listener)) {
+      break;
+    }
+    busy_.erase(registry);
+    if (!history.held() && gone_.erase(registry) > 0) {
+      bytes_ -= history.bytes();
+      registries_.erase(registry);
+    }
+  }
+  if (!busy() && held_.empty()) all_ = applied_;
+}
+
+bool History::Announce(Revision registry, RegistryHistory* history,
+                       TurnBudget* budget, ChangeListener* listener) {
+  const std::optional<Revision> gap = history->TakeGap();
+  if (listener != nullptr && gap && !pooled_) listener->OnGap(registry, *gap);
+  while (listener != nullptr && (pooled_ || listener->Wants(registry))) {
+    const std::optional<ChangeView> change = history->NextToAnnounce(applied_);
+    if (!change.has_value()) return true;
+    const Revision shown = pooled_ ? pooled_shown_ : change->revision - 1;
+    if (!budget->Has(Job::kWakeups) ||
+        !listener->OnChange(*change, shown, budget)) {
+      return false;
+    }
+    history->MarkAnnounced();
+  }
+  // A watch that comes later must still hear of a revision that is incomplete.
+  if (history->settled().empty() ||
+      history->settled().last() <= history->through(applied_)) {
+    history->SkipAnnouncements();
+  }
+  return true;
+}
+
+void History::Follow(const ChangeLog& changes, Revision through,
+                     const std::vector<ChangeHold>& holds) {
+  for (const auto& [registry, history] : registries_) busy_.insert(registry);
+  Add(holds, changes, through);
+  TurnBudget unlimited;
+  Advance(&unlimited, nullptr);
+}
+
+void History::AddDrop(const RegistryDrop& drop) {
+  if (!pooled_ && registries_.contains(drop.registry)) {
+    gone_.insert(drop.registry);
+    busy_.insert(drop.registry);
+  }
+  dropped_[drop.name] = drop.revision;
+  if (dropped_.size() <= drops_max_) return;
+  // A client that has not seen the oldest drop gets `compacted` and lists
+  // again; otherwise that client would never learn of the drop.
+  const auto oldest = std::min_element(
+      dropped_.begin(), dropped_.end(),
+      [](const auto& a, const auto& b) { return a.second < b.second; });
+  drops_begin_ = std::max(drops_begin_, oldest->second);
+  dropped_.erase(oldest);
+  if (pooled_) {
+    SetBeginnings({{Revision(), {std::max(begin(), drops_begin_), {}}}});
   }
 }
 
 void History::AddEnded(const EndedIdentity& ended) {
-  if (ended.ended <= begin_ ||
+  if (ended.ended <= begin() ||
       !identities_.emplace(ended.session, ended.identity).second) {
     return;
   }
@@ -142,19 +184,107 @@ void History::AddEnded(const EndedIdentity& ended) {
   identity_bytes_ += ended.identity.bytes();
 }
 
-const ProgramIdentity* History::FindEnded(SessionId session) const {
-  const auto found = identities_.find(session);
-  return found == identities_.end() ? nullptr : &found->second;
-}
-
-// No change of a session is later than its end.
+// A quiet registry keeps its changes forever, so identities have limits of
+// their own. No change of a session is later than its end.
 void History::ForgetIdentities() {
-  while (!ends_.empty() && ends_.front().first <= begin_) {
+  while (!ends_.empty() &&
+         (pooled_ ? ends_.front().first <= begin()
+                  : ends_.size() > kHistoryChanges ||
+                        identity_bytes_ > bytes_max_ / kIdentitiesPart)) {
     const auto found = identities_.find(ends_.front().second);
     identity_bytes_ -= found->second.bytes();
     identities_.erase(found);
     ends_.pop_front();
   }
+}
+
+void History::AddCause(Revision at, RemovalCause cause) {
+  causes_.erase(causes_.begin(), causes_.upper_bound(begin()));
+  if (causes_.size() == kHistoryChanges) causes_.erase(causes_.begin());
+  causes_[at] = cause;
+}
+
+History::Beginnings History::GetBeginnings() const {
+  Beginnings beginnings;
+  for (const auto& [registry, history] : registries_) {
+    beginnings[registry] = {history.begin(), history.cause()};
+  }
+  return beginnings;
+}
+
+void History::SetBeginnings(const Beginnings& beginnings) {
+  for (const auto& [registry, beginning] : beginnings) {
+    RegistryHistory& history =
+        registries_.try_emplace(registry, begin_).first->second;
+    bytes_ -= history.bytes();
+    history.BeginAt(beginning.first, beginning.second);
+    bytes_ += history.bytes();
+  }
+}
+
+// -------------------------------------------------------------------- reading
+
+Revision History::begin(Revision registry) const {
+  const RegistryHistory* const history = Find(registry);
+  return history == nullptr ? begin_ : history->begin();
+}
+
+Revision History::through(Revision registry) const {
+  const RegistryHistory* const history = Find(registry);
+  return history == nullptr ? applied_ : history->through(applied_);
+}
+
+Revision History::announced(Revision registry) const {
+  const RegistryHistory* const history = Find(registry);
+  return history == nullptr ? applied_ : history->announced(applied_);
+}
+
+Revision History::oldest() const {
+  Revision oldest;
+  for (const auto& [registry, history] : registries_) {
+    if (history.settled().empty()) continue;
+    const Revision first = history.settled().first().revision;
+    if (oldest == Revision() || first < oldest) oldest = first;
+  }
+  return oldest;
+}
+
+uint64_t History::size() const {
+  uint64_t most = 0;
+  for (const auto& [registry, history] : registries_) {
+    most = std::max(most, history.size());
+  }
+  return most;
+}
+
+uint64_t History::CountAfter(Revision registry, Revision after) const {
+  const RegistryHistory* const history = Find(registry);
+  return history == nullptr ? 0 : history->settled().CountAfter(after);
+}
+
+// A drop may be among what is forgotten:
+//   a watch has seen revision 100; "jobs" is dropped at 110, and at 120 so many
+//   other registries that this member forgets the drop of "jobs"; the watch
+//   would wait for the next "jobs", and keep the names of the last one
+std::optional<ReloadCause> History::WhyReload(const std::string& name,
+                                              std::optional<Revision> registry,
+                                              Revision after) const {
+  std::optional<ReloadCause> cause;
+  const auto drop = dropped_.find(name);
+  if ((drop != dropped_.end() && after < drop->second) ||
+      (after < drops_begin_ && (!registry || after < *registry))) {
+    cause = ReloadCause::kDropped;
+  } else if (after < begin(registry.value_or(Revision()))) {
+    const RegistryHistory* const history = Find(registry.value_or(Revision()));
+    cause =
+        history == nullptr ? ReloadCause::kLoadedSnapshot : history->cause();
+  }
+  return cause && pooled_ ? ReloadCause::kUnknown : cause;
+}
+
+const ProgramIdentity* History::FindEnded(SessionId session) const {
+  const auto found = identities_.find(session);
+  return found == identities_.end() ? nullptr : &found->second;
 }
 
 const ProgramIdentity* History::IdentityFor(SessionId session,
@@ -164,57 +294,18 @@ const ProgramIdentity* History::IdentityFor(SessionId session,
   return identity != nullptr ? identity : FindEnded(session);
 }
 
-// All changes of the first revision, or a watch that asks for it would get a
-// part. AddDrop may have forgotten it already: begin_ never falls.
-void History::ForgetFirst() {
-  Revision first_revision;
-  if (blocks_.empty()) {
-    const auto first = waiting_.begin();
-    for (const auto* changes : {&first->second.changes, &first->second.early}) {
-      size_ -= changes->size();
-      for (const Change& change : *changes) bytes_ -= AsView(change).size();
-    }
-    first_revision = first->first;
-    waiting_.erase(first);
-  } else {
-    first_revision = blocks_.front().changes.first().revision;
-    while (!blocks_.empty()) {
-      ChangeLog& changes = blocks_.front().changes;
-      const ChangeView first = changes.first();
-      if (first.revision != first_revision) break;
-      --size_;
-      bytes_ -= first.size();
-      changes.RemoveFirst();
-      if (changes.empty()) blocks_.pop_front();
-    }
-  }
-  begin_ = std::max(begin_, first_revision);
-  through_ = std::max(through_, begin_);
-  if (!ends_.empty()) ForgetIdentities();
-}
-
-void History::AddDrop(const std::string& name, Revision at) {
-  dropped_[name] = at;
-  if (dropped_.size() <= drops_max_) return;
-  // A client that has not seen the oldest drop gets `compacted` and lists
-  // again; otherwise that client would never learn of the drop.
-  const auto oldest = std::min_element(
-      dropped_.begin(), dropped_.end(),
-      [](const auto& a, const auto& b) { return a.second < b.second; });
-  begin_ = std::max(begin_, oldest->second);
-  through_ = std::max(through_, begin_);
-  dropped_.erase(oldest);
-}
-
 ReadReply History::Read(const Changes& asked, Revision registry,
                         size_t bytes_max, const FindIdentity& of_open) const {
-  ReadReply reply;
-  reply.revision = std::max(asked.after, through_);
-  if (asked.after < begin_) {
+  const Revision readable = through(registry);
+  ReadReply reply{.revision = std::max(asked.after, readable)};
+  if (const auto cause = WhyReload(asked.registry, registry, asked.after)) {
     reply.error = Error::kCompacted;
     reply.detail = "changes";
+    reply.reload = *cause;
     return reply;
   }
+  const RegistryHistory* const history = Find(registry);
+  if (history == nullptr) return reply;
   size_t bytes = 0;
   uint64_t skip = asked.skip;
   size_t whole = 0;  // changes of whole revisions
@@ -222,6 +313,7 @@ ReadReply History::Read(const Changes& asked, Revision registry,
   SessionId last_session;
   // False: the answer is full.
   const auto take = [&](const ChangeView& change) {
+    if (change.revision > readable) return false;
     if (change.revision <= asked.after || change.registry != registry ||
         !Matches(asked, change)) {
       return true;
@@ -253,14 +345,12 @@ ReadReply History::Read(const Changes& asked, Revision registry,
     }
     return false;
   };
-  auto block = std::partition_point(
-      blocks_.begin(), blocks_.end(),
-      [&asked](const Block& one) { return one.changes.last() <= asked.after; });
-  for (; block != blocks_.end(); ++block) {
-    if (asked.range.one() && !block->MayHave(registry, asked.range.from)) {
-      continue;
+  const ChangeQueue& all = history->settled();
+  size_t sorts = kSortsPerRead;
+  for (auto it = all.BlockAfter(asked.after); it != all.blocks().end(); ++it) {
+    if (all.MayHave(*it, asked.range, &sorts) && !it->changes.ForEach(take)) {
+      break;
     }
-    if (!block->changes.ForEach(take)) break;
   }
   for (const RegistrationChange& change : reply.changes) {
     const SessionId session = change.registration.pid.session;
@@ -271,34 +361,37 @@ ReadReply History::Read(const Changes& asked, Revision registry,
   return reply;
 }
 
-void History::AddCause(Revision at, RemovalCause cause) {
-  causes_.erase(causes_.begin(), causes_.upper_bound(begin_));
-  causes_[at] = cause;
-}
-
 ReadReply History::ReadNewest(const Changes& asked, Revision registry,
                               size_t bytes_max,
                               const FindIdentity& of_open) const {
   constexpr size_t kNoteBytes = 16;
-  ReadReply reply{.revision = through_,
-                  .history = HistoryPage{.begin = begin_}};
-  if (DroppedSince(asked.registry, begin_)) {
-    reply.history->begin = dropped_.at(asked.registry);
+  ReadReply reply{.revision = through(registry),
+                  .history = HistoryPage{.begin = begin(registry)}};
+  if (const auto drop = dropped_.find(asked.registry); drop != dropped_.end()) {
+    reply.history->begin = std::max(reply.history->begin, drop->second);
+  } else if (drops_begin_ < registry) {
+    reply.history->begin = std::max(reply.history->begin, drops_begin_);
   }
-  const Revision through =
-      asked.through == Revision() ? through_ : asked.through;
+  const RegistryHistory* const history = Find(registry);
+  if (history == nullptr) return reply;
+  const Revision through = asked.through == Revision()
+                               ? reply.revision
+                               : std::min(asked.through, reply.revision);
   const size_t limit = std::min(asked.newest, kHistoryPageMax);
   uint64_t skip = asked.skip;
   size_t bytes = 0;
   std::vector<ChangeView> matching;
-  for (auto block = blocks_.rbegin(); block != blocks_.rend(); ++block) {
+  const ChangeQueue& all = history->settled();
+  size_t sorts = kSortsPerRead;
+  for (auto block = all.blocks().rbegin(); block != all.blocks().rend();
+       ++block) {
     if (block->changes.first().revision > through ||
-        (asked.range.one() && !block->MayHave(registry, asked.range.from))) {
+        !all.MayHave(*block, asked.range, &sorts)) {
       continue;
     }
     block->changes.ForEach([&](const ChangeView& change) {
-      if (change.revision > begin_ && change.revision <= through &&
-          change.registry == registry && Matches(asked, change)) {
+      if (change.revision <= through && change.registry == registry &&
+          Matches(asked, change)) {
         matching.push_back(change);
       }
       return true;
@@ -329,14 +422,6 @@ ReadReply History::ReadNewest(const Changes& asked, Revision registry,
     }
   }
   return reply;
-}
-
-History::History(uint64_t changes_max, uint64_t drops_max, uint64_t bytes_max)
-    : changes_max_(changes_max), drops_max_(drops_max), bytes_max_(bytes_max) {}
-
-bool History::DroppedSince(const std::string& name, Revision after) const {
-  const auto found = dropped_.find(name);
-  return found != dropped_.end() && after < found->second;
 }
 
 }  // namespace raregistry::registry

@@ -30,11 +30,11 @@ TEST(HistoryPagesTest, PagesAreTheChangesOfAWatchInReverse) {
       if (revision.value() % 3 == 0) {
         history.AddCause(revision, RemovalCause::kEvicted);
       }
-      history.Follow(log, revision, [](const ChangeView&) {});
+      history.Follow(log, revision);
     }
     Changes asked{
         .range = seed % 2 == 0 ? KeyRange::OfKey("7") : KeyRange::OfPrefix("1"),
-        .after = history.begin()};
+        .after = history.begin(Revision(1))};
     std::vector<RegistrationChange> expected =
         history.Read(asked, Revision(1), SIZE_MAX).changes;
     for (bool more = true; more;) {

@@ -1,7 +1,9 @@
 // What a member can tell of the past, and how much of it.
 #include "registry/watch/history.h"
 
+#include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gmock/gmock.h"
@@ -26,17 +28,36 @@ ChangeView Told(uint64_t revision, std::string_view key, uint64_t session = 7,
           .early = early};
 }
 
-class HistoryTest : public testing::Test {
+class HistoryTest : public testing::Test, public ChangeListener {
  protected:
   HistoryTest() { history_.Begin(Revision(10)); }
 
   void Add(const ChangeView& change) { log_.Add(change); }
-  // What was added is told; up to `through` nothing is missing.
+  // What was added is told; up to `through` nothing is missing. 10 means that
+  // the names of a session that ended at 11 are still being freed.
   void Complete(uint64_t through) {
-    history_.Follow(log_, Revision(through), [this](const ChangeView& change) {
-      told_.emplace_back(change.key);
-    });
+    std::vector<ChangeHold> holds;
+    if (through == 10 && !std::exchange(held_, true)) {
+      holds.push_back({kRegistry, Revision(11)});
+    } else if (through > 10 && std::exchange(held_, false)) {
+      holds.push_back({kRegistry, Revision(11), /*released=*/true});
+    }
+    history_.Add(holds, log_, Revision(std::max<uint64_t>(through, 12)));
     log_.Clear();
+    // The smallest budget makes every stage stop in its middle.
+    for (TurnBudget budget(1); history_.busy(); budget.EndTurn()) {
+      history_.Advance(&budget, this);
+    }
+  }
+  bool Wants(Revision /*registry*/) const override { return true; }
+  bool OnChange(const ChangeView& change, Revision /*shown*/,
+                TurnBudget* budget) override {
+    budget->Spend(Job::kWakeups, 1);
+    told_.emplace_back(change.key);
+    return true;
+  }
+  void OnGap(Revision registry, Revision shown) override {
+    gaps_.emplace_back(registry, shown);
   }
   ReadReply Ask(const Changes& asked, size_t bytes_max = 1 << 20) {
     return history_.Read(asked, kRegistry, bytes_max);
@@ -51,7 +72,9 @@ class HistoryTest : public testing::Test {
 
   History history_{5};
   ChangeLog log_;
+  bool held_ = false;
   std::vector<std::string> told_;
+  std::vector<std::pair<Revision, Revision>> gaps_;
 };
 
 TEST_F(HistoryTest, TellsWhatIsAskedFor) {
@@ -87,10 +110,10 @@ TEST_F(HistoryTest, ForgetsWholeRevisions) {
   for (const char* key : {"a", "b", "c"}) Add(Told(11, key));
   for (const char* key : {"d", "e"}) Add(Told(12, key));
   Complete(12);
-  EXPECT_EQ(history_.begin(), Revision(10));
+  EXPECT_EQ(history_.begin(kRegistry), Revision(10));
   Add(Told(13, "f"));
   Complete(13);
-  EXPECT_EQ(history_.begin(), Revision(11));
+  EXPECT_EQ(history_.begin(kRegistry), Revision(11));
   EXPECT_EQ(Ask({.after = Revision(10)}).error, Error::kCompacted);
   EXPECT_THAT(KeysOf(Ask({.after = Revision(11)})), ElementsAre("d", "e", "f"));
 }
@@ -99,7 +122,7 @@ TEST_F(HistoryTest, ForgetsWholeRevisions) {
 TEST_F(HistoryTest, ARevisionThatIsTooLargeIsNeverHalfThere) {
   for (int i = 0; i < 20; ++i) Add(Told(11, std::to_string(i)));
   Complete(12);
-  EXPECT_EQ(history_.begin(), Revision(11));
+  EXPECT_EQ(history_.begin(kRegistry), Revision(11));
   EXPECT_THAT(told_, IsEmpty());
   EXPECT_EQ(Ask({.after = Revision(10)}).error, Error::kCompacted);
   EXPECT_THAT(KeysOf(Ask({.after = Revision(11)})), IsEmpty());
@@ -111,29 +134,61 @@ TEST_F(HistoryTest, ARevisionThatIsTooLargeIsForgottenWhileItComes) {
     Add(Told(11, std::to_string(i)));
     Complete(10);
   }
-  EXPECT_EQ(history_.begin(), Revision(11));
+  EXPECT_EQ(history_.begin(kRegistry), Revision(11));
   Complete(12);
   EXPECT_THAT(told_, IsEmpty());
   EXPECT_EQ(history_.size(), 0u);
 }
 
-// A drop that is forgotten takes what is older along, and nothing brings that
-// back: a watch that has not heard of the drop would take an old name for one
-// of the next registry.
-TEST(HistoryOfDropsTest, WhatIsForgottenStaysForgotten) {
+TEST_F(HistoryTest, OneRegistryNeitherDelaysNorDisplacesAnother) {
+  constexpr Revision kOther{2};
+  ChangeView other = Told(12, "other");
+  other.registry = kOther;
+  Add(other);
+  Complete(10);
+  EXPECT_THAT(told_, ElementsAre("other"));
+  for (int i = 0; i < 20; ++i) Add(Told(11, std::to_string(i)));
+  Complete(12);
+  EXPECT_THAT(gaps_, ElementsAre(std::pair(kRegistry, Revision(10))));
+  EXPECT_EQ(Ask({.after = Revision(10)}).reload, ReloadCause::kTooManyChanges);
+  EXPECT_THAT(KeysOf(history_.Read({.after = Revision(10)}, kOther, 1'000)),
+              ElementsAre("other"));
+  EXPECT_EQ(history_.Read({.after = Revision(9)}, kOther, 1'000).reload,
+            ReloadCause::kLoadedSnapshot);
+}
+
+// A watch that has not heard of a drop would take an old name for one of the
+// next registry. A registry that is older than the watch was not dropped.
+TEST(HistoryOfDropsTest, AForgottenDropCostsOnlyTheWatchesThatItMayConcern) {
   History history(/*changes_max=*/3, /*drops_max=*/1);
   history.Begin(Revision(10));
+  history.AddDrop({"first", Revision(2), Revision(20)});
+  history.AddDrop({"second", Revision(3), Revision(21)});
+  const Revision after(19);
+  EXPECT_EQ(history.WhyReload("second", {}, Revision(20)),
+            ReloadCause::kDropped);
+  EXPECT_EQ(history.WhyReload("first", {}, after), ReloadCause::kDropped);
+  EXPECT_EQ(history.WhyReload("first", Revision(22), after),
+            ReloadCause::kDropped);
+  EXPECT_EQ(history.WhyReload("old", kRegistry, after), std::nullopt);
+}
+
+TEST(HistoryOfLargeValuesTest, TheLargestRegistryPaysForTheMemory) {
+  const std::string value(60'000, 'v');
+  History history(kHistoryChanges, kRegistriesMax, 1 << 20);
+  history.Begin(Revision(10));
   ChangeLog log;
-  for (uint64_t at : {11, 12}) log.Add(Told(at, "a"));
-  history.Follow(log, Revision(12), [](const ChangeView&) {});
-  history.AddDrop("first", Revision(20));
-  history.AddDrop("second", Revision(21));
-  EXPECT_EQ(history.begin(), Revision(20));
-  EXPECT_TRUE(history.DroppedSince("second", Revision(20)));
-  log.Clear();
-  for (uint64_t at : {22, 23}) log.Add(Told(at, "a"));
-  history.Follow(log, Revision(23), [](const ChangeView&) {});
-  EXPECT_EQ(history.begin(), Revision(20));
+  log.Add(Told(11, "quiet"));
+  ChangeView change = Told(12, "busy");
+  change.registry = Revision(2);
+  change.registration.value = std::string_view{value};
+  for (; change.revision <= Revision(110); ++change.revision) log.Add(change);
+  history.Follow(log, Revision(110));
+  EXPECT_LE(history.bytes(), 1u << 20);
+  const Changes all{.after = Revision(10)};
+  EXPECT_EQ(history.Read(all, kRegistry, SIZE_MAX).changes.size(), 1u);
+  EXPECT_EQ(history.Read(all, Revision(2), SIZE_MAX).reload,
+            ReloadCause::kMemory);
 }
 
 TEST(HistoryOfLargeValuesTest, KeepsTheNewestChangesThatFitItsBytes) {
@@ -145,7 +200,7 @@ TEST(HistoryOfLargeValuesTest, KeepsTheNewestChangesThatFitItsBytes) {
   for (; change.revision <= Revision(110); ++change.revision) {
     ChangeLog log;
     log.Add(change);
-    history.Follow(log, change.revision, [](const ChangeView&) {});
+    history.Follow(log, change.revision);
   }
   EXPECT_EQ(history.bytes(), 20 * change.size());
   EXPECT_EQ(history.Read({.after = Revision(89)}, kRegistry, SIZE_MAX).error,

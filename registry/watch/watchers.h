@@ -1,12 +1,12 @@
 // Watchers holds the requests for changes that wait at a member until a
-// matching change occurs.
+// matching change occurs, and then until it is their connection's turn.
 #ifndef RAREGISTRY_REGISTRY_WATCH_WATCHERS_H_
 #define RAREGISTRY_REGISTRY_WATCH_WATCHERS_H_
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
-#include <tuple>
+#include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,7 +15,10 @@
 #include "raft/base/types.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/transport.h"
-#include "registry/state/change_log.h"
+#include "registry/scheduling/fair_queue.h"
+#include "registry/scheduling/turn_budget.h"
+#include "registry/watch/history.h"
+#include "registry/watch/range_index.h"
 
 namespace raregistry::registry {
 
@@ -32,47 +35,106 @@ struct Watcher {
   bool identities = false;  // ReadRequest::identities
 };
 
-// A copy is independent of the original.
-class Watchers {
+// A watcher that is woken moves its `after` up to where it has missed nothing,
+// because History may no longer reach back to its start. A copy is independent
+// of the original.
+class Watchers final : public ChangeListener {
  public:
-  // Replaces a waiting watcher with the same connection and request: a client
-  // may reuse a number, and a forwarded request may arrive twice.
-  void Add(Watcher watcher);
-  // Wakes the watchers that match this change. None of them has missed a change
-  // up to `shown`, which matters if History no longer reaches back to their
-  // start.
-  void Wake(const ChangeView& change, Revision shown);
-  void WakeAll(Revision shown);
-  // Wakes the watchers that wait for a registry to be created.
-  void WakeForNewRegistry();
-  void Wake(Watcher watcher);
-  // Removes and returns the first `most` woken watchers.
-  std::vector<Watcher> TakeWoken(size_t most = SIZE_MAX);
-  // Removes and returns the watchers that have timed out.
-  std::vector<Watcher> TakeDue(raft::Time now);
+  // `in_order` is for the traces of releases before 1.5, in which watchers are
+  // woken at once, and wait in one queue.
+  explicit Watchers(bool in_order = false) : in_order_(in_order) {}
+
+  // The watcher matches no change up to `checked`. It replaces a waiting one
+  // with the same connection and request: a client may reuse a number, and a
+  // forwarded request may arrive twice.
+  void Add(Watcher watcher, Revision checked);
+  void AddWoken(Watcher watcher);
+
+  bool Wants(Revision registry) const override {
+    return live_.contains(registry);
+  }
+  bool OnChange(const ChangeView& change, Revision shown,
+                TurnBudget* budget) override;
+  // Sweep will wake all watchers of the registry. With registry 0, these are
+  // the watchers that wait for a registry to be created.
+  void OnGap(Revision registry, Revision shown) override;
+  void WakeAll(const History& history);
+  // While the budget lasts, wakes those watchers and the ones that have timed
+  // out, and frees the watchers of closed connections.
+  void Sweep(raft::Time now, const History& history, TurnBudget* budget);
   // The connection is closed.
   void Drop(ConnectionId connection);
 
-  size_t size() const { return waiting_.size() + woken_.size(); }
+  // Removes and returns the next woken watcher.
+  std::optional<Watcher> TakeWoken();
+  bool has_woken() const { return woken_.ready(); }
+  // TakeWoken passes over a paused connection.
+  void Pause(ConnectionId connection, bool paused) {
+    woken_.Pause(connection, paused);
+  }
+  bool paused(ConnectionId connection) const {
+    return woken_.paused(connection);
+  }
+
+  // Only with `in_order`. TakeDue returns the watchers that have timed out.
+  void WakeAllAtOnce(Revision shown);
+  std::vector<Watcher> TakeDue(raft::Time now);
+
+  size_t size() const { return total_.count; }
+  uint64_t bytes() const { return total_.bytes; }  // of memory
+  size_t CountOf(ConnectionId connection) const;
+  // Whether WakeAll would find any watcher.
+  bool waits_for_changes() const { return !live_.empty(); }
+  // When Sweep has work to do.
   raft::Time NextDeadline() const;
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
-    f(waiting_, woken_, times_, of_one_key_, of_many_);
+    f(waiting_, woken_, times_, groups_, live_, retired_, last_group_, closed_,
+      of_connection_, total_);
   }
 
  private:
-  using Name = std::pair<ConnectionId, uint64_t>;
+  using GroupId = uint64_t;
+  struct Waiting {
+    Watcher watcher;
+    Revision checked;
+    GroupId group = 0;             // 0: it gathers, and nothing wakes it
+    RangeIndex::Handle range = 0;  // 0: it is in Group::unindexed
+  };
+  // The watchers of one registry. To wake them all, the group is retired: it
+  // then hears of no more changes, and Sweep empties it.
+  struct Group {
+    Revision registry;
+    RangeIndex ranges;
+    // By `checked`. A watcher is indexed when a later change is announced, so a
+    // change visits no watcher that has already seen it.
+    absl::btree_set<std::pair<Revision, WatchId>> unindexed;
+  };
+  struct Usage {
+    size_t count = 0;
+    uint64_t bytes = 0;
+  };
 
-  Watcher Take(Name name);
-  void WakeOne(Name name, Revision shown);
+  void Count(const Watcher& watcher, int sign);
+  Watcher Remove(WatchId id);
+  void Wake(WatchId id, Revision shown);
+  void Enqueue(Watcher watcher);
+  bool IndexBefore(Revision revision, Group* group, TurnBudget* budget);
+  void FreeClosed(ConnectionId connection, size_t most);
 
-  absl::btree_map<Name, Watcher> waiting_;
-  std::vector<Watcher> woken_;
-  absl::btree_set<std::pair<raft::Time, Name>> times_;
-  // Indexed by key, so that a change does not visit the watchers of other keys.
-  absl::btree_set<std::tuple<Revision, std::string, Name>> of_one_key_;
-  absl::btree_set<std::pair<Revision, Name>> of_many_;
+  bool in_order_;
+  std::map<WatchId, Waiting> waiting_;
+  FairQueue<Watcher> woken_;
+  absl::btree_set<std::pair<raft::Time, WatchId>> times_;
+  std::map<GroupId, Group> groups_;             // none of them empty
+  absl::btree_map<Revision, GroupId> live_;     // by registry
+  absl::btree_map<GroupId, Revision> retired_;  // with their `shown`
+  GroupId last_group_ = 0;
+  absl::btree_set<ConnectionId> closed_;  // that still have waiting watchers
+  // These two count the waiting and woken watchers of open connections.
+  absl::btree_map<ConnectionId, Usage> of_connection_;
+  Usage total_;
 };
 
 }  // namespace raregistry::registry

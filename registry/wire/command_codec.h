@@ -24,6 +24,15 @@ std::string StampedAt(ClusterTime stamp, std::string_view payload);
 // limits: see the checks below. Never crashes, whatever the bytes.
 std::optional<Command> DecodeCommand(std::string_view payload);
 
+// The payload without the fields that came after cluster version `version`,
+// which a release of that version ignores. nullopt: it has none, or is invalid.
+std::optional<std::string> WithoutLaterFields(std::string_view payload,
+                                              raft::Version version);
+
+// DecodeCommand for a log entry, at whose index the cluster has `version`.
+std::optional<Command> DecodeEntry(std::string_view payload,
+                                   raft::Version version);
+
 // What may stand in the log: names, sizes and numbers within the limits of
 // command.h (docs/internals/operations.md, "Limits"). kOk, kInvalid or
 // kTooLarge; otherwise `detail` names the field. Apply asks this again, so that

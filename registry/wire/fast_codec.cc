@@ -114,11 +114,12 @@ bool PutReply(const ReadReply& in, ReverseFieldWriter* out) {
   // here.
   const auto& [error, detail, revision, registrations, count, keys, more,
                registries, changes, sessions, hosts, age, backup, accounts,
-               identities, history, messages] = in;
+               identities, history, messages, reload] = in;
   if (registrations.size() > 1 || !keys.empty() || more ||
       !registries.empty() || !changes.empty() || !sessions.empty() ||
       !hosts.empty() || age || backup || !accounts.empty() ||
-      !identities.empty() || history || messages) {
+      !identities.empty() || history || messages ||
+      reload != ReloadCause::kUnknown) {
     return false;
   }
   out->Number(Wire::kCountFieldNumber, count);

@@ -166,6 +166,7 @@ void ToWire(const ReadReply& in, wire::ClientResponse* out) {
   reply->set_count(in.count);
   for (const std::string& key : in.keys) reply->add_keys(key);
   reply->set_more(in.more);
+  reply->set_reload(static_cast<uint32_t>(in.reload));
   for (const RegistryInfo& info : in.registries) {
     auto* registry = reply->add_registries();
     registry->set_name(info.name);
@@ -279,6 +280,9 @@ bool FromWire(wire::ReadReply* in, ReadReply* out) {
     out->keys.push_back(std::move(key));
   }
   out->more = in->more();
+  if (in->reload() <= static_cast<uint32_t>(ReloadCause::kOtherCluster)) {
+    out->reload = static_cast<ReloadCause>(in->reload());
+  }
   for (wire::RegistryInfo& info : *in->mutable_registries()) {
     RegistryInfo& registry = out->registries.emplace_back();
     registry.name = std::move(*info.mutable_name());

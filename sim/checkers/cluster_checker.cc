@@ -206,7 +206,8 @@ void ClusterChecker::OnTurnEnd(uint32_t node, const registry::Node& stepped,
   NodeView& view = nodes_[node];
   const raft::Raft& raft = stepped.raft();
   const raft::RaftLoad load = raft.load();
-  const bool sure = view.before.commit_term == raft.term();
+  // Leases count from when the leader has applied an entry of its own term.
+  const bool sure = TermAt(raft, stepped.state().applied()) == raft.term();
   const uint64_t refused =
       std::exchange(view.expiries_refused, stepped.expiries_refused());
   lease_ends_.OnTurnEnd(node,

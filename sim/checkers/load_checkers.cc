@@ -35,7 +35,8 @@ class Requirements {
 
 void RequireOfReads(const Load& load, Requirements* requirements) {
   const registry::NodeSizes& sizes = load.sizes;
-  requirements->Require(load.node.reads, load.limits.waiting_reads,
+  requirements->Require(load.node.reads,
+                        registry::WithReserve(load.limits.waiting_reads),
                         "reads wait");
   // A count that is too high refuses reads for ever, one that is too low none.
   requirements->Require(load.node.reads, sizes.counted_reads,
@@ -104,6 +105,7 @@ Load LoadOf(const registry::Node& node) {
             .memory = 2 * node.state().memory(),
             .least_memory = node.least_memory(),
             .applied = node.state().applied(),
+            .commit = raft.commit(),
             .leads = raft.role() == raft::Role::kLeader,
             .ends_leases = node.leases().leading()};
   const raft::Index applied = load.applied;
@@ -145,13 +147,17 @@ std::string WhyTooMuch(const Load& load) {
   requirements.Require(load.sizes.of_turn, 0, "requests are left of the turn");
   RequireOfReads(load, &requirements);
   RequireOfSessions(load, &requirements);
-  requirements.Require(load.watchers, load.limits.watchers, "watchers");
+  requirements.Require(load.watchers,
+                       registry::WithReserve(load.limits.watchers), "watchers");
   requirements.Require(load.history, load.limits.history_changes,
                        "changes are kept");
   requirements.Require(load.history_bytes, load.limits.history_bytes,
                        "bytes of changes are kept");
   requirements.Require(load.dropped, load.dropped_needed,
                        "dropped registries are in memory");
+  requirements.Require(std::max(load.commit, load.applied) - load.applied,
+                       raft::kCommitStepEntries,
+                       "committed entries are not applied");
   if (load.least_memory < UINT64_MAX - kMemorySlack) {
     requirements.Require(load.memory, load.least_memory + kMemorySlack,
                          "bytes of memory for the state and its copy");
@@ -184,6 +190,10 @@ std::string WhyTooMuch(const registry::ReplicaSizes& sizes,
                        "bytes queued to a node");
   requirements.Require(connections.queued_to_client, bounds.client_queue_bytes,
                        "bytes queued to a client");
+  // The last request may pass the bound and its reserve.
+  requirements.Require(sizes.intake_bytes,
+                       2 * bounds.request_bytes + raft::kFrameBytesMax,
+                       "bytes of requests wait for their turn");
   // One that is too large for a batch comes back from a full disk in two parts.
   requirements.Require(sizes.persists,
                        bounds.persists + (bounds.persists > 0 ? 1 : 0),

@@ -32,6 +32,7 @@ struct Load {
   uint64_t memory = 0;  // of the state, and a copy of it
   uint64_t least_memory = UINT64_MAX;
   raft::Index applied;
+  raft::Index commit;
   bool leads = false;
   bool ends_leases = false;  // ... and its own first entry is applied
   // Of the follower that is furthest behind its leader.
@@ -60,6 +61,7 @@ struct ReplicaBounds {
   size_t persists = 0;  // under way, by its node's count
   uint64_t peer_queue_bytes = registry::kPeerQueueBytesMax;
   uint64_t client_queue_bytes = registry::kClientQueueBytesMax;
+  uint64_t request_bytes = registry::kRequestBytesMax;
 };
 std::string WhyTooMuch(const registry::ReplicaSizes& sizes,
                        const ReplicaBounds& bounds);

@@ -427,7 +427,8 @@ void Cluster::CheckBounds(uint32_t node) {
                   .members = raft.peers().size(),
                   .persists = raft.load().persists,
                   .peer_queue_bytes = options_.bounds.peer_queue_bytes,
-                  .client_queue_bytes = options_.bounds.client_queue_bytes});
+                  .client_queue_bytes = options_.bounds.client_queue_bytes,
+                  .request_bytes = options_.bounds.node.request_bytes});
   if (why.empty()) return;
   violations_->Add(Violation::Kind::kSafety, "bounds",
                    ToString(IdOf(node)) + ": " + why);

@@ -63,12 +63,17 @@ Bounds DrawBounds(uint64_t seed) {
   shrink(&bounds.peer_queue_bytes, {2'000, 8'000});
   shrink(&bounds.client_queue_bytes, {500, 4'000});
   shrink(&bounds.inputs_per_turn, {1, 2, 3});
-  shrink(&bounds.node.freed_per_turn, {1, 3});
+  shrink(&bounds.node.snapshot_copy_bytes, {1, 300});
   shrink(&raft.apply_lag, {1, 10, 50});
   // A single member must have room for all that watch.
   shrink(&bounds.node.watchers, {8});
   shrink(&bounds.node.history_changes, {2, 10, 50});
   shrink(&bounds.node.history_drops, {1, 2});
+  // From one item for each job in a turn to a few.
+  if (draws.Chance(600'000)) {
+    bounds.node.work_per_turn = uint64_t{1'000} << draws.Below(9);
+  }
+  shrink(&bounds.node.request_bytes, {4'000, 16'000});
   // An answer that alone is too much for the queue would break every link.
   bounds.node.changes_bytes =
       std::min(bounds.node.changes_bytes, bounds.client_queue_bytes / 2);

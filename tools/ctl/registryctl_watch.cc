@@ -85,6 +85,9 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
           reply.error,
           "the node no longer has all changes after revision " +
               std::to_string(cursor.after.value()) +
+              (reply.reload == registry::ReloadCause::kUnknown
+                   ? ""
+                   : ", because " + std::string(Explain(reply.reload))) +
               "; `registryctl history` shows how far back it reaches");
     }
     if (reply.error != Error::kOk) return ctl.Report(reply);

@@ -121,6 +121,7 @@ class NodeHarness {
       // The next step of a long log is due at once.
       const raft::Raft& raft = nodes_[i].raft();
       if (raft.commit() == raft.committable()) continue;
+      if (raft.commit() > nodes_[i].state().applied()) continue;
       Step(i, raft::Tick{now_});
       moved = true;
     }

@@ -43,5 +43,14 @@ TEST(ReleasedTraceTest, Version3) {
   EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
 }
 
+// Release 1.4 freed names and answered watches at a pace of its own.
+TEST(ReleasedTraceTest, Version5) {
+  const absl::StatusOr<ReplayReport> report = Replay("v5/n1.trace");
+  ASSERT_TRUE(report.ok()) << report.status();
+  EXPECT_EQ(report->release, "1.4.0");
+  EXPECT_GE(report->applied, raft::Index(900));
+  EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
+}
+
 }  // namespace
 }  // namespace raregistry::registry

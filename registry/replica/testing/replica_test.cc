@@ -351,8 +351,14 @@ TEST_F(ReplicaTest, AClientThatDoesNotReadIsClosed) {
                 ReplicaHarness::RequestFrame(i, ReadRequest{Lookup{"r", "k"}}));
     world.Settle();
   }
+  // Its further reads wait, so it holds little memory meanwhile.
+  EXPECT_LT(world.replica(leader).sizes().connections.queued_to_client,
+            2u << 20);
+  world.Run(raft::Millis(4'900));
+  EXPECT_FALSE(slow->closed);
+  world.Run(raft::Millis(200));
   EXPECT_TRUE(slow->closed);
-  // And one that asks for too much in one turn.
+  // One that asks for more than a queue holds, and reads, gets it all.
   Outsider* greedy = world.Client(leader);
   std::string requests;
   for (uint64_t i = 0; i < 400; ++i) {
@@ -360,12 +366,12 @@ TEST_F(ReplicaTest, AClientThatDoesNotReadIsClosed) {
   }
   world.Write(greedy, requests);
   world.Settle();
-  EXPECT_TRUE(greedy->closed);
-  EXPECT_EQ(world.Counter(leader, "clients_overrun"), 2u);
+  EXPECT_EQ(ReplicaHarness::TakeResponses(greedy).size(), 400u);
+  EXPECT_EQ(world.Counter(leader, "clients_overrun"), 1u);
   EXPECT_TRUE(Unharmed());
 }
 
-TEST(ReplicaQueuesTest, TheClientsWithTheMostUnreadRepliesAreClosed) {
+TEST(ReplicaQueuesTest, ClientsThatDoNotReadHoldUpOthersOnlyBriefly) {
   ReplicaHarness cluster(1);
   ReplicaOptions options = cluster.Options(0);
   options.all_client_queues_bytes_max = 1'000'000;
@@ -387,13 +393,57 @@ TEST(ReplicaQueuesTest, TheClientsWithTheMostUnreadRepliesAreClosed) {
   Outsider* little = cluster.Client(0);
   cluster.Clog(much->id, true);
   cluster.Clog(little->id, true);
-  look_up(much, 14);
+  look_up(much, 6);
+  cluster.Run(raft::Millis(10));
+  look_up(little, 3);
   look_up(reader, 40);
-  EXPECT_FALSE(much->closed);
-  look_up(little, 9);
+  EXPECT_EQ(ReplicaHarness::TakeResponses(reader).size(), 0u);
+  EXPECT_EQ(cluster.Ask<ReadReply>(reader, ReadRequest{Count{"r"}}).count, 1u);
+  cluster.Run(raft::Millis(600));
   EXPECT_TRUE(much->closed);
+  EXPECT_EQ(ReplicaHarness::TakeResponses(reader).size(), 40u);
   EXPECT_FALSE(little->closed);
   EXPECT_FALSE(reader->closed);
+}
+
+TEST(ReplicaQueuesTest, ABurstOfCommandsSlowsOnlyItsSenders) {
+  ReplicaHarness cluster(1);
+  ReplicaOptions options = cluster.Options(0);
+  options.limits.work_per_turn = 80'000;
+  options.limits.request_bytes = 100'000;
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Leader();
+  Outsider* burst = cluster.Client(0);
+  Outsider* modest = cluster.Client(0);
+  const SessionId session = cluster.Do(burst, OpenPermanent()).session;
+  cluster.Do(burst, In(session, 1, CreateRegistry{"r"}));
+  const auto send = [&](Outsider* client, uint64_t sequence, size_t bytes) {
+    const Register name{"r", std::to_string(sequence), std::string(bytes, 'v')};
+    cluster.Write(
+        client,
+        ReplicaHarness::RequestFrame(
+            sequence, ReplicaHarness::Encoded(In(session, sequence, name))));
+  };
+  for (uint64_t sequence = 2; sequence < 102; ++sequence)
+    send(burst, sequence, 2'000);
+  send(modest, 102, 1);
+  cluster.Settle();
+  std::vector<Revision> accepted;
+  for (const ClientResponse& response : ReplicaHarness::TakeResponses(burst)) {
+    if (const auto* reply = std::get_if<CommandReply>(&response.body)) {
+      accepted.push_back(reply->revision);
+    } else {
+      EXPECT_EQ(std::get<Failure>(response.body).detail, kOverloaded);
+    }
+  }
+  // A refused command has not entered the log.
+  EXPECT_EQ(cluster.Counter(0, "requests_shed"), 100 - accepted.size());
+  EXPECT_EQ(cluster.replica(0).node().state().registration_count(),
+            accepted.size() + 1);
+  ASSERT_GT(accepted.size(), 40u);
+  ASSERT_LT(accepted.size(), 60u);
+  const ClientResponse own = ReplicaHarness::TakeResponses(modest).at(0);
+  EXPECT_LT(std::get<CommandReply>(own.body).revision, accepted[5]);
 }
 
 // -------------------------------------------------------------------- boot

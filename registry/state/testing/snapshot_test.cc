@@ -32,6 +32,8 @@ class Commands {
           .payload = raft::Bytes(raft::EncodeVersion(raft::kNewestVersion))});
       return;
     }
+    if (seed_ % 2 == 0)
+      machine->BoundCosts(/*process_names_max=*/seed_ % 4 / 2);
     if (Draw(4) == 0) machine->FreeEnded(1 + Draw(5));
     const CommandReply reply = machine->Apply(index, Next());
     if (reply.session != SessionId(0)) sessions_.push_back(reply.session);

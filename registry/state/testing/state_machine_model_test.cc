@@ -307,6 +307,7 @@ Command PickUnsigned(const TrackedModel& model) {
 
 Command PickCommand(const TrackedModel& model) {
   Command command = PickUnsigned(model);
+  if (model.version() < ChangeAccount::kSince) return command;
   // Now and then the secret was changed since, or was never one.
   const Revision other(*rc::gen::inRange(0, 20));
   const bool known = *rc::gen::inRange(0, 16) > 0;
@@ -339,6 +340,8 @@ struct ApplyOne : StateCommand {
     const CommandReply expected = model.Apply(command);
     StateMachine& first = replicas.first;
     RC_ASSERT(first.Apply(model.applied(), EncodeCommand(command)) == expected);
+    // Only this replica frees the names of an ended process step by step.
+    replicas.second.BoundCosts(/*process_names_max=*/0);
     RC_ASSERT(replicas.second.Apply(model.applied(), command) == expected);
     RC_ASSERT(first.applied() == model.applied());
     // Equal states, equal digests; and the sum kept up is the sum made anew.

@@ -1,0 +1,120 @@
+#include "registry/replica/output_meter.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace raregistry::registry {
+namespace {
+
+constexpr uint64_t kClientBytesMax = 1 << 20;
+constexpr uint64_t kNotedBytes = 4 << 10;
+// The pause between polls grows while no client reads.
+constexpr raft::Duration kPollPauseMin = raft::Millis(1);
+constexpr raft::Duration kPollPauseMax = raft::Millis(50);
+// So few queues are polled in every turn.
+constexpr size_t kFewQueues = 32;
+// All clients together may hold up large reads and watches for so long.
+constexpr raft::Duration kFullMax = raft::Millis(500);
+
+}  // namespace
+
+// Both limits leave room for the responses of a whole turn, below those at
+// which a client is closed.
+OutputMeter::OutputMeter(const ReplicaOptions& options)
+    : one_max_(std::min(options.client_queue_bytes_max / 4, kClientBytesMax)),
+      all_max_(options.all_client_queues_bytes_max == 0
+                   ? UINT64_MAX
+                   : options.all_client_queues_bytes_max / 2),
+      noted_(options.limits.work_per_turn == 0
+                 ? UINT64_MAX
+                 : std::min(kNotedBytes, one_max_)),
+      patience_(options.frame_timeout) {}
+
+void OutputMeter::OnQueued(ConnectionId connection, uint64_t bytes,
+                           raft::Time now) {
+  if (bytes <= noted_ && !queues_.contains(connection)) return;
+  Queue& queue =
+      queues_.try_emplace(connection, Queue{.moved_at = now}).first->second;
+  if (bytes < queue.bytes) moved_at_ = queue.moved_at = now;
+  total_ += bytes - std::exchange(queue.bytes, bytes);
+}
+
+void OutputMeter::OnClosed(ConnectionId connection) {
+  const auto found = queues_.find(connection);
+  if (found == queues_.end()) return;
+  total_ -= found->second.bytes;
+  paused_ -= found->second.paused ? 1 : 0;
+  queues_.erase(found);
+}
+
+std::vector<ConnectionId> OutputMeter::TakeToPoll(raft::Time now) {
+  std::vector<ConnectionId> connections;
+  if (queues_.size() > kFewQueues && now < polled_at_ + kPollPauseMin) {
+    return connections;
+  }
+  polled_at_ = now;
+  for (const auto& [id, queue] : queues_) connections.push_back(id);
+  return connections;
+}
+
+std::vector<ConnectionId> OutputMeter::FindStuck(raft::Time now) const {
+  std::vector<ConnectionId> stuck;
+  if (polled_at_ != now) return stuck;
+  const bool full_for_long =
+      full_since_ != raft::Time::Never() && now - full_since_ >= kFullMax;
+  std::vector<std::pair<raft::Time, ConnectionId>> others;
+  uint64_t total = total_;
+  for (const auto& [id, queue] : queues_) {
+    if (queue.paused && now - queue.moved_at >= patience_) {
+      stuck.push_back(id);
+      total -= queue.bytes;
+    } else if (full_for_long) {
+      others.emplace_back(queue.moved_at, id);
+    }
+  }
+  // Those that have not read for the longest time go first.
+  std::ranges::sort(others);
+  for (const auto& [moved_at, id] : others) {
+    if (total <= all_max_) break;
+    if (now - moved_at < kFullMax && now - full_since_ < patience_) break;
+    stuck.push_back(id);
+    total -= queues_.at(id).bytes;
+  }
+  return stuck;
+}
+
+std::vector<OutputFull> OutputMeter::TakeChanges(raft::Time now) {
+  std::vector<OutputFull> changes;
+  // When all clients together have too much, those above their share pause.
+  const uint64_t most = total_ > all_max_
+                            ? std::clamp(all_max_ / queues_.size(),
+                                         std::min(noted_, one_max_), one_max_)
+                            : one_max_;
+  for (auto next = queues_.begin();
+       next != queues_.end() && polled_at_ == now;) {
+    auto& [id, queue] = *next++;
+    if (const bool full = queue.bytes > most; full != queue.paused) {
+      queue.paused = full;
+      paused_ += full ? 1 : -1;
+      changes.push_back({id, full});
+    }
+    if (queue.bytes <= noted_) OnClosed(id);
+  }
+  if (const bool full = total_ > all_max_;
+      full != (full_since_ != raft::Time::Never())) {
+    full_since_ = full ? now : raft::Time::Never();
+    changes.push_back({ConnectionId(), full});
+  }
+  if (!changes.empty()) moved_at_ = now;
+  return changes;
+}
+
+raft::Time OutputMeter::NextDeadline() const {
+  if (paused_ == 0 && full_since_ == raft::Time::Never()) {
+    return raft::Time::Never();
+  }
+  return polled_at_ +
+         std::clamp(polled_at_ - moved_at_, kPollPauseMin, kPollPauseMax);
+}
+
+}  // namespace raregistry::registry
