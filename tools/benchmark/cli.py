@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from benchmark import actors, bulk, features, latency, machine, peers, report
-from benchmark import messages, scaling, throughput
+from benchmark import bystander, messages, scaling, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -39,6 +39,7 @@ SECTIONS = {
     "steady": Section("A steady load", latency.steady_load),
     "open_loop": Section("Latency against throughput", latency.open_loop),
     "failover": Section("Leader failure", latency.failover, short_samples=True),
+    "bystander": Section("A bystander under heavy work", bystander.beside_dearest_rows),
     "http": Section("HTTP", features.http),
     "tls": Section("TLS", features.tls, short_samples=True),
     "embedded": Section("Embedded nodes", features.embedded, short_samples=True),
@@ -136,6 +137,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
     programs |= dict.fromkeys(("overload", "messages", "timers"), "actor_app")
+    programs["bystander"] = "cost_load"
     for section, program in programs.items():
         if section in sections:
             settings.program(program)

@@ -88,6 +88,9 @@ class Deployment(Cluster):
     def applied(self, node: str) -> int:
         return self._status(node, "applied")
 
+    def term(self, node: str) -> int:
+        return self._status(node, "term")
+
     def names(self, node: str) -> int:
         return self._status(node, "registrations")
 

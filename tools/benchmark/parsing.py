@@ -15,6 +15,7 @@ class Sample:
     p50_us: float
     p99_us: float
     gap_ms: float
+    max_us: float = 0
 
 
 def load_result(output: str) -> Sample:
@@ -29,6 +30,7 @@ def load_result(output: str) -> Sample:
             p50_us=result["latency_us"]["p50"],
             p99_us=result["latency_us"]["p99"],
             gap_ms=result.get("gap_us", 0) / 1000,
+            max_us=result["latency_us"].get("max", 0),
         )
     except (ValueError, LookupError, TypeError) as error:
         raise BenchmarkError(f"unexpected load generator output: {output!r}") from error

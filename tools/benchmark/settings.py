@@ -43,7 +43,7 @@ class Settings:
         return min(10_000, self.names // 10)
 
     def program(self, name: str) -> str:
-        for directory in (".", "acceptance/member", "acceptance/actors"):
+        for directory in (".", "acceptance/member", "acceptance/actors", "cost"):
             if os.access(path := self.binaries / directory / name, os.X_OK):
                 return str(path)
         raise BenchmarkError(

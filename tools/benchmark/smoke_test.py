@@ -57,7 +57,7 @@ class SmokeTest(unittest.TestCase):
         needs.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 18)
+        self.assertEqual(len(sections), 19)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
         for target in ("≥ 16 |", "≥ 1 |", "≥ 0.7 |", "≥ 0.25, ", "≤ 1.2, ", "≤ 1.6, "):

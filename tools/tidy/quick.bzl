@@ -4,6 +4,7 @@
 _SLOW_DIRECTORIES = [
     "tools/acceptance",
     "tools/clothes",
+    "tools/cost",
     "tools/load",
     "tools/mutants",
     "tools/package",
