@@ -9,6 +9,11 @@
 #include "net/runtime/tcp_transport_impl.h"
 
 namespace raregistry::net {
+namespace {
+
+constexpr size_t kFirstReadBytes = 4 << 10;
+
+}  // namespace
 
 using registry::ConnectionId;
 
@@ -44,7 +49,6 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
 // Heartbeats come first. A keep-alive fits into the short first read of its
 // connection, so it does not wait for the clients that send much.
 void TcpTransport::Impl::Read(Arena* arena) {
-  constexpr size_t kFirstReadBytes = 4 << 10;
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->ready) AcceptFrom(listening.get());
   }
@@ -63,6 +67,8 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
   size_t bytes = 0;
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
+    // A tiny read would make a quiet client count as busy.
+    if (bytes > 0 && most - bytes < kFirstReadBytes) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
     connection->in_readable = false;

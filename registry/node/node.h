@@ -116,7 +116,7 @@ class Node {
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
     return !budget_.limited() ||
-           load_.HasRoom(command_bytes, budget_.share(),
+           load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
                          config_.raft.limits.uncommitted_bytes);
   }
 
@@ -311,7 +311,8 @@ class Node {
   void FailReads(const std::vector<WaitingRead>& reads, Effects* effects);
   void BeginBackup(const WaitingRead& read, Effects* effects);
   ReadReply ReadFor(const WaitingRead& read) const;
-  bool IsFresh(const Freshness& asked, raft::Duration age_max) const;
+  bool IsFresh(const Freshness& asked, raft::Duration age,
+               raft::Duration age_max = kAgeUnknown) const;
   bool HasRoomToWait(const WaitingRead& read) const;
   void Serve(WaitingRead&& read, Effects* effects);
   void Respond(const WaitingRead& read, Job job, Effects* effects);

@@ -26,7 +26,7 @@ void Node::OnStateMarks(const StateMarksReceived& received, Effects* effects) {
 // each hears of the leader's mark before it passes that index.
 void Node::TellStateMarks(Effects* effects) {
   const bool anew = mark_soon_ && state_.version() >= kMarksAnywhere &&
-                    (!is_leader() || leases_.leading());
+                    (!is_leader() || (leases_.leading() && !HasUnapplied()));
   if (anew) mark_soon_ = false;
   if (anew && is_leader()) MarkState();
   // Who connects needs the marks of a majority, not the leader's alone.

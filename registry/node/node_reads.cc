@@ -42,23 +42,23 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
   // As long as a leader is known, a newer answer costs one round trip.
   const raft::Duration most =
       raft_.leader().valid() ? config_.raft.heartbeat : kAgeUnknown;
-  if (IsFresh(read.freshness, most)) {
-    read.unconfirmed = true;
+  if (IsFresh(read.freshness, reads_.Age(now_), most)) {
+    read.age = reads_.Age(now_);
     return Serve(std::move(read), effects);
   }
   if (IsStalledFollower()) return FailRead(read, effects);
   Wait(std::move(read), effects);
 }
 
-bool Node::IsFresh(const Freshness& asked, raft::Duration age_max) const {
+bool Node::IsFresh(const Freshness& asked, raft::Duration age,
+                   raft::Duration age_max) const {
   // A removed node learns of no later change, not even of accounts.
   if (IsOutside() && HasAccessRulesOfVersion4(config_.raft)) return false;
   // Not under permissions that the log has superseded: pending_permissions.h.
   if (accounts_seen_ > state_.applied()) return false;
   return !asked.linearizable() &&
          (!asked.at_least || state_.applied() >= *asked.at_least) &&
-         (!asked.max_age ||
-          reads_.Age(now_) <= std::min(*asked.max_age, age_max));
+         (!asked.max_age || age <= std::min(*asked.max_age, age_max));
 }
 
 ReadReply Node::ReadFor(const WaitingRead& read) const {
@@ -74,7 +74,7 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
 void Node::Serve(WaitingRead&& read, Effects* effects) {
   if (backlog_.IsClearFor(read.connection, budget_)) {
     Respond(read, Job::kReads, effects);
-  } else if (read.unconfirmed && !HasRoomToWait(read)) {
+  } else if (read.age.has_value() && !HasRoomToWait(read)) {
     RefuseRead(read, effects);
   } else {
     backlog_.Add(std::move(read));
@@ -84,7 +84,7 @@ void Node::Serve(WaitingRead&& read, Effects* effects) {
 // A read without a read index fails with `unavailable`, never with an empty
 // result: a caller that took the name for free would start a second holder.
 void Node::Respond(const WaitingRead& read, Job job, Effects* effects) {
-  if (read.unconfirmed && !IsFresh(read.freshness, kAgeUnknown)) {
+  if (read.age.has_value() && !IsFresh(read.freshness, *read.age)) {
     ++counters_.reads_failed;
     budget_.Spend(job, kItemWork);
     Failure failure{.error = Error::kUnavailable,
@@ -104,7 +104,7 @@ void Node::Respond(const WaitingRead& read, Job job, Effects* effects) {
     return RefuseRead(read, effects);
   }
   ReadReply reply = ReadFor(read);
-  if (read.unconfirmed) reply.age = reads_.Age(now_);
+  if (read.age.has_value()) reply.age = *read.age;
   budget_.Spend(
       job, *skipping + WorkOfSearch(operation, reply) + WorkOfResponse(reply),
       cause);
@@ -206,9 +206,9 @@ void Node::BeginBackup(const WaitingRead& read, Effects* effects) {
 
 void Node::FailRead(const WaitingRead& read, Effects* effects) {
   WaitingRead unconfirmed = read;
-  unconfirmed.unconfirmed = true;
+  unconfirmed.age = reads_.Age(now_);
   // A failure is short, and tells the client to try another node.
-  if (!IsFresh(read.freshness, kAgeUnknown)) {
+  if (!IsFresh(read.freshness, *unconfirmed.age)) {
     return Respond(unconfirmed, Job::kReads, effects);
   }
   Serve(std::move(unconfirmed), effects);

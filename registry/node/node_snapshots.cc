@@ -41,7 +41,8 @@ void Node::CatchUp(raft::Index through) {
 void Node::GoOnWithSnapshot(Effects* effects) {
   if (budget_.limited()) {
     snapshots_.OnBacklog(config_, now_, state_.snapshot_backlog(),
-                         /*needed=*/HasUnapplied() || state_.freeing());
+                         /*needed=*/HasUnapplied() || state_.freeing(),
+                         is_leader());
   }
   if (snapshots_.IsStuck(now_)) {
     ++counters_.snapshots_abandoned;

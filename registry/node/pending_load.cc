@@ -13,6 +13,7 @@ namespace {
 constexpr uint64_t kPendingTurnsMax = 32;
 // Smaller commands are limited by their work alone.
 constexpr size_t kSmallCommandBytes = 256;
+constexpr size_t kLargeCommandBytes = 4 << 10;
 // A byte is copied into the log, to the followers, the state and the reply.
 constexpr uint64_t kCopiesOfAByte = 4;
 
@@ -123,8 +124,12 @@ void PendingLoad::Remove(const Share& share) {
 }
 
 bool PendingLoad::HasRoom(size_t payload_bytes, uint64_t apply_work,
+                          bool output_full,
                           uint64_t uncommitted_bytes_max) const {
+  // A reply may repeat the command's value, and the previous value too.
+  if (output_full && payload_bytes > kLargeCommandBytes) return false;
   if (work_ == 0) return true;
+  if (output_full && work_ >= apply_work / 4) return false;
   return work_ / kPendingTurnsMax < std::max(apply_work, kItemWork) &&
          (payload_bytes <= kSmallCommandBytes ||
           payload_bytes_ + payload_bytes <= uncommitted_bytes_max / 2);

@@ -32,9 +32,10 @@ class PendingReads {
     std::variant<ReadOperation, KeepAlive> what;
     Freshness freshness;  // if it cannot be linearizable
     bool identities = false;
-    // It has no read index, and relies on `freshness`.
-    bool unconfirmed = false;
     uint32_t bytes = 0;  // of memory; 0 for a keep-alive
+    // Set if it has no read index, and relies on `freshness`: the age of the
+    // state when that was decided. The state only becomes newer.
+    std::optional<raft::Duration> age = std::nullopt;
   };
   // Reads that share a read index.
   struct Round {

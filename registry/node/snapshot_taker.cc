@@ -97,7 +97,7 @@ void SnapshotTaker::ScheduleSlice(const NodeConfig& config, raft::Time now,
 // The patience doubles with each abandoned snapshot, so that a slow disk gets
 // one in the end.
 void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
-                              uint64_t bytes, bool needed) {
+                              uint64_t bytes, bool needed, bool leads) {
   const uint64_t most = config.limits.snapshot_copy_bytes;
   const bool writing = slice_at_ == raft::Time::Never();
   hurries_ = bytes > most / 8;
@@ -105,8 +105,9 @@ void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
   if (bytes <= most || !needed || !writing) {
     abandon_at_ = raft::Time::Never();
   } else if (abandon_at_ == raft::Time::Never()) {
-    abandon_at_ = now + raft::Duration(config.raft.election.value()
-                                       << std::min(abandoned_, 8U));
+    // A leader answers no keep-alive meanwhile.
+    abandon_at_ = now + raft::Duration(config.raft.election.value() << std::min(
+                                           abandoned_, leads ? 1U : 8U));
   }
 }
 

@@ -50,7 +50,7 @@ class SnapshotTaker {
   // Call it in every turn. `bytes` wait for TakeSlice. Many of them end the
   // pauses; too many hold up changes of the state, which may be `needed`.
   void OnBacklog(const NodeConfig& config, raft::Time now, uint64_t bytes,
-                 bool needed);
+                 bool needed, bool leads);
   // Whether one slice has held up the state for so long that a later snapshot
   // is the lesser harm.
   bool IsStuck(raft::Time now) const { return now >= abandon_at_; }

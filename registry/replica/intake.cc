@@ -22,8 +22,12 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
   const auto* command = std::get_if<CommandRequest>(&body);
   const size_t size = command == nullptr ? 0 : command->command.size();
   FairQueue<ClientReceived>& queue = command == nullptr ? others_ : commands_;
-  if (!queue.ready() && !queue.paused(received.connection) &&
-      node.TakesRequests() && (command == nullptr || node.HasRoomFor(size))) {
+  // A short command may overtake a large one for which there is no room.
+  const bool others_first =
+      command == nullptr ? others_.ready() : HasCommandFor(node);
+  if (!others_first && !queue.Has(received.connection) &&
+      !queue.paused(received.connection) && node.TakesRequests() &&
+      (command == nullptr || node.HasRoomFor(size))) {
     return Verdict::kPass;
   }
   const uint64_t limit = node.limits().request_bytes;

@@ -11,6 +11,7 @@ constexpr uint64_t kNotedBytes = 4 << 10;
 // The pause between polls grows while no client reads.
 constexpr raft::Duration kPollPauseMin = raft::Millis(1);
 constexpr raft::Duration kPollPauseMax = raft::Millis(50);
+constexpr raft::Duration kOwnPause = raft::Millis(200);
 // So few queues are polled in every turn.
 constexpr size_t kFewQueues = 32;
 // All clients together may hold up large reads and watches for so long.
@@ -52,7 +53,11 @@ std::vector<ConnectionId> OutputMeter::TakeToPoll(raft::Time now) {
   if (queues_.size() > kFewQueues && now < polled_at_ + kPollPauseMin) {
     return connections;
   }
-  polled_at_ = now;
+  // No client could read while this node was paused.
+  if (now - std::exchange(polled_at_, now) >= kOwnPause) {
+    for (auto& [id, queue] : queues_) queue.moved_at = now;
+    if (full_since_ != raft::Time::Never()) full_since_ = now;
+  }
   for (const auto& [id, queue] : queues_) connections.push_back(id);
   return connections;
 }

@@ -471,7 +471,11 @@ class StateMachine : private StateTables {
   uint64_t RemoveSession(SessionId id, Reason reason, bool by_holder = false);
   uint64_t RemoveLargeProcess(Pid pid);
   void BeginFreeing(const End& end, const Session& holder);
-  void EndFreeing(const Session& holder);
+  Session& SessionOf(const End& end);
+  // `position` is in `freeing_`. FreeStep returns the steps that it has taken.
+  uint64_t FreeStep(size_t position);
+  void EndFreeing(size_t position, const Session& holder);
+  void FreeUnblocked(uint64_t work_max);
   void Free(Record* record, bool early);
   // The holder of a key in a unique registry; nullptr: the key is free, and
   // what an ended session left there is gone.

@@ -82,9 +82,9 @@ void StateMachine::BeginFreeing(const End& end, const Session& holder) {
   freeing_.push_back(end);
 }
 
-void StateMachine::EndFreeing(const Session& holder) {
-  const End end = freeing_.front();
-  freeing_.pop_front();
+void StateMachine::EndFreeing(size_t position, const Session& holder) {
+  const End end = freeing_[position];
+  freeing_.erase(freeing_.begin() + static_cast<ptrdiff_t>(position));
   for (const auto& [registry, count] : holder.counts()) {
     if (telling_ && bounds_costs()) holds_.push_back({registry, end.at, true});
   }
@@ -98,23 +98,57 @@ void StateMachine::EndFreeing(const Session& holder) {
   }
 }
 
+Session& StateMachine::SessionOf(const End& end) {
+  return end.process.has_value()
+             ? ended_processes_.at({{end.session, *end.process}, end.at})
+                   .session
+             : ended_.at(end.session).session;
+}
+
+uint64_t StateMachine::FreeStep(size_t position) {
+  const End end = freeing_[position];
+  Session& session = SessionOf(end);
+  if (Record* const record = session.TakeOne()) {
+    Free(record, /*early=*/false);
+    return 1;
+  }
+  if (const uint64_t steps = end.process ? 0 : FreeReceipt(end.session)) {
+    return steps;
+  }
+  const uint64_t steps = 1 + session.reply_count();  // kReplyWindow at most
+  EndFreeing(position, session);
+  return steps;
+}
+
+// The watches of a registry wait until its ends are freed, which must happen in
+// order. A lock's waiter should not also wait for a large end elsewhere.
+void StateMachine::FreeUnblocked(uint64_t work_max) {
+  const uint64_t began = work_;
+  absl::btree_set<Revision> blocked;
+  for (size_t i = 0; i < freeing_.size() && work_ - began < work_max;) {
+    const auto& counts = SessionOf(freeing_[i]).counts();
+    work_ += 2 * kStepWork * (1 + counts.size());
+    if (i == 0 || std::ranges::any_of(counts, [&blocked](const auto& count) {
+          return blocked.contains(count.first);
+        })) {
+      for (const auto& [registry, count] : counts) blocked.insert(registry);
+      ++i;
+      continue;
+    }
+    for (const size_t ends = freeing_.size();
+         freeing_.size() == ends && work_ - began < work_max;) {
+      FreeStep(i);
+    }
+  }
+}
+
 void StateMachine::FreeEnded(uint64_t most, uint64_t work_max) {
   const uint64_t began = work_;
   while (most > 0 && work_ - began < work_max && !freeing_.empty()) {
-    const auto [id, process, at] = freeing_.front();
-    Session& session = process.has_value()
-                           ? ended_processes_.at({{id, *process}, at}).session
-                           : ended_.at(id).session;
-    if (Record* const record = session.TakeOne()) {
-      Free(record, /*early=*/false);
-      --most;
-    } else if (const uint64_t steps = process ? 0 : FreeReceipt(id)) {
-      most -= std::min(most, steps);
-    } else {
-      // kReplyWindow replies at most.
-      most -= std::min<uint64_t>(most, 1 + session.reply_count());
-      EndFreeing(session);
-    }
+    most -= std::min(most, FreeStep(0));
+  }
+  if (bounds_costs() && most > 0 && freeing_.size() > 1) {
+    FreeUnblocked(work_max / 2);
   }
   ForgetDropped();
 }

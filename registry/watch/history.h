@@ -118,7 +118,7 @@ class History {
   template <typename F>
   void EachField(F& f) {
     bool whole = bytes() <= kHistoryOfCheckpoint;
-    f(whole, begin_, dropped_, drops_begin_);
+    f(whole, begin_, dropped_, drops_begin_, last_visited_);
     if (whole) {
       f(applied_, all_, newest_, bytes_, registries_);
       f(identities_, ends_, identity_bytes_, causes_);

@@ -139,7 +139,8 @@ class Table {
     entry = std::max(operation.empty() ? 0 : entry, large.worst_entry);
     std::string faults;
     if (large.work > work_max) faults += " GROWTH";
-    if (large.worst_turn > kTurnMax + entry) faults += " TURN";
+    // The history copies an entry's changes in the same turn.
+    if (large.worst_turn > kTurnMax + entry + entry / 4) faults += " TURN";
     if (large.peak_bytes >> 20 >= memory_mib - kOutsideHeapMib) {
       faults += " MEMORY";
     }

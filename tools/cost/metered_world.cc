@@ -281,6 +281,7 @@ class MeteredWorld::Host : public registry::Transport,
               size_t least) {
     size_t read = 0;
     for (size_t left = queue->size(); left > 0 && read < most; --left) {
+      if (read > 0 && most - read < kFirstReadBytes) break;
       const std::shared_ptr<Pipe> pipe = std::move(queue->front());
       queue->pop_front();
       const size_t share = std::max((most - read) / left, least);

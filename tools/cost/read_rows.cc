@@ -233,14 +233,17 @@ Trial TrialOf(const registry::DueActors& kind) {
   const auto prepare = [](World* world, int size) -> Trial::Action {
     const std::string type =
         world->Shared("Due" + std::to_string(size), [&](const auto& name) {
-          world->Do(world->NewSession(), registry::CreateRegistry{name});
+          Client* const host = world->NewSession();
+          world->Do(host, registry::CreateRegistry{name});
+          world->Do(host,
+                    registry::CreateRegistry{
+                        name + ".hosts", registry::RegistryKind::kDuplicate});
           AddMessages(world, name, size, size, name);
           // A new leader offers nothing at first, which would be cheap.
           const auto check = [](const registry::ClientResponse& response) {
             CHECK(!std::get<registry::ReadReply>(response.body)
                        .messages->due.empty());
           };
-          Client* const host = world->NewSession();
           world->Read(
               host,
               registry::DueActors{name, host->session, raft::Millis(10'000)},

@@ -133,8 +133,9 @@ TEST(NodeBudget, WritesWaitForASnapshotButNotForever) {
 
 TEST(NodeBudget, ALargeProcessIsFreedInStepsAndMayRegisterMeanwhile) {
   BudgetedNode world({.work_per_turn = 80'000});
-  for (int i = 0; i < 200; ++i)
+  for (int i = 0; i < 200; ++i) {
     world.Write(Register{"r", std::to_string(i), ""});
+  }
   world.Write(Register{"r", "kept", "", /*process=*/1});
   world.Write(Claim{"r", "99", "", /*process=*/2});
   EXPECT_EQ(world.Write(EndProcess{}).removed, 200u);
@@ -149,6 +150,35 @@ TEST(NodeBudget, ALargeProcessIsFreedInStepsAndMayRegisterMeanwhile) {
 }
 
 // Release 1.4 would read the entry differently from release 1.3.
+TEST(NodeBudget, ALargeEndDoesNotDelayASmallEndInAnotherRegistry) {
+  BudgetedNode world({.work_per_turn = 200'000});
+  for (int i = 0; i < 500; ++i) {
+    world.Write(Register{"r", std::to_string(i), ""});
+  }
+  const SessionId holder = world.Open(0, kTtlMax);
+  world.Do(0, {holder, Sequence(1), Sequence(), Register{"other", "lock", ""}});
+  const uint64_t waiter = world.Watch(2, "other");
+  world.Run(raft::Millis(100));
+  world.Write(EndSession{});
+  world.Do(0, {holder, Sequence(2), Sequence(), EndSession{}});
+  EXPECT_LE(world.FlushUntil(waiter), 2);
+  EXPECT_EQ(world.As<ReadReply>(waiter).changes.size(), 1u);
+  EXPECT_TRUE(world.state().freeing());
+}
+
+TEST(NodeBudget, AReadThatWasFreshEnoughMayWaitForItsTurn) {
+  BudgetedNode world({});
+  world.FlushUntil(world.AskAs(1, ReadRequest{Count{"r"}}));
+  world.Step(0, OutputFull{ConnectionId(1), true});
+  const uint64_t read =
+      world.AskAs(1, ReadRequest{Count{"r"}, {.max_age = raft::Millis(20)}});
+  world.Run(raft::Millis(100));
+  ASSERT_FALSE(world.answered(read));
+  world.Step(0, OutputFull{ConnectionId(1), false});
+  world.FlushUntil(read);
+  EXPECT_LE(world.As<ReadReply>(read).age, raft::Millis(20));
+}
+
 TEST(NodeVersions, AFieldOfALaterVersionNeverEntersTheLog) {
   BudgetedNode world({}, {raft::kNewestVersion, raft::Version(4)});
   const std::string empty_send("\xda\x01\x00", 3);
