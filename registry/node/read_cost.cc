@@ -105,14 +105,16 @@ uint64_t HeapBytesOf(const ReadOperation& operation) {
   return std::visit(
       [](const auto& read) {
         uint64_t bytes = 0;
-        if constexpr (requires { read.registry; })
+        if constexpr (requires { read.registry; }) {
           bytes += BytesOf(read.registry);
+        }
         if constexpr (requires { read.key; }) bytes += BytesOf(read.key);
         if constexpr (requires { read.range; }) bytes += BytesOf(read.range);
         if constexpr (requires { read.after; }) bytes += BytesOf(read.after);
         if constexpr (requires { read.names; }) {
-          for (const auto& name : read.names)
+          for (const auto& name : read.names) {
             bytes += sizeof(name) + BytesOf(name);
+          }
         }
         return bytes;
       },

@@ -15,7 +15,7 @@ namespace raregistry::registry {
 
 // A node's host passes it at most so many bytes from clients in one turn, and
 // passes the bytes of its peers first.
-inline constexpr size_t kClientBytesPerTurn = 384 << 10;
+inline constexpr size_t kClientBytesPerTurn = 192 << 10;
 
 // One connection of this node's transport; never reused within a boot.
 using ConnectionId = raft::StrongNumber<struct ConnectionIdTag>;

@@ -35,8 +35,9 @@ std::map<int, raft::Version> DeclaredFields(const std::string& message) {
 
 std::string Varint(uint64_t number) {
   std::string bytes;
-  for (; number >= 0x80; number >>= 7)
+  for (; number >= 0x80; number >>= 7) {
     bytes += static_cast<char>(number | 0x80);
+  }
   return bytes + static_cast<char>(number);
 }
 

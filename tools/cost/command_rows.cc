@@ -22,8 +22,8 @@ constexpr Size kSessions{1'000, 10'000};
 // Large values, of which the memory holds about a thousand.
 constexpr Size kValueBurst{60, 2'000};
 
-Action Sending(World* world, Client* client, Operation operation,
-               Expect expect = {.or_no_space = true}) {
+Action Sending(World* world, Client* client, const Operation& operation,
+               const Expect& expect = {.or_no_space = true}) {
   return [=] { world->Send(client, operation, expect); };
 }
 
@@ -254,7 +254,7 @@ Trial TrialOf(const registry::SaveRecord& kind) {
       save.messages.outgoing.push_back(
           {.registry = kUnique, .key = Numbered("user/", i), .method = "m"});
     }
-    return Sending(world, client, std::move(save));
+    return Sending(world, client, save);
   };
   return {kind.kName, prepare, {1'024, 1'024}, 200, {100, 300}};
 }
@@ -282,7 +282,8 @@ Trial TrialOf(const registry::SendToActor& kind) {
 Trial TrialOf(const registry::TakeMessages& kind) {
   const auto prepare = [](World* world, int size) {
     const std::string prefix = world->NewKey();
-    AddMessages(world, prefix, size * registry::kDeliveryMessagesMax, size);
+    AddMessages(world, prefix, size * int{registry::kDeliveryMessagesMax},
+                size);
     registry::TakeMessages take{kUnique};
     for (int i = 0; i < size; ++i) {
       take.actors.push_back(
@@ -291,8 +292,7 @@ Trial TrialOf(const registry::TakeMessages& kind) {
     const auto check = [](const registry::ClientResponse& response) {
       CHECK(std::get<registry::CommandReply>(response.body).conflicts.empty());
     };
-    return Sending(world, world->NewSession(), std::move(take),
-                   {.then = check});
+    return Sending(world, world->NewSession(), take, {.then = check});
   };
   return {kind.kName, prepare, {60, 64}, 4, {30, 200}};
 }
@@ -315,7 +315,7 @@ Trial TrialOf(const registry::ResolveMessages& kind) {
         registry::ListMessages{kUnique, registry::KeyRange::OfPrefix(prefix)},
         {.then = take});
     world->Wait();
-    return Sending(world, client, std::move(resolve));
+    return Sending(world, client, resolve);
   };
   return {kind.kName, prepare, {128, 128}, 128, {50, 400}};
 }
