@@ -29,6 +29,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "TLS file, as a Unix timestamp."},
     {"raregistry_certificates_current",
      "Whether the node uses the TLS files that are now on disk."},
+    {"raregistry_clients_overrun_total",
+     "The number of clients that were disconnected, because they did not read "
+     "their responses."},
     {"raregistry_clock_skew_seconds",
      "The largest difference between the voters' wall clocks, or 0 if it is at "
      "most 1 s."},

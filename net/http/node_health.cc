@@ -413,8 +413,9 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
             CounterOf(status, "catch_ups_abandoned"));
     out.Add("raregistry_syncs_paced_total", "counter",
             CounterOf(status, "syncs_paced"));
-    for (const char* name : {"requests_queued", "requests_shed",
-                             "snapshots_abandoned", "watches_refused"}) {
+    for (const char* name :
+         {"clients_overrun", "requests_queued", "requests_shed",
+          "snapshots_abandoned", "watches_refused"}) {
       out.Add(absl::StrCat("raregistry_", name, "_total"), "counter",
               CounterOf(status, name));
     }

@@ -298,7 +298,8 @@ void Node::FreeEnded() {
 bool Node::HasWorkLeft() const {
   return ((state_.freeing() || HasUnapplied()) && !WaitsForSnapshot()) ||
          reads_put_off_ || backlog_.ready() || history_.busy() ||
-         (watchers_.has_woken() && !backlog_.output_full());
+         watchers_.has_woken() ||
+         (watchers_.has_held() && !backlog_.output_full());
 }
 
 raft::Time Node::NextDeadline() const {

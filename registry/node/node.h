@@ -323,9 +323,10 @@ class Node {
                  const Changes& asked, bool identities, Effects* effects);
   void AnswerHistory(const Watcher& watcher, Effects* effects);
   void AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
+  void AnswerChangesOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
   void FollowState();
   void FollowChanges();
-  Failure RefusalForWatch(ConnectionId connection) const;
+  Failure RefusalForWatch(ConnectionId connection, const Changes& asked) const;
   void WakeForRegistriesAndAccounts();
   void AnswerWatchers(Effects* effects);
   void AnswerWatchersWithoutBudget(Effects* effects);
@@ -353,6 +354,9 @@ class Node {
   bool RecordsAreFull() const;
   bool ExceedsShare(uint64_t bytes, uint64_t percent) const;
   bool VoterHasLessThan(uint64_t needed) const;
+  // What the state may still grow by on this node. Requests borrow it, because
+  // each ends within a minute.
+  uint64_t UnusedMemory() const;
   // The memory that the command would add to records and messages; 0 without a
   // limit.
   uint64_t RecordGrowthOf(const Command& command) const;

@@ -128,12 +128,13 @@ bool Node::HasRoomToWait(const WaitingRead& read) const {
     return count < WithReserve(limits.waiting_reads);
   }
   const uint64_t bytes = reads_.bytes() + backlog_.bytes();
-  if (count < limits.waiting_reads && bytes < limits.request_bytes) return true;
+  const uint64_t bytes_max = limits.request_bytes + UnusedMemory() / 8;
+  if (count < limits.waiting_reads && bytes < bytes_max) return true;
   // The other half of the reserve is for keep-alives alone.
   return 2 * count + 1 <
              limits.waiting_reads + WithReserve(limits.waiting_reads) &&
-         bytes < WithReserve(limits.request_bytes) && backlog_.size() > 0 &&
-         !backlog_.Has(read.connection);
+         bytes < WithReserve(bytes_max) && !backlog_.Has(read.connection) &&
+         !reads_.EndsWithTwoOf(read.connection);
 }
 
 void Node::Wait(WaitingRead&& read, Effects* effects) {
@@ -177,7 +178,7 @@ void Node::AnswerAppliedReads(Effects* effects) {
     for (WaitingRead& read : reads_.TakeDue()) {
       if (const auto* keep_alive = std::get_if<KeepAlive>(&read.what)) {
         AnswerKeepAlive(read, *keep_alive, effects);
-        budget_.Spend(Job::kReads, kItemWork / 2);
+        budget_.Spend(Job::kReads, kItemWork);
       } else if (std::holds_alternative<Backup>(
                      std::get<ReadOperation>(read.what))) {
         BeginBackup(read, effects);

@@ -109,6 +109,10 @@ bool Node::ShortOfMemory() const {
   return VoterHasLessThan(2 * state_.memory());
 }
 
+uint64_t Node::UnusedMemory() const {
+  return config_.memory / 2 - std::min(config_.memory / 2, state_.memory());
+}
+
 bool Node::RecordsAreFull() const {
   return ExceedsShare(state_.memory(), kRecordsPercentMax);
 }

@@ -16,15 +16,15 @@ namespace {
 constexpr raft::Duration kGather = raft::Millis(10);
 // Shorter than a client's timeout for one attempt.
 constexpr raft::Duration kHistoryPatience = raft::Millis(500);
-// A connection with so many watches gets none of the reserve.
+// A connection with so many watches gets only half of the reserve, and none.
+constexpr size_t kFewWatches = 4;
 constexpr size_t kManyWatches = 256;
+// While the clients' queues are full, only such responses are sent.
+constexpr size_t kShortResponseBytes = 4 << 10;
 
-uint64_t BytesOfChanges(const Effect& answer) {
+uint64_t BytesOfChanges(const ReadReply& reply) {
   uint64_t bytes = kRegistrationBytes / 2;
-  const auto* reply =
-      std::get_if<ReadReply>(&std::get<Reply>(answer).response.body);
-  if (reply == nullptr) return bytes;
-  for (const RegistrationChange& change : reply->changes) {
+  for (const RegistrationChange& change : reply.changes) {
     bytes += kRegistrationBytes + change.key.size() +
              TextBytesOf(change.registration.value) +
              (change.before ? TextBytesOf(*change.before) : 0);
@@ -42,10 +42,12 @@ void Node::FollowState() {
   history_.Begin(state_.applied());
 }
 
-Failure Node::RefusalForWatch(ConnectionId connection) const {
+Failure Node::RefusalForWatch(ConnectionId connection,
+                              const Changes& asked) const {
   const uint64_t count_max = config_.limits.watchers;
   const uint64_t bytes_max =
-      kWatchBytesPerRequestByte * config_.limits.request_bytes;
+      kWatchBytesPerRequestByte * config_.limits.request_bytes +
+      UnusedMemory() / 2;
   Failure overloaded{Error::kUnavailable, std::string(kOverloaded)};
   if (!budget_.limited()) {
     return watchers_.size() < count_max ? Failure{Error::kOk} : overloaded;
@@ -53,8 +55,10 @@ Failure Node::RefusalForWatch(ConnectionId connection) const {
   if (watchers_.size() < count_max && watchers_.bytes() < bytes_max) {
     return {Error::kOk};
   }
+  const size_t own = watchers_.CountOf(connection);
+  const bool waits = asked.newest == 0 && asked.wait > raft::Duration(0);
   // Another node would not help this client for long, so it stays here.
-  if (watchers_.CountOf(connection) >= kManyWatches) {
+  if (waits && own >= kManyWatches) {
     return {Error::kUnavailable,
             std::string(kTooManyWatches) +
                 (watchers_.size() >= count_max
@@ -62,8 +66,12 @@ Failure Node::RefusalForWatch(ConnectionId connection) const {
                      : "the node's memory limit allows about " +
                            std::to_string(watchers_.size()))};
   }
-  return watchers_.size() < WithReserve(count_max) &&
-                 watchers_.bytes() < WithReserve(bytes_max)
+  const auto most = [&](uint64_t limit) {
+    return waits && own >= kFewWatches ? (limit + WithReserve(limit)) / 2
+                                       : WithReserve(limit);
+  };
+  return watchers_.size() < most(count_max) &&
+                 watchers_.bytes() < most(bytes_max)
              ? Failure{Error::kOk}
              : overloaded;
 }
@@ -72,7 +80,7 @@ void Node::OnChanges(ConnectionId connection, uint64_t request,
                      const Changes& asked, bool identities, Effects* effects) {
   ++counters_.watches;
   if (CutOff()) return Answer(connection, request, NotLeader(), effects);
-  if (Failure refusal = RefusalForWatch(connection);
+  if (Failure refusal = RefusalForWatch(connection, asked);
       refusal.error != Error::kOk) {
     counters_.watches_refused += budget_.limited() ? 1 : 0;
     return Answer(connection, request, std::move(refusal), effects);
@@ -83,8 +91,7 @@ void Node::OnChanges(ConnectionId connection, uint64_t request,
                   .until = now_ + std::min(asked.wait, kChangesWaitMax),
                   .ready_at = now_ + std::min(asked.wait, kGather),
                   .identities = identities};
-  if (!budget_.Has(Job::kWatches) || backlog_.output_full() ||
-      watchers_.paused(connection) ||
+  if (!budget_.Has(Job::kWatches) || watchers_.paused(connection) ||
       (budget_.limited() && watchers_.has_woken())) {
     return watchers_.AddWoken(std::move(watcher));
   }
@@ -111,7 +118,19 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
                             .revision = state_.applied()},
                   effects);
   }
-  if (asked.newest != 0) return AnswerHistory(watcher, effects);
+  if (asked.newest == 0) {
+    return AnswerChangesOrWait(std::move(watcher), bytes_max, effects);
+  }
+  if (backlog_.output_full()) return watchers_.Hold(std::move(watcher));
+  AnswerHistory(watcher, effects);
+}
+
+void Node::AnswerChangesOrWait(Watcher watcher, size_t bytes_max,
+                               Effects* effects) {
+  const Changes& asked = watcher.asked;
+  const WorkCause cause{watcher.connection, SessionId(), Changes::kName};
+  const bool full = backlog_.output_full();
+  if (full) bytes_max = std::min(bytes_max, kShortResponseBytes);
   const std::optional<Revision> registry = state_.CreatedOf(asked.registry);
   ReadReply reply;
   const std::optional<ReloadCause> reload =
@@ -147,6 +166,9 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
   const bool answers = changed ? watcher.ready_at <= now_
                                : watcher.until <= now_ ||
                                      (!missing && reply.error != Error::kOk);
+  if (answers && full && BytesOfChanges(reply) > 2 * kShortResponseBytes) {
+    return watchers_.Hold(std::move(watcher));
+  }
   if (answers) {
     return Answer(watcher.connection, watcher.request, std::move(reply),
                   effects);
@@ -241,8 +263,9 @@ void Node::AnswerWatchers(Effects* effects) {
   // that watches much is not taken for one that does not read.
   const uint64_t bytes_max = config_.limits.changes_bytes;
   std::map<ConnectionId, uint64_t> sent;
-  while (budget_.Has(Job::kWatches) && !backlog_.output_full()) {
-    std::optional<Watcher> watcher = watchers_.TakeWoken();
+  while (budget_.Has(Job::kWatches)) {
+    std::optional<Watcher> watcher =
+        watchers_.TakeWoken(/*also_held=*/!backlog_.output_full());
     if (!watcher.has_value()) break;
     const ConnectionId connection = watcher->connection;
     if (cut_off) {
@@ -255,7 +278,10 @@ void Node::AnswerWatchers(Effects* effects) {
     const size_t before = effects->size();
     uint64_t& bytes = sent[connection];
     AnswerOrWait(*std::move(watcher), bytes_max - bytes, effects);
-    if (effects->size() > before) bytes += BytesOfChanges(effects->back());
+    if (effects->size() == before) continue;
+    const ResponseBody& body = std::get<Reply>(effects->back()).response.body;
+    const auto* reply = std::get_if<ReadReply>(&body);
+    bytes += reply == nullptr ? kRegistrationBytes : BytesOfChanges(*reply);
     if (2 * bytes > bytes_max) watchers_.Pause(connection, true);
   }
   for (const auto& [connection, bytes] : sent) {

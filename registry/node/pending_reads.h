@@ -52,6 +52,11 @@ class PendingReads {
   };
 
   void Add(Read&& read);
+  // Whether the latest two reads of this turn came from the connection.
+  bool EndsWithTwoOf(ConnectionId connection) const {
+    return of_turn_.size() >= 2 && of_turn_.back().connection == connection &&
+           of_turn_.end()[-2].connection == connection;
+  }
   // Groups the reads of this turn into a round. nullopt: there are none.
   std::optional<raft::ReadId> BeginRound(raft::Time now);
   // Removes a round whose read index has arrived or failed.

@@ -209,7 +209,21 @@ void Watchers::Sweep(raft::Time now, const History& history,
   budget->Spend(Job::kWatches, std::min(work, most));
 }
 
-std::optional<Watcher> Watchers::TakeWoken() {
+void Watchers::Hold(Watcher watcher) {
+  Count(watcher, 1);
+  const ConnectionId connection = watcher.connection;
+  held_.Push(connection, std::move(watcher), 1);
+}
+
+std::optional<Watcher> Watchers::TakeWoken(bool also_held) {
+  if (also_held && held_.ready()) {
+    held_next_ = !held_next_;
+    if (held_next_ || !woken_.ready()) {
+      Watcher watcher = held_.Pop();
+      Count(watcher, -1);
+      return watcher;
+    }
+  }
   while (woken_.ready()) {
     Watcher watcher = woken_.Pop();
     // The single queue keeps the watchers of closed connections.
@@ -230,6 +244,7 @@ std::vector<Watcher> Watchers::TakeDue(raft::Time now) {
 
 void Watchers::Drop(ConnectionId connection) {
   woken_.Drop(connection);
+  held_.Drop(connection);
   const auto own = of_connection_.find(connection);
   if (own == of_connection_.end()) return;
   total_.count -= own->second.count;

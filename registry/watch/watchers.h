@@ -65,12 +65,16 @@ class Watchers final : public ChangeListener {
   // The connection is closed.
   void Drop(ConnectionId connection);
 
-  // Removes and returns the next woken watcher.
-  std::optional<Watcher> TakeWoken();
+  // For a woken watcher whose response is too large for now.
+  void Hold(Watcher watcher);
+  bool has_held() const { return held_.ready(); }
+  // Removes and returns the next woken watcher. Held ones take turns with them.
+  std::optional<Watcher> TakeWoken(bool also_held = false);
   bool has_woken() const { return woken_.ready(); }
   // TakeWoken passes over a paused connection.
   void Pause(ConnectionId connection, bool paused) {
     woken_.Pause(connection, paused);
+    held_.Pause(connection, paused);
   }
   bool paused(ConnectionId connection) const {
     return woken_.paused(connection);
@@ -91,7 +95,7 @@ class Watchers final : public ChangeListener {
   template <typename F>
   void EachField(F& f) {  // for checkpoints
     f(waiting_, woken_, times_, groups_, live_, retired_, last_group_, closed_,
-      of_connection_, total_);
+      of_connection_, total_, held_, held_next_);
   }
 
  private:
@@ -126,6 +130,8 @@ class Watchers final : public ChangeListener {
   bool in_order_;
   std::map<WatchId, Waiting> waiting_;
   FairQueue<Watcher> woken_;
+  FairQueue<Watcher> held_;
+  bool held_next_ = false;
   absl::btree_set<std::pair<raft::Time, WatchId>> times_;
   std::map<GroupId, Group> groups_;             // none of them empty
   absl::btree_map<Revision, GroupId> live_;     // by registry

@@ -1,5 +1,6 @@
 #include "tools/ctl/followed_names.h"
 
+#include <cstdio>
 #include <utility>
 #include <variant>
 
@@ -38,6 +39,11 @@ FollowedNames::Heard FollowedNames::Next(raft::Time until) {
 
 void FollowedNames::OnEffect(registry::ProgramEffect effect) {
   if (auto* news = std::get_if<registry::ViewResponse>(&effect)) {
+    if (news->gap && news->news.has_value()) {
+      std::fprintf(stderr,
+                   "registryctl: changes may have been missed, because %s\n",
+                   std::string(Explain(news->news->reload)).c_str());
+    }
     heard_.push_back({.news = std::move(news->news)});
   } else if (auto* hindered = std::get_if<registry::ViewHindered>(&effect)) {
     heard_.push_back({.failure = std::move(hindered->why)});

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import logging
 import urllib.parse
 from collections.abc import Sequence
 from typing import Optional
@@ -187,6 +188,10 @@ class Watch:
 
     def _follow(self, nodes: Nodes, after: int) -> Steps[Sequence[Change]]:
         reply = yield from nodes.poll(lambda left: self._request(after, left), NEVER)
+        if reply.refused("compacted"):
+            logging.getLogger("raregistry").warning(
+                "a watch lists its names again: %s", reply.refusal
+            )
         if reply.refused("compacted") or reply.refused("not_found"):
             self._after = None
             yield from nodes.scheduler.sleep(RETRY_PAUSE)

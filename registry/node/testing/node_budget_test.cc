@@ -73,6 +73,36 @@ TEST(NodeBudget, TheClientWithTooManyWatchesIsToldAndOthersAreServed) {
             "too many watches: a node holds at most 1000");
   EXPECT_FALSE(world.answered(world.Watch(2, "r")));
   EXPECT_EQ(world.node(0).watches_refused(), 1u);
+  // Clients with many watches leave a part of the reserve.
+  for (int i = 0; i < 250; ++i) world.Watch(3, "r");
+  EXPECT_EQ(world.RefusalOf(world.Watch(3, "r")), kOverloaded);
+  EXPECT_FALSE(world.answered(world.Watch(4, "r")));
+}
+
+TEST(NodeBudget, OnlyLargeChangesWaitForOtherClientsToRead) {
+  BudgetedNode world({});
+  const uint64_t large = world.Watch(1, "r");
+  const uint64_t small = world.Watch(2, "other");
+  world.Run(raft::Millis(100));
+  world.Step(0, OutputFull{ConnectionId(), true});
+  world.Write(Register{"r", "k", std::string(20'000, 'v')});
+  world.Write(Register{"other", "k", "v"});
+  EXPECT_LE(world.FlushUntil(small), 1);
+  EXPECT_FALSE(world.answered(large));
+  EXPECT_GT(world.node(0).NextDeadline(), world.now());
+  world.Step(0, OutputFull{ConnectionId(), false});
+  EXPECT_EQ(world.FlushUntil(large), 1);
+  EXPECT_EQ(world.As<ReadReply>(large).changes.size(), 1u);
+}
+
+TEST(NodeBudget, AFloodOfReadsInOneTurnLeavesRoomForAnotherClient) {
+  BudgetedNode world({.waiting_reads = 200});
+  uint64_t last = 0;
+  for (int i = 0; i < 400; ++i) last = world.AskAs(1, ReadRequest{Count{"r"}});
+  EXPECT_EQ(world.RefusalOf(last), kOverloaded);
+  const uint64_t other = world.AskAs(2, ReadRequest{Count{"r"}});
+  world.FlushUntil(other);
+  EXPECT_EQ(world.As<ReadReply>(other).error, Error::kOk);
 }
 
 TEST(NodeBudget, LargeReadsDelayNeitherSmallOnesNorKeepAlives) {

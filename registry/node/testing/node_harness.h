@@ -120,7 +120,9 @@ class NodeHarness {
     for (size_t i = 0; i < size(); ++i) {
       // The next step of a long log is due at once.
       const raft::Raft& raft = nodes_[i].raft();
-      if (raft.commit() == raft.committable()) continue;
+      const bool applies = nodes_[i].state().applied() < raft.commit() &&
+                           nodes_[i].NextDeadline() <= now();
+      if (raft.commit() == raft.committable() && !applies) continue;
       if (raft.commit() > nodes_[i].state().applied()) continue;
       Step(i, raft::Tick{now_});
       moved = true;

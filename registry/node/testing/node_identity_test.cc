@@ -59,17 +59,27 @@ TEST_F(NodeIdentityTest, OnlyRefusedAndQueuedCommandsGetTheHolder) {
   EXPECT_TRUE(Do(other_, add).identities.empty());
 }
 
-TEST_F(NodeIdentityTest, AnEndedSessionIsKnownAsLongAsItsChanges) {
+TEST_F(NodeIdentityTest, AnEndedSessionIsKnownInItsChanges) {
   Do(holder_, EndSession{});
   world_.Run(raft::Millis(100));
   const ReadReply reply =
       Identified(Changes{.registry = "jobs", .after = before_});
   EXPECT_EQ(reply.changes.size(), 2u);
   EXPECT_EQ(reply.identities, expected_);
-  for (int i = 0; i < 5; ++i) {
-    Do(other_, Register{"jobs", std::to_string(i), "v"});
+}
+
+TEST(EndedIdentities, TheOldestAreForgottenAtAnEighthOfTheHistory) {
+  constexpr uint64_t kBytes = 80'000;
+  History history(kHistoryChanges, kRegistriesMax, kBytes);
+  for (uint64_t i = 1; i <= 1'000; ++i) {
+    history.AddEnded({.session = SessionId(i),
+                      .ended = Revision(i),
+                      .identity = {std::string(100, 'm'), "program"}});
+    history.Follow(ChangeLog(), Revision(i));
   }
-  EXPECT_EQ(world_.node(0).history().FindEnded(holder_), nullptr);
+  EXPECT_LE(history.bytes(), kBytes / 8);
+  EXPECT_EQ(history.FindEnded(SessionId(1)), nullptr);
+  EXPECT_NE(history.FindEnded(SessionId(1'000)), nullptr);
 }
 
 // No change would ever displace it from the history.

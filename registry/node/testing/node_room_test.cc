@@ -111,7 +111,8 @@ class RecordMemoryTest : public LittleMemoryTest {
   // More records than fit, all in one turn.
   void SendBurst() {
     for (int key = 0; key < 200; ++key) {
-      world.Ask(leader, Command{session, ++sequence, {}, Put(key, 1'000)});
+      ++sequence;  // acknowledged, so that only the records need memory
+      world.Ask(leader, Command{session, sequence, sequence, Put(key, 1'000)});
     }
   }
   uint64_t Counter(const std::string& name) {
