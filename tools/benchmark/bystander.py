@@ -10,8 +10,19 @@ from benchmark.processes import BenchmarkError, spawn
 from benchmark.settings import Settings
 from benchmark.stats import number
 
-# The ten longest turns in `cost_test --full`. See tools/cost/README.md.
-ROWS = ("end/waiters", "Unregister/large", "Register/burst")
+# The ten longest turns in `cost_test --full`, one for each kind of work.
+ROWS = (
+    "end/waiters",
+    "Unregister/large",
+    "ChangeAccount/large",
+    "Take/large",
+    "flood/keep_alives",
+    "flood/lookups",
+    "flood/status",
+    "ExpireSessions/burst",
+    "CloseSessions/large",
+    "flood/registrations",
+)
 ADMIN_SECRET = b"rr_cost_test_administrator"  # as in tools/cost/world.h
 MEMORY_MIB = 256
 WRITES_PER_SECOND = 200
