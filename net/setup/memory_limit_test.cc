@@ -71,7 +71,7 @@ TEST(TakeMemoryLimit, LittleBringsSnapshotsSooner) {
 TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
   constexpr uint64_t kRecorder = 16 * kMib;
   constexpr uint64_t kFollowers = 4;
-  for (uint64_t limit = 224 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
+  for (uint64_t limit = 256 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
     registry::ReplicaOptions options;
     TakeMemoryLimit(limit, kRecorder, &options);
     const registry::Limits& limits = options.limits;

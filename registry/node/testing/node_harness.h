@@ -120,10 +120,11 @@ class NodeHarness {
     for (size_t i = 0; i < size(); ++i) {
       // The next step of a long log is due at once.
       const raft::Raft& raft = nodes_[i].raft();
-      const bool applies = nodes_[i].state().applied() < raft.commit() &&
-                           nodes_[i].NextDeadline() <= now();
-      if (raft.commit() == raft.committable() && !applies) continue;
-      if (raft.commit() > nodes_[i].state().applied()) continue;
+      if (raft.commit() > nodes_[i].state().applied()) {
+        moved = moved || nodes_[i].NextDeadline() <= now_;
+        continue;
+      }
+      if (raft.commit() == raft.committable()) continue;
       Step(i, raft::Tick{now_});
       moved = true;
     }

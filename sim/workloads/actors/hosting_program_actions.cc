@@ -213,10 +213,10 @@ void HostingProgram::InjectFault() {
   Draws draws(world_->seed, Stream::kOperation, process_, run_.step, 2);
   const HostingOptions& options = context_->options;
   const uint64_t what = draws.Below(1'000);
-  if (what < 4) {
+  if (what < 8) {
     world_->Narrate(process_, "is killed");
     Crash(/*power=*/false, 1 + draws.Exponential(100'000));
-  } else if (what < 10) {
+  } else if (what < 14) {
     world_->Narrate(process_,
                     "is paused, and loses its connections to clients");
     Pause(draws.Between(500'000, 2'500'000));
