@@ -119,7 +119,8 @@ void PatchesDuringBackup(World* world, int size) {
     patches.push_back(std::move(save));
   }
   world->Measure();
-  world->Read(world->Connect(), registry::Backup{});
+  // Its response comes when the snapshot is complete.
+  world->Read(world->Connect(), registry::Backup{}, {.awaited = false});
   world->Do(client, registry::SetHost{"backup has begun"});
   for (auto save = patches.rbegin(); save != patches.rend(); ++save) {
     world->Send(client, *save);
