@@ -14,21 +14,22 @@ using testing::HasSubstr;
 
 // At every limit.
 Load Full() {
+  constexpr uint64_t kReads = registry::WithReserve(registry::kWaitingReadsMax);
   return {.raft = {.uncommitted_bytes = raft::kUncommittedBytesMax},
           .node = {.commands = 20,
-                   .reads = registry::kWaitingReadsMax,
+                   .reads = kReads,
                    .changes = registry::kWaitingChangesMax},
-          .sizes = {.counted_reads = registry::kWaitingReadsMax,
+          .sizes = {.counted_reads = kReads,
                     .complete_soon = 3,
                     .complete_at = raft::Index(103),
                     .lease_checks = 7,
                     .leases_returning = 7,
-                    .links = 29 + registry::kWaitingReadsMax,
-                    .link_connections = 29 + registry::kWaitingReadsMax,
-                    .links_waiting = 29 + registry::kWaitingReadsMax},
+                    .links = 29 + kReads,
+                    .link_connections = 29 + kReads,
+                    .links_waiting = 29 + kReads},
           .sessions = 9,
           .leases = 7,
-          .watchers = registry::kWatchersMax,
+          .watchers = registry::WithReserve(registry::kWatchersMax),
           .history = registry::kHistoryChanges,
           .history_bytes = registry::kHistoryBytes,
           .dropped = 2,
@@ -55,6 +56,9 @@ TEST(LoadTest, EveryLimit) {
       [](Load* load) { ++load->node.changes; },
       [](Load* load) { ++load->watchers; },
       [](Load* load) { ++load->history; },
+      [](Load* load) {
+        load->commit = load->applied + raft::kCommitStepEntries + 1;
+      },
       [](Load* load) { ++load->history_bytes; },
       [](Load* load) { ++load->dropped; },
       [](Load* load) { load->sizes.of_turn = 1; },
