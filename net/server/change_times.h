@@ -32,8 +32,8 @@ class ChangeTimes {
   size_t size() const { return spans_.size(); }
 
  private:
-  // A quiet registry keeps old changes while others go on. A span without a
-  // change is dropped, so the times of so many later changes are kept at least.
+  // An idle registry keeps its oldest change indefinitely, so the spans need
+  // their own limit. The times of changes in discarded spans are unknown.
   static constexpr size_t kSpansMax = 200'000;
   struct Span {
     raft::Index after;

@@ -112,7 +112,7 @@ class Node {
 
   // Whether this turn has the budget for one more request that is not a read or
   // a keep-alive, and whether a command of this size may enter the log soon.
-  // Step takes every request all the same; Intake lets them wait.
+  // Node::Step does not check these limits; Intake queues the excess requests.
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
     return !budget_.limited() ||
