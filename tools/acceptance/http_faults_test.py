@@ -13,7 +13,7 @@ import struct
 import subprocess
 import unittest
 
-import needs
+import skip
 from http_test_cluster import Cluster, until
 
 ME, OTHER = "session=11111111-aaaa", "session=22222222-bbbb"
@@ -27,7 +27,7 @@ def lose_power(link):
     try:
         link.sock.setsockopt(socket.SOL_SOCKET, so_attach_filter, whole)
     except PermissionError:
-        needs.require(False, "the permission to filter a socket")
+        skip.require(False, "the permission to filter a socket")
 
 
 def events(stream):

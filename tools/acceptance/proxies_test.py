@@ -19,7 +19,7 @@ import time
 import unittest
 import uuid
 
-import needs
+import skip
 from http_test_cluster import PATIENCE, Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL, PAGE = sys.argv[1:4]
@@ -65,7 +65,7 @@ class Proxy:
     """`nodes` are the ports that replace the page's addresses."""
 
     def __init__(self, kind, nodes, speedup=1):
-        program = needs.program(kind)
+        program = skip.program(kind)
         (self.port,) = free_ports(1)
         self._folder = tempfile.TemporaryDirectory()
         page = pathlib.Path(PAGE).read_text(encoding="utf-8")

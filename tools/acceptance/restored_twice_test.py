@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-import needs
+import skip
 from authority import Authority
 from http_test_cluster import PATIENCE, Cluster, Node
 
@@ -204,7 +204,7 @@ class RestoredTwiceTest(unittest.TestCase):
         # It ignores the record of the restore, and serves without a check.
         self.restore("21", "--empty")
         self.cluster.configure("2", released=True)
-        self.cluster.start("2", needs.release(RELEASE_1_2))
+        self.cluster.start("2", skip.release(RELEASE_1_2))
         self.write("kept")
         self.join("1", self.assert_yields("1", to="n2"))
 

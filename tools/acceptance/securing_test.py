@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-import needs
+import skip
 from http_test_cluster import Cluster, until
 
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
@@ -84,7 +84,7 @@ class SecuringTest(unittest.TestCase):
         self.assertEqual(int(self.members.ctl(*words, secret=secret)), self.load.added)
 
     def from_release(self, commit):
-        old = needs.release(f"testdata/released/{commit}/registryd")
+        old = skip.release(f"testdata/released/{commit}/registryd")
         members = self.cluster(registryd=old)
         self.begin_load(f"testdata/released/{commit}/registryctl")
         changing = self.keys("member") + "plaintext = peers,clients\n"

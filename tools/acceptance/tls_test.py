@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-import needs
+import skip
 from authority import Authority
 from http_test_cluster import Node, free_ports
 
@@ -211,7 +211,7 @@ class TlsTest(unittest.TestCase):
     def test_relayed_calls_need_the_consent_of_the_server(self):
         self.configure(0, 1, client_tls="member")
         config = self.folder / "n0.conf"
-        needs.release(RELEASED)
+        skip.release(RELEASED)
         subprocess.run([RELEASED, "format", f"--config={config}"], check=True)
         mutual = {"RAREGISTRY_MUTUAL_TLS": "1"}
         for registryd in (RELEASED, REGISTRYD):

@@ -10,7 +10,7 @@ import tempfile
 import time
 import unittest
 
-import needs
+import skip
 
 COMMAND = [sys.executable, "tools/benchmark/__main__.py", "--smoke", *sys.argv[1:]]
 
@@ -54,7 +54,7 @@ class SmokeTest(unittest.TestCase):
         return errors if code else output
 
     def test_every_section_reports_figures(self):
-        needs.program("wrk")
+        skip.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
         self.assertEqual(len(sections), 19)

@@ -43,7 +43,7 @@ def main():
     directory = bazel("info", "execution_root").strip()
     actions = json.loads(
         bazel("aquery", "--config=apart", *options, "--output=jsonproto",
-              'mnemonic("CppCompile", //... + //tools/mutants:met_on_a_cluster_test)')
+              'mnemonic("CppCompile", //... + //tools/mutants:recording_to_scenario_test)')
     ).get("actions", [])
     entries = {}
     for action in actions:

@@ -3,8 +3,8 @@
 import runpy
 import sys
 
-import needs
+import skip
 
-with needs.for_whole_file():
-    needs.release(sys.argv[1])
+with skip.for_whole_file():
+    skip.release(sys.argv[1])
 runpy.run_path("tools/load/beside_release.py", run_name="__main__")

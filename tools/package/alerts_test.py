@@ -2,9 +2,9 @@
 
 import subprocess
 
-import needs
+import skip
 
-with needs.for_whole_file():
-    promtool = needs.program("promtool")
+with skip.for_whole_file():
+    promtool = skip.program("promtool")
 subprocess.check_call([promtool, "check", "rules", "tools/package/debian/alerts.yml"])
 subprocess.check_call([promtool, "test", "rules", "tools/package/alerts_test.yml"])

@@ -21,7 +21,7 @@ import time
 import unittest
 from unittest import mock
 
-import needs
+import skip
 import yaml
 
 MANIFEST, CONTAINERFILE, REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:5])
@@ -364,9 +364,9 @@ class ClusterTest(unittest.TestCase):
 
 if __name__ == "__main__":
     if sys.argv[-1] != "--isolated":
-        with needs.for_whole_file():
-            unshare = needs.namespaces("--net", "--mount")
+        with skip.for_whole_file():
+            unshare = skip.namespaces("--net", "--mount")
             for name in ("ip", "hostname", "mount", "nsenter"):
-                os.environ["PATH"] += ":" + os.path.dirname(needs.program(name))
+                os.environ["PATH"] += ":" + os.path.dirname(skip.program(name))
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--isolated"])
     unittest.main(argv=sys.argv[:1])

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A compiler for four_ways_test.py, whose objects exist already: it compiles what
+# A compiler for consumer_build_test.py, whose objects exist already: it compiles what
 # belongs to the program, and of the library one source, to see that the options for
 # it arrive. All other sources of the library have to find their headers, and give an
 # empty object.

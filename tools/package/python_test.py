@@ -9,7 +9,7 @@ import tempfile
 import unittest
 import zipfile
 
-import needs
+import skip
 import python
 
 (BAZEL_WHEEL,) = pathlib.Path("tools/package").glob("*.whl")
@@ -29,7 +29,7 @@ class BackendTest(unittest.TestCase):
         return subprocess.check_output(command, cwd=self.tree, text=True)
 
     def pip(self, *arguments):
-        needs.require(importlib.util.find_spec("pip"), "pip")
+        skip.require(importlib.util.find_spec("pip"), "pip")
         self.output(*PIP, *arguments)
 
     def check_import(self, path):
@@ -54,7 +54,7 @@ class BackendTest(unittest.TestCase):
         self.check_install(BAZEL_WHEEL.name)
 
     def test_pip_installs_from_a_git_url(self):
-        needs.program("git")
+        skip.program("git")
         git = ("git", "-c", "user.name=test", "-c", "user.email=test@example.org")
         for command in ("init -q", "add .", "commit -m test"):
             self.output(*git, *command.split())

@@ -12,7 +12,7 @@ import sys
 import tempfile
 import unittest
 
-from four_ways_test import free_port
+from consumer_build_test import free_port
 
 # `lose N ...`: the nodes are killed, and their disks are gone.
 BEGIN = """

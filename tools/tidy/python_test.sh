@@ -2,5 +2,5 @@
 # Runs a Python program as a test. (py_test's own start-up asks for a command
 # named `python`, which Debian does not have.)
 set -euo pipefail
-export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$PWD/tools/needs"
+export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$PWD/tools/acceptance/harness"
 exec python3 "$@"

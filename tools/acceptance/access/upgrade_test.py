@@ -13,7 +13,7 @@ import tempfile
 import threading
 import unittest
 
-import needs
+import skip
 import raregistry  # of release 1.2.0; see BUILD.bazel
 from http_test_cluster import PATIENCE, Cluster, until
 
@@ -153,6 +153,6 @@ class UpgradeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    with needs.for_whole_file():
-        needs.release(f"{OLD}/registryd")
+    with skip.for_whole_file():
+        skip.release(f"{OLD}/registryd")
     unittest.main(argv=sys.argv[:1])

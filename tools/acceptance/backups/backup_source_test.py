@@ -8,7 +8,7 @@ import threading
 import types
 import unittest
 
-import needs
+import skip
 from ctl_fixture import REGISTRYD, CtlTest
 from http_test_cluster import PATIENCE
 
@@ -19,7 +19,7 @@ RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
 
 class BackupSourceTest(CtlTest):
     def test_old_releases_are_passed_over_or_named(self):
-        members = self.found(needs.release(RELEASE_1_0), RELEASE_1_1, REGISTRYD)
+        members = self.found(skip.release(RELEASE_1_0), RELEASE_1_1, REGISTRYD)
         self.assert_restores(self.ctl("backup", "-").stdout)
         self.endpoints = members[:2]
         errors = self.ctl("backup", self.folder / "b", code=3).stderr.decode()
@@ -28,7 +28,7 @@ class BackupSourceTest(CtlTest):
         self.assertFalse((self.folder / "b").exists())
 
     def test_release_1_2_takes_a_backup_during_an_upgrade(self):
-        self.found(needs.release(RELEASE_1_1), RELEASE_1_2)
+        self.found(skip.release(RELEASE_1_1), RELEASE_1_2)
         self.assert_restores(self.ctl("backup", "-").stdout)
 
     def test_a_frozen_node_is_passed_over_or_named(self):

@@ -18,7 +18,7 @@ import threading
 import unittest
 from unittest import mock
 
-import needs
+import skip
 from http_test_cluster import PATIENCE, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
@@ -103,7 +103,7 @@ class MixedClusterTest(unittest.TestCase):
             [REGISTRYCTL, "account", "secret", "--offline", "--output=json"]
         )
         cluster = Cluster(
-            needs.release(RELEASED),
+            skip.release(RELEASED),
             REGISTRYCTL,
             f"client_tls = {folder}/member\nclient_certificates = required\n"
             f"admin_secret_sha256 = {json.loads(made)['admin_secret_sha256']}\n",

@@ -15,7 +15,7 @@ import subprocess
 import sys
 
 import jsonschema
-import needs
+import skip
 from http_case import HttpCase, main
 from http_test_cluster import PATIENCE, free_ports, until
 
@@ -93,7 +93,7 @@ class OpenApiTest(HttpCase):
 
     def test_the_document_is_valid_openapi(self):
         file = pathlib.Path(OPENAPI_SCHEMA)
-        if needs.has(file.exists(), "the Debian package openapi-specification"):
+        if skip.has(file.exists(), "the Debian package openapi-specification"):
             schema = json.loads(file.read_text())
             jsonschema.Draft4Validator(schema).validate(self.document)
         text = json.dumps(self.document)

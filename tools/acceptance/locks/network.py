@@ -70,9 +70,9 @@ class Namespaces(Network):
 
         works = os.waitpid(supervisor.fork(attempt), 0)[1] == 0
         if "TEST_TARGET" in os.environ:
-            import needs  # Only tests have this module.
+            import skip  # Only tests have this module.
 
-            needs.has(works, "network namespaces and the program ip, for partitions")
+            skip.has(works, "network namespaces and the program ip, for partitions")
         return works
 
     def add_host(self) -> str:

@@ -18,7 +18,7 @@ import tempfile
 import unittest
 import urllib.request
 
-import needs
+import skip
 from authority import Authority
 from http_test_cluster import free_ports, until
 
@@ -309,7 +309,7 @@ class MemberTest(unittest.TestCase):
         self.ok(self.app(endpoints="127.0.0.1:7200"), "lookup name")
 
     def test_a_late_address_starts_the_node(self):
-        unshare = needs.namespaces("--net")
+        unshare = skip.namespaces("--net")
         app = self.start([*unshare, APP], {"cluster": cluster_of(1, "192.0.2.1")})
         self.ok(app, "member")
         self.assertEqual(app.ask("error"), "not_found")

@@ -18,7 +18,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-import needs
+import skip
 import raregistry
 from http_test_cluster import PATIENCE, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
@@ -300,7 +300,7 @@ sys.stdin.read()
 @unittest.skipIf(os.environ["CLUSTER_VERSION"] == "3", "it needs no second run")
 class TypingTest(unittest.TestCase):
     def setUp(self):
-        needs.program("mypy")
+        skip.program("mypy")
 
     def test_holder_of_a_taken_name_is_not_optional(self):
         source = (

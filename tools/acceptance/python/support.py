@@ -9,7 +9,7 @@ import threading
 import unittest
 from typing import Any, Callable, Optional
 
-import needs
+import skip
 import raregistry
 from http_test_cluster import PATIENCE, Cluster, until
 
@@ -19,7 +19,7 @@ PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
 
 def start_cluster(more: str = "") -> Cluster:
     if "released" in os.environ["REGISTRYD"]:
-        needs.release(os.environ["REGISTRYD"])
+        skip.release(os.environ["REGISTRYD"])
     cluster = Cluster(os.environ["REGISTRYD"], os.environ["REGISTRYCTL"], more)
     # A client of a new cluster would otherwise start below the final cluster version.
     try:

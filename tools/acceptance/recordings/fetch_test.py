@@ -10,7 +10,7 @@ import subprocess
 import unittest
 from unittest import mock
 
-import needs
+import skip
 from http_test_cluster import PATIENCE, until
 from machines import REGISTRYCTL, Machines
 
@@ -146,7 +146,7 @@ class FetchTest(Machines):
     def test_a_node_of_release_1_2(self):
         flags = [f"--data_dir={self.root}/n1", f"--cluster={self.entry(1)}"]
         flags += ["--node=1", "--cluster_token=t"]
-        subprocess.run([needs.release(RELEASE_1_2), "format", *flags], check=True)
+        subprocess.run([skip.release(RELEASE_1_2), "format", *flags], check=True)
         node = self.enterContext(
             subprocess.Popen([RELEASE_1_2, *flags], stdout=subprocess.PIPE)
         )

@@ -10,7 +10,7 @@ import tempfile
 import time
 from typing import Any
 
-import needs
+import skip
 
 CHROMIUM = os.environ.get("CHROMIUM", "chromium")
 PATIENCE = 60
@@ -38,7 +38,7 @@ class Browser:
     """
 
     def __init__(self) -> None:
-        program = needs.program(CHROMIUM)
+        program = skip.program(CHROMIUM)
         self.requests: list[tuple[str, str]] = []
         self.errors: list[str] = []
         self._profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)

@@ -13,7 +13,7 @@ import sys
 import tempfile
 import unittest
 
-import needs
+import skip
 import pack
 
 C_LIBRARY = re.compile(r"lib[cm]\.so\.6|ld-linux[\w-]*\.so\.\d")
@@ -171,7 +171,7 @@ class ArchiveTest(unittest.TestCase):
         (self.work / "openssl.cnf").write_text(UNUSABLE_OPENSSL)
         check = self.node_command(1, "1=127.0.0.1:1/127.0.0.1:2") + ["--check"]
         script = 'mount --bind "$0" /usr/lib/ssl && exec "$@"'
-        run(*needs.namespaces("--mount"), "sh", "-c", script, self.work, *check)
+        run(*skip.namespaces("--mount"), "sh", "-c", script, self.work, *check)
         asked = {"OPENSSL_CONF": str(self.work / "openssl.cnf")}
         refused = subprocess.run(check, env=asked, stderr=subprocess.PIPE, text=True)
         self.assertEqual(refused.returncode, 2)

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-SCRIPT = "import needs\nwith needs.for_whole_file():\n    needs.%s\nprint('ran')"
+SCRIPT = "import skip\nwith skip.for_whole_file():\n    skip.%s\nprint('ran')"
 MISSING = {
     "program('no-such-program')": "needs the program no-such-program",
     "release('/bin/false')": "needs the libraries of Debian 12",

@@ -15,7 +15,7 @@ import tempfile
 import unittest
 
 import install
-import needs
+import skip
 
 PROGRAM = """
 #include <raregistry/client.h>
@@ -170,7 +170,7 @@ class FourWaysTest(unittest.TestCase):
         self.assertNotIn("libraregistry", needed)
 
     def test_debian_package(self):
-        needs.require(os.path.exists(DEB), "a build from Debian's packages")
+        skip.require(os.path.exists(DEB), "a build from Debian's packages")
         root = self.folder / "root"
         self.run_in(self.folder, "dpkg-deb", "-x", DEB, str(root))
         depends = self.run_in(self.folder, "dpkg-deb", "-f", DEB, "Depends")
@@ -193,7 +193,7 @@ class FourWaysTest(unittest.TestCase):
 
     def test_bazel(self):
         """By a git URL, without network, as the page says."""
-        needs.require(os.path.exists(DEB), "a build from Debian's packages")
+        skip.require(os.path.exists(DEB), "a build from Debian's packages")
         real = os.path.realpath("tools/package/install.py")
         root = pathlib.Path(real).parents[2]
         copy = self.folder / "repository"
