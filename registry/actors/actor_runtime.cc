@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/base/digest.h"
-#include "registry/actors/activations.h"
 #include "registry/actors/actor_calls.h"
+#include "registry/actors/actor_hosting.h"
 #include "registry/actors/eviction.h"
 #include "registry/actors/host_entry.h"
 #include "registry/actors/placement.h"
@@ -46,12 +46,12 @@ struct ActorRuntime::Parts {
   void On(const HostActors& settings);
   void On(DrainActors drain);
   void On(DrainAllActors);
-  void On(BatchRun&& run) { activations.OnBatchRun(std::move(run), &env); }
-  void On(StopRun run) { activations.OnStopRun(run.activation); }
+  void On(BatchRun&& run) { hosting.OnBatchRun(std::move(run), &env); }
+  void On(StopRun run) { hosting.OnStopRun(run.activation); }
   void On(ActorRequestReceived&& received);
   void On(ActorLinkEvent&& event);
-  void On(const HandlersSeen& seen) { activations.OnHandlersSeen(seen, &env); }
-  void On(CallerCongested change) { activations.OnCongestion(change, &env); }
+  void On(const HandlersSeen& seen) { hosting.OnHandlersSeen(seen, &env); }
+  void On(CallerCongested change) { hosting.OnCongestion(change, &env); }
 
   void OnHostList(const ClusterResponse& response);
   void AdvanceHosts();
@@ -59,7 +59,7 @@ struct ActorRuntime::Parts {
 
   ActorEnvironment env;
   ActorCalls calls;
-  Activations activations;
+  ActorHosting hosting;
   Eviction eviction;
   std::map<ActorHostId, Hosted> hosts;
   bool lists_changed = false;
@@ -68,13 +68,13 @@ struct ActorRuntime::Parts {
 void ActorRuntime::Parts::On(raft::Tick tick) {
   env.now = std::max(env.now, tick.now);
   calls.OnTick(&env);
-  activations.OnTick(&env);
+  hosting.OnTick(&env);
   AdvanceHosts();
   for (auto& [id, host] : hosts) {
     if (!host.placement.has_value()) continue;
     for (const ActivationId actor :
-         host.placement->OnTick(activations.keys(id), &env)) {
-      activations.Stop(actor, ActorStopReason::kRebalance, &env);
+         host.placement->OnTick(hosting.activations().keys(id), &env)) {
+      hosting.Stop(actor, ActorStopReason::kRebalance, &env);
     }
   }
   eviction.OnTick(&env);
@@ -87,7 +87,7 @@ void ActorRuntime::Parts::On(const ActorSessions& sessions) {
     calls.ForgetLocations(&env);
     env.cluster_version = raft::Version();
   }
-  activations.OnTick(&env);
+  hosting.OnTick(&env);
   AdvanceHosts();
 }
 
@@ -112,13 +112,12 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
     case kConfirm:
     case kConfirmGroup:
     case kVerify:
-      return activations.OnResponse(std::move(response), &env);
     case kVersion:
     case kDue:
     case kTake:
     case kReadDelivery:
     case kEndDelivery:
-      return activations.OnDeliveryResponse(std::move(response), &env);
+      return hosting.OnResponse(std::move(response), &env);
     case kSetUpHost:
       hosts.at(ActorHostId(response.tag.id))
           .entry.OnResponse(response.result, &env);
@@ -132,7 +131,7 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
       }
       [[fallthrough]];
     case kRelease:
-      activations.OnResponse(std::move(response), &env);
+      hosting.OnResponse(std::move(response), &env);
   }
   AdvanceHosts();
 }
@@ -147,18 +146,18 @@ void ActorRuntime::Parts::OnHostList(const ClusterResponse& response) {
     if (!host.placement->OnResponse(response.result, &env)) {
       host.entry.OnEntryMissing();
     } else if (!host.placement->hosts().empty()) {
-      activations.OnHostList(id, host.placement->hosts(),
-                             host.placement->entry(), &env);
+      hosting.OnHostList(id, host.placement->hosts(), host.placement->entry(),
+                         &env);
     }
   }
 }
 
 void ActorRuntime::Parts::On(StartMessage&& start) {
-  if (activations.IsSelfCall(start)) {
+  if (hosting.activations().IsSelfCall(start)) {
     return env.Emit(MessageDone{start.message, Error::kInvalid,
                                 "an actor cannot call itself"});
   }
-  const bool delays_exit = activations.IsDraining(start.from);
+  const bool delays_exit = hosting.activations().IsDraining(start.from);
   calls.Start(std::move(start), &env, delays_exit);
 }
 
@@ -170,7 +169,7 @@ void ActorRuntime::Parts::On(const HostActors& settings) {
   }
   hosts.emplace(settings.host,
                 Hosted{settings, HostEntry(settings), {settings.host}});
-  activations.AddHost(settings);
+  hosting.AddHost(settings);
   AdvanceHosts();
 }
 
@@ -179,7 +178,7 @@ void ActorRuntime::Parts::On(DrainActors drain) {
   if (found == hosts.end()) return;
   found->second.entry.Withdraw();
   found->second.entry.Advance(&env);
-  activations.Drain(drain.host);
+  hosting.Drain(drain.host);
 }
 
 void ActorRuntime::Parts::On(DrainAllActors) {
@@ -193,13 +192,13 @@ void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
       !Differ(request.actor->founding, env.sessions.founding)) {
     ActorHeader& header = *request.actor;
     if (header.activate.empty()) {
-      return activations.OnRequest(received.ticket, request.process,
-                                   std::move(header), std::move(request.text),
-                                   &env);
+      return hosting.OnRequest(received.ticket, request.process,
+                               std::move(header), std::move(request.text),
+                               &env);
     }
     for (const auto& [id, host] : hosts) {
       if (host.entry.process() == request.process && host.entry.IsReady(env)) {
-        return activations.Activate(id, header, received.ticket, &env);
+        return hosting.Activate(id, header, received.ticket, &env);
       }
     }
   }
@@ -221,19 +220,21 @@ ActorHostState ActorRuntime::Parts::StateOf(const Hosted& host) const {
   using enum ActorHostState;
   const ActorHostId id = host.settings.host;
   if (!host.entry.withdrawn()) {
-    return host.entry.IsReady(env) && activations.MayServe(id) ? kAccepting
-                                                               : kWaiting;
+    return host.entry.IsReady(env) && hosting.type(id).condition.MayServe()
+               ? kAccepting
+               : kWaiting;
   }
-  if (!activations.HasStopped(id)) return kDraining;
-  return host.entry.removed() && activations.keys(id).empty() ? kDrained
-                                                              : kStopped;
+  if (!hosting.HasStopped(id)) return kDraining;
+  return host.entry.removed() && hosting.activations().keys(id).empty()
+             ? kDrained
+             : kStopped;
 }
 
 void ActorRuntime::Parts::AdvanceHosts() {
   for (auto next = hosts.begin(); next != hosts.end();) {
     const auto current = next++;
     auto& [id, host] = *current;
-    host.entry.SetHealth(activations.HealthOf(id));
+    host.entry.SetHealth(hosting.type(id).condition.health());
     host.entry.Advance(&env);
     const Pid entry = host.entry.process();
     if (entry !=
@@ -243,10 +244,10 @@ void ActorRuntime::Parts::AdvanceHosts() {
       lists_changed = true;
     }
     ActorHostChanged status{id, StateOf(host)};
-    activations.SetAccepting(id, status.state == ActorHostState::kAccepting);
+    hosting.SetAccepting(id, status.state == ActorHostState::kAccepting);
     if (status.state == ActorHostState::kWaiting) {
       status.why = host.entry.trouble();
-      if (activations.IsOutranked(id)) {
+      if (hosting.type(id).condition.outranked()) {
         status.why = {Error::kInvalid, std::string(kVolatileBesideDurable)};
       }
     }
@@ -254,7 +255,7 @@ void ActorRuntime::Parts::AdvanceHosts() {
     host.reported = status;
     env.Emit(status);
     if (status.state != ActorHostState::kDrained) continue;
-    activations.RemoveHost(id);
+    hosting.RemoveHost(id);
     hosts.erase(current);
   }
   if (!std::exchange(lists_changed, false)) return;
@@ -286,11 +287,11 @@ ActorRuntime::~ActorRuntime() = default;
 void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
   std::visit([this](auto& one) { parts_->On(std::move(one)); }, event);
   parts_->calls.Settle(&parts_->env);
-  parts_->activations.Settle(&parts_->env);
+  parts_->hosting.Settle(&parts_->env);
   const auto changes = [this](const auto& host) {
     return host.second.entry.withdrawn() ||
            host.second.entry.health() !=
-               parts_->activations.HealthOf(host.first);
+               parts_->hosting.type(host.first).condition.health();
   };
   if (std::ranges::any_of(parts_->hosts, changes)) parts_->AdvanceHosts();
   effects->clear();
@@ -299,7 +300,7 @@ void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
 
 raft::Time ActorRuntime::NextDeadline() const {
   raft::Time next = std::min({parts_->calls.NextDeadline(),
-                              parts_->activations.NextDeadline(parts_->env),
+                              parts_->hosting.NextDeadline(parts_->env),
                               parts_->eviction.NextDeadline()});
   for (const auto& [id, host] : parts_->hosts) {
     next = std::min(next, host.entry.NextDeadline());
@@ -316,7 +317,7 @@ const ActorSessions& ActorRuntime::sessions() const {
 std::optional<uint32_t> ActorRuntime::SessionHolding(const std::string& type,
                                                      const std::string& key,
                                                      Revision token) const {
-  return parts_->activations.SessionHolding(type, key, token);
+  return parts_->hosting.activations().SessionHolding(type, key, token);
 }
 
 bool ActorRuntime::hosting() const {
@@ -327,15 +328,15 @@ bool ActorRuntime::calling() const { return parts_->calls.size() > 0; }
 
 std::vector<MethodCounts> ActorRuntime::CountsOf(ActorHostId host) const {
   if (!parts_->hosts.contains(host)) return {};
-  return parts_->activations.CountsOf(host);
+  return parts_->hosting.type(host).load.Counts();
 }
 
 size_t ActorRuntime::objects(uint32_t session) const {
-  return parts_->activations.objects_in(session);
+  return parts_->hosting.objects_in(session);
 }
 
 size_t ActorRuntime::entries() const {
-  return parts_->calls.entries() + parts_->activations.entries() +
+  return parts_->calls.entries() + parts_->hosting.entries() +
          parts_->eviction.size() + parts_->hosts.size();
 }
 

@@ -50,12 +50,12 @@ struct RequestTag {
     kConfirm,
     kConfirmGroup,
     kVerify,
-    kRelease,  // Activations
+    kRelease,  // ActorHosting
     kVersion,
     kDue,
     kTake,
     kReadDelivery,
-    kEndDelivery,  // Activations, for messages
+    kEndDelivery,  // Deliveries
   };
   Purpose purpose = Purpose::kLocate;
   uint64_t id = 0;

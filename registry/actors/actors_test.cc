@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "registry/actors/activations.h"
 #include "registry/actors/actor_calls.h"
+#include "registry/actors/actor_hosting.h"
 #include "registry/actors/batch_execution.h"
 #include "registry/actors/eviction.h"
 #include "registry/actors/host_entry.h"
@@ -25,13 +25,13 @@ class ActorsTest : public testing::Test {
   ActorsTest() {
     env_.sessions.ids = {SessionId(1), SessionId(2), SessionId(3)};
     env_.sessions.valid_until.fill(raft::Time::Never());
-    activations_.OnTick(&env_);
+    hosting_.OnTick(&env_);
   }
 
   template <typename Effect>
   std::vector<Effect> Take() {
     calls_.Settle(&env_);
-    activations_.Settle(&env_);
+    hosting_.Settle(&env_);
     std::vector<Effect> taken;
     for (ActorEffect& effect : std::exchange(env_.effects, {})) {
       if (auto* one = std::get_if<Effect>(&effect)) {
@@ -54,29 +54,29 @@ class ActorsTest : public testing::Test {
   }
 
   void Activate() {
-    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
-    activations_.Activate(ActorHostId(1), {"r"}, {}, &env_);
-    activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
-    activations_.OnResponse(Respond(ReadReply{}), &env_);
+    hosting_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
+    hosting_.Activate(ActorHostId(1), {"r"}, {}, &env_);
+    hosting_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
+    hosting_.OnResponse(Respond(ReadReply{}), &env_);
     Answers();
   }
   void Receive(uint32_t id, uint64_t round, const char* method = "add") {
-    activations_.OnRequest({ConnectionId(1), id}, holder_.pid,
-                           {.method = method,
-                            .timeout = raft::Millis(1'000),
-                            .session = SessionId(9),
-                            .slot = id,
-                            .sequence = Sequence(id),
-                            .round = round},
-                           "", &env_);
+    hosting_.OnRequest({ConnectionId(1), id}, holder_.pid,
+                       {.method = method,
+                        .timeout = raft::Millis(1'000),
+                        .session = SessionId(9),
+                        .slot = id,
+                        .sequence = Sequence(id),
+                        .round = round},
+                       "", &env_);
   }
   RunBatch RunAndSave(CallResult result) {
     RunBatch batch = Take<RunBatch>().at(0);
-    activations_.OnBatchRun(
+    hosting_.OnBatchRun(
         {batch.activation, std::vector<ActorResult>(batch.requests.size()),
          "changed"},
         &env_);
-    activations_.OnResponse(Respond(std::move(result)), &env_);
+    hosting_.OnResponse(Respond(std::move(result)), &env_);
     return batch;
   }
 
@@ -105,7 +105,7 @@ class ActorsTest : public testing::Test {
                              std::string(kActorValue),
                              Revision(7)};
   ActorEnvironment env_;
-  Activations activations_;
+  ActorHosting hosting_;
   ActorCalls calls_;
 };
 
@@ -140,7 +140,7 @@ class ConfirmationTest : public ActorsTest {
  protected:
   ConfirmationTest() {
     env_.cluster_version = CountHeld::kSince;
-    activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
+    hosting_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
   }
 
   static Registration Holder(uint64_t n) {
@@ -150,23 +150,22 @@ class ConfirmationTest : public ActorsTest {
     for (uint64_t n = 1; n <= actors; ++n) {
       std::string key = std::to_string(n);
       key.resize(key_bytes, '.');
-      activations_.Activate(ActorHostId(1), {key}, {}, &env_);
-      activations_.OnResponse(Respond(CommandReply{.current = Holder(n)}),
-                              &env_);
-      activations_.OnResponse(Respond(ReadReply{}), &env_);
+      hosting_.Activate(ActorHostId(1), {key}, {}, &env_);
+      hosting_.OnResponse(Respond(CommandReply{.current = Holder(n)}), &env_);
+      hosting_.OnResponse(Respond(ReadReply{}), &env_);
     }
     Answers();
   }
   // Runs a read in each actor, and returns the requests sent in this turn.
   std::vector<ClusterRequest> Read(uint64_t first, uint64_t last) {
     for (uint64_t n = first; n <= last; ++n) {
-      activations_.OnRequest({ConnectionId(1), n}, Holder(n).pid,
-                             {.method = "get",
-                              .timeout = raft::Millis(1'000),
-                              .session = SessionId(9),
-                              .sequence = Sequence(n)},
-                             "", &env_);
-      activations_.OnBatchRun({Take<RunBatch>().at(0).activation, {{}}}, &env_);
+      hosting_.OnRequest({ConnectionId(1), n}, Holder(n).pid,
+                         {.method = "get",
+                          .timeout = raft::Millis(1'000),
+                          .session = SessionId(9),
+                          .sequence = Sequence(n)},
+                         "", &env_);
+      hosting_.OnBatchRun({Take<RunBatch>().at(0).activation, {{}}}, &env_);
     }
     return Take<ClusterRequest>();
   }
@@ -182,26 +181,25 @@ class ConfirmationTest : public ActorsTest {
 TEST_F(ConfirmationTest, TheFirstReadGoesAtOnceAndTheOthersTogether) {
   Start(4);
   EXPECT_EQ(Read(1, 3).size(), 1U);
-  EXPECT_EQ(activations_.NextDeadline(env_), raft::Time(1));
+  EXPECT_EQ(hosting_.NextDeadline(env_), raft::Time(1));
   const ClusterRequest joint = NextTurn().at(0);
   EXPECT_EQ(*Joint(joint),
             (CountHeld{"rooms",
                        SessionId(3),
                        {{"2...", Revision(102)}, {"3...", Revision(103)}}}));
   EXPECT_TRUE(Read(4, 4).empty());  // It ran after the request was sent.
-  activations_.OnResponse({joint.tag, ReadReply{.count = 2}}, &env_);
+  hosting_.OnResponse({joint.tag, ReadReply{.count = 2}}, &env_);
   EXPECT_EQ(Answers(), (Outcomes{{2, kReplied}, {3, kReplied}}));
 }
 
 TEST_F(ConfirmationTest, OnlyTheActorThatLostItsNameIsRefused) {
   Start(3);
   Read(1, 3);
-  activations_.OnResponse({NextTurn().at(0).tag, ReadReply{.count = 1}}, &env_);
+  hosting_.OnResponse({NextTurn().at(0).tag, ReadReply{.count = 1}}, &env_);
   EXPECT_EQ(Answers(), Outcomes());
   const std::vector<ClusterRequest> lookups = Take<ClusterRequest>();
-  activations_.OnResponse({lookups.at(0).tag, ReadReply{Error::kNotFound}},
-                          &env_);
-  activations_.OnResponse(
+  hosting_.OnResponse({lookups.at(0).tag, ReadReply{Error::kNotFound}}, &env_);
+  hosting_.OnResponse(
       {lookups.at(1).tag, ReadReply{.registrations = {Holder(3)}}}, &env_);
   EXPECT_EQ(Answers(), (Outcomes{{2, kNoProcess}, {3, kReplied}}));
 }
@@ -275,10 +273,10 @@ TEST_F(ActorsTest, OneConflictDropsAllCallsOfAnEndedSession) {
 }
 
 TEST_F(ActorsTest, NameOfARegistrationWithUnknownResultIsReleasedWhenCalled) {
-  activations_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
-  activations_.Activate(ActorHostId(1), {"r"}, {}, &env_);
-  activations_.OnResponse(Respond(Failure{Error::kOutcomeUnknown}), &env_);
-  activations_.OnResponse(Respond(CommandReply{}), &env_);
+  hosting_.AddHost({ActorHostId(1), "rooms", /*durable=*/true});
+  hosting_.Activate(ActorHostId(1), {"r"}, {}, &env_);
+  hosting_.OnResponse(Respond(Failure{Error::kOutcomeUnknown}), &env_);
+  hosting_.OnResponse(Respond(CommandReply{}), &env_);
   Receive(1, 1);
   EXPECT_TRUE(std::get<Operation>(Take<ClusterRequest>().at(0).body) ==
               Operation(EndProcess{holder_.pid.local}));
@@ -288,8 +286,8 @@ TEST_F(ActorsTest, IdleActorMakesRoomInAFullCluster) {
   Activate();
   Receive(1, 1);
   RunAndSave(CommandReply{});
-  activations_.Activate(ActorHostId(1), {"other"}, {}, &env_);
-  activations_.OnResponse(Respond(Failure{Error::kNoSpace}), &env_);
+  hosting_.Activate(ActorHostId(1), {"other"}, {}, &env_);
+  hosting_.OnResponse(Respond(Failure{Error::kNoSpace}), &env_);
   EXPECT_EQ(Take<RunStop>().at(0).key, "r");
 }
 
@@ -384,14 +382,14 @@ TEST_F(ActorsTest, SuspendedCallerReadsItsResponseBeforeItTimesOut) {
 TEST_F(ActorsTest, ActorServesUntilTheDrainReachesIt) {
   Activate();
   for (int i = 0; i < 1'000; ++i) {
-    activations_.Activate(ActorHostId(1), {std::to_string(i)}, {}, &env_);
-    activations_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
-    activations_.OnResponse(Respond(ReadReply{}), &env_);
+    hosting_.Activate(ActorHostId(1), {std::to_string(i)}, {}, &env_);
+    hosting_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
+    hosting_.OnResponse(Respond(ReadReply{}), &env_);
     Answers();
   }
-  activations_.Drain(ActorHostId(1));
+  hosting_.Drain(ActorHostId(1));
   EXPECT_EQ(Take<ClusterRequest>().size(), 48u);
-  EXPECT_FALSE(activations_.HasStopped(ActorHostId(1)));
+  EXPECT_FALSE(hosting_.HasStopped(ActorHostId(1)));
   Receive(1, 1);
   RunAndSave(CommandReply{});
   EXPECT_EQ(Answers(), (Outcomes{{1, kReplied}}));

@@ -1,0 +1,506 @@
+#include "registry/actors/deliveries.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <variant>
+
+namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kUselessOfferPause = raft::Millis(100);
+// Also lets healthy hosts take the actors that a failing host would get.
+constexpr raft::Duration kRefusedTakePause = raft::Millis(1'000);
+constexpr raft::Duration kVersionCheckInterval = raft::Millis(2'000);
+constexpr raft::Duration kThreadWaitMax = raft::Millis(1'000);
+constexpr raft::Duration kDeliverySweep = raft::Millis(100);
+
+// Does not end within a UTF-8 character.
+std::string StoredError(std::string_view text) {
+  size_t size = std::min(text.size(), kMessageErrorBytesMax);
+  while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
+  return std::string(text.substr(0, size));
+}
+
+bool HasFailed(const ActorResult& result) {
+  return !result.ok() && result.status != ActorResult::Status::kSkipped;
+}
+
+}  // namespace
+
+// -------------------------------------------------------------------- taking
+
+void Deliveries::AskForVersion(Env* env) {
+  if (version_check_at_ > env->now) return;
+  version_check_at_ = raft::Time::Never();
+  env->Emit(ClusterRequest{{Env::Purpose::kVersion},
+                           StatusRequest{},
+                           env->now + Env::kRequestTimeout});
+}
+
+void Deliveries::OnVersion(const CallResult& result, Env* env) {
+  version_check_at_ = env->now + kVersionCheckInterval;
+  if (const auto* status = std::get_if<StatusReply>(&result)) {
+    env->cluster_version = std::max(env->cluster_version, status->version);
+  }
+}
+
+// An actor that has begun calls meanwhile keeps the thread for its next turn.
+void Deliveries::Settle(HostedType* type, const Context& context) {
+  Intake& intake = intakes_.at(type->settings.host);
+  while (!intake.waiting.empty() &&
+         intake.threads < type->settings.delivery_threads) {
+    const ActivationId id = intake.waiting.front();
+    intake.waiting.pop_front();
+    Delivery& delivery = deliveries_.at(id);
+    delivery.listed = false;
+    delivery.has_thread = true;
+    ++intake.threads;
+    Start({context.activations.Find(id), type}, context);
+  }
+  if (!intake.asking) AskForWork(*type, &context.env);
+}
+
+void Deliveries::AskForWork(const HostedType& type, Env* env) {
+  const HostActors& settings = type.settings;
+  Intake& intake = intakes_.at(settings.host);
+  const size_t open =
+      intake.open.size() - std::min(intake.open.size(), intake.behind_calls);
+  if (!intake.accepting || intake.ask_at > env->now) return;
+  // A host that takes no messages still needs the version, to send and patch.
+  const bool needs_version =
+      settings.durable && env->options.patch_from_bytes != SIZE_MAX;
+  if (env->cluster_version < kMessagesSince &&
+      (needs_version || settings.delivery_threads > 0)) {
+    intake.ask_at = env->now + kRefusedTakePause;
+    return AskForVersion(env);
+  }
+  if (type.condition.stuck() || intake.threads >= settings.delivery_threads ||
+      open >= kTakenActorsMax) {
+    return;
+  }
+  intake.asking = true;
+  const raft::Duration wait =
+      intake.own_only ? kUselessOfferPause : kChangesWaitMax;
+  env->Read({Env::Purpose::kDue, settings.host.value()},
+            DueActors{settings.type, env->sessions.ids[kHostSession], wait,
+                      static_cast<uint32_t>(kTakenActorsMax - open),
+                      std::exchange(intake.own_only, false)},
+            wait + Env::kRequestTimeout.value());
+}
+
+void Deliveries::PauseTaking(HostedType* type, const CallResult& result,
+                             Env* env) {
+  const Error error = ErrorOf(result);
+  const bool lasts = error == Error::kPermissionDenied ||
+                     error == Error::kNoSpace || error == Error::kNotFound;
+  intakes_.at(type->settings.host).ask_at =
+      env->now + (lasts ? kRefusedTakePause : kUselessOfferPause);
+  if (!lasts) return;
+  type->condition.Report(ActorReport::Kind::kHost, "", "",
+                         "cannot take messages: " + CauseOf(result).detail,
+                         env);
+}
+
+void Deliveries::OnDue(HostedType* type, CallResult* result,
+                       const std::function<bool()>& make_room,
+                       const Context& context) {
+  Intake& intake = intakes_.at(type->settings.host);
+  intake.asking = false;
+  auto* reply = std::get_if<ReadReply>(result);
+  if (reply == nullptr || !reply->messages.has_value()) {
+    return PauseTaking(type, *result, &context.env);
+  }
+  intake.cluster_full = reply->messages->cluster_full;
+  std::vector<DueActor>& offer = reply->messages->due;
+  if (offer.empty() || !intake.accepting || type->condition.stuck()) return;
+  TakeMessages take{type->settings.type};
+  for (DueActor& due : offer) {
+    const ActivationId id = due.interrupted
+                                ? ActivationId()
+                                : PrepareTaking(*type, due, make_room, context);
+    if (id == ActivationId() && !due.interrupted) continue;
+    intake.taking.push_back(id);
+    take.actors.push_back({std::move(due.key), id.value(), due.token});
+  }
+  if (take.actors.empty()) {
+    intake.ask_at = context.env.now + kUselessOfferPause;
+    return;
+  }
+  intake.asking = true;
+  context.env.Write({Env::Purpose::kTake, type->settings.host.value()},
+                    kHostSession, std::move(take));
+}
+
+ActivationId Deliveries::PrepareTaking(const HostedType& type,
+                                       const DueActor& due,
+                                       const std::function<bool()>& make_room,
+                                       const Context& context) {
+  const ActorHostId host = type.settings.host;
+  Activations& activations = context.activations;
+  const Activations::Keys& keys = activations.keys(host);
+  Activation* actor = nullptr;
+  if (const auto found = keys.find(due.key); found != keys.end()) {
+    actor = activations.Find(found->second);
+    if (actor->stop.has_value() || actor->token == Revision()) return {};
+    if (actor->token != due.token) {
+      // Either the offer is outdated, or the actor has lost its name.
+      activations.Verify(*actor, &context.env);
+      return {};
+    }
+    if (actor->pinned) return {};
+  } else if (due.holder.session == context.env.sessions.ids[kHostSession]) {
+    activations.ReleaseOrphan(due.holder, &context.env);
+    return {};
+  } else if (keys.size() >= type.settings.max_active && !make_room()) {
+    intakes_.at(host).own_only = true;
+    return {};
+  } else {
+    actor = activations.Add({.host = host,
+                             .key = due.key,
+                             .phase = Activation::Phase::kRegistering},
+                            &context.env);
+  }
+  activations.Pin(actor, true);
+  deliveries_[actor->id] = {};
+  intakes_.at(host).open.insert(actor->id);
+  return actor->id;
+}
+
+void Deliveries::OnTaken(HostedType* type, const CallResult& result,
+                         const std::function<void(HostedActor, Next)>& then,
+                         const Context& context) {
+  Env* env = &context.env;
+  Intake& intake = intakes_.at(type->settings.host);
+  intake.asking = false;
+  const auto* reply = std::get_if<CommandReply>(&result);
+  const Error error = ErrorOf(result);
+  const bool decided = error == Error::kOk && reply != nullptr;
+  if (!decided) PauseTaking(type, result, env);
+  if (type->condition.health() != HostHealth::kHealthy &&
+      type->condition.has_peers()) {
+    intake.ask_at = env->now + kRefusedTakePause;
+  }
+  const std::vector<ActivationId> ids = std::exchange(intake.taking, {});
+  for (uint32_t i = 0; i < ids.size(); ++i) {
+    Activation* actor = context.activations.Find(ids[i]);
+    if (actor == nullptr) continue;
+    const bool is_new = actor->token == Revision();
+    if (decided &&
+        std::ranges::count(reply->conflicts, i, &CallConflict::index) == 0) {
+      Delivery& delivery = deliveries_.at(actor->id);
+      delivery.stage = Stage::kReading;
+      delivery.since = env->now;
+      env->Read({Env::Purpose::kReadDelivery, actor->id.value()},
+                ListMessages{.registry = type->settings.type,
+                             .range = KeyRange::OfKey(actor->key),
+                             .token = is_new ? reply->revision : actor->token});
+      if (!is_new) continue;
+      context.activations.Begin(actor, reply->session, reply->revision, env);
+      then({actor, type}, Next::kAdvance);
+      continue;
+    }
+    Close(actor, context);
+    if (is_new) {
+      context.activations.OnNotRegistered(actor, error, CallOutcome::kRetry, "",
+                                          env);
+    }
+    if ((is_new || error == Error::kOutcomeUnknown) &&
+        actor->phase != Activation::Phase::kReleasing) {
+      then({actor, type}, Next::kStopAsLost);
+    }
+  }
+}
+
+Deliveries::Next Deliveries::OnRead(HostedActor actor, CallResult* result,
+                                    const Context& context) {
+  Delivery& delivery = deliveries_.at(actor->id);
+  delivery.stage = Stage::kWaiting;
+  auto* reply = std::get_if<ReadReply>(result);
+  if (reply == nullptr || !reply->messages || actor->stop.has_value()) {
+    End(actor, context);
+    return Next::kNothing;
+  }
+  for (ActorMessage& message : reply->messages->messages) {
+    delivery.messages.push_back(
+        std::make_shared<const ActorMessage>(std::move(message)));
+  }
+  Intake& intake = intakes_.at(actor->host);
+  intake.check_at = std::min(intake.check_at, context.env.now + kDeliverySweep);
+  return Next::kAdvance;
+}
+
+// ------------------------------------------------------------------- running
+
+bool Deliveries::Start(HostedActor actor, const Context& context) {
+  if (!IsAt(*actor.activation, Stage::kWaiting)) return false;
+  const BatchStatus& status = context.batches.status(actor->id);
+  if (!status.IsFree(*actor.activation) || actor->stop.has_value() ||
+      (delivered_last_.contains(actor->id) &&
+       context.calls.HasQueued(actor->id) && !status.deferred)) {
+    return false;
+  }
+  Delivery& delivery = deliveries_.at(actor->id);
+  std::erase_if(delivery.messages, [&](const SharedMessage& message) {
+    return message->kind == ActorMessage::Kind::kTimer &&
+           delivery.changed_timers.contains(message->source);
+  });
+  if (delivery.messages.empty() || actor.type->condition.stuck()) {
+    End(actor, context);
+    return false;
+  }
+  Intake& intake = intakes_.at(actor->host);
+  if (!delivery.has_thread) {
+    if (intake.threads >= actor.type->settings.delivery_threads ||
+        !intake.waiting.empty()) {
+      if (!std::exchange(delivery.listed, true)) {
+        intake.waiting.push_back(actor->id);
+      }
+      return false;
+    }
+    delivery.has_thread = true;
+    ++intake.threads;
+  }
+  delivery.stage = Stage::kRunning;
+  delivered_last_.insert(actor->id);
+  const HostLoad& load = actor.type->load;
+  RunBatch run = context.batches.BeginRun(actor, &context.env);
+  for (const SharedMessage& message : delivery.messages) {
+    run.requests.push_back(
+        {.method = message->method,
+         .read_only = load.read_only(load.FindMethod(message->method)),
+         .text = SharedText(message, &message->request),
+         .message = message});
+    if (delivery.singly) break;
+  }
+  context.env.Emit(std::move(run));
+  return true;
+}
+
+void Deliveries::ReturnThread(const Activation& actor) {
+  Delivery& delivery = deliveries_.at(actor.id);
+  Intake& intake = intakes_.at(actor.host);
+  if (std::exchange(delivery.has_thread, false)) --intake.threads;
+  if (std::exchange(delivery.listed, false)) intake.waiting.remove(actor.id);
+}
+
+// A delivery behind a running call stays. Otherwise another host would take an
+// actor whose handler hangs, and could hang too.
+void Deliveries::OnTick(HostedType* type, const Context& context) {
+  const raft::Time now = context.env.now;
+  Intake& intake = intakes_.at(type->settings.host);
+  if (intake.check_at > now) return;
+  intake.behind_calls = 0;
+  intake.check_at =
+      intake.open.empty() ? raft::Time::Never() : now + kDeliverySweep;
+  for (auto next = intake.open.begin(); next != intake.open.end();) {
+    const HostedActor actor{context.activations.Find(*next++), type};
+    Delivery& delivery = deliveries_.at(actor->id);
+    if (delivery.stage != Stage::kWaiting) continue;
+    const BatchStatus& status = context.batches.status(actor->id);
+    if (status.stage == BatchStatus::Stage::kRunning) {
+      if (now - status.last_start < kDeliverySweep) continue;
+      ++intake.behind_calls;
+      delivery.since = now;
+      ReturnThread(*actor.activation);
+    } else if (delivery.listed && now - delivery.since >= kThreadWaitMax) {
+      End(actor, context);
+    } else {
+      Start(actor, context);  // Its calls may have been deferred.
+    }
+  }
+}
+
+raft::Time Deliveries::NextDeadline(raft::Time now) const {
+  raft::Time next = raft::Time::Never();
+  for (const auto& [id, intake] : intakes_) {
+    next = std::min(next, intake.check_at);
+    if (intake.ask_at > now) next = std::min(next, intake.ask_at);
+  }
+  return next;
+}
+
+Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
+                                   const Context& context) {
+  Delivery& delivery = deliveries_.at(actor->id);
+  delivery.stage = Stage::kWaiting;
+  delivery.since = context.env.now;
+  ReturnThread(*actor.activation);
+  const bool has_run = context.batches.EndRun(actor, *run, context.env.now);
+  if (run->broken.has_value()) {
+    Fail(actor, *run->broken, context);
+    return Next::kNothing;
+  }
+  if (!has_run || actor->stop == ActorStopReason::kLost) {
+    End(actor, context);
+    return Next::kAdvance;
+  }
+  delivery.stage = Stage::kSaving;
+  delivery.results = std::move(run->results);
+  context.batches.QueueSave(actor->id, std::move(run->state));
+  return Next::kNothing;
+}
+
+// ---------------------------------------------------------------- committing
+
+MessageChanges Deliveries::ChangesOf(const Activation& actor) const {
+  const Delivery& delivery = deliveries_.at(actor.id);
+  const bool full = intakes_.at(actor.host).cluster_full;
+  MessageChanges changes{.finish =
+                             !delivery.singly || delivery.messages.size() == 1};
+  for (size_t i = 0; i < delivery.results.size(); ++i) {
+    const ActorResult& result = delivery.results[i];
+    const ActorMessageId id = delivery.messages[i]->id;
+    if (HasFailed(result)) {
+      changes.failed.push_back({id, full ? "" : StoredError(result.text)});
+    }
+    if (!result.ok()) continue;
+    changes.done.push_back(id);
+    for (const OutgoingMessage& out : result.outgoing) {
+      changes.outgoing.emplace_back(out).cause = id;
+    }
+  }
+  return changes;
+}
+
+void Deliveries::AddToSave(const Activation& actor, SaveRecord* save) const {
+  if (IsAt(actor, Stage::kSaving)) save->messages = ChangesOf(actor);
+}
+
+void Deliveries::NoteResults(HostedActor actor, const Context& context) {
+  const Delivery& delivery = deliveries_.at(actor->id);
+  HostLoad& load = actor.type->load;
+  const raft::Duration latency =
+      context.env.now - context.batches.status(actor->id).last_start;
+  for (size_t i = 0; i < delivery.results.size(); ++i) {
+    const ActorResult& result = delivery.results[i];
+    if (result.status == ActorResult::Status::kSkipped) continue;
+    const ActorMessage& message = *delivery.messages[i];
+    ActorResult noted{.took = result.took};
+    // Nobody else sees why a message failed.
+    if (HasFailed(result)) {
+      noted.status = ActorResult::Status::kThrew;
+      noted.text = result.text + " (in message " +
+                   std::to_string(message.id.value()) +
+                   ", which will be retried)";
+    }
+    const size_t method = load.FindMethod(message.method);
+    load.NoteQueued(method);
+    load.NoteRun(method, noted);
+    load.NoteEnded(method,
+                   result.ok() ? CallOutcome::kReplied : CallOutcome::kRejected,
+                   latency);
+    actor.type->condition.ReportResult(actor->key, message.method, noted,
+                                       &context.env);
+  }
+}
+
+void Deliveries::OnSaved(HostedActor actor, const Context& context) {
+  if (!actor->pinned) return;
+  Delivery& delivery = deliveries_.at(actor->id);
+  context.calls.AddChangedTimers(actor->id, &delivery.changed_timers);
+  if (delivery.stage != Stage::kSaving) return;
+  NoteResults(actor, context);
+  if (delivery.singly && delivery.messages.size() > 1) {
+    const SharedMessage first = delivery.messages.front();
+    const bool failed = HasFailed(delivery.results.front());
+    AddTimersOf(delivery.results.front(), &delivery.changed_timers);
+    std::erase_if(delivery.messages, [&](const SharedMessage& message) {
+      return message == first || (failed && message->SharesQueueWith(*first));
+    });
+    delivery.results.clear();
+    delivery.stage = Stage::kWaiting;
+    delivery.since = context.env.now;
+    return;
+  }
+  // Another host may have the code, or the dependency, that this one lacks.
+  const bool moves = actor.type->condition.has_peers() &&
+                     std::ranges::none_of(delivery.results, &ActorResult::ok);
+  Close(actor.activation, context);
+  if ((moves || intakes_.at(actor->host).cluster_full) &&
+      !context.calls.HasQueued(actor->id)) {
+    actor->RequestStop(moves ? ActorStopReason::kRebalance
+                             : ActorStopReason::kIdle);
+  }
+}
+
+void Deliveries::OnSaveRefused(HostedActor actor, const CallResult& result,
+                               const Context& context) {
+  if (!IsAt(*actor.activation, Stage::kSaving)) return;
+  Delivery& delivery = deliveries_.at(actor->id);
+  delivery.stage = Stage::kWaiting;
+  if (ErrorOf(result) == Error::kConflict) {
+    return End(actor, context);  // An operator has discarded a message.
+  }
+  if (delivery.results.size() > 1) {
+    delivery.singly = true;
+    delivery.results.clear();
+    return;
+  }
+  delivery.messages.resize(1);
+  Fail(actor, "the host cannot save the result: " + CauseOf(result).detail,
+       context);
+}
+
+// Fails the first message of each queue.
+void Deliveries::Fail(HostedActor actor, const std::string& why,
+                      const Context& context) {
+  Delivery& delivery = deliveries_.at(actor->id);
+  delivery.results.clear();
+  const auto first = delivery.messages.begin();
+  for (auto next = first; next != delivery.messages.end(); ++next) {
+    const bool follows =
+        std::any_of(first, next, [&](const SharedMessage& earlier) {
+          return earlier->SharesQueueWith(**next);
+        });
+    delivery.results.push_back(
+        {follows ? ActorResult::Status::kSkipped : ActorResult::Status::kThrew,
+         why});
+  }
+  NoteResults(actor, context);
+  End(actor, context, ChangesOf(*actor.activation));
+}
+
+// The save leaves the state alone, so it needs no turn of the actor.
+void Deliveries::End(HostedActor actor, const Context& context,
+                     MessageChanges changes) {
+  if (!actor->pinned) return;
+  Env& env = context.env;
+  Delivery& delivery = deliveries_.at(actor->id);
+  const bool save_abandoned =
+      delivery.stage == Stage::kSaving &&
+      context.batches.status(actor->id).IsFree(*actor.activation);
+  if (delivery.stage != Stage::kWaiting && !save_abandoned) return;
+  ReturnThread(*actor.activation);
+  if (actor->session != env.sessions.ids[kHostSession]) {
+    return Close(actor.activation, context);
+  }
+  delivery.stage = Stage::kEnding;
+  changes.finish = true;
+  env.Write({Env::Purpose::kEndDelivery, actor->id.value()}, kHostSession,
+            SaveRecord{.registry = actor.type->settings.type,
+                       .key = actor->key,
+                       .token = actor->token,
+                       .messages = std::move(changes)},
+            env.now + env.options.save_timeout);
+}
+
+// If the delivery may still be open, only the end of the name closes it.
+Deliveries::Next Deliveries::OnEnded(HostedActor actor,
+                                     const CallResult& result,
+                                     const Context& context) {
+  Close(actor.activation, context);
+  return ErrorOf(result) == Error::kOk ||
+                 actor->phase == Activation::Phase::kReleasing
+             ? Next::kNothing
+             : Next::kStopAsLost;
+}
+
+void Deliveries::Close(Activation* actor, const Context& context) {
+  ReturnThread(*actor);
+  deliveries_.erase(actor->id);
+  intakes_.at(actor->host).open.erase(actor->id);
+  context.activations.Pin(actor, false);
+}
+
+}  // namespace raregistry::registry

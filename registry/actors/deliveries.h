@@ -1,0 +1,144 @@
+// Deliveries takes, runs and commits the durable messages of hosted actors. A
+// host asks the leader for actors with due messages, takes them with one
+// command, and reads the messages of each. A message is removed by the save
+// that stores its effect.
+//
+// A delivery that loses its name counts as a crash of its messages. An open
+// delivery therefore pins its activation.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_DELIVERIES_H_
+#define RAREGISTRY_REGISTRY_ACTORS_DELIVERIES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "registry/actors/batches.h"
+#include "registry/actors/call_queues.h"
+
+namespace raregistry::registry {
+
+class Deliveries {
+ public:
+  using Env = ActorEnvironment;
+  // The parts on which deliveries run; valid for one call.
+  struct Context {
+    Activations& activations;
+    CallQueues& calls;
+    Batches& batches;
+    Env& env;
+  };
+  // What the caller must do with the actor.
+  enum class Next : uint8_t { kNothing, kAdvance, kStopAsLost };
+
+  void AddHost(ActorHostId host) { intakes_[host]; }
+  void RemoveHost(ActorHostId host) { intakes_.erase(host); }
+  // Only a host that accepts activations takes messages.
+  void SetAccepting(ActorHostId host, bool accepting) {
+    intakes_.at(host).accepting = accepting;
+  }
+
+  // Taking messages.
+  void AskForVersion(Env* env);
+  void OnVersion(const CallResult& result, Env* env);
+  // Hands out free threads, and asks for more work if the host has room.
+  void Settle(HostedType* type, const Context& context);
+  // `make_room` stops an idle actor, and returns whether it found one.
+  void OnDue(HostedType* type, CallResult* result,
+             const std::function<bool()>& make_room, const Context& context);
+  // Calls `then` for each actor of the command.
+  void OnTaken(HostedType* type, const CallResult& result,
+               const std::function<void(HostedActor, Next)>& then,
+               const Context& context);
+  Next OnRead(HostedActor actor, CallResult* result, const Context& context);
+
+  // Running and committing. Start returns whether a batch has started.
+  bool Start(HostedActor actor, const Context& context);
+  // Calls and deliveries take turns.
+  void NoteCallsStarted(ActivationId id) { delivered_last_.erase(id); }
+  bool IsRunning(const Activation& actor) const {
+    return IsAt(actor, Stage::kRunning);
+  }
+  // Takes the results and the state out of `run`. The caller handles an actor
+  // that is broken.
+  Next OnRun(HostedActor actor, BatchRun* run, const Context& context);
+  // Each of these three is called for every save, also for one of calls.
+  void AddToSave(const Activation& actor, SaveRecord* save) const;
+  void OnSaved(HostedActor actor, const Context& context);
+  void OnSaveRefused(HostedActor actor, const CallResult& result,
+                     const Context& context);
+
+  // Returns the actor's messages, if it has any, without penalty. A delivery
+  // that awaits a response or a handler is ended when that arrives.
+  void End(HostedActor actor, const Context& context,
+           MessageChanges changes = {});
+  Next OnEnded(HostedActor actor, const CallResult& result,
+               const Context& context);
+  void Remove(ActivationId id) { delivered_last_.erase(id); }
+
+  void OnTick(HostedType* type, const Context& context);
+  raft::Time NextDeadline(raft::Time now) const;
+  size_t entries() const { return deliveries_.size() + delivered_last_.size(); }
+
+ private:
+  // How a host gets deliveries. It has one Due or Take outstanding at most.
+  struct Intake {
+    bool accepting = false;
+    bool asking = false;
+    bool own_only = false;  // it had no room for an actor of the last offer
+    bool cluster_full = false;
+    raft::Time ask_at;
+    std::vector<ActivationId> taking;  // as in the Take; 0: only closes
+    std::set<ActivationId> open;       // the actors that have a delivery
+    size_t behind_calls = 0;           // of those, at the last check
+    size_t threads = 0;                // that deliveries use or have reserved
+    std::list<ActivationId> waiting;   // for a thread
+    raft::Time check_at = raft::Time::Never();
+  };
+  enum class Stage : uint8_t {
+    kTaking,
+    kReading,
+    kWaiting,  // for its turn and a thread
+    kRunning,
+    kSaving,
+    kEnding,  // it returns the messages that have not run
+  };
+  struct Delivery {
+    Stage stage = Stage::kTaking;
+    raft::Time since;
+    bool has_thread = false;
+    bool listed = false;  // in Intake::waiting
+    bool singly = false;  // the cluster has refused a batch of it
+    std::vector<SharedMessage> messages;   // that are still taken
+    std::set<std::string> changed_timers;  // by calls
+    std::vector<ActorResult> results;      // of the first messages
+  };
+
+  bool IsAt(const Activation& actor, Stage stage) const {
+    return actor.pinned && deliveries_.at(actor.id).stage == stage;
+  }
+  void AskForWork(const HostedType& type, Env* env);
+  void PauseTaking(HostedType* type, const CallResult& result, Env* env);
+  // Returns 0 if the host cannot take the actor now.
+  ActivationId PrepareTaking(const HostedType& type, const DueActor& due,
+                             const std::function<bool()>& make_room,
+                             const Context& context);
+  void ReturnThread(const Activation& actor);
+  MessageChanges ChangesOf(const Activation& actor) const;
+  void NoteResults(HostedActor actor, const Context& context);
+  void Fail(HostedActor actor, const std::string& why, const Context& context);
+  void Close(Activation* actor, const Context& context);
+
+  std::map<ActorHostId, Intake> intakes_;
+  std::map<ActivationId, Delivery> deliveries_;
+  std::set<ActivationId> delivered_last_;  // their last batch was of messages
+  raft::Time version_check_at_;            // Never while one is outstanding
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_DELIVERIES_H_

@@ -1,0 +1,75 @@
+#include "registry/actors/host_load.h"
+
+#include <algorithm>
+#include <set>
+
+namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kBatchTimeMax = raft::Millis(500);
+
+}  // namespace
+
+HostLoad::HostLoad(const HostActors& settings) {
+  std::set<std::string> names(settings.methods.begin(), settings.methods.end());
+  names.insert(settings.reads.begin(), settings.reads.end());
+  names.insert("");
+  for (const std::string& name : names) {
+    methods_.push_back({{name}, std::ranges::count(settings.reads, name) > 0});
+  }
+}
+
+size_t HostLoad::FindMethod(const std::string& name) const {
+  const auto found = std::ranges::partition_point(
+      methods_, [&](const Method& one) { return one.counts.method < name; });
+  return found != methods_.end() && found->counts.method == name
+             ? found - methods_.begin()
+             : kUnknownMethod;
+}
+
+std::vector<MethodCounts> HostLoad::Counts() const {
+  std::vector<MethodCounts> counts;
+  counts.reserve(methods_.size());
+  for (const Method& method : methods_) counts.push_back(method.counts);
+  return counts;
+}
+
+void HostLoad::NoteRun(size_t method, const ActorResult& result) {
+  methods_[method].counts.handler_us += result.took.value();
+  if (result.status != ActorResult::Status::kNotRun) {
+    methods_[method].times.Add(result.took);
+  }
+}
+
+// A request that returns to its caller will arrive again, here or elsewhere.
+void HostLoad::NoteEnded(size_t method, CallOutcome outcome,
+                         raft::Duration latency) {
+  MethodCounts& counts = methods_[method].counts;
+  --counts.queued;
+  if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
+    return;
+  }
+  if (outcome == CallOutcome::kFull) {
+    ++counts.refused;
+    return;
+  }
+  ++(outcome == CallOutcome::kReplied ? counts.succeeded : counts.failed);
+  const int64_t us = latency.value();
+  counts.latency_us += us;
+  ++counts.latencies[std::ranges::lower_bound(kActorLatencyBoundsUs, us) -
+                     kActorLatencyBoundsUs.begin()];
+}
+
+raft::Time HostLoad::LatestStart(size_t method, raft::Time arrived,
+                                 raft::Time deadline, raft::Time now) const {
+  return times(method).LatestStart(arrived, deadline, now < overloaded_until_,
+                                   commit_time());
+}
+
+// Commits should take at most a tenth of a busy actor's time.
+raft::Duration HostLoad::BatchTime() const {
+  return std::clamp(raft::Duration(10 * commit_time().value()), kBatchTime,
+                    kBatchTimeMax);
+}
+
+}  // namespace raregistry::registry

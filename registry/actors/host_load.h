@@ -1,0 +1,58 @@
+// HostLoad counts and times the calls of one host, and derives from that how
+// long a call may wait.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_HOST_LOAD_H_
+#define RAREGISTRY_REGISTRY_ACTORS_HOST_LOAD_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "registry/actors/actors_io.h"
+#include "registry/calls/run_times.h"
+
+namespace raregistry::registry {
+
+class HostLoad {
+ public:
+  // The number of every method that the host lacks.
+  static constexpr size_t kUnknownMethod = 0;
+
+  explicit HostLoad(const HostActors& settings);
+
+  // Returns the number by which the other functions know the method.
+  size_t FindMethod(const std::string& name) const;
+  bool read_only(size_t method) const { return methods_[method].read_only; }
+  const RunTimes& times(size_t method) const { return methods_[method].times; }
+  raft::Duration commit_time() const { return commits_.usual(); }
+  std::vector<MethodCounts> Counts() const;
+
+  void NoteQueued(size_t method) { ++methods_[method].counts.queued; }
+  // Counts a call that was refused before it was queued.
+  void NoteRefused(size_t method) { ++methods_[method].counts.refused; }
+  void NoteRun(size_t method, const ActorResult& result);
+  // Follows every NoteQueued.
+  void NoteEnded(size_t method, CallOutcome outcome, raft::Duration latency);
+  void NoteCommit(raft::Duration took) { commits_.Add(took); }
+  // Calls were late for lack of a thread.
+  void NoteOverload(raft::Time until) { overloaded_until_ = until; }
+
+  raft::Time LatestStart(size_t method, raft::Time arrived, raft::Time deadline,
+                         raft::Time now) const;
+  // How long a batch may keep starting handlers, unless a deadline is nearer.
+  raft::Duration BatchTime() const;
+
+ private:
+  struct Method {
+    MethodCounts counts;
+    bool read_only = false;
+    RunTimes times;
+  };
+
+  std::vector<Method> methods_;  // sorted by name
+  RunTimes commits_;
+  raft::Time overloaded_until_;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_HOST_LOAD_H_
