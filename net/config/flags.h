@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/base/types.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::net {
 

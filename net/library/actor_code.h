@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include "net/library/answer.h"
 #include "net/library/held_state.h"
+#include "net/library/result.h"
 #include "registry/actors/actors_io.h"
 #include "registry/actors/batch_execution.h"
 

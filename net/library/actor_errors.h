@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "net/library/answer.h"
+#include "net/library/result.h"
 #include "registry/actors/actors_io.h"
 
 namespace raregistry {

@@ -18,10 +18,10 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
-#include "net/library/answer.h"
 #include "net/library/held_state.h"
 #include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/library/view_state.h"
 #include "net/library/worker.h"

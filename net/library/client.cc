@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "net/library/answer.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
 #include "net/library/print.h"
+#include "net/library/result.h"
 #include "net/library/settings.h"
 #include "net/runtime/event_loop.h"
 

@@ -19,12 +19,12 @@
 #include <thread>
 #include <vector>
 
-#include "net/library/answer.h"
 #include "net/library/background.h"
 #include "net/library/held_state.h"
 #include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
 #include "net/library/memory_cluster.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/library/settings.h"
 #include "net/library/threads.h"

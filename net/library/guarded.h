@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "net/library/answer.h"
+#include "net/library/result.h"
 
 namespace raregistry {
 inline namespace v1 {

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <utility>
 
-#include "net/library/answer.h"
 #include "net/library/condition.h"
+#include "net/library/result.h"
 
 namespace raregistry {
 inline namespace v1 {

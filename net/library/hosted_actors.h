@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "net/library/actor_code.h"
-#include "net/library/answer.h"
 #include "net/library/condition.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/library/threads.h"
 #include "registry/actors/actors_io.h"

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/library/answer.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "registry/calls/calls_receiver.h"
 #include "registry/calls/mailbox.h"

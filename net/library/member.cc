@@ -11,11 +11,11 @@
 #include <thread>
 #include <utility>
 
-#include "net/library/answer.h"
 #include "net/library/endpoints.h"
 #include "net/library/member_log.h"
 #include "net/library/memory_cluster.h"
 #include "net/library/protobuf_check.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/library/settings.h"
 #include "net/library/worker.h"

@@ -8,10 +8,10 @@
 #include <utility>
 #include <variant>
 
-#include "net/library/answer.h"
 #include "net/library/core.h"
 #include "net/library/detail_text.h"
 #include "net/library/handles.h"
+#include "net/library/result.h"
 #include "net/library/settings.h"
 
 namespace raregistry {

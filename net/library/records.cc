@@ -7,9 +7,9 @@
 #include <utility>
 #include <variant>
 
-#include "net/library/answer.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
+#include "net/library/result.h"
 
 namespace raregistry {
 inline namespace v1 {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "net/library/answer.h"
+#include "net/library/result.h"
 #include "net/tls/call_policy.h"
 #include "raft/base/types.h"
 #include "registry/client/client.h"

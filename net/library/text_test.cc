@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "net/library/answer.h"
 #include "net/library/detail_text.h"
 #include "net/library/print.h"
+#include "net/library/result.h"
 #include "net/library/settings.h"
 #include "registry/protocol/accounts.h"
 

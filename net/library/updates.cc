@@ -10,9 +10,9 @@
 #include <utility>
 #include <variant>
 
-#include "net/library/answer.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
+#include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/runtime/event_loop.h"
 #include "registry/names/atomic_update.h"

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "net/library/answer.h"
 #include "net/library/condition.h"
+#include "net/library/result.h"
 #include "raft/base/types.h"
 #include "registry/client/view.h"
 

@@ -20,7 +20,7 @@
 #include "net/server/server.h"
 #include "net/setup/data_directory.h"
 #include "net/setup/enrollment.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/setup/new_directory.h"
 #include "net/setup/server_options.h"
 

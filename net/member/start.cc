@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "net/config/cluster_list.h"
 #include "net/config/development.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "raft/founding/enrollment.h"
 
 namespace raregistry::net {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "net/server/posix_vfs.h"
 #include "net/setup/command_text.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/setup/new_directory.h"
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/relabel.h"

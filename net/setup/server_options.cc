@@ -7,7 +7,7 @@
 
 #include "net/runtime/address.h"
 #include "net/setup/enrollment.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/setup/memory_limit.h"
 
 namespace raregistry::net {

@@ -16,7 +16,7 @@
 #include "gtest/gtest.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/storage.h"
-#include "raft/testing/needs.h"
+#include "raft/testing/skip.h"
 
 namespace raregistry::raft::storage {
 

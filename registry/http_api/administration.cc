@@ -5,8 +5,8 @@
 #include "registry/protocol/members.h"
 #include "registry/text/address.h"
 #include "registry/text/members.h"
+#include "registry/text/parse.h"
 #include "registry/text/results.h"
-#include "registry/text/words.h"
 
 namespace raregistry::registry {
 namespace {

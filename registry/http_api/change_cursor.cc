@@ -1,7 +1,7 @@
 #include "registry/http_api/change_cursor.h"
 
 #include "absl/strings/str_cat.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::registry {
 

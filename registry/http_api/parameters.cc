@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::registry {
 

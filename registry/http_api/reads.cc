@@ -17,7 +17,7 @@
 #include "registry/http_api/message_exchanges.h"
 #include "registry/http_api/parameters.h"
 #include "registry/http_api/record_exchanges.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::registry {
 namespace {

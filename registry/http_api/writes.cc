@@ -15,7 +15,7 @@
 #include "registry/http_api/registration.h"
 #include "registry/http_api/value_update.h"
 #include "registry/text/json.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::registry {
 namespace {

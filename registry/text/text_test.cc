@@ -7,7 +7,7 @@
 #include "registry/text/json.h"
 #include "registry/text/members.h"
 #include "registry/text/message_text.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::registry {
 namespace {

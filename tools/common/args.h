@@ -3,7 +3,7 @@
 #define RAREGISTRY_TOOLS_COMMON_ARGS_H_
 
 #include "net/config/flags.h"
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::tools {
 

@@ -11,7 +11,7 @@
 #include "absl/strings/strip.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "raft/testing/needs.h"
+#include "raft/testing/skip.h"
 #include "tools/ctl/shell_lines.h"
 
 namespace raregistry::tools {

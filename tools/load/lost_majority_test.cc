@@ -14,7 +14,7 @@
 #include "net/server/posix_vfs.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/wal_recovery.h"
-#include "raft/testing/needs.h"
+#include "raft/testing/skip.h"
 #include "registry/state/state_machine.h"
 #include "tools/common/local_cluster.h"
 #include "tools/load/judged_load.h"

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "raft/base/version.h"
-#include "raft/testing/needs.h"
+#include "raft/testing/skip.h"
 #include "tools/load/rolling_upgrade.h"
 
 namespace raregistry::tools {

@@ -43,7 +43,7 @@
 #include "net/server/shared_memory.h"
 #include "net/setup/data_directory.h"
 #include "net/setup/enrollment.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/setup/memory_limit.h"
 #include "net/setup/new_directory.h"
 #include "net/setup/server_options.h"

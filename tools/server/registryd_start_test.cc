@@ -19,7 +19,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/base/version.h"
-#include "raft/testing/needs.h"
+#include "raft/testing/skip.h"
 #include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "net/client.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/tls/probe.h"
 #include "registry/protocol/members.h"
 #include "registry/recovery/lease_wait.h"

@@ -22,7 +22,7 @@
 #include "absl/strings/str_format.h"
 #include "net/server/posix_vfs.h"
 #include "net/setup/data_directory.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "registry/protocol/members.h"
 #include "registry/recovery/survivor.h"
 #include "tools/server/disk/new_cluster.h"

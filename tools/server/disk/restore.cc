@@ -17,7 +17,7 @@
 #include "absl/strings/str_format.h"
 #include "net/server/posix_vfs.h"
 #include "net/setup/data_directory.h"
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 #include "net/setup/new_directory.h"
 #include "raft/io/membership.h"
 #include "raft/storage/format/identity.h"

@@ -1,4 +1,4 @@
-#include "registry/text/words.h"
+#include "registry/text/parse.h"
 
 #include <algorithm>
 #include <charconv>

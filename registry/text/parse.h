@@ -1,7 +1,7 @@
 // Parses values that users type on a command line or in a URL, and suggests
 // corrections for misspelled words.
-#ifndef RAREGISTRY_REGISTRY_TEXT_WORDS_H_
-#define RAREGISTRY_REGISTRY_TEXT_WORDS_H_
+#ifndef RAREGISTRY_REGISTRY_TEXT_PARSE_H_
+#define RAREGISTRY_REGISTRY_TEXT_PARSE_H_
 
 #include <cstdint>
 #include <optional>
@@ -33,4 +33,4 @@ std::optional<Pid> ParsePid(std::string_view text);
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_TEXT_WORDS_H_
+#endif  // RAREGISTRY_REGISTRY_TEXT_PARSE_H_

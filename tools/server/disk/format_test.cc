@@ -23,9 +23,9 @@ using Lines = std::vector<std::string>;
 
 constexpr raft::Duration kPatience = raft::Millis(20'000);
 
-class FirstStepsTest : public testing::Test {
+class FormatTest : public testing::Test {
  protected:
-  FirstStepsTest() {
+  FormatTest() {
     const std::string bin = folder_.path() + "/bin";
     std::filesystem::create_directory(bin);
     for (const char* program : {"registryd", "registryctl"}) {
@@ -36,7 +36,7 @@ class FirstStepsTest : public testing::Test {
     setenv("PATH", absl::StrCat(bin, ":", getenv("PATH")).c_str(), 1);
     std::filesystem::current_path(folder_.path());
   }
-  ~FirstStepsTest() override { std::filesystem::current_path(start_); }
+  ~FormatTest() override { std::filesystem::current_path(start_); }
 
   // Its log is part of its output.
   static std::unique_ptr<ChildProcess> Shell(const std::string& line) {
@@ -136,7 +136,7 @@ class FirstStepsTest : public testing::Test {
   std::unique_ptr<ChildProcess> nodes_[4];
 };
 
-TEST_F(FirstStepsTest, AFirstStart) {
+TEST_F(FormatTest, AFirstStart) {
   for (const int node : {1, 2, 3}) {
     const Ran ran = Run("registryd" + Flags(node, {1, 2, 3}));
     EXPECT_EQ(ran.code, 3);
@@ -149,7 +149,7 @@ TEST_F(FirstStepsTest, AFirstStart) {
   ExpectKept("a");
 }
 
-TEST_F(FirstStepsTest, ALostDisk) {
+TEST_F(FormatTest, ALostDisk) {
   FoundThree();
   Register("a");
   Stop(2);
@@ -167,7 +167,7 @@ TEST_F(FirstStepsTest, ALostDisk) {
 // The operator took the first of the two cases, which was the wrong one.
 //   n1 and n2 acknowledge a name while n3 is down; both die, n2 loses its disk
 //   n2 is formatted as before, and n3 comes back: they must not elect a leader
-TEST_F(FirstStepsTest, ALostDiskTakenForAFirstStart) {
+TEST_F(FormatTest, ALostDiskTakenForAFirstStart) {
   FoundThree();
   Register("a");
   Stop(3);
@@ -187,7 +187,7 @@ TEST_F(FirstStepsTest, ALostDiskTakenForAFirstStart) {
   ExpectKept("late");
 }
 
-TEST_F(FirstStepsTest, NodesThatWereNotToldToJoin) {
+TEST_F(FormatTest, NodesThatWereNotToldToJoin) {
   Format(1, {1});
   Start(1, {1});
   Register("a");
@@ -209,7 +209,7 @@ TEST_F(FirstStepsTest, NodesThatWereNotToldToJoin) {
 // The one member that is left is n3.2, which the others know as n3. Neither
 // they nor an operator who tells them to do without n3 may found a second
 // cluster.
-TEST_F(FirstStepsTest, BesideASurvivorThatCameBackBefore) {
+TEST_F(FormatTest, BesideASurvivorThatCameBackBefore) {
   FoundThree();
   Register("a");
   Stop(3);
@@ -237,7 +237,7 @@ TEST_F(FirstStepsTest, BesideASurvivorThatCameBackBefore) {
   ExpectKept("a");
 }
 
-TEST_F(FirstStepsTest, WhereNoMajorityOfTheDisksIsLeftItSaysSo) {
+TEST_F(FormatTest, WhereNoMajorityOfTheDisksIsLeftItSaysSo) {
   FoundThree();
   Register("a");
   for (const int node : {1, 2, 3}) Stop(node);

@@ -2,8 +2,8 @@
 // join, for example because its directory is missing or is not the one that the
 // cluster knows. The explanations contain commands that an operator can paste
 // unchanged.
-#ifndef RAREGISTRY_NET_SETUP_FIRST_STEPS_H_
-#define RAREGISTRY_NET_SETUP_FIRST_STEPS_H_
+#ifndef RAREGISTRY_NET_SETUP_FORMAT_H_
+#define RAREGISTRY_NET_SETUP_FORMAT_H_
 
 #include <cstdint>
 #include <functional>
@@ -83,4 +83,4 @@ std::string Explain(const registry::RefusedPeer& refused);
 
 }  // namespace raregistry::net
 
-#endif  // RAREGISTRY_NET_SETUP_FIRST_STEPS_H_
+#endif  // RAREGISTRY_NET_SETUP_FORMAT_H_

@@ -1,4 +1,4 @@
-#include "net/library/answer.h"
+#include "net/library/result.h"
 
 #include <optional>
 #include <utility>

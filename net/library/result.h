@@ -1,7 +1,7 @@
 // Answer is the internal form of every result that the library returns to a
 // program. The functions here build results and their error messages.
-#ifndef RAREGISTRY_NET_LIBRARY_ANSWER_H_
-#define RAREGISTRY_NET_LIBRARY_ANSWER_H_
+#ifndef RAREGISTRY_NET_LIBRARY_RESULT_H_
+#define RAREGISTRY_NET_LIBRARY_RESULT_H_
 
 #include <raregistry/client.h>
 
@@ -129,4 +129,4 @@ Answer CheckMessage(const NameText& name, std::string_view text);
 }  // namespace v1
 }  // namespace raregistry
 
-#endif  // RAREGISTRY_NET_LIBRARY_ANSWER_H_
+#endif  // RAREGISTRY_NET_LIBRARY_RESULT_H_

@@ -1,4 +1,4 @@
-#include "net/setup/first_steps.h"
+#include "net/setup/format.h"
 
 #include <string>
 

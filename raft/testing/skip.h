@@ -1,6 +1,7 @@
-// Skips a test that this machine cannot run, like tools/needs/needs.py.
-#ifndef RAREGISTRY_RAFT_TESTING_NEEDS_H_
-#define RAREGISTRY_RAFT_TESTING_NEEDS_H_
+// Skips a test that this machine cannot run. The counterpart for Python tests
+// is tools/acceptance/harness/skip.py.
+#ifndef RAREGISTRY_RAFT_TESTING_SKIP_H_
+#define RAREGISTRY_RAFT_TESTING_SKIP_H_
 
 #include <cstdlib>
 #include <string>
@@ -22,4 +23,4 @@
       std::system((std::string(program) + " --help >/dev/null").c_str()) == 0, \
       "the libraries of Debian 12, to run an earlier release")
 
-#endif  // RAREGISTRY_RAFT_TESTING_NEEDS_H_
+#endif  // RAREGISTRY_RAFT_TESTING_SKIP_H_
