@@ -9,7 +9,7 @@
 #include "gtest/gtest.h"
 #include "net/client.h"
 
-// A program's own names go on living beside the library's in its old spaces.
+// A program can still declare its own names in the library's old namespaces.
 namespace net {
 struct OfTheProgram {};
 }  // namespace net

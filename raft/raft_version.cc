@@ -7,13 +7,14 @@
 
 namespace raregistry::raft {
 
-// A member whose log needs more than `from` understands counts none of its
-// answers, and asks it nothing (the host withholds that: Withheld). Otherwise:
-//   n1 appends the version; n2 and n3 go back to the older release
-//   they answer n1's heartbeats, and never follow: n1 leads for ever, and
-//   commits nothing
-// Its own questions are answered, so that the others can elect one of them:
-// then the entry that they do not know is overwritten.
+// If this member's log needs a newer version than the sender understands, the
+// member ignores the sender's responses, and the host withholds its requests to
+// the sender (see Withheld). Otherwise:
+//   1. n1 appends the new version, and n2 and n3 are downgraded.
+//   2. They respond to n1's heartbeats, but never accept the entry. n1 leads
+//      forever and commits nothing.
+// The member still responds to the sender's requests, so that the older members
+// can elect a leader among themselves, which overwrites the unknown entry.
 bool Raft::Counts(const Receive& receive) const {
   if (receive.versions.understands >= needs()) return true;
   return !IsAnswer(receive.message) &&
@@ -50,9 +51,9 @@ void Raft::On(const PeerUnenrolled& found) {
   }
 }
 
-// The newest that every member, learners too, follows, as it has told this
-// leader: by an answer in this term, over a connection whose hello said so, or
-// by PeerUnenrolled.
+// The newest version that all members support, including learners. The leader
+// learns a member's version from a response in this term, over a connection
+// whose hello stated the version, or from PeerUnenrolled.
 Version Raft::VersionOfAll() const {
   Version all = std::min(config_.versions.understands, config_.versions.allows);
   for (const Peer& peer : peers_) {

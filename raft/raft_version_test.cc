@@ -80,8 +80,9 @@ TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
                                       {N(3), {Version(0), Version(0)}}}));
 }
 
-// The leader ignores the answer of n3, which cannot follow version 2. It must
-// not go on to 3: n3 may come back with the release of version 2.
+// The leader ignores the response of n3, which does not support version 2. The
+// leader must not advance to version 3, because n3 may return with a release
+// that supports only version 2.
 TEST_F(LeaderTest, WaitsForWhoWentBackBehindTheVersion) {
   constexpr Versions kSecond = {Version(2), Version(2)};
   LeadWith(kSecond, kNew);

@@ -135,7 +135,7 @@ TEST_F(ConfigFileTest, WhatCannotBeReadIsNamed) {
   EXPECT_THAT(said("/dev/zero"), HasSubstr("too large"));
 }
 
-// The quotes were part of the cluster's identity, and of the folder's name.
+// The quotes were part of the cluster's identity, and of the directory's name.
 TEST_F(ConfigFileTest, ADirectoryThatWasFormattedWithTheQuotesGoesOn) {
   const std::string literal = folder_ + "/n1 # first";
   const std::string text = "data_dir = " + literal +

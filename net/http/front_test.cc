@@ -1,5 +1,5 @@
-// The front on real sockets, when everybody comes at once. No cluster is behind
-// it.
+// Tests the HTTP front end on real sockets, with many simultaneous clients and
+// without a cluster.
 #include "net/http/front.h"
 
 #include <array>

@@ -123,7 +123,8 @@ TEST_F(SelfViewTest, SaysEachReasonForWhichItIsNotReady) {
   EXPECT_EQ(Ready(figures), "not_a_member");
 }
 
-// An alert tells these; to take the member out of service would help nobody.
+// Alerts report these conditions. Taking the member out of service would not
+// help.
 TEST_F(SelfViewTest, StaysReadyWhileItCanServe) {
   NodeMetrics figures = Well();
   figures.status.counters.pop_back();

@@ -1,4 +1,5 @@
-// A registration tells who holds it, and the revision of its last change.
+// Tests that a registration reports its holder and the revision of its last
+// change.
 #include <raregistry/client.h>
 #include <unistd.h>
 

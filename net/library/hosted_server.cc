@@ -183,7 +183,7 @@ void HostedServer::Start(const Step& step) {
                 copy_threw_);
   }
   if (step.replaces && !function_.on_stop) {
-    // Released programs may treat every report as a name that is lost for good.
+    // Released programs may treat every report as the permanent loss of a name.
     Answer notice = ServerWasReplaced(name_);
     notice.bypasses_report = function_.is_plain;
     owner_.report(notice);

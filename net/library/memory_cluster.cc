@@ -82,7 +82,7 @@ absl::Status MemoryCluster::Impl::Start() {
   options.data_dir = kFolder;
   options.self = self;
   options.cluster = raft::ClusterId(1);
-  // Nobody else votes, and no disk is slow.
+  // The timeouts can be short, because there is no other voter and no disk.
   options.heartbeat = raft::Millis(10);
   options.election = raft::Millis(20);
   options.storage.segment_bytes = 1 << 20;

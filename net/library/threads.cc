@@ -111,12 +111,13 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
     --short_runners;
   }
 
-  // Nobody waits for long: there is one more thread each time that a piece has
-  // waited for a while, and twice as many if nothing has begun meanwhile. So
-  // 1,000 that take long have all begun after ten times that while.
+  // Keeps short tasks from waiting long. After each interval in which a task
+  // has waited, this function adds one thread, or doubles the threads if no
+  // task has started. Even 1,000 slow tasks have therefore all started after
+  // ten intervals.
   void Watch() {
     std::unique_lock<std::mutex> lock(mutex);
-    size_t waited = 0;  // pieces, at the look before
+    size_t waited = 0;  // queued tasks at the previous check
     for (uint64_t before = 0; before != short_begun || !short_ones.empty();) {
       const uint64_t begun = short_begun - before;
       const size_t more = begun == 0       ? short_runners

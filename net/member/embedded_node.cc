@@ -184,8 +184,9 @@ void EmbeddedNode::RunNode(const MemberPlan& plan, const PlanChanged& changed) {
   }
 }
 
-// Nobody has chosen the address of a development cluster. What the clients
-// stored in another user's cluster there would be missing at the next start.
+// The user did not choose the address of a development cluster, so another
+// user's cluster may be listening there. Data that the clients stored in that
+// cluster would be missing at the next start.
 void EmbeddedNode::FailOnPorts(MemberPlan plan, const std::string& text,
                                const PlanChanged& changed) {
   const std::string start =

@@ -17,8 +17,8 @@ namespace {
 using asio::ip::tcp;
 using Endpoints = std::vector<tcp::endpoint>;
 
-// Another process may have the second address's port when the first one's was
-// picked by the system.
+// When the system picks the port for the first address, another process may
+// already use that port on the second address. BindEach then tries again.
 constexpr int kPortsToTry = 16;
 
 Endpoints EveryEndpoint(uint16_t port) {
@@ -45,7 +45,7 @@ Endpoints Resolve(asio::io_context& io, const Address& address,
   return found;
 }
 
-// What a name means here.
+// Resolves a host name to the endpoints on which this machine should listen.
 absl::StatusOr<Endpoints> LookUp(asio::io_context& io, const Address& address,
                                  AddressFor purpose) {
   if (IsLocalhost(address.host)) return LoopbackEndpoints(address.port);
@@ -61,7 +61,7 @@ absl::StatusOr<Endpoints> LookUp(asio::io_context& io, const Address& address,
   return for_others && here_only ? EveryEndpoint(address.port) : found;
 }
 
-// The machine has no such address, or none of that kind.
+// Whether `error` means that this machine lacks the address or its family.
 bool IsElsewhere(const asio::error_code& error) {
   return error == asio::error::address_family_not_supported ||
          error == asio::error::invalid_argument ||
@@ -71,8 +71,8 @@ bool IsElsewhere(const asio::error_code& error) {
 asio::error_code BindOne(const tcp::endpoint& endpoint, bool one_of_several,
                          tcp::acceptor* acceptor) {
   asio::error_code error;
-  // Asio would leave it open in programs that this one starts: they would keep
-  // the port after its end.
+  // Asio's own sockets would stay open in child processes, which would keep the
+  // port after this process exits.
   const int descriptor = NewDescriptor([&] {
     return ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC,
                     0);
@@ -82,7 +82,7 @@ asio::error_code BindOne(const tcp::endpoint& endpoint, bool one_of_several,
   }
   acceptor->assign(endpoint.protocol(), descriptor, error);
   if (error) ::close(descriptor);
-  // A restarted server takes its port back at once.
+  // This option lets a restarted server bind its port immediately.
   if (!error) acceptor->set_option(tcp::acceptor::reuse_address(true), error);
   if (!error && one_of_several && endpoint.address().is_v6()) {
     acceptor->set_option(asio::ip::v6_only(true), error);
@@ -91,8 +91,8 @@ asio::error_code BindOne(const tcp::endpoint& endpoint, bool one_of_several,
   return error;
 }
 
-// On those of `endpoints` that are addresses of this machine; with the last
-// error if there is none.
+// Binds those `endpoints` that are addresses of this machine. Returns the last
+// error if there is no such endpoint.
 asio::error_code BindEach(asio::io_context& io, const Endpoints& endpoints,
                           std::vector<tcp::acceptor>* bound) {
   asio::error_code elsewhere;

@@ -27,9 +27,9 @@ std::string ReadAll(const std::string& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// One start of the system, and one container on it: a process number means
-// nothing elsewhere. The name of the machine tells apart what was copied with
-// its memory. 0: unknown.
+// Identifies the current boot and container, outside which a process ID has no
+// meaning. The host name distinguishes machines that were cloned with their
+// memory. Returns 0 if the system cannot be identified.
 uint64_t ThisSystem() {
   const std::string start = ReadAll("/proc/sys/kernel/random/boot_id");
   std::array<char, 64> container{};
@@ -47,11 +47,11 @@ uint64_t ThisSystem() {
 struct Process {
   char state = '?';
   int64_t threads = 0;
-  uint32_t started = 0;  // in ticks since the start of the system, its low half
+  uint32_t started = 0;  // the low 32 bits of the ticks since boot
 };
 
-// proc(5), /proc/PID/stat. The name of the program stands in parentheses, and
-// may have some itself.
+// Parses /proc/PID/stat; see proc(5). The program's name is in parentheses, and
+// may itself contain parentheses.
 std::optional<Process> Look(pid_t pid) {
   const std::string text = ReadAll("/proc/" + std::to_string(pid) + "/stat");
   const size_t name_end = text.rfind(')');
@@ -91,13 +91,13 @@ bool IsGone(std::string_view life) {
   }
   const auto pid = static_cast<pid_t>(Get<uint32_t>(bytes, 8));
   if (pid <= 0) return false;
-  // /proc may hide the processes of others; this does not.
+  // /proc may hide the processes of other users, but kill() does not.
   if (kill(pid, 0) != 0 && errno == ESRCH) return true;
   const std::optional<Process> now = Look(pid);
   if (!now.has_value()) return false;
-  // Its number has gone to another process; or it has ended, and nobody has
-  // asked for its exit code yet. Where only its first thread has ended, the
-  // others are counted.
+  // The process is gone if its ID has been reused, or if it is a zombie. A
+  // process also looks like a zombie when only its main thread has exited, so
+  // the threads are counted.
   return now->started != Get<uint32_t>(bytes, 12) ||
          (now->state == 'Z' && now->threads <= 1);
 }

@@ -14,10 +14,10 @@
 namespace raregistry::net {
 namespace {
 
-// A process that says its life and waits to be killed.
+// A child process that reports its OwnLife() and waits to be killed.
 class Child {
  public:
-  // `without_first`: its first thread ends, another one goes on.
+  // With `without_first`, the main thread exits and another thread continues.
   explicit Child(bool without_first = false) {
     std::array<int, 2> pipe_ends{};
     EXPECT_EQ(pipe(pipe_ends.data()), 0);
@@ -31,7 +31,7 @@ class Child {
       };
       if (!without_first) say();
       std::thread(say).detach();
-      syscall(SYS_exit, 0);  // this thread alone
+      syscall(SYS_exit, 0);  // exits only this thread
     }
     std::array<char, 64> text{};
     const ssize_t size = read(pipe_ends[0], text.data(), text.size());
@@ -42,7 +42,7 @@ class Child {
   ~Child() { Reap(); }
 
   const std::string& life() const { return life_; }
-  // Dead, but its exit code still waits for somebody.
+  // Kills the process without reaping it, so that it remains a zombie.
   void Kill() {
     kill(pid_, SIGKILL);
     siginfo_t info{};

@@ -63,9 +63,8 @@ bool Socket::GiveUpAfter(unsigned ms) {
 }
 
 bool Socket::Prepare(unsigned unacknowledged_ms_max) {
-  // A peer whose machine died is noticed by the handler's own timers; the
-  // questions after a silence are for clients that vanish while nobody expects
-  // anything of them.
+  // The handler's own timers detect a peer whose machine has died. TCP
+  // keep-alive probes detect clients that vanish while they are idle.
   return SetOption(descriptor_, IPPROTO_TCP, TCP_NODELAY, 1) &&
          GiveUpAfter(unacknowledged_ms_max) &&
          SetOption(descriptor_, SOL_SOCKET, SO_KEEPALIVE, 1) &&

@@ -63,7 +63,7 @@ struct Connection {
   // The trust settings changed during the handshake, so check it again after.
   bool judge_on_entry = false;
   bool in_readable = false;
-  bool ends = false;  // reads go on until they find the end
+  bool ends = false;  // reading continues until the end of the stream
   bool in_dirty = false;
   bool waits_to_write = false;
   bool input_ended = false;   // only with TcpOptions::half_close

@@ -10,7 +10,8 @@
 namespace raregistry::net {
 namespace {
 
-// The gates of one folder say the same at the same time.
+// Returns a logger that drops repeated messages, because gates that share a
+// directory report the same event at the same time.
 std::function<void(bool, const std::string&)> SayOnce(const Log& log) {
   struct Recent {
     std::mutex mutex;
@@ -35,7 +36,7 @@ std::function<void(bool, const std::string&)> SayOnce(const Log& log) {
 }
 
 PlaintextFrom ForClients(const TlsSettings& settings) {
-  // Without TLS there is no certificate.
+  // A plaintext connection cannot present a required certificate.
   const bool nobody =
       settings.plaintext_nowhere || settings.certificates_required;
   return settings.plaintext_clients ? PlaintextFrom::kEverybody
@@ -43,8 +44,8 @@ PlaintextFrom ForClients(const TlsSettings& settings) {
                                     : PlaintextFrom::kThisMachine;
 }
 
-// Never "this machine" alone: behind a proxy or a container's port forwarder
-// strangers look local.
+// Peers never get kThisMachine, because remote callers look local behind a
+// proxy or a container's port forwarder.
 PlaintextFrom ForPeers(const TlsSettings& settings) {
   return settings.plaintext_peers ? PlaintextFrom::kEverybody
                                   : PlaintextFrom::kNobody;
@@ -186,12 +187,12 @@ absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
                        .both_certified = settings.certificates_required,
                        .serves = true,
                        .own_host = settings.client_host,
-                       // Only the HTTP front is a client of the members.
+                       // Only the HTTP front end is a client of the members.
                        .verifies_own = settings.serves_http,
                        .tell = gates->say_};
     if (status.ok()) status = open(&gates->clients_, clients);
-    // The front judges each request by itself: health needs neither TLS nor a
-    // certificate.
+    // The HTTP front end checks each request separately, because health checks
+    // need neither TLS nor a certificate.
     clients.plaintext_from = PlaintextFrom::kEverybody;
     clients.both_certified = false;
     clients.old_clients = true;
@@ -292,7 +293,7 @@ bool ServerGates::Change(const TlsSettings& settings) {
       settings.peer_name != settings_.peer_name) {
     return false;
   }
-  // Without a CA nobody could connect. Open then reads ca.crt, or fails.
+  // No client could connect without a CA. Open then reads ca.crt, or fails.
   if (settings.certificates_required && clients_ != nullptr &&
       clients_->figures().trusted_ends == 0) {
     return false;

@@ -63,8 +63,8 @@ class ServerGates {
   HttpAccessPolicy http_door() const;
   std::vector<std::pair<std::string_view, TlsFigures>> figures() const;
 
-  // Fails if `next` replaces a folder that works by one that locks this node
-  // out.
+  // Fails if `next` replaces a working TLS directory with a directory that
+  // locks this node out.
   absl::Status CheckNewFolders(const TlsSettings& next) const;
   // Fails if `next` switches TLS off for a port, unless `plaintext` includes
   // that port now or in `next`. A truncated configuration file looks like that.
@@ -76,7 +76,7 @@ class ServerGates {
   bool Change(const TlsSettings& settings);
 
  private:
-  // The files in use for `folder`, or null. If both ports have that folder,
+  // The files in use for `folder`, or null. If both ports use that directory,
   // `of_peers` selects the port.
   std::shared_ptr<const Certificates> FilesInUse(const std::string& folder,
                                                  bool of_peers) const;

@@ -48,7 +48,8 @@ std::string PathOf(const std::string& owner) {
                       absl::Hex(digest.value(), absl::kZeroPad16));
 }
 
-// Somebody who looks for forgotten memory holds the lock for a moment.
+// Retries, because a process that searches for abandoned memory holds the lock
+// briefly.
 bool Lock(int file) {
   constexpr int kTries = 20;
   for (int i = 0; i < kTries; ++i) {

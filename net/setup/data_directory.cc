@@ -42,8 +42,8 @@ absl::Status SyncFileSystem(const std::string& path) {
 
 absl::Status MakeDurableFolder(const std::string& path) {
   std::error_code error;
-  // With the one above `path` in any case: whoever made `path` may have been
-  // killed before this.
+  // The parent of `path` is always synced, because the process that created
+  // `path` may have been killed before it could sync the parent.
   const fs::path folder = fs::absolute(path);
   std::vector<fs::path> parents = {
       (folder.has_filename() ? folder : folder.parent_path()).parent_path()};
@@ -62,13 +62,14 @@ absl::Status MakeDurableFolder(const std::string& path) {
   bool all_synced = true;
   for (const fs::path& parent : parents) {
     absl::Status synced = vfs.SyncDir(parent.string());
-    // It may not be opened, or its file system cannot sync a folder.
+    // The parent may be unreadable, or its file system may not sync
+    // directories.
     const bool cannot =
         absl::IsPermissionDenied(synced) || absl::IsUnimplemented(synced);
     if (!synced.ok() && !cannot) return synced;
     all_synced = all_synced && !cannot;
   }
-  // The names lie in the file system of the folder that they name.
+  // The new directory entries are in the same file system as `path`.
   return all_synced ? absl::OkStatus() : SyncFileSystem(path);
 }
 

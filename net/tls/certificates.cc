@@ -86,7 +86,7 @@ Owned<BIO> Reader(const std::string& bytes) {
       BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
 }
 
-// Nobody is there to type the password of a key.
+// Refuses to prompt for a key's password, because no user is present.
 int NoPassword(char*, int, int, void*) { return -1; }
 
 absl::Status Wrong(const CertificateFiles& files, const char* file,
@@ -105,7 +105,7 @@ bool EndsInBeginLine(std::string_view bytes) {
          (kBegin.starts_with(last) || last.starts_with(kBegin));
 }
 
-// Returns all PEM objects of one type, or none if the text is damaged or
+// Returns all PEM objects of one type, or none if the text is corrupt or
 // truncated anywhere.
 template <typename T>
 std::vector<Owned<T>> ReadAll(const std::string& bytes,
@@ -292,10 +292,10 @@ absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
         "OpenSSL cannot create a TLS context; check the providers and "
         "algorithms in its configuration file (openssl.cnf or OPENSSL_CONF)");
   }
-  // A session that is taken up again would skip the list of who is revoked.
+  // A resumed TLS session would skip the revocation check.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  // A program that is killed does not say goodbye; its end is no fault.
+  // A killed program sends no close_notify, which is not an error.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
                                    SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |

@@ -21,10 +21,10 @@ namespace raregistry::net {
 namespace {
 
 constexpr auto kHandshakeMax = std::chrono::seconds(10);
-// For somebody who was refused to read why.
+// How long a refused connection stays open, so that the peer can read why.
 constexpr auto kHearingMax = std::chrono::seconds(1);
-// The first byte of a TLS handshake. No request of HTTP, and no frame of ours,
-// begins with it.
+// The first byte of a TLS handshake. No HTTP request and no RaRegistry frame
+// begins with this byte.
 constexpr char kHandshakeRecord = 0x16;
 
 Handshake KindOf(int64_t verify_error) {
@@ -97,7 +97,7 @@ void TlsHandshake::LookAtFirstByte() {
     return WaitFor(asio::posix::stream_descriptor::wait_read,
                    &TlsHandshake::LookAtFirstByte);
   }
-  if (got <= 0) return End(Handshake::kFailed, "");  // it went away
+  if (got <= 0) return End(Handshake::kFailed, "");  // the peer is gone
   if (first == kHandshakeRecord) {
     return terms_.in_turn([self = shared_from_this()] {
       if (!self->ended_) return;
@@ -113,7 +113,7 @@ void TlsHandshake::LookAtFirstByte() {
       "the other side does not use TLS, which this port requires");
 }
 
-// It did not have the patience to wait for its turn.
+// Whether the peer has closed the connection while its handshake was queued.
 bool TlsHandshake::HasGone() const {
   pollfd socket{.fd = socket_.descriptor(), .events = POLLRDHUP, .revents = 0};
   return poll(&socket, 1, 0) > 0;
@@ -131,7 +131,7 @@ void TlsHandshake::BeginTls() {
   SSL_set_min_proto_version(
       ssl, terms_.old_clients ? TLS1_2_VERSION : TLS1_3_VERSION);
   if (terms_.accepts) {
-    // If a certificate is required and no CA is trusted, nobody passes.
+    // If a certificate is required and no CA is trusted, every peer is refused.
     const int asks = terms_.both_certified
                          ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
                      : own.trusts ? SSL_VERIFY_PEER
@@ -143,8 +143,8 @@ void TlsHandshake::BeginTls() {
     asio::error_code is_name;
     if (dialled.ok()) asio::ip::make_address(dialled->host, is_name);
     if (is_name) SSL_set_tlsext_host_name(ssl, dialled->host.c_str());
-    // Many programs have a certificate for client use only. A caller checks no
-    // name of a server either.
+    // Many programs have a certificate for client use only. A caller does not
+    // check the server's name either.
     if (terms_.between_programs) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
     SSL_set_verify(ssl, SSL_VERIFY_PEER, &Verify);
     SSL_set_connect_state(ssl);
@@ -152,7 +152,8 @@ void TlsHandshake::BeginTls() {
   GoOn();
 }
 
-// OpenSSL forgets a certificate that it refuses; the log shall name it.
+// OpenSSL discards a certificate that it rejects. This callback runs earlier,
+// so that the diagnostic log can name the certificate.
 int TlsHandshake::Verify(int fine, X509_STORE_CTX* chain) {
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -240,8 +241,9 @@ void TlsHandshake::End(Handshake how, const std::string& why,
   if (watch_.is_open()) watch_.release();
 }
 
-// The other side may have sent its request already. A socket that is closed
-// over unread bytes is reset, and then nobody hears why it was refused.
+// The peer may already have sent its request. Closing a socket with unread
+// bytes resets the connection, and the peer would never learn why it was
+// refused.
 void TlsHandshake::ReadUntilItHears() {
   ::shutdown(socket_.descriptor(), SHUT_WR);
   deadline_.expires_after(kHearingMax);
@@ -254,7 +256,7 @@ void TlsHandshake::ReadUntilItHears() {
 void TlsHandshake::Discard() {
   char bytes[4096];
   ssize_t got = 0;
-  // A fast sender must not keep the thread from the other handshakes.
+  // This limit keeps a fast sender from delaying the other handshakes.
   int reads_left = 16;
   do {
     got = recv(socket_.descriptor(), bytes, sizeof(bytes), MSG_DONTWAIT);

@@ -1,16 +1,17 @@
-// make_certificates FOLDER: the certificates of a cluster on this machine, for
-// tests that start programs. Each is a folder as CertificateFiles wants it:
-//   member     of 127.0.0.1 and localhost
-//   client     ca.crt alone
-//   program    of spiffe://example.org/program
-//   revoked    likewise; member-crl/crl.pem names it
-//   expired    member's, but it ended yesterday
-//   midnight   member's, but it ends in ten seconds
-//   named      of spiffe://example.org/member, and of no host
-//   elsewhere  member's, but of 10.0.0.1
-//   other      everything of another CA
-//   both       member's, and ca.crt trusts the other CA as well
-//   next       of the other CA, and ca.crt trusts both
+// `make_certificates DIRECTORY` creates the certificates of a local cluster,
+// for tests that start programs. Each subdirectory has the layout that
+// CertificateFiles expects:
+//   member     for 127.0.0.1 and localhost
+//   client     only ca.crt
+//   program    for spiffe://example.org/program
+//   revoked    like program, but listed in member-crl/crl.pem
+//   expired    like member, but expired yesterday
+//   midnight   like member, but expires in ten seconds
+//   named      for spiffe://example.org/member, without a host name
+//   elsewhere  like member, but for 10.0.0.1
+//   other      all files come from another CA
+//   both       like member, but ca.crt also trusts the other CA
+//   next       issued by the other CA, and ca.crt trusts both CAs
 #include <cstdio>
 #include <string>
 

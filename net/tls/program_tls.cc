@@ -37,7 +37,7 @@ absl::StatusOr<bool> ReadSwitch(const char* name) {
   return absl::InvalidArgumentError(absl::StrCat(name, " must be 1 or 0"));
 }
 
-// Returns an empty string if the folder is usable. Every program is a client
+// Returns an empty string if the directory is usable. Every program is a client
 // of the cluster, so its certificate must allow client use.
 std::string WhyNoMutualTls(const std::string& folder) {
   if (folder.empty()) {

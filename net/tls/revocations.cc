@@ -13,8 +13,8 @@ bool NamesIssuer(const X509_CRL* list, const X509* issuer) {
                        X509_get_subject_name(issuer)) == 0;
 }
 
-// A wrong signature is an answer here, and must not stay in the error queue of
-// a running handshake.
+// A wrong signature is an expected result here, so it must not stay in the
+// error queue of a running handshake.
 template <typename T>
 bool HasSignature(T* object, int (*verify)(T*, EVP_PKEY*), const X509* issuer) {
   ERR_set_mark();

@@ -26,7 +26,7 @@ class Revocations {
   // `chain` is verified, and begins with the leaf.
   bool Revokes(const STACK_OF(X509) * chain) const;
   // Whether a list names a trusted CA, although no list of that name has the
-  // signature of a trusted CA. The list is then damaged, or of a replaced CA.
+  // signature of a trusted CA. Such a list is corrupt, or its CA was replaced.
   bool HasUnverifiedList() const;
 
  private:

@@ -32,8 +32,8 @@
 namespace raregistry::net {
 namespace {
 
-// Accepted handshakes, counted from their first byte. More would take longer
-// than those who wait have patience.
+// The limit on incoming handshakes, counted from their first byte. With more
+// handshakes, the waiting peers would time out.
 constexpr size_t kHandshakesMax = 500;
 constexpr auto kReadEvery = std::chrono::seconds(5);
 constexpr size_t kPlainAddressesMax = 1'000;
@@ -75,8 +75,8 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
 
   // A connection that wants to pass.
   struct Attempt {
-    bool accepts = false;  // else it has dialled
-    std::string address;   // what it has dialled, or who has
+    bool accepts = false;  // false for an outgoing connection
+    std::string address;   // the address of the other side
     GivenUp given_up;
     Done done;
     asio::ip::tcp::endpoint other = {};
@@ -138,7 +138,8 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
   size_t dials_ = 0;
   std::deque<std::pair<Socket, Attempt>> waiting_dials_;
   std::deque<std::function<void()>> turns_;
-  // Separate, so that strangers cannot hide the messages about other nodes.
+  // Accepted connections have their own limiter, so that unauthenticated
+  // callers cannot suppress the messages about other nodes.
   LogLimiter accept_log_;
   LogLimiter dial_log_{1'000};
 };
@@ -204,7 +205,7 @@ void TlsGate::Impl::Stop() {
   thread_.join();
 }
 
-// Who must be there.
+// The name for which the other side's certificate must be valid, if any.
 std::string TlsGate::Impl::NameFor(const Attempt& attempt) const {
   if (options_.between_programs) return "";
   if (attempt.accepts || !options_.name.empty()) return options_.name;
@@ -220,10 +221,11 @@ void TlsGate::Impl::Dial(Socket socket, Attempt attempt) {
   DialNext();
 }
 
-// One after the other, and between two of them everything that is ready. Else
-// nobody would get in at all:
-//   500 programs dial, and each waits a second; a first step takes 4 ms
-//   after 2 s all first steps are done, and everybody has given up
+// Starts handshakes one at a time, and runs all ready work between two starts.
+// Otherwise no handshake would complete under load:
+//   1. 500 programs connect, each with a timeout of one second. The first step
+//      of a handshake takes 4 ms.
+//   2. After 2 s all first steps are done, but every program has given up.
 void TlsGate::Impl::TakeTurn(const Attempt& attempt,
                              std::function<void()> step) {
   const uint64_t key = KeyOf(attempt.given_up);

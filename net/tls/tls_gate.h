@@ -74,8 +74,8 @@ struct TlsFigures {
 
 class TlsGate : public Gate {
  public:
-  // Fails if the files cannot be used, and says why. `previous` are the files
-  // that a replaced gate used for this folder: see TlsFiles::ReadAfter.
+  // Fails with the reason if the files cannot be used. `previous` are the files
+  // that a replaced gate used for this directory: see TlsFiles::ReadAfter.
   static absl::StatusOr<std::shared_ptr<TlsGate>> Open(
       const TlsOptions& options,
       std::shared_ptr<const Certificates> previous = nullptr);

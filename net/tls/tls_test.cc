@@ -170,7 +170,7 @@ TEST_F(TlsTest, AnEndIsNoReset) {
   }
 }
 
-// Whoever dials looks at the name, the dates, the CA and the list.
+// The connecting side checks the name, the dates, the CA and revocation.
 TEST_F(TlsTest, TheDiallerRefuses) {
   AuthorityForTests other("somebody else's");
   const IssuedForTests right = authority_.Issue({"127.0.0.1"});
@@ -212,7 +212,8 @@ TEST_F(TlsTest, TheDiallerRefuses) {
   }
 }
 
-// ... and so does who accepts, if it asks for certificates. Both sides log it.
+// The accepting side also checks certificates, if it requests them. Both sides
+// log the refusal.
 TEST_F(TlsTest, TheListenerRefuses) {
   AuthorityForTests other("somebody else's");
   const IssuedForTests own = authority_.Issue({"127.0.0.1"});

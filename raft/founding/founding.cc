@@ -91,8 +91,8 @@ void Founding::Miss(NodeId node) {
   Advance();
 }
 
-// A node that is about to store something else agrees to nothing: its answer
-// would be about a set that it does not hold any more.
+// A node that is about to store another set agrees to nothing, because its
+// response would refer to a set that it no longer holds.
 bool Founding::Agrees(const FounderSays& says) const {
   if (storing_.has_value() || stands_ ||
       !Names(says.asks, options_.self, record_.disk)) {
@@ -175,7 +175,8 @@ void Founding::Ask() {
   }
   if (asks_ != *candidates) {
     asks_ = *candidates;
-    // Answers to an earlier question about the same set are none to this one.
+    // A new number keeps responses to an earlier proposal of the same set from
+    // counting for this proposal.
     question_ = std::max<uint64_t>(Mix(options_.boot, ++questions_), 1);
   }
   if (!std::ranges::all_of(

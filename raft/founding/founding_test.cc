@@ -52,8 +52,9 @@ class World {
     }
   }
 
-  // Node i stands, and those who hold its set vote for it, if they are there.
-  // Then a name may be acknowledged, and no other set may ever get so far.
+  // Node i starts an election, and the running nodes that hold its set vote for
+  // it. A write may then be acknowledged, so no other set may ever elect a
+  // leader.
   void Elect(size_t i) {
     const Founders& founders = disks_[i].record.founders;
     if (!nodes_[i]->founded()) return;
@@ -208,7 +209,7 @@ TEST(FoundingTest, NoScheduleFoundsTwoClusters) {
       if (HasFatalFailure()) return;
     }
     early += !world.served().empty();
-    // Then the world is kind to them, and somebody can be elected.
+    // Once the faults stop, some node must be able to win an election.
     for (int round = 0; round < 9; ++round) {
       world.Settle();
       for (size_t i = 0; i < kNodes; ++i) world.Elect(i);

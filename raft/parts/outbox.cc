@@ -29,7 +29,7 @@ bool Join(const HeartbeatReply& next, HeartbeatReply* known) {
   return true;
 }
 
-// The answer to a later request is good for those before it.
+// The response to a later request also serves the earlier requests.
 bool Join(const ReadIndexRequest& next, ReadIndexRequest* known) {
   if (known->term != next.term) return false;
   known->id = std::max(known->id, next.id);

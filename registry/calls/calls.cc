@@ -49,7 +49,7 @@ void Calls::OnEvent(const raft::Tick& event, CallsEffects* effects) {
   if (look_at_ <= now_) LookAtPeers(effects);
 }
 
-// The caller is told now. An answer that comes later only frees the window.
+// Notifies the caller now. A later response only frees space in the window.
 void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
   Message& message = messages_.at(id);
   deadlines_.erase({message.deadline, id});
@@ -245,7 +245,7 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   Pump(id, effects);
 }
 
-// The answer of a server that has begun the message, or of one that is full.
+// Handles the response of a server that has started the message or is full.
 void Calls::Finish(MessageAnswered&& event, CallsEffects* effects) {
   switch (event.outcome) {
     case CallOutcome::kReplied:

@@ -104,7 +104,7 @@ struct StartMessage {
     if (relayed.has_value()) f("relayed", relayed);
   }
 };
-// The answer to a FindHolder.
+// The response to a FindHolder.
 struct HolderFound {
   static constexpr std::string_view kName = "HolderFound";
   RouteId route;
@@ -112,7 +112,7 @@ struct HolderFound {
   bool operator==(const HolderFound&) const = default;
   RAREGISTRY_FIELDS(route, result)
 };
-// The answer to a FollowHolder.
+// The response to a FollowHolder.
 struct HolderFollowed {
   static constexpr std::string_view kName = "HolderFollowed";
   RouteId route;
@@ -286,7 +286,7 @@ class Calls {
   // The total size of this machine's containers: at most a few entries for each
   // message, each called name and each called program.
   size_t entries() const;
-  // How many FollowHolder have no answer yet.
+  // The number of outstanding FollowHolder requests.
   size_t followed() const { return followed_; }
 
  private:

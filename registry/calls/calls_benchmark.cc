@@ -1,5 +1,5 @@
-// What the caller's machine does for one call to a name that it knows: from the
-// call to the message for the socket, and from the reply to the answer.
+// Measures the caller's state machine for one call to a cached name: from the
+// call to the outgoing message, and from the reply to the result.
 //
 //   ./bazelw run //registry/calls:calls_benchmark
 #include <benchmark/benchmark.h>

@@ -1,8 +1,10 @@
-// What a program has promised to send, and brings out before it ends:
-//   Send("log", "x"), and then it returns from main
-// The program waits for no reply. But bytes that a process has written may be
-// lost with it, so each server's program is asked a question behind the
-// messages: once that is answered, they are there.
+// Delivers the messages that a program has sent just before it exits, for
+// example when it calls Send("log", "x") and then returns from main.
+//
+// The program waits for no reply, but bytes that a process has written may be
+// lost when it exits. The program therefore sends a probe to each server's
+// program after the messages. The response to the probe proves that the
+// messages have arrived.
 #include <vector>
 
 #include "registry/calls/calls.h"

@@ -172,7 +172,8 @@ class World {
               dialled_.contains(close.address));
     Forget(close.address, /*nothing_begun=*/false);
   }
-  // Not over a connection that is not there; not twice; not after its answer.
+  // A message must be sent only over an open connection, never twice, and never
+  // after its response.
   void On(const SendMessage& send) {
     RC_ASSERT(connected_.contains(send.address));
     if (send.message == MessageId()) {
@@ -201,7 +202,7 @@ class World {
   std::set<RouteId> follows_;
   std::set<std::string> dialled_;
   std::set<std::string> connected_;
-  std::multimap<MessageId, std::string> sent_;  // without an answer
+  std::multimap<MessageId, std::string> sent_;  // awaiting a response
   std::set<MessageId> ever_sent_;
   std::set<MessageId> may_go_again_;
 };

@@ -54,7 +54,7 @@ void CallsReceiver::OnAccepted(ConnectionId id, Listener) {
   silent_.emplace(now_ + kHelloWithin, id);
 }
 
-void CallsReceiver::OnOpened(ConnectionId) {}  // it dials nobody
+void CallsReceiver::OnOpened(ConnectionId) {}  // it only accepts connections
 
 void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
   const auto found = connections_.find(id);
@@ -83,7 +83,7 @@ bool CallsReceiver::OnFrame(ConnectionId id, Connection* connection,
       !DecodeCallRequest(frame.payload, &request)) {
     return false;
   }
-  if (request.process.session == SessionId()) {  // "is somebody there?"
+  if (request.process.session == SessionId()) {  // a liveness probe
     Respond(connection, {.id = request.id, .outcome = CallOutcome::kNoProcess});
   } else {
     const CallTicket ticket{id, request.id};

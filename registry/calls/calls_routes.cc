@@ -1,4 +1,4 @@
-// Where messages go: the holders of names, and the programs where they run.
+// Routes messages: tracks the holders of names, and the programs that run them.
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -9,11 +9,10 @@
 namespace raregistry::registry {
 namespace {
 
-// A holder that does not take messages, and still has the name, is tried again
-// after so long, or twice as long each time. A change of the name ends the
-// wait.
+// A holder that rejects messages but still has the name is retried after this
+// delay, which doubles with each attempt. A change to the name ends the wait.
 constexpr raft::Duration kFirstWait = raft::Millis(100);
-constexpr uint32_t kLongestWait = 5;  // doubled so often
+constexpr uint32_t kLongestWait = 5;  // the maximum number of doublings
 
 }  // namespace
 
@@ -40,7 +39,7 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
   const auto* reply = std::get_if<ReadReply>(&event.result);
   const Error error = ErrorOf(event.result);
   if (reply == nullptr && error != Error::kUnavailable) {
-    // Of another kind, say: no later answer differs.
+    // A retry would fail too, for example if the registry is of another kind.
     const auto* failure = std::get_if<Failure>(&event.result);
     EndWaiting(&route, last_order_, error,
                failure == nullptr ? "" : failure->detail, effects);
@@ -49,7 +48,8 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
   if (reply == nullptr) {
     route.trouble = std::get<Failure>(event.result).detail;
   } else if (error != Error::kOk) {
-    // Nobody has it. Of a message that came since, the answer says nothing.
+    // The name has no holder. This result does not apply to messages that were
+    // queued after the lookup began.
     route.doubts = 0;
     EndWaiting(&route, route.asked, error, reply->detail, effects);
   } else {
@@ -59,8 +59,8 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
     if (host == reply->hosts.end()) {
       EndWaiting(&route, route.asked, Error::kNotFound, kNoServer, effects);
     } else if (holder == route.doubted && route.doubts > 0 && !waited) {
-      // It is still registered: the registration of its successor ends the
-      // wait.
+      // The old holder is still registered. The registration of its successor
+      // ends the wait.
       if (route.waiting.empty()) return;
       route.asking = route.patient = true;
       route.asked = last_order_;
@@ -99,7 +99,8 @@ void Calls::Follow(RouteId id, Route* route, Revision after,
                                   .after = after});
 }
 
-// Where messages are under way, their answers say what to do next.
+// The route is kept while it has messages, whose responses decide the next
+// step.
 void Calls::OnEvent(const HolderFollowed& event, CallsEffects* effects) {
   const auto found = routes_.find(event.route);
   if (found == routes_.end()) return;
@@ -124,9 +125,9 @@ void Calls::EndWaiting(Route* route, uint64_t newest, Error error,
 
 // -------------------------------------------------------------------- peers
 
-// Whether messages may be sent there now. A program that was silent for long is
-// asked first: what is sent to a machine that has lost its power is neither
-// done nor certainly not done.
+// Whether messages may be sent to `address` now. A program that has been silent
+// for long is probed first, because a message to a machine that has lost power
+// would have an unknown outcome.
 bool Calls::IsThere(const std::string& address, CallsEffects* effects) {
   const auto [found, is_new] = peers_.try_emplace(address);
   Peer& peer = found->second;
@@ -166,8 +167,8 @@ void Calls::OnEvent(const HostClosed& event, CallsEffects* effects) {
   LosePeer(event.address, event.nothing_begun, effects);
 }
 
-// What was sent may have been done, and is not sent again. What waits goes to
-// the holder that the name has now.
+// Messages that were sent may have been handled, so they are not sent again.
+// Queued messages go to the name's current holder.
 void Calls::LosePeer(const std::string& address, bool nothing_begun,
                      CallsEffects* effects) {
   const auto found = peers_.find(address);
@@ -212,7 +213,8 @@ bool Calls::Needs(RouteId id, const std::string& address) const {
          (!route.sent.empty() || !route.waiting.empty());
 }
 
-// Now and then: those that owe an answer, and those that nobody needs.
+// Periodically probes silent peers, and closes unresponsive or unused
+// connections.
 void Calls::LookAtPeers(CallsEffects* effects) {
   std::vector<std::string> lost;
   std::vector<std::string> idle;
@@ -220,7 +222,8 @@ void Calls::LookAtPeers(CallsEffects* effects) {
   for (auto& [address, peer] : peers_) {
     const raft::Duration silent = now_ - peer.heard;
     if (peer.state == PeerState::kOpening) {
-      // A program that ends still has a port, and never says hello.
+      // A program that is exiting still has its port open, but never sends a
+      // hello.
       if (silent >= raft::Duration(2 * options_.silence.value())) {
         lost.push_back(address);
       } else {

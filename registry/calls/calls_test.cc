@@ -46,7 +46,7 @@ class Hand {
                       .deadline = Time() + Millis(deadline_ms),
                       .from = from});
   }
-  // Answers the only question.
+  // Responds to the only outstanding lookup.
   void Found(uint64_t session, const std::string& address) {
     ASSERT_EQ(finds.size(), 1u);
     const RouteId route = finds[0].route;
@@ -164,7 +164,7 @@ TEST(CallsTest, WhatWasRefusedGoesOnInOrder) {
   EXPECT_EQ(hand.sent[1].text, "3");
   EXPECT_EQ(hand.sent[2].text, "4");
   EXPECT_EQ(hand.sent[0].process.session, SessionId(8));
-  // The first one runs for long, and nobody has waited for it.
+  // The first message runs for a long time, and no other message waits for it.
   hand.Answer(1, CallOutcome::kReplied, "late");
   ASSERT_EQ(hand.told.size(), 1u);
   EXPECT_EQ(hand.told[0].text, "late");
@@ -212,7 +212,7 @@ TEST(CallsTest, WithoutAHolderACallEnds) {
   Hand hand;
   hand.Start(1);
   ASSERT_EQ(hand.finds.size(), 1u);
-  hand.Start(2);  // came after the question
+  hand.Start(2);  // arrives after the lookup began
   hand.FoundNobody();
   ASSERT_EQ(hand.told.size(), 1u);
   EXPECT_EQ(hand.told[0].error, Error::kNotFound);

@@ -147,7 +147,7 @@ CommandReply Model::DoFor(raft::Index index, SessionId session,
   return reply;
 }
 
-// Who waits for the name waits no longer.
+// A process that waits for the name also leaves the queue.
 CommandReply Model::DoFor(raft::Index index, SessionId session,
                           const Unregister& op) {
   const auto found = registries_.find(op.registry);

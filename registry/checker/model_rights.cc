@@ -1,6 +1,6 @@
-// Accounts and their rights, from docs/internals/operations.md. At each
-// revision there is a table of all accounts; `anonymous` is in it once it may
-// not do everything.
+// Models accounts and their permissions, as docs/internals/operations.md
+// defines them. Each revision has a table of all accounts. The table contains
+// `anonymous` once that account's permissions are restricted.
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -133,7 +133,7 @@ std::optional<Revision> Model::AccountAt(Revision by, raft::Index at) const {
   return std::nullopt;
 }
 
-// nullopt: its secret is nobody's.
+// Returns nullopt if no account has the caller's secret.
 std::optional<Revision> Model::SignatureAt(const Caller& caller,
                                            raft::Index at) const {
   const AccountTable& table = accounts_.At(at);
@@ -238,7 +238,7 @@ ReadReply Model::ReadAs(const Caller& caller, const ReadOperation& operation,
       session.host = session.life = "";
     }
   }
-  // Where servers take messages is for those who may call them.
+  // Only a caller that may call a server may read the server's address.
   Need calls =
       std::visit([](const auto& op) { return ReadNeeds(op); }, operation);
   calls.right = Right::kCall;

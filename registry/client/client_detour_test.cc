@@ -7,8 +7,8 @@
 namespace raregistry::registry::client_test {
 namespace {
 
-// The client has followed a hint in vain, and sends a command through the
-// follower that gave the hint.
+// The client has failed to reach the leader named in a hint, and sends a
+// command through the follower that gave the hint.
 class DetourTest : public testing::Test {
  protected:
   static constexpr raft::Term kTerm{7};

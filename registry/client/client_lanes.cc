@@ -62,11 +62,12 @@ void Client::OnRefusal(LaneState* lane, const Failure& failure,
   }
 }
 
-// A link says its secret once, at its beginning:
-//   a program has a name, and finds its secret in a file
-//   the secret is replaced, and after a while the new one is replaced too
-//   the link still stands for the first one, which is nobody's any more: each
-//   keep-alive is refused, and the name is lost while the file is right
+// A link sends its secret only once, when it opens. Without this check:
+//   1. A program holds a name, and reads its secret from a file.
+//   2. The secret is replaced, and later the new secret is replaced too.
+//   3. The link still uses the first secret, which is no longer valid. Each
+//      keep-alive is refused, and the name is lost although the file is
+//      correct.
 bool Client::ForgotSecret(LaneState* lane, const ClientResponse& response) {
   std::string_view why;
   std::visit(
@@ -232,7 +233,8 @@ void Client::Pump(ClientEffects* effects) {
       DropLink(&lane, hint, effects);
     }
     if (Wanted(lane)) {
-      // The leader answers look-ups without a question to another member.
+      // The leader serves lookups without forwarding a request to another
+      // member.
       if (options_.is_program && &lane == &lanes_[1] &&
           lanes_[0].route.Ready(now_)) {
         lane.route.Prefer(lanes_[0].route.address());
@@ -310,10 +312,13 @@ bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
   return (history ? kHistorySince : VersionOf(read->operation)) > lane.version;
 }
 
-// There it goes from member to member without taking others along:
-//   all members are of release 1.0; a program waits for the end of a
-//   registration; the link of that question is left at once, again and again
-//   its look-ups, on the same link, are never answered
+// On the third lane, a request can move from member to member without taking
+// other requests along. Otherwise:
+//   1. All members run release 1.0, and a program waits for a registration to
+//      end.
+//   2. The client abandons the link of that request immediately, again and
+//      again.
+//   3. The program's lookups share that link, and never get a response.
 // (simulate --world=names --seed=9435439 --profile=process, at 85a4dc7)
 void Client::MoveToThird(CallId id) {
   Call& call = calls_.at(id);

@@ -16,16 +16,18 @@ constexpr raft::Duration kMembersAgain = raft::Millis(300'000);
 
 }  // namespace
 
-// A cluster that was founded anew, under the same token, counts sessions and
-// revisions from the beginning:
-//   A has session 7; the cluster is wiped and founded again; B gets session 7
-//   there; A comes back, and keeps B's session alive as its own
-// The founding id tells the two apart. Such an answer may also come from an
-// address that leads to the wrong machine, so the client leaves its own cluster
-// only after a lease without an answer of it, when its sessions are over in any
-// case, or when another cluster answers at every address that it knows. It
-// never goes on at an address that a member has named: on another machine that
-// may be the address of another cluster.
+// A cluster that is created again with the same token restarts its session IDs
+// and revisions:
+//   1. A has session 7. The cluster is wiped and created again.
+//   2. B gets session 7 in the new cluster.
+//   3. A reconnects, and renews B's session as its own.
+// The founding ID distinguishes the two clusters. A response from another
+// cluster may also mean that an address leads to the wrong machine. The client
+// therefore leaves its own cluster only if that cluster has not responded for a
+// whole lease, so that its sessions have expired anyway, or if another cluster
+// responds at every known address. The client never switches clusters at an
+// address that it learned from a member, because on another machine that
+// address may belong to another cluster.
 bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
                               ClientEffects* effects) {
   constexpr raft::FoundingId kNone;

@@ -35,13 +35,13 @@ struct ClientOptions {
   // which takes work off the leader. Reads are linearizable either way.
   bool read_any = false;
   raft::Duration deadline = raft::Millis(5000);  // of a call that names none
-  // The client closes a link that has a request outstanding and has answered
-  // nothing for this long. After each such link without an answered call in
-  // between it waits twice as long, up to four times: otherwise it would leave
-  // a slow leader (one whose messages get lost, say) again and again just
-  // before the answer. But not longer than `deadline`, if that is longer than
-  // this; and not longer than TTL / keep_alives if a keep-alive is
-  // outstanding, so that a dead link does not cost the session.
+  // The client closes a link that has a request outstanding and has received no
+  // response for this long. The timeout doubles with each consecutive link that
+  // completes no call, up to four times. Otherwise the client would repeatedly
+  // leave a slow leader, such as a leader whose messages get lost, just before
+  // the response. The timeout does not grow beyond `deadline`, if that is
+  // longer than this value. While a keep-alive is outstanding, the timeout is
+  // at most TTL / keep_alives, so that a dead link does not cost the session.
   raft::Duration attempt_timeout = raft::Millis(1000);
   // The client gives up a dial that takes longer than this, or than a sixth of
   // the TTL.
@@ -69,8 +69,8 @@ struct ClientOptions {
   ProgramIdentity identity = {};
   // Every read asks for the identities of the sessions in its reply.
   bool read_identities = false;
-  // After so long a silence of the leader, the client asks other members who
-  // leads (LeaderCheck). 0: never. Absent: the host decides.
+  // When the leader has been silent for this long, the client asks other
+  // members who leads (LeaderCheck). 0 means never. If unset, the host decides.
   std::optional<raft::Duration> leader_check = {};
 
   bool operator==(const ClientOptions&) const = default;

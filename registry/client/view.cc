@@ -103,8 +103,8 @@ ReadRequest View::Next() const {
   if (listing_ && !paged_) {
     List list{
         .registry = asked_.registry, .range = asked_.range, .limit = page_};
-    // The first page has all that was done before the watch began, and the
-    // others go on from there.
+    // The first page includes all changes from before the watch began, and the
+    // other pages continue from there.
     ReadRequest request;
     if (last_.has_value()) {
       list.after = last_;

@@ -4,7 +4,7 @@
 //
 //   View view("services", KeyRange(), wait);
 //   for (;;) {
-//     const auto news = view.Take(<the answer to view.Next()>);
+//     const auto news = view.Take(<the response to view.Next()>);
 //     if (news.has_value()) ... view.registrations() ...
 #ifndef RAREGISTRY_REGISTRY_CLIENT_VIEW_H_
 #define RAREGISTRY_REGISTRY_CLIENT_VIEW_H_

@@ -40,10 +40,10 @@ class HttpAccounts : public HttpExchange {
 
   CallBody next_;
   std::string account_;
-  std::string secret_;  // that the answer shows; empty: none
+  std::string secret_;  // shown in the response; may be empty
   // For a PUT: the permissions to set if the account already exists.
   std::optional<std::vector<Grant>> grants_;
-  std::optional<std::vector<Grant>> allowed_;  // for the answer
+  std::optional<std::vector<Grant>> allowed_;  // for the response
   std::set<std::string> certificates_;         // that a PUT names
   std::vector<AccountInfo> listed_;
   bool has_secret_ = false;  // the request has a secret

@@ -1,9 +1,9 @@
-// PUT, POST and DELETE of names, sessions, registries and metadata: checks the
-// request, and chooses its exchange.
+// Validates PUT, POST and DELETE requests for names, sessions, registries and
+// metadata, and chooses their exchanges.
 //
-// A name belongs to a session, and the client names its session itself with a
-// string that nobody else can guess. So it can send each request to any node,
-// and repeat it (ActFor).
+// A name belongs to a session. The client identifies its session by an
+// unguessable string of its own choice, so it can send each request to any
+// node, and repeat the request (ActFor).
 #ifndef RAREGISTRY_REGISTRY_HTTP_API_WRITES_H_
 #define RAREGISTRY_REGISTRY_HTTP_API_WRITES_H_
 

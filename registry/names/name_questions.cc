@@ -1,4 +1,4 @@
-// What is asked about names, and what waits until a name has its answer.
+// Handles requests about names, and the work that waits for a name's response.
 #include <algorithm>
 #include <utility>
 
@@ -8,10 +8,10 @@
 namespace raregistry::registry {
 namespace {
 
-// For so long a question relies on the kind that a registry had.
+// How long a request relies on the cached kind of a registry.
 constexpr raft::Duration kStands = raft::Millis(10'000);
 
-// Of a read that accepts an old state; nullptr for any other question.
+// The freshness of a stale read, or nullptr for any other request.
 const Freshness* StalenessOf(const AskAboutName& ask) {
   const auto* read = std::get_if<ReadRequest>(&ask.body);
   return read != nullptr && read->freshness.max_age.has_value()
@@ -19,7 +19,7 @@ const Freshness* StalenessOf(const AskAboutName& ask) {
              : nullptr;
 }
 
-// A question about the cluster has no registry, and CreateRegistry compares the
+// A request about the cluster has no registry, and CreateRegistry compares the
 // kind itself.
 bool DependsOnKind(const AskAboutName& ask) {
   const auto* operation = std::get_if<Operation>(&ask.body);
@@ -28,7 +28,7 @@ bool DependsOnKind(const AskAboutName& ask) {
           !std::holds_alternative<CreateRegistry>(*operation));
 }
 
-// A stale read must work without a leader, and so must this part of it.
+// A stale read must work without a leader, and so must its check of the kind.
 CallBody KindsRequestFor(const AskAboutName& ask) {
   const Freshness* staleness = StalenessOf(ask);
   if (staleness == nullptr) return ReadOperation(ListRegistries{});
@@ -56,8 +56,9 @@ std::vector<Registration> WithoutReplaced(std::vector<Registration> found) {
   return found;
 }
 
-// A question is asked after everything that this client did to the name before:
-//   me.Update("b"); Lookup: "b"      me = {}; Lookup: nobody
+// A request is sent only after this client's earlier changes to the name. After
+// me.Update("b"), a lookup must find "b". After me = {}, it must find no
+// holder.
 void Names::OnEvent(const AskAboutName& event, NameEffects* effects) {
   const QuestionId id = event.question;
   Question question{.ask = event,
@@ -65,7 +66,7 @@ void Names::OnEvent(const AskAboutName& event, NameEffects* effects) {
                                   ? BarrierOfAll(event.registry)
                                   : BarrierOf({event.registry, event.key},
                                               /*released_only=*/false)};
-  // In an outage a stale read would wait for writes that it need not show.
+  // During an outage, a stale read would wait for writes that it need not show.
   if (StalenessOf(event) != nullptr) question.before.clear();
   if (event.from_stop) {
     std::erase_if(question.before, [this](const Barrier::value_type& one) {
@@ -82,8 +83,9 @@ void Names::OnEvent(const AskAboutName& event, NameEffects* effects) {
   }
 }
 
-// A member answers a lookup in a registry of either kind alike, so the kind is
-// asked first, now and then: another registry may have taken its place.
+// A member serves a lookup in the same way for both kinds of registry. The
+// client therefore checks the kind first, and repeats the check periodically,
+// because the registry may have been replaced.
 void Names::StartQuestion(QuestionId id, NameEffects* effects) {
   Question& question = questions_.at(id);
   const AskAboutName& ask = question.ask;
@@ -175,9 +177,9 @@ std::string Names::WhyNotPassed(const Barrier& barrier) const {
   return std::string(at_work ? kNameIsAtWork : kNameIsBusy);
 }
 
-// Nobody sees the value of a name that waits for its turn, so no question waits
-// for an update of it:
-//   B stands by for the server of A, changes its value, and calls A
+// The value of a queued name is invisible, so no request waits for an update of
+// that value. For example, B is a standby for A's server, changes its value,
+// and then calls A.
 bool Names::IsAnswered(const std::pair<HeldId, uint64_t>& wish) const {
   const auto found = names_.find(wish.first);
   if (found == names_.end()) return true;

@@ -132,9 +132,10 @@ void Names::OnEvent(const SessionSeen& event, NameEffects* effects) {
   if (renewed) LookAtNext(effects);
 }
 
-// Nobody tells a holder that an operator took its name away. One look with each
-// keep-alive costs the cluster little, however many names this client has, and
-// however many others hold the same one: it asks for the keys of one process.
+// The cluster does not notify a holder when an operator removes its name, so
+// the client checks one name with each keep-alive. The check asks for the keys
+// of one process. It is therefore cheap, however many names this client has,
+// and however many other clients hold the same name.
 void Names::LookAtNext(NameEffects* effects) {
   if (names_.empty()) return;
   auto next = names_.upper_bound(last_look_);
@@ -250,7 +251,7 @@ void Names::Pump(HeldId held, NameEffects* effects) {
   const auto* registered = std::get_if<Name::Registered>(&name.cluster);
   if (registered == nullptr) return StartRegistration(held, &name, effects);
   if (registered->missing) {
-    // Its answer tells a name that was taken away from a session that is over.
+    // The response distinguishes a removed name from an expired session.
     Start(held, &name, Aim::kAskAgain,
           Operation(Unregister{.registry = name.key.first,
                                .key = name.key.second,
@@ -299,9 +300,10 @@ void Names::StartRegistration(HeldId held, Name* name, NameEffects* effects) {
   }
 }
 
-// Without a deadline: only its answer ends it. With one:
-//   Hold gives up after 0.5 s and sends EndProcess over a new connection; then
-//   the bytes of the first one reach the leader: registered for nobody
+// The request has no deadline, so only its response ends it. With a deadline:
+//   1. Hold gives up after 0.5 s, and sends EndProcess over a new connection.
+//   2. The bytes of the first connection then reach the leader, which registers
+//      a name that no program holds.
 void Names::Start(HeldId held, Name* name, Aim aim, CallBody body,
                   NameEffects* effects) {
   const CallId call(++last_call_);

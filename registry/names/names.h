@@ -224,7 +224,7 @@ class Names {
   absl::btree_map<HeldId, Name> names_;
   absl::btree_map<Key, absl::btree_set<HeldId>> by_key_;
   absl::btree_map<QuestionId, Question> questions_;
-  // Names and questions that wait for a name under this key.
+  // Names and requests that wait for a name under this key.
   absl::btree_map<Key, std::vector<std::variant<HeldId, QuestionId>>> waiting_;
   // The owner of each call. With std::monostate, the name or request was
   // abandoned, and the response is ignored.

@@ -1,4 +1,4 @@
-// What the answer to the open request of a name means for that name.
+// Updates the state of a name from the response to its outstanding request.
 #include <string>
 #include <utility>
 
@@ -8,7 +8,7 @@
 namespace raregistry::registry {
 namespace {
 
-// After a refusal that another attempt may not meet: a full disk, say.
+// The delay before a retry after a temporary refusal, such as a full disk.
 constexpr raft::Duration kPause = raft::Millis(500);
 
 std::string DetailOf(const CallResult& result) {
@@ -19,7 +19,7 @@ std::string DetailOf(const CallResult& result) {
   return reply != nullptr ? reply->detail : std::string();
 }
 
-// Not now; nobody can say that it will never work.
+// Whether the request failed for a reason that may be temporary.
 bool MayWorkLater(const CallResult& result) {
   const Error error = ErrorOf(result);
   if (error != Error::kNoSpace) return error == Error::kUnavailable;
@@ -27,7 +27,7 @@ bool MayWorkLater(const CallResult& result) {
   return detail == kDiskFull || detail.find(kTooManySessions) != detail.npos;
 }
 
-// Nobody has it, or it has gone with its registry.
+// Whether the name has no holder, or was dropped with its registry.
 bool ShowsNoName(const CallResult& result) {
   const auto* found = std::get_if<ReadReply>(&result);
   return found != nullptr && found->keys.empty() &&
@@ -39,7 +39,7 @@ NameLost LossOf(HeldId held, RegistryKind kind, const CallResult& result) {
       .held = held, .error = ErrorOf(result), .detail = DetailOf(result)};
   if (lost.error == Error::kAlreadyRegistered &&
       kind == RegistryKind::kDuplicate) {
-    // Only a unique registry says so: one that has taken the place of another.
+    // Only a unique registry returns this error, so the registry was replaced.
     lost.error = Error::kKindMismatch;
     lost.detail = std::string(ToString(RegistryKind::kUnique));
   } else if (const auto* reply = std::get_if<CommandReply>(&result)) {
@@ -82,8 +82,8 @@ void Names::OnAnswer(HeldId held, Name* name, const Name::Request& request,
                      const CallResult& result, NameEffects* effects) {
   auto* registered = std::get_if<Name::Registered>(&name->cluster);
   switch (request.aim) {
-    // Whatever the answer is: EndProcess is never refused, and "unknown" or
-    // "expired" are told of a session that has ended with all that it held.
+    // The result does not matter. EndProcess is never refused, and "unknown" or
+    // "expired" means that the session has ended and released all its names.
     case Aim::kEndOther:
       name->processes.other = false;
       return;
@@ -96,7 +96,7 @@ void Names::OnAnswer(HeldId held, Name* name, const Name::Request& request,
       if (registered != nullptr) registered->missing = ShowsNoName(result);
       return;
     case Aim::kAskAgain: {
-      // Asked in a session that is over, or in the one after it.
+      // The request was sent in a session that has ended, or in its successor.
       if (registered == nullptr) return;
       name->cluster = Name::Free{};
       unbelieved_.erase(held);
@@ -134,9 +134,8 @@ void Names::OnWritten(HeldId held, Name* name, const Name::Request& request,
 void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
                       const CallResult& result, NameEffects* effects) {
   const Error error = ErrorOf(result);
-  // It was dropped since this client created it, or saw it, and with it went
-  // what this client had there: nobody can drop a registry before the names in
-  // it were taken away.
+  // The registry was dropped after this client created or saw it. The client's
+  // names in it are gone too, because only an empty registry can be dropped.
   if (error == Error::kNotFound && DetailOf(result) == "registry") {
     standing_.erase(name->key.first);
     if (request.registers()) return;
@@ -149,8 +148,8 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
              name->cluster_is<Name::Free>()) {
     name->cluster = Name::Unsure{};
   }
-  // The session has ended, or an update came to the next one, where the name is
-  // not registered yet: Pump does it.
+  // The session has ended, or an update reached the next session, in which the
+  // name is not registered yet. Pump registers the name again.
   if (error == Error::kSessionExpired) return;
   if (updates && !name->cluster_is<Name::Registered>()) return;
   if (unknown && request.session != SessionOf(*name).id) return;
@@ -159,8 +158,9 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
   name->wishes.answered = request.wishes;
   if (name->released()) return;
   if (unknown || (MayWorkLater(result) && name->program_is<Name::Told>())) {
-    // Requests keep waiting for a value that is still to be written:
-    //   Update("b") meets a full disk; Lookup finds "a"; the retry writes "b"
+    // Requests keep waiting for a value that is still to be written. Otherwise
+    // Update("b") could meet a full disk, and Lookup could find "a" before the
+    // retry writes "b".
     name->wishes.answered = name->wishes.written;
     return Pause(held, name, kPause);
   }
@@ -169,18 +169,18 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
 
 void Names::OnRegistered(HeldId held, Name* name, const Name::Request& request,
                          const Registration& own, NameEffects* effects) {
-  // Registered in a session that is over.
+  // Ignore a registration in a session that has ended.
   if (own.pid.session != SessionOf(*name).id) return;
   if (request.aim == Aim::kUpdate && name->kind == RegistryKind::kDuplicate) {
     name->processes = {.second = !name->processes.second, .other = true};
   }
-  // A place in the queue has the value that it was taken with.
+  // A granted name has the value with which it joined the queue.
   if (request.aim != Aim::kGrant) name->wishes.written = request.wishes;
   name->wishes.answered = name->wishes.written;
   const auto* before = std::get_if<Name::Registered>(&name->cluster);
   if (before != nullptr && before->token == own.revision) return;
-  // A member refuses to queue for a name in a duplicate registry, and registers
-  // anything in either kind.
+  // A member refuses to queue for a name in a duplicate registry, which proves
+  // the kind. A plain registration succeeds in either kind.
   const bool kind_seen = request.aim == Aim::kClaim ||
                          request.aim == Aim::kGrant ||
                          (before != nullptr && before->kind_seen);

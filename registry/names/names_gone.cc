@@ -1,6 +1,7 @@
-// Holders whose program may have ended without a member's notice: see
-// registry/protocol/life.h. Who is refused a name, or waits for one, asks for
-// the life behind it, and ends the session if the host says that it is over.
+// Handles holders whose program may have exited without the cluster noticing;
+// see registry/protocol/life.h. A client that is refused a name, or waits for a
+// name, asks which process holds the name. If the host reports that this
+// process has exited, the client ends the holder's session.
 #include <algorithm>
 #include <utility>
 
@@ -9,13 +10,14 @@
 namespace raregistry::registry {
 namespace {
 
-// Members of release 1.0 do not tell, and a refusal must not wait for them.
+// Members of release 1.0 do not report the process, and a refusal must not wait
+// for them.
 constexpr raft::Duration kLifeWait = raft::Millis(250);
 constexpr raft::Duration kEndWait = raft::Millis(1'000);
 
 }  // namespace
 
-// False: nothing can be found out about the holder.
+// Returns false if the holder's process cannot be checked.
 bool Names::AskForLife(const Name& name, const Registration& holder,
                        NameEffects* effects) {
   const SessionId session = holder.pid.session;
@@ -78,7 +80,8 @@ void Names::OnEvent(const ProgramJudged& event, NameEffects* effects) {
       StartCall{call, Operation(EndSession{event.session}), now_ + kEndWait});
 }
 
-// Who was refused tries again if the session has ended, and else is told so.
+// Retries the refused names if the session has ended. Otherwise, reports the
+// refusals to the program.
 void Names::Conclude(SessionId session, bool ended, NameEffects* effects) {
   const Suspect suspect = std::move(suspects_.at(session));
   suspects_.erase(session);

@@ -141,7 +141,7 @@ struct GiveUpWaiting {
   bool operator==(const GiveUpWaiting&) const = default;
   RAREGISTRY_FIELDS(all, why, denied)
 };
-// The answer to JudgeProgram.
+// The response to JudgeProgram.
 struct ProgramJudged {
   static constexpr std::string_view kName = "ProgramJudged";
   SessionId session;

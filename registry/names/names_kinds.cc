@@ -1,10 +1,10 @@
-// Registries and their kinds. An operator may drop a registry that nobody uses,
-// and create another one of the same name and the other kind:
-//   A and B know "jobs" as unique; it is dropped, and created as duplicate; A
-//   and B register "leader" there, and both succeed
-// No command says which kind of registry it is for, so a registration proves
-// nothing until the registry has been seen after it: as long as the name is in
-// it, nobody can drop it.
+// Verifies the kinds of registries. An operator may drop an unused registry,
+// and create a registry of the other kind under the same name:
+//   1. A and B know "jobs" as unique. It is dropped, and created as duplicate.
+//   2. A and B both register "leader" there, and both succeed.
+// The commands do not specify the kind that they expect. A registration
+// therefore counts only once the client has read the registry's kind after
+// registering. The registry cannot be dropped while it contains the name.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -13,7 +13,7 @@
 
 namespace raregistry::registry {
 
-// One question is about all names that were registered before it.
+// One request verifies all names that were registered before it.
 void Names::AskForKinds(bool of_locks, NameEffects* effects) {
   if (std::exchange(asks_kinds_, true)) return;
   const CallId call(++last_call_);
@@ -25,7 +25,7 @@ void Names::AskForKinds(bool of_locks, NameEffects* effects) {
 void Names::OnKinds(const CallResult& result, NameEffects* effects) {
   asks_kinds_ = false;
   const auto* reply = std::get_if<ReadReply>(&result);
-  // The next keep-alive leads to another question.
+  // After a failure, the next keep-alive triggers another request.
   if (reply == nullptr || reply->error != Error::kOk) return;
   NoteKinds(*reply);
   for (const HeldId held : std::exchange(unbelieved_, {})) {
@@ -44,7 +44,8 @@ void Names::JudgeKind(HeldId held, const ReadReply& reply,
       std::ranges::find(reply.registries, name.key.first, &RegistryInfo::name);
   if (registry == reply.registries.end() ||
       registry->created > registered.token) {
-    // Taken away, and its registry dropped, before this client had it.
+    // The name was removed and its registry dropped before this client could
+    // verify the registration.
     name.cluster = Name::Free{};
   } else if (registry->kind == name.kind) {
     registered.kind_seen = true;

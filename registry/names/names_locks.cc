@@ -6,8 +6,8 @@
 namespace raregistry::registry {
 namespace {
 
-// How long a member keeps the question whose turn it is. A dead connection is
-// noticed when this is over.
+// How long a member holds a request that waits for a queued name. The client
+// notices a dead connection after this time.
 constexpr raft::Duration kTurnWait = raft::Millis(3'000);
 constexpr raft::Duration kLockPause = raft::Millis(200);
 
@@ -105,11 +105,11 @@ void Names::OnGrant(HeldId held, Name* name, const Name::Request& request,
   if (reply->changes.empty()) return;
   name->cluster = Name::Unsure{};
   const RegistrationChange& last = reply->changes.back();
-  // Gone already: an operator took it away before this client knew. Others may
-  // have found it meanwhile, and call the process that had it. That one is
-  // over, and says so; were it to have the name again, they would call it for
-  // ever while it waits (simulate --world=names --seed=9464925 --profile=net,
-  // at af9a33b).
+  // An operator removed the name before this client learned of the grant. Other
+  // programs may have found the name meanwhile, and call the process that held
+  // it. That process has ended, and rejects their calls. If it were reused for
+  // the name, they would keep calling it forever while it waits (simulate
+  // --world=names --seed=9464925 --profile=net, at af9a33b).
   if (last.gone != Reason::kNone) {
     name->processes.second = !name->processes.second;
     return;

@@ -260,8 +260,8 @@ TEST(NamesTest, AnUpdateDuringAnOutageIsPartOfTheNewRegistration) {
             (std::variant<SetValue, AddValue>(SetValue{int64_t{5}})));
 }
 
-// The update was made for the session that is lost and comes to the next one,
-// where nobody has the name: no reason to think that an operator took it away.
+// An update for a lost session reaches the next session, in which the name is
+// not registered. That does not mean that an operator removed the name.
 TEST(NamesTest, AnUpdateThatComesToTheNextSessionLosesNothing) {
   Hand hand;
   hand.HoldNow(1, "a", 7);
@@ -309,7 +309,7 @@ TEST(NamesTest, AReleasedNameIsNotToldWhenItsLeaseIsKnown) {
   hand.Step(SessionSeen{});
   hand.Step(SessionSeen{SessionId(200), Time(1)});
   hand.AnswerRegistered(9, SessionId(200));
-  hand.Step(ReleaseName{HeldId(1)});  // its release has no answer yet
+  hand.Step(ReleaseName{HeldId(1)});  // the release gets no response yet
   hand.Step(SessionSeen{SessionId(200), Time() + Millis(900)});
   EXPECT_TRUE(hand.told.empty());
 }

@@ -128,8 +128,9 @@ struct Changes {
   }
 };
 
-// Who waits for a name, in order: the next `limit` (0: kKeysPageMax) places
-// after the one of the revision `after`.
+// Lists the processes that wait for a name, in order. It returns the next
+// `limit` positions (0 means kKeysPageMax) after the position with the revision
+// `after`.
 struct Queue {
   static constexpr std::string_view kName = "Queue";
   static constexpr raft::Version kSince{2};
@@ -183,9 +184,9 @@ struct Freshness {
   RAREGISTRY_FIELDS(at_least, max_age)
 };
 
-// `revision` is the applied index that the answer reflects. A key that nobody
-// holds is kNotFound with that revision; so is a missing registry (`detail`
-// tells which: "key" or "registry").
+// `revision` is the applied index that the response reflects. A key without a
+// holder yields kNotFound with that revision, and so does a missing registry.
+// `detail` is then "key" or "registry".
 struct ReadReply {
   static constexpr std::string_view kName = "ReadReply";
   Error error = Error::kOk;
@@ -203,8 +204,8 @@ struct ReadReply {
   // Of the sessions in `registrations` that have one, by session; as many as
   // kHostsBytesMax allows.
   std::vector<Host> hosts;
-  // Of an answer that may be old: all that was committed so long ago is in it.
-  // Absent: it is linearizable.
+  // A stale response includes everything that was committed at least this long
+  // ago. The field is unset if the response is linearizable.
   std::optional<raft::Duration> age;
   std::optional<BackupPiece> backup;  // Backup
   std::vector<AccountInfo> accounts;  // ListAccounts

@@ -36,9 +36,10 @@ inline constexpr raft::Duration kTtlMax = raft::Millis(24 * 3600 * 1000);
 // new leader always waits out the remaining time, at least three eighths,
 // itself.
 inline constexpr uint32_t kSilentMax = 6;
-// Bounds of the state that keep every answer inside one frame: registries in
-// all, registrations of one process under one key, and the bytes of a lookup's
-// answer, counted as kRegistrationBytes plus the value for each registration.
+// These limits keep every response inside one frame. They bound the number of
+// registries, the registrations of one process under one key, and the size of a
+// lookup's response, in which each registration counts as kRegistrationBytes
+// plus its value.
 inline constexpr size_t kRegistriesMax = 1024;
 inline constexpr size_t kRepeatsMax = kKeysPageMax;
 inline constexpr size_t kLookupBytesMax = 768 << 10;

@@ -30,7 +30,7 @@ struct RecoveryRecord {
 };
 
 std::string EncodeRecoveryRecord(const RecoveryRecord& record);
-// Returns DataLoss for damage, and FailedPrecondition for a newer format.
+// Returns DataLoss for corruption, and FailedPrecondition for a newer format.
 absl::StatusOr<RecoveryRecord> DecodeRecoveryRecord(std::string_view bytes);
 
 // The write is durable and atomic.

@@ -1,5 +1,5 @@
-// A cluster of three loses two disks, and goes on with the third; or all three,
-// and goes on with a backup.
+// Tests recovering a cluster of three from its last surviving disk, or from a
+// backup.
 #include <memory>
 #include <optional>
 #include <string>

@@ -71,8 +71,9 @@ void RivalCheck::OnResponse(Target* target, const raft::Hello& hello) {
          .has_served = standing == Standing::kServed});
 }
 
-// A question counts like a response, because it may be the only contact:
-//   n2 asks for the last time, and n1 is down; n1 starts, and asks n2
+// An incoming request counts like a response, because it may be the only
+// contact: n2 asks for the last time while n1 is down, and then n1 starts and
+// asks n2.
 void RivalCheck::OnCaller(ConnectionId connection, const raft::Hello& hello) {
   const Standing standing = options_.is_node(connection, hello.address)
                                 ? StandingOf(hello)

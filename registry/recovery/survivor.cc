@@ -89,9 +89,9 @@ absl::Status NoteRecovery(Vfs* vfs, const std::string& dir, Index last,
   const bool clock_is_right = ClockIsPast(last, next.unix_seconds);
   uint64_t replaces_until =
       clock_is_right ? last.value() / kIndexesPerSecond : 0;
-  // A recovery that never served has advanced the index, but not the state:
-  //   n1 is recovered, and n2 twice; n2 would take n1 for the lost cluster
-  // A damaged record is replaced, as its error message promises.
+  // A recovery that never served has advanced the index, but not the state. If
+  // n1 is recovered once and n2 twice, n2 would otherwise mistake n1 for the
+  // lost cluster. A corrupt record is replaced, as its error message promises.
   const std::optional<RecoveryRecord> earlier =
       ReadRecoveryRecord(vfs, dir).value_or(std::nullopt);
   if (earlier.has_value() && last <= earlier->first) {
@@ -183,8 +183,9 @@ bool ClockIsPast(Index last, uint64_t unix_seconds) {
   return unix_seconds * kIndexesPerSecond > std::max(last.value(), 2 * kBeyond);
 }
 
-// The disk first. With the snapshot alone this node would go on as the only
-// voter of the cluster that it was in, and what was cut off would talk with it.
+// The disk record is written before the snapshot. With only the snapshot, this
+// node would continue as the only voter of its old cluster, and disconnected
+// members of that cluster would talk to it.
 absl::Status BeginAnew(Vfs* vfs, const std::string& dir, Survivor survivor,
                        const NewCluster& next) {
   const raft::NodeId self = survivor.identity.node;

@@ -1,22 +1,23 @@
-// Checkpoints: what a running replica holds in memory beside its state and its
-// log. With those from the data directory, a replay goes on from there as the
-// replica did: so a recording of a member's last minutes need not begin with
-// its start.
+// A checkpoint contains what a running replica holds in memory, apart from its
+// state and its Raft log, which come from the data directory. A replay can
+// start from a checkpoint, so a recording of a member's last minutes need not
+// begin when the member started.
 //
-// A checkpoint is taken near the end of a turn, when the node has said all and
-// the disk has nothing in hand: after Flush, and before anything of the turn is
-// submitted or sent. Under load there are hundreds of such moments a second.
-// None is taken
-//   - during a snapshot, the rest of which it would have to hold
-//   - before the names of ended sessions are freed: a loaded state has none
-//   - before the cluster is founded
+// A checkpoint is taken near the end of a turn, when the node has emitted all
+// its effects and the disk is idle: after Flush, and before anything from the
+// turn is submitted or sent. Under load, there are hundreds of such moments per
+// second. No checkpoint is taken
+//   - during a snapshot, because it would have to contain the unwritten part;
+//   - before the names of ended sessions are freed, because a loaded state has
+//     no such names;
+//   - before the cluster is founded.
 //
-// Where more than 64 KiB of changes are kept for watches, a replay knows those
-// since the snapshot alone. It tells a watch that asks for earlier ones that
-// there were none, and may end there, as one that takes another course.
+// If more than 64 KiB of changes are kept for watches, a replay knows only the
+// changes since the snapshot. It tells a watch that asks for earlier changes
+// that there were none, so the replay may diverge and end there.
 //
-// Every class that holds a part of a replica names its fields in EachField. One
-// that is forgotten shows in the simulator: replays take another course.
+// Every class that holds a part of a replica lists its fields in EachField. The
+// simulator detects a missing field, because replays then diverge.
 #include <string>
 
 #include "raft/base/types.h"

@@ -225,7 +225,7 @@ class ReplicaConnections {
     uint64_t remote_clients = 0;
   };
 
-  // replica_connections.cc: dialling, hello, who is connected.
+  // replica_connections.cc: outgoing connections, hellos and connected peers.
   void Forget(raft::NodeId node);
   void DialDue();
   raft::Duration PeerPatience() const;

@@ -210,7 +210,8 @@ void ReplicaFounding::Greeted(NodeId node, const Introduction& them) {
     adopting_ = record_;
     adopting_->cluster = them.cluster;
   }
-  // Who has dialled may say only then that it refuses this node.
+  // A peer that has connected may report only afterward that it refuses this
+  // node.
   if (node == refused_by_ && stage_ != Stage::kJoiner) {
     refusal_ = Refusal::kNone;
   }
@@ -240,7 +241,8 @@ void ReplicaFounding::HeldBack(NodeId from, const Introduction& them,
                                const raft::Message& message) {
   if (!founding()) return;
   if (them.stage != Stage::kOldRelease) {
-    // Who is founded speaks so, and knows that all hold the set.
+    // Only a founded node sends Raft messages, and such a node knows that all
+    // founders hold the set.
     machine_->HearFounded(them.cluster);
   } else if (ShowsEntries(message)) {
     Nameless(record()) ? BeMember()

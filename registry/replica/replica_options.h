@@ -21,7 +21,7 @@ inline constexpr size_t kClientQueueBytesMax = 16 << 20;
 
 struct ReplicaOptions {
   std::string data_dir;
-  raft::NodeId self;  // expected; kNobody: whoever data_dir belongs to
+  raft::NodeId self;  // expected; kNobody accepts the ID in data_dir
   // The initial members and their addresses. Ignored by a node that joined
   // later, and wherever the log has newer information.
   std::vector<MemberStatus> members;

@@ -1,10 +1,10 @@
-// JSON for the answers of a member and the output of the tools: fields keep the
-// order in which they are written, so that output is stable.
+// Writes JSON for a member's responses and the output of the tools. Fields keep
+// the order in which they are written, so that the output is stable.
 //
-// Names, keys and text values are any bytes, JSON strings are not. Bytes that
-// are not valid UTF-8 are written as {"base64": "..."}; integers that a double
-// cannot hold exactly as {"integer": "9223372036854775807"}. `registryctl
-// import` reads both.
+// Names, keys and text values may contain any bytes, but JSON strings may not.
+// Bytes that are not valid UTF-8 are written as {"base64": "..."}. Integers
+// that a double cannot hold exactly are written as
+// {"integer": "9223372036854775807"}. `registryctl import` reads both forms.
 #ifndef RAREGISTRY_REGISTRY_TEXT_JSON_H_
 #define RAREGISTRY_REGISTRY_TEXT_JSON_H_
 

@@ -111,7 +111,7 @@ void History::Advance(TurnBudget* budget, ChangeListener* listener) {
     const Revision registry = next == busy_.end() ? *busy_.begin() : *next;
     last_visited_ = registry;
     RegistryHistory& history = registries_.at(registry);
-    // Announcing comes first, so that a long backlog is not settled in vain.
+    // Announcing comes first, so that a long backlog is not settled needlessly.
     if (!Announce(registry, &history, budget, listener) ||
         !history.Settle(applied_, budget) ||
         !Announce(registry, &history, budget, listener)) {
@@ -311,7 +311,7 @@ ReadReply History::Read(const Changes& asked, Revision registry,
   size_t whole = 0;  // changes of whole revisions
   Revision at;       // the revision of the changes behind them
   SessionId last_session;
-  // False: the answer is full.
+  // Returns false if the response is full.
   const auto take = [&](const ChangeView& change) {
     if (change.revision > readable) return false;
     if (change.revision <= asked.after || change.registry != registry ||

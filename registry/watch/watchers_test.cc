@@ -1,4 +1,4 @@
-// Who is woken by a change, and who is not.
+// Tests which waiting requests a change wakes.
 #include "registry/watch/watchers.h"
 
 #include <algorithm>

@@ -351,7 +351,7 @@ Error ValidateEntry(const Command& command, std::string* detail) {
                  Error::kInvalid, "session");
   checks.Require((command.sequence == Sequence(0)) == sessionless,
                  Error::kInvalid, "sequence");
-  // A client cannot have the answer of a command that it still sends.
+  // A client cannot acknowledge the response to a command that it still sends.
   checks.Require(command.acknowledged <= command.sequence, Error::kInvalid,
                  "acknowledged");
   std::visit([&](const auto& operation) { Check(operation, &checks); },

@@ -1,4 +1,4 @@
-// Rights as text, and what they allow.
+// Tests the text form of permissions, and what they allow.
 #include <optional>
 #include <string>
 #include <vector>

@@ -1,5 +1,4 @@
-// Who belongs to the cluster, who may decide, and which version all of them
-// follow.
+// Checks the cluster's membership, its voters and its version.
 #include <algorithm>
 #include <optional>
 #include <string>

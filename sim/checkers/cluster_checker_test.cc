@@ -1,5 +1,5 @@
-// ClusterChecker over real nodes, whose messages arrive when the test says so:
-// schedules that are legal, though they look like a broken rule.
+// Tests ClusterChecker on real nodes, with the test controlling when messages
+// arrive. The schedules are legal, although they seem to break a rule.
 #include "sim/checkers/cluster_checker.h"
 
 #include <cstdint>
@@ -71,8 +71,8 @@ class ClusterCheckerTest : public testing::Test {
     }
   }
 
-  // Among `group` everything arrives, until nobody has anything to say. What
-  // is said to others is lost.
+  // Delivers messages within `group` until none are left. Messages to other
+  // nodes are lost.
   void Talk(const Group& group) {
     while (!mail_.empty()) {
       const Packet packet = std::move(mail_.front());
@@ -83,8 +83,8 @@ class ClusterCheckerTest : public testing::Test {
     }
   }
 
-  // Nobody of `group` has heard anything for long, and `candidate` is the first
-  // who asks the others for their votes.
+  // Advances time for `group` without delivering messages, and lets `candidate`
+  // request votes first.
   void Stand(uint32_t candidate, const Group& group) {
     now_us_ += kSilenceUs;
     for (const uint32_t node : group) {
@@ -137,12 +137,14 @@ class ClusterCheckerTest : public testing::Test {
   uint32_t waits_for_votes_ = kNobody;
 };
 
-// n3 has an entry that nobody has counted there when it is committed, and hears
-// the leader of an older term, who does not have it:
-//   n1 leads t1 and brings entry 2 to n3 alone
-//   n5 stands in t2; n2 and n4 vote for it, and their votes are late
-//   n1 leads t3 by the votes of n2 and n4, and commits entry 2 with them
-//   the votes arrive: n5 leads t2, and n3, which knows no later term, follows
+// An entry is committed without counting n3's copy. n3 then follows the leader
+// of an older term, which lacks the entry:
+//   1. n1 leads t1, and replicates entry 2 only to n3.
+//   2. n5 is a candidate in t2. n2 and n4 vote for it, but the votes are
+//      delayed.
+//   3. n1 wins t3 with the votes of n2 and n4, and commits entry 2 with them.
+//   4. The delayed votes arrive, and n5 leads t2. n3 knows no later term, and
+//      follows n5.
 TEST_F(ClusterCheckerTest, WhoWasNotCountedMayDropWhatIsCommitted) {
   Stand(0, {0, 1, 2, 3, 4});
   ASSERT_EQ(raft(0).role(), raft::Role::kLeader);

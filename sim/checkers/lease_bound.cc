@@ -27,7 +27,7 @@ void LeaseBound::OnLeads(uint32_t node, raft::Term term, Instant now) {
   if (!judges_) return;
   if (!leaderships_.empty()) {
     Leadership& last = leaderships_.back();
-    // Whoever was deposed may not know.
+    // A deposed leader may not know yet that it was deposed.
     if (term <= last.term) return;
     if (!last.until.has_value()) last.until = now;
   }

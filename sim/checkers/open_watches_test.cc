@@ -24,7 +24,7 @@ TEST(OpenWatchesTest, GoWithTheirAnswerOrTheirConnection) {
   EXPECT_NE(watches.WhyNot(0, 2), "");  // one was lost
   watches.OnReply(0, {kFirst, {.id = 1}});
   EXPECT_EQ(watches.WhyNot(0, 2), "");
-  EXPECT_NE(watches.WhyNot(0, 3), "");  // one is kept for nobody
+  EXPECT_NE(watches.WhyNot(0, 3), "");  // one watch has leaked
   watches.OnClosed(0, kFirst);
   EXPECT_EQ(watches.WhyNot(0, 1), "");
   watches.OnBoot(0);

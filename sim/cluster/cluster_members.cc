@@ -1,4 +1,5 @@
-// Which disks nodes stand on, rightly and wrongly, and members of two releases.
+// Formats and replaces the disks of nodes, starts nodes on wrong disks, and
+// mixes members of different releases.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -30,7 +31,7 @@ void Cluster::FormatDisk(uint32_t node) {
   }
   raft::DiskRecord disk{.disk = DiskOf(IdOf(node))};
   if (options_.old_release) {
-    disk = {};  // which gave disks no id
+    disk = {};  // the old release gave disks no ID
   } else if (!founders.empty() && !options_.unfounded) {
     disk = raft::FoundedBy(founders, IdOf(node));
   }
@@ -46,15 +47,16 @@ void Cluster::FormatDisk(uint32_t node) {
   }
   const absl::Status status =
       raft::storage::Format(&formatted.disk, kDataDir, identity, disk);
-  // A cut that hit after the last step leaves a folder that is formatted.
+  // A crash after the last step leaves the directory formatted.
   if (status.ok() || absl::IsFailedPrecondition(status)) return;
   violations_->Add(Violation::Kind::kCrash, "format", status.ToString());
 }
 
-// A copy is lost for good, as by damage that a boot refuses.
+// Records the permanent loss of a copy, like corruption that prevents a boot.
 bool Cluster::LoseCopy(uint32_t node) {
   const Copies copies = CopiesNow();
-  // Were all disks lost, their successors would found another cluster, rightly.
+  // If all disks were lost, their replacements could legally found a new
+  // cluster.
   if (options_.beyond_minority || !budget_.Intact(node, copies)) return false;
   absl::StatusOr<DiskState> before = Recover(at(node).disk);
   if (!before.ok()) return false;
@@ -65,7 +67,7 @@ bool Cluster::LoseCopy(uint32_t node) {
   return true;
 }
 
-// In one half of a joint phase at least.
+// Whether the leader counts the node as a voter in either joint configuration.
 bool Cluster::VotesAtLeader(uint32_t node) const {
   const std::optional<uint32_t> leads = leader();
   if (!leads.has_value()) return false;
@@ -77,7 +79,7 @@ bool Cluster::VotesAtLeader(uint32_t node) const {
 
 void Cluster::ReplaceDisk(uint32_t node, StrangeDisk kind, int64_t down_us) {
   Node& victim = at(node);
-  // Formatted as it was at first, the only first member founds a cluster alone.
+  // A sole initial member that is formatted again founds a cluster of its own.
   if (kind == StrangeDisk::kBlank && first_voters() == 1) {
     kind = StrangeDisk::kOtherCluster;
   }
@@ -89,16 +91,17 @@ void Cluster::ReplaceDisk(uint32_t node, StrangeDisk kind, int64_t down_us) {
     if (up(node)) Die(node, /*power=*/false, down_us);
     return;
   }
-  // Release 1.0 lets in anybody who says the right number.
+  // Release 1.0 admits any node that states the right node number.
   const bool old = std::ranges::any_of(nodes_, [](const auto& one) {
     return one->versions.understands == raft::kFirstVersion;
   });
-  // Who may join later, or learns, may be let in on its blank disk, as a
-  // learner: then it is a copy again, which the budget does not know.
+  // A node that may join later, or is a learner, may be admitted as a learner
+  // on its blank disk. It would then hold a copy that the budget does not
+  // count.
   const bool joins = options_.first_voters != 0;
-  // Before the first entry they may rightly found the cluster anew.
+  // Before the first commit, the nodes may legally found the cluster again.
   const bool blank = checker_->committed() == raft::Index(0);
-  // A list of first members is that of one of them.
+  // Only an initial member is formatted with the list of initial members.
   const bool listed = kind != StrangeDisk::kBlank || node < first_voters();
   const bool welcome =
       (joins && kind == StrangeDisk::kBlankJoiner) ||
@@ -120,7 +123,7 @@ void Cluster::ReplaceDisk(uint32_t node, StrangeDisk kind, int64_t down_us) {
 
 void Cluster::FormatStrangeDisk(uint32_t node, StrangeDisk kind) {
   raft::storage::Identity identity{.cluster = kClusterId, .node = IdOf(node)};
-  // Not the disk that it had.
+  // The disk ID differs from that of the node's previous disk.
   raft::DiskRecord disk{.disk = raft::DiskId(1000 + node)};
   if (kind == StrangeDisk::kBlank) {
     for (uint32_t i = 0; i < first_voters(); ++i) {
@@ -149,7 +152,7 @@ void Cluster::ApplyStrangeness(uint32_t node,
   }
 }
 
-// What a stranger may come to: nothing, or a cluster of its own.
+// A node on a foreign disk must stay inactive, or run only its own cluster.
 void Cluster::CheckStranger(uint32_t node) {
   Node& stranger = at(node);
   const registry::Node& seen = stranger.replica->node();
@@ -168,17 +171,17 @@ void Cluster::CheckStranger(uint32_t node) {
                        std::to_string(raft.last_index().value()));
 }
 
-// A member that stands on its own disk must be let in by all. (Not so one that
-// was removed before it had an entry.)
+// All members must admit a member that runs on its own disk, unless that member
+// was removed before it had an entry.
 void Cluster::CheckRefused(uint32_t node) {
   for (const registry::RefusedPeer& refused : at(node).replica->TakeRefused()) {
     // The refused peer may be a clone, or an earlier incarnation or cluster.
     if (enrollment_ != nullptr || replaced_) return;
     const uint32_t other = refused.node.slot - 1u;
-    // A release that does not introduce itself is let in as a member only, and
-    // this node may be the last to hear of that.
+    // A release that does not introduce itself is admitted only as a member,
+    // and this node may be the last to learn of the membership.
     const bool old = at(other).versions.understands < raft::kNewestVersion;
-    // Its hello may have been on its way while it was upgraded.
+    // The peer's hello may have been in transit while the peer was upgraded.
     const bool was_old = refused.refusal == raft::Refusal::kTooOld;
     if (was_old && old && healed_) Upgrade(other);
     const raft::Membership& known = at(node).replica->node().raft().members();
@@ -195,8 +198,8 @@ void Cluster::CheckRefused(uint32_t node) {
   }
 }
 
-// Somebody starts it on the directory of another node. It must say so, and not
-// vote with that node's memory.
+// Starts a node on another node's data directory. The node must refuse to boot,
+// instead of voting with the other node's state.
 void Cluster::TryWrongDirectory(uint32_t node, const registry::Ports& ports) {
   if (!std::exchange(at(node).wrong_directory, false)) return;
   registry::ReplicaOptions options = ReplicaOptionsOf(node);
@@ -209,7 +212,7 @@ void Cluster::TryWrongDirectory(uint32_t node, const registry::Ports& ports) {
                        ToString(IdOf(node)));
 }
 
-// A leader raises the cluster version when every member follows it, not before.
+// A leader may raise the cluster version only when every member supports it.
 void Cluster::CheckVersion(uint32_t node, const raft::Persist& persist) {
   if (replica(node)->node().raft().role() != raft::Role::kLeader) return;
   raft::Version risen;
@@ -229,8 +232,8 @@ void Cluster::CheckVersion(uint32_t node, const raft::Persist& persist) {
 void Cluster::ChangeRelease(uint32_t node, bool old, bool held,
                             int64_t down_us) {
   Node& changed = at(node);
-  // A cluster that has not begun needs all its first members, once one of them
-  // is of the new release.
+  // A cluster that has committed nothing needs all its initial members, as soon
+  // as one of them runs the new release.
   if (enrollment_ != nullptr || replaced_ || changed.stranger.has_value() ||
       checker_->committed() == raft::Index(0)) {
     return;
@@ -240,8 +243,8 @@ void Cluster::ChangeRelease(uint32_t node, bool old, bool held,
         });
   ++effects_.releases_changed;
   changed.versions = raft::kNewestVersions;
-  // Every other change goes back to release 1.0, and the rest to the releases
-  // between that one and this one, in turn.
+  // Every second change returns to release 1.0. The other changes cycle through
+  // the releases between 1.0 and this release.
   const uint64_t turn = options_.seed + effects_.releases_changed / 2;
   const raft::Version between(
       2 + static_cast<uint32_t>(turn % (raft::kNewestVersion.value() - 2)));
@@ -252,8 +255,8 @@ void Cluster::ChangeRelease(uint32_t node, bool old, bool held,
   if (up(node)) Die(node, /*power=*/false, down_us);
 }
 
-// The old release says that it must not open this directory: its operator
-// starts the new one again.
+// If the old release refuses to open the data directory, the operator starts
+// the new release again.
 bool Cluster::RefusedAsTooOld(uint32_t node, const absl::Status& status) {
   Node& refusing = at(node);
   if (refusing.versions.understands == raft::kNewestVersion ||
@@ -266,8 +269,8 @@ bool Cluster::RefusedAsTooOld(uint32_t node, const absl::Status& status) {
   return true;
 }
 
-// Nobody stays behind: a member whose release the cluster has outgrown is
-// upgraded in the end.
+// Once the cluster version has risen, all members on older releases are
+// eventually upgraded.
 void Cluster::UpgradeTheRest() {
   bool risen = false;
   for (uint32_t i = 0; i < size(); ++i) {

@@ -122,7 +122,7 @@ std::string Cluster::Describe() const {
   return text;
 }
 
-// The window of a peer that is gone for good stays as it was: full, at most.
+// The window of a permanently lost peer never drains, so it may stay full.
 Load Cluster::LoadAmongTheLiving(const registry::Node& node) const {
   Load load = LoadOf(node);
   for (uint32_t i = 0; i < size(); ++i) {

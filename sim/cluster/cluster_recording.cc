@@ -48,8 +48,8 @@ void Cluster::CheckRecording(uint32_t node) {
   const std::string_view memory(
       reinterpret_cast<const char*>(recorded.recorder_memory.data()),
       registry::kRecorderBytesMin);
-  // Nothing was recorded yet, the snapshot that it begins with is gone, or the
-  // disk is damaged: then there is no recording, and that is allowed.
+  // There may legally be no recording: if nothing was recorded yet, if its
+  // first snapshot is gone, or if the disk is corrupt.
   const absl::StatusOr<registry::SavedRecording> saved =
       registry::SaveRecording(memory, &disk, kDataDir, &trace);
   if (!saved.ok() || !saved->whole_log) return;

@@ -22,7 +22,7 @@ void Cluster::End() {
     const bool damaged =
         node.harmless_damage || (IsChecked(i) && budget_.damaged(copy(i)));
     Exclude(i);
-    // The new cluster has a new budget, so no old damage may appear later.
+    // The new cluster has a new budget, so no old corruption may appear later.
     if (damaged || node.disk.HidesDamage()) node.disk.Crash(0);
     node.stranger.reset();
     node.wrong_directory = false;

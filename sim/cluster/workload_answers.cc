@@ -1,4 +1,4 @@
-// What clients are answered, and what the log says of it.
+// Checks the responses that clients receive against the Raft log.
 #include <string>
 #include <variant>
 
@@ -17,7 +17,7 @@ using registry::Operation;
 using registry::ReadOperation;
 using registry::ReadReply;
 
-// Of an operation on registries; else empty.
+// The name of a registry operation, or an empty string for any other request.
 std::string_view NameOf(const CallBody& body) {
   const auto name = [](const auto& kind) { return kind.kName; };
   if (const auto* command = std::get_if<Operation>(&body)) {
@@ -32,8 +32,8 @@ std::string_view NameOf(const CallBody& body) {
 
 }  // namespace
 
-// Nothing is wrong any more, but leaders change. Each client must find the way
-// to the next one at once, the tenth time as the first.
+// After the faults have stopped, leadership still changes. Each client must
+// find the new leader promptly, no matter how often that happens.
 void Workload::CheckTime(uint32_t client, const Pending& pending) {
   const int64_t most_us = options_.answer.value();
   if (most_us == 0 || !calm_since_.has_value() || !pending.number.has_value() ||
@@ -64,11 +64,11 @@ void Workload::Judge(uint32_t client, const Pending& pending,
   const auto* failure = std::get_if<Failure>(&result);
   const Error error = registry::ErrorOf(result);
   if (pending.progress) {
-    // Of the request itself, not of an operation: a disk is full, or its node
-    // does not know yet that it is not any more.
+    // The request itself was refused, not its operation: a disk is full, or its
+    // node has not noticed yet that space is free again.
     const bool no_room = failure != nullptr && error == Error::kNoSpace;
-    // An earlier attempt was cut off, and since then its account has gone, or
-    // `anonymous` has lost the permission.
+    // An earlier attempt was interrupted, and since then the client's account
+    // was deleted, or `anonymous` has lost the permission.
     const bool denied = failure != nullptr &&
                         (failure->detail == registry::kWrongSecret ||
                          failure->detail == registry::kNeedsAccount ||
@@ -120,7 +120,7 @@ void Workload::Judge(uint32_t client, const Pending& pending,
   }
 }
 
-// What is no operation on registries.
+// Checks the response to a request that is not a registry operation.
 void Workload::JudgeOther(const Pending& pending, const CallResult& result,
                           const registry::Caller& caller) {
   if (const auto* alive = std::get_if<registry::KeepAliveReply>(&result)) {

@@ -28,8 +28,8 @@ void Workload::OnLeases(const registry::Command& command, raft::Term term) {
   }
 }
 
-// Only with the process of its client: who changes its connection, or loses a
-// leader, keeps its names.
+// A session may end as closed only if its client's process has died. A client
+// that reconnects or loses its leader keeps its names.
 void Workload::CheckClosed(registry::SessionId closed) {
   ++effects_.sessions_closed;
   for (size_t i = 0; i < clients_.size(); ++i) {

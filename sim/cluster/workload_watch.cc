@@ -1,6 +1,6 @@
-// Reads that need not be linearizable, and clients that watch: each keeps a
-// registry::View of a part of a registry. The model judges every answer that
-// the view takes, and what the view then shows.
+// Simulates stale reads and watching clients. Each watching client keeps a
+// registry::View of part of a registry. The model checks every response that
+// the view receives, and the view's resulting content.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -46,8 +46,9 @@ void Workload::JudgeOldRead(uint32_t client, const Pending& pending,
   JudgeAge(pending, *reply);
 }
 
-// All that was committed `age` before the answer is in it, by a clock that may
-// be wrong by the declared error. The answer was given after the question.
+// A response must include everything that was committed `age` before it was
+// sent, within the declared clock error. The check uses the time of the
+// request, which precedes the response.
 void Workload::JudgeAge(const Pending& pending, const ReadReply& reply) {
   if (!options_.judge_ages || !reply.age ||
       *reply.age == registry::kAgeUnknown) {
@@ -106,9 +107,9 @@ void Workload::GoOnWatching(uint32_t client) {
   watcher.link->Call(*watching.call, watching.asked);
 }
 
-// Who waits longest has its turn at last:
-//   50 clients watch, and something changes all the time; a member answers a
-//   few of them in each turn, and those ask again at once
+// Checks that no watch starves. For example, 50 clients watch while names
+// change constantly. A member responds to only a few clients in each turn, and
+// those clients immediately send their next request.
 void Workload::CheckWatchTime(uint32_t client) {
   const Observing& watching = *at(client).watching;
   const auto* changes =
@@ -136,7 +137,7 @@ void Workload::OnWatched(uint32_t client, const registry::CallResult& result) {
                                 watching.asked.freshness, *reply,
                                 watcher.caller));
   watching.denied = reply->error == Error::kPermissionDenied;
-  if (watching.denied) {  // until it may again
+  if (watching.denied) {  // retry until the permission is restored
     watching.next_at = watcher.turns.Read() + raft::Millis(kDeniedMs);
     return;
   }

@@ -14,7 +14,7 @@ using registry::Grant;
 using registry::Operation;
 using registry::Right;
 
-// Draws of their own among those of the shape.
+// These keys select separate random sequences within the scenario's shape.
 constexpr uint64_t kOfClients = 20;
 constexpr uint64_t kOfNodes = 21;
 constexpr uint64_t kOfChanges = 22;
@@ -30,7 +30,7 @@ std::string AdminText(uint64_t which) {
 }
 
 std::vector<Grant> DrawGrants(Draws* draws) {
-  if (draws->Chance(500'000)) {  // the work goes on
+  if (draws->Chance(500'000)) {  // the workload can continue
     return {{.right = draws->Chance(500'000) ? Right::kAdmin : Right::kWrite}};
   }
   std::vector<Grant> grants;
@@ -127,7 +127,7 @@ std::vector<TimedOperation> DrawAccountChanges(uint64_t seed, uint32_t clients,
   Draws gaps(seed, Stream::kShape, kOfChanges);
   const int64_t gap_us = gaps.Between(100, 800) * kMillisecond;
   std::vector<TimedOperation> all;
-  // Everybody can work at first.
+  // Initially, every account may run the workload.
   for (uint64_t account = 0; account < kAccounts; ++account) {
     all.push_back(
         {.at_us = 400 * kMillisecond + static_cast<int64_t>(account),
@@ -146,7 +146,7 @@ std::vector<TimedOperation> DrawAccountChanges(uint64_t seed, uint32_t clients,
     Draws draws(seed, Stream::kShape, kOfChanges, number);
     at_us += 1 + draws.Exponential(gap_us);
     if (at_us >= last_us) return all;
-    // Now and then somebody tries who may not.
+    // Occasionally, a client tries a request without permission.
     const uint64_t other = draws.Below(clients);
     const bool stranger = draws.Chance(100'000);
     all.push_back({.at_us = at_us,

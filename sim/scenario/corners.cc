@@ -21,9 +21,9 @@ TimedOperation Ask(int64_t at_us, uint32_t client, registry::Operation what) {
   return {.at_us = at_us, .client = client, .body = std::move(what)};
 }
 
-// Fifty clients watch, names change all the time, and the members are slow, so
-// that they can answer only some of those that have news in each turn.
-// Everybody must have a turn.
+// Fifty clients watch, names change constantly, and the members are slow. In
+// each turn, a member can respond to only some of the clients that have
+// changes. No client may starve.
 void DrawCrowd(Scenario* scenario, Draws* draws) {
   constexpr uint32_t kWatchers = 50;
   constexpr int64_t kWriters = 8;
@@ -121,14 +121,15 @@ void DrawIdle(Scenario* scenario, Draws* draws) {
   const int64_t last_us = config.length_us / 10;
   scenario->operations = DrawOperations(
       scenario->seed, config.clients, kPerSecond * last_us / kSecond, last_us);
-  // Nobody lives on for an outsider: the end of its lease is logged.
+  // Remove ActFor commands. No client renews their sessions, whose expiry would
+  // add log entries.
   std::erase_if(scenario->operations, [](const TimedOperation& operation) {
     const auto* command = std::get_if<registry::Operation>(&operation.body);
     return command != nullptr &&
            std::holds_alternative<registry::ActFor>(*command);
   });
-  // By then every call is answered, and each client has sent a keep-alive that
-  // says so: within a third of the longest lease.
+  // By then every call has completed, and each client has acknowledged that in
+  // a keep-alive, which takes at most a third of the longest lease.
   config.still_from_us =
       last_us + config.call_deadline_us + draws->Between(0, kSecond);
   scenario->plan.heal_at_us = config.length_us * 70 / 100;

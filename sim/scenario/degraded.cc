@@ -169,7 +169,7 @@ class DegradedDraw {
     }
   }
 
-  // A client may have to dial every node in vain, for a second each.
+  // A client may have to try every node unsuccessfully, for a second each.
   void CutClientsAtRandom() {
     scenario_.config.lease_us = 2 * kSecond * (nodes_ + 1);
     for (uint32_t client = 0; client < scenario_.config.clients; ++client) {

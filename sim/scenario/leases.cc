@@ -25,7 +25,7 @@ constexpr uint64_t kLeases = 11;
 constexpr uint32_t kLeasesAmongAll = 50'000;
 // ... and that leaders are deposed, among those worlds.
 constexpr uint32_t kShortReigns = 250'000;
-// This client never dies, for somebody must ask leaders to hand over.
+// This client never dies, because it requests the leadership transfers.
 constexpr uint32_t kAsker = 0;
 
 void DrawLeaders(Scenario* scenario, Draws* draws) {

@@ -1,17 +1,18 @@
-// Quiet worlds (scenario.h): hardly anything happens in them, so that what only
-// happens when something else does is missed.
+// Generates quiet worlds (scenario.h). Hardly anything happens in them, which
+// exposes work that is done only when an unrelated event triggers it. A run has
+// these phases:
+//   1. Clients write, and then only read.
+//   2. The faults heal, all clients die, and nothing happens.
+//   3. The clients return, and leadership moves from member to member.
 //
-//   writes .. reads alone .. heal, all clients die .. nothing .. they are back,
-//   and leadership goes from member to member
+// Before the heal, one member of a larger cluster is down for a while. It
+// misses so much that it receives a snapshot while no client writes. In a
+// cluster of one, the node restarts, and only its own deadlines wake it until
+// the clients return.
 //
-// Before the heal a member of several is down for a while, and misses so much
-// that it is sent a snapshot while nobody writes. In a cluster of one the node
-// restarts, and until the clients are back nothing wakes it but its own
-// deadlines.
-//
-// In half of the clusters of several members leases run out while all disks
-// hang: the leader cannot end the sessions, and the keep-alives of clients that
-// are back wait for that. Then it loses the other members, and steps down.
+// In half of the larger clusters, leases expire while all disks hang. The
+// leader cannot end the sessions, so the keep-alives of returning clients wait.
+// The leader then loses contact with the other members, and steps down.
 #include <algorithm>
 #include <string>
 #include <vector>

@@ -52,7 +52,7 @@ class RejoinWorkload : public ProgramWorkload {
 
   bool ExcusesStall() override {
     if (cluster_->enrollment() == nullptr) return false;
-    // The operator has removed a voter while damage was still unnoticed.
+    // The operator has removed a voter while corruption was still undetected.
     if (removing_ && cluster_->effects().copies_refused > 0 &&
         !cluster_->Recoverable()) {
       return true;

@@ -14,7 +14,7 @@ std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
   std::vector<Answer> answers;
   std::vector<std::unique_ptr<net::AsyncClient>> clients;
   size_t open = endpoints.size();
-  answers.reserve(open);  // the answers come by address
+  answers.reserve(open);  // the callbacks point into the vector
   for (const std::string& endpoint : endpoints) {
     answers.push_back({.endpoint = endpoint, .result = {}});
     clients.push_back(

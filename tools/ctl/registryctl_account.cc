@@ -160,7 +160,7 @@ int MakeOffline(const Invocation& ctl, const std::string& out) {
       "This is the admin account's secret. Store it securely.\nAdd the "
       "following line, which contains the secret's hash, to the configuration "
       "file\nof every node, and then reload the nodes:\n");
-  // Standard output has one thing, for whoever redirects it.
+  // Standard output carries only one item, so that it can be redirected.
   std::fprintf(out.empty() ? stderr : summary, "admin_secret_sha256 = %s\n",
                hash.c_str());
   return kDone;
@@ -277,7 +277,8 @@ int Change(const Invocation& ctl, const AccountFlags& wanted) {
   } else {
     change.what = registry::RemoveAccount{};
   }
-  // Before the cluster is asked: a secret that cannot be kept helps nobody.
+  // Open the file before sending the request, because a secret that cannot be
+  // saved is useless.
   std::optional<TargetFile> file;
   if (!wanted.out.empty()) {
     file.emplace(wanted.out);

@@ -36,7 +36,8 @@ constexpr raft::Duration kLease = raft::Millis(10'000);
 // A service manager that starts a killed service five times in a second must
 // not find its own name taken, and give up.
 constexpr raft::Duration kRunTimeout = raft::Millis(15'000);
-// How long an answer may take until the caller is told that nobody answers.
+// How long a response may take before the user is told that the cluster is not
+// responding.
 constexpr raft::Duration kWait = raft::Millis(4'000);
 
 // Keep-alives in a lease. The command of a lock is ended when a third of the
@@ -231,7 +232,7 @@ int RunWait(Invocation* ctl) {
   ctl->flags().Switch("gone", &gone, "wait until the name has no holder");
   if (auto code = ctl->Parse(2, 2)) return *code;
   const std::optional<raft::Duration> timeout = ctl->given_timeout();
-  // To look takes an answer, whatever the caller's patience is.
+  // The first check needs a response, however short the user's timeout is.
   const raft::Duration patience =
       timeout.has_value() ? std::max(*timeout, ctl->timeout()) : ctl->timeout();
   const raft::Time begun = net::Now();
@@ -241,8 +242,8 @@ int RunWait(Invocation* ctl) {
   registry::View::Registrations holders;
   bool complete = false;
   bool told = false;
-  bool missing = false;    // the registry, by the last news
-  bool not_found = false;  // ... by the answer whose news come next
+  bool missing = false;    // the last update found no registry
+  bool not_found = false;  // the next update will find no registry
   raft::Time answer_by = begun + patience;
   registry::Failure hindered{Error::kUnavailable};
   while (true) {

@@ -106,7 +106,7 @@ TEST_F(RunTest, ALockThatIsTakenIsNotWaitedForIfAsked) {
   std::string out;
   EXPECT_EQ(Run({"lock", "job", "--", "sh", "-c", "echo next"}, &out), 0);
   EXPECT_EQ(out, "next\n");
-  // Whoever takes the name away ends the command.
+  // Removing the name stops the command.
   const Child last = Start({"lock", "job", "--ttl=600ms", "--", "sh", "-c",
                             "echo begun; sleep 100"});
   ASSERT_TRUE(last->WaitForLine("begun", raft::Millis(20'000)).ok());

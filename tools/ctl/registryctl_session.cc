@@ -43,7 +43,7 @@ int RegisterInSession(const Invocation& ctl, const std::string& session,
   if (reply.error != Error::kOk || !reply.current.has_value()) {
     code = ctl.Report(reply);
   } else {
-    // Who registers again wants to live on.
+    // Registering again also renews the session's lease.
     const registry::CallResult alive =
         client.Call(registry::KeepAliveRequest{.session = reply.session});
     if (registry::ErrorOf(alive) != Error::kOk) {

@@ -188,7 +188,8 @@ int RunWatch(Invocation* ctl) {
   raft::Time begun = net::Now();
   while (runner.has_value() || !ReaderHasGone()) {
     const auto [news, failure] = names.Next(net::Now() + kWatchWait);
-    // The cluster may come back; nobody waits for this command to end.
+    // After the first list, the watch outlasts outages: the cluster may come
+    // back, and no caller waits for this command to exit.
     if (failure.has_value() &&
         (ExitCodeOf(failure->error) == kRefused ||
          (!listed && !ctl->StoodStill(std::exchange(begun, net::Now()))))) {

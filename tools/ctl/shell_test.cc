@@ -136,7 +136,7 @@ TEST_F(ShellTest, NothingPlaysWithTheTerminal) {
               HasSubstr(csi));
 }
 
-// Deadlines go on while the process does not.
+// Deadlines keep running while the process is stopped.
 TEST_F(ShellTest, ExportGoesOnAfterCtrlZ) {
   constexpr int kNames = 20'000;
   ImportNames(kNames);

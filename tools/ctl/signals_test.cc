@@ -1,5 +1,5 @@
-// Signals to `registryctl run` and `lock`: the command hears each of them once,
-// whoever sends it to whom.
+// Tests signals to `registryctl run` and `lock`. The command receives each
+// signal once, regardless of its sender and its target.
 #include <pty.h>
 #include <signal.h>
 #include <sys/wait.h>

@@ -148,7 +148,7 @@ class Debugger {
   }
 
  private:
-  // False: it goes on at an earlier turn.
+  // Returns false if debugging continues at an earlier turn.
   bool OnTurn(const Stop& stop) {
     steps_ += stop.turn.steps;
     if (steps_ >= steps_between_copies_ && !KeepCopy(stop)) return false;

@@ -21,7 +21,7 @@ namespace {
 using internal::Escaped;
 using registry::SessionId;
 
-// A value is shown so far. Nobody reads a diagram for the rest of it.
+// Values are truncated to this length, which is enough for a diagram.
 constexpr size_t kValueShown = 40;
 constexpr size_t kListShown = 5;
 

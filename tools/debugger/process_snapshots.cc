@@ -16,7 +16,7 @@ std::optional<std::string> ProcessSnapshots::Keep() {
   if (went_on <= 0) {
     close(ends[0]);
     if (went_on == 0) {
-      // An earlier copy waits until nobody can write to it any more.
+      // An earlier copy waits until all write ends of its pipe are closed.
       if (to_copy_ >= 0) close(to_copy_);
       to_copy_ = ends[1];
     } else {

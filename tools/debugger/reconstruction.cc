@@ -142,7 +142,8 @@ class Builder {
   int64_t Since(raft::Time at) const {
     return (at - begin_).value() + kElectedUs;
   }
-  // `n2`, or `leader` if it leads: who that is depends on the seed.
+  // Returns a name such as `n2`, or `leader` for the leader, because the seed
+  // decides which node leads.
   std::string Victim(const Turn& turn) const {
     return turn.before.role == raft::Role::kLeader
                ? "leader"

@@ -404,8 +404,8 @@ void Timeline::WhyMessages(Story* causes) const {
   }
 }
 
-// A call had no answer, or nothing can be committed: what went wrong since
-// there was a leader, the last first.
+// Explains why a call got no response, or why nothing can be committed. Lists
+// the failures since there was last a leader, newest first.
 bool Timeline::WhyNoAnswer(Story* causes) const {
   const auto failed = std::ranges::find_if(last_.calls, &Span::unanswered);
   const bool fresh = !outage_.empty() && outage_.back().place == last_.place;

@@ -29,7 +29,7 @@ std::string ToString(const Place& place);
 enum class ItemKind : uint8_t {
   kMessage,     // between members
   kDisk,        // of the log or a snapshot
-  kRequest,     // of a client, or the answer to it
+  kRequest,     // a client's request, or the response to it
   kConnection,  // it opened or closed
   kTimer,
   kOther,

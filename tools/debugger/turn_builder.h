@@ -97,7 +97,7 @@ class TurnBuilder {
   raft::Time deadline_ = raft::Time::Never();  // when it should have a turn
   // Writes that its disk has not finished, by token.
   std::map<raft::PersistToken, raft::Time> writes_;
-  // Requests without an answer, by connection and number.
+  // Requests that await a response, by connection and number.
   std::map<std::pair<registry::ConnectionId, uint64_t>, OpenRequest> asked_;
   std::optional<registry::Revision> told_;  // names are told up to here
   registry::Revision registries_;  // the revision at which name_of_ was read

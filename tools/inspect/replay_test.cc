@@ -152,10 +152,11 @@ TEST_F(ReplayTest, AScenarioForTheSimulator) {
   EXPECT_THAT(seen, ContainsRegex("seen with --seed=[0-9]+: key=services/db"));
 }
 
-// The turns before the damage are shown, and then its place and reason.
+// The replay shows the turns before the corruption, and then its position and
+// cause.
 TEST_F(ReplayTest, DamagedCutAndForeignFiles) {
   const std::string folder = testing::TempDir();
-  std::string whole;  // the longest: it is damaged within
+  std::string whole;  // the longest trace, which the test corrupts
   for (const auto& entry : std::filesystem::directory_iterator(*traces_)) {
     if (whole.empty() ||
         entry.file_size() > std::filesystem::file_size(whole)) {

@@ -32,7 +32,7 @@ PLUGIN = "bazel-bin/tools/lint/main_file_only.so"
 # A tenth faster: clang-tidy holds all headers in memory.
 FAST = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
-Command = tuple[str, list[str]]  # the folder that it runs in, and its words
+Command = tuple[str, list[str]]  # the working directory and the arguments
 
 
 def tracked(root: pathlib.Path) -> list[str]:
@@ -66,7 +66,7 @@ def tidy_command(entry: dict[str, object]) -> Command:
         for flag in arguments[1:]
         if flag not in ("-c", entry["file"]) and not flag.startswith(GCC_ONLY)
     ]
-    # Not in the folder that `directory` names: Bazel tidies that up.
+    # Do not run in `directory`, because Bazel cleans that directory up.
     return str(ROOT), [
         "clang-tidy",
         "--quiet",

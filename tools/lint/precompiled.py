@@ -1,7 +1,7 @@
 """Headers that clang parses once for many sources.
 
 Most of clang-tidy's time for a source goes into what it includes, and the sources
-below one top-level folder include much the same.
+below one top-level directory include mostly the same headers.
 """
 
 import collections

@@ -19,7 +19,7 @@ import tempfile
 
 from bundle import Bundle
 
-# Names in BUILD.bazel -> where they go. {lib} is the folder of libraries.
+# Maps names in BUILD.bazel to their destinations. {lib} is the library directory.
 PLACES: dict[str, str] = {
     "static_library.a": "{lib}/libraregistry.a",
     "libraregistry.so": "{lib}/libraregistry.so.{version}",
@@ -45,7 +45,7 @@ SYSTEM_PREFIXES = ["/usr", "/usr/local"]
 
 
 def filled(text: str, place: str, values: dict[str, str]) -> str:
-    """The template with its @NAMES@; @UP@ leads from its folder to the prefix."""
+    """Fills in the @NAMES@. @UP@ leads from the file's directory to the prefix."""
     up = "/".join([".."] * place.count("/"))
     values = values | {"UP": up, "MAJOR": values["VERSION"].partition(".")[0]}
     return re.sub(r"@(\w+)@", lambda name: values.get(name[1], ""), text)

@@ -1,5 +1,5 @@
-// registryd among other programs: whoever reads its log, sends it signals,
-// gives it little, or comes to the wrong port.
+// Tests how registryd copes with its environment: readers of its diagnostic
+// log, signals, scarce resources, and connections to the wrong port.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>

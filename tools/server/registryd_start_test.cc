@@ -43,7 +43,7 @@ Words operator+(Words words, const Words& more) {
   return words;
 }
 
-// Tells when somebody opens a folder, as a node does that locks its own.
+// Detects when a process opens a directory, as a node does to lock its data.
 class Watch {
  public:
   explicit Watch(const std::string& folder) : fd_(inotify_init1(IN_CLOEXEC)) {
@@ -105,7 +105,7 @@ class RegistrydStartTest : public testing::Test {
     return Words{kRegistryd, "format"} + Flags(name, host);
   }
 
-  // The folder of a node that never gets beyond reading `file`.
+  // Returns the data directory of a node that blocks while reading `file`.
   std::string MakeSlowNode(const std::string& name, const std::string& file) {
     Succeeds(Format(name));
     std::string folder = folder_.path() + "/" + name;
@@ -184,7 +184,7 @@ TEST_F(RegistrydStartTest, ClosedStandardFilesStayClosed) {
       Words{"/bin/sh", "-c", "exec \"$0\" \"$@\" <&- >&-"} + node;
   const std::unique_ptr<ChildProcess> child = Start(closed);
   EXPECT_EQ(child->ReadOutput(), "");
-  // Whoever has the ports listens.
+  // The node must be listening on its ports.
   net::EventLoop loop;
   net::AsyncClient client(
       &loop, net::OneMember(absl::StrCat("127.0.0.1:", ports_[1])));
@@ -277,8 +277,8 @@ TEST_F(RegistrydStartTest, AHostThatCallsItselfLoopbackIsReachedByOthers) {
             registry::Error::kOk);
 }
 
-// A service's folder in one of root's that only lets pass: what is above it
-// cannot be opened, and so not be synced.
+// A service's directory is inside a directory of root that may only be
+// traversed. The parent cannot be opened, so it cannot be synced.
 TEST_F(RegistrydStartTest, AFolderThatOnlyLetsPassHoldsADataDirectory) {
   const std::string above = folder_.path() + "/closed";
   ASSERT_EQ(mkdir(above.c_str(), 0300), 0);

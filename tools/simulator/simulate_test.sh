@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The command simulate: a campaign that is killed and goes on, parts that add up,
-# and one run looked at closely.
+# Tests `simulate`: resuming a killed campaign, merging its parts, and inspecting one
+# run.
 set -euo pipefail
 simulate="$PWD/$1"
 cd "$TEST_TMPDIR"

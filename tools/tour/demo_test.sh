@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The demo succeeds, from any folder, and leaves nothing behind; its check can
-# fail; and what its nodes recorded happens again, step by step.
+# Tests that the demo succeeds from any directory and leaves nothing behind, that its
+# check can fail, and that the traces of its nodes replay step by step.
 set -euo pipefail
 
 demo="$PWD/tools/demo"

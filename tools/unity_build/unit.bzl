@@ -1,10 +1,9 @@
 """cc_library and cc_test that compile all their sources as one unit.
 
-Most of a compiler's time goes into headers, and into what it makes of their templates:
-the thirteen files of //registry/node take 62 s of CPU one by one, and 15 s as one. So
-whoever loads these rules instead of those of rules_cc gives names of their own to what
-the sources of one target keep to themselves. --config=apart compiles each file alone,
-which shows a missing #include.
+A compiler spends most of its time parsing headers and instantiating their templates:
+thirteen files of //registry/node took 62 s of CPU separately, and 15 s as one unit.
+With these rules, file-local names must be unique among all sources of a target.
+--config=apart compiles each file separately, which reveals a missing #include.
 """
 
 load("@rules_cc//cc:defs.bzl", _cc_library = "cc_library", _cc_test = "cc_test")
@@ -31,7 +30,7 @@ def _unit_impl(ctx):
         inputs = sources,
         outputs = [unit],
         arguments = words,
-        # Messages of the compiler name the file and the line that somebody can edit.
+        # Compiler messages must name the original file and line.
         command = """
             unit="$1"; shift
             while (($#)); do

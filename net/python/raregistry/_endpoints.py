@@ -72,7 +72,7 @@ class Credentials:
         self._trust: Optional[_tls.Trust] = None
         self._versions: list[Optional[tuple[int, int, int]]] = []
         if self._folder is not None:
-            self.trust()  # an unusable folder is reported immediately
+            self.trust()  # an unusable directory is reported immediately
 
     def trust(self) -> _tls.Trust:
         folder = self._folder

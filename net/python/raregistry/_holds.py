@@ -361,7 +361,7 @@ class Holds:
             hold.changed.notify()
 
     def _check(self, hold: Hold, claim: Claim) -> Steps[bool]:
-        """Looks the name up, because nobody reports that an operator removed it."""
+        """Looks the name up, because no event reports its removal by an operator."""
         nodes, session = self._nodes, claim.session
         # This page of a list has only the hold's own registration, if that exists.
         where: Parameters = {"registry": hold.place[0], "prefix": hold.key, "limit": 1}

@@ -89,7 +89,7 @@ def _chain_of(link: ssl.SSLSocket) -> list[bytes]:
 
 
 def _read(path: pathlib.Path, label: bytes, parse: Callable[[bytes], T]) -> list[T]:
-    """Returns the PEM objects with this label, unless the file is damaged anywhere."""
+    """Returns the PEM objects with this label, unless the file is corrupt anywhere."""
     text = path.read_bytes().removeprefix(codecs.BOM_UTF8)
     blocks = _PEM.findall(text)
     last = text.rpartition(b"\n")[2]

@@ -19,7 +19,7 @@ TEST(DiskRecordTest, ComesBackAsItWas) {
   }
 }
 
-// A node that took a damaged id for its own would be refused by its cluster.
+// A node that used a corrupt disk ID would be refused by its cluster.
 TEST(DiskRecordTest, DamageIsSeen) {
   const std::string good = EncodeDiskRecord(FoundedBy(kFounders, {1, 1}));
   for (size_t at = 0; at < good.size(); ++at) {

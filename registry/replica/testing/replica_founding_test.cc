@@ -1,5 +1,5 @@
-// Which nodes come together, and which stay apart: blank disks, first members,
-// strangers and two clusters of one token.
+// Tests which nodes form a cluster and which are refused: blank disks, initial
+// members, unknown nodes, and two clusters with the same token.
 #include <cstddef>
 #include <optional>
 #include <vector>
@@ -137,8 +137,8 @@ TEST_F(ReplicaFoundingTest, ABlankJoinerUnderAnOldNumberIsRefused) {
   EXPECT_EQ(world.replica(lost).node().raft().last_index(), Index(0));
 }
 
-// ... and while a change of members is under way that takes its vote, or gives
-// it one. Only who learns may begin with nothing.
+// A blank disk is also refused during a membership change that removes or
+// grants its vote. Only a learner may start without data.
 TEST(ReplicaFoundingJudgeTest, ABlankDiskCountsInNoHalfOfAJointPhase) {
   using raft::Standing;
   const ReplicaOptions options;

@@ -92,7 +92,7 @@ void SimulatedFront::Pause(int64_t length_us) {
   turns_.Request();
 }
 
-// A pause that went on would delay the timeouts of the requests that are left.
+// An ongoing pause would delay the timeouts of the remaining requests.
 void SimulatedFront::Rest() {
   rests_ = true;
   turns_.Resume();

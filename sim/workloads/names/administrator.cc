@@ -124,8 +124,8 @@ void Administrator::Plan() {
   planned_.push_back(registry::EndSession{holders.front().pid.session});
 }
 
-// Often it waits until nobody has the name: a registry in use is not dropped.
-// Else it takes the name away.
+// A registry that is in use cannot be dropped. The administrator therefore
+// either waits until the name is free, or removes the name.
 void Administrator::PlanRenewal(Draws* draws) {
   const bool takes = draws->Chance(300'000);
   const auto kind = draws->Chance(500'000) ? registry::RegistryKind::kUnique

@@ -29,7 +29,7 @@ class Administrator : public SimulatedClient {
   void Start() override;
   void OnNetworkInput(NetworkInput input) override;
   void OnEvent(const SimEvent& event) override;
-  // As its last action, it removes a name and drops that registry for good.
+  // As its last action, it removes a name and permanently drops that registry.
   void Rest() override;
 
  private:
@@ -52,7 +52,7 @@ class Administrator : public SimulatedClient {
   std::deque<registry::Operation> planned_;
   uint64_t plans_ = 0;
   uint64_t last_call_ = 0;
-  bool waits_ = false;  // for an answer
+  bool waits_ = false;  // for a response
   bool rests_ = false;
 };
 

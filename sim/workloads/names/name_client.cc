@@ -20,7 +20,7 @@ using registry::QuestionId;
 
 constexpr int64_t kActionGapUs = 60'000;
 
-// Bounds that a run of seconds would not meet as they ship, made small.
+// Draws small limits, because a short run would never reach the real limits.
 registry::CallsOptions SmallBounds(Draws* draws) {
   registry::CallsOptions bounds;
   bounds.window_messages = static_cast<size_t>(draws->Between(1, 3));
@@ -111,7 +111,7 @@ void NameClient::Begin() {
     watching_->Watch(kDuplicateNames, registry::RegistryKind::kDuplicate,
                      /*paced=*/draws.Chance(500'000));
   }
-  if (options_.operators) {  // as registryctl watches
+  if (options_.operators) {  // watch as registryctl does
     watching_->Watch(kClosed, std::nullopt, /*paced=*/false);
   }
   turns_.Request();
@@ -155,7 +155,7 @@ void NameClient::OnEvent(const SimEvent& event) {
 void NameClient::RunTurn() {
   const raft::Time now = turns_.Read();
   link_->OnTime(now);
-  // After a pause, what has arrived meanwhile is read first.
+  // After a pause, the program first reads the input that arrived meanwhile.
   const raft::Time before = std::exchange(last_turn_, now);
   const raft::Time due = now - before < registry::kOverslept ? now : before;
   if (serving_->IsLate(due)) Wrong("answer_in_time", "waits for a reply");
@@ -186,7 +186,7 @@ void NameClient::RunTurn() {
   }
 }
 
-// ------------------------------------------------------------- what it hears
+// ------------------------------------------------------------------- effects
 
 bool NameClient::Believes(const Holding& holding) const {
   return up() && holding.state == Holding::State::kHeld &&
@@ -309,14 +309,14 @@ void NameClient::OnLost(const registry::NameLost& lost) {
     ++seen_.other_kind;
     return CheckKind(holding.registry, holding.unique, holding.asked);
   }
-  // It may have had the name anew, and not known it yet.
+  // The client may have regained the name without knowing it yet.
   if (!other &&
       ledger_->WasTakenSince(holding.registry, holding.key, holding.asked)) {
     ++seen_.taken;
     return;
   }
   if (holding.lock && lost.was_held) {
-    ++seen_.locks_lost;  // for good: it never comes back
+    ++seen_.locks_lost;  // a lost lock is never regained
     return;
   }
   ++(lost.was_held ? seen_.lost : other ? seen_.refused : seen_.timed_out);
@@ -347,7 +347,7 @@ void NameClient::OnAnswer(const registry::RequestCompleted& answered) {
   const auto* reply = std::get_if<registry::ReadReply>(&answered.result);
   if (reply == nullptr) return;
   ++seen_.answers;
-  // Some want to hear when what they have found ends.
+  // For some lookups, the client monitors the registration that it found.
   if (!reply->registrations.empty() && answered.question.value() % 4 == 0) {
     watching_->Monitor(
         question.registry, KindOf(question.unique), question.key,
@@ -370,7 +370,7 @@ void NameClient::OnAnswer(const registry::RequestCompleted& answered) {
                         holding->second.token)) {
     return;
   }
-  // A lookup does not wait for the space to register a name again.
+  // A lookup does not wait until there is space to register a name again.
   if (own == 0 && reply->revision < holding->second.token) return;
   for (const registry::Registration& one : reply->registrations) {
     if (IsOwn(one, question.about) &&
@@ -412,20 +412,20 @@ std::string NameClient::WhyKept(size_t programs, size_t lives) const {
                : "keeps " + std::to_string(entries) + " entries of " +
                      std::string(what) + ", and needs " + std::to_string(most);
   };
-  // A name, its key and what it waits for, with its times and its call; a
-  // question; a registry.
+  // The bound covers each name with its key, barrier, timers and call, each
+  // request, and each registry.
   const size_t questions = questions_.size() + kServerKeys + watching_->size();
   std::string why =
       kept("names", program.names().entries(), 8 * names + 6 * questions + 5);
-  // A call with its time and its request, for each session what keeps it alive,
-  // and connections.
+  // The bound covers each call with its timer and request, the keep-alive state
+  // of each session, and the connections.
   if (why.empty()) {
     why = kept("requests to members", program.client().entries(),
                5 * (names + questions) + 20);
   }
-  // A route, its name, and its places with programs that it has led to; a
-  // program; a message that its server has not answered, though its caller
-  // waits no more.
+  // The bound covers each route with its name and its entries in the programs
+  // that it has led to, each program, and each unanswered message whose caller
+  // has stopped waiting.
   if (why.empty()) {
     why = kept(
         "calls", program.calls().entries(),
@@ -439,13 +439,13 @@ std::string NameClient::WhyKept(size_t programs, size_t lives) const {
       program.calls().followed() != program.holder_questions().followed()) {
     why = "does not know which servers it follows";
   }
-  // What is watched, with a copy of it and a question; a server.
+  // The bound covers each watch with its copy and request, and each server.
   if (why.empty()) {
     why = kept("views and servers", program.entries(),
                names + watching_->entries(programs));
   }
-  // To members and programs, by address; and those that have called, with the
-  // time to say hello, and their programs.
+  // The bound covers outgoing connections to members and programs, by address,
+  // and incoming connections with their hello timers and their programs.
   if (why.empty()) {
     why = kept("connections", link_->entries(), 2 * (programs + 4));
   }
@@ -456,7 +456,7 @@ std::string NameClient::WhyKept(size_t programs, size_t lives) const {
 }
 
 Finding NameClient::Unsettled() {
-  // A cluster that was never upgraded cannot be watched.
+  // A cluster that was never upgraded does not support watches.
   if (context_->state().version() < registry::Claim::kSince) return {};
   if (!up()) return {"view_is_true", Name() + " is down"};
   if (!atomics_.empty() || !confirmations_.empty()) {
@@ -492,7 +492,7 @@ void NameClient::Crash(bool power, int64_t down_us) {
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
-// In good order it has closed what was open itself.
+// After an orderly exit, the program has already closed its connections.
 void NameClient::Die(int64_t down_us) {
   link_.reset();
   serving_.reset();

@@ -54,12 +54,12 @@ struct Holding {
 struct NameEffectsSeen {
   uint64_t held = 0;        // for the first time
   uint64_t renewed = 0;     // after a lost session
-  uint64_t refused = 0;     // somebody else had it
+  uint64_t refused = 0;     // another program held the name
   uint64_t timed_out = 0;   // the caller gave up
-  uint64_t lost = 0;        // somebody was quicker after a lost session
+  uint64_t lost = 0;        // another program took it after a lost session
   uint64_t locked = 0;      // of those held
   uint64_t locks_lost = 0;  // with their session
-  uint64_t answers = 0;     // to questions
+  uint64_t answers = 0;     // responses to requests
   uint64_t served = 0;      // names of servers, of those held
   uint64_t taken = 0;       // lost to an operator
   uint64_t other_kind = 0;  // refused: the registry is one of the other kind
@@ -133,7 +133,7 @@ class NameClient : public EmbeddingProgram {
  private:
   struct Question {
     registry::HeldId about;
-    bool released = false;        // nobody may find it any more
+    bool released = false;        // no lookup may find it any more
     registry::SessionId session;  // when it was asked
     int64_t value = 0;            // likewise
     std::string registry;

@@ -80,8 +80,8 @@ void NameClient::ActOnRenewed(Draws* draws) {
   Release(own->first);
 }
 
-// Most of the time it calls somebody, several times in a row. Now and then it
-// starts a server, or ends its own.
+// Usually calls a server several times in a row. Occasionally starts a server,
+// or stops its own.
 void NameClient::ActOnServers(Draws* draws) {
   const std::string key = "server-" + std::to_string(draws->Below(kServerKeys));
   const uint64_t what = draws->Below(100);
@@ -97,9 +97,10 @@ void NameClient::ActOnServers(Draws* draws) {
   Serve(draws, key, /*waits=*/what < 90);
 }
 
-// It tries once in its life to be the server, and then calls whoever is.
+// Tries once per run of the program to become the server, and then calls the
+// winner.
 void NameClient::Race(Draws* draws) {
-  // Again now and then: else a run tests nothing after its server has crashed.
+  // Retry occasionally, or a run would test nothing after its server crashed.
   if (last_held_ == 0 || draws->Chance(5'000)) {
     return Serve(draws, "server-0", /*waits=*/false);
   }

@@ -57,7 +57,7 @@ class SimulatedServers {
   void Work(raft::Time now);
   raft::Time NextDeadline() const;
 
-  // Calls that have no answer yet.
+  // The number of calls that await a response.
   size_t open_calls() const { return calls_open_.size(); }
   // Whether any of those calls is past its deadline.
   bool IsLate(raft::Time now) const;

@@ -17,7 +17,7 @@ namespace {
 
 // The numbers also select the random draws.
 enum DisasterPhase : uint64_t {
-  kRecover = 5,   // an operator goes on with one node
+  kRecover = 5,   // an operator recovers from one node
   kWrong,         // that was the wrong one, which is stopped
   kRecoverAgain,  // ... and the right one
   kReturn,        // members that were only cut off come back
@@ -358,8 +358,8 @@ void Disaster::AddNextJoiner() {
                   });
 }
 
-// Two members that come back are a majority of the old cluster until they hear
-// of the new one. No program may reach them before: the manual says so.
+// Two returning members form a majority of the old cluster until they learn of
+// the new cluster. As the manual requires, no program may reach them earlier.
 void Disaster::BringOthersBack() {
   for (uint32_t node = 0; node < cluster_->size(); ++node) {
     if (recovered_.contains(node)) continue;

@@ -31,8 +31,8 @@ bool IsHarmless(int number) {
   return number == SIGWINCH || number == SIGCONT || number == SIGURG;
 }
 
-// As if nobody had blocked SIGTSTP, so that the shell sees a stopped job.
-// Returns when it goes on.
+// Stops this process as if SIGTSTP were not blocked, so that the shell sees a
+// stopped job. Returns when the process is continued.
 void Stop() {
   sigset_t stop;
   sigemptyset(&stop);

@@ -40,21 +40,21 @@ using raft::Millis;
 using registry::Error;
 
 constexpr registry::HeldId kHeld{1};
-// Between two looks at the processes and the lease.
+// The interval between two checks of the processes and the lease.
 constexpr raft::Duration kGuardLook = Millis(50);
-// From the wish that the command ends to SIGKILL, if nothing is urgent.
+// The time from SIGTERM to SIGKILL, unless stopping the command is urgent.
 constexpr raft::Duration kPatience = Millis(5'000);
-// Until people are told what is waited for, and between two questions who has
-// the name.
+// The delay before the guard reports what it is waiting for, and the interval
+// between two lookups of the holder.
 constexpr raft::Duration kAsk = Millis(1'000);
-// The names under which a command runs, and those of the commands around it,
-// with blanks between: CLUSTER:SESSION:PROCESS.
+// This variable lists the names held for a command and its enclosing commands,
+// as CLUSTER:SESSION:PROCESS, separated by spaces.
 constexpr char kHeldVariable[] = "RAREGISTRY_HELD";
 
 // The process that holds the name.
 class Guard {
  public:
-  // `parent`: readable when registryctl has ended.
+  // `parent` becomes readable when registryctl has exited.
   Guard(const GuardedCommand& command, const Origin& origin, int parent,
         int news, Launcher* launcher)
       : command_(command),
@@ -69,8 +69,8 @@ class Guard {
                 OnEffect(effect);
               }),
         turns_(&link_) {
-    CHECK(transport_.Start(&turns_).ok());   // it listens nowhere
-    loop_.OnSignals({SIGCHLD}, [](int) {});  // for the look that follows
+    CHECK(transport_.Start(&turns_).ok());   // it opens no port
+    loop_.OnSignals({SIGCHLD}, [](int) {});  // only wakes the loop
     const char* held = std::getenv(kHeldVariable);
     if (held != nullptr) around_ = held;
   }
@@ -84,7 +84,7 @@ class Guard {
                             .lock = command_.lock,
                             .waits = true};
     const raft::Time begun = net::Now();
-    // What stands around this command may be what it waits for.
+    // An enclosing command may hold the name, so check the holder immediately.
     ask_at_ = around_.empty() ? begun + kAsk : begun;
     tell_at_ = begun + kAsk;
     if (command_.timeout == raft::Duration(0)) {
@@ -130,16 +130,17 @@ class Guard {
 
   void Turn() { loop_.Turn(net::Now() + kGuardLook); }
 
-  // The last word to registryctl; later ones are not heard.
+  // Sends the final result to registryctl. Later calls have no effect.
   void Return(const Result& result) {
     if (std::exchange(returned_, true)) return;
     Tell(news_, GuardReport::Kind::kReturn, result.code, result.text);
   }
 
-  // Before registryctl returns, if nothing of the command is left: who waits
-  // for it may want the name next, and all processes of a container end with
-  // the first one. A member that hangs holds registryctl up for a second; the
-  // guard asks others for as long as the lease lasts.
+  // Releases the name. If no process of the command is left, this happens
+  // before registryctl returns, because its caller may want the name next, and
+  // because all processes of a container die with the first process. A hung
+  // member delays registryctl by a second. The guard then tries other members
+  // until the lease expires.
   void GiveBack() {
     const raft::Time now = net::Now();
     loop_.Post([this, now] {
@@ -200,9 +201,9 @@ class Guard {
                    text};
   }
 
-  // An operator who takes a service's name away wants no new callers for it. It
-  // may finish what it does, as long as nobody else has the name. A lock that
-  // is taken away is free for the next one.
+  // An operator who removes a service's name wants to stop new callers. The
+  // service may finish its work, as long as no other program holds the name. A
+  // removed lock, however, is free for the next holder.
   void OnLost(const registry::NameLost& lost) {
     if (!unique()) {
       return Tell(news_, GuardReport::Kind::kSays, 0,
@@ -237,7 +238,7 @@ class Guard {
   void AskWhoHasIt() {
     const raft::Time now = net::Now();
     if (now < ask_at_) return;
-    ask_at_ = raft::Time::Never();  // until there is an answer
+    ask_at_ = raft::Time::Never();  // until the response arrives
     loop_.Post([this, now] {
       link_.Do(registry::AskAboutName{
           .question = registry::QuestionId(++questions_),
@@ -318,16 +319,16 @@ class Guard {
     return variables;
   }
 
-  // The command gets the terminal, the files and the group of registryctl.
+  // The command inherits the terminal, files and process group of registryctl.
   bool Start() {
-    // registryctl is told first. Else: the command runs and says so, SIGHUP is
-    // sent for it, and registryctl takes that for the end of its wait.
+    // Notify registryctl first. Otherwise the command could announce that it
+    // runs, and registryctl would treat a SIGHUP for it as the end of its wait.
     if (launcher_->process() != 0) {
       launcher_->JoinGroup();
       Tell(news_, GuardReport::Kind::kStarted, launcher_->process());
     }
     const int error = launcher_->Begin(Variables());
-    // A pipe that reads what the command prints ends with the command.
+    // Close the guard's copies, so that an output pipe ends with the command.
     const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     for (const int file : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
       dup2(nothing, file);
@@ -342,15 +343,15 @@ class Guard {
     return false;
   }
 
-  // False: nothing of the command is left.
+  // Reaps exited processes. Returns false if the command has no process left.
   bool Reap() {
     int status = 0;
     while (true) {
       const pid_t ended = waitpid(-1, &status, WNOHANG);
       if (ended == 0) break;
       if (ended < 0) {
-        // Only now: who is told that the name is lost may count on it that
-        // nothing runs any more.
+        // Report the loss only now, because the caller may assume that no
+        // process of the command is still running.
         if (name_is_gone_) {
           result_ = {kNameLost, WhyLost() + ", so the command was stopped"};
         }
@@ -361,7 +362,7 @@ class Guard {
       child_ = 0;
       Tell(news_, GuardReport::Kind::kEnded, status);
     }
-    // What the command has left goes on without registryctl.
+    // Processes that the command left behind continue without registryctl.
     if (child_ == 0 && !name_is_gone_ && !first_process_) Return({});
     return true;
   }
@@ -378,22 +379,22 @@ class Guard {
     return raft::Duration(command_.client.session_ttl.value() / 10);
   }
 
-  // Of a lock, a third of the lease is left when the command is asked to end,
-  // and a tenth when it is killed.
+  // Under a lock, the command gets SIGTERM when a third of the lease is left,
+  // and SIGKILL when a tenth is left.
   bool WhyEnd() {
     const raft::Duration lease = command_.client.session_ttl;
     name_is_gone_ =
         lost_ || (command_.lock && Left() < raft::Duration(lease.value() / 3));
     const bool abandoned = child_ != 0 && ParentHasGone();
-    // With the first process of a container, the kernel kills all others: the
-    // guard too, before it could give the name back.
+    // When the first process of a container exits, the kernel kills all others.
+    // The guard would die before it could release the name.
     const bool last = child_ == 0 && first_process_;
     if (!name_is_gone_ && !abandoned && !last) return false;
     kill_at_ = net::Now();
     if (last) return true;
     kill_at_ = kill_at_ + kPatience;
     descendants_.Signal(SIGTERM, child_);
-    descendants_.Signal(SIGCONT, child_);  // what is stopped would not hear it
+    descendants_.Signal(SIGCONT, child_);  // a stopped process cannot exit
     return true;
   }
 
@@ -404,8 +405,8 @@ class Guard {
     }
     if (now < kill_at_ || now < kill_again_at_) return;
     std::vector<pid_t> left = descendants_.Signal(SIGKILL, child_);
-    // Those of other users will never end. The rest do nothing any more, but it
-    // may take a busy machine a moment to remove them.
+    // Processes of other users cannot be killed. The others no longer run, but
+    // a busy machine may need a moment to remove them.
     if (left.empty() && now - kill_at_ < kPatience) return;
     kill_again_at_ = now + kAsk;
     if (!name_is_gone_ || returned_) return;
@@ -420,7 +421,8 @@ class Guard {
              "; the command may now overlap with the next holder's command"});
   }
 
-  // `list locks` shows whom to ask about a lock that is not given back.
+  // Stores a process ID in the value, so that `list locks` shows which process
+  // keeps a lock from being released.
   void NameAProcess() {
     if (command_.host.empty() || named_ != 0 || lost_ || !ParentHasGone()) {
       return;
@@ -436,7 +438,7 @@ class Guard {
   const GuardedCommand& command_;
   registry::HoldName hold_;
   std::set<registry::SessionId> lock_sessions_;  // including those that ended
-  const bool first_process_;  // registryctl is, of a container
+  const bool first_process_;  // registryctl is process 1 of a container
   const int parent_;
   const int news_;
   Launcher* const launcher_;
@@ -445,31 +447,31 @@ class Guard {
   net::TcpTransport transport_;
   registry::ProgramLink link_;
   net::TurnAdapter<registry::ProgramLink> turns_;
-  std::string around_;  // what RAREGISTRY_HELD was
+  std::string around_;  // the inherited value of RAREGISTRY_HELD
   raft::Time valid_until_;
-  bool held_ = false;     // at some time
-  bool removed_ = false;  // by an operator, who lets the command go on
-  bool lost_ = false;     // for good
+  bool held_ = false;     // the name was held at some time
+  bool removed_ = false;  // by an operator; the command continues
+  bool lost_ = false;     // permanently
   registry::SessionId session_;
   registry::Revision token_;
-  std::optional<Result> result_;  // none: the command's
-  bool returned_ = false;         // registryctl has it
+  std::optional<Result> result_;  // unset: use the command's result
+  bool returned_ = false;         // registryctl has received the result
 
   uint64_t questions_ = 0;
-  raft::Time ask_at_;   // who has the name
-  raft::Time tell_at_;  // not before
+  raft::Time ask_at_;   // the next lookup of the holder
+  raft::Time tell_at_;  // the earliest report of the wait
   bool told_trouble_ = false;
 
-  pid_t child_ = 0;  // 0: it has ended
-  pid_t named_ = 0;  // in the value; 0: registryctl
+  pid_t child_ = 0;  // 0 once the command has exited
+  pid_t named_ = 0;  // the process in the value; 0 means registryctl
   bool name_is_gone_ = false;
   bool ending_ = false;
   raft::Time kill_at_;
   raft::Time kill_again_at_;
 };
 
-// What the command has from registryctl's caller must end with the command: a
-// pipe's reader waits for the last who has it open.
+// The guard must not keep the files that the command inherits, because a pipe's
+// reader waits until the last writer has closed the pipe.
 void CloseInheritedFiles() {
   constexpr int kFilesMax = 1024;
   for (int file = STDERR_FILENO + 1; file < kFilesMax; ++file) {
@@ -480,8 +482,9 @@ void CloseInheritedFiles() {
 
 void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
               int news) {
-  // What is typed at the terminal is not for the guard, nor what systemd sends
-  // to all processes of a service: the command may take its time to end.
+  // The guard must not react to signals from the terminal, or to those that
+  // systemd sends to a whole service, because the command may need time to
+  // exit.
   setpgid(0, 0);
   sigset_t all;
   sigfillset(&all);

@@ -32,7 +32,7 @@ namespace raregistry::tools::registryctl {
 enum GuardedExit {
   kNameLost = 123,    // whatever the command returned
   kNotFree = 124,     // not free in time; the command was not started
-  kNotStarted = 125,  // wrong usage, or no answer
+  kNotStarted = 125,  // wrong usage, or no response
   kCannotRun = 126,
   kNoSuchCommand = 127,
   kBySignal = 128,  // plus the number of the signal

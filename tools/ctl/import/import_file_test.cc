@@ -274,7 +274,7 @@ RC_GTEST_PROP(TableFileProperty, ALostQuotationMarkIsSeen, ()) {
   RC_ASSERT(seen);
 }
 
-// Whatever the bytes are, the answer is entries, or a line and a cause.
+// Any input yields either entries, or an error with a line and a cause.
 RC_GTEST_PROP(ImportFileProperty, AnyBytesAreReadOrRefused, ()) {
   const std::string begin = *rc::gen::element("", "[", kHeading, "\xff\xfe");
   const auto read =

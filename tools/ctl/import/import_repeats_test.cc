@@ -9,7 +9,7 @@
 namespace raregistry::tools::registryctl {
 namespace {
 
-// With any room in memory, the answer is that of a set.
+// With any memory limit, Repeats gives the same results as a set.
 TEST(RepeatsTest, FindsWhatStoodBefore) {
   for (const size_t in_memory : {1, 7, 1000, 100'000}) {
     Repeats repeats(in_memory);

@@ -310,7 +310,8 @@ bool TableFile::SeemsARow(std::string_view line, const Row& row) const {
              absl::AsciiStrToLower(row.fields[columns_[0]].text);
 }
 
-// Blanks around a value may be meant; nobody would find a name with them.
+// Spaces around a value may be intended, but they would hide a name from
+// lookups.
 absl::StatusOr<std::string> TableFile::Name(const Row& row,
                                             size_t column) const {
   const Field& field = row.fields[columns_[column]];

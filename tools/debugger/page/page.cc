@@ -52,7 +52,7 @@ class Texts {
   std::vector<std::string> texts_;
 };
 
-struct Row {  // a name, and who held it
+struct Row {  // a name and its holders
   struct Held {
     int64_t begin = 0;
     int64_t end = kNowhere;

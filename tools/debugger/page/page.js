@@ -94,7 +94,8 @@ for (const member of MEMBERS) {
   }
 }
 
-// Who leads: of two that believe so, the one of the later term.
+// The periods of each leader. If two members claim to lead, the later term
+// wins.
 const REIGNS = [];
 {
   const led = MEMBERS.flatMap(member => member.spans.filter(span => span.role === 3)

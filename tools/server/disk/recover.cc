@@ -185,8 +185,9 @@ void SyncCopy(const std::string& path) {
       "cannot sync", path, std::error_code(error, std::generic_category()));
 }
 
-// What there is now, in a folder of its own: who went on with the wrong disk
-// can come back to it. The copy gets its name only when it is complete.
+// Copies the current data into a separate directory, so that an operator who
+// recovered from the wrong disk can go back. The copy gets its final name only
+// when it is complete.
 absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
                                       uint64_t unix_seconds) {
   const std::string partial = data_dir + "/before-recovery.tmp";

@@ -53,8 +53,8 @@ TEST_F(LineWriterTest, WritesInOrder) {
   EXPECT_EQ(ReadTo("two\n"), "one\ntwo\n");
 }
 
-// The pipe takes 64 KiB, the queue a thousand lines: the rest is lost, and
-// nobody waits.
+// The pipe holds 64 KiB, and the queue holds a thousand lines. Further lines
+// are dropped, and the writer never blocks.
 TEST_F(LineWriterTest, CountsWhatNobodyReads) {
   LineWriter writer(pipe_[1]);
   const std::string line = std::string(1023, 'x') + "\n";
@@ -88,7 +88,7 @@ TEST_F(LineWriterTest, EndsWhileItsWriteHangs) {
     writer.Write(more + "\n");
     EXPECT_FALSE(writer.Drain(milliseconds(1)));
   }
-  // Its thread lives on until somebody reads.
+  // The writer's thread keeps running until the pipe is read.
   EXPECT_THAT(ReadTo("\n"), StartsWith("xxx"));
 }
 

@@ -26,7 +26,7 @@ void End(int number) {
   }
   if (stop_fails != 0) _exit(128 + number);
   constexpr char kText[] = "registryd: stopped before it was ready\n";
-  // Who reads it may have stopped, too.
+  // The reader of standard error may have stopped too, so do not block.
   pollfd file = {.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
   if (poll(&file, 1, 0) == 1) {
     (void)!write(STDERR_FILENO, kText, sizeof(kText) - 1);
