@@ -96,8 +96,8 @@ TEST_F(LeaderTest, WaitsForWhoWentBackBehindTheVersion) {
   EXPECT_EQ(node.raft().needs(), kNewestVersion);
 }
 
-// n2 and n3 went back to the older release before the entry reached them. They
-// answer heartbeats and cannot follow: n1 must not lead for ever.
+// n2 and n3 were downgraded before the entry reached them. They respond to
+// heartbeats but cannot accept the entry, so n1 must not lead forever.
 TEST_F(LeaderTest, StepsDownWhenTheOthersWentBack) {
   LeadWith(kNew, kNew);
   ASSERT_EQ(node.raft().needs(), kNewestVersion);

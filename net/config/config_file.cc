@@ -21,7 +21,7 @@ namespace raregistry::net {
 namespace {
 
 constexpr std::string_view kSpace = " \t\r";
-constexpr size_t kFileBytesMax = 1 << 20;  // else a device is read for ever
+constexpr size_t kFileBytesMax = 1 << 20;  // a device may never end
 constexpr std::string_view kQuotes = "\"'";
 // Any text will do for it, so that none can be wrong.
 constexpr std::string_view kAnyText = "cluster_token";
@@ -170,7 +170,7 @@ absl::Status ReadLine(std::string_view line, const Flags& flags,
   return flags.Set(key, *value);
 }
 
-// A value that ReadConfigFile would take for something else stands in quotes.
+// Quotes a value that ReadConfigFile would otherwise misread.
 std::string Written(std::string_view key, const std::string& value) {
   const absl::StatusOr<std::string_view> read = TakeValue(key, value);
   if (read.ok() && *read == value && Trimmed(value) == value) return value;
@@ -264,7 +264,7 @@ std::string EffectiveConfig(const RegistrydConfig& config) {
   };
   std::string out;
   for (const auto& [key, value] : values) {
-    // What is empty is not set: the line must be readable as a file again.
+    // Empty values are commented out, so that the output is a valid file.
     absl::StrAppend(&out, value.empty() ? "# " : "", key, " = ",
                     Written(key, value), "\n");
   }

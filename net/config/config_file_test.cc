@@ -26,7 +26,7 @@ class ConfigFileTest : public testing::Test {
     std::ofstream(path_, std::ios::binary | std::ios::trunc) << text;
     return path_;
   }
-  // What `text` says; its error as a text in `error_`.
+  // Parses `text`, and stores any error message in `error_`.
   RegistrydConfig Read(const std::string& text) {
     RegistrydConfig config;
     Flags flags;

@@ -23,7 +23,7 @@ namespace raregistry::net {
 // Fewer than a TlsGate performs at once, so that the connection that checks
 // secrets does not wait.
 inline constexpr size_t kPacedDialsMax = 8;
-// Dials to a member that is unreachable must not block new clients for ever.
+// Dials to a member that is unreachable must not block new clients forever.
 inline constexpr raft::Duration kPacedDialAtLeastEvery = raft::Millis(250);
 // The timeout of a call begins after this wait, because the handshakes of
 // all accounts can take longer than that timeout.

@@ -48,7 +48,7 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options) {
   client.endpoints = options.endpoints;
   client.open_session = false;
   client.read_identities = true;
-  // Of all connections together.
+  // These limits apply to all connections together.
   client.in_flight_max = 512;
   client.waiting_max = 2 * options.connections_max;
   return client;

@@ -31,7 +31,7 @@ class Visitor {
                                       " HTTP/1.1\r\nHost: localhost\r\n" +
                                       headers + "\r\n"));
   }
-  // What comes next; empty: the connection is closed.
+  // Reads the next bytes. An empty result means that the connection is closed.
   std::string Hear() {
     std::array<char, 4096> bytes{};
     asio::error_code ended;

@@ -23,7 +23,7 @@ using raft::Standing;
 using registry::MemberStatus;
 using registry::StatusReply;
 
-// An event loop that has not turned for so long never will.
+// An event loop that has made no progress for this long counts as stuck.
 constexpr raft::Duration kStuckAfter = raft::Millis(30'000);
 // An election is shorter.
 constexpr raft::Duration kLeaderless = raft::Millis(3'000);

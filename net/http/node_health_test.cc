@@ -1,4 +1,4 @@
-// What load balancers and Prometheus are told, fault by fault.
+// Tests what a node reports to load balancers and Prometheus for each fault.
 #include "net/http/node_health.h"
 
 #include <map>
@@ -38,8 +38,8 @@ NodeMetrics Well() {
 
 class SelfViewTest : public testing::Test {
  protected:
-  // What /readyz says of `figures`, which has been so for 5 s; "ok" if it is
-  // ready. /livez is well all the time.
+  // The response of /readyz after `figures` has held for 5 s, or "ok" if the
+  // node is ready. /livez must succeed throughout.
   std::string Ready(const NodeMetrics& figures) {
     view.Hear(Well(), kStart);
     for (int64_t ms = 1'000; ms <= 5'000; ms += 1'000) {

@@ -25,8 +25,8 @@ bool BackgroundQueue::Post(std::function<void(Background*)> work) {
   return true;
 }
 
-// mutex_ is held until the wake-up is posted. Else a second thread could add
-// its message and post the end of the program before that.
+// mutex_ is held until the wake-up is posted. Otherwise a second thread could
+// add its message and post the end of the program first.
 template <typename Add>
 bool BackgroundQueue::AddMessage(Add add) {
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -150,7 +150,7 @@ Background::Background(const registry::ProgramOptions& options,
   static_cast<void>(transport_.Start(&turns_));  // it listens nowhere yet
 }
 
-// What came through the door before it closed is still answered.
+// Requests that were queued before the queue closed still get a response.
 void Background::Run() {
   while (true) {
     HandOver();
@@ -237,7 +237,7 @@ void Background::EndServer(HeldId held, registry::StopCause cause) {
   const auto found = servers_.find(held);
   if (found == servers_.end()) return;
   found->second->End(cause);
-  // Not each time: thousands of servers may end at once.
+  // Prune only occasionally, because thousands of servers may end at once.
   if (ended_servers_.size() > 2 * ended_servers_kept_) {
     std::erase_if(ended_servers_,
                   [](const auto& one) { return one->IsOver(); });
@@ -259,7 +259,8 @@ void Background::TellServers(registry::SessionId session,
   }
 }
 
-// A program that is cut off hears nothing, so only its clock can tell.
+// A disconnected program receives nothing, so only its own clock can detect
+// that the lease has expired.
 void Background::SeeLeaseEnd() {
   if (lease_ends_ == raft::Time::Never() || net::Now() < lease_ends_) return;
   lease_ends_ = raft::Time::Never();

@@ -1,4 +1,4 @@
-// What libraregistry exports (raregistry/client_inline.h), in terms of Core.
+// Implements the exported functions (raregistry/client_inline.h) with Core.
 #include <raregistry/client.h>
 
 #include <algorithm>

@@ -42,7 +42,7 @@ class EndTest : public testing::Test {
   raregistry::ServerForTests server_;
 };
 
-// What a server was told, by the number of messages.
+// Records the messages that a server has received.
 class Inbox {
  public:
   explicit Inbox(size_t wanted) : wanted_(wanted) {}

@@ -1,4 +1,4 @@
-// What libraregistry exports for a Member (raregistry/member_inline.h).
+// Implements the exported functions for a Member (raregistry/member_inline.h).
 #include <raregistry/client.h>
 #include <signal.h>
 #include <unistd.h>

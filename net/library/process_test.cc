@@ -42,7 +42,7 @@ class ProcessTest : public testing::Test {
   raregistry::ServerForTests server_;
 };
 
-// What only a clock tells: no event says that a lease has run out.
+// Polls for a condition that no event reports, such as the expiry of a lease.
 template <typename Condition>
 void WaitUntil(const Condition& condition) {
   while (!condition()) std::this_thread::sleep_for(milliseconds(1));
@@ -165,12 +165,12 @@ TEST_F(ProcessTest, AFunctionThatEndsItsClientDoesNotHang) {
   EXPECT_EQ(held.error().code, Code::kUnavailable);
 }
 
-// What a child does; its exit code tells the parent.
+// Runs `body` in a child process, and returns the child's exit code.
 template <typename Body>
 int InChild(const Body& body) {
   const pid_t child = fork();
   if (child == 0) {
-    alarm(20);  // a call that waits for ever ends it
+    alarm(20);  // ends the child if a call hangs
     body();
     _exit(testing::Test::HasFailure() ? 1 : 0);
   }
@@ -238,8 +238,8 @@ TEST_F(ProcessTest, InAForkedChildEveryCallFailsAtOnce) {
   EXPECT_EQ(services.Lookup("orders")->value, "parent");
 }
 
-// Else a program that a service has started would hold its connection open
-// after the service died.
+// Otherwise a service's child process would keep the connection open after the
+// service died.
 TEST(ExecTest, EverythingIsClosedOnExec) {
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};

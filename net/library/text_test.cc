@@ -1,4 +1,4 @@
-// What people type, and what they are shown.
+// Tests the text that users type, and the text that they are shown.
 #include <cstdlib>
 #include <sstream>
 #include <string>

@@ -21,7 +21,7 @@ inline namespace v1 {
 namespace internal {
 namespace {
 
-// A thread that had nothing to do for so long ends.
+// A thread exits after it has been idle for this long.
 constexpr auto kIdle = std::chrono::seconds(10);
 // Short work that takes longer holds up no other.
 constexpr auto kShort = std::chrono::milliseconds(1);

@@ -18,7 +18,8 @@ constexpr int kDescriptorsMax = 1 << 16;
 constexpr int kBits = 64;
 std::array<std::atomic<uint64_t>, kDescriptorsMax / kBits> open;
 
-// Runs in the child, where a lock may be held for ever: only system calls.
+// Runs in the child, where a lock may be held forever, so this function may
+// only make system calls.
 void CloseAll() {
   for (size_t i = 0; i < open.size(); ++i) {
     for (uint64_t bits = open[i].exchange(0); bits != 0; bits &= bits - 1) {

@@ -15,9 +15,9 @@
 namespace raregistry::net {
 namespace {
 
-// After so many seconds of silence the other side is asked whether it is there,
-// and again. (The system's own 2 hours would leave a client that lost its power
-// in the place of another one.)
+// TCP keep-alive probes start after this many idle seconds, and then repeat.
+// With the system's default of 2 hours, a client that lost power would keep
+// occupying a connection that another client needs.
 constexpr int kKeepIdleSeconds = 30;
 constexpr int kKeepIntervalSeconds = 5;
 
@@ -49,8 +49,8 @@ Socket& Socket::operator=(Socket&& other) noexcept {
   return *this;
 }
 
-// Closed on exec from its first moment: else a program that a service has
-// started would keep the connection open after the service died.
+// The socket is close-on-exec from the start. Otherwise a service's child
+// process would keep the connection open after the service died.
 Socket Socket::Accept(int listener) {
   return Socket(NewDescriptor([&] {
     return accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);

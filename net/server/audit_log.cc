@@ -11,11 +11,12 @@ namespace raregistry::net {
 namespace {
 
 constexpr raft::Duration kCountEvery = raft::Millis(60'000);
-// Of one account. A detail names the key, so a client can make any number of
-// kinds; further ones are counted together, under an empty detail.
+// The limit for each account. A detail names the key, so a client can produce
+// any number of kinds. Further kinds are counted together, under an empty
+// detail.
 constexpr std::ptrdiff_t kKindsMax = 10;
 
-// What clients wrote stays one word of one line.
+// Escapes text from a client, so that it stays one word on one line.
 std::string Quoted(std::string_view text) {
   const std::string bytes(text);
   return absl::StrCat("\"",

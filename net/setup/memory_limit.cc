@@ -12,16 +12,16 @@
 namespace raregistry::net {
 namespace {
 
-// Of the process without names, clients or a log.
+// The memory that the process needs without names, clients or a Raft log.
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
-// Of log that is in memory, in times of Limits::snapshot_bytes: the next
-// snapshot comes after twice that at the latest, and the log of the last one
-// stays until then.
+// The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
+// The next snapshot starts after at most twice that size, and the entries of
+// the previous snapshot stay in memory until then.
 constexpr uint64_t kLogShare = 4;
 
-// What the first line of a file says; UINT64_MAX if it is no number ("max"), or
-// there is no such file.
+// The number in the first line of a file. Returns UINT64_MAX if the file is
+// missing, or if the line is not a number, such as "max".
 uint64_t ReadLimit(const std::string& path) {
   std::ifstream file(path);
   std::string line;
@@ -31,8 +31,9 @@ uint64_t ReadLimit(const std::string& path) {
              : UINT64_MAX;
 }
 
-// Of a group and of all above it. A container may see its own group as the top,
-// and be told the path that it has outside: then only the top is there.
+// The lowest limit of a cgroup and its ancestors. A container may see its own
+// group as the root, but be given the group's outside path. Only the root
+// exists then.
 uint64_t LimitOfGroups(const std::string& top, std::string path,
                        const std::string& file) {
   uint64_t limit = ReadLimit(absl::StrCat(top, "/", file));

@@ -182,7 +182,7 @@ absl::Status SayWhoWeAre(Certificates* out) {
 absl::Status SayWhomWeTrust(Certificates* out) {
   const CertificateFiles& files = out->files;
   X509_STORE* store = SSL_CTX_get_cert_store(out->context.get());
-  // What is in ca.crt is trusted, though it may be no root.
+  // Every certificate in ca.crt is trusted, even if it is not a root.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   if (!files.trusted.empty()) {
     const std::vector<Owned<X509>> authorities =

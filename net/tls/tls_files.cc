@@ -19,8 +19,9 @@ constexpr char kUnverifiedList[] =
     "a revocation list claims to be issued by a CA in ca.crt, but is not "
     "signed by that CA";
 
-// An operator hears of a certificate's end 30 days before, then each day of the
-// last week, at the end, and each day after it. -1: not yet.
+// The operator is warned 30 days before a certificate expires, on each day of
+// the last week, at the expiry, and on each later day. Returns -1 if no warning
+// is due yet.
 int64_t TellingDay(int64_t left) {
   const int64_t days = left / kDay;
   if (left <= 0) return days - 2;
@@ -181,8 +182,8 @@ void TlsFiles::Watch() {
 
 void TlsFiles::TellOfEnds(const Certificates& certificates) {
   const int64_t now = std::time(nullptr);
-  // A list of revoked certificates is made anew every few days or weeks; it is
-  // worth a word only when it is old.
+  // A revocation list is reissued every few days or weeks, so it gets a warning
+  // only when it is out of date.
   const std::pair<const char*, int64_t> ends[] = {
       {"tls.crt", certificates.own_ends},
       {"ca.crt", certificates.trusted_ends},

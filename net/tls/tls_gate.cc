@@ -40,8 +40,8 @@ constexpr size_t kPlainAddressesMax = 1'000;
 // Whether an address that took no TLS has it now.
 constexpr auto kLookAgain = std::chrono::seconds(10);
 
-// Of several handshakes at once each takes as long as all together. So the
-// first of many that a program begins would wait for the last, and be given up.
+// Concurrent handshakes each take as long as all of them together. Without a
+// limit, a program's first handshake would wait for its last, and time out.
 constexpr size_t kDialsAtOnce = 16;
 
 using Clock = std::chrono::steady_clock;
@@ -132,7 +132,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
 
   const pid_t process_ = getpid();
   std::thread thread_;
-  // Of the thread.
+  // Only the gate's thread uses these fields.
   std::map<uint64_t, std::weak_ptr<TlsHandshake>> accepted_;  // by KeyOf
   UnprovenConnections handshakes_;  // those of them that have begun TLS
   size_t dials_ = 0;

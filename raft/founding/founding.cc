@@ -108,7 +108,7 @@ bool Founding::Agrees(const FounderSays& says) const {
          });
 }
 
-// The disks that are there now; nothing, if some node of the list is missing.
+// The disks that are currently present, or nullopt if a listed node is missing.
 std::optional<Founders> Founding::Candidates() const {
   Founders founders;
   for (const NodeId node : options_.list) {

@@ -1,6 +1,7 @@
-// First members found a cluster while messages are lost, processes die and
-// disks are replaced: never two clusters, never one that has forgotten what
-// another acknowledged; and one in the end, if all are there.
+// Initial members found a cluster while messages are lost, processes die and
+// disks are replaced. There must never be two clusters, or a cluster that has
+// forgotten what another acknowledged. If all nodes are present, a cluster must
+// eventually form.
 #include "raft/founding/founding.h"
 
 #include <array>

@@ -77,10 +77,10 @@ bool Outbox::JoinsWaiting(const Held& held) {
   return false;
 }
 
-// What an earlier step of this turn decided is covered by the turn's one
-// Persist even when a later step overrode it: nothing of the turn is visible
-// before, and everything of it is after (as if each step had been persisted
-// alone and the node had not crashed in between).
+// The turn's single Persist covers the decisions of an earlier step, even if a
+// later step overrode them. Nothing from the turn is visible before the
+// Persist, and everything is visible afterward, as if each step had been
+// persisted separately without a crash in between.
 void Outbox::EndTurn(PersistToken persisted, PersistToken issued,
                      Outputs* outputs) {
   for (Held& held : turn_) {

@@ -266,7 +266,7 @@ void Calls::Finish(MessageAnswered&& event, CallsEffects* effects) {
   }
 }
 
-// What was begun there stays with the program, and the route leads elsewhere.
+// Started messages stay with the old program while the route moves elsewhere.
 void Calls::Leave(Route* route) {
   Peer& peer = peers_.at(route->at->address);
   for (const auto& [order, message] : std::exchange(route->sent, {})) {

@@ -1,6 +1,6 @@
-// What one program says to another, to call a process there: the first byte
-// says to which side, and whether the rest comes in frames. Whatever comes, the
-// side takes it or closes the connection.
+// Fuzzes the protocol of calls between programs. The first byte selects the
+// receiving side, and whether the rest is framed. That side must either accept
+// the input or close the connection.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -7,11 +7,11 @@
 namespace raregistry::registry {
 namespace {
 
-// A connection of a program that left so long ago does not come any more.
+// After this time, no delayed connection from a departed program can arrive.
 constexpr raft::Duration kForgotten = raft::Millis(300'000);
 constexpr size_t kProgramNameBytesMax = 64;
 constexpr raft::Duration kHelloWithin = raft::Millis(10'000);
-// Of the sentence that says why a server failed.
+// The limit for the text that explains why a server failed.
 constexpr size_t kFailureBytesMax = 10'000;
 // With so many unsent bytes, a connection's requests to actors must wait.
 constexpr size_t kCongestedBytes = 8 << 20;

@@ -71,7 +71,7 @@ class Hand {
     Step(
         MessageAnswered{address, MessageId(message), outcome, std::move(text)});
   }
-  // A server is there, and has this many messages.
+  // Sets up a server at `address` that has received `messages` messages.
   void ServeAt(const std::string& address, int messages) {
     for (int i = 1; i <= messages; ++i) Start(i);
     Found(7, address);

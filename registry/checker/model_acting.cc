@@ -147,7 +147,7 @@ CommandReply Model::DoFor(raft::Index index, SessionId session,
   return reply;
 }
 
-// A process that waits for the name also leaves the queue.
+// If the process is waiting for the name, it leaves the queue.
 CommandReply Model::DoFor(raft::Index index, SessionId session,
                           const Unregister& op) {
   const auto found = registries_.find(op.registry);

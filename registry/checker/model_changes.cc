@@ -1,5 +1,4 @@
-// What a watch shows: what stands at a revision, and what has changed since
-// one.
+// Models watches: the state at a revision, and the changes since a revision.
 #include <algorithm>
 #include <string>
 #include <tuple>

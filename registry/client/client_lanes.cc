@@ -11,11 +11,11 @@
 namespace raregistry::registry {
 namespace {
 
-// Of attempt_timeout, while nothing is answered.
+// How often attempt_timeout may double while no response arrives.
 constexpr uint32_t kPatienceDoublingsMax = 2;
 constexpr raft::Duration kIdle = raft::Millis(10'000);
 
-// What a member that cannot help has said.
+// Describes the failure that a member has reported.
 std::string WordsFor(const Failure& failure) {
   if (failure.error == Error::kNotLeader) {
     return failure.leader_address.empty() ? " knows no leader"
@@ -149,7 +149,7 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
                       ClientEffects* effects) {
   CHECK_NE(lane->route.link(), LinkId());
   effects->push_back(CloseLink{lane->route.link()});
-  // Its member refused, if it is left; else it failed.
+  // `leave` is set if the member refused. Otherwise the link has failed.
   const bool dead = !lane->leave.has_value();
   lane->leave.reset();
   if (hint.empty()) {
@@ -216,9 +216,9 @@ bool Client::HasToSend(const LaneState& lane) const {
 void Client::Pump(ClientEffects* effects) {
   if (closed_) return;
   for (LaneState& lane : lanes_) {
-    // Once in a while, if the secret was wrong from the beginning. Else:
-    //   each keep-alive over a new link is denied at once
-    //   a command, which comes next, waits for another link each time
+    // Reconnect only occasionally if the secret was wrong from the start.
+    // Otherwise each keep-alive on a new link would be denied immediately, and
+    // the next command would wait for another link each time.
     if (lane.stale &&
         (&lane == &lanes_[0] ? lane.outstanding.size() == lane.patient
                              : lane.outstanding.empty()) &&
@@ -251,11 +251,11 @@ void Client::Pump(ClientEffects* effects) {
   AskForMembers(effects);
 }
 
-// The bound is each link's own: what one that has died holds, until its silence
-// is noticed, must not stand in the way of the other. With one for both:
-//   in_flight_max 1: read 56 goes to n5, whose power fails, and is outstanding
-//   command 55 was refused by n4, lately deposed; n2 leads, 20 ms later
-//   the command is never sent again: its deadline passes, read 56 still there
+// Each link has its own limit, so that the requests on a dead link do not block
+// another link until the silence is noticed. With a shared limit of 1:
+//   1. Read 56 goes to n5, which loses power, and stays outstanding.
+//   2. n4, which was just deposed, refuses command 55. n2 leads 20 ms later.
+//   3. Read 56 keeps the command from being sent again before its deadline.
 void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
   while (lane->outstanding.size() - lane->patient < lane->window) {
     const CallId* const next = NextToSend(*lane);

@@ -89,7 +89,7 @@ raft::Time Client::MembersDue() const {
   return open ? members_due_ : raft::Time::Never();
 }
 
-// Not over the link of a program's sessions, if there is another one: see Lane.
+// The request avoids the link of a program's sessions if possible: see Lane.
 void Client::AskForMembers(ClientEffects* effects) {
   // A program with one endpoint could otherwise not leave a failed leader.
   const bool at_once = options_.is_program && options_.endpoints.size() == 1 &&

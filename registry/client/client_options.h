@@ -20,7 +20,8 @@ struct ClientOptions {
   // to kNonceBytesMax - 8 bytes: a session opened again appends a counter.
   // Needed only with `open_session`.
   std::string nonce;
-  // Of a program whose host answers JudgeProgram: registry/protocol/life.h.
+  // Set for a program whose host handles JudgeProgram: see
+  // registry/protocol/life.h.
   std::string life;
   raft::Duration session_ttl = raft::Millis(10'000);  // 0: permanent
   // How long the session outlives this client's process, if nothing comes in
@@ -58,14 +59,14 @@ struct ClientOptions {
   uint32_t waiting_max = 4096;
   // Sent in a TTL, and each is waited for as long as until the next.
   uint32_t keep_alives = 3;
-  // Asks for the addresses of the members now and then, and tries them when all
-  // endpoints have failed: those may be one member, or members that were
-  // replaced since.
+  // The client periodically asks for the addresses of the members, and tries
+  // them when all endpoints have failed. The endpoints may list only one
+  // member, or members that have since been replaced.
   bool learn_members = true;
-  // Of a program: WantSession begins its sessions, which have the first link
-  // for themselves; see Client::Lane.
+  // A program opens its sessions with WantSession, and they have the first link
+  // to themselves; see Client::Lane.
   bool is_program = false;
-  // Of the sessions that this client opens.
+  // The identity of the sessions that this client opens.
   ProgramIdentity identity = {};
   // Every read asks for the identities of the sessions in its reply.
   bool read_identities = false;

@@ -5,7 +5,7 @@
 namespace raregistry::registry {
 namespace {
 
-// For changes that a list still needs: they are there, or nearly so.
+// The wait for changes that a list still needs, which are nearly always ready.
 constexpr raft::Duration kSoon = raft::Millis(10);
 
 Place PlaceOf(const RegistrationChange& change) {
@@ -20,8 +20,8 @@ void Apply(const RegistrationChange& change, View::Registrations* to) {
   }
 }
 
-// What makes `after` of `before`. Equal revisions do not make two registrations
-// equal: a cluster that was formatted anew gives them out again.
+// The changes that turn `before` into `after`. Equal revisions do not make two
+// registrations equal, because a reformatted cluster reuses revisions.
 std::vector<RegistrationChange> Difference(const View::Registrations& before,
                                            const View::Registrations& after,
                                            Revision revision) {
@@ -59,7 +59,7 @@ void Apply(const ViewUpdate& news, View::Registrations* copy) {
 
 void Apply(const ViewUpdate& news, const View::Registrations& copy,
            IdentityTable* identities) {
-  // A cluster that was formatted anew gives out the same session numbers.
+  // A reformatted cluster reuses session numbers.
   if (news.listed) *identities = {};
   identities->Add(news.identities);
   identities->Prune(copy);

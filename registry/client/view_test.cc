@@ -114,7 +114,8 @@ TEST_F(ViewTest, ARevisionIsShownAsAWhole) {
   EXPECT_EQ(AsksForChanges().skip, 0u);
 }
 
-// What a member has forgotten is told as the difference to a new list.
+// Changes that a member has forgotten are reported as the difference to a new
+// list.
 TEST_F(ViewTest, AMemberThatIsBehindEndsNoRevision) {
   view_.Take(Page(7, {"a", "b"}, {At(2), At(3)}));
   EXPECT_FALSE(view_.Take(Changed(9, {Went(9, "a", 2)}, /*more=*/true)));

@@ -167,10 +167,10 @@ void Names::OnEvent(const HoldName& event, NameEffects* effects) {
             .use = {event.lock, event.waits, event.serves},
             .value = event.value,
             .program = Name::Asked{event.deadline}};
-  // Of a unique name, what this client gives back must be free before:
+  // This client's earlier release of a unique name must complete first. In
   //   Held a = Hold("x"); a = {}; Held b = Hold("x");
-  //   EndProcess(a) and Register(b) are in flight; a member is asked for b
-  //   first, and b is refused by its own predecessor
+  // EndProcess(a) and Register(b) would otherwise both be in flight. If a
+  // member saw b first, it would refuse b because of its own predecessor.
   if (event.kind == RegistryKind::kUnique) {
     name.delays.before = BarrierOf(key, /*released_only=*/true);
   }
@@ -312,11 +312,12 @@ void Names::Start(HeldId held, Name* name, Aim aim, CallBody body,
   effects->push_back(StartCall{call, std::move(body), raft::Time::Never()});
 }
 
-// Not before the lease is known to run:
-//   no leader for 12 s: OpenSession waits, is applied, and so is Register; the
-//   lease of 10 s counts from the first attempt, and has run out by this clock
-// The next keep-alive that is answered makes it true, or tells that it is not.
-// Nor before the kind of the registry is known (names_kinds.cc).
+// Reports the name as held only once the lease is known to be valid. For
+// example, OpenSession waits 12 s for a leader, and then it and Register are
+// applied. The lease of 10 s counts from the first attempt, so it has expired
+// by the local clock. The next keep-alive response either confirms the name or
+// shows that it is lost. The kind of the registry must also be known
+// (names_kinds.cc).
 void Names::TellIfBelieved(HeldId held, Name* name, NameEffects* effects) {
   const auto& registered = std::get<Name::Registered>(name->cluster);
   if (!registered.kind_seen) AskForKinds(name->of_locks(), effects);

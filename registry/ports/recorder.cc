@@ -21,8 +21,8 @@ struct BlockHead {
   uint64_t header_bytes = 0;
 };
 
-// What a reader may see next is written before this, also if the process ends
-// here.
+// The data that `value` exposes to a reader is written before `value`, even if
+// the process dies here.
 void Publish(uint64_t* place, uint64_t value) {
   __atomic_store_n(place, value, __ATOMIC_RELEASE);
 }

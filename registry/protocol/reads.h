@@ -103,9 +103,9 @@ struct CountHeld {
   bool operator==(const CountHeld&) const = default;
   RAREGISTRY_FIELDS(registry, session, names)
 };
-// What has changed since the revision `after`, of one process if `process` is
-// set; the first `skip` changes are known already. If there are none, the
-// member waits for one, for as long as `wait`.
+// Requests the changes since the revision `after`, only for `process` if that
+// is set. The first `skip` changes are already known. If there is no change,
+// the member waits for up to `wait`.
 struct Changes {
   static constexpr std::string_view kName = "Changes";
   static constexpr raft::Version kSince{2};
@@ -201,16 +201,16 @@ struct ReadReply {
   std::vector<RegistryInfo> registries;     // ListRegistries
   std::vector<RegistrationChange> changes;  // Changes
   std::vector<SessionInfo> sessions;        // Sessions
-  // Of the sessions in `registrations` that have one, by session; as many as
-  // kHostsBytesMax allows.
+  // The hosts of the sessions in `registrations` that have a host, ordered by
+  // session, and limited to kHostsBytesMax.
   std::vector<Host> hosts;
   // A stale response includes everything that was committed at least this long
   // ago. The field is unset if the response is linearizable.
   std::optional<raft::Duration> age;
   std::optional<BackupPiece> backup;  // Backup
   std::vector<AccountInfo> accounts;  // ListAccounts
-  // Of the sessions in `registrations`, `changes` and `sessions`, if the
-  // request asks for them.
+  // The identities of the sessions in `registrations`, `changes` and
+  // `sessions`, if the request asks for them.
   SessionIdentities identities = {};
   std::optional<HistoryPage> history = {};   // Changes with `newest`
   std::optional<MessagePage> messages = {};  // DueActors, ListMessages

@@ -10,7 +10,7 @@ namespace {
 constexpr std::array<std::string_view, 6> kRights = {
     "none", "read", "call", "write", "admin", "cluster"};
 constexpr std::string_view kAll = "*";
-// Of those that a refusal names: more say no more.
+// A refusal lists at most this many grants, because more would not help.
 constexpr size_t kGrantsShown = 3;
 
 // A part of a grant. Names from other alphabets stay readable.

@@ -66,7 +66,7 @@ absl::Status Begin(SnapshotStore* store, raft::NodeId self, raft::Term term,
   state.GoOnFrom(FirstIndexAfter(last, next.unix_seconds));
   state.BeginSnapshot();
   const raft::SnapshotName name{
-      // Of a disk that never heard of any: there is no entry of term 0.
+      // A disk may never have seen a term, but no entry can have term 0.
       .last = {.index = state.applied(), .term = std::max(term, raft::Term(1))},
       .digest = state.snapshot_digest(),
       .origin = self};

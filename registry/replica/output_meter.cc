@@ -12,9 +12,9 @@ constexpr uint64_t kNotedBytes = 4 << 10;
 constexpr raft::Duration kPollPauseMin = raft::Millis(1);
 constexpr raft::Duration kPollPauseMax = raft::Millis(50);
 constexpr raft::Duration kOwnPause = raft::Millis(200);
-// So few queues are polled in every turn.
+// Up to this many queues are polled in every turn.
 constexpr size_t kFewQueues = 32;
-// All clients together may hold up large reads and watches for so long.
+// All clients together may delay large reads and watches for this long.
 constexpr raft::Duration kFullMax = raft::Millis(500);
 
 }  // namespace

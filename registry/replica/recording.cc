@@ -22,7 +22,7 @@ namespace {
 using raft::Index;
 using raft::storage::SnapshotReader;
 
-// What the data directory has, as a start would find it.
+// The contents of the data directory, as a starting node would find them.
 struct Directory {
   raft::storage::Identity identity;
   raft::storage::RecoveredWal wal;

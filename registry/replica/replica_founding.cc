@@ -54,7 +54,7 @@ bool ShowsEntries(const raft::Message& message) {
   if (const auto* vote = std::get_if<raft::VoteRequest>(&message)) {
     return vote->last_index > raft::Index(0);
   }
-  // A leader's. Its first entry stands before it says anything.
+  // Only a leader sends these messages, after it has appended its first entry.
   return std::holds_alternative<raft::AppendRequest>(message) ||
          std::holds_alternative<raft::Heartbeat>(message) ||
          std::holds_alternative<raft::SnapshotRequest>(message);

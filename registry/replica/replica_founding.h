@@ -34,7 +34,7 @@ struct FoundingTrouble {
   raft::NodeId by;
   bool by_recovered = false;  // `by` is in a cluster that was recovered
   raft::Founding::Waits waits;
-  bool joins = false;  // it waits to be let in
+  bool joins = false;  // it waits to be admitted
   bool operator==(const FoundingTrouble&) const = default;
 };
 

@@ -14,7 +14,7 @@ std::string HexOf(uint64_t number) {
   return text;
 }
 
-// What there is not enough room on.
+// Names the resource that is running out.
 const char* ShortOf(const StatusReply& status) {
   if (status.room == Room::kEnough) return "";
   return status.short_of_memory ? "memory" : "disk";

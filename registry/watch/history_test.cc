@@ -1,4 +1,4 @@
-// What a member can tell of the past, and how much of it.
+// Tests which past changes a member can report, and how many it keeps.
 #include "registry/watch/history.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// What may stand in the log, and what may be asked.
+// Validates commands for the Raft log, and read requests.
 #include <algorithm>
 #include <string>
 #include <string_view>

@@ -54,8 +54,8 @@ TEST_F(DeposedAnswersTest, OrAsksTheNextLeaderForAShortWhile) {
   EXPECT_EQ(Turn(1400, true, false), "") << "it leads again";
 }
 
-// A candidate is paused; then it hears in one turn that it is elected, a
-// client, and the leader of the next term.
+// A candidate is paused. In one turn, it then receives the winning vote, a
+// client's request, and a message from the leader of the next term.
 TEST_F(DeposedAnswersTest, ALeadershipWithinATurnIsOne) {
   Turn(10, false, false);
   answers.OnElected(0);

@@ -10,8 +10,8 @@
 namespace raregistry::sim {
 namespace {
 
-// Of a node that boots with a snapshot of index 100 and the log behind `base`.
-// A quarter of its snapshot_bytes are ten entries.
+// Checks a node that boots with a snapshot at index 100 and the log after
+// `base`. Ten entries make up a quarter of its snapshot_bytes.
 std::string WhyWrongBehind(uint64_t base) {
   registry::NodeConfig config;
   config.raft.self = raft::NodeId{1, 1};

@@ -1,4 +1,4 @@
-// What others may know of the nodes.
+// The accessors through which other code observes the nodes.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -180,7 +180,7 @@ std::string Cluster::RolesText() const {
   return text;
 }
 
-// What a replica has counted itself since its boot.
+// Adds the counters that a replica has kept since its boot.
 void Cluster::AddCounters(const Replica& replica, ClusterEffects* effects) {
   for (const auto& [name, count] : replica.Status().counters) {
     if (name == "peer_queues_full") effects->peer_queues_full += count;

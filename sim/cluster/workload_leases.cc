@@ -1,4 +1,4 @@
-// What the leaders decide about the sessions of the clients.
+// Checks the leaders' decisions about the sessions of the clients.
 #include <string>
 #include <variant>
 

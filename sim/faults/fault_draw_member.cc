@@ -34,8 +34,8 @@ int64_t DrawStrangeDisks(const FaultDrawing& drawing, FaultClass, int64_t at_us,
   return at_us;
 }
 
-// A rolling upgrade: member by member, and now and then one goes back, most of
-// all just after the last one was upgraded, while the cluster version rises.
+// Draws a rolling upgrade. Occasionally a member is downgraded, most often just
+// after the last upgrade, while the cluster version rises.
 int64_t DrawReleases(const FaultDrawing& drawing, FaultClass, int64_t at_us,
                      Draws* draws) {
   const uint32_t nodes = drawing.options.nodes;

@@ -13,13 +13,12 @@
 namespace raregistry::sim {
 
 enum class StrangeDisk : uint8_t {
-  kBlank = 0,         // formatted anew, as a first member
-  kBlankJoiner = 1,   // formatted anew, to join, under its old number
+  kBlank = 0,         // reformatted as an initial member
+  kBlankJoiner = 1,   // reformatted to join, under its old number
   kOtherCluster = 2,  // a node of this number, of another cluster of this token
   kOtherNode = 3,     // another node's: it must not start at all
-  // Like kBlankJoiner, for a voter that joined later. The plan ensures that
-  // nobody adds it as a learner again, because it could then rightly be
-  // admitted.
+  // Like kBlankJoiner, for a voter that joined later. The plan never adds it as
+  // a learner again, because it could then legally be admitted.
   kBlankVoter = 4,
 };
 std::string_view ToString(StrangeDisk kind);

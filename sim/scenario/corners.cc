@@ -57,11 +57,12 @@ void DrawCrowd(Scenario* scenario, Draws* draws) {
   }
 }
 
-// Registries are dropped, one after the other, while clients watch one of them
-// and are away now and then. A member remembers a few drops only:
-//   a client has seen a name, and sleeps; the name goes, its registry is
-//   dropped, and there is another one; then others are dropped, and the first
-//   drop is forgotten; the client must hear that it has missed something
+// Registries are dropped one after another, while clients watch one of them and
+// occasionally pause. A member remembers only a few drops:
+//   1. A client sees a name, and pauses.
+//   2. The name is released, and its registry is dropped and created again.
+//   3. Other registries are dropped, so the first drop is forgotten.
+// The client must still learn that it has missed changes.
 void DrawDrops(Scenario* scenario, Draws* draws) {
   constexpr uint64_t kOthers = 6;
   WorldConfig& config = scenario->config;

@@ -1,12 +1,12 @@
-// Worlds in which leaders change all the time and clients are silent
-// (scenario.h): the bounds of a lease over any number of leaders.
+// Generates worlds in which leaders change constantly and clients are silent
+// (scenario.h), to test the bounds of a lease across any number of leaders.
 //
-// The leader dies, stops in good order or is asked to hand over every TTL/2 to
-// TTL; in some of them all members lose power now and then. Nothing else is
-// wrong with the members, so that one that leads can also commit: then
-// LeaseBound says how long a session may live on. Clients die, or are silent
-// for so long that they are only just heard of in time. In a quarter of them
-// leaders are cut off as soon as they lead, and that bound is not judged.
+// Every TTL/2 to TTL, the leader dies, shuts down or is asked to hand over. In
+// some worlds, all members occasionally lose power. The members have no other
+// faults, so every leader can commit, and LeaseBound limits how long a session
+// may survive. Clients die, or stay silent until just before their lease
+// expires. In a quarter of the worlds, leaders are cut off as soon as they are
+// elected, and that bound is not checked.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -51,12 +51,12 @@ void DrawLeaders(Scenario* scenario, Draws* draws) {
   }
 }
 
-// Leaders that are deposed before their first entry is committed, and lead
-// again later. Disks are slow, so that there is a while between the two;
-// clients reach such a leader, and some of them die.
-//   n1 leads, and hears A; it is cut off, n2 leads; A dies
-//   n2 marks A as silent, and stops; n1 leads again, and must not take for news
-//   what it heard of A
+// Draws leaders that are deposed before their first entry is committed, and
+// lead again later. Slow disks lengthen the time before that commit. Clients
+// reach such a leader, and some of them die:
+//   1. n1 leads, and receives a request from A. n1 is cut off, and n2 leads.
+//   2. A dies. n2 marks A as silent, and stops.
+//   3. n1 leads again, and must not treat A's old request as recent.
 void DrawShortReigns(Scenario* scenario, Draws* draws) {
   WorldConfig& config = scenario->config;
   config.disk.job_us = draws->Between(5'000, 20'000);
@@ -76,8 +76,9 @@ void DrawShortReigns(Scenario* scenario, Draws* draws) {
   }
 }
 
-// All lose power, and their disks are slow for a while: so a leader hears of
-// clients before it has applied that their sessions are open, and marked.
+// All members lose power, and their disks are slow for a while. A leader then
+// receives requests before it has applied the entries that open and mark their
+// sessions.
 void DrawPowerCuts(Scenario* scenario, Draws* draws) {
   const int64_t ttl_us = scenario->config.lease_us;
   int64_t at_us = kSecond / 2;
@@ -131,7 +132,7 @@ Scenario DrawLeases(const SeedOptions& options, const WorldConfig& usual) {
   const uint64_t looks = config.bounds.node.leases_per_check;
   config.bounds = Bounds{};
   config.bounds.node.leases_per_check = looks;
-  // So that the marks come back from snapshots too.
+  // Small snapshot thresholds test that the marks are restored from snapshots.
   const uint64_t snapshots[] = {1'000, 16'000, registry::kSnapshotEveryBytes};
   config.bounds.node.snapshot_bytes = snapshots[draws.Below(3)];
   scenario.plan.heal_at_us = config.length_us * 70 / 100;

@@ -31,13 +31,13 @@ constexpr uint64_t kHandOvers = 8;
 // Chance, per million, that a seed of all faults draws such a world instead.
 constexpr uint32_t kQuietAmongAll = 60'000;
 
-// Of the run's length, in percent.
+// These times are percentages of the run's length.
 constexpr int64_t kLastWrite = 18;
 constexpr int64_t kHeal = 30;
-// A call is answered within so long, although leaders change meanwhile: a
-// hand-over takes some milliseconds, and a client that was refused waits for
-// its shortest back-off and for what else it has asked the old leader, 10 ms
-// each at most.
+// A call must complete within this time, even across a change of leader. A
+// transfer takes a few milliseconds. A refused client then waits for its
+// shortest back-off and for its other requests to the old leader, at most 10 ms
+// each.
 constexpr int64_t kAnswerUs = 30'000;
 // A client asks so soon after a hand-over has begun, at the latest.
 constexpr int64_t kMeanwhileUs = 1'000;
@@ -54,8 +54,8 @@ uint32_t DrawNodes(const SeedOptions& options, Draws* draws) {
   return options.nodes.value_or(drawn);
 }
 
-// One of several members is away while the others write; the only one restarts
-// when that is over.
+// In a larger cluster, one member is down during the writes. In a cluster of
+// one, the member restarts after the writes.
 void DrawAbsence(const WorldConfig& config, FaultPlan* plan, Draws* draws) {
   const int64_t last_write_us = config.length_us * kLastWrite / 100;
   const int64_t early_us = draws->Between(last_write_us / 4, last_write_us / 2);

@@ -12,7 +12,7 @@
 namespace raregistry::sim {
 namespace {
 
-// After the heal, only the programs have faults for so long.
+// For this long after the heal, only the programs have faults.
 constexpr int64_t kProgramFaultsAloneUs = 3'000'000;
 
 // Only `mixed` has full disks and lasting faults.

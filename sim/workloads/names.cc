@@ -77,8 +77,8 @@ class NamesWorkload : public ProgramWorkload {
   }
 
  private:
-  // Whether this life is over, as the machine of `program` sees it. See
-  // NameClient::Begin for the text.
+  // Whether the process `life` has exited, as seen from the machine of
+  // `program`. NameClient::Begin defines the format.
   bool IsGone(uint32_t program, std::string_view life) const {
     const size_t dot = life.find('.');
     const uint32_t other =

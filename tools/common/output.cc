@@ -14,7 +14,8 @@
 namespace raregistry::tools {
 namespace {
 
-// Of a flush that failed: a later one has nothing to write, and no reason.
+// The error of a failed flush. A later flush has nothing to write, and no
+// errno.
 int flush_error = 0;
 
 bool Flush() {
@@ -39,7 +40,7 @@ int CloseACopy(int fd) {
 }  // namespace
 
 void OpenStandardFiles() {
-  // Not SIG_IGN, which a program that is started keeps.
+  // Avoid SIG_IGN, which child processes would inherit.
   struct sigaction now = {};
   sigaction(SIGPIPE, nullptr, &now);
   if (now.sa_handler == SIG_DFL) {
@@ -63,8 +64,8 @@ bool ReaderHasGone() {
 
 absl::Status FlushOutput() {
   const bool lost_before = std::ferror(stdout) != 0;
-  // What does not fit into the buffer fails inside of printf, which leaves the
-  // reason here until something else does.
+  // Output that exceeds the buffer fails inside printf, which leaves the reason
+  // in errno until another call overwrites it.
   if (lost_before && flush_error == 0 && IsOfOutput(errno)) flush_error = errno;
   int error = Flush() && !lost_before ? 0 : flush_error;
   if (error == 0 && !lost_before) error = CloseACopy(STDOUT_FILENO);

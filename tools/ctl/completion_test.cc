@@ -1,4 +1,4 @@
-// What the shells make of `registryctl completion`, with keys that are typed.
+// Tests `registryctl completion` by typing keys into real shells.
 #include <cstdlib>
 #include <filesystem>
 #include <string>

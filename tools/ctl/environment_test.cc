@@ -66,7 +66,7 @@ TEST_F(SurroundingsTest, AContainerGivesItsLockBack) {
     Run(container + "registryctl lock job -- true");
     Run(free);
   }
-  // What the command has left ends as well.
+  // Processes that the command left behind end as well.
   Run(container + "registryctl lock job -- sh -c 'sleep 100 >&- & exit 7'", 7);
   Run(free);
 }
@@ -82,7 +82,7 @@ TEST_F(SurroundingsTest, TheCommandIsTheOneThatAServiceManagerMeans) {
               testing::StartsWith("1 1 "));
 }
 
-// What keeps the lock, and the caller's pipe only as long as it wants.
+// A daemon keeps the lock, but keeps the caller's pipe only until it closes it.
 TEST_F(SurroundingsTest, ADaemonThatIsLeftIsNamed) {
   const std::string daemon = std::string(
       absl::StripSuffix(Run("exec 3>&1; exec registryctl lock job -- sh -c "

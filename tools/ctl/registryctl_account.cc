@@ -73,7 +73,7 @@ int List(const Invocation& ctl) {
   return kDone;
 }
 
-// What the flags of a run have said.
+// The parsed flags of an account command.
 struct AccountFlags {
   std::vector<std::string> allowed;
   std::vector<std::string> certificates;
@@ -210,7 +210,7 @@ int RefuseToCreate(const Invocation& ctl, const std::string& out) {
                              .revision = reply.revision});
 }
 
-// What is wrong with the words and flags; empty: nothing.
+// Returns the error in the arguments and flags, or an empty string.
 std::string WrongWith(const std::string& verb, size_t words,
                       const AccountFlags& wanted) {
   const bool has_rights = verb == "create" || verb == "allow";

@@ -138,7 +138,7 @@ int RunBackup(Invocation* ctl) {
     }
     const absl::Status added = file.Add(*reply.backup);
     if (!target.trouble().ok()) {
-      // What is wrong with standard output, main says.
+      // main reports the errors of standard output.
       if (target.is_standard_output()) return kNotPrinted;
       return ctl->Refuse(absl::StrCat(target.trouble().message()));
     }

@@ -26,7 +26,7 @@ namespace {
 constexpr raft::Duration kDumpPatience = raft::Millis(30'000);
 constexpr std::chrono::milliseconds kPause{100};
 
-// Where clients reach each member, as those know it that answer.
+// The client address of each member, according to the members that responded.
 std::map<std::string, std::string> MembersOf(const std::vector<Answer>& all) {
   std::map<std::string, std::string> members;
   for (const Answer& answer : all) {

@@ -124,7 +124,7 @@ TEST_F(RunTest, ALeaderThatHangsCostsNoLock) {
   EXPECT_EQ(job->Wait(), 0);
 }
 
-// What the commands write tells whether two ever overlapped.
+// The output of the commands shows whether two of them ever overlapped.
 TEST_F(RunTest, CommandsOfOneLockNeverOverlap) {
   const char* many = std::getenv("RAREGISTRY_LOCKS");
   const int locks = many == nullptr ? 20 : std::atoi(many);
@@ -137,7 +137,7 @@ TEST_F(RunTest, CommandsOfOneLockNeverOverlap) {
     children.push_back(
         Start({"lock", "job", "--", "sh", "-c", script, std::to_string(i)}));
   }
-  // Some registryctl die, and now and then the leader.
+  // Kill some registryctl processes, and occasionally the leader.
   for (int i = 0; i < locks; i += 5) {
     std::this_thread::sleep_for(std::chrono::milliseconds(40));
     const auto victim =

@@ -24,7 +24,7 @@ using registry::ReadReply;
 using registry::Reason;
 using registry::RegistrationChange;
 
-// So often a watch looks whether its reader is still there.
+// How often a watch checks that its output still has a reader.
 constexpr raft::Duration kWatchWait = raft::Millis(2000);
 
 void Print(const RegistrationChange& change,

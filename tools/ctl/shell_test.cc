@@ -1,5 +1,5 @@
-// What a shell sees of registryctl: exit codes when its output goes nowhere,
-// what reaches the terminal, Ctrl-Z, and files that cannot be imported.
+// Tests registryctl from a shell: exit codes when its output is lost, terminal
+// output, Ctrl-Z, and files that cannot be imported.
 #include <signal.h>
 
 #include <chrono>
@@ -86,7 +86,7 @@ TEST_F(ShellTest, OutputThatNobodyTakesHasItsExitCode) {
               "4\n");
   }
   EXPECT_THAT(Run("registryctl export | head -n 2"), HasSubstr("name-0"));
-  // What registryctl starts dies of a closed pipe, as ever.
+  // A command that registryctl starts still dies of a closed pipe.
   EXPECT_EQ(Run("registryctl lock l -- bash -c 'yes | true; echo "
                 "${PIPESTATUS[0]}'"),
             "141\n0\n");

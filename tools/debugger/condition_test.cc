@@ -1,4 +1,4 @@
-// What people type: conditions, places, and what is to be shown.
+// Tests the parsing of conditions, places and display options.
 #include "tools/debugger/condition.h"
 
 #include <string>

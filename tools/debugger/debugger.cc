@@ -50,7 +50,7 @@ enum class Going : uint8_t {
   kList,       // through the turns around `at`, and back
 };
 
-// What the debugger knows and does. A process hands it to an earlier copy.
+// The state of the debugger, which a process passes to an earlier copy.
 struct DebuggerState {
   Going going = Going::kStands;
   uint64_t at = 0;  // the turn where it stands; 0: before the first
@@ -298,7 +298,7 @@ class Debugger {
     debugger_state_.quiet = true;
   }
 
-  // The run is over, and what was wanted did not come.
+  // The run has ended without reaching the target.
   void AtEnd() {
     if (debugger_state_.going == Going::kPlace && last_.valid()) {
       if (debugger_state_.place != "end") {

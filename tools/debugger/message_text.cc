@@ -226,7 +226,7 @@ std::string NameOf(const registry::ReadOperation& operation) {
 
 namespace {
 
-// Of an operation inside of another one.
+// Describes an operation that is nested in another operation.
 constexpr auto PartWords = [](const auto& what) {
   if constexpr (requires { what.registry; }) {
     return absl::StrCat(std::string(what.kName), " ",

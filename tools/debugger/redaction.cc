@@ -8,8 +8,8 @@
 namespace raregistry::tools {
 namespace {
 
-// By value. They are numbered as they are met, so that a short one cannot be
-// guessed from what stands for it.
+// The placeholders, by value. They are numbered in order of appearance, so that
+// a short value cannot be guessed from its placeholder.
 std::unique_ptr<std::map<std::string, std::string>> stand_ins;
 
 // The number in letters, as long as `length`. Past 26 texts of one letter, and

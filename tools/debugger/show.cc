@@ -1,4 +1,4 @@
-// What is shown, and where it stops.
+// Decides what the debugger shows, and where it stops.
 #include "tools/debugger/show.h"
 
 #include <cstdio>
@@ -147,7 +147,7 @@ Found FindStop(const Run& run, const ShowOptions& options,
   return found;
 }
 
-// What is asked for at the place where it stops.
+// Prints the requested details at a stop.
 absl::Status ShowStop(const ShowOptions& options, const RunPrinter& printer,
                       bool held, const Stop& stop) {
   if (options.why.has_value()) {

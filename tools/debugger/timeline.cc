@@ -101,7 +101,7 @@ std::vector<RunEvent> Timeline::Add(const Turn& turn) {
   return story;
 }
 
-// What later turns may be explained by.
+// Records the events that may explain later turns.
 void Timeline::Remember(const Turn& turn) {
   const raft::NodeId member = turn.place.member;
   views_[member] = turn.after;

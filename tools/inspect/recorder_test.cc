@@ -1,5 +1,4 @@
-// What real members have recorded, without having been asked before, runs again
-// as it did.
+// Tests that the automatic recordings of real members replay identically.
 #include <cstdlib>
 #include <filesystem>
 #include <memory>

@@ -135,7 +135,7 @@ TEST_F(ReplayTest, AnotherBuild) {
               HasSubstr("/bin/true shows no turns"));
 }
 
-// What was recorded once goes the same way in the simulator.
+// A recorded run takes the same course in the simulator.
 TEST_F(ReplayTest, AScenarioForTheSimulator) {
   const std::string scenario = testing::TempDir() + "/bug.scenario";
   const std::string made =

@@ -1,5 +1,5 @@
-// fdatasync of a disk that hangs, for LD_PRELOAD: it does not return while the
-// file that SLOW_SYNC names is there.
+// Simulates a hung disk through LD_PRELOAD. fdatasync does not return while the
+// file that SLOW_SYNC names exists.
 #include <sys/syscall.h>
 #include <unistd.h>
 

@@ -50,7 +50,7 @@ def needed_packages(binaries: list[pathlib.Path]) -> str:
 CONTROL = "debian/control"
 # postinst calls useradd, and the unit calls kill.
 SERVICE_DEPENDS = "passwd, procps"
-# Of debian/ -> where they go.
+# Maps the files in debian/ to their destinations.
 SERVICE = {
     "raregistry.service": "usr/lib/systemd/system/raregistry.service",
     "registryd.conf": "etc/raregistry/registryd.conf",

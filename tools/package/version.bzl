@@ -2,6 +2,6 @@
 
 VERSION = "1.5.0"
 
-# Of the shared library: rises when programs that were built before stop working with
-# it, together with the inline namespace of <raregistry/client.h>.
+# The version of the shared library. It increases when previously built programs stop
+# working with the library, together with the inline namespace of <raregistry/client.h>.
 SOVERSION = "1"

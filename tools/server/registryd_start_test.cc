@@ -175,8 +175,8 @@ TEST_F(RegistrydStartTest, OutputThatIsLostIsNoSuccess) {
   }
 }
 
-// Else the log of the node takes the place of a file that its caller closed,
-// and what is printed goes into it.
+// Otherwise the node's Raft log could reuse a descriptor that the caller
+// closed, and printed output would go into that log.
 TEST_F(RegistrydStartTest, ClosedStandardFilesStayClosed) {
   Succeeds(Format("n1"));
   const Words node = Words{kRegistryd} + Flags("n1");

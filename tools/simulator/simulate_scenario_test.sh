@@ -45,7 +45,7 @@ expect 10 "expected ok, but it was safety durable_log" \
 expect 0 "0 failed" --scenario=honest --check_determinism
 expect 16 "expected liveness progress, but it was ok" --scenario=too_good
 
-# What one run can tell, a scenario can.
+# A scenario supports the same output options as a single run.
 expect 0 "fault: PowerCut" --scenario=honest --verbose
 expect 0 '"failed":0' --scenario=honest --json
 expect 0 "0 failed" --scenario=honest --history_out=history
@@ -72,7 +72,7 @@ expect 0 "3 runs, 0 failed" --scenario=honest --seeds=1..3
 expect 10 "--scenario=lying --seed=4" --scenario=lying --seeds=3..4
 expect 0 "0 failed" --scenario=honest --seed=9
 
-# What is to be seen in a run that breaks no rule.
+# A scenario can expect an event in a run that breaks no rule.
 sed 's/^expect .*/expect seen role=leader term>=1/' honest >seen
 sed 's/^expect .*/expect seen term=99/' honest >unseen
 expect 0 "0 failed" --scenario=seen

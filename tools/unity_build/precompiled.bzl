@@ -34,8 +34,8 @@ def _precompiled_impl(ctx):
     )
     ctx.actions.run(
         executable = toolchain.compiler_executable,
-        # With -MD the result knows the files that it is made of, and -fpch-deps tells
-        # them to Bazel. Else a source would not be compiled again when one changes.
+        # With -MD the result records its input files, and -fpch-deps reports them to
+        # Bazel. Otherwise a source would not be recompiled when a header changes.
         arguments = ["-x", "c++-header", "-MD", "-MF", listed.path] + flags,
         inputs = depset([header], transitive = [context.headers]),
         outputs = [compiled, listed],

@@ -1,4 +1,4 @@
-// What earlier releases recorded runs again as it did.
+// Tests that the traces of earlier releases still replay identically.
 #include <fstream>
 #include <iterator>
 #include <string>
@@ -24,7 +24,7 @@ TEST(ReleasedTraceTest, Version1) {
   EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
 }
 
-// Of a cluster of version 2.
+// These traces come from a cluster of version 2.
 TEST(ReleasedTraceTest, Version2) {
   for (const char* name : {"v2/n1.trace", "v2/n2.trace", "v2/n3.trace"}) {
     const absl::StatusOr<ReplayReport> report = Replay(name);

@@ -102,9 +102,9 @@ TEST_F(ReplicaFoundingTest, NobodyBeginsWithoutOneThatServes) {
   EXPECT_EQ(RefusalOf(&world, 1), Refusal::kStranger);
 }
 
-// What n1 and n2 have acknowledged must not be lost with n2's disk:
-//   n3 was away; n1 stops; n2 comes back blank, under its old number
-//   n2 and n3 must not elect a leader
+// Writes that n1 and n2 have acknowledged must not be lost with n2's disk. n3
+// was down, n1 stops, and n2 returns blank under its old number. n2 and n3 must
+// not elect a leader.
 TEST_F(ReplicaFoundingTest, ABlankDiskNeitherVotesNorCounts) {
   world.BootAll();
   world.Leader();

@@ -57,7 +57,7 @@ TEST(SecretHiderTest, PutsTheHashInItsPlaceWhereverTheStreamIsCut) {
   }
 }
 
-// Else a hash out of a stolen backup would be as good as the secret.
+// Otherwise a hash from a stolen backup would be as good as the secret.
 TEST(SecretHiderTest, TakesNoHashAndNoNameFromOutside) {
   SecretHider hider(Backwards);
   hider.Watch(kClient);

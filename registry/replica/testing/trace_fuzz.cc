@@ -1,6 +1,6 @@
-// A file that is said to be a trace: as it is, and with the checksums of its
-// records put right, since these keep a fuzzer out. Whatever stands in it, it
-// is refused, or its readable part is run.
+// Fuzzes trace files, both unchanged and with repaired checksums, which would
+// otherwise stop the fuzzer. Any input must either be refused, or have its
+// readable part replayed.
 #include <cstddef>
 #include <cstdint>
 #include <memory>

@@ -22,7 +22,7 @@ TEST(VersionRiseTest, TheLastAnswerOfEachMemberCounts) {
   EXPECT_NE(why(), "");
   rise.OnAnswer(0, kSecond, raft::kNewestVersions);
   EXPECT_EQ(why(), "");
-  rise.OnElected(0);  // what was said to the leadership before is over
+  rise.OnElected(0);  // reports to the previous leader no longer count
   EXPECT_NE(why(), "");
 }
 

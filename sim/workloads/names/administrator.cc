@@ -94,7 +94,7 @@ void Administrator::RunTurn() {
   turns_.SetDeadline(link_->NextDeadline());
 }
 
-// What it has begun it does to the end, also when it rests.
+// The administrator finishes the steps that it has planned, even after Rest.
 void Administrator::GoOn() {
   if (waits_ || planned_.empty()) return;
   waits_ = true;
@@ -135,7 +135,7 @@ void Administrator::PlanRenewal(Draws* draws) {
         .registry = kRenewed, .key = kRenewedName, .any_owner = true});
   }
   planned_.push_back(registry::DropRegistry{kRenewed});
-  // Else the next program that wants a name there creates it.
+  // Otherwise, the next program that needs the registry creates it.
   if (draws->Chance(700'000)) {
     planned_.push_back(registry::CreateRegistry{kRenewed, kind});
   }

@@ -1,4 +1,4 @@
-// What a simulated program does: its random steps.
+// The random actions of a simulated program.
 #include <algorithm>
 #include <string>
 #include <utility>

@@ -55,7 +55,7 @@ TEST_P(NamesTest, ClusterAndClientsAgree) {
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
     RunWell(DrawWorld("names", {.seed = seed, .profile = GetParam()}), &sums);
   }
-  // What the rules are about has happened, and often.
+  // The events that the rules check must have happened often.
   const Sums more_than = {{"names_held", kSeeds * 10},
                           {"names_refused", kSeeds * 10},
                           {"names_answers", kSeeds * 10},

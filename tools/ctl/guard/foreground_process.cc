@@ -62,8 +62,8 @@ int EndLike(const Ending& ending) {
 sigset_t SignalsToPass() {
   sigset_t set;
   sigfillset(&set);
-  // Of this process alone: its faults, children, pipes, and its writing to the
-  // terminal.
+  // These signals concern only this process: its faults, its children, its
+  // pipes, and its writes to the terminal.
   for (const int number : {SIGILL, SIGTRAP, SIGBUS, SIGFPE, SIGSEGV, SIGSYS,
                            SIGCHLD, SIGPIPE, SIGTTIN, SIGTTOU}) {
     sigdelset(&set, number);

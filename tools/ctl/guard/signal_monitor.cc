@@ -92,7 +92,7 @@ std::optional<int> SignalMonitor::Next() {
   uint8_t number = 0;
   const ssize_t size = read(heard_, &number, 1);
   if (size == 1) return number;
-  // Killed. Its end of the pipe would wake the reader for ever.
+  // The writer was killed. Its closed pipe would wake the reader forever.
   if (size == 0) close(std::exchange(heard_, -1));
   return std::nullopt;
 }

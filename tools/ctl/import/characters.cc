@@ -113,8 +113,8 @@ bool Characters::Read() {
   return text_.size() > before;
 }
 
-// What an editor put before the text is not the names'. Text without a mark is
-// UTF-16 if every other byte of its first characters is 0.
+// A byte order mark is not part of the names. Text without a mark is UTF-16 if
+// every other byte of its first characters is 0.
 void Characters::FindEncoding() {
   encoding_ = Encoding::kUtf8;
   if (raw_.starts_with("PK\x03\x04")) {

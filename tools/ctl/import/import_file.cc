@@ -18,7 +18,8 @@ absl::Status CheckLength(size_t line, const char* what, size_t size,
                                    " bytes; at most ", most, " are allowed"));
 }
 
-// The cluster would refuse it, when others of the file are there already.
+// Checks the limits in advance, because the cluster would refuse the entry only
+// after other entries of the file were imported.
 absl::Status CheckLimits(const NumberedLine& line) {
   const ImportLine& entry = line.entry;
   const size_t at = line.number;

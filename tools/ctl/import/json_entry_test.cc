@@ -69,7 +69,7 @@ TEST(JsonEntryTest, RefusesWhatIsNoEntry) {
   }
 }
 
-// What people and other programs write, which some parsers take.
+// People and programs write this invalid JSON, and some parsers accept it.
 TEST(JsonEntryTest, NamesTheCauseAndTheLine) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {R"({'registry':'r','key':'k','value':'CORP\dora'})", "7: not a JSON "},

@@ -60,7 +60,8 @@ bool HasTypographicQuotes(std::string_view text) {
 
 // -------------------------------------------------------------------- heading
 
-// What stands above it is a title, if it cannot be a row with a name.
+// Lines above the heading count as a title, unless they could be a row with a
+// name.
 absl::Status TableFile::FindHeading() {
   constexpr size_t kAboveMax = 20;
   std::vector<std::pair<size_t, std::string>> above;
@@ -273,10 +274,10 @@ absl::Status TableFile::CheckRow(const Row& row) const {
   return absl::OkStatus();
 }
 
-// What is written where a quotation mark was lost can still be a table:
+// A file with a missing quotation mark can still be a valid table:
 //   services,a,"1
 //   services,b,2"      the value `1, line break, services,b,2`
-// And in a row with quoted fields, a mark in another one has lost its partner.
+// In a row with quoted fields, a mark in an unquoted field is also unmatched.
 absl::Status TableFile::CheckQuotes(const Row& row) const {
   const bool quotes = std::ranges::any_of(row.fields, &Field::quoted);
   if (!quotes) return absl::OkStatus();

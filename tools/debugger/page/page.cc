@@ -31,7 +31,7 @@ constexpr raft::Duration kLongPause = raft::Millis(100);
 constexpr int64_t kNowhere = -1;
 constexpr int64_t kOutside = 4;  // behind the roles of Raft
 
-// What items are, for page.js.
+// The flags of an item, which page.js reads.
 constexpr int64_t kLost = 1;
 constexpr int64_t kRoutine = 2;
 constexpr int64_t kOut = 4;
@@ -152,7 +152,7 @@ void Page::AddItems(const Turn& turn) {
   item_count_.push_back(static_cast<int64_t>(turn.in.size() + turn.out.size()));
 }
 
-// An entry is there once it is committed anywhere.
+// An entry is shown once it is committed on any member.
 void Page::AddLog(const Stop& stop) {
   const raft::Raft& raft = stop.node.raft();
   committed_ = std::max(committed_, raft.base().index);

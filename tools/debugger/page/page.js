@@ -68,7 +68,7 @@ for (const call of CALLS) {
   call.turn = Math.max(0, before(ALL, call.end));
 }
 
-// What a member was, and from when to when.
+// The roles of each member over time.
 for (const member of MEMBERS) {
   member.spans = [];
   for (const turn of member.turns) {

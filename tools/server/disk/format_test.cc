@@ -1,4 +1,5 @@
-// What registryd tells an operator to do, done to the letter, in a shell.
+// Runs the commands that registryd suggests to an operator, verbatim, in a
+// shell.
 #include <unistd.h>
 
 #include <cstdlib>

@@ -22,8 +22,8 @@ namespace {
 
 using registry::MemberStatus;
 
-// What programs use if they say nothing. They may have opened sessions that
-// this state has not heard of.
+// The default lease of programs, which may have opened sessions that this state
+// does not contain.
 constexpr raft::Duration kUsualLease = raft::Millis(10'000);
 constexpr raft::Duration kAnswerWait = raft::Millis(1'500);
 

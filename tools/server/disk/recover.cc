@@ -50,7 +50,7 @@ std::time_t LastWritten(const std::string& data_dir) {
   return newest;
 }
 
-// What programs hold that have to keep their sessions alive.
+// Counts what is held by programs whose sessions need keep-alives.
 struct Held {
   uint64_t sessions = 0;
   uint64_t names = 0;
@@ -70,7 +70,7 @@ Held HeldByPrograms(const registry::StateMachine& state) {
   }
 }
 
-// What decides between two logs: the term of the last entry, then its index.
+// Logs are ranked by the term of their last entry, and then by its index.
 std::string Rank(const Survivor& survivor) {
   return absl::StrFormat("%d%016d", survivor.last.term.value(),
                          survivor.last.index.value());

@@ -25,22 +25,24 @@ void KeepHeap() {
   mallopt(M_MMAP_THRESHOLD, 32 << 20);  // the most there is
 }
 
-// /proc/self/exe is this program, and the C library will read GLIBC_TUNABLES.
+// Whether /proc/self/exe is this program, and the C library will read
+// GLIBC_TUNABLES.
 //
 // Without an interpreter, the program was started through its loader, as in
-// `ld-linux-x86-64.so.2 registryd --help`: the loader is what /proc/self/exe
-// names, and it would take --help for its own. In secure mode (the file has
-// capabilities, say) the C library does not heed the variable, and newer ones
-// remove it: the program would start itself anew for ever.
+// `ld-linux-x86-64.so.2 registryd --help`. /proc/self/exe then names the
+// loader, which would interpret --help itself. In secure mode, for example if
+// the file has capabilities, the C library ignores the variable. Newer versions
+// also remove it, so the program would restart itself forever.
 bool MayStartAnew() {
   return getauxval(AT_BASE) != 0 && getauxval(AT_SECURE) == 0;
 }
 
-// Starts this program anew, once, with a heap in huge pages, for which the C
-// library can be asked in no other way. The state is trees: with small pages
-// most steps through one miss the TLB, and a start with 1,000,000 registrations
-// takes two and a half times as long. Where GLIBC_TUNABLES is set already, it
-// is the operator's (or ours) and stays; if this fails, the pages stay small.
+// Restarts this program once with a heap in huge pages, which the C library
+// offers in no other way. The state consists of trees. With small pages, most
+// steps through a tree miss the TLB, and a start with 1,000,000 registrations
+// takes two and a half times as long. An existing GLIBC_TUNABLES comes from the
+// operator or from this function, and stays unchanged. If the restart fails,
+// the pages stay small.
 void TakeHugePages(char** argv) {
   constexpr char kTunables[] = "GLIBC_TUNABLES";
   // A turn frees what the next one needs again, for hundreds of commands, and a
@@ -49,7 +51,7 @@ void TakeHugePages(char** argv) {
   constexpr char kWanted[] =
       "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1024";
   if (std::getenv(kTunables) != nullptr || !MayStartAnew()) return;
-  // Not the link itself: `ps` would call the process "exe".
+  // Resolve the link, or `ps` would call the process "exe".
   std::error_code error;
   const std::filesystem::path program =
       std::filesystem::read_symlink("/proc/self/exe", error);
