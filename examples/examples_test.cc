@@ -110,15 +110,15 @@ struct Copy {
 TEST(ExamplesTest, ElectALeaderAndLockAJob) {
   const ServerForTests server;
   setenv("RAREGISTRY_ENDPOINTS", server.endpoint().c_str(), 1);
-  const std::string folder = testing::TempDir();
-  ASSERT_EQ(mkfifo((folder + "/first").c_str(), 0600), 0);
-  ASSERT_EQ(mkfifo((folder + "/second").c_str(), 0600), 0);
+  const std::string directory = testing::TempDir();
+  ASSERT_EQ(mkfifo((directory + "/first").c_str(), 0600), 0);
+  ASSERT_EQ(mkfifo((directory + "/second").c_str(), 0600), 0);
   for (const auto& [program, begins] :
        {std::pair("examples/elect_a_leader", "leads"),
         std::pair("examples/lock_a_job", "writes the report under token ")}) {
-    const Copy first(program, folder + "/first");
+    const Copy first(program, directory + "/first");
     EXPECT_THAT(LineOf(first.output), testing::StartsWith(begins));
-    const Copy second(program, folder + "/second");
+    const Copy second(program, directory + "/second");
     fclose(first.input);
     EXPECT_EQ(LineOf(first.output), "") << "it has ended";
     EXPECT_THAT(LineOf(second.output), testing::StartsWith(begins));

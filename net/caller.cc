@@ -34,8 +34,8 @@ void SimplifyError(registry::MessageDone* done) {
 
 }  // namespace
 
-std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder) {
-  return GateForCalls(folder, {}, CallRole::kRelay);
+std::shared_ptr<Gate> GateForRelayedCalls(const std::string& directory) {
+  return GateForCalls(directory, {}, CallRole::kRelay);
 }
 
 void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {

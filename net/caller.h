@@ -23,8 +23,8 @@ namespace raregistry::net {
 class TlsGate;
 
 // Returns the gate (Gates::programs) with which a node relays the calls of HTTP
-// clients, using the certificates in `folder`. Null if `folder` is empty.
-std::shared_ptr<Gate> GateForRelayedCalls(const std::string& folder);
+// clients, using the certificates in `directory`. Null if `directory` is empty.
+std::shared_ptr<Gate> GateForRelayedCalls(const std::string& directory);
 
 // If `done` reports an unreachable server, appends the last TLS failure of
 // `gate` at that address. `gate` may be null.

@@ -71,7 +71,7 @@ TEST_F(LeaderTest, CountsTheReleaseOfANodeThatWaitsToBeEnrolled) {
   EXPECT_EQ(node.raft().needs(), kNewestVersion);
 }
 
-TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
+TEST_F(LeaderTest, WaitsForSilentAndHeldBackMembers) {
   node.Lead();
   Acknowledge(2, kHeld);
   EXPECT_EQ(node.raft().needs(), kFirstVersion);
@@ -83,7 +83,7 @@ TEST_F(LeaderTest, WaitsForWhoIsSilentAndForWhoHoldsIt) {
 // The leader ignores the response of n3, which does not support version 2. The
 // leader must not advance to version 3, because n3 may return with a release
 // that supports only version 2.
-TEST_F(LeaderTest, WaitsForWhoWentBackBehindTheVersion) {
+TEST_F(LeaderTest, WaitsForADowngradedMember) {
   constexpr Versions kSecond = {Version(2), Version(2)};
   LeadWith(kSecond, kNew);
   ASSERT_EQ(node.raft().needs(), Version(2));

@@ -136,7 +136,7 @@ TEST_F(ConfigFileTest, WhatCannotBeReadIsNamed) {
 }
 
 // The quotes were part of the cluster's identity, and of the directory's name.
-TEST_F(ConfigFileTest, ADirectoryThatWasFormattedWithTheQuotesGoesOn) {
+TEST_F(ConfigFileTest, ADirectoryFormattedWithTheQuotesStillWorks) {
   const std::string literal = folder_ + "/n1 # first";
   const std::string text = "data_dir = " + literal +
                            "\n"

@@ -30,14 +30,15 @@ std::function<std::string()> SecretToSend(const std::string& secret) {
 }  // namespace
 
 HttpClients::HttpClients(EventLoop* loop, registry::ClientOptions options,
-                         std::shared_ptr<Gate> gate, const std::string& folder,
+                         std::shared_ptr<Gate> gate,
+                         const std::string& directory,
                          const SecretChecks* secrets)
     : loop_(loop),
       options_(std::move(options)),
       secrets_(secrets),
       gate_(std::move(gate)),
-      folder_(folder),
-      to_programs_(GateForRelayedCalls(folder)) {}
+      folder_(directory),
+      to_programs_(GateForRelayedCalls(directory)) {}
 
 void HttpClients::Start(const std::string& secret, bool in_session,
                         registry::CallBody body, AsyncClient::Done done,
@@ -95,10 +96,10 @@ void HttpClients::SendNow(Message message) {
 }
 
 void HttpClients::SetTls(std::shared_ptr<Gate> gate,
-                         const std::string& folder) {
+                         const std::string& directory) {
   gate_ = std::move(gate);
-  if (std::exchange(folder_, folder) != folder) {
-    to_programs_ = GateForRelayedCalls(folder);
+  if (std::exchange(folder_, directory) != directory) {
+    to_programs_ = GateForRelayedCalls(directory);
   }
   for (auto& [secret, entry] : entries_) {
     entry.client->SetGate(gate_);

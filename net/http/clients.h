@@ -28,7 +28,7 @@ class HttpClients {
  public:
   // `loop` and `secrets` outlive this.
   HttpClients(EventLoop* loop, registry::ClientOptions options,
-              std::shared_ptr<Gate> gate, const std::string& folder,
+              std::shared_ptr<Gate> gate, const std::string& directory,
               const SecretChecks* secrets);
 
   // Like AsyncClient::Start. `secret` is empty for a caller without a secret.
@@ -46,8 +46,8 @@ class HttpClients {
   };
   void Send(Message message) { messages_.push_back(std::move(message)); }
 
-  // `gate` is for members. The certificates in `folder` are for servers.
-  void SetTls(std::shared_ptr<Gate> gate, const std::string& folder);
+  // `gate` is for members. The certificates in `directory` are for servers.
+  void SetTls(std::shared_ptr<Gate> gate, const std::string& directory);
 
   // Opens and closes clients. Call it between event-loop iterations.
   void Sweep();

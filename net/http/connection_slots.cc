@@ -34,7 +34,7 @@ void ConnectionSlots::Busy(ConnectionId connection) {
   found->second.idle_since.reset();
 }
 
-std::optional<ConnectionId> ConnectionSlots::WhoCanGo() const {
+std::optional<ConnectionId> ConnectionSlots::ChooseConnectionToClose() const {
   const Host* most = nullptr;
   for (const auto& [name, host] : hosts_) {
     if (host.idle.empty()) continue;

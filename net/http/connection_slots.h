@@ -30,7 +30,7 @@ class ConnectionSlots {
   bool full() const { return taken_.size() > most_; }
   // The connection to close: the longest idle one of the address with the most
   // connections. nullopt if no connection is idle.
-  std::optional<registry::ConnectionId> WhoCanGo() const;
+  std::optional<registry::ConnectionId> ChooseConnectionToClose() const;
 
  private:
   using Waiting = std::set<std::pair<raft::Time, registry::ConnectionId>>;

@@ -102,7 +102,7 @@ void HttpConnections::OnAccepted(ConnectionId id) {
   places_.Take(id, connection.who.host);
   places_.Idle(id, Now());
   if (!places_.full()) return;
-  const std::optional<ConnectionId> leaves = places_.WhoCanGo();
+  const std::optional<ConnectionId> leaves = places_.ChooseConnectionToClose();
   if (leaves.has_value() && *leaves != id) Abort(Find(*leaves));
 }
 

@@ -88,22 +88,22 @@ TEST(HttpFrontTest, AStreamBeginsAndEndsWhileNoMemberAnswers) {
   EXPECT_EQ(browser.Hear(), "");
 }
 
-TEST(PlacesTest, WhoHasMostMakesRoom) {
+TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {
   ConnectionSlots places(4);
   for (int i = 1; i <= 5; ++i) {
     places.Take(ConnectionId(i), i == 1 ? "10.0.0.1" : "10.0.0.2");
     places.Idle(ConnectionId(i), raft::Time(i));
   }
   EXPECT_TRUE(places.full());
-  EXPECT_EQ(places.WhoCanGo(), ConnectionId(2));
+  EXPECT_EQ(places.ChooseConnectionToClose(), ConnectionId(2));
   places.Busy(ConnectionId(2));
-  EXPECT_EQ(places.WhoCanGo(), ConnectionId(3));
+  EXPECT_EQ(places.ChooseConnectionToClose(), ConnectionId(3));
   places.Leave(ConnectionId(3));
   EXPECT_FALSE(places.full());
   for (const int i : {4, 5}) places.Busy(ConnectionId(i));
-  EXPECT_EQ(places.WhoCanGo(), ConnectionId(1));
+  EXPECT_EQ(places.ChooseConnectionToClose(), ConnectionId(1));
   places.Leave(ConnectionId(1));
-  EXPECT_EQ(places.WhoCanGo(), std::nullopt);
+  EXPECT_EQ(places.ChooseConnectionToClose(), std::nullopt);
 }
 
 }  // namespace

@@ -226,8 +226,8 @@ Options WithMutualTls() {
   Options options = InMemory();
   options.tls = testing::TempDir() + "/" + options.endpoints;
   options.mutual_tls = true;
-  net::WriteFolderForTests(options.tls, authority.Issue({"app.example"}),
-                           authority.certificate());
+  net::WriteDirectoryForTests(options.tls, authority.Issue({"app.example"}),
+                              authority.certificate());
   return options;
 }
 

@@ -264,7 +264,7 @@ void Background::TellServers(registry::SessionId session,
 void Background::SeeLeaseEnd() {
   if (lease_ends_ == raft::Time::Never() || net::Now() < lease_ends_) return;
   lease_ends_ = raft::Time::Never();
-  for (const auto& [held, server] : servers_) server->GoOn();
+  for (const auto& [held, server] : servers_) server->WakeForWork();
 }
 
 void Background::On(const registry::SessionSeen& seen) {
@@ -314,7 +314,7 @@ void Background::On(const registry::NameLost& lost) {
                    });
   if (lost.holder.has_value() && !own && !lost.was_held &&
       state->use() == HeldFor::kServing) {
-    return TellWhoRunsIt(state, *lost.holder, lost.identity);
+    return ReportRunningElsewhere(state, *lost.holder, lost.identity);
   }
   const Answer why =
       WhyLost(state->name(), lost, own, link_.program().client().trouble());
@@ -322,9 +322,10 @@ void Background::On(const registry::NameLost& lost) {
   if (lost.was_held) report_(why);
 }
 
-void Background::TellWhoRunsIt(const std::shared_ptr<HeldState>& state,
-                               const registry::Registration& holder,
-                               const registry::ProgramIdentity& identity) {
+void Background::ReportRunningElsewhere(
+    const std::shared_ptr<HeldState>& state,
+    const registry::Registration& holder,
+    const registry::ProgramIdentity& identity) {
   const NameText& name = state->name();
   Ask({.registry = name.registry,
        .kind = KindOf(name),
@@ -418,7 +419,7 @@ void Background::HandOver() {
                    with_mail_.end());
   for (const HeldId held : with_mail_) {
     const auto found = servers_.find(held);
-    if (found != servers_.end()) found->second->GoOn();
+    if (found != servers_.end()) found->second->WakeForWork();
   }
   with_mail_.clear();
   for (const auto& [id, host] : actor_hosts_) host->HandOver();

@@ -192,9 +192,9 @@ class Background {
   void On(const registry::ActorReport& report);
 
   // Reports who holds the name, in the error for a server that cannot start.
-  void TellWhoRunsIt(const std::shared_ptr<HeldState>& state,
-                     const registry::Registration& holder,
-                     const registry::ProgramIdentity& identity);
+  void ReportRunningElsewhere(const std::shared_ptr<HeldState>& state,
+                              const registry::Registration& holder,
+                              const registry::ProgramIdentity& identity);
   void TellWatcher(registry::ViewId view, const Watching& watching,
                    const registry::ViewUpdate& news);
   Admission AdmissionOf(registry::ConnectionId connection);

@@ -172,7 +172,7 @@ TEST_F(CallsTest, MessagesArriveInOrder) {
 
 // Servers that wait for each other, and one that waits for itself.
 // A worker of capacity 3 under one name.
-TEST_F(CallsTest, AServerAnswersLaterAndGoesOn) {
+TEST_F(CallsTest, AServerRepliesLaterAndContinues) {
   std::mutex mutex;
   std::vector<Reply> replies;
   std::promise<void> all;

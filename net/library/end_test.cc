@@ -97,16 +97,16 @@ TEST_F(EndTest, ACallThatWasNotBegunSaysThatTheClientHasEnded) {
 }
 
 TEST_F(EndTest, SaysForWhichFunctionItWaits) {
-  std::promise<void> entered, go_on;
+  std::promise<void> entered, proceed;
   Options options = ToServer();
   options.report = [&](const Error& error) {
     EXPECT_THAT(error.message, HasSubstr("\"slow\""));
-    go_on.set_value();
+    proceed.set_value();
   };
   auto program = std::make_unique<Client>(options);
   const Held server = program->Unique("one").Start("slow", [&](const Message&) {
     entered.set_value();
-    go_on.get_future().wait();
+    proceed.get_future().wait();
     return "";
   });
   EXPECT_EQ(program->Unique("one").Send("slow", "").code, Code::kOk);

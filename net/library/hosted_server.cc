@@ -81,7 +81,7 @@ bool HostedServer::Put(registry::Mailbox::Item item) {
   return life_.mailbox().Put(std::move(item));
 }
 
-void HostedServer::GoOn() {
+void HostedServer::WakeForWork() {
   std::unique_lock<std::mutex> lock(mutex_);
   Wake(std::move(lock));
 }

@@ -102,11 +102,11 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   void Won(const registry::NameHeld& held, raft::Time valid_until);
   void Queued();
   void SeeSession(registry::SessionId session, raft::Time valid_until);
-  // Queues a message without waking a thread, so GoOn must follow. Returns
-  // false if the queue is full.
+  // Queues a message without waking a thread, so WakeForWork must follow.
+  // Returns false if the queue is full.
   bool Put(registry::Mailbox::Item item);
   // Wakes the server after messages have arrived or the lease has expired.
-  void GoOn();
+  void WakeForWork();
   // Removes the messages that have not begun, and returns them in order.
   std::vector<registry::CallTicket> TakeBack();
   // Stops the server permanently, after the current step.

@@ -17,7 +17,8 @@ class MutualTlsTest : public testing::Test {
     const std::string test =
         testing::UnitTest::GetInstance()->current_test_info()->name();
     const std::string folder = testing::TempDir() + "/" + test + "-" + name;
-    net::WriteFolderForTests(folder, issued, authority_.certificate(), revoked);
+    net::WriteDirectoryForTests(folder, issued, authority_.certificate(),
+                                revoked);
     return {.endpoints = "memory:mutual", .tls = folder, .mutual_tls = true};
   }
 

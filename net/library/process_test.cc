@@ -128,13 +128,13 @@ TEST_F(ProcessTest, ANameThatAnOperatorTookAwayIsLost) {
 
 // ~Client lets a function finish that runs, and what that asks is answered.
 TEST_F(ProcessTest, ASlowFunctionDelaysOnlyItself) {
-  std::promise<void> entered, go_on;
+  std::promise<void> entered, proceed;
   Options options = ToServer();
   std::optional<raregistry::UniqueRegistry> services;
   std::string seen;
   options.report = [&](const Error&) {
     entered.set_value();
-    go_on.get_future().wait();
+    proceed.get_future().wait();
     seen = services->Lookup("orders")->value.text();
   };
   auto cluster = std::make_unique<Client>(std::move(options));
@@ -144,7 +144,7 @@ TEST_F(ProcessTest, ASlowFunctionDelaysOnlyItself) {
   entered.get_future().wait();
   EXPECT_EQ(services->Lookup("orders")->value, "here");
   std::thread end([&] { cluster.reset(); });
-  go_on.set_value();
+  proceed.set_value();
   end.join();
   EXPECT_EQ(seen, "here");
 }

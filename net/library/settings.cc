@@ -58,7 +58,7 @@ std::vector<std::string> EndpointsOf(const Settings& settings) {
 }
 
 std::string TlsFolderOf(const Settings& settings) {
-  return settings.tls.empty() ? net::TlsFolderOfEnvironment() : settings.tls;
+  return settings.tls.empty() ? net::TlsDirectoryOfEnvironment() : settings.tls;
 }
 
 std::function<std::string()> SecretOf(const Settings& settings) {

@@ -114,7 +114,7 @@ TEST_F(ViewTest, EndsWithItsClientAndStaysReadable) {
   EXPECT_FALSE(services.Watch().Next());
 }
 
-TEST_F(ViewTest, EndsWithItsRight) {
+TEST_F(ViewTest, EndsWithItsPermission) {
   Client cluster(ToServer());
   auto services = cluster.Unique("services");
   const Held held = services.Hold("db", "here");

@@ -297,7 +297,7 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> EmbeddedNode::AwaitLock(
     absl::StatusOr<DirectoryLock::Attempt> attempt = DirectoryLock::Try(path);
     if (absl::IsNotFound(attempt.status())) {
       if (formatted) continue;  // it was moved a moment ago
-      const absl::Status made = MakeOwnFolder(path);
+      const absl::Status made = MakeOwnDirectory(path);
       if (!made.ok()) return made;
       attempt = DirectoryLock::Try(path);
     }
@@ -330,7 +330,7 @@ absl::Status EmbeddedNode::Format(const MemberPlan& plan,
                                   const PosixVfs& locked) {
   const RegistrydConfig& config = plan.config;
   absl::Status status = CheckPorts(config);
-  if (status.ok()) status = MakeOwnFolder(config.data_dir);
+  if (status.ok()) status = MakeOwnDirectory(config.data_dir);
   if (status.ok()) {
     status = FormatVacantDirectory(locked, config, /*joins=*/false);
   }

@@ -96,7 +96,7 @@ struct MemoryVfs::Tree {
     const std::string path_;
   };
 
-  bool HasFolder(const std::string& path) const {
+  bool HasDirectory(const std::string& path) const {
     return path.empty() || path == "." || folders.contains(path);
   }
 
@@ -124,7 +124,7 @@ absl::StatusOr<std::unique_ptr<File>> MemoryVfs::Open(const std::string& path,
   if (found != tree_->files.end()) {
     return absl::AlreadyExistsError(absl::StrCat(path, ": already exists"));
   }
-  if (!tree_->HasFolder(FolderOf(path))) return NoSuch(path);
+  if (!tree_->HasDirectory(FolderOf(path))) return NoSuch(path);
   auto content = std::make_shared<Tree::Content>();
   tree_->files.emplace(path, content);
   return std::make_unique<Tree::OpenFile>(path, std::move(content),
@@ -159,7 +159,7 @@ absl::Status MemoryVfs::MakeDir(const std::string& path) {
   if (tree_->files.contains(path)) {
     return absl::AlreadyExistsError(absl::StrCat(path, ": is a file"));
   }
-  if (!tree_->HasFolder(FolderOf(path))) return NoSuch(path);
+  if (!tree_->HasDirectory(FolderOf(path))) return NoSuch(path);
   tree_->folders.insert(path);
   return absl::OkStatus();
 }
@@ -167,26 +167,26 @@ absl::Status MemoryVfs::MakeDir(const std::string& path) {
 absl::StatusOr<std::vector<std::string>> MemoryVfs::List(
     const std::string& path) {
   const std::lock_guard<std::mutex> lock(tree_->mutex);
-  if (!tree_->HasFolder(path)) return NoSuch(path);
+  if (!tree_->HasDirectory(path)) return NoSuch(path);
   std::vector<std::string> names;
   const auto add = [&](const std::string& one) {
     if (FolderOf(one) == path) names.push_back(one.substr(path.size() + 1));
   };
   for (const auto& [file, content] : tree_->files) add(file);
-  for (const std::string& folder : tree_->folders) add(folder);
+  for (const std::string& directory : tree_->folders) add(directory);
   std::ranges::sort(names);
   return names;
 }
 
 absl::Status MemoryVfs::SyncDir(const std::string& path) {
   const std::lock_guard<std::mutex> lock(tree_->mutex);
-  return tree_->HasFolder(path) ? absl::OkStatus() : NoSuch(path);
+  return tree_->HasDirectory(path) ? absl::OkStatus() : NoSuch(path);
 }
 
 absl::StatusOr<std::unique_ptr<raft::storage::Vfs::Lock>> MemoryVfs::LockDir(
     const std::string& path) {
   const std::lock_guard<std::mutex> lock(tree_->mutex);
-  if (!tree_->HasFolder(path)) return NoSuch(path);
+  if (!tree_->HasDirectory(path)) return NoSuch(path);
   if (!tree_->locks.insert(path).second) {
     return absl::FailedPreconditionError(
         absl::StrCat(path, ": is already locked"));

@@ -30,14 +30,14 @@ PeerVerdict JudgeNewPeer(const ClusterView& view, const PeerClaim& claim) {
         return claim.certifies(member.second);
       });
   if (has_known_host) return PeerVerdict::kAdmit;
-  return view.leader.valid() ? PeerVerdict::kRefuseStranger
+  return view.leader.valid() ? PeerVerdict::kRefuseUnknownNode
                              : PeerVerdict::kAdmitWithoutLeader;
 }
 
 bool IsOfReplacedCluster(const ClusterView& view, const PeerClaim& claim) {
   const raft::Introduction& caller = claim.introduction;
   // A hello that states a refusal could make this node stop.
-  return raft::GoesOnAs(caller.cluster, view.founding) &&
+  return raft::IsSupersededBy(caller.cluster, view.founding) &&
          caller.stage != raft::Stage::kJoiner &&
          caller.refusal == raft::Refusal::kNone;
 }
@@ -46,7 +46,7 @@ PeerVerdict JudgeOpenPeer(const ClusterView& view, const PeerClaim& claim,
                           PeerVerdict before) {
   const PeerVerdict verdict = JudgeNewPeer(view, claim);
   if (Admits(verdict) && before == PeerVerdict::kAdmit) return before;
-  if (verdict != PeerVerdict::kRefuseStranger) return verdict;
+  if (verdict != PeerVerdict::kRefuseUnknownNode) return verdict;
   // A removed member has proved that it is a node, and must still learn of its
   // removal.
   const bool stays = before == PeerVerdict::kAdmit || claim.node == view.leader;

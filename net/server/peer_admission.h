@@ -41,9 +41,9 @@ enum class PeerVerdict : uint8_t {
   //   {n1 n2 n3}: n3 is down while n4 and n5 replace n1 and n2
   //   n3 returns, and only n4 and n5 can tell it about the change
   kAdmitWithoutLeader,
-  kRefuseName,      // the certificate lacks `peer_name`
-  kRefuseHost,      // the certificate lacks the host that HostOfPeer returns
-  kRefuseStranger,  // no member, and the certificate has no configured host
+  kRefuseName,         // the certificate lacks `peer_name`
+  kRefuseHost,         // the certificate lacks the host that HostOfPeer returns
+  kRefuseUnknownNode,  // no member, and the certificate has no configured host
 };
 
 // The recorded or configured host of the member, or the stated host of a node

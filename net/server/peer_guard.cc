@@ -85,7 +85,7 @@ bool PeerGuard::Allows(registry::ConnectionId connection,
                            transport_->Certifies(connection, name);
                   }};
   const PeerVerdict verdict = JudgeNewPeer(view_, claim);
-  if (verdict == PeerVerdict::kRefuseStranger &&
+  if (verdict == PeerVerdict::kRefuseUnknownNode &&
       IsOfReplacedCluster(view_, claim)) {
     return true;
   }
@@ -138,7 +138,7 @@ void PeerGuard::Report(const Admitted& peer) {
       text = absl::StrCat("refused a connection from ", who,
                           ": its certificate does not contain the name ", host);
       break;
-    case PeerVerdict::kRefuseStranger:
+    case PeerVerdict::kRefuseUnknownNode:
       text = absl::StrCat("refused a connection from ", who,
                           ": it is not a known member, and its certificate "
                           "does not match any host in the cluster");

@@ -80,9 +80,10 @@ absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
         room.available >> 20, " MiB in ", data_dir,
         " are reserved for the Raft log; free up some disk space"));
   }
-  const std::string folder = data_dir + "/traces";
-  vfs->MakeDir(folder).IgnoreError();  // If this fails, so does the file below.
-  const std::string path = absl::StrCat(folder, "/", Timestamp(), "-",
+  const std::string directory = data_dir + "/traces";
+  vfs->MakeDir(directory)
+      .IgnoreError();  // If this fails, so does the file below.
+  const std::string path = absl::StrCat(directory, "/", Timestamp(), "-",
                                         std::string(reason), ".trace");
   const std::string part = path + ".part";
   absl::StatusOr<registry::SavedRecording> saved =

@@ -78,7 +78,7 @@ std::shared_ptr<const Certificates> FilesOnDisk(const std::string& folder) {
   return UseCertificates(*std::move(files)).value_or(nullptr);
 }
 
-std::string FaultOfFolder(const std::string& folder, bool dials) {
+std::string FaultOfDirectory(const std::string& folder, bool dials) {
   const std::shared_ptr<const Certificates> files = FilesOnDisk(folder);
   return files == nullptr ? "" : FaultOf(*files, dials);
 }
@@ -112,7 +112,7 @@ std::vector<std::string> ServerGates::CertificateFaults(
   const auto check = [&faults](const std::string& folder, bool dials,
                                const char* effect) {
     const std::string fault =
-        folder.empty() ? "" : FaultOfFolder(folder, dials);
+        folder.empty() ? "" : FaultOfDirectory(folder, dials);
     if (!fault.empty()) faults.push_back(absl::StrCat(fault, "; ", effect));
   };
   check(settings.peers, /*dials=*/true,
@@ -212,7 +212,7 @@ absl::Status ServerGates::CheckNewFolders(const TlsSettings& next) const {
     const std::shared_ptr<const Certificates> before = gate->certificates();
     return before->files.folder != after &&
                    FaultOf(*before, /*dials=*/true).empty()
-               ? FaultOfFolder(after, /*dials=*/true)
+               ? FaultOfDirectory(after, /*dials=*/true)
                : "";
   };
   std::string fault = new_fault(peers_, next.peers);

@@ -40,13 +40,14 @@ absl::Status SyncFileSystem(const std::string& path) {
 
 }  // namespace
 
-absl::Status MakeDurableFolder(const std::string& path) {
+absl::Status MakeDurableDirectory(const std::string& path) {
   std::error_code error;
   // The parent of `path` is always synced, because the process that created
   // `path` may have been killed before it could sync the parent.
-  const fs::path folder = fs::absolute(path);
+  const fs::path directory = fs::absolute(path);
   std::vector<fs::path> parents = {
-      (folder.has_filename() ? folder : folder.parent_path()).parent_path()};
+      (directory.has_filename() ? directory : directory.parent_path())
+          .parent_path()};
   for (fs::path at = parents.front(); !fs::exists(at, error);
        at = at.parent_path()) {
     parents.push_back(at.parent_path());
@@ -130,7 +131,7 @@ std::string NameIfShared(int64_t type) {
   }
 }
 
-bool IsEmptyFolder(const std::string& path) {
+bool IsEmptyDirectory(const std::string& path) {
   std::error_code error;
   const std::filesystem::directory_iterator files(path, error);
   if (error) return error == std::errc::no_such_file_or_directory;

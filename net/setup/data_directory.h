@@ -14,7 +14,7 @@ namespace raregistry::net {
 // durable. Otherwise a power loss could take the directory, and with it the
 // whole log. Existing parents need not be readable, because a service's
 // directory is often inside one that it may only traverse.
-absl::Status MakeDurableFolder(const std::string& path);
+absl::Status MakeDurableDirectory(const std::string& path);
 
 // `path` if it exists, or else the nearest name above it that does. A dangling
 // link exists.
@@ -28,7 +28,7 @@ std::string NearestExisting(const std::string& path);
 absl::Status ActAsOwnerOf(const std::string& path);
 
 // Also true for a missing directory, and for the root of an empty file system.
-bool IsEmptyFolder(const std::string& path);
+bool IsEmptyDirectory(const std::string& path);
 
 // Notes are text files in the default directory of a Member, which say how the
 // directory was last used (raft/storage/FORMAT.md).

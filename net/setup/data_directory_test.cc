@@ -10,7 +10,7 @@
 namespace raregistry::net {
 namespace {
 
-TEST(DataFolder, WhereALockHoldsOnOneMachineOnly) {
+TEST(DataDirectory, WhereALockHoldsOnOneMachineOnly) {
   EXPECT_EQ(NameIfShared(NFS_SUPER_MAGIC), "NFS");
   EXPECT_EQ(NameIfShared(SMB2_SUPER_MAGIC), "SMB");
   // As statfs has it where its fields have 32 bits.

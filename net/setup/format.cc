@@ -228,8 +228,8 @@ const MemberStatus* OwnMember(const RegistrydConfig& config) {
   return nullptr;
 }
 
-absl::Status MakeOwnFolder(const std::string& data_dir) {
-  absl::Status made = MakeDurableFolder(data_dir);
+absl::Status MakeOwnDirectory(const std::string& data_dir) {
+  absl::Status made = MakeDurableDirectory(data_dir);
   if (!made.ok()) return made;
   const std::string shared = SharedFileSystem(data_dir);
   if (shared.empty()) return absl::OkStatus();
@@ -284,7 +284,7 @@ absl::Status FormatVacantDirectory(const PosixVfs& locked,
 absl::Status FormatDirectory(const RegistrydConfig& config, bool joins,
                              const std::function<void()>& before_write) {
   const std::string& path = config.data_dir;
-  absl::Status made = MakeOwnFolder(path);
+  absl::Status made = MakeOwnDirectory(path);
   if (!made.ok()) return made;
   absl::StatusOr<PosixVfs> locked = PosixVfs::Locked(path);
   if (!locked.ok()) return locked.status();

@@ -22,7 +22,7 @@ namespace raregistry::net {
 
 // Creates the directory. It must be on a disk that no other machine can start a
 // node from.
-absl::Status MakeOwnFolder(const std::string& data_dir);
+absl::Status MakeOwnDirectory(const std::string& data_dir);
 // Call this after ActAsOwnerOf. It warns on standard error if root is about to
 // write into a directory of its own that is meant for a group, as Kubernetes'
 // fsGroup makes it: that group could only read the new files.

@@ -99,7 +99,7 @@ bool HasOnlyRemains(const std::string& path, Creator of) {
 }  // namespace
 
 bool IsVacant(const std::string& path, Creator creator) {
-  return IsEmptyFolder(path) || HasOnlyRemains(path, Creator::kFormat) ||
+  return IsEmptyDirectory(path) || HasOnlyRemains(path, Creator::kFormat) ||
          (creator == Creator::kRestore && HasOnlyRemains(path, creator));
 }
 

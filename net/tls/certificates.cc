@@ -138,7 +138,7 @@ int64_t FirstEnd(const std::vector<Owned<X509>>& certificates) {
   return first;
 }
 
-absl::Status SayWhoWeAre(Certificates* out) {
+absl::Status LoadOwnCertificate(Certificates* out) {
   const CertificateFiles& files = out->files;
   SSL_CTX* context = out->context.get();
   if (files.certificate.empty() != files.key.empty()) {
@@ -304,7 +304,7 @@ absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
   SSL_CTX_set_read_ahead(context, 1);
   RecognizeDirectMark(context);
   ERR_clear_error();
-  if (absl::Status own = SayWhoWeAre(made.get()); !own.ok()) {
+  if (absl::Status own = LoadOwnCertificate(made.get()); !own.ok()) {
     return own;
   }
   if (absl::Status trust = SayWhomWeTrust(made.get()); !trust.ok()) {

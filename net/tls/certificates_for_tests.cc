@@ -128,11 +128,11 @@ std::string AuthorityForTests::Revoke(const std::vector<int64_t>& numbers,
   return Pem([&](BIO* bio) { return PEM_write_bio_X509_CRL(bio, list.get()); });
 }
 
-void WriteFolderForTests(const std::string& folder,
-                         const IssuedForTests& issued,
-                         const std::string& trusted,
-                         const std::string& revoked) {
-  const std::filesystem::path path(folder);
+void WriteDirectoryForTests(const std::string& directory,
+                            const IssuedForTests& issued,
+                            const std::string& trusted,
+                            const std::string& revoked) {
+  const std::filesystem::path path(directory);
   std::filesystem::create_directories(path);
   for (const auto& [name, text] :
        {std::pair{"tls.crt", issued.certificate},

@@ -41,10 +41,10 @@ class AuthorityForTests {
 
 // Creates or updates a certificate directory (see CertificateFiles). An empty
 // string means that the file does not exist.
-void WriteFolderForTests(const std::string& folder,
-                         const IssuedForTests& issued,
-                         const std::string& trusted,
-                         const std::string& revoked = "");
+void WriteDirectoryForTests(const std::string& directory,
+                            const IssuedForTests& issued,
+                            const std::string& trusted,
+                            const std::string& revoked = "");
 
 }  // namespace raregistry::net
 

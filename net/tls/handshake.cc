@@ -22,7 +22,7 @@ namespace {
 
 constexpr auto kHandshakeMax = std::chrono::seconds(10);
 // How long a refused connection stays open, so that the peer can read why.
-constexpr auto kHearingMax = std::chrono::seconds(1);
+constexpr auto kDrainTimeMax = std::chrono::seconds(1);
 // The first byte of a TLS handshake. No HTTP request and no RaRegistry frame
 // begins with this byte.
 constexpr char kHandshakeRecord = 0x16;
@@ -149,7 +149,7 @@ void TlsHandshake::BeginTls() {
     SSL_set_verify(ssl, SSL_VERIFY_PEER, &Verify);
     SSL_set_connect_state(ssl);
   }
-  GoOn();
+  ContinueHandshake();
 }
 
 // OpenSSL discards a certificate that it rejects. This callback runs earlier,
@@ -164,7 +164,7 @@ int TlsHandshake::Verify(int fine, X509_STORE_CTX* chain) {
   return 0;
 }
 
-void TlsHandshake::GoOn() {
+void TlsHandshake::ContinueHandshake() {
   if (terms_.given_up->load()) return End(Handshake::kFailed, "");
   using Watch = asio::posix::stream_descriptor;
   ERR_clear_error();
@@ -172,9 +172,9 @@ void TlsHandshake::GoOn() {
   if (result == 1) return Finished();
   switch (SSL_get_error(ssl_.get(), result)) {
     case SSL_ERROR_WANT_READ:
-      return WaitFor(Watch::wait_read, &TlsHandshake::GoOn);
+      return WaitFor(Watch::wait_read, &TlsHandshake::ContinueHandshake);
     case SSL_ERROR_WANT_WRITE:
-      return WaitFor(Watch::wait_write, &TlsHandshake::GoOn);
+      return WaitFor(Watch::wait_write, &TlsHandshake::ContinueHandshake);
     default:
       return Failed();
   }
@@ -236,7 +236,7 @@ void TlsHandshake::End(Handshake how, const std::string& why,
     return ended(how, std::move(socket_), why, failure);
   }
   ended(how, Socket(), why, failure);
-  if (terms_.accepts && ssl_ != nullptr) return ReadUntilItHears();
+  if (terms_.accepts && ssl_ != nullptr) return DrainUntilClosed();
   deadline_.cancel();
   if (watch_.is_open()) watch_.release();
 }
@@ -244,9 +244,9 @@ void TlsHandshake::End(Handshake how, const std::string& why,
 // The peer may already have sent its request. Closing a socket with unread
 // bytes resets the connection, and the peer would never learn why it was
 // refused.
-void TlsHandshake::ReadUntilItHears() {
+void TlsHandshake::DrainUntilClosed() {
   ::shutdown(socket_.descriptor(), SHUT_WR);
-  deadline_.expires_after(kHearingMax);
+  deadline_.expires_after(kDrainTimeMax);
   deadline_.async_wait([self = shared_from_this()](asio::error_code stopped) {
     if (!stopped && self->watch_.is_open()) self->watch_.release();
   });

@@ -51,14 +51,14 @@ class TlsHandshake : public std::enable_shared_from_this<TlsHandshake> {
   void LookAtFirstByte();
   bool HasGone() const;
   void BeginTls();
-  void GoOn();
+  void ContinueHandshake();
   void WaitFor(asio::posix::stream_descriptor::wait_type what,
                void (TlsHandshake::*then)());
   void Finished();
   void Failed();
   void End(Handshake how, const std::string& why,
            DialFailure failure = DialFailure::kOther);
-  void ReadUntilItHears();
+  void DrainUntilClosed();
   void Discard();
   static int Verify(int fine, X509_STORE_CTX* chain);
 

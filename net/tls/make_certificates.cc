@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   constexpr int64_t kDay = int64_t{24} * 3600;
-  const std::string folder = std::string(argv[1]) + "/";
+  const std::string directory = std::string(argv[1]) + "/";
   AuthorityForTests own("the cluster's");
   AuthorityForTests other("the other one");
   const std::string both = own.certificate() + other.certificate();
@@ -35,7 +35,8 @@ int main(int argc, char** argv) {
   const auto write = [&](const std::string& name, const IssuedForTests& issued,
                          const std::string& trusted,
                          const std::string& list = "") {
-    raregistry::net::WriteFolderForTests(folder + name, issued, trusted, list);
+    raregistry::net::WriteDirectoryForTests(directory + name, issued, trusted,
+                                            list);
   };
   write("member", member, own.certificate());
   write("member-crl", member, own.certificate(), own.Revoke({revoked.number}));

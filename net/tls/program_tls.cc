@@ -77,7 +77,7 @@ std::shared_ptr<TlsGate> GateForCalls(const std::string& folder,
   return TlsGate::OpenLater(OptionsForCalls(folder, policy, role));
 }
 
-std::string TlsFolderOfEnvironment() {
+std::string TlsDirectoryOfEnvironment() {
   return UnquotedVariable("RAREGISTRY_TLS");
 }
 
@@ -91,7 +91,7 @@ std::shared_ptr<TlsGate> TlsOfEnvironment() {
   static std::atomic<const Own*> newest = nullptr;
   const Own* own = newest.load();
   while (own == nullptr || own->process != getpid()) {
-    const std::string folder = TlsFolderOfEnvironment();
+    const std::string folder = TlsDirectoryOfEnvironment();
     const auto* made = new Own{
         getpid(),
         folder.empty() ? nullptr : TlsGate::OpenLater({.folder = folder})};

@@ -108,7 +108,7 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
              const std::string& why, DialFailure failure = DialFailure::kOther);
   bool SpeaksPlaintext(const std::string& address) const;
   bool NotePlaintext(const Attempt& attempt, DialFailure failure);
-  void SeeWhoHasTls();
+  void RecheckPlaintextPeers();
   void Connect(const asio::ip::tcp::endpoint& to, const Done& done);
   void Tell(LogLimiter* limiter, bool trouble, const std::string& text);
 
@@ -177,7 +177,7 @@ void TlsGate::Impl::ReadRegularly() {
   const std::shared_ptr<const Certificates> before = certificates();
   files_.Watch();
   if (certificates() != before) ++edition_;
-  SeeWhoHasTls();
+  RecheckPlaintextPeers();
   timer_.expires_after(kReadEvery);
   timer_.async_wait([this](const asio::error_code& error) {
     if (!error) ReadRegularly();
@@ -387,7 +387,7 @@ bool TlsGate::Impl::NotePlaintext(const Attempt& attempt, DialFailure failure) {
 
 // An address that took no TLS is dialled without, until it has TLS. A
 // connection that works is given up only then.
-void TlsGate::Impl::SeeWhoHasTls() {
+void TlsGate::Impl::RecheckPlaintextPeers() {
   std::vector<std::pair<std::string, asio::ip::tcp::endpoint>> due;
   {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -111,7 +111,7 @@ class TlsGate : public Gate {
 
 // RAREGISTRY_TLS, without the quotation marks that `docker run --env-file`
 // passes on literally.
-std::string TlsFolderOfEnvironment();
+std::string TlsDirectoryOfEnvironment();
 
 // A gate for that directory, shared by all clients of this process. nullptr if
 // the variable is not set.

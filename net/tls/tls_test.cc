@@ -51,7 +51,7 @@ class TlsTest : public ::testing::Test {
   }
   TlsOptions With(const std::string& name, const IssuedForTests& issued,
                   const std::string& trusted, const std::string& revoked = "") {
-    WriteFolderForTests(Folder(name), issued, trusted, revoked);
+    WriteDirectoryForTests(Folder(name), issued, trusted, revoked);
     return {.folder = Folder(name),
             .tell = [this, name](bool, const std::string& text) {
               loop_.Post([this, name, text] { said_[name] += text + "\n"; });
@@ -98,8 +98,8 @@ class TlsTest : public ::testing::Test {
                                     CallPolicy policy,
                                     const std::string& revoked = "",
                                     CallRole role = CallRole::kDirect) {
-    WriteFolderForTests(Folder(name), issued, authority_.certificate(),
-                        revoked);
+    WriteDirectoryForTests(Folder(name), issued, authority_.certificate(),
+                           revoked);
     return Gate(OptionsForCalls(Folder(name), policy, role));
   }
   // Returns whether the server admits the connection that is being dialled. A
@@ -363,9 +363,9 @@ TEST_F(TlsTest, ANewListEndsOpenConnectionsBetweenPrograms) {
     here_ = there_ = {};
     Open(server, caller);
     ExpectTalk();
-    WriteFolderForTests(Folder(at_server ? "server" : "caller"),
-                        at_server ? serves : calls, authority_.certificate(),
-                        authority_.Revoke({serves.number, calls.number}));
+    WriteDirectoryForTests(Folder(at_server ? "server" : "caller"),
+                           at_server ? serves : calls, authority_.certificate(),
+                           authority_.Revoke({serves.number, calls.number}));
     (at_server ? server : caller)->ReadFilesAgain();
     Until([this] {
       return here_.closed + here_.ended > 0 && there_.closed + there_.ended > 0;
@@ -386,12 +386,12 @@ TEST_F(TlsTest, NewFilesAreUsedAndHalfOnesAreNot) {
   IssuedForTests next = authority_.Issue({"127.0.0.1"});
   IssuedForTests half = next;
   half.key = first.key;
-  WriteFolderForTests(Folder("server"), half, authority_.certificate());
+  WriteDirectoryForTests(Folder("server"), half, authority_.certificate());
   server->ReadFilesAgain();
   UntilSaid("server", "tls.key: does not match the certificate in tls.crt");
   EXPECT_FALSE(server->figures().current);
 
-  WriteFolderForTests(Folder("server"), next, authority_.certificate());
+  WriteDirectoryForTests(Folder("server"), next, authority_.certificate());
   server->ReadFilesAgain();
   UntilSaid("server", "loaded the new TLS files");
   EXPECT_TRUE(server->figures().current);
@@ -407,14 +407,14 @@ TEST_F(TlsTest, OpenConnectionsEndWithTheTrust) {
   Open(server, Gate(With("client", asks, authority_.certificate())));
   ExpectTalk();
   // A list without it changes nothing.
-  WriteFolderForTests(Folder("server"), issued, authority_.certificate(),
-                      authority_.Revoke({77}));
+  WriteDirectoryForTests(Folder("server"), issued, authority_.certificate(),
+                         authority_.Revoke({77}));
   server->ReadFilesAgain();
   UntilSaid("server", "loaded the new TLS files");
   server_->Send(there_.last, "!");
   Until([this] { return here_.received == "answer!"; });
-  WriteFolderForTests(Folder("server"), issued, authority_.certificate(),
-                      authority_.Revoke({77, asks.number}));
+  WriteDirectoryForTests(Folder("server"), issued, authority_.certificate(),
+                         authority_.Revoke({77, asks.number}));
   server->ReadFilesAgain();
   Until([this] { return there_.closed == 1; });
 }
@@ -444,7 +444,7 @@ TEST(CertificatesTest, SayWhatIsWrong) {
   const std::string folder = ::testing::TempDir() + "/wrong";
   const auto why = [&](const IssuedForTests& own, const std::string& trusted,
                        const std::string& revoked = "") {
-    WriteFolderForTests(folder, own, trusted, revoked);
+    WriteDirectoryForTests(folder, own, trusted, revoked);
     return std::string(
         UseCertificates(*ReadCertificateFiles(folder)).status().message());
   };

@@ -75,7 +75,7 @@ constexpr FoundingId RecoveredId(DiskId disk, uint64_t unix_seconds,
 }
 // Whether `other` replaces `own`, so that members of `own` must stop once they
 // learn of it.
-constexpr bool GoesOnAs(FoundingId own, FoundingId other) {
+constexpr bool IsSupersededBy(FoundingId own, FoundingId other) {
   return IsRecovered(other) && (!IsRecovered(own) || own < other);
 }
 

@@ -149,7 +149,7 @@ TEST(CallsTest, AMessageMayOutliveTheMemoryOfItsName) {
 
 // p has ended, and the refusals come back one by one. Were the first message
 // sent on before the others are back, a later one could overtake it.
-TEST(CallsTest, WhatWasRefusedGoesOnInOrder) {
+TEST(CallsTest, RefusedMessagesAreResentInOrder) {
   Hand hand;
   hand.ServeAt(kHere, 3);
   hand.Answer(2, CallOutcome::kNoProcess);
@@ -325,7 +325,7 @@ TEST(CallsCodecTest, EverythingComesBack) {
   EXPECT_EQ(response_back, response);
 }
 
-TEST(CallsCodecTest, StrangersAreRefused) {
+TEST(CallsCodecTest, UnknownCallersAreRefused) {
   CallsHello hello;
   EXPECT_FALSE(DecodeCallsHello("", &hello));
   EXPECT_FALSE(DecodeCallsHello("GET / HTTP/1.1", &hello));

@@ -48,7 +48,7 @@ void LearnMembers(Hand* hand) {
   hand->Answer(hand->last(), Members());
 }
 
-TEST(ClientMembersTest, GoesOnWithMembersThatItWasNotTold) {
+TEST(ClientMembersTest, ContinuesWithDiscoveredMembers) {
   Hand hand(OfOneMember());
   LearnMembers(&hand);
   DialTo("b:2", &hand);

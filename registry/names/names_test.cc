@@ -176,7 +176,7 @@ TEST(NamesTest, ANameOfAProgramThatLivesStaysItsOwn) {
   }
 }
 
-TEST(NamesTest, ACallerHearsInTimeWhoHasTheName) {
+TEST(NamesTest, ACallerLearnsTheHolderInTime) {
   Hand hand(/*judges=*/true);
   RefuseA(&hand);
   hand.TickTo(Time() + Millis(500));
@@ -218,7 +218,7 @@ TEST(NamesTest, TheNextHolderWaitsForTheReleaseOfTheLastOne) {
   EXPECT_EQ(hand.Only<Register>().process, 2u);
 }
 
-TEST(NamesTest, WhoWaitsForAReleaseGivesUpToo) {
+TEST(NamesTest, WaitingForAReleaseTimesOutToo) {
   Hand hand;
   hand.HoldNow(1, "a", 7);
   hand.Step(ReleaseName{HeldId(1)});

@@ -118,7 +118,7 @@ TEST_F(RecoveryTest, OneDiskTellsWhatItKnows) {
   }
 }
 
-TEST_F(RecoveryTest, AClusterGoesOnWithOneDisk) {
+TEST_F(RecoveryTest, AClusterRecoversFromOneDisk) {
   KillAll();
   ASSERT_TRUE(BeginAnew(&world.vfs(0), "data", Read(0), Next(0)).ok());
   ASSERT_TRUE(world.Boot(0).ok());
@@ -188,7 +188,7 @@ TEST_F(RecoveryTest, MembersOfAnEarlierRecoveryGiveUp) {
 }
 
 // Nothing is written meanwhile, so the node has no other reason for a snapshot.
-TEST_F(RecoveryTest, ADamagedSnapshotFailsOnlyOneBackup) {
+TEST_F(RecoveryTest, ACorruptSnapshotFailsOnlyOneBackup) {
   Outsider* client = world.Client(leader);
   uint64_t requests = 0;
   const auto ask = [&](const Backup& request) {

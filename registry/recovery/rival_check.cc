@@ -38,7 +38,7 @@ RivalCheck::Standing RivalCheck::StandingOf(const raft::Hello& hello) const {
                                               : Standing::kChecking;
   }
   // A cluster that is older than the recovered state is the one that was lost.
-  // Its members stop when they dial this node (raft::GoesOnAs).
+  // Its members stop when they dial this node (raft::IsSupersededBy).
   const bool replaced =
       UnixSecondsOf(other.cluster) <= options_.record.replaces_until;
   return replaced ? Standing::kUnrelated : Standing::kServed;

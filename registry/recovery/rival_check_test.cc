@@ -132,7 +132,7 @@ TEST(RivalCheckTest, YieldsToAnyRecoveryFromTheSameLossThatHasServed) {
   }
 }
 
-TEST(RivalCheckTest, IgnoresTheLostClusterAndStrangers) {
+TEST(RivalCheckTest, IgnoresTheLostClusterAndUnknownNodes) {
   EXPECT_FALSE(YieldsToResponse(HelloOf(1, Stage::kMember, kBackupAt)));
   Hello hello = HelloOf(1, Stage::kMember);
   hello.cluster = raft::ClusterId(8);
@@ -201,7 +201,7 @@ TEST(RivalCheckTest, AsksAgainAfterAPause) {
   EXPECT_TRUE(node.check.rival().has_value());
 }
 
-TEST(RecoveryRecordTest, ReadsTheSampleAndRefusesDamage) {
+TEST(RecoveryRecordTest, ReadsTheSampleAndRefusesCorruption) {
   std::ifstream file("testdata/recovery/version-1", std::ios::binary);
   const std::string sample(std::istreambuf_iterator<char>(file), {});
   const RecoveryRecord record{.cluster = raft::FoundingId(0x6b49d200abcdef12),

@@ -256,7 +256,7 @@ void ReplicaFounding::Refused(NodeId by, Refusal refusal, FoundingId theirs) {
   HearStanding();
   if (stage_ != Stage::kJoiner && founded() &&
       refusal == Refusal::kOtherCluster &&
-      raft::GoesOnAs(record().cluster, theirs)) {
+      raft::IsSupersededBy(record().cluster, theirs)) {
     adopting_ = {.disk = record().disk, .cluster = raft::kGivenUp};
   }
   // Several say the same.

@@ -41,7 +41,7 @@ class PatchDraws {
   uint64_t draws_ = 0;
 };
 
-TEST(RecordPatch, RestoresEditsAndSurvivesDamage) {
+TEST(RecordPatch, RestoresEditsAndSurvivesCorruption) {
   int patches = 0;
   int refused = 0;
   for (uint64_t seed = 1; seed <= 5'000; ++seed) {

@@ -145,7 +145,7 @@ class ClusterCheckerTest : public testing::Test {
 //   3. n1 wins t3 with the votes of n2 and n4, and commits entry 2 with them.
 //   4. The delayed votes arrive, and n5 leads t2. n3 knows no later term, and
 //      follows n5.
-TEST_F(ClusterCheckerTest, WhoWasNotCountedMayDropWhatIsCommitted) {
+TEST_F(ClusterCheckerTest, AnUncountedMemberMayDropACommittedEntry) {
   Stand(0, {0, 1, 2, 3, 4});
   ASSERT_EQ(raft(0).role(), raft::Role::kLeader);
   Write(0);

@@ -32,12 +32,12 @@ class DeposedAnswersTest : public testing::Test {
   DeposedAnswers answers{1};
 };
 
-TEST_F(DeposedAnswersTest, WhoLeadsMayWait) {
+TEST_F(DeposedAnswersTest, ALeaderMayWait) {
   Ask(1);
   EXPECT_EQ(Turn(10'000, true, false), "");
 }
 
-TEST_F(DeposedAnswersTest, WhoLeadsNoLongerAnswersAtOnce) {
+TEST_F(DeposedAnswersTest, ADeposedLeaderRespondsImmediately) {
   Ask(1);
   Ask(2);
   Answer(1);

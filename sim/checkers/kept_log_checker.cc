@@ -19,7 +19,7 @@ uint64_t CoveredBytes(const raft::Raft& raft) {
 }
 
 // Whether the leader sends a snapshot whose following log it has forgotten.
-bool SendsInVain(const raft::Raft& raft) {
+bool SendsUselessSnapshot(const raft::Raft& raft) {
   return std::ranges::any_of(raft.peers(), [&raft](const raft::Peer& peer) {
     const raft::SnapshotSending& sending = peer.follower.sending;
     return peer.follower.needs_snapshot() && !sending.offering() &&
@@ -45,7 +45,8 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
            std::to_string(all_have.value());
   }
   const bool leads = raft.role() == raft::Role::kLeader;
-  if (leads && SendsInVain(raft) && node.catch_up_log().abandoned() == 0) {
+  if (leads && SendsUselessSnapshot(raft) &&
+      node.catch_up_log().abandoned() == 0) {
     return begins + ", after a snapshot that it sends, and it reports nothing";
   }
   // The first entry is needed.

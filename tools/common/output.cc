@@ -55,7 +55,7 @@ void OpenStandardFiles() {
   }
 }
 
-bool OutputGoesOn() { return Flush() && std::ferror(stdout) == 0; }
+bool OutputStillWorks() { return Flush() && std::ferror(stdout) == 0; }
 
 bool ReaderHasGone() {
   pollfd out{.fd = STDOUT_FILENO, .events = 0, .revents = 0};

@@ -20,7 +20,7 @@ void OpenStandardFiles();
 
 // For commands that print continuously. Flushes standard output, and returns
 // whether it still works.
-bool OutputGoesOn();
+bool OutputStillWorks();
 // Whether the other end of standard output was closed.
 bool ReaderHasGone();
 

@@ -22,7 +22,7 @@ bool HasRecentView(const StatusReply& status) {
          ListedMember(status, status.leader) != nullptr;
 }
 
-bool IsStrangerTo(const StatusReply& status, const StatusReply& other) {
+bool IsUnknownTo(const StatusReply& status, const StatusReply& other) {
   return ListedMember(other, status.node) == nullptr &&
          ListedMember(other, status.leader) == nullptr;
 }
@@ -43,7 +43,7 @@ bool InDifferentClusters(const StatusReply& a, const StatusReply& b) {
     return ListedMember(a, a.node)->peer_address !=
            ListedMember(b, b.node)->peer_address;
   }
-  return IsStrangerTo(a, b) || IsStrangerTo(b, a);
+  return IsUnknownTo(a, b) || IsUnknownTo(b, a);
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -33,11 +33,11 @@ done
 )sh";
 
 TEST(CompletionTest, ZshCompletesWordsWithoutAnError) {
-  const TemporaryFolder folder("completion-test-");
+  const TemporaryFolder directory("completion-test-");
   const std::string tools =
       std::filesystem::absolute("tools/registryctl").parent_path();
   setenv("PATH", absl::StrCat(tools, ":", std::getenv("PATH")).c_str(), 1);
-  setenv("HOME", folder.path().c_str(), 1);
+  setenv("HOME", directory.path().c_str(), 1);
   setenv("TERM", "dumb", 1);
   const auto shell = ChildProcess::Start(
       {"/usr/bin/env", "zsh", "-f", "-c", kTerminal, "zsh", "registryctl sess",

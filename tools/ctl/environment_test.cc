@@ -20,10 +20,10 @@ namespace {
 using testing::EndsWith;
 using testing::HasSubstr;
 
-class SurroundingsTest : public ShellTest {};
+class ProcessEnvironmentTest : public ShellTest {};
 
 // As sudo runs it: the guard may not signal it.
-TEST_F(SurroundingsTest, WhoCannotBeEndedIsNamed) {
+TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
   const std::string as_other = "setpriv --reuid=65534 --clear-groups ";
   const std::string powerless = "setpriv --bounding-set=-kill ";
   // Bazel's sandbox may have only one user, so CI allows this skip.
@@ -44,7 +44,7 @@ TEST_F(SurroundingsTest, WhoCannotBeEndedIsNamed) {
   kill(std::stoi(process), SIGKILL);
 }
 
-TEST_F(SurroundingsTest, ACommandEndsWithItsLockWithoutProc) {
+TEST_F(ProcessEnvironmentTest, ACommandEndsWithItsLockWithoutProc) {
   const std::string no_proc = "unshare -m sh -c 'mount -t tmpfs none /proc && ";
   TEST_NEEDS(Works(no_proc + "true'"), "a mount namespace");
   const Child child =
@@ -58,7 +58,7 @@ TEST_F(SurroundingsTest, ACommandEndsWithItsLockWithoutProc) {
 }
 
 // The kernel kills all processes of a container with its first one.
-TEST_F(SurroundingsTest, AContainerGivesItsLockBack) {
+TEST_F(ProcessEnvironmentTest, AContainerGivesItsLockBack) {
   const std::string container = "unshare -p -f --mount-proc ";
   TEST_NEEDS(Works(container + "true"), "a PID namespace");
   const std::string free = "registryctl lock job --timeout=0s -- true";
@@ -71,7 +71,7 @@ TEST_F(SurroundingsTest, AContainerGivesItsLockBack) {
   Run(free);
 }
 
-TEST_F(SurroundingsTest, TheCommandIsTheOneThatAServiceManagerMeans) {
+TEST_F(ProcessEnvironmentTest, TheCommandIsTheOneThatAServiceManagerMeans) {
   const std::string show =
       "registryctl lock job -- sh -c 'echo $LISTEN_PID $WATCHDOG_PID $$'";
   const std::string out =
@@ -83,7 +83,7 @@ TEST_F(SurroundingsTest, TheCommandIsTheOneThatAServiceManagerMeans) {
 }
 
 // A daemon keeps the lock, but keeps the caller's pipe only until it closes it.
-TEST_F(SurroundingsTest, ADaemonThatIsLeftIsNamed) {
+TEST_F(ProcessEnvironmentTest, ADaemonThatIsLeftIsNamed) {
   const std::string daemon = std::string(
       absl::StripSuffix(Run("exec 3>&1; exec registryctl lock job -- sh -c "
                             "'sleep 100 >&- 2>&- 3>&- & echo $!'"),
@@ -95,7 +95,7 @@ TEST_F(SurroundingsTest, ADaemonThatIsLeftIsNamed) {
   Await(next, "next");
 }
 
-TEST_F(SurroundingsTest, ALockInItselfIsRefused) {
+TEST_F(ProcessEnvironmentTest, ALockInItselfIsRefused) {
   EXPECT_THAT(
       Run("registryctl lock a -- registryctl lock b -- "
           "registryctl lock a -- echo never 2>&1",
@@ -106,7 +106,7 @@ TEST_F(SurroundingsTest, ALockInItselfIsRefused) {
 }
 
 // An operator takes a service out of rotation: it may finish its work.
-TEST_F(SurroundingsTest, ARemovedNameEndsNoService) {
+TEST_F(ProcessEnvironmentTest, ARemovedNameEndsNoService) {
   const std::string service =
       "exec registryctl run services web here --ttl=600ms -- signal_teller "
       "2>&1";
@@ -129,7 +129,7 @@ TEST_F(SurroundingsTest, ARemovedNameEndsNoService) {
 }
 
 // The new cluster counts its revisions from 1, below what the watch knows.
-TEST_F(SurroundingsTest, AWatchGoesOnInAClusterThatWasFormattedAnew) {
+TEST_F(ProcessEnvironmentTest, AWatchContinuesInAReformattedCluster) {
   const std::string create = "registryctl create services --kind=unique; ";
   Run(create + create + create +
       "registryctl register services old 1 --ttl=1m");
@@ -146,7 +146,7 @@ TEST_F(SurroundingsTest, AWatchGoesOnInAClusterThatWasFormattedAnew) {
   kill(-watch->pid(), SIGKILL);
 }
 
-TEST_F(SurroundingsTest, AConflictNamesTheHoldersProgramAndMachine) {
+TEST_F(ProcessEnvironmentTest, AConflictNamesTheHoldersProgramAndMachine) {
   const Child holder = Start(
       "RAREGISTRY_PROGRAM=nightly RAREGISTRY_MACHINE=host-a exec registryctl "
       "lock job -- sh -c 'echo begun; exec sleep 100'");

@@ -20,7 +20,7 @@ constexpr raft::Duration kCallerLease = raft::Millis(10'000);
 registry::MessageDone CallServer(const Invocation& ctl, net::CallPolicy policy,
                                  const std::optional<std::string>& method) {
   const std::shared_ptr<net::TlsGate> gate = net::GateForCalls(
-      net::TlsFolderOfEnvironment(), policy, net::CallRole::kDirect);
+      net::TlsDirectoryOfEnvironment(), policy, net::CallRole::kDirect);
   net::EventLoop loop;
   net::Caller caller(&loop, ctl.WriteOptions(kCallerLease),
                      {.dialled = net::TlsOfEnvironment(), .programs = gate},
@@ -47,7 +47,7 @@ int RunCall(Invocation* ctl) {
     return ctl->Usage("MESSAGE is missing");
   }
   const absl::StatusOr<net::CallPolicy> policy =
-      net::ReadCallPolicy({}, net::TlsFolderOfEnvironment());
+      net::ReadCallPolicy({}, net::TlsDirectoryOfEnvironment());
   if (!policy.ok()) return ctl->Refuse(absl::StrCat(policy.status().message()));
   const registry::MessageDone reply = CallServer(*ctl, *policy, method);
   if (reply.error != registry::Error::kOk) {

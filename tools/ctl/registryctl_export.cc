@@ -195,7 +195,7 @@ class Export {
       for (size_t i = 0; i < page.keys.size(); ++i) {
         take(page.keys[i], page.registrations[i]);
       }
-      if (!OutputGoesOn()) return kNotPrinted;
+      if (!OutputStillWorks()) return kNotPrinted;
       progress_.Show([this] { return Counts(); });
     } while (page.more);
     return kDone;

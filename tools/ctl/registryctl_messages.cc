@@ -134,7 +134,7 @@ class MessagesCommand {
       if (!ctl_.json()) {
         PrintTable(rows);
       }
-      return OutputGoesOn() ? kDone : kNotPrinted;
+      return OutputStillWorks() ? kDone : kNotPrinted;
     });
     if (code != kDone) {
       return code;

@@ -111,7 +111,7 @@ int PrintRecords(const Invocation& ctl, const RecordFlags& flags) {
         PrintBare(list.keys_only ? page.keys[i] : page.registrations[i].value);
       }
     }
-    if (!OutputGoesOn()) return kNotPrinted;
+    if (!OutputStillWorks()) return kNotPrinted;
   } while (page.more);
   json.EndArray();
   json.Key("revision").Unsigned(page.revision.value());

@@ -72,7 +72,7 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
   const raft::Duration wait =
       std::min(kWatchWait, raft::Duration(ctl.timeout().value() / 2));
   registry::ChangeCursor cursor{.after = after};
-  while (!ReaderHasGone() && OutputGoesOn()) {
+  while (!ReaderHasGone() && OutputStillWorks()) {
     const ReadReply reply =
         client.Read(registry::Changes{.registry = ctl.word(0),
                                       .range = range,
@@ -212,7 +212,7 @@ int RunWatch(Invocation* ctl) {
                    "watch all keys that start with a prefix, use --prefix\n",
                    Shown(ctl->word(1)).c_str());
     }
-    if (!OutputGoesOn()) break;
+    if (!OutputStillWorks()) break;
   }
   return kNotPrinted;
 }

@@ -137,7 +137,7 @@ TEST_F(ShellTest, NothingPlaysWithTheTerminal) {
 }
 
 // Deadlines keep running while the process is stopped.
-TEST_F(ShellTest, ExportGoesOnAfterCtrlZ) {
+TEST_F(ShellTest, ExportResumesAfterCtrlZ) {
   constexpr int kNames = 20'000;
   ImportNames(kNames);
   const auto ctl =

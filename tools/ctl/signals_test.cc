@@ -141,7 +141,7 @@ TEST_F(SignalsTest, TheCommandFindsSignalsAsTheyWere) {
 }
 
 // A shell that stops a job with Ctrl-Z waits until registryctl is stopped.
-TEST_F(SignalsTest, AStoppedJobGoesOn) {
+TEST_F(SignalsTest, AStoppedJobResumes) {
   const Child child = Start("exec registryctl lock job -- signal_teller");
   Await(child, "begun");
   kill(-child->pid(), SIGTSTP);

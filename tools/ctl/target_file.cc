@@ -254,7 +254,7 @@ absl::Status TargetFile::Write(std::string_view bytes) {
   bytes_written_ += bytes.size();
   if (standard_output_) {
     std::fwrite(bytes.data(), 1, bytes.size(), stdout);
-    if (!OutputGoesOn()) trouble_ = absl::UnknownError("standard output");
+    if (!OutputStillWorks()) trouble_ = absl::UnknownError("standard output");
     return trouble_;
   }
   while (trouble_.ok() && !bytes.empty()) {

@@ -12,10 +12,10 @@ std::optional<std::string> ProcessSnapshots::Keep() {
   std::array<int, 2> ends{};
   std::fflush(nullptr);  // else both write what is buffered
   if (pipe(ends.data()) != 0) return std::nullopt;
-  const pid_t went_on = fork();
-  if (went_on <= 0) {
+  const pid_t child_pid = fork();
+  if (child_pid <= 0) {
     close(ends[0]);
-    if (went_on == 0) {
+    if (child_pid == 0) {
       // An earlier copy waits until all write ends of its pipe are closed.
       if (to_copy_ >= 0) close(to_copy_);
       to_copy_ = ends[1];
@@ -33,7 +33,7 @@ std::optional<std::string> ProcessSnapshots::Keep() {
     word.append(piece.data(), static_cast<size_t>(got));
   }
   close(ends[0]);
-  waitpid(went_on, nullptr, 0);
+  waitpid(child_pid, nullptr, 0);
   return word;
 }
 

@@ -154,7 +154,7 @@ TEST_F(ReplayTest, AScenarioForTheSimulator) {
 
 // The replay shows the turns before the corruption, and then its position and
 // cause.
-TEST_F(ReplayTest, DamagedCutAndForeignFiles) {
+TEST_F(ReplayTest, CorruptTruncatedAndForeignFiles) {
   const std::string folder = testing::TempDir();
   std::string whole;  // the longest trace, which the test corrupts
   for (const auto& entry : std::filesystem::directory_iterator(*traces_)) {

@@ -37,7 +37,7 @@ std::string ReadFile(const std::string& path) {
   return std::string(std::istreambuf_iterator<char>(file), {});
 }
 
-class SurroundingsTest : public testing::Test {
+class ProcessEnvironmentTest : public testing::Test {
  protected:
   void MakeCluster(size_t nodes, std::vector<std::string> flags = {}) {
     auto cluster = LocalCluster::Create({.registryd = kRegistryd,
@@ -86,7 +86,7 @@ class SurroundingsTest : public testing::Test {
 // ----------------------------------------------------------------- signals
 
 // logrotate sends it to all members in the same minute.
-TEST_F(SurroundingsTest, SighupReadsTheLogLevelAgain) {
+TEST_F(ProcessEnvironmentTest, SighupReadsTheLogLevelAgain) {
   MakeCluster(1);
   std::vector<std::string> argv = cluster_->Command(0);
   const std::string config = folder_.path() + "/registryd.conf";
@@ -110,7 +110,7 @@ TEST_F(SurroundingsTest, SighupReadsTheLogLevelAgain) {
 }
 
 // It belongs to the terminal that it was started in.
-TEST_F(SurroundingsTest, ADevelopmentClusterEndsWithItsTerminal) {
+TEST_F(ProcessEnvironmentTest, ADevelopmentClusterEndsWithItsTerminal) {
   setenv("XDG_DATA_HOME", folder_.path().c_str(), 1);
   const std::string log = folder_.path() + "/log";
   const auto node = Start({kRegistryd}, log);
@@ -121,7 +121,7 @@ TEST_F(SurroundingsTest, ADevelopmentClusterEndsWithItsTerminal) {
 
 // ----------------------------------------------------------------- its log
 
-TEST_F(SurroundingsTest, WhoeverReadsItsLogMayStop) {
+TEST_F(ProcessEnvironmentTest, TheReaderOfItsLogMayStop) {
   MakeCluster(1);
   const std::string log = folder_.path() + "/log";
   ASSERT_EQ(mkfifo(log.c_str(), 0600), 0);
@@ -139,7 +139,7 @@ TEST_F(SurroundingsTest, WhoeverReadsItsLogMayStop) {
 
 // ------------------------------------------------------------- little of all
 
-TEST_F(SurroundingsTest, SaysThatItHasNoDescriptorForAClient) {
+TEST_F(ProcessEnvironmentTest, SaysThatItHasNoDescriptorForAClient) {
   MakeCluster(1);
   std::vector<std::string> argv = {"/bin/sh", "-c",
                                    "ulimit -n 64 && exec \"$@\"", "sh"};
@@ -165,7 +165,7 @@ TEST_F(SurroundingsTest, SaysThatItHasNoDescriptorForAClient) {
   EXPECT_THAT(ReadFile(log), HasSubstr("file descriptor limit (currently 64)"));
 }
 
-TEST_F(SurroundingsTest, TakesNoMoreNamesThanItsMemoryHolds) {
+TEST_F(ProcessEnvironmentTest, TakesNoMoreNamesThanItsMemoryHolds) {
   StartCluster(1, {"--memory_mib=24"});
   const std::string address = cluster_->client_address(0);
   ASSERT_EQ(Create(), Error::kOk);
@@ -199,7 +199,7 @@ TEST_F(SurroundingsTest, TakesNoMoreNamesThanItsMemoryHolds) {
 
 // --------------------------------------------------------------- wrong ports
 
-TEST_F(SurroundingsTest, BothSidesNameThePortOfMembers) {
+TEST_F(ProcessEnvironmentTest, BothSidesNameThePortOfMembers) {
   StartCluster(1);
   const CallResult result = Ask(cluster_->peer_address(0),
                                 registry::StatusRequest{}, raft::Millis(1'000));

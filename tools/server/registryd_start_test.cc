@@ -46,8 +46,9 @@ Words operator+(Words words, const Words& more) {
 // Detects when a process opens a directory, as a node does to lock its data.
 class Watch {
  public:
-  explicit Watch(const std::string& folder) : fd_(inotify_init1(IN_CLOEXEC)) {
-    EXPECT_GE(inotify_add_watch(fd_, folder.c_str(), IN_OPEN), 0);
+  explicit Watch(const std::string& directory)
+      : fd_(inotify_init1(IN_CLOEXEC)) {
+    EXPECT_GE(inotify_add_watch(fd_, directory.c_str(), IN_OPEN), 0);
   }
   ~Watch() { close(fd_); }
   void WaitForOpen() {
@@ -108,11 +109,11 @@ class RegistrydStartTest : public testing::Test {
   // Returns the data directory of a node that blocks while reading `file`.
   std::string MakeSlowNode(const std::string& name, const std::string& file) {
     Succeeds(Format(name));
-    std::string folder = folder_.path() + "/" + name;
-    const std::string path = folder + "/" + file;
+    std::string directory = folder_.path() + "/" + name;
+    const std::string path = directory + "/" + file;
     EXPECT_TRUE(std::filesystem::remove(path));
     EXPECT_EQ(mkfifo(path.c_str(), 0600), 0);
-    return folder;
+    return directory;
   }
 
   TemporaryFolder folder_{"registryd-start-test"};
@@ -202,9 +203,9 @@ TEST_F(RegistrydStartTest, ClosedStandardFilesStayClosed) {
 // ------------------------------------------------------------------- signals
 
 TEST_F(RegistrydStartTest, AStopDuringRecoveryIsPromptAndClean) {
-  const std::string folder = MakeSlowNode("n1", "disk");
+  const std::string directory = MakeSlowNode("n1", "disk");
   for (const int number : {SIGTERM, SIGINT}) {
-    Watch watch(folder);
+    Watch watch(directory);
     const std::unique_ptr<ChildProcess> child =
         Start(Words{kRegistryd} + Flags("n1"));
     watch.WaitForOpen();
@@ -218,8 +219,8 @@ TEST_F(RegistrydStartTest, AStopDuringRecoveryReachesPid1) {
   const Words alone = {kUnshare, "--user",       "--map-root-user",
                        "--pid",  "--kill-child", "--fork"};
   TEST_NEEDS(Run(alone + Words{"/bin/true"}).code == 0, "a PID namespace");
-  const std::string folder = MakeSlowNode("n1", "disk");
-  Watch watch(folder);
+  const std::string directory = MakeSlowNode("n1", "disk");
+  Watch watch(directory);
   const std::unique_ptr<ChildProcess> outer =
       Start(alone + Words{kRegistryd} + Flags("n1"));
   watch.WaitForOpen();
@@ -233,8 +234,8 @@ TEST_F(RegistrydStartTest, AStopDuringRecoveryReachesPid1) {
 
 // Half a data directory is no success.
 TEST_F(RegistrydStartTest, AFormatThatIsStoppedFails) {
-  const std::string folder = MakeSlowNode("n1", "identity");
-  Watch watch(folder);
+  const std::string directory = MakeSlowNode("n1", "identity");
+  Watch watch(directory);
   const std::unique_ptr<ChildProcess> child = Start(Format("n1"));
   watch.WaitForOpen();
   child->Signal(SIGINT);
@@ -279,7 +280,7 @@ TEST_F(RegistrydStartTest, AHostThatCallsItselfLoopbackIsReachedByOthers) {
 
 // A service's directory is inside a directory of root that may only be
 // traversed. The parent cannot be opened, so it cannot be synced.
-TEST_F(RegistrydStartTest, AFolderThatOnlyLetsPassHoldsADataDirectory) {
+TEST_F(RegistrydStartTest, ADataDirectoryMayHaveAnUnreadableParent) {
   const std::string above = folder_.path() + "/closed";
   ASSERT_EQ(mkdir(above.c_str(), 0300), 0);
   Words bare;  // root without its privileges is bound by modes, too

@@ -22,10 +22,10 @@ constexpr raft::Duration kStepTimeout = raft::Millis(30'000);
 
 class EmbeddedDemo {
  public:
-  EmbeddedDemo(std::string application, std::string folder,
+  EmbeddedDemo(std::string application, std::string directory,
                std::function<bool()> interrupted, DemoOutput* output)
       : application_(std::move(application)),
-        folder_(std::move(folder)),
+        folder_(std::move(directory)),
         interrupted_(std::move(interrupted)),
         output_(output) {
     const std::vector<uint16_t> ports = FreePorts(2 * kProcesses);
@@ -177,10 +177,10 @@ class EmbeddedDemo {
 }  // namespace
 
 absl::Status RunEmbeddedDemo(const std::string& application,
-                             const std::string& folder,
+                             const std::string& directory,
                              const std::function<bool()>& interrupted,
                              DemoOutput* output) {
-  return EmbeddedDemo(application, folder, interrupted, output).Run();
+  return EmbeddedDemo(application, directory, interrupted, output).Run();
 }
 
 }  // namespace raregistry::tools

@@ -11,11 +11,11 @@
 
 namespace raregistry::tools {
 
-// Runs the program `application` with data directories in `folder`, and ends
+// Runs the program `application` with data directories in `directory`, and ends
 // all of its processes before it returns. Returns DataLoss for a wrong reply,
 // and Cancelled once `interrupted` returns true.
 absl::Status RunEmbeddedDemo(const std::string& application,
-                             const std::string& folder,
+                             const std::string& directory,
                              const std::function<bool()>& interrupted,
                              DemoOutput* output);
 

@@ -20,7 +20,7 @@ TEST(DiskRecordTest, ComesBackAsItWas) {
 }
 
 // A node that used a corrupt disk ID would be refused by its cluster.
-TEST(DiskRecordTest, DamageIsSeen) {
+TEST(DiskRecordTest, CorruptionIsDetected) {
   const std::string good = EncodeDiskRecord(FoundedBy(kFounders, {1, 1}));
   for (size_t at = 0; at < good.size(); ++at) {
     EXPECT_FALSE(DecodeDiskRecord(good.substr(0, at)).ok()) << at;

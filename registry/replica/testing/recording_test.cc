@@ -78,7 +78,7 @@ class RecordingTest : public testing::Test {
   uint64_t sequence = 0;
 };
 
-TEST_F(RecordingTest, GoesOnFromACheckpoint) {
+TEST_F(RecordingTest, ResumesFromACheckpoint) {
   Work(3000);
   for (size_t i = 0; i < 3; ++i) {
     const ReplayReport report = Replay(Save(i));

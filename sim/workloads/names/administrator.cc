@@ -88,14 +88,14 @@ void Administrator::RunTurn() {
   for (const NetworkInput& input : std::exchange(inbox_, {})) {
     Dispatch(input, link_.get());
   }
-  GoOn();
+  SendNextPlanned();
   link_->OnTurnEnd();
   if (!waits_ && !planned_.empty()) turns_.Request();
   turns_.SetDeadline(link_->NextDeadline());
 }
 
 // The administrator finishes the steps that it has planned, even after Rest.
-void Administrator::GoOn() {
+void Administrator::SendNextPlanned() {
   if (waits_ || planned_.empty()) return;
   waits_ = true;
   if (context_->narrator) {

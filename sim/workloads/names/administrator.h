@@ -36,7 +36,7 @@ class Administrator : public SimulatedClient {
   void RunTurn();
   void Plan();
   void PlanRenewal(Draws* draws);
-  void GoOn();
+  void SendNextPlanned();
 
   ClientContext* const context_;
   const uint64_t seed_;

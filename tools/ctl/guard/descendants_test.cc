@@ -21,12 +21,12 @@ namespace {
 using testing::ElementsAre;
 using testing::UnorderedElementsAre;
 
-TEST(DescendantsTest, WhoMayNotBeSignalledIsReturned) {
+TEST(DescendantsTest, ReturnsProcessesThatCannotBeSignaled) {
   const TemporaryFolder proc("proc-");
   const auto add = [&proc](pid_t process, pid_t parent, char state) {
-    const std::string folder = proc.path() + "/" + std::to_string(process);
-    std::filesystem::create_directory(folder);
-    std::ofstream(folder + "/stat")
+    const std::string directory = proc.path() + "/" + std::to_string(process);
+    std::filesystem::create_directory(directory);
+    std::ofstream(directory + "/stat")
         << process << " (a) S 1 (b)) " << state << " " << parent << " 1 1";
   };
   const pid_t self = getpid();

@@ -97,7 +97,7 @@ class Guard {
     hold_ = hold;
     loop_.Post([this] { link_.Do(hold_); });
     while (!held_ && !result_.has_value() && !ParentHasGone()) {
-      AskWhoHasIt();
+      LookUpHolder();
       Turn();
     }
     ask_at_ = raft::Time::Never();
@@ -105,8 +105,8 @@ class Guard {
       while (Reap()) {
         if (!ending_) ending_ = WhyEnd();
         if (ending_) End();
-        AskWhoHasIt();
-        NameAProcess();
+        LookUpHolder();
+        PublishRemainingProcess();
         Turn();
       }
     }
@@ -235,7 +235,7 @@ class Guard {
                                  link_.program().client().trouble());
   }
 
-  void AskWhoHasIt() {
+  void LookUpHolder() {
     const raft::Time now = net::Now();
     if (now < ask_at_) return;
     ask_at_ = raft::Time::Never();  // until the response arrives
@@ -423,7 +423,7 @@ class Guard {
 
   // Stores a process ID in the value, so that `list locks` shows which process
   // keeps a lock from being released.
-  void NameAProcess() {
+  void PublishRemainingProcess() {
     if (command_.host.empty() || named_ != 0 || lost_ || !ParentHasGone()) {
       return;
     }

@@ -83,10 +83,10 @@ class ForwardFile : public raft::storage::File {
 // and for a pipe of another user, as in `zcat b.gz | sudo -u raregistry ...`.
 std::optional<int> InheritedDescriptor(const std::string& path) {
   if (path == "-" || path == "/dev/stdin") return STDIN_FILENO;
-  for (const std::string_view folder : {"/dev/fd/", "/proc/self/fd/"}) {
+  for (const std::string_view directory : {"/dev/fd/", "/proc/self/fd/"}) {
     int fd = 0;
-    if (path.starts_with(folder) &&
-        absl::SimpleAtoi(path.substr(folder.size()), &fd)) {
+    if (path.starts_with(directory) &&
+        absl::SimpleAtoi(path.substr(directory.size()), &fd)) {
       return fd;
     }
   }

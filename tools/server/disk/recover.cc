@@ -147,7 +147,7 @@ void KeepFile(const std::filesystem::path& from,
 }
 
 // Other users may not enter it. Throws, like the calls around it.
-void MakeClosedFolder(const std::filesystem::path& path) {
+void MakePrivateDirectory(const std::filesystem::path& path) {
   using std::filesystem::perms;
   if (!std::filesystem::create_directory(path)) return;
   std::filesystem::permissions(path, perms::group_write | perms::others_all,
@@ -156,30 +156,30 @@ void MakeClosedFolder(const std::filesystem::path& path) {
 
 void KeepFiles(const std::filesystem::path& from,
                const std::filesystem::path& to) {
-  MakeClosedFolder(to);
+  MakePrivateDirectory(to);
   for (const char* file : {"identity", "disk", "rolled_back", "recovery"}) {
     if (std::filesystem::exists(from / file)) {
       std::filesystem::copy_file(from / file, to / file);
     }
   }
-  for (const std::string folder : {"wal", "snapshots"}) {
-    if (!std::filesystem::exists(from / folder)) continue;
-    MakeClosedFolder(to / folder);
+  for (const std::string directory : {"wal", "snapshots"}) {
+    if (!std::filesystem::exists(from / directory)) continue;
+    MakePrivateDirectory(to / directory);
     for (const auto& file :
-         std::filesystem::directory_iterator(from / folder)) {
+         std::filesystem::directory_iterator(from / directory)) {
       const std::string name = file.path().filename();
       if (name == "spare" || name == "reserve") continue;  // zeros
       if (name.ends_with(".tmp")) continue;                // never read
-      KeepFile(file.path(), to / folder / name, folder == "snapshots");
+      KeepFile(file.path(), to / directory / name, directory == "snapshots");
     }
   }
 }
 
 // Throws, like the calls around it.
 void SyncCopy(const std::string& path) {
-  const int folder = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const int error = folder >= 0 && syncfs(folder) == 0 ? 0 : errno;
-  if (folder >= 0) close(folder);
+  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int error = directory >= 0 && syncfs(directory) == 0 ? 0 : errno;
+  if (directory >= 0) close(directory);
   if (error == 0) return;
   throw std::filesystem::filesystem_error(
       "cannot sync", path, std::error_code(error, std::generic_category()));

@@ -72,7 +72,7 @@ absl::StatusOr<net::PosixVfs> ClaimDirectory(const std::string& data_dir) {
   absl::Status status = net::ActAsOwnerOf(data_dir);
   if (!status.ok()) return status;
   net::WarnIfGroupCannotWrite(data_dir);
-  status = net::MakeOwnFolder(data_dir);
+  status = net::MakeOwnDirectory(data_dir);
   if (!status.ok()) return status;
   if (faccessat(AT_FDCWD, data_dir.c_str(), W_OK, AT_EACCESS) != 0) {
     const std::string reason = std::generic_category().message(errno);
