@@ -120,10 +120,9 @@ bool Core::Post(std::function<void(Background*)> work) {
   return queue_ != nullptr && queue_->Post(std::move(work));
 }
 
-// First the calls that wait without a limit return: a function of the program
-// may have made one. Then the functions that run finish: they may still call
-// the cluster, and the background thread goes on to answer them. Then the
-// program's names are given back.
+// First the calls without a timeout return, because a callback may be waiting
+// in one. Then the running callbacks finish, while the background thread still
+// serves their requests. Then the program's names are released.
 void Core::Close() {
   RemoveDefaultClient(this);
   if (closing_.exchange(true)) return;
@@ -442,7 +441,7 @@ Answer Core::Wait(const NameText& name, int64_t timeout_ms) {
   uint64_t watch = 0;
   const auto view = Watch(name, registry::KeyRange::OfKey(name.key),
                           /*once=*/false, &watch);
-  // To look takes an answer, whatever the caller's patience is.
+  // The first read needs a response, however short the caller's timeout is.
   const bool complete =
       view->WaitUntil(std::max(look_until, wait_until), /*for_one=*/false);
   view->WaitUntil(wait_until, /*for_one=*/true);

@@ -1,9 +1,7 @@
 // The part of Core that starts and ends actor hosts, sends messages, and makes
 // the kinds of calls that only actors have.
-#include <chrono>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -88,27 +86,12 @@ void Core::CallAndForget(const NameText& name, std::string_view text,
             std::nullopt, told, method);
 }
 
-// Host does not wait, so a type that has just got its first host may still be
-// unknown.
 Answer Core::StoreMessage(const registry::SendToActor& send) {
-  constexpr raft::Duration kPause = raft::Millis(50);
-  constexpr raft::Duration kLastAttempt = raft::Millis(250);
   if (invalid_.code != Code::kOk) return invalid_;
   Answer wrong = CheckSend(send, RunningActor::InDurableHandler());
   if (wrong.code != Code::kOk) return wrong;
-  const raft::Time deadline = DeadlineOfWait(INT64_MAX);
-  while (true) {
-    const registry::CallResult result =
-        Store({.send = send, .deadline = deadline});
-    const bool repeats = Is(result, registry::Error::kNotFound) ||
-                         Is(result, registry::Error::kSessionExpired);
-    // An attempt that the deadline cuts short has an unknown outcome.
-    if (!repeats || net::Now() + kLastAttempt >= deadline) {
-      return OfSend(send, result);
-    }
-    const LibraryWait waiting;
-    std::this_thread::sleep_for(std::chrono::microseconds(kPause.value()));
-  }
+  return OfSend(send,
+                Store({.send = send, .deadline = DeadlineOfWait(INT64_MAX)}));
 }
 
 std::vector<registry::MethodCounts> Core::CountsOf(const HostedActors& host) {

@@ -40,7 +40,7 @@ Program::Program(ProgramOptions options, raft::Time now)
     : options_(std::move(options)),
       now_(now),
       client_(OptionsOf(options_.client), now),
-      names_(now, {SaysLife(0), SaysLife(1)}),
+      names_(now, {EndsWithConnection(0), EndsWithConnection(1)}),
       calls_(now, options_.calls),
       // A view counts as current as long as a lease after the last answer.
       views_(raft::Duration(
@@ -58,7 +58,8 @@ void Program::Step(ProgramEvent event, ProgramEffects* effects) {
 raft::Time Program::NextDeadline() const {
   if (stage_ == Stage::kEnded) return raft::Time::Never();
   if (!refused_.empty()) return now_;
-  raft::Time next = std::min(client_.NextDeadline(), calls_.NextDeadline());
+  raft::Time next = std::min(
+      {client_.NextDeadline(), calls_.NextDeadline(), sends_.NextDeadline()});
   if (stage_ < Stage::kLeaves) next = std::min(next, names_.NextDeadline());
   if (actors_.has_value() && stage_ < Stage::kLeaves) {
     next = std::min(next, actors_->NextDeadline());
@@ -82,6 +83,9 @@ void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
   }
   ToCalls(event, effects);
   if (actors_.has_value()) ToActors(event, effects);
+  while (const StoreMessage* store = sends_.NextDue(now_)) {
+    StartSend(*store, effects);
+  }
 }
 
 void Program::OnEvent(LinkOpened event, ProgramEffects* effects) {
@@ -123,8 +127,8 @@ void Program::ToClient(ClientEvent&& event, ProgramEffects* effects) {
   }
 }
 
-// The sessions first: an answer that came with the end of its session is judged
-// by it.
+// Sessions come first, so that a response which arrives with the end of its
+// session is handled after that end.
 void Program::Settle(ProgramEffects* effects) {
   while (true) {
     if (stage_ < Stage::kLeaves) SeeSessions(effects);
@@ -140,7 +144,7 @@ void Program::Settle(ProgramEffects* effects) {
       break;
     }
   }
-  if (stage_ >= Stage::kSends) GoOnToEnd(effects);
+  if (stage_ >= Stage::kSends) ContinueExit(effects);
 }
 
 void Program::Deliver(CallDone done, ProgramEffects* effects) {
@@ -163,7 +167,10 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
   } else if (const auto* tag = std::get_if<RequestTag>(&call)) {
     ToActors(ClusterResponse{*tag, std::move(done.result)}, effects);
   } else if (const auto* question = std::get_if<QuestionId>(&call)) {
-    if (stage_ >= Stage::kLeaves) return;
+    if (stage_ >= Stage::kLeaves ||
+        !sends_.OnResult(*question, done.result, now_)) {
+      return;
+    }
     effects->push_back(RequestCompleted{*question, std::move(done.result)});
   } else if (std::holds_alternative<EndOfSession>(call)) {
     --ending_sessions_;
@@ -230,7 +237,7 @@ void Program::OnNameEffect(NameEffect effect, ProgramEffects* effects) {
   }
 }
 
-// Why the command before has no answer.
+// Explains why the previous command has no response.
 void Program::AddTrouble(std::string* detail) const {
   if (*detail != kNameIsBusy) return;
   if (const std::string why = client_.trouble(); !why.empty()) {

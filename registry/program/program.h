@@ -38,6 +38,7 @@
 #include "registry/calls/holder_lookups.h"
 #include "registry/client/client.h"
 #include "registry/names/names.h"
+#include "registry/program/pending_sends.h"
 #include "registry/program/program_io.h"
 #include "registry/program/servers.h"
 #include "registry/program/views.h"
@@ -78,7 +79,7 @@ class Program {
   // each name, call and view.
   size_t entries() const {
     return refused_.size() + own_calls_.size() + kinds_.size() +
-           servers_.size() + views_.entries();
+           servers_.size() + views_.entries() + sends_.size();
   }
 
  private:
@@ -141,6 +142,7 @@ class Program {
   void OnEvent(ActorLinkEvent event, ProgramEffects* effects);
   void OnEvent(SaveOwnRecord event, ProgramEffects* effects);
   void OnEvent(StoreMessage event, ProgramEffects* effects);
+  void StartSend(StoreMessage store, ProgramEffects* effects);
   void UseActors(ProgramEffects* effects);
   void ToActors(ActorEvent&& event, ProgramEffects* effects);
   void SeeActorSessions(ProgramEffects* effects);
@@ -162,14 +164,14 @@ class Program {
     return QuestionId(kOwnQuestions + ++last_question_);
   }
 
-  // program_sessions.cc: the sessions. SaysLife returns whether a session
-  // ends with its connection, and so includes the life in its nonce.
-  bool SaysLife(uint32_t which) const;
+  // program_sessions.cc: the sessions. A session that ends with its connection
+  // has the identity of the process in its nonce.
+  bool EndsWithConnection(uint32_t which) const;
   void WantSessionFor(uint32_t which, ProgramEffects* effects);
   bool SeeSessions(ProgramEffects* effects);
   void NameHost(ProgramEffects* effects);
   void AskToListen(ProgramEffects* effects);
-  void GoOnToEnd(ProgramEffects* effects);
+  void ContinueExit(ProgramEffects* effects);
   void Leave(ProgramEffects* effects);
 
   // Program's own requests have higher ids than the host's.
@@ -183,6 +185,7 @@ class Program {
   HolderLookups holders_;
   Servers servers_;
   Views views_;
+  PendingSends sends_;
   std::optional<ActorRuntime> actors_;
   ActorEffects actor_effects_;  // reused between steps
   uint64_t last_question_ = 0;
@@ -212,7 +215,7 @@ class Program {
   Stage stage_ = Stage::kRuns;
   raft::Time end_by_ = raft::Time::Never();
   raft::Time send_until_ = raft::Time::Never();
-  raft::Time run_until_ = raft::Time::Never();  // messages without an answer
+  raft::Time run_until_ = raft::Time::Never();  // messages without a response
   size_t ending_sessions_ = 0;
 };
 

@@ -112,8 +112,13 @@ void Program::OnEvent(StoreMessage event, ProgramEffects* effects) {
         Failure{Error::kUnavailable, std::string(kProgramEnds)}});
     return;
   }
+  sends_.Add(event);
+  StartSend(std::move(event), effects);
+}
+
+void Program::StartSend(StoreMessage store, ProgramEffects* effects) {
   WantSessionFor(kCallerSession, effects);
-  StartOwn(event.question, Operation(std::move(event.send)), event.deadline,
+  StartOwn(store.question, Operation(std::move(store.send)), store.deadline,
            kCallerSession, effects);
 }
 

@@ -125,7 +125,8 @@ struct SaveOwnRecord {
   RAREGISTRY_FIELDS(question, registry, key, token, value, deadline)
 };
 
-// Stores a durable message. RequestCompleted carries the result.
+// Stores a durable message, and waits until shortly before the deadline for its
+// type to be hosted. RequestCompleted carries the result.
 struct StoreMessage {
   static constexpr std::string_view kName = "StoreMessage";
   QuestionId question;

@@ -15,7 +15,7 @@ constexpr raft::Duration kListenPause = raft::Millis(1'000);
 
 }  // namespace
 
-bool Program::SaysLife(uint32_t which) const {
+bool Program::EndsWithConnection(uint32_t which) const {
   return !options_.client.life.empty() &&
          (which != 1 || options_.client.grace == raft::Duration(0));
 }
@@ -33,7 +33,7 @@ void Program::WantSessionFor(uint32_t which, ProgramEffects* effects) {
     want.nonce += "+";
     want.grace = options_.client.grace;
   }
-  if (SaysLife(which)) {
+  if (EndsWithConnection(which)) {
     want.nonce = WithLife(std::move(want.nonce), options_.client.life);
   }
   ToClient(want, effects);
@@ -136,7 +136,7 @@ void Program::OnEvent(EndProgram event, ProgramEffects* effects) {
   ToActors(FlushMessages{}, effects);
 }
 
-void Program::GoOnToEnd(ProgramEffects* effects) {
+void Program::ContinueExit(ProgramEffects* effects) {
   if (stage_ == Stage::kSends &&
       (now_ >= send_until_ || (calls_.unanswered() == 0 &&
                                !(actors_.has_value() && actors_->calling()))) &&
@@ -149,14 +149,17 @@ void Program::GoOnToEnd(ProgramEffects* effects) {
   }
 }
 
-// The holders stop believing before the sessions end: only then can other
-// programs get the names. EndSession stands before whatever is still on its
-// way: a Register that is applied after it is refused, because its session is
-// no more. If a server has not stopped, or a message has no answer, the names
-// of servers and locks stay for the lease, as after a kill: the next server
-// must not begin beside it.
+// The holders learn of the loss before the sessions end and other programs can
+// get the names. A Register that is applied after EndSession is refused. If a
+// server has not stopped, or a message has no response, the names of servers
+// and locks stay until the lease expires, as after a kill. Otherwise the next
+// server could start beside the old one.
 void Program::Leave(ProgramEffects* effects) {
   ToActors(AbandonActorCalls{}, effects);
+  for (const QuestionId question : sends_.Abandon()) {
+    effects->push_back(RequestCompleted{
+        question, Failure{Error::kUnavailable, std::string(kProgramEnds)}});
+  }
   stage_ = Stage::kLeaves;
   effects->push_back(ProgramLeaves{});
   const raft::Time deadline =

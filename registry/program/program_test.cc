@@ -62,6 +62,10 @@ class ProgramTest : public testing::Test {
                        .session = session_,
                        .current = Registration{.pid = {session_, kHeld.value()},
                                                .revision = Revision(9)}};
+      if (std::holds_alternative<SendToActor>(decoded.operation)) {
+        ++sends_;
+        response.body = CommandReply{.error = send_result_};
+      }
       if (no_sessions_) {
         response.body = Failure{Error::kNoSpace, std::string(kTooManySessions)};
       }
@@ -95,8 +99,27 @@ class ProgramTest : public testing::Test {
                        .text = "m"});
   }
 
+  // Sends a durable message whose deadline is at 1 s.
+  void Send() {
+    Do(StoreMessage{QuestionId(1), {"t", "k", "m"}, Time(0) + Millis(1'000)});
+  }
+  void RunUntil(raft::Duration time) {
+    while (program_.NextDeadline() <= Time(0) + time) {
+      Do(raft::Tick{program_.NextDeadline()});
+    }
+  }
+  std::vector<Error> SendResults() {
+    std::vector<Error> errors;
+    for (const auto& done : Told<RequestCompleted>()) {
+      errors.push_back(ErrorOf(done.result));
+    }
+    return errors;
+  }
+
   SessionId session_{7};
   bool no_sessions_ = false;  // the quota of the account is used up
+  Error send_result_ = Error::kNotFound;
+  int sends_ = 0;
   std::string address_ = "here:1";
   std::vector<std::string> hosts_;  // as the cluster was told
   Program program_{Options(), Time(0)};
@@ -129,6 +152,41 @@ TEST(ProgramViewTest, AViewOutlastsATimeoutThatIsShorterThanARoundTrip) {
 }
 
 // A message of it runs still, and its thread has left it.
+TEST_F(ProgramTest, ASendWaitsForItsTypeToBeHosted) {
+  Send();
+  RunUntil(Millis(120));
+  EXPECT_EQ(sends_, 3);
+  EXPECT_TRUE(SendResults().empty());
+  send_result_ = Error::kOk;
+  RunUntil(Millis(2'000));
+  EXPECT_EQ(sends_, 4);
+  EXPECT_EQ(SendResults(), std::vector{Error::kOk});
+}
+
+TEST_F(ProgramTest, ASendEndsWithItsRefusalBeforeTheDeadlineCutsItShort) {
+  Send();
+  RunUntil(Millis(750));
+  EXPECT_EQ(SendResults(), std::vector{Error::kNotFound});
+  EXPECT_EQ(program_.entries(), 0U);
+}
+
+TEST_F(ProgramTest, OtherRefusalsOfASendAreFinal) {
+  send_result_ = Error::kPermissionDenied;
+  Send();
+  RunUntil(Millis(2'000));
+  EXPECT_EQ(sends_, 1);
+  EXPECT_EQ(SendResults(), std::vector{Error::kPermissionDenied});
+}
+
+TEST_F(ProgramTest, APausedSendEndsWithoutEffectWhenTheProgramEnds) {
+  Send();
+  RunUntil(Millis(10));
+  Do(EndProgram{});
+  RunUntil(Millis(2'000));
+  EXPECT_EQ(sends_, 1);
+  EXPECT_EQ(SendResults(), std::vector{Error::kUnavailable});
+}
+
 TEST_F(ProgramTest, AReleasedServerIsNotAskedWhenItsSessionEnds) {
   StartServer();
   Receive(1);

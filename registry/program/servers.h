@@ -50,7 +50,7 @@ class Servers {
   bool OnTakenBack(const TakenBack& event, ProgramEffects* effects);
   bool OnStopped(HeldId held);
 
-  // Messages that were handed over and have no answer.
+  // Messages that were handed over and have no response.
   size_t running() const;
   // A server counts until it is destroyed and its messages have answers.
   size_t size() const { return servers_.size(); }

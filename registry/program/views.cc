@@ -11,9 +11,9 @@ namespace {
 // For changes that another member has shown already.
 constexpr raft::Duration kMemberLags = raft::Millis(10);
 
-// A member answers a refused question at once, and the same again:
-//   an account loses its right; the view asks as fast as the network allows,
-//   and its old copy counts as current, because a member answers
+// A member refuses such a request immediately, and would do so again:
+//   an account loses its permission; the view retries as fast as the network
+//   allows, and its old copy counts as current, because a member responds
 bool EndsView(Error error) {
   return error == Error::kInvalid || error == Error::kTooLarge ||
          error == Error::kPermissionDenied;
