@@ -1,5 +1,5 @@
-// Whatever cluster and servers answer, and in whatever order: what the caller
-// of Calls relies on holds.
+// Checks what the caller of Calls relies on, for any responses of the cluster
+// and the servers, in any order.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -118,6 +118,9 @@ class World {
         static_cast<CallOutcome>(std::min<uint64_t>(Draw(6) + 1, 4));
     sent_.erase(one);
     if (outcome == CallOutcome::kNoProcess) may_go_again_.insert(message);
+    if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kFull) {
+      may_have_begun_.erase(message);
+    }
     Step(MessageAnswered{
         .address = address, .message = message, .outcome = outcome});
   }
@@ -143,7 +146,10 @@ class World {
     dialled_.erase(address);
     std::erase_if(sent_, [&](const auto& one) {
       if (one.second != address) return false;
-      if (nothing_begun) may_go_again_.insert(one.first);
+      if (nothing_begun) {
+        may_go_again_.insert(one.first);
+        may_have_begun_.erase(one.first);
+      }
       return true;
     });
   }
@@ -183,13 +189,16 @@ class World {
     RC_ASSERT(open_.contains(send.message));
     RC_ASSERT(ever_sent_.insert(send.message).second ||
               may_go_again_.erase(send.message) > 0);
+    may_have_begun_.insert(send.message);
     sent_.emplace(send.message, send.address);
   }
-  // Once, and "not begun" only of what certainly is not.
+  // A message ends once. Any other error says that it has certainly not begun.
   void On(const MessageDone& done) {
     RC_ASSERT(open_.erase(done.message) == 1);
     if (done.error == Error::kOk || done.error == Error::kOutcomeUnknown) {
       RC_ASSERT(ever_sent_.contains(done.message));
+    } else {
+      RC_ASSERT(!may_have_begun_.contains(done.message));
     }
   }
 
@@ -197,17 +206,18 @@ class World {
   Time now_{1};
   Calls calls_{now_, {.window_messages = 4, .routes_max = 4}};
   uint64_t last_message_ = 0;
-  std::map<MessageId, Time> open_;  // not told, by deadline
+  std::map<MessageId, Time> open_;  // not ended, with deadlines
   std::set<RouteId> finds_;
   std::set<RouteId> follows_;
   std::set<std::string> dialled_;
   std::set<std::string> connected_;
   std::multimap<MessageId, std::string> sent_;  // awaiting a response
   std::set<MessageId> ever_sent_;
+  std::set<MessageId> may_have_begun_;
   std::set<MessageId> may_go_again_;
 };
 
-RC_GTEST_PROP(CallsPropertyTest, EachMessageIsToldOnceAndSentOnce, ()) {
+RC_GTEST_PROP(CallsPropertyTest, EachMessageEndsOnceAndBeginsAtMostOnce, ()) {
   World(*rc::gen::resize(600, rc::gen::arbitrary<std::vector<uint16_t>>()))
       .Run();
 }

@@ -49,17 +49,20 @@ class NodeMessagesTest : public ::testing::Test {
                                      .operation = operation,
                                      .stamp = ClusterTime(77)});
   }
-  // Returns why it was refused; empty: it was not.
-  std::string Write(SessionId session, const Operation& operation) {
+  // Returns why the command was refused, or an empty string.
+  [[nodiscard]] std::string Try(SessionId session, const Operation& operation) {
     const uint64_t id = Ask(session, operation);
     world.Settle();
     return world.RefusalOf(id);
+  }
+  void Write(SessionId session, const Operation& operation) {
+    EXPECT_EQ(Try(session, operation), "") << OperationName(operation);
   }
   // Sends until the leader refuses, and returns why.
   std::string Fill(SessionId session, const SendToActor& send) {
     std::string refusal;
     for (int n = 0; n < 1'000 && refusal.empty(); ++n) {
-      refusal = Write(session, send);
+      refusal = Try(session, send);
     }
     return refusal;
   }
@@ -281,16 +284,16 @@ TEST_F(NodeMessagesTest, QueuesAndRecipientsHaveLimits) {
   EXPECT_EQ(Fill(a, send),
             "too many messages of this sender wait for an actor of the type t");
   EXPECT_EQ(Page().totals.pending, 64U);
-  EXPECT_EQ(Write(b, send), "");
+  EXPECT_EQ(Try(b, send), "");
   send.unordered = true;
   EXPECT_EQ(Fill(a, send), "too many messages wait for an actor of the type t");
   EXPECT_EQ(Page().totals.pending, 255U);
   send.key = "other";
-  EXPECT_EQ(Write(a, send), "");
+  EXPECT_EQ(Try(a, send), "");
 }
 
 // The state may use 100,000 bytes.
-TEST_F(NodeMessagesTest, DeliveriesGoOnWhileTheEntranceIsClosed) {
+TEST_F(NodeMessagesTest, DeliveriesContinueWhileTheEntranceIsClosed) {
   const std::string full =
       "too many messages that began at one type fill the memory";
   world.Step(leader, MemberMemory{NodeHarness::Id(leader), 200'000});
@@ -299,9 +302,9 @@ TEST_F(NodeMessagesTest, DeliveriesGoOnWhileTheEntranceIsClosed) {
   for (int n = 0; n < 100; ++n) Ask(a, send);
   world.Settle();
   EXPECT_NEAR(state().messages().bytes(), 33'500, 1'000);
-  EXPECT_EQ(Write(b, send), full);
+  EXPECT_EQ(Try(b, send), full);
 
-  EXPECT_EQ(Write(a, TakeMessages{"t", {{"k", 1}}}), "");
+  EXPECT_EQ(Try(a, TakeMessages{"t", {{"k", 1}}}), "");
   SaveRecord save{"t", "k", state().applied()};
   const std::vector<ActorMessage> taken = Page().messages;
   const auto finish = [&](size_t which, size_t sent_bytes) {
@@ -310,13 +313,13 @@ TEST_F(NodeMessagesTest, DeliveriesGoOnWhileTheEntranceIsClosed) {
                                    .method = "m",
                                    .request = std::string(sent_bytes, 'r')}},
                      .done = {taken[which].id}};
-    return Write(a, save);
+    return Try(a, save);
   };
   EXPECT_EQ(finish(0, 20'000), "");
   EXPECT_EQ(finish(1, 20'000), full);
   world.Step(leader, MemberMemory{NodeHarness::Id(leader), 100});
   EXPECT_EQ(finish(1, 100), "");
-  EXPECT_EQ(Write(a, ResolveMessages{"t", {{"k", taken[2].id}}, true}), "");
+  EXPECT_EQ(Try(a, ResolveMessages{"t", {{"k", taken[2].id}}, true}), "");
 }
 
 }  // namespace
