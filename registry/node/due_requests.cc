@@ -121,7 +121,8 @@ class DueRequests::Examination {
       ExamineBy(view_.now + kDeliveryCheckInterval);
       return false;
     }
-    const Interruption* last = view_.state.CautionOf(id_, view_.cluster_now);
+    const Interruption* last =
+        view_.state.mailboxes().CautionOf(id_, view_.cluster_now);
     one_host_ = last != nullptr;
     if (one_host_) {
       const raft::Duration pause =

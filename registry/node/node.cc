@@ -50,7 +50,7 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
   FollowState();
   NoteLeader();
   accounts_seen_ = FindAccountChange(raft_, state_.applied(), Revision());
-  OnMemberMemory({.node = config.raft.self, .bytes = config.memory});
+  memory_.Set(config.raft.self, config.memory);
 }
 
 void Node::Step(const Event& event, Effects* effects) {
@@ -102,7 +102,7 @@ void Node::Step(const Event& event, Effects* effects) {
             OnStateReceived(received, effects);
           },
           [&](const RoomTried& tried) { OnRoomTried(tried, effects); },
-          [&](const MemberMemory& told) { OnMemberMemory(told); },
+          [&](const MemberMemory& told) { memory_.Set(told.node, told.bytes); },
           [&](const ClockReading& one) { OnClockReading(one, effects); },
           [&](const ClientKnown& known) {
             access_.SetCaller(known.connection, known.caller);
@@ -218,11 +218,12 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
                                             request.operation)
                                     .error == Error::kOk;
                    };
-                   if (quotas_.enabled() && !is_free() &&
-                       !quotas_.WithinRate(state_, by, now_)) {
+                   Quotas& quotas = admission_.quotas();
+                   if (quotas.enabled() && !is_free() &&
+                       !quotas.WithinRate(state_, by, now_)) {
                      ++counters_.reads;
                      ++counters_.reads_failed;
-                     return Answer(connection, id, quotas_.TooManyRequests(),
+                     return Answer(connection, id, quotas.TooManyRequests(),
                                    effects);
                    }
                    OnRead(connection, id, request, effects);
@@ -376,11 +377,14 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add("snapshots_abandoned", counters_.snapshots_abandoned);
   add("permissions_pending",
       PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_) ? 1 : 0);
-  add("receipt_bytes", state_.receipt_bytes());
-  add("receipts", state_.receipt_count());
-  add("record_bytes", state_.record_bytes());
-  add("records", state_.record_count());
-  add("records_full", state_.record_count() > 0 && RecordsAreFull() ? 1 : 0);
+  add("receipt_bytes", state_.records().receipt_bytes());
+  add("receipts", state_.records().receipt_count());
+  add("record_bytes", state_.records().record_bytes());
+  add("records", state_.records().record_count());
+  add("records_full", state_.records().record_count() > 0 &&
+                              memory_.RecordsAreFull(memory_use())
+                          ? 1
+                          : 0);
   MessageTotals all;
   bool cautious = false;
   for (const auto& [type, totals] :
@@ -388,8 +392,9 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
     all.pending += totals.pending;
     all.failing += totals.failing;
     all.parked += totals.parked;
-    cautious |= state_.CautionOf(state_.CreatedOf(type).value_or(Revision()),
-                                 cluster_time()) != nullptr;
+    cautious |= state_.mailboxes().CautionOf(
+                    state_.CreatedOf(type).value_or(Revision()),
+                    cluster_time()) != nullptr;
   }
   add("messages", all.pending);
   add("messages_failing", all.failing);
@@ -419,7 +424,7 @@ StatusReply Node::Status() const {
   status.sessions = state_.session_count();
   status.registrations = state_.registration_count();
   status.room = room_;
-  status.short_of_memory = ShortOfMemory();
+  status.short_of_memory = memory_.IsShort(memory_use());
   if (status.short_of_memory && room_ == Room::kEnough) {
     status.room = Room::kShort;
   }

@@ -26,6 +26,7 @@
 #include "raft/io/raft_io.h"
 #include "raft/raft.h"
 #include "registry/node/access_control.h"
+#include "registry/node/admission.h"
 #include "registry/node/audit.h"
 #include "registry/node/backups.h"
 #include "registry/node/catch_up_log.h"
@@ -34,11 +35,11 @@
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/lost_sessions.h"
+#include "registry/node/memory_limits.h"
 #include "registry/node/node_config.h"
 #include "registry/node/node_io.h"
 #include "registry/node/pending_load.h"
 #include "registry/node/pending_reads.h"
-#include "registry/node/quotas.h"
 #include "registry/node/read_backlog.h"
 #include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
@@ -144,7 +145,7 @@ class Node {
   // Whether what comes over the connection is a sign of life of the session.
   bool MayRenew(ConnectionId connection, SessionId session) const;
   // The least that a member has for the state, and its copy, as far as known.
-  uint64_t least_memory() const { return least_memory_; }
+  uint64_t least_memory() const { return memory_.least(); }
   // Proposals to end or mark sessions that the log had no room for, since the
   // boot.
   uint64_t expiries_refused() const { return counters_.expiries_refused; }
@@ -174,9 +175,9 @@ class Node {
       batch_news_, pending_, pending_first_, acknowledged_, reads_, history_,
       watchers_, leader_lost_at_, transfer_asked_, transfers_, transfers_until_,
       change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
-      memory_, least_memory_, early_, comparison_, states_disputed_, counters_,
-      access_, mark_soon_, quotas_, catch_up_log_, opens_wait_until_, load_,
-      clock_, due_, backlog_, reads_put_off_);
+      memory_, early_, comparison_, states_disputed_, counters_, access_,
+      mark_soon_, admission_, catch_up_log_, load_, clock_, due_, backlog_,
+      reads_put_off_);
   }
 
  private:
@@ -274,8 +275,6 @@ class Node {
   // node_commands.cc: commands, from request to reply; expiry.
   void OnCommand(ConnectionId connection, uint64_t request,
                  const CommandRequest& body, Effects* effects);
-  Failure RefusalForQuota(ConnectionId connection, const Command& command);
-  bool DelaysForIdentity(Operation* operation);
   void ProposeBatch(Effects* effects);
   void OnProposed(const raft::Proposed& proposed);
   void OnProposalRefused(const raft::ProposalRefused& refused,
@@ -337,10 +336,6 @@ class Node {
   // node_messages.cc: durable messages.
   void OnClockReading(const ClockReading& reading, Effects* effects);
   void SendClock(Effects* effects);
-  Failure Stamp(Command* command, raft::Bytes* payload) const;
-  int64_t MessageGrowthOf(const Command& command) const;
-  Failure RefusalForMessages(const Command& command) const;
-  Failure RefusalForBacklogs(const Command& command) const;
   void OnDue(ConnectionId connection, uint64_t request, const DueActors& asked,
              Effects* effects);
   bool IsVoterMissing() const;
@@ -349,21 +344,13 @@ class Node {
 
   // node_room.cc: a disk, or a memory, that is full.
   void OnRoomTried(const RoomTried& tried, Effects* effects);
-  void OnMemberMemory(const MemberMemory& told);
-  bool ShortOfMemory() const;
-  bool RecordsAreFull() const;
-  bool ExceedsShare(uint64_t bytes, uint64_t percent) const;
-  bool VoterHasLessThan(uint64_t needed) const;
+  MemoryLimits::Use memory_use() const {
+    return {raft_.members(), state_.memory(), load_.record_growth()};
+  }
   // What the state may still grow by on this node. Requests borrow it, because
   // each ends within a minute.
   uint64_t UnusedMemory() const;
-  // The memory that the command would add to records and messages; 0 without a
-  // limit.
-  uint64_t RecordGrowthOf(const Command& command) const;
   void FreeMemoryForSnapshot();
-  Failure RefusalForRoom(const Command& command) const;
-  // Parses the command, and checks what does not depend on the caller.
-  Failure RefusalForContent(raft::Bytes* payload, Command* command);
   void ReleaseLogTo(raft::Index newest, Effects* effects);
   bool EarlySnapshotIsDue() const;
   void OnSnapshotTried(bool failed);
@@ -430,7 +417,7 @@ class Node {
   std::vector<Acknowledgement> acknowledged_;
 
   AccessControl access_;
-  Quotas quotas_{config_};
+  Admission admission_{config_};
   LostSessions lost_sessions_;
   PendingReads reads_;
   bool reads_put_off_ = false;  // some are due, and wait for the next turn
@@ -445,7 +432,6 @@ class Node {
   // (pending_permissions.h); afterwards the last one that watchers have seen.
   Revision accounts_seen_;
   raft::Time leader_lost_at_ = raft::Time::Never();  // Never: one is known
-  std::optional<raft::Time> opens_wait_until_;       // DelaysForIdentity
 
   WaitingTransfer transfer_asked_;  // while raft_ is asked
   std::vector<WaitingTransfer> transfers_;
@@ -461,9 +447,7 @@ class Node {
   CatchUpLog catch_up_log_{config_.limits.catch_up_bytes};
 
   Room room_ = Room::kEnough;
-  // Of members, and others that came, with a limit; and the least of these.
-  std::map<raft::NodeId, uint64_t> memory_;
-  uint64_t least_memory_ = UINT64_MAX;
+  MemoryLimits memory_;
   EarlySnapshot early_;
   StateComparison comparison_;
   bool mark_soon_ = false;  // as a leader, wherever the state stands

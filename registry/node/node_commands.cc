@@ -8,8 +8,6 @@
 
 #include "raft/base/check.h"
 #include "registry/node/node.h"
-#include "registry/node/pending_permissions.h"
-#include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -34,82 +32,7 @@ void ProbeNotExecuted(NotExecuted why, Effects* effects) {
   }
 }
 
-// Why a command of `anonymous` cannot succeed; empty if it might. The state
-// machine would refuse it too, but only after every node has logged it. One
-// that was applied before gets its kept reply.
-std::string WhyAnonymousIsDenied(const StateMachine& state,
-                                 const Command& command) {
-  if (state.HasReply(command.session, command.sequence)) return "";
-  Permission permission = RulesOf(command.operation).permission;
-  if (permission.kind() == Permission::Kind::kManager) {
-    return std::string(kNeedsAccount);
-  }
-  // The state machine decides whether the target is open, and whose it is.
-  if (std::holds_alternative<EndSession>(command.operation)) {
-    permission = Permission::OwnSession();
-  }
-  if (permission.kind() == Permission::Kind::kSession) {
-    // Without any permission, only the nonce of an open session is of use.
-    const auto* act = std::get_if<ActFor>(&command.operation);
-    if (act != nullptr && state.HasNonce(act->nonce) &&
-        state.HasSession(command.session) &&
-        state.MayRenew(Revision(), command.session)) {
-      return "";
-    }
-    permission = Permission::Any();
-  }
-  return state.WhyDenied(Revision(), permission.need());
-}
-
-Failure NeedsVersion(raft::Version since, raft::Version version,
-                     const std::vector<raft::VersionHeld>& holders) {
-  Failure failure{.error = Error::kUnavailable,
-                  .detail = std::string(kNeedsVersion) +
-                            std::to_string(since.value()) + ", and this is " +
-                            std::to_string(version.value())};
-  // Of operations of release 1.1, its traces have the text without names.
-  for (const raft::VersionHeld& held : holders) {
-    if (since <= Claim::kSince || held.versions.allows >= since) continue;
-    failure.detail += "; " + ToString(held.node) + " holds it back";
-  }
-  return failure;
-}
-
 }  // namespace
-
-Failure Node::RefusalForContent(raft::Bytes* payload, Command* command) {
-  Failure failure;
-  failure.error = ParseClientCommand(payload->view(), command, &failure.detail);
-  // A node that stands in for an older release, in a replay or a simulation,
-  // refuses a newer operation as that release does: it cannot decode it.
-  if (VersionOf(command->operation) > config_.raft.versions.understands) {
-    *command = Command();
-    failure = Failure{.error = Error::kInvalid, .detail = "command"};
-  }
-  // Every member would apply it as invalid. Its client asks again: the cluster
-  // version rises when all members know the operation.
-  if (const raft::Version since = VersionOf(command->operation);
-      failure.error == Error::kOk && since > state_.version()) {
-    failure = NeedsVersion(since, state_.version(), raft_.version_held());
-  }
-  // The version may rise before the entry, and release 1.4 skips no field. So a
-  // stray field of a later version must not enter the log at all.
-  if (failure.error == Error::kOk) {
-    if (auto kept = WithoutLaterFields(payload->view(), state_.version())) {
-      *payload = raft::Bytes(*std::move(kept));
-      failure.error =
-          ParseClientCommand(payload->view(), command, &failure.detail);
-    }
-  }
-  if (failure.error == Error::kOk && state_.version() == raft::kFirstVersion &&
-      DelaysForIdentity(&command->operation)) {
-    failure = Failure{.error = Error::kUnavailable, .detail = "a new leader"};
-  }
-  if (TtlOf(command->operation) > config_.session_ttl_max) {
-    failure = Failure{.error = Error::kInvalid, .detail = "ttl"};
-  }
-  return failure;
-}
 
 void Node::OnCommand(ConnectionId connection, uint64_t request,
                      const CommandRequest& body, Effects* effects) {
@@ -120,55 +43,6 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     Answer(connection, request, NotLeader(), effects);
     return;
   }
-  Command command;
-  raft::Bytes payload = body.command;
-  Failure failure = RefusalForContent(&payload, &command);
-  budget_.Spend(
-      Job::kCommands, WorkOfChecking(command, payload.size()),
-      {connection, command.session, OperationName(command.operation)});
-  const uint64_t growth = RecordGrowthOf(command);
-  const bool stamped = ChangesMessages(command.operation);
-  if (failure.error == Error::kOk && stamped) {
-    failure = Stamp(&command, &payload);
-  }
-  if (failure.error == Error::kOk &&
-      (stamped || room_ != Room::kEnough ||
-       (growth > 0 ? RecordsAreFull() : ShortOfMemory()))) {
-    failure = stamped && room_ == Room::kEnough ? RefusalForMessages(command)
-                                                : RefusalForRoom(command);
-    if (failure.error == Error::kNoSpace) {
-      ++counters_.commands_without_room;
-      effects->emplace_back(raft::Probe{raft::ProbeId::kRefusedWithoutRoom});
-    }
-  }
-  if (failure.error == Error::kOk && !state_.accounts().anonymous_may_all() &&
-      leases_.leading() && HasAccessRulesOfVersion4(config_.raft) &&
-      access_.SignatureOf(state_, connection) == Revision()) {
-    failure.detail = WhyAnonymousIsDenied(state_, command);
-    if (!failure.detail.empty()) failure.error = Error::kPermissionDenied;
-  }
-  if (failure.error == Error::kOk &&
-      (quotas_.enabled() || !state_.accounts().anonymous_may_all())) {
-    failure = RefusalForQuota(connection, command);
-  }
-  if (failure.error != Error::kOk ||
-      (access_.has_callers() &&
-       !access_.Sign(state_, connection, leases_.leading(), &command, &payload,
-                     &failure))) {
-    ++counters_.commands_refused;
-    Answer(connection, request, std::move(failure), effects);
-    return;
-  }
-  if (MayRenew(connection, command.session)) {
-    leases_.Heard(command.session, now_);
-    links_.Heard(command.session, connection, /*grace=*/std::nullopt);
-  }
-  PendingLoad::Share load = load_.Add(state_, command, payload.size(), growth);
-  batch_.push_back({connection, request, std::move(command), std::move(load)});
-  batch_payloads_.push_back(std::move(payload));
-}
-
-Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
   const auto count_opening = [this] {
     budget_.Spend(Job::kCommands,
                   kStepWork * (batch_.size() + pending_.size()));
@@ -178,35 +52,35 @@ Failure Node::RefusalForQuota(ConnectionId connection, const Command& command) {
     return static_cast<uint64_t>(std::ranges::count_if(batch_, opens) +
                                  std::ranges::count_if(pending_, opens));
   };
-  const bool leading = leases_.leading();
-  return quotas_.Refusal(
-      state_, command,
-      {.by = access_.SignatureOf(state_, connection),
-       .leading = leading,
-       .unverified = !leading && access_.IsCaller(connection),
-       .members = raft_.members().members.size(),
-       .now = now_,
-       .count_opening = count_opening});
-}
-
-// A new cluster begins at version 1, and its first leader raises the version as
-// soon as all members have answered. A session that is opened before that would
-// have no identity for as long as it lives. So its client has to ask again, but
-// not if a member is known to hold the version back, and for one election
-// timeout at most.
-bool Node::DelaysForIdentity(Operation* operation) {
-  constexpr raft::Version kSince = ProgramIdentity::kSince;
-  const ProgramIdentity* const identity = IdentityIn(operation);
-  const raft::Versions own = config_.raft.versions;
-  if (identity == nullptr || identity->empty() || raft_.needs() >= kSince ||
-      std::min(own.understands, own.allows) < kSince) {
-    return false;
+  const Admission::View view{
+      config_, raft_,   state_, access_,           clock_,
+      load_,   memory_, room_,  leases_.leading(), now_};
+  Admission::Candidate candidate{connection, body.command};
+  Command& command = candidate.command;
+  Failure failure = admission_.CheckContent(view, &candidate);
+  budget_.Spend(
+      Job::kCommands, WorkOfChecking(command, candidate.payload.size()),
+      {connection, command.session, OperationName(command.operation)});
+  if (failure.error == Error::kOk) {
+    failure = admission_.Admit(view, &candidate, count_opening);
   }
-  for (const raft::VersionHeld& held : raft_.version_held()) {
-    if (held.versions.allows != raft::Version(0)) return false;
+  if (candidate.lacks_room) {
+    ++counters_.commands_without_room;
+    effects->emplace_back(raft::Probe{raft::ProbeId::kRefusedWithoutRoom});
   }
-  if (!opens_wait_until_) opens_wait_until_ = now_ + config_.raft.election;
-  return now_ < *opens_wait_until_;
+  if (failure.error != Error::kOk) {
+    ++counters_.commands_refused;
+    Answer(connection, request, std::move(failure), effects);
+    return;
+  }
+  if (MayRenew(connection, command.session)) {
+    leases_.Heard(command.session, now_);
+    links_.Heard(command.session, connection, /*grace=*/std::nullopt);
+  }
+  PendingLoad::Share load =
+      load_.Add(state_, command, candidate.payload.size(), candidate.growth);
+  batch_.push_back({connection, request, std::move(command), std::move(load)});
+  batch_payloads_.push_back(std::move(candidate.payload));
 }
 
 void Node::ProposeBatch(Effects* effects) {

@@ -27,7 +27,7 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // to twice kSnapshotEveryBytes. So a node that is restarted has little to apply
 // before it can lead, and the disk writes no more for snapshots than for the
 // log. The disk keeps the log between the last two, for a snapshot that is
-// found damaged; the memory keeps less (kept_log.h).
+// found corrupt; the memory keeps less (kept_log.h).
 //
 // A node at rest takes a snapshot sooner: see SnapshotTaker::IsDueAtRest.
 //
@@ -68,7 +68,7 @@ struct Limits {
   uint64_t watchers = kWatchersMax;
   uint64_t history_changes = kHistoryChanges;
   uint64_t history_drops = kRegistriesMax;
-  uint64_t changes_bytes = kLookupBytesMax;  // of an answer; one goes always
+  uint64_t changes_bytes = kLookupBytesMax;  // per response; one always fits
   // Of each account (quotas.h); 0: any number.
   uint64_t requests_per_second = 0;
   uint64_t sessions_per_account = 0;

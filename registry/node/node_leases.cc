@@ -85,7 +85,7 @@ bool Node::MayRenew(ConnectionId connection, SessionId session) const {
   return !leases_.leading() || access_.MayRenew(state_, connection, session);
 }
 
-// The arrival renews the lease, not the answer: see Leases::Heard.
+// The request renews the lease, not the response; see Leases::Heard.
 void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
                        const KeepAliveRequest& body, Effects* effects) {
   ++counters_.keep_alives;
@@ -105,7 +105,7 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
   if (!leases_.leading() || state_.HasSession(body.session)) {
     links_.OnKeepAlive(body.session, connection, request, body.grace);
   }
-  // A client that goes on to send commands says it with them.
+  // A client that keeps sending commands acknowledges its replies in those.
   if (state_.version() >= ForgetReplies::kSince &&
       state_.KeepsReplyBelow(body.session, body.acknowledged)) {
     ++counters_.replies_forgotten;
@@ -120,10 +120,9 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
 //   n1 leads t2; n2 is elected in t3 and counts every silence from now on
 //   n1, not knowing, hears a keep-alive; steps down; forwards the read to n2
 //   n2 gives an index; n1 answers "ok", but n2's count is older than that.
-// No "ok" for a session that an entry on its way to commit is about to end:
-// then the answer waits for what that entry does. And none while a mark is in
-// the log that is not taken back for certain: the next leader would count on
-// top of it.
+// If an uncommitted entry would end the session, the response waits for that
+// entry. It also waits while the log has a mark that may not have been removed,
+// because the next leader would count on top of that mark.
 void Node::AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,
                            Effects* effects) {
   const SessionId session = keep_alive.session;

@@ -11,12 +11,9 @@
 // silent, as one whose disk has stopped, without harm to what it had
 // acknowledged, and the others get on.
 #include <algorithm>
-#include <string>
 #include <utility>
-#include <variant>
 
 #include "registry/node/node.h"
-#include "registry/protocol/rules.h"
 
 namespace raregistry::registry {
 namespace {
@@ -28,128 +25,20 @@ constexpr uint32_t kEarlyWaitMax = 64;
 constexpr uint64_t kEarlyPart = 64;
 // Bytes of snapshots that are written for each of log.
 constexpr uint64_t kEarlyWritesMax = 8;
-// Records stop growing at this share of the memory limit. The rest lets an
-// actor in a full cluster be activated, be read and delete its state.
-constexpr uint64_t kRecordsPercentMax = 90;
-
-// `buffer` holds the write of a ForceRelease.
-const SaveRecord* SaveIn(const Command& command,
-                         std::optional<SaveRecord>* buffer) {
-  if (const auto* force = std::get_if<ForceRelease>(&command.operation)) {
-    return &buffer->emplace(force->save());
-  }
-  const auto* act = std::get_if<ActFor>(&command.operation);
-  return act != nullptr ? std::get_if<SaveRecord>(&act->what)
-                        : std::get_if<SaveRecord>(&command.operation);
-}
-
-bool SavesWithoutGrowth(const StateMachine& state, const Command& command) {
-  std::optional<SaveRecord> buffer;
-  const SaveRecord* const save = SaveIn(command, &buffer);
-  if (save == nullptr) return false;
-  const int64_t growth = state.RecordGrowth(*save);
-  return growth <= 0 && growth + state.ReceiptGrowth(*save) <= 0;
-}
-
-// After an election, a follower on a slow disk reports its space only when it
-// has stored the new term.
-bool MayHandOver(const raft::Raft& raft, raft::Time now) {
-  if (raft.config().versions.understands < raft::kHealthVersion) return false;
-  return raft.HandsOverForSpace() || raft.transfer_to().valid() ||
-         std::ranges::any_of(raft.peers(), [now](const raft::Peer& peer) {
-           return !peer.gone && !peer.follower.answered &&
-                  now < peer.follower.heard_at + raft::kSlowestSync +
-                            raft::kSlowestSync;
-         });
-}
 
 }  // namespace
 
-// Before the log, so it is certain that nothing of the command happens. One
-// whose answer is kept has happened already, and gets it:
-//   Register: applied; the answer is lost with the link; the disk is full
-//   Register again: "no_space" would be a lie
-Failure Node::RefusalForRoom(const Command& command) const {
-  if (room_ == Room::kNone) {
-    // Another member may have room, and is asked to lead.
-    return {.error = Error::kUnavailable,
-            .detail = "the log waits for room on the disk"};
-  }
-  // Only memory is short, and this command needs none.
-  if (room_ == Room::kEnough && SavesWithoutGrowth(state_, command)) {
-    return {.error = Error::kOk};
-  }
-  if (RulesOf(command.operation).on_full_disk == OnFullDisk::kRefuse &&
-      !state_.HasReply(command.session, command.sequence)) {
-    if (room_ == Room::kShort && !ShortOfMemory() && MayHandOver(raft_, now_)) {
-      return {.error = Error::kUnavailable,
-              .detail = "the leader's disk is full, and it is handing over"};
-    }
-    return {.error = Error::kNoSpace, .detail = std::string(kDiskFull)};
-  }
-  return {.error = Error::kOk};
-}
-
-void Node::OnMemberMemory(const MemberMemory& told) {
-  memory_.erase(told.node);
-  if (told.bytes > 0) memory_[told.node] = told.bytes;
-  least_memory_ = UINT64_MAX;
-  for (const auto& [node, bytes] : memory_) {
-    least_memory_ = std::min(least_memory_, bytes);
-  }
-}
-
-// All members have the same state, so the leader stops its growth before the
-// smallest voter is full; nobody looks at memory when an entry is applied:
-//   the kernel kills n2 for want of memory; n2 starts, reads the same state,
-//   and the next entry kills it again; then n3
-// There must be room for a second copy, which a member has beside its own while
-// it loads that of another one.
-bool Node::ShortOfMemory() const {
-  return VoterHasLessThan(2 * state_.memory());
-}
-
 uint64_t Node::UnusedMemory() const {
   return config_.memory / 2 - std::min(config_.memory / 2, state_.memory());
-}
-
-bool Node::RecordsAreFull() const {
-  return ExceedsShare(state_.memory(), kRecordsPercentMax);
-}
-
-// Saves that are not applied yet count, or a burst would use up the reserve.
-bool Node::ExceedsShare(uint64_t bytes, uint64_t percent) const {
-  return VoterHasLessThan(2 * (bytes + load_.record_growth()) * 100 / percent);
-}
-
-uint64_t Node::RecordGrowthOf(const Command& command) const {
-  if (memory_.empty() && !ChangesMessages(command.operation)) return 0;
-  std::optional<SaveRecord> buffer;
-  const SaveRecord* const save = SaveIn(command, &buffer);
-  return std::max<int64_t>(
-      0,
-      (save == nullptr ? 0 : state_.RecordGrowth(*save)) +
-          (ChangesMessages(command.operation) ? MessageGrowthOf(command) : 0));
-}
-
-bool Node::VoterHasLessThan(uint64_t needed) const {
-  if (needed <= least_memory_) return false;
-  return std::ranges::any_of(
-      raft_.members().members, [&](const raft::Member& member) {
-        const auto found = memory_.find(member.node);
-        const bool votes = member.before == raft::Standing::kVoter ||
-                           member.after == raft::Standing::kVoter;
-        return votes && found != memory_.end() && needed > found->second;
-      });
 }
 
 // The history occupies memory that is reserved for the second copy. A node that
 // receives a snapshot needs that memory, and the snapshot would end its history
 // anyway. The received state can have half of the limit.
 void Node::FreeMemoryForSnapshot() {
-  const auto limit = memory_.find(config_.raft.self);
-  if (limit == memory_.end() || history_.bytes() == 0) return;
-  if (state_.memory() + history_.bytes() > limit->second / 2) FollowState();
+  const uint64_t limit = memory_.LimitOf(config_.raft.self);
+  if (limit == 0 || history_.bytes() == 0) return;
+  if (state_.memory() + history_.bytes() > limit / 2) FollowState();
 }
 
 void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {

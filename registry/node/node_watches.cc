@@ -105,7 +105,7 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
   const Changes& asked = watcher.asked;
   const WorkCause cause{watcher.connection, SessionId(), Changes::kName};
   budget_.Spend(Job::kWatches, WorkOf(3, 0), cause);
-  // Each time anew: a right may have ended since the question.
+  // A permission may have ended since the request arrived.
   if (const Failure refusal =
           access_.Refusal(permissions(), watcher.connection, asked);
       refusal.error != Error::kOk) {

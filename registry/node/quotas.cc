@@ -201,7 +201,7 @@ Failure Quotas::TooManyRequests() const {
 }
 
 // A repeated request for a session that is open is not refused:
-//   the last session that is allowed opens; the answer is lost
+//   the last session that is allowed opens; the response is lost
 //   its client would be refused for the session that it has itself
 Failure Quotas::Refusal(const StateMachine& state, const Command& command,
                         const Context& context) {

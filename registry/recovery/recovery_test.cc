@@ -87,7 +87,7 @@ class RecoveryTest : public testing::Test {
     const auto records =
         world.Ask<ReadReply>(client, ReadRequest{ListRecords{"r"}});
     EXPECT_EQ(records.registrations.at(0).value, Value("state"));
-    EXPECT_EQ(world.replica(i).node().state().receipt_bytes(), 0U);
+    EXPECT_EQ(world.replica(i).node().state().records().receipt_bytes(), 0U);
     EXPECT_EQ(world.Ask<KeepAliveReply>(client, KeepAliveRequest{leased}).error,
               Error::kSessionExpired);
     const SessionId next = Open(client, "next run", raft::Millis(10'000));

@@ -84,7 +84,7 @@ struct ReplicaOptions {
   // so an election would follow anyway.
   raft::Duration frame_timeout = raft::Millis(5000);
   // The memory for the state and a second copy of it, in bytes, which is
-  // reported to the other members. 0 means no limit. See Node::ShortOfMemory.
+  // reported to the other members. 0 means no limit. See MemoryLimits.
   uint64_t memory = 0;
   std::string release;  // of the program, for its trace
 };

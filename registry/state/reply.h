@@ -1,4 +1,4 @@
-// Reply: the answer to a command that was applied at `index`.
+// Reply builds the reply to a command that was applied at `index`.
 #ifndef RAREGISTRY_REGISTRY_STATE_REPLY_H_
 #define RAREGISTRY_REGISTRY_STATE_REPLY_H_
 

@@ -1,11 +1,9 @@
-// The tables that SaveRecord writes: records and receipts. A record is called
-// StoredRecord here, because the class Record stores a registration.
+// The entries of RecordStore and Mailboxes. A record is called StoredRecord
+// here, because the class Record stores a registration.
 #ifndef RAREGISTRY_REGISTRY_STATE_SAVED_STATE_H_
 #define RAREGISTRY_REGISTRY_STATE_SAVED_STATE_H_
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <string>
 #include <tuple>
 
@@ -46,23 +44,6 @@ struct Interruption {
   bool IsRecent(ClusterTime now) const {
     return now < time + kCautionTime && time < now + kCautionTime;
   }
-};
-
-struct SavedState {
-  // What the end of a session subtracts at once.
-  struct ReceiptTotals {
-    uint64_t count = 0;
-    StateDigest digest;
-  };
-
-  // A B-tree would keep moving these large entries.
-  std::map<RecordKey, StoredRecord, std::less<>> records;
-  // Includes the receipts of ended sessions until they are freed.
-  std::map<ReceiptKey, Receipt, std::less<>> receipts;
-  std::map<SessionId, ReceiptTotals> totals;  // of open sessions with receipts
-  uint64_t receipt_count = 0;                 // of open sessions
-  uint64_t record_bytes = 0;
-  uint64_t receipt_bytes = 0;
 };
 
 }  // namespace raregistry::registry

@@ -17,6 +17,10 @@
 
 namespace raregistry::registry {
 
+namespace wire {
+class SnapshotRecord;
+}  // namespace wire
+
 // A cursor over the tables of a StateMachine, in the order of Table and of
 // their keys. The snapshot is the set of entries that were there at `index`:
 // the cursor takes those that it comes to, skips what was made or changed
@@ -66,6 +70,14 @@ struct SnapshotCut {
                           std::tuple<std::string_view, Revision>(key, revision);
   }
   size_t waiting() const { return pending_bytes; }
+
+  void Write(const wire::SnapshotRecord& record);
+  // Each writes the entry if it belongs to the snapshot and lies ahead of the
+  // cursor.
+  void CopyRecord(const RecordKey& place, const StoredRecord& stored);
+  void CopyReceipt(const ReceiptKey& place, const Receipt& receipt);
+  void CopyMessage(Revision type, std::string_view place,
+                   const ActorMessage& message);
 };
 
 }  // namespace raregistry::registry

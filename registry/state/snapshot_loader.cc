@@ -326,9 +326,10 @@ absl::Status SnapshotLoader::On(wire::SnapshotStoredRecord* in) {
       (in->patched() && state_.version_ < kMessagesSince)) {
     return Wrong("an invalid stored record");
   }
-  if (state_.PutRecord(
+  if (state_.records_.PutRecord(
           {registry, std::move(*in->mutable_key())},
-          {std::move(*in->mutable_value()), modified, in->patched()})) {
+          {std::move(*in->mutable_value()), modified, in->patched()},
+          state_.Update())) {
     return Wrong("a duplicate stored record");
   }
   return absl::OkStatus();
@@ -343,10 +344,11 @@ absl::Status SnapshotLoader::On(wire::SnapshotReceipt* in) {
       modified.value() <= call.session() || modified > state_.applied_) {
     return Wrong("an invalid receipt");
   }
-  if (state_.PutReceipt(
+  if (state_.records_.PutReceipt(
           {SessionId(call.session()), in->registry(), call.slot()},
           {Sequence(call.sequence()), call.failed(),
-           std::move(*call.mutable_response()), modified})) {
+           std::move(*call.mutable_response()), modified},
+          state_.Update())) {
     return Wrong("a duplicate receipt");
   }
   return absl::OkStatus();
@@ -363,26 +365,24 @@ absl::Status SnapshotLoader::On(wire::SnapshotMessage* in) {
       (message.taken() && message.parked())) {
     return Wrong("an invalid message");
   }
-  if (state_.messages_.Find(type, key, message.id) != nullptr ||
-      (message.kind == ActorMessage::Kind::kTimer &&
-       state_.messages_.FindTimer(type, key, message.source) != nullptr)) {
+  if (!state_.mailboxes_.Load(type, key, std::move(message), state_.Update())) {
     return Wrong("a duplicate message");
   }
-  state_.digest_ += DigestOf(type, key, message);
-  state_.messages_.Add(type, key, std::move(message));
   return absl::OkStatus();
 }
 
 absl::Status SnapshotLoader::On(const wire::SnapshotInterruption& in) {
   if (state_.version_ < kMessagesSince) return Wrong("an invalid interruption");
-  state_.SetInterruption(Revision(in.registry()),
-                         Interruption{SessionId(in.session()),
-                                      ToClusterTime(in.time()), in.cautious()});
+  state_.mailboxes_.SetInterruption(
+      Revision(in.registry()),
+      Interruption{SessionId(in.session()), ToClusterTime(in.time()),
+                   in.cautious()},
+      state_.Update());
   return absl::OkStatus();
 }
 
 absl::Status SnapshotLoader::CheckSavedState() const {
-  const auto& records = state_.saved_.records;
+  const auto& records = state_.records_.records();
   for (auto it = records.begin(); it != records.end();) {
     const auto found = state_.registries_.find(std::get<Revision>(it->first));
     if (found == state_.registries_.end() ||
@@ -391,15 +391,15 @@ absl::Status SnapshotLoader::CheckSavedState() const {
     }
     it = records.lower_bound(RecordKey(found->first + 1, ""));
   }
-  for (Revision type = state_.messages_.TypeAfter(Revision());
-       type != Revision(); type = state_.messages_.TypeAfter(type)) {
+  for (Revision type = state_.messages().TypeAfter(Revision());
+       type != Revision(); type = state_.messages().TypeAfter(type)) {
     const auto found = state_.registries_.find(type);
     if (found == state_.registries_.end() ||
         found->second.kind() != RegistryKind::kUnique) {
       return Wrong("a message without a unique registry");
     }
   }
-  for (const auto& [id, totals] : state_.saved_.totals) {
+  for (const auto& [id, totals] : state_.records_.totals()) {
     const auto found = state_.sessions_.find(id);
     if (found == state_.sessions_.end() ||
         found->second.ttl() == raft::Duration(0)) {

@@ -522,8 +522,9 @@ void StateMachine::RaiseLowWater(SessionId id, Session* session,
 
 StateDigest StateMachine::RecomputeDigest() const {
   StateDigest sum = DigestOfTheRest();
-  sum += RecomputeSavedDigest();
-  sum += RecomputeMessageDigest();
+  sum +=
+      records_.RecomputeDigest([this](SessionId id) { return HasSession(id); });
+  sum += mailboxes_.RecomputeDigest();
   for (const auto& [created, registry] : registries_) {
     registry.ForEachFrom("", Revision(0), [&](const Record& record) {
       if (!Ended(record)) sum += DigestOf(record);

@@ -25,19 +25,15 @@
 #include "registry/scheduling/turn_budget.h"
 #include "registry/state/accounts.h"
 #include "registry/state/change_log.h"
-#include "registry/state/message_store.h"
+#include "registry/state/mailboxes.h"
+#include "registry/state/record_store.h"
 #include "registry/state/registry.h"
-#include "registry/state/saved_state.h"
 #include "registry/state/session.h"
 #include "registry/state/snapshot_cut.h"
 #include "registry/state/state_digest.h"
 #include "registry/state/state_tables.h"
 
 namespace raregistry::registry {
-
-namespace wire {
-class SnapshotRecord;
-}  // namespace wire
 
 // A session that an entry opened, ended or marked.
 struct SessionChange {
@@ -59,10 +55,6 @@ enum class NotExecuted : uint8_t {
   kRepeated,  // answered by the reply kept
   kCompacted,
 };
-
-// A message with only the kind and source, which select its queue.
-ActorMessage EnvelopeOf(const SendToActor& send, SessionId session);
-ActorMessage EnvelopeOf(const OutgoingMessage& out, const SaveRecord& save);
 
 class StateMachine : private StateTables {
  public:
@@ -119,39 +111,24 @@ class StateMachine : private StateTables {
 
   // ---- records and receipts (state_machine_records.cc)
 
-  // These return nullptr if there is none. The next entry invalidates the
-  // result.
+  const RecordStore& records() const { return records_; }
+  // Returns nullptr if there is none. The next entry invalidates the result.
   const StoredRecord* FindRecord(std::string_view registry,
-                                 std::string_view key) const;
-  const Receipt* FindReceipt(SessionId session, std::string_view registry,
-                             uint32_t slot) const;
-  uint64_t ReceiptCountOf(SessionId session) const;
-  uint64_t record_count() const { return saved_.records.size(); }
-  uint64_t receipt_count() const { return saved_.receipt_count; }
-  // Their shares of memory().
-  uint64_t record_bytes() const { return saved_.record_bytes; }
-  uint64_t receipt_bytes() const { return saved_.receipt_bytes; }
-  // How much `save` would add to each share if it succeeded now. May be
-  // negative.
-  int64_t RecordGrowth(const SaveRecord& save) const;
-  int64_t ReceiptGrowth(const SaveRecord& save) const;
+                                 std::string_view key) const {
+    return records_.FindRecord(TypeOf(registry), key);
+  }
 
   // ---- messages and timers (state_machine_messages.cc)
 
-  const MessageStore& messages() const { return messages_; }
+  const Mailboxes& mailboxes() const { return mailboxes_; }
+  const MessageStore& messages() const { return mailboxes_.store(); }
   // Of the types that have messages.
   std::map<std::string, MessageTotals> MessageTotalsByType(
       ClusterTime now) const;
-  // How many bytes of messages `save` would add. May be negative.
-  int64_t MessageGrowth(const SaveRecord& save) const;
-  Revision OriginOf(const OutgoingMessage& out, Revision type,
-                    const SaveRecord& save) const;
   // Returns nullptr if the name is free. The type must exist.
   const Record* HolderOf(Revision type, std::string_view key) const;
   // Whether a TakeMessages may take the name from this holder.
   bool MayReplace(const Record& holder) const;
-  // Returns nullptr unless only one host at a time may take the type.
-  const Interruption* CautionOf(Revision type, ClusterTime now) const;
 
   // ---- who may do what (state_machine_accounts.cc)
 
@@ -197,6 +174,10 @@ class StateMachine : private StateTables {
 
   // The revision that created a registry; nullopt: there is none.
   std::optional<Revision> CreatedOf(std::string_view registry) const;
+  // The same, but 0 if there is none.
+  Revision TypeOf(std::string_view registry) const {
+    return CreatedOf(registry).value_or(Revision());
+  }
   bool HasSession(SessionId session) const;
   bool HasNonce(std::string_view nonce) const;
   // Whether the answer to that command is kept: it was applied.
@@ -271,8 +252,9 @@ class StateMachine : private StateTables {
   uint64_t memory() const {
     return registration_bytes_ + kRecordIndexBytes * registrations_ +
            kPlaceBytes * queued_ + kSessionBytes * sessions_.size() +
-           identity_bytes_ + record_bytes() + receipt_bytes() +
-           messages_.bytes() + (bounds_costs() ? text_bytes_ : 0);
+           identity_bytes_ + records_.record_bytes() +
+           records_.receipt_bytes() + messages().bytes() +
+           (bounds_costs() ? text_bytes_ : 0);
   }
 
  private:
@@ -300,6 +282,9 @@ class StateMachine : private StateTables {
   bool bounds_costs() const { return process_names_max_ != UINT64_MAX; }
   // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
+  StateUpdate Update() {
+    return {applied_, stamp_, digest_, work_, cut_ ? &*cut_ : nullptr};
+  }
   void Advance(raft::Index index);
   void Rise(raft::Version version);
   CommandReply ApplyOnce(raft::Index index, Command&& command);
@@ -424,44 +409,17 @@ class StateMachine : private StateTables {
   }
 
   // state_machine_records.cc
-  std::vector<CallConflict> ConflictsOf(const SaveRecord& save) const;
   std::optional<CommandReply> ApplyExtension(const Context& at, Revision type,
                                              SaveRecord* save);
-  bool HasRecords(const Registry& registry) const;
-  // These keep the digest, the totals and a running snapshot up to date. They
-  // return whether the key had an entry.
-  bool PutRecord(RecordKey key, StoredRecord record);
-  bool DeleteRecord(const RecordKey& key);
-  bool PutReceipt(ReceiptKey key, Receipt receipt);
-  bool PatchInPlace(const RecordKey& key, StoredRecord* record,
-                    std::string_view patch, Revision modified);
-  // Removes a session's receipts from the state. FreeReceipt later frees them
-  // one at a time, and returns the work done in the units of FreeEnded: 0 when
-  // none is left.
-  void RetireReceipts(SessionId id);
-  uint64_t FreeReceipt(SessionId id);
-  StateDigest RecomputeSavedDigest() const;
 
-  // state_machine_messages.cc. The first four keep the digest and a running
-  // snapshot up to date.
-  void PutMessage(Revision type, std::string_view key, ActorMessage message);
-  ActorMessage RemoveMessage(Revision type, std::string_view key,
-                             ActorMessageId id);
-  template <typename F>
-  void ChangeMessage(Revision type, std::string_view key, ActorMessageId id,
-                     F change);
-  void SetInterruption(Revision type, std::optional<Interruption> last);
+  // state_machine_messages.cc
   // Returns nullptr if the type was never hosted.
   const Registry* FindHosts(std::string_view type) const;
   // The refusal of a save for its messages, if there is one.
   std::optional<CommandReply> CheckMessages(const Context& at, Revision type,
                                             const SaveRecord& save) const;
-  void SaveMessages(Revision type, SaveRecord* save);
-  void SettleDelivery(Revision type, const SaveRecord& save);
-  void CloseInterrupted(Revision type, const std::string& key);
   bool TakeActor(const Context& at, Registry* registry,
                  const TakeMessages::Actor& actor);
-  StateDigest RecomputeMessageDigest() const;
 
   // state_machine_registries.cc
   void ForgetDropped();
@@ -500,10 +458,6 @@ class StateMachine : private StateTables {
                 const Registration& place);
   void CutMetadata(const Registry& registry, std::string_view key,
                    const Registration& entry);
-  void CutRecord(const RecordKey& key, const StoredRecord& stored);
-  void CutReceipt(const ReceiptKey& key, const Receipt& receipt);
-  void CutMessage(Revision type, std::string_view key,
-                  const ActorMessage& message);
   void WriteAccounts();
   void EmitSession(SessionId id, const Session& session);
   void WriteQueue(const Registry& registry, std::string_view key,
@@ -546,9 +500,8 @@ class StateMachine : private StateTables {
   Revision registries_changed_;
   Accounts accounts_;
   Revision accounts_changed_;
-  SavedState saved_;
-  MessageStore messages_;
-  std::map<Revision, Interruption> interruptions_;  // by type
+  RecordStore records_;
+  Mailboxes mailboxes_;
   ClusterTime stamp_;               // of the command that is being applied
   std::optional<SnapshotCut> cut_;  // not part of the state
 

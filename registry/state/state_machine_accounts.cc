@@ -1,7 +1,5 @@
-// Who may do what: judged where a command stands in the log, and at the
-// revision of an answer.
-//   an account may write; its right is taken away at 100
-//   what it asked for before stands at 101 in the log: nothing is done
+// Checks permissions: for a command at its position in the log, and for a read
+// at the revision of its response.
 #include <optional>
 #include <string>
 #include <utility>
@@ -119,8 +117,8 @@ bool StateMachine::MayManage(Revision by) const {
   return who.has_value() && *who != AccountId() && accounts_.at(*who).MayAll();
 }
 
-// Not of `anonymous`: strangers own nothing together. What has ended belongs to
-// whoever asks.
+// `anonymous` owns no session, because its clients are unrelated. A session
+// that has ended counts as owned by every caller.
 bool StateMachine::Owns(Revision by, SessionId session) const {
   const std::optional<AccountId> who = accounts_.OwnerOf(by);
   const auto found = sessions_.find(session);

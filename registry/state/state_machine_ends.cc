@@ -10,9 +10,9 @@
 
 namespace raregistry::registry {
 
-// Costs what the session has in registries and nothing for what it holds: it
-// knows the sums. Its registrations stay where they are, as those of an ended
-// session, and whoever meets one passes it by.
+// The cost grows with the session's registries, not with its registrations,
+// because the session keeps sums. The registrations stay until they are freed,
+// and every read skips them.
 uint64_t StateMachine::RemoveSession(SessionId id, Reason reason,
                                      bool by_holder) {
   const auto found = sessions_.find(id);
@@ -42,7 +42,7 @@ uint64_t StateMachine::RemoveSession(SessionId id, Reason reason,
                            identity != nullptr ? *identity : kNoIdentity});
   }
   RemoveIdentity(id, session);
-  RetireReceipts(id);
+  records_.RetireReceipts(id, Update());
   digest_ -= LowWaterDigest(id, session.low_water());
   digest_ -= DigestOf(id, session);
   session_changes_.push_back({.session = id, .ttl = session.ttl()});
@@ -112,7 +112,9 @@ uint64_t StateMachine::FreeStep(size_t position) {
     Free(record, /*early=*/false);
     return 1;
   }
-  if (const uint64_t steps = end.process ? 0 : FreeReceipt(end.session)) {
+  if (const uint64_t steps =
+          end.process ? 0
+                      : records_.FreeReceipt(end.session, end.at, Update())) {
     return steps;
   }
   const uint64_t steps = 1 + session.reply_count();  // kReplyWindow at most

@@ -58,7 +58,7 @@ void StateMachine::Identify(Revision by, const ReadOperation& operation,
                             ReadReply* reply) const {
   if (!has_identities()) return;
   for (const SessionInfo& info : reply->sessions) {
-    // A stranger may read the lease of a session of `anonymous`, and no more.
+    // Another client may read only the lease of a session of `anonymous`.
     const ProgramIdentity* const identity = FindIdentity(info.session);
     if (identity != nullptr &&
         (Owns(by, info.session) ||

@@ -223,11 +223,12 @@ ReadReply StateMachine::Answer(const ListRecords& operation) const {
   const KeyRange& range = operation.range;
   auto it =
       operation.after && *operation.after >= range.from
-          ? saved_.records.upper_bound(std::tie(*registry, *operation.after))
-          : saved_.records.lower_bound(std::tie(*registry, range.from));
+          ? records_.records().upper_bound(
+                std::tie(*registry, *operation.after))
+          : records_.records().lower_bound(std::tie(*registry, range.from));
   ReadReply reply;
   size_t bytes = 0;
-  for (; it != saved_.records.end(); ++it) {
+  for (; it != records_.records().end(); ++it) {
     const auto& [created, key] = it->first;
     if (created != *registry || !range.Has(key)) break;
     std::string_view value;

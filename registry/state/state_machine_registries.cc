@@ -83,7 +83,7 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   if (registry->registrations() > 0) {
     return Reply(at.index, Error::kConflict, "registrations");
   }
-  if (HasRecords(*registry)) {
+  if (records_.HasRecords(registry->created())) {
     return Reply(at.index, Error::kConflict, "records");
   }
   // Without TYPE.hosts, nothing could send to the type.
@@ -91,11 +91,11 @@ CommandReply StateMachine::Decide(const Context& at, DropRegistry&& operation) {
   if (type.ends_with(kActorHostsSuffix)) {
     type.remove_suffix(kActorHostsSuffix.size());
   }
-  if (messages_.Has(registry->created()) ||
-      messages_.Has(CreatedOf(type).value_or(Revision()))) {
+  if (messages().Has(registry->created()) ||
+      messages().Has(CreatedOf(type).value_or(Revision()))) {
     return Reply(at.index, Error::kConflict, "messages");
   }
-  SetInterruption(registry->created(), std::nullopt);
+  mailboxes_.SetInterruption(registry->created(), std::nullopt, Update());
   digest_ -= DigestOf(*registry);
   for (const auto& [key, entry] : registry->metadata()) {
     digest_ -= MetadataDigest(*registry, key, entry);

@@ -3,34 +3,16 @@
 #include <utility>
 
 #include "raft/base/check.h"
-#include "raft/base/little_endian.h"
 #include "raregistry/registry/wire/registry.pb.h"
 #include "registry/state/snapshot_loader.h"
 #include "registry/state/state_machine.h"
 #include "registry/wire/wire_accounts.h"
-#include "registry/wire/wire_messages.h"
 #include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
 namespace {
 
 using Table = SnapshotCut::Table;
-
-void Write(const wire::SnapshotRecord& record, SnapshotCut* cut) {
-  constexpr size_t kChunkBytes = 32 << 10;
-  if (cut->pending.empty() || cut->pending.back().size() >= kChunkBytes) {
-    cut->pending.emplace_back();
-  }
-  std::string& out = cut->pending.back();
-  const size_t at = out.size();
-  out.append(kSnapshotLengthBytes, '\0');
-  CHECK(record.AppendToString(&out));
-  const size_t length = out.size() - at - kSnapshotLengthBytes;
-  CHECK_LE(length, kSnapshotRecordBytesMax);
-  raft::little_endian::PutAt(at, static_cast<uint32_t>(length), &out);
-  cut->pending_bytes += out.size() - at;
-  ++cut->records;
-}
 
 // `record` is scratch: a fresh one for each would be a fifth of the work.
 void WriteRegistration(Revision registry, std::string_view key,
@@ -50,7 +32,7 @@ void WriteRegistration(Revision registry, std::string_view key,
   }
   to->set_revision(registration.revision.value());
   to->set_modified(registration.modified.value());
-  Write(*record, cut);
+  cut->Write(*record);
 }
 
 }  // namespace
@@ -66,15 +48,15 @@ void StateMachine::BeginSnapshot() {
   head->set_index(applied_.value());
   head->set_digest_high(digest_.high);
   head->set_digest_low(digest_.low);
-  Write(record, &*cut_);
+  cut_->Write(record);
   WriteAccounts();
-  for (const auto& [type, last] : interruptions_) {
+  for (const auto& [type, last] : mailboxes_.interruptions()) {
     wire::SnapshotInterruption* const out = record.mutable_interruption();
     out->set_registry(type.value());
     out->set_session(last.session.value());
     out->set_time(last.time.micros());
     out->set_cautious(last.cautious);
-    Write(record, &*cut_);
+    cut_->Write(record);
   }
 }
 
@@ -93,12 +75,12 @@ void StateMachine::WriteAccounts() {
       out->add_secrets_since(secret.since.value());
       out->add_secrets_sha256(secret.sha256);
     }
-    Write(record, &*cut_);
+    cut_->Write(record);
     return true;
   });
   for (const std::string& sha256 : accounts_.taken()) {
     record.set_taken_secret(sha256);
-    Write(record, &*cut_);
+    cut_->Write(record);
   }
 }
 
@@ -143,7 +125,7 @@ void StateMachine::WalkOn(size_t bytes_wanted) {
     registry->set_created(next->first.value());
     registry->set_name(next->second.name());
     registry->set_kind(static_cast<uint32_t>(next->second.kind()));
-    Write(record, &cut);
+    cut.Write(record);
     return;
   }
   if (cut.table == Table::kSessions) {
@@ -207,9 +189,9 @@ void StateMachine::WalkRegistrations(size_t bytes_wanted) {
 
 void StateMachine::WalkRecords(size_t bytes_wanted) {
   SnapshotCut& cut = *cut_;
-  for (auto it = saved_.records.upper_bound(cut.last_record);
-       it != saved_.records.end(); ++it) {
-    CutRecord(it->first, it->second);
+  for (auto it = records_.records().upper_bound(cut.last_record);
+       it != records_.records().end(); ++it) {
+    cut.CopyRecord(it->first, it->second);
     if (cut.waiting() >= bytes_wanted) {
       cut.last_record = it->first;
       return;
@@ -221,24 +203,27 @@ void StateMachine::WalkRecords(size_t bytes_wanted) {
 void StateMachine::WalkMessages(size_t bytes_wanted) {
   SnapshotCut& cut = *cut_;
   const auto write = [&](const std::string& key, const ActorMessage& message) {
-    CutMessage(cut.last_type, key, message);
+    cut.CopyMessage(cut.last_type, key, message);
     cut.last_message = {key, message.id};
     return cut.waiting() < bytes_wanted;
   };
-  if (!messages_.ForEachAfter(cut.last_type, MessagePlace(cut.last_message),
-                              write)) {
+  if (!messages().ForEachAfter(cut.last_type, MessagePlace(cut.last_message),
+                               write)) {
     return;
   }
-  cut.last_type = messages_.TypeAfter(cut.last_type);
+  cut.last_type = messages().TypeAfter(cut.last_type);
   cut.last_message = {};
   if (cut.last_type == Revision()) cut.table = Table::kReceipts;
 }
 
 void StateMachine::WalkReceipts(size_t bytes_wanted) {
   SnapshotCut& cut = *cut_;
-  for (auto it = saved_.receipts.upper_bound(cut.last_receipt);
-       it != saved_.receipts.end(); ++it) {
-    CutReceipt(it->first, it->second);
+  for (auto it = records_.receipts().upper_bound(cut.last_receipt);
+       it != records_.receipts().end(); ++it) {
+    const auto ended = ended_.find(std::get<SessionId>(it->first));
+    if (ended == ended_.end() || ended->second.at > cut.index) {
+      cut.CopyReceipt(it->first, it->second);
+    }
     if (cut.waiting() >= bytes_wanted) {
       cut.last_receipt = it->first;
       return;
@@ -247,7 +232,7 @@ void StateMachine::WalkReceipts(size_t bytes_wanted) {
   cut.table = Table::kOver;
   wire::SnapshotRecord record;
   record.mutable_end()->set_records(cut.records);
-  Write(record, &cut);
+  cut.Write(record);
 }
 
 // With the holder of the name. The cursor may meet the next holder of the same
@@ -298,61 +283,6 @@ void StateMachine::CutRegistration(const Record& held) {
   WriteRegistration(held.registry(), held.key(), held.view(), &record, &cut);
 }
 
-void StateMachine::CutRecord(const RecordKey& key, const StoredRecord& stored) {
-  SnapshotCut& cut = *cut_;
-  if (stored.modified > cut.index || cut.table > Table::kRecords ||
-      key <= cut.last_record) {
-    return;
-  }
-  wire::SnapshotRecord record;
-  wire::SnapshotStoredRecord* const out = record.mutable_stored_record();
-  out->set_registry(std::get<Revision>(key).value());
-  out->set_key(std::get<std::string>(key));
-  out->set_value(stored.value);
-  out->set_modified(stored.modified.value());
-  out->set_patched(stored.patched);
-  Write(record, &cut);
-}
-
-void StateMachine::CutMessage(Revision type, std::string_view key,
-                              const ActorMessage& message) {
-  SnapshotCut& cut = *cut_;
-  if (message.modified > cut.index || cut.table > Table::kMessages ||
-      std::tuple(type, key, message.id) <=
-          std::tuple(cut.last_type, std::string_view(cut.last_message.key),
-                     cut.last_message.id)) {
-    return;
-  }
-  wire::SnapshotRecord record;
-  wire::SnapshotMessage* const out = record.mutable_message();
-  out->set_registry(type.value());
-  out->set_key(key.data(), key.size());
-  ToWire(message, out->mutable_message());
-  Write(record, &cut);
-}
-
-void StateMachine::CutReceipt(const ReceiptKey& key, const Receipt& receipt) {
-  SnapshotCut& cut = *cut_;
-  if (receipt.modified > cut.index || cut.table > Table::kReceipts ||
-      key <= cut.last_receipt) {
-    return;
-  }
-  const auto& [session, registry, slot] = key;
-  const auto ended = ended_.find(session);
-  if (ended != ended_.end() && ended->second.at <= cut.index) return;
-  wire::SnapshotRecord record;
-  wire::SnapshotReceipt* const out = record.mutable_receipt();
-  out->set_registry(registry);
-  out->set_modified(receipt.modified.value());
-  wire::SavedCall* const call = out->mutable_call();
-  call->set_session(session.value());
-  call->set_slot(slot);
-  call->set_sequence(receipt.sequence.value());
-  call->set_failed(receipt.failed);
-  call->set_response(receipt.response);
-  Write(record, &cut);
-}
-
 void StateMachine::CutSession(SessionId id, const Session& session) {
   SnapshotCut& cut = *cut_;
   if (cut.table > Table::kSessions || id.value() > cut.index.value() ||
@@ -378,7 +308,7 @@ void StateMachine::EmitSession(SessionId id, const Session& session) {
   for (const uint64_t process : session.released().above) {
     out->add_released(process);
   }
-  Write(record, &*cut_);
+  cut_->Write(record);
   session.ForEachReply(
       [&](Sequence sequence, const CommandReply& reply, const StateDigest&) {
         wire::SnapshotReplyKept* kept = record.mutable_reply();
@@ -386,7 +316,7 @@ void StateMachine::EmitSession(SessionId id, const Session& session) {
         kept->set_session(id.value());
         kept->set_sequence(sequence.value());
         ToWire(reply, kept->mutable_reply());
-        Write(record, &*cut_);
+        cut_->Write(record);
       });
 }
 

@@ -167,7 +167,7 @@ class MessageHistory {
                              holder.revision + (Below(16) == 0 ? 1 : 0)});
     }
     const Revision id = machine_.CreatedOf(type).value_or(Revision());
-    seen_["caution"] += machine_.CautionOf(id, now_) != nullptr;
+    seen_["caution"] += machine_.mailboxes().CautionOf(id, now_) != nullptr;
     const CommandReply reply = Run(session, take);
     if (reply.error != Error::kOk || !reply.conflicts.empty()) return;
     ++seen_["taken"];
@@ -228,9 +228,10 @@ class MessageHistory {
     }
     if (Below(2) == 0) ChangeValueOf(&save);
     const uint64_t records =
-        machine_.record_bytes() + machine_.RecordGrowth(save);
+        machine_.records().record_bytes() +
+        machine_.records().RecordGrowth(machine_.TypeOf(save.registry), save);
     if (Run(session, save).error != Error::kOk) return;
-    EXPECT_EQ(machine_.record_bytes(), records);
+    EXPECT_EQ(machine_.records().record_bytes(), records);
     seen_["done"] += changes.done.size();
     seen_["failed"] += changes.failed.size();
     seen_["patched"] += save.base != Revision();

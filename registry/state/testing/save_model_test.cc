@@ -133,9 +133,10 @@ class SaveHistory {
       if (Below(4) == 0) save.calls.back().session = caller_;
     }
     const uint64_t records =
-        machine_.record_bytes() + machine_.RecordGrowth(save);
-    const uint64_t receipts =
-        machine_.receipt_bytes() + machine_.ReceiptGrowth(save);
+        machine_.records().record_bytes() +
+        machine_.records().RecordGrowth(machine_.TypeOf(save.registry), save);
+    const uint64_t receipts = machine_.records().receipt_bytes() +
+                              machine_.records().ReceiptGrowth(save);
     const CommandReply reply =
         Below(8) == 0
             ? Run(session,
@@ -150,8 +151,8 @@ class SaveHistory {
           !conflict.response.empty();
     }
     if (reply.error != Error::kOk) return;
-    EXPECT_EQ(machine_.record_bytes(), records);
-    EXPECT_EQ(machine_.receipt_bytes(), receipts);
+    EXPECT_EQ(machine_.records().record_bytes(), records);
+    EXPECT_EQ(machine_.records().receipt_bytes(), receipts);
   }
 
   void ContinueSnapshot() {
@@ -171,9 +172,12 @@ class SaveHistory {
     absl::StatusOr<StateMachine> loaded = loader.Finish();
     ASSERT_TRUE(loaded.ok()) << loaded.status();
     EXPECT_EQ(loaded->RecomputeDigest(), at_cut_.digest());
-    EXPECT_EQ(loaded->record_bytes(), at_cut_.record_bytes());
-    EXPECT_EQ(loaded->receipt_bytes(), at_cut_.receipt_bytes());
-    EXPECT_EQ(loaded->receipt_count(), at_cut_.receipt_count());
+    EXPECT_EQ(loaded->records().record_bytes(),
+              at_cut_.records().record_bytes());
+    EXPECT_EQ(loaded->records().receipt_bytes(),
+              at_cut_.records().receipt_bytes());
+    EXPECT_EQ(loaded->records().receipt_count(),
+              at_cut_.records().receipt_count());
     EXPECT_EQ(loaded->Read(ListRecords{"usual"}),
               model_.Read(ListRecords{"usual"}, at_cut_.applied()));
     if (restarts) machine_ = *std::move(loaded);

@@ -132,9 +132,9 @@ TEST_F(SaveTest, AConflictListsEveryOffendingCallAndChangesNothing) {
                                         {3, Kind::kNoSession},
                                         {4, Kind::kNoSession}}));
   EXPECT_EQ(Stored(), "one");
-  EXPECT_EQ(machine_.FindReceipt(b_, "u", 2), nullptr);
+  EXPECT_EQ(machine_.records().FindReceipt(b_, "u", 2), nullptr);
   EXPECT_EQ(Save("two", {Call(0, 7)}), Now(Error::kOk));
-  EXPECT_EQ(machine_.ReceiptCountOf(b_), 2U);
+  EXPECT_EQ(machine_.records().ReceiptCountOf(b_), 2U);
 }
 
 TEST_F(SaveTest, TheLargestConflictFitsASnapshot) {
@@ -256,19 +256,20 @@ TEST_F(SaveTest, MemoryCountsRecordsAndReceipts) {
   Save("v", {Call(0, 2)});
   EXPECT_LT(machine_.memory(), before + 1000);
   EXPECT_LT(machine_.FindRecord("u", "k")->value.capacity(), 1000U);
-  EXPECT_LT(machine_.FindReceipt(b_, "u", 0)->response.capacity(), 1000U);
+  EXPECT_LT(machine_.records().FindReceipt(b_, "u", 0)->response.capacity(),
+            1000U);
 }
 
 TEST_F(SaveTest, ReceiptsEndAtOnceAndAreFreedInSteps) {
   Save("v", Calls(0, 64));
-  const uint64_t bytes = machine_.receipt_bytes();
+  const uint64_t bytes = machine_.records().receipt_bytes();
   Do(b_, EndSession{});
-  EXPECT_EQ(machine_.receipt_count(), 0U);
-  EXPECT_EQ(machine_.FindReceipt(b_, "u", 0), nullptr);
+  EXPECT_EQ(machine_.records().receipt_count(), 0U);
+  EXPECT_EQ(machine_.records().FindReceipt(b_, "u", 0), nullptr);
   machine_.FreeEnded(32);
-  EXPECT_EQ(machine_.receipt_bytes(), bytes / 2);
+  EXPECT_EQ(machine_.records().receipt_bytes(), bytes / 2);
   machine_.FreeEnded(33);
-  EXPECT_EQ(machine_.receipt_bytes(), 0U);
+  EXPECT_EQ(machine_.records().receipt_bytes(), 0U);
   EXPECT_FALSE(machine_.freeing());
 }
 

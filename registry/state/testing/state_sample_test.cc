@@ -136,7 +136,8 @@ TEST_P(StateSampleTest, Reads) {
   EXPECT_EQ(loaded->Read(Lookup{"u", "held"}).hosts.size(), 1u);
   EXPECT_EQ(loaded->has_identities(), GetParam() >= 4);
   EXPECT_EQ(loaded->FindRecord("u", "free") != nullptr, GetParam() >= 4);
-  EXPECT_EQ(loaded->FindReceipt(a_, "u", 7) != nullptr, GetParam() >= 4);
+  EXPECT_EQ(loaded->records().FindReceipt(a_, "u", 7) != nullptr,
+            GetParam() >= 4);
   EXPECT_EQ(loaded->Read(ListMessages{"u"}).keys.size(),
             GetParam() >= 5 ? 5U : 0U);
 }

@@ -24,9 +24,9 @@ void RecordRules::OnApply(const registry::Command& command,
   });
   uint64_t expected = 0;
   for (const auto& [session, slots] : receipts_) expected += slots.size();
-  if (state.receipt_count() == expected) return;
+  if (state.records().receipt_count() == expected) return;
   Fail("receipts_bounded", command,
-       "leaves " + std::to_string(state.receipt_count()) +
+       "leaves " + std::to_string(state.records().receipt_count()) +
            " receipts instead of " + std::to_string(expected));
 }
 

@@ -1,0 +1,163 @@
+// Tests each part of ActorHosting without the others.
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/actors/activations.h"
+#include "registry/actors/batches.h"
+#include "registry/actors/call_queues.h"
+#include "registry/actors/deliveries.h"
+
+namespace raregistry::registry {
+namespace {
+
+class HostingPartTest : public testing::Test {
+ protected:
+  HostingPartTest() {
+    env_.sessions.ids = {SessionId(1), SessionId(2), SessionId(3)};
+    env_.sessions.valid_until.fill(raft::Time::Never());
+    env_.cluster_version = kMessagesSince;
+  }
+
+  // Returns the effects of this type, and discards all effects.
+  template <typename Effect>
+  std::vector<Effect> Take() {
+    std::vector<Effect> taken;
+    for (const ActorEffect& effect : std::exchange(env_.effects, {})) {
+      if (const auto* one = std::get_if<Effect>(&effect)) taken.push_back(*one);
+    }
+    return taken;
+  }
+
+  const HostActors settings_{.host = ActorHostId(1),
+                             .type = "rooms",
+                             .durable = true,
+                             .batches_max = 1,
+                             .methods = {"add"},
+                             .delivery_threads = 1};
+  HostedType type_{settings_};
+  Activation activation_{.id = ActivationId(5),
+                         .host = settings_.host,
+                         .key = "r",
+                         .durable = true,
+                         .phase = Activation::Phase::kActive};
+  const HostedActor actor_{&activation_, &type_};
+  ActorEnvironment env_;
+};
+
+TEST_F(HostingPartTest, APinnedActivationKeepsItsName) {
+  Activations activations;
+  activations.AddHost(settings_);
+  Activation* actor =
+      activations.Add({.host = settings_.host, .key = "r"}, &env_);
+  activations.Begin(actor, SessionId(3), Revision(7), &env_);
+  activations.Pin(actor, true);
+  Activations::Stop(actor, ActorStopReason::kIdle, &env_);
+  activations.Finish(actor, /*has_object=*/false);
+  Take<ClusterRequest>();
+  activations.SendReleases(&env_);
+  EXPECT_TRUE(env_.effects.empty());
+
+  activations.Pin(actor, false);
+  activations.SendReleases(&env_);
+  const ActivationId id(Take<ClusterRequest>().at(0).tag.id);
+  activations.OnReleased(id, CommandReply{}, env_);
+  EXPECT_EQ(activations.TakeErased(), std::vector{id});
+  EXPECT_TRUE(activations.keys(settings_.host).empty());
+}
+
+TEST_F(HostingPartTest, CallQueuesRefuseALateCallAndReturnTheRestOfItsRound) {
+  CallQueues calls;
+  for (const uint32_t id : {1, 2}) {
+    calls.Add(actor_, {ConnectionId(1), id},
+              {.method = "add",
+               .timeout = raft::Millis(id == 1 ? 1'000 : 60'000),
+               .session = SessionId(9),
+               .slot = id,
+               .sequence = Sequence(id)},
+              "", &env_);
+  }
+  EXPECT_EQ(calls.NextCheck(env_.now), ActivationId());
+  env_.now = calls.NextDeadline();
+  ASSERT_EQ(calls.NextCheck(env_.now), activation_.id);
+  calls.Check(actor_, {}, &env_);
+  const auto answers = Take<AnswerMessage>();
+  ASSERT_EQ(answers.size(), 2U);
+  EXPECT_EQ(answers[0].outcome, CallOutcome::kFull);
+  EXPECT_EQ(answers[1].outcome, CallOutcome::kNoProcess);
+  EXPECT_EQ(type_.load.Counts().at(1).refused, 1U);
+  EXPECT_EQ(type_.load.Counts().at(1).queued, 0U);
+  calls.Remove(activation_.id);
+  EXPECT_EQ(calls.entries(), 0U);
+}
+
+TEST_F(HostingPartTest, BatchesDeferAllButNestedCallsBeyondTheLimit) {
+  Batches batches;
+  batches.AddHost(settings_.host);
+  Activation other = activation_;
+  other.id = ActivationId(6);
+  EXPECT_TRUE(batches.BeginRun(actor_, &env_).first);
+  EXPECT_FALSE(batches.Defer({&other, &type_}, 1, /*nested=*/true));
+  EXPECT_TRUE(batches.Defer({&other, &type_}, 1, /*nested=*/false));
+  EXPECT_EQ(batches.NextDeferred(type_), ActivationId());
+  EXPECT_TRUE(batches.EndRun(actor_, {activation_.id, {{}}}, env_.now));
+  EXPECT_EQ(batches.NextDeferred(type_), other.id);
+}
+
+TEST_F(HostingPartTest, AHostIsStuckOnlyWithoutAFreeThread) {
+  HostCondition& condition = type_.condition;
+  const std::vector<HostCondition::Handler> hung = {
+      {{activation_.id, "add", env_.now}, "r", /*started=*/true}};
+  env_.now = env_.now + env_.options.hung_after;
+  condition.OnHandlersSeen(hung, /*has_free_thread=*/true, &env_);
+  EXPECT_EQ(Take<ActorReport>().at(0).kind, ActorReport::Kind::kHung);
+  EXPECT_EQ(condition.health(), HostHealth::kHealthy);
+
+  condition.OnHandlersSeen(hung, /*has_free_thread=*/false, &env_);
+  const auto reports = Take<ActorReport>();
+  ASSERT_EQ(reports.size(), 1U) << "a hung handler is reported once";
+  EXPECT_EQ(reports[0].kind, ActorReport::Kind::kHost);
+  EXPECT_EQ(condition.WhyRefused({"other"}, true, env_.now), kHostStuck);
+}
+
+TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {
+  Activations activations;
+  CallQueues calls;
+  Batches batches;
+  Deliveries deliveries;
+  const Deliveries::Context parts{activations, calls, batches, env_};
+  activations.AddHost(settings_);
+  batches.AddHost(settings_.host);
+  deliveries.AddHost(settings_.host);
+  deliveries.SetAccepting(settings_.host, true);
+
+  CallResult offer = ReadReply{.messages = MessagePage{.due = {{.key = "r"}}}};
+  deliveries.OnDue(
+      &type_, &offer, [] { return false; }, parts);
+  HostedActor actor;
+  deliveries.OnTaken(
+      &type_, CommandReply{.revision = Revision(7), .session = SessionId(3)},
+      [&](HostedActor taken, Deliveries::Next) { actor = taken; }, parts);
+  ASSERT_TRUE(actor);
+  Activations::OnLoaded(actor.activation);
+  const ActorMessageId id(4);
+  CallResult read = ReadReply{
+      .messages = MessagePage{.messages = {{.id = id, .method = "add"}}}};
+  EXPECT_EQ(deliveries.OnRead(actor, &read, parts), Deliveries::Next::kAdvance);
+  ASSERT_TRUE(deliveries.Start(actor, parts));
+  EXPECT_EQ(Take<RunBatch>().at(0).requests.at(0).method, "add");
+
+  BatchRun run{actor->id, {{}}};
+  deliveries.OnRun(actor, &run, parts);
+  SaveRecord save;
+  deliveries.AddToSave(*actor.activation, &save);
+  EXPECT_EQ(save.messages.done, std::vector{id});
+  EXPECT_TRUE(actor->pinned);
+  deliveries.OnSaved(actor, parts);
+  EXPECT_FALSE(actor->pinned);
+}
+
+}  // namespace
+}  // namespace raregistry::registry
