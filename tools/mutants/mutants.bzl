@@ -1,29 +1,31 @@
-"""Planted bugs: product code that a patch has changed.
+"""Builds the planted bugs that bugs.bzl lists.
 
-The product carries no mutation switches. `planted` applies a patch to a copy of the
-file that it touches. `plant` compiles the libraries of these files once more, with all
-the bugs in them (merge.py), each asleep. `mutant` links a tool with such libraries
-before the true ones, so that the linker never takes those, and wakes one bug: the one
-that the program is named after. A patch that no longer applies fails the build of
-`//...` and is to be refreshed.
+The product contains no switches for bugs. `plant` applies each patch to a copy of its source
+file, merges the copies (merge.py), and compiles each affected library again with all of its bugs.
+`mutant` links a tool with these libraries in front of the originals, so the linker ignores the
+originals. A bug is inactive unless the program's name or RAREGISTRY_PLANTED selects it. A patch
+that no longer applies fails the build of `//...`.
 
-Checkers are blinded in the same way: a mutant whose checker is broken as well must
-survive the seeds in which the checker found it.
+Checkers are broken in the same way. With its checker broken, a bug must go undetected in the seeds
+in which that checker detected it.
 """
 
 load("@rules_cc//cc:defs.bzl", "cc_binary", "cc_library")
 load("//tools/tidy:python_test.bzl", "python_test")
 load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
+load(":bugs.bzl", "BUGS")
 
-# Of a tool, the library that has its main function.
-MAINS = {
+_ROOT = "tools/mutants"
+
+# For each tool, the library that contains its main function.
+_MAINS = {
     "model_check": "//tools/model:main",
     "registryd": "//tools/server:main",
     "simulate": "//tools/simulator:main",
 }
 
-# Of a package with bugs, the header of //tools/unity_build that its sources include.
-PRECOMPILED = {
+# For each package with bugs, its precompiled header (//tools/unity_build), unless it is "standard".
+_PRECOMPILED = {
     "//net/library": "replica",
     "//registry/actors": "client",
     "//registry/calls": "client",
@@ -41,7 +43,11 @@ PRECOMPILED = {
 }
 
 # The libraries with bugs that do not have the name of their package.
-LIBRARIES = {"//net/library": "//net/library:without_member"}
+_LIBRARIES = {"//net/library": "//net/library:without_member"}
+
+# The root package compiles each library in which it has bugs, and adds the other packages' bugs in
+# that library. These packages compile their own copy of a library instead.
+_OWN_COPIES = {"tools/mutants/names": ["//registry/client", "//registry/replica"]}
 
 # The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.
 PLANTED = ["manual", "planted", "slow"]
@@ -56,45 +62,69 @@ def planted_tests(more = []):
         visibility = ["//tools/mutants:__pkg__"],
     )
 
-def planted(name, file, patch):
-    """Defines `<name>_source`: `file` with `patch` applied.
+def check_patches(files):
+    """Fails unless the rows of bugs.bzl name exactly these files, and each bug only once."""
+    listed = [patch.file for bug in BUGS for patch in bug.patches]
+    names = [bug.name for bug in BUGS]
+    problems = (
+        ["%s has no row" % file for file in files if file not in listed] +
+        ["%s has a row, but does not exist" % file for file in listed if file not in files] +
+        ["%s has several rows" % name for i, name in enumerate(names) if name in names[:i]]
+    )
+    if problems:
+        fail("tools/mutants/bugs.bzl does not match testdata/mutants: " + "; ".join(problems))
 
-    The true one is in the library that has the name of its folder.
+def package_bugs():
+    """Returns the rows of the bugs that the calling package tests."""
+    return [bug for bug in BUGS if bug.package == native.package_name()]
 
-    Args:
-      name: of the patch.
-      file: the label of the source that the patch touches.
-      patch: the label of the patch.
-    """
+def source_package(patch):
+    """Returns the package of the file that a patch changes, such as "//raft/parts"."""
+    return patch.source.split(":")[0]
+
+_ROOT_LIBRARIES = {
+    source_package(patch): None
+    for bug in BUGS
+    if bug.package == _ROOT
+    for patch in bug.patches
+}
+
+def _compiled_in(bug, patch):
+    """Returns the package that compiles a patch of `bug`."""
+    package = source_package(patch)
+    is_shared = package in _ROOT_LIBRARIES and package not in _OWN_COPIES.get(bug.package, [])
+    return _ROOT if is_shared else bug.package
+
+def _library(package):
+    """Returns the name of the library that `plant` builds from the sources of `package`."""
+    return "planted_" + package[2:].replace("/", "_")
+
+def _apply(patch):
+    """Defines `<name>_source`, a copy of the patch's source file with the patch applied."""
+    label = "//testdata/mutants:" + patch.file
     native.genrule(
-        name = name + "_source",
+        name = patch.name + "_source",
         testonly = True,
-        srcs = [file, patch],
-        outs = ["planted/%s/%s" % (name, file.split(":")[1])],
+        srcs = [patch.source, label],
+        outs = ["planted/%s/%s" % (patch.name, patch.source.split(":")[1])],
         cmd = ("cp $(location %s) $@ && chmod u+w $@ && " +
-               "patch --quiet --fuzz=0 $@ $(location %s)") % (file, patch),
-        message = "Planting " + name,
+               "patch --quiet --fuzz=0 $@ $(location %s)") % (patch.source, label),
+        message = "Planting " + patch.name,
     )
 
-def _library(file):
-    """The name of what `plant` makes of the package of a file."""
-    return "planted_" + file.split(":")[0][2:].replace("/", "_")
-
-def plant(patches, checkers = {}):
-    """Compiles each package that has bugs, with all of them.
-
-    Args:
-      patches: {name of what was `planted`: the label of the source}.
-      checkers: likewise, but `planted` as `without_<name>`.
-    """
+def plant():
+    """Defines the libraries with bugs that the calling package compiles."""
     packages = {}
-    broken = [("without_" + name, file) for name, file in checkers.items()]
-    for name, file in patches.items() + broken:
-        packages.setdefault(file.split(":")[0], {}).setdefault(file, []).append(name)
+    for bug in BUGS:
+        for patch in bug.patches:
+            if _compiled_in(bug, patch) == native.package_name():
+                _apply(patch)
+                files = packages.setdefault(source_package(patch), {})
+                files.setdefault(patch.source, []).append(patch.name)
     for package, files in packages.items():
         changed = {}
-        library = _library(package + ":")
-        original = LIBRARIES.get(package, "%s:%s" % (package, package.split("/")[-1]))
+        library = _library(package)
+        original = _LIBRARIES.get(package, "%s:%s" % (package, package.split("/")[-1]))
         for file, names in files.items():
             base = file.split(":")[1]
             merged = "merged/%s/%s" % (library, base)
@@ -124,45 +154,52 @@ def plant(patches, checkers = {}):
             tags = ["manual"],
             visibility = ["//tools/mutants:__subpackages__"],
             **with_precompiled(
-                PRECOMPILED.get(package, "standard"),
+                _PRECOMPILED.get(package, "standard"),
                 {"deps": [original, "//tools/mutants:planted"]},
             )
         )
 
-def planted_libraries(files):
-    """Labels of what to link before everything else, to have bugs in these files."""
-    libraries = {":" + _library(file): None for file in files}
-    return libraries.keys()
+def _planted_libraries(bugs):
+    """Returns the labels of the libraries that contain these bugs."""
+    labels = {}
+    for bug in bugs:
+        for patch in bug.patches:
+            package = _compiled_in(bug, patch)
+            prefix = "" if package == native.package_name() else "//" + package
+            labels["%s:%s" % (prefix, _library(source_package(patch)))] = None
+    return labels.keys()
 
-def mutant(name, patches, tool = "simulate"):
-    """Defines `<tool>_<name>`: //tools:<tool> with one bug.
+def _local_first(label):
+    return (not label.startswith(":"), label)
 
-    Args:
-      name: of the bug.
-      patches: {name of what was `planted`: the label of the source}. Those whose name
-        is that of the bug, but for what follows a `-`, are awake.
-      tool: which tool of //tools.
-    """
+def planted_binary(name, bugs, deps):
+    """Defines a program that contains `bugs`. RAREGISTRY_PLANTED activates one of them."""
+    cc_binary(
+        name = name,
+        testonly = True,
+        tags = ["manual"],
+        deps = sorted(_planted_libraries(bugs) + deps, key = _local_first),
+    )
+
+def mutant(name, bugs, tool = "simulate"):
+    """Defines `<tool>_<name>`, which is //tools:<tool> with `bugs`. The bug `name` is active."""
     cc_binary(
         name = "%s_%s" % (tool, name),
         testonly = True,
         tags = ["manual"],
-        deps = planted_libraries(patches.values()) + [MAINS[tool]],
+        deps = _planted_libraries(bugs) + [_MAINS[tool]],
     )
 
-def blinded(name, patches, checker, file):
-    """Defines `simulate_<name>_without_<checker>`: it cannot see the bug.
-
-    Args:
-      name: of the bug.
-      patches: {name of what was `planted` for it: the label of the source}.
-      checker: name of the patch that breaks the checker, `planted` as
-        `without_<checker>`.
-      file: the label of the checker's source.
-    """
-    mutant(
-        "%s_without_%s" % (name, checker),
-        dict(patches, **{"without_" + checker: file}),
+def bug_test(bug, script, binary, args, size, env = {}):
+    """Defines `<bug>_test`, which runs `script` with `binary` and `args` while `bug` is active."""
+    native.sh_test(
+        name = bug.name + "_test",
+        size = size,
+        srcs = [script],
+        args = ["$(location %s)" % binary] + args,
+        data = [binary],
+        env = dict(env, RAREGISTRY_PLANTED = bug.name),
+        tags = PLANTED,
     )
 
 def _command(name, main, binaries, args, test, srcs = [], **kwargs):
@@ -190,32 +227,21 @@ def _command(name, main, binaries, args, test, srcs = [], **kwargs):
         )
 
 def mutant_suite(name, mutants, args = [], test = False, **kwargs):
-    """A command (or test) that sweeps seeds until each mutant is found."""
+    """Defines a command or a test that tries seeds until each of the named bugs is detected."""
     binaries = [":simulate_" + m for m in mutants]
     _command(name, "mutants.py", binaries, args, test, **kwargs)
 
-def blinded_suite(name, pairs, args = [], test = False, **kwargs):
-    """A command (or test): each mutant is found, and not without its checker.
+def blinded_suite(name, checkers, args = [], test = False, **kwargs):
+    """Defines a command or a test that checks that each broken checker hides its bug.
 
     Args:
-      name: of the command.
-      pairs: {mutant: checker}, each `blinded`.
-      args: before the binaries.
-      test: whether it is a test.
-      **kwargs: of the rule.
+      name: the name of the target.
+      checkers: the rows of the broken checkers.
+      args: the arguments of blinded.py that precede the programs.
+      test: whether the target is a test.
+      **kwargs: further attributes of the target.
     """
     binaries = []
-    for mutant_name, checker in pairs.items():
-        binaries += [
-            ":simulate_" + mutant_name,
-            ":simulate_%s_without_%s" % (mutant_name, checker),
-        ]
-    _command(
-        name,
-        "blinded.py",
-        binaries,
-        args,
-        test,
-        srcs = ["mutants.py"],
-        **kwargs
-    )
+    for bug, checker in sorted([(checker.hides, checker.name) for checker in checkers]):
+        binaries += [":simulate_" + bug, ":simulate_%s_%s" % (bug, checker)]
+    _command(name, "blinded.py", binaries, args, test, srcs = ["mutants.py"], **kwargs)

@@ -6,8 +6,8 @@ The build applies a patch only where every line of it fits. After a change
 nearby this writes those anew that still apply with three lines of fuzz, and
 names the others. Read the difference: a bug may need other words now.
 
-A source that was moved is found by its name; its label in the BUILD files of
-the planted bugs is mended too.
+A source that was moved is found by its name; its label in bugs.bzl is
+corrected too.
 """
 
 import pathlib
@@ -18,9 +18,9 @@ import tempfile
 from typing import Optional
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# Where a source may lie, and the BUILD files that name the source of a patch.
+# Where a source may lie, and the table that names the source of each patch.
 SOURCES = ["raft", "registry", "sim", "net"]
-BUILDS = ["tools/mutants/BUILD.bazel", "tools/clothes/BUILD.bazel"]
+TABLE = "tools/mutants/bugs.bzl"
 
 
 def apply(patch: pathlib.Path, source: pathlib.Path, fuzz: int) -> Optional[bytes]:
@@ -49,14 +49,11 @@ def label(name: str) -> str:
 
 
 def move_labels(root: pathlib.Path, moved: dict[str, str]) -> None:
-    for build in BUILDS:
-        path = root / build
-        if not path.is_file():
-            continue
-        text = path.read_text()
-        for old, new in moved.items():
-            text = re.sub(re.escape(label(old)) + r"(?=\")", label(new), text)
-        path.write_text(text)
+    path = root / TABLE
+    text = path.read_text()
+    for old, new in moved.items():
+        text = re.sub(re.escape(label(old)) + r"(?=\")", label(new), text)
+    path.write_text(text)
 
 
 def refresh(root: pathlib.Path) -> int:

@@ -30,7 +30,7 @@ class RefreshTest(unittest.TestCase):
         self.root = pathlib.Path(folder.name)
         self.write("raft/log.cc", SOURCE)
         self.write("testdata/mutants/bug.patch", PATCH)
-        self.write("tools/mutants/BUILD.bazel", '"bug": "//raft:log.cc",\n')
+        self.write(refresh.TABLE, '_bug("bug", "//raft:log.cc"),\n')
 
     def write(self, name, text):
         path = self.root / name
@@ -66,8 +66,8 @@ class RefreshTest(unittest.TestCase):
         left, said = self.refresh()
         self.assertEqual(left, 0, said)
         self.assertIn(b"planted;", self.planted("raft/parts/log.cc"))
-        build = (self.root / "tools/mutants/BUILD.bazel").read_text()
-        self.assertEqual(build, '"bug": "//raft/parts:log.cc",\n')
+        table = (self.root / refresh.TABLE).read_text()
+        self.assertEqual(table, '_bug("bug", "//raft/parts:log.cc"),\n')
 
     def test_a_source_that_is_gone_or_in_doubt(self):
         (self.root / "raft/log.cc").unlink()
