@@ -1,10 +1,10 @@
-"""Several planted bugs in one source, of which a run has those that it is told.
+"""Merges several planted bugs into one source file, so that they compile together.
 
     merge.py OUT ORIGINAL NAME=PATCHED ...
 
-A function that a bug changes has both bodies: the program takes the changed one if
-its own name says so (planted.h). So many bugs are compiled at once. What a patch
-changes outside of functions cannot be had both ways, and is refused.
+A function that a bug changes gets both bodies, and runs the changed body if the bug is
+active (planted.h). A change outside a function cannot be switched at run time, so it
+is rejected.
 """
 
 import difflib
@@ -13,28 +13,30 @@ import re
 import sys
 from typing import NamedTuple, Optional
 
-# What begins a block that is no function.
-NO_FUNCTION = re.compile(r"(namespace|enum|union|using|typedef|#|//|\}|extern)\b|[#}/]")
+# Matches the first line of a block that is not a function.
+NOT_A_FUNCTION = re.compile(
+    r"(namespace|enum|union|using|typedef|#|//|\}|extern)\b|[#}/]"
+)
 CLASS = re.compile(r"(template <.*> )?(class|struct) (?!.*\) )")
 
 
 class Block(NamedTuple):
-    """Lines that belong together; of a function, `body` is behind its first brace."""
+    """A function, split after its opening brace, or any other single line."""
 
     head: str
     body: Optional[str] = None
 
 
-def ends(line: str, indent: str) -> bool:
+def has_indent(line: str, indent: str) -> bool:
     return line.startswith(indent) and not line[len(indent) :].startswith(" ")
 
 
 def function(lines: list[str], at: int, indent: str) -> Optional[tuple[int, Block]]:
-    """The function that begins at a line, and the line behind it."""
+    """Returns the index after the function that begins at `at`, and that function."""
     first = lines[at][len(indent) :]
-    if not first.strip() or not ends(lines[at], indent):
+    if not first.strip() or not has_indent(lines[at], indent):
         return None
-    if NO_FUNCTION.match(first) or CLASS.match(first):
+    if NOT_A_FUNCTION.match(first) or CLASS.match(first):
         return None
     head = ""
     for i in range(at, len(lines)):
@@ -44,8 +46,8 @@ def function(lines: list[str], at: int, indent: str) -> Optional[tuple[int, Bloc
             for end in range(i + 1, len(lines)):
                 if lines[end].rstrip() == indent + "}":
                     return end + 1, Block(head, "".join(lines[i + 1 : end + 1]))
-                if ends(lines[end], indent) and lines[end].strip():
-                    # Labels of a class, or `} else {` of a macro.
+                if has_indent(lines[end], indent) and lines[end].strip():
+                    # An access specifier, or `} else {` of a macro.
                     return None
             return None
         if line.rstrip().endswith(" }") and " { " in line:
@@ -61,9 +63,9 @@ def blocks(lines: list[str]) -> list[Block]:
     found: list[Block] = []
     at = 0
     while at < len(lines):
-        for indent in ("", "  "):  # of a class, the functions are indented
-            if (one := function(lines, at, indent)) is not None:
-                at, block = one
+        for indent in ("", "  "):  # Methods inside a class are indented.
+            if (parsed := function(lines, at, indent)) is not None:
+                at, block = parsed
                 found.append(block)
                 break
         else:
@@ -73,21 +75,21 @@ def blocks(lines: list[str]) -> list[Block]:
 
 
 def returns_nothing(head: str) -> bool:
-    """Of a constructor, too: its name is followed by its parameters."""
+    """Returns whether `head` declares a void function or a constructor."""
     words = head.split("(")[0].split()
     return "void" in words or len([w for w in words if w != "explicit"]) == 1
 
 
 def merge(original: str, changed: dict[str, str]) -> str:
     old = blocks(original.splitlines(keepends=True))
-    heads = [one.head for one in old]
+    heads = [block.head for block in old]
     bodies: dict[int, list[tuple[str, str]]] = {}
     added: dict[int, str] = {}
     for name, text in changed.items():
         new = blocks(text.splitlines(keepends=True))
         matcher = difflib.SequenceMatcher(None, heads, [b.head for b in new], False)
         for what, begin, end, first, last in matcher.get_opcodes():
-            if what == "insert":  # an #include, or a function of the bug's own
+            if what == "insert":  # an #include, or a function that the bug adds
                 more = "".join(b.head + (b.body or "") for b in new[first:last])
                 added[begin] = added.get(begin, "") + more
             elif what != "equal":

@@ -10,12 +10,12 @@ namespace {
 
 constexpr std::string_view kWithout = "without_";  // a broken checker
 // Read at the start, because a simulated program has another environment.
-const char* const kNamed = std::getenv("RAREGISTRY_PLANTED");
+const char* const kFromEnvironment = std::getenv("RAREGISTRY_PLANTED");
 
-// "vote_forgotten" of "simulate_vote_forgotten".
-std::string_view Awake() {
-  if (kNamed != nullptr) {
-    return kNamed;
+// Returns "vote_forgotten" in the program "simulate_vote_forgotten".
+std::string_view ActiveBug() {
+  if (kFromEnvironment != nullptr) {
+    return kFromEnvironment;
   }
   const std::string_view program = program_invocation_short_name;
   for (const std::string_view tool :
@@ -28,12 +28,12 @@ std::string_view Awake() {
 }  // namespace
 
 bool IsPlanted(std::string_view patch) {
-  const std::string_view awake = Awake();
+  const std::string_view active = ActiveBug();
   if (patch.starts_with(kWithout)) {
-    return awake.ends_with("_" + std::string(patch));
+    return active.ends_with("_" + std::string(patch));
   }
   const std::string bug(patch.substr(0, patch.find('-')));
-  return awake == bug || awake.starts_with(bug + "_" + std::string(kWithout));
+  return active == bug || active.starts_with(bug + "_" + std::string(kWithout));
 }
 
 }  // namespace raregistry

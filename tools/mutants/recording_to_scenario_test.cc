@@ -1,5 +1,5 @@
-// A member with a planted bug shows it to a user; its recording, made into a
-// scenario, shows it in the simulator, where it can be shrunk and looked at.
+// Triggers a planted bug on a real cluster, converts the members' recordings
+// into a scenario, and checks that the simulator reproduces the bug.
 #include <cstdlib>
 #include <string>
 
@@ -16,11 +16,11 @@ namespace {
 using testing::ContainsRegex;
 using testing::HasSubstr;
 
-TEST(MetOnAClusterTest, FailsInTheSimulator) {
-  const std::string folder = testing::TempDir();
+TEST(RecordingToScenarioTest, FailsInTheSimulator) {
+  const std::string directory = testing::TempDir();
   auto created = LocalCluster::Create(
       {.registryd = "tools/mutants/registryd_update_at_wrong_revision",
-       .folder = folder});
+       .folder = directory});
   ASSERT_TRUE(created.ok()) << created.status();
   LocalCluster& cluster = **created;
   ASSERT_TRUE(cluster.StartAll().ok());
@@ -31,7 +31,7 @@ TEST(MetOnAClusterTest, FailsInTheSimulator) {
   const std::string before =
       Shell("tools/registryctl lookup services db --output=json");
   Shell("tools/registryctl update services db --set=y");
-  // As if nothing had been changed since it was registered.
+  // With the bug, the update does not change the registration's revision.
   const std::string after =
       Shell("tools/registryctl lookup services db --output=json");
   const std::string modified = before.substr(before.find("\"modified\""), 14);
@@ -42,7 +42,7 @@ TEST(MetOnAClusterTest, FailsInTheSimulator) {
   for (size_t node = 0; node < cluster.size(); ++node) {
     absl::StrAppend(&traces, " ", cluster.data_dir(node), "/traces");
   }
-  const std::string scenario = folder + "/bug.scenario";
+  const std::string scenario = directory + "/bug.scenario";
   Shell("tools/replay --scenario_out=" + scenario + traces);
   SCOPED_TRACE(Shell("cat " + scenario));
   const std::string seeds = " --scenario=" + scenario + " --seeds=1..20";

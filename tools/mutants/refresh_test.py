@@ -1,4 +1,4 @@
-"""Patches follow their sources: changed nearby, moved, or gone."""
+"""Tests refresh.py with source files that have changed, moved or been deleted."""
 
 import contextlib
 import io
@@ -25,9 +25,9 @@ PATCH = """--- a/raft/log.cc
 
 class RefreshTest(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.root = pathlib.Path(folder.name)
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = pathlib.Path(directory.name)
         self.write("raft/log.cc", SOURCE)
         self.write("testdata/mutants/bug.patch", PATCH)
         self.write(refresh.TABLE, '_bug("bug", "//raft:log.cc"),\n')
@@ -38,16 +38,16 @@ class RefreshTest(unittest.TestCase):
         path.write_text(text)
 
     def refresh(self):
-        said = io.StringIO()
-        with contextlib.redirect_stdout(said):
+        output = io.StringIO()
+        with contextlib.redirect_stdout(output):
             left = refresh.refresh(self.root)
-        return left, said.getvalue()
+        return left, output.getvalue()
 
     def planted(self, name):
         patch = self.root / "testdata/mutants/bug.patch"
         return refresh.apply(patch, self.root / name, fuzz=0)
 
-    def test_what_fits_stays_as_it_is(self):
+    def test_a_patch_that_applies_is_unchanged(self):
         self.assertEqual(self.refresh(), (0, ""))
         patch = self.root / "testdata/mutants/bug.patch"
         self.assertEqual(patch.read_text(), PATCH)
@@ -55,25 +55,25 @@ class RefreshTest(unittest.TestCase):
     def test_a_change_nearby(self):
         self.write("raft/log.cc", SOURCE.replace("line 8;", "changed;"))
         self.assertIsNone(self.planted("raft/log.cc"))
-        left, said = self.refresh()
+        left, output = self.refresh()
         self.assertEqual(left, 0)
-        self.assertIn("refreshed: testdata/mutants/bug.patch", said)
+        self.assertIn("refreshed: testdata/mutants/bug.patch", output)
         self.assertIn(b"planted;", self.planted("raft/log.cc"))
 
     def test_a_moved_source(self):
         (self.root / "raft/log.cc").unlink()
         self.write("raft/parts/log.cc", "first\n" + SOURCE)
-        left, said = self.refresh()
-        self.assertEqual(left, 0, said)
+        left, output = self.refresh()
+        self.assertEqual(left, 0, output)
         self.assertIn(b"planted;", self.planted("raft/parts/log.cc"))
         table = (self.root / refresh.TABLE).read_text()
         self.assertEqual(table, '_bug("bug", "//raft/parts:log.cc"),\n')
 
-    def test_a_source_that_is_gone_or_in_doubt(self):
+    def test_a_source_that_is_missing_or_ambiguous(self):
         (self.root / "raft/log.cc").unlink()
-        left, said = self.refresh()
+        left, output = self.refresh()
         self.assertEqual(left, 1)
-        self.assertIn("there is no raft/log.cc", said)
+        self.assertIn("there is no raft/log.cc", output)
         self.write("raft/a/log.cc", SOURCE)
         self.write("sim/log.cc", SOURCE)
         self.assertEqual(self.refresh()[0], 1)
