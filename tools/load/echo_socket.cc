@@ -45,8 +45,8 @@ EchoMessage EchoQueue::Pop() {
   return first;
 }
 
-EchoSocket::EchoSocket(int socket, Heard heard)
-    : socket_(socket), wake_(eventfd(0, 0)), heard_(std::move(heard)) {
+EchoSocket::EchoSocket(int socket, Receiver receiver)
+    : socket_(socket), wake_(eventfd(0, 0)), receiver_(std::move(receiver)) {
   const int on = 1;
   CHECK_EQ(setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)), 0);
   thread_ = std::thread([this] { Run(); });
@@ -55,7 +55,7 @@ EchoSocket::EchoSocket(int socket, Heard heard)
 EchoSocket::~EchoSocket() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    ends_ = true;
+    stopping_ = true;
   }
   const uint64_t one = 1;
   CHECK_EQ(write(wake_, &one, sizeof(one)), ssize_t{sizeof(one)});
@@ -94,7 +94,7 @@ bool EchoSocket::ReadAll(std::string* unread) {
     Header header;
     std::memcpy(&header, unread->data() + begin, sizeof(header));
     if (unread->size() - begin < sizeof(header) + header.size) break;
-    heard_({header.id, unread->substr(begin + sizeof(header), header.size)});
+    receiver_({header.id, unread->substr(begin + sizeof(header), header.size)});
     begin += sizeof(header) + header.size;
   }
   unread->erase(0, begin);
@@ -107,7 +107,7 @@ bool EchoSocket::WriteAll() {
   std::string out;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (ends_) return false;
+    if (stopping_) return false;
     woken_ = false;
     out.swap(out_);
   }

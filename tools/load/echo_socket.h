@@ -33,16 +33,16 @@ class EchoQueue {
 
 class EchoSocket {
  public:
-  using Heard = std::function<void(EchoMessage)>;
+  using Receiver = std::function<void(EchoMessage)>;
 
-  // Takes the connected socket; `heard` runs on the thread of the socket.
-  EchoSocket(int socket, Heard heard);
+  // Owns the connected socket. `receiver` runs on the socket's thread.
+  EchoSocket(int socket, Receiver receiver);
   ~EchoSocket();  // closes it
   EchoSocket(const EchoSocket&) = delete;
   EchoSocket& operator=(const EchoSocket&) = delete;
 
   void Send(const EchoMessage& message);  // any thread
-  void WaitForEnd() { thread_.join(); }   // of the other side
+  void WaitForEnd() { thread_.join(); }   // until the peer closes
 
  private:
   void Run();
@@ -51,11 +51,11 @@ class EchoSocket {
 
   const int socket_;
   const int wake_;
-  const Heard heard_;
+  const Receiver receiver_;
   std::mutex mutex_;
-  std::string out_;     // under mutex_
-  bool woken_ = false;  // under mutex_
-  bool ends_ = false;   // under mutex_
+  std::string out_;        // under mutex_
+  bool woken_ = false;     // under mutex_
+  bool stopping_ = false;  // under mutex_
   std::thread thread_;
 };
 

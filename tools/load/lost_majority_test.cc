@@ -1,6 +1,6 @@
-// A majority of the disks is lost under load, and an operator goes on as
-// docs/recovery.md says. The history of the whole run must be linearizable. The
-// leader's disk is among those left: another one may lack acknowledged writes.
+// A majority of the disks is lost under load, and an operator follows
+// docs/recovery.md. The history of the whole run must be linearizable. The
+// leader's disk survives, because another disk may lack acknowledged writes.
 #include <cstddef>
 #include <filesystem>
 #include <memory>
@@ -22,7 +22,7 @@
 namespace raregistry::tools {
 namespace {
 
-constexpr char kToday[] = "tools/registryd";
+constexpr char kCurrent[] = "tools/registryd";
 
 std::string OutputOf(const std::vector<std::string>& argv) {
   const auto process = ChildProcess::Start(argv);
@@ -38,13 +38,13 @@ uint64_t NumberAfter(const std::string& label, const std::string& text) {
 class LostMajorityTest : public testing::Test {
  protected:
   void Run(const std::string& registryd, size_t nodes) {
-    if (registryd != kToday) {
+    if (registryd != kCurrent) {
       TEST_NEEDS_RELEASE(registryd);
     }
     cluster_ = LocalCluster::Create({.registryd = registryd,
-                                     .folder = folder_.path(),
+                                     .folder = directory_.path(),
                                      .nodes = nodes,
-                                     .released = registryd != kToday})
+                                     .released = registryd != kCurrent})
                    .value();
     ASSERT_TRUE(cluster_->StartAll().ok());
     net::EventLoop loop;
@@ -75,7 +75,7 @@ class LostMajorityTest : public testing::Test {
 
  private:
   std::string Registryd(size_t node, const std::vector<std::string>& words) {
-    cluster_->SetProgram(node, kToday);
+    cluster_->SetProgram(node, kCurrent);
     std::vector<std::string> argv = cluster_->Command(node);
     argv.insert(argv.end(), words.begin(), words.end());
     return OutputOf(argv);
@@ -108,12 +108,12 @@ class LostMajorityTest : public testing::Test {
               "--wait", "--timeout=60s"});
   }
 
-  TemporaryFolder folder_{"lost-majority"};
+  TemporaryFolder directory_{"lost-majority"};
   std::unique_ptr<LocalCluster> cluster_;
 };
 
-TEST_F(LostMajorityTest, TwoOfThree) { Run(kToday, 3); }
-TEST_F(LostMajorityTest, ThreeOfFive) { Run(kToday, 5); }
+TEST_F(LostMajorityTest, TwoOfThree) { Run(kCurrent, 3); }
+TEST_F(LostMajorityTest, ThreeOfFive) { Run(kCurrent, 5); }
 TEST_F(LostMajorityTest, OfBc9533e) {
   Run("testdata/released/bc9533e/registryd", 3);
 }
@@ -121,7 +121,7 @@ TEST_F(LostMajorityTest, OfFc3cf09) {
   Run("testdata/released/fc3cf09/registryd", 3);
 }
 
-// Of a stopped member whose log begins with the first entry.
+// The member must be stopped, and its Raft log must begin with the first entry.
 std::string DigestAt(const std::string& dir, raft::Index index) {
   net::PosixVfs vfs;
   const auto identity = raft::storage::ReadIdentity(&vfs, dir).value();
@@ -137,9 +137,9 @@ std::string DigestAt(const std::string& dir, raft::Index index) {
 }
 
 TEST(BackupUnderLoadTest, IsRestoredAsTheStateThatAnotherMemberHad) {
-  const TemporaryFolder folder("backup");
+  const TemporaryFolder directory("backup");
   const auto cluster =
-      LocalCluster::Create({.registryd = kToday, .folder = folder.path()})
+      LocalCluster::Create({.registryd = kCurrent, .folder = directory.path()})
           .value();
   ASSERT_TRUE(cluster->StartAll().ok());
   const size_t leader = cluster->FindLeader();
@@ -149,7 +149,7 @@ TEST(BackupUnderLoadTest, IsRestoredAsTheStateThatAnotherMemberHad) {
   load.Start();
   const raft::Time begun = net::Now();
   ASSERT_TRUE(load.WaitForAcks(20'000).ok());
-  const std::string file = folder.path() + "/names.backup";
+  const std::string file = directory.path() + "/names.backup";
   const auto backup =
       ChildProcess::Start({"tools/registryctl",
                            "--endpoints=" + cluster->client_address(follower),

@@ -1,4 +1,4 @@
-// From each release that is kept (testdata/released) to this tree.
+// Upgrades from each release in testdata/released to the current code.
 #include <cstdint>
 #include <string>
 

@@ -32,20 +32,20 @@ using registry::CallResult;
 using registry::StatusReply;
 
 constexpr size_t kNodes = 3;
-constexpr uint64_t kAcksBefore = 100;  // so that the first finds them at work
-// Parts of the entries that are committed while the releases are mixed: two
-// leaders in each of the four mixtures.
+constexpr uint64_t kAcksBefore = 100;  // before the first replacement
+// The entries that mixed releases commit are divided into this many parts: two
+// leaders in each of the four combinations of releases.
 constexpr uint64_t kParts = 8;
-// The leader raises the cluster version at the first answer of the last member;
-// that comes long before so many writes are acknowledged.
+// The leader raises the cluster version at the first response from the last
+// member, long before this many writes are acknowledged.
 constexpr uint64_t kAcksToRise = 5000;
-// With the third snapshot at the latest a member gives back the log that it had
-// when the first began.
+// By its third snapshot, a member has deleted the Raft log that it had when the
+// first snapshot began.
 constexpr uint64_t kSnapshotsAway = 3;
-// What is written for each: twice what makes one due, and not more, because a
-// snapshot takes its time and the disk is shared.
+// Twice the volume that triggers a snapshot. More would overload the shared
+// disk while the snapshot is written.
 constexpr uint64_t kWritesPerSnapshot = (2 << 20) / registry::kValueBytesMax;
-constexpr size_t kLargeWrites = 8;  // at once
+constexpr size_t kLargeWrites = 8;  // in flight
 
 std::string DigestText(const StatusReply& status) {
   return absl::StrFormat("%016x%016x", status.state_digest_high,
@@ -61,8 +61,8 @@ std::string ReadFile(const std::string& path) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// Whether a member that led knew who led next, by its log: releases that differ
-// say so in the same words.
+// Checks in a former leader's diagnostic log that it knew its successor. All
+// releases use the same words for this.
 bool HandedOver(const std::string& log) {
   return log.find(" follows ", log.rfind(" leads term ")) != std::string::npos;
 }
@@ -77,79 +77,79 @@ uint64_t Counter(const StatusReply& status, std::string_view wanted) {
 class Run {
  public:
   explicit Run(const RollingUpgradeOptions& options)
-      : options_(options), folder_("raregistry-rolling-upgrade") {}
+      : options_(options), directory_("raregistry-rolling-upgrade") {}
 
   absl::StatusOr<RollingUpgradeReport> Do();
 
  private:
   struct Member {
     bool is_new = false;
-    // Asks this member alone, again and again. Null while it is replaced.
-    std::unique_ptr<net::AsyncClient> asker;
+    // Polls this member's status. It is null while the member is replaced.
+    std::unique_ptr<net::AsyncClient> poller;
     std::optional<StatusReply> status;  // since its last start
   };
-  // The state at an index, as the first member said that was asked there.
+  // The first state that any member reported for an index.
   struct StateSeen {
     std::string digest;
-    std::string said_by;
-    std::set<size_t> members;  // all that said the same
+    std::string reported_by;
+    std::set<size_t> members;  // the members that reported this digest
   };
 
   absl::Status Start();
   absl::Status Upgrade();
-  // Lets `node` lead, stops it, and starts it as the other release. It needs a
-  // snapshot then, which `sender` has taken.
+  // Makes `node` the leader, stops it, and restarts it as the other release.
+  // The node then needs a snapshot, which `sender` has taken.
   absl::Status Replace(size_t node, bool by_new, size_t sender);
   absl::Status Stop(size_t node);
   absl::Status OutgrowLog(size_t leader);
   absl::Status CommitPart(size_t leader);
-  absl::Status LetLead(size_t node);
+  absl::Status MakeLeader(size_t node);
   absl::Status CompareStates();
   absl::Status AwaitNewestVersion();
 
-  // JudgedLoad::WaitUntil, ended early by what a member says that is wrong.
+  // Like JudgedLoad::WaitUntil, but returns early if a check has failed.
   absl::Status WaitUntil(const std::string& what,
                          const std::function<bool()>& done);
   void Watch(size_t node);
-  void Ask(size_t node);
+  void Poll(size_t node);
   void OnStatus(size_t node, StatusReply status);
   void CompareState(size_t node, const StatusReply& status);
   void CheckVersion(size_t node, const StatusReply& status);
   void CheckRunning();
   void CheckCalls();
-  void Found(const absl::Status& wrong) {
-    if (wrong_.ok()) wrong_ = wrong;
+  void Fail(const absl::Status& failure) {
+    if (failure_.ok()) failure_ = failure;
   }
 
   std::string Name(size_t node) const;
-  std::string Described() const;
-  bool AllSaid(const std::function<bool(const StatusReply&)>& what) const;
-  bool OldLeft() const;
+  std::string Describe() const;
+  bool AllReport(const std::function<bool(const StatusReply&)>& what) const;
+  bool AnyOldMember() const;
   Index Committed() const;
-  void Tell(const std::string& text) const;
+  void Log(const std::string& text) const;
 
   const RollingUpgradeOptions options_;
-  TemporaryFolder folder_;
+  TemporaryFolder directory_;
   net::EventLoop loop_;
   std::unique_ptr<LocalCluster> cluster_;
   std::unique_ptr<JudgedLoad> load_;
-  // Asks for another leader, and makes the log grow.
+  // Requests leadership transfers, and grows the Raft log.
   std::unique_ptr<net::AsyncClient> operator_;
   std::array<Member, kNodes> members_;
   std::map<Index, StateSeen> states_;
-  Index compared_;  // the highest at which all members said the same
-  absl::Status wrong_;
+  Index compared_;  // the highest index at which all members agreed
+  absl::Status failure_;
   RollingUpgradeReport report_;
 };
 
-// ------------------------------------------------------- what members say
+// ---------------------------------------------------------- status checks
 
 std::string Run::Name(size_t node) const {
   return absl::StrCat(cluster_->name(node), " (",
                       members_[node].is_new ? "new" : "old", " release)");
 }
 
-std::string Run::Described() const {
+std::string Run::Describe() const {
   constexpr size_t kLogShown = 1000;
   std::string text;
   for (size_t node = 0; node < kNodes; ++node) {
@@ -175,13 +175,13 @@ std::string Run::Described() const {
   return text;
 }
 
-bool Run::AllSaid(const std::function<bool(const StatusReply&)>& what) const {
+bool Run::AllReport(const std::function<bool(const StatusReply&)>& what) const {
   return std::ranges::all_of(members_, [&](const Member& member) {
     return member.status.has_value() && what(*member.status);
   });
 }
 
-bool Run::OldLeft() const {
+bool Run::AnyOldMember() const {
   return std::ranges::any_of(
       members_, [](const Member& member) { return !member.is_new; });
 }
@@ -197,17 +197,17 @@ Index Run::Committed() const {
 }
 
 void Run::Watch(size_t node) {
-  members_[node].asker = std::make_unique<net::AsyncClient>(
+  members_[node].poller = std::make_unique<net::AsyncClient>(
       &loop_, net::OneMember(cluster_->client_address(node)));
-  Ask(node);
+  Poll(node);
 }
 
-void Run::Ask(size_t node) {
-  members_[node].asker->Start(
+void Run::Poll(size_t node) {
+  members_[node].poller->Start(
       registry::StatusRequest{}, [this, node](const CallResult& result) {
         const auto* status = std::get_if<StatusReply>(&result);
         if (status != nullptr) OnStatus(node, *status);
-        Ask(node);
+        Poll(node);
       });
 }
 
@@ -220,18 +220,19 @@ void Run::OnStatus(size_t node, StatusReply status) {
   members_[node].status = std::move(status);
 }
 
-// Also with what the member itself said before it was replaced: it applies the
-// same entries again, as another release.
+// A member is also compared with its own reports from before its replacement,
+// because the other release applies the same entries again.
 void Run::CompareState(size_t node, const StatusReply& status) {
   const std::string digest = DigestText(status);
   const auto [it, fresh] = states_.try_emplace(status.applied);
   StateSeen& seen = it->second;
-  if (fresh) seen = {.digest = digest, .said_by = Name(node), .members = {}};
+  if (fresh)
+    seen = {.digest = digest, .reported_by = Name(node), .members = {}};
   if (seen.digest != digest) {
-    Found(absl::DataLossError(absl::StrCat("the states differ at index ",
-                                           status.applied.value(), ": ",
-                                           seen.said_by, " has ", seen.digest,
-                                           ", ", Name(node), " has ", digest)));
+    Fail(absl::DataLossError(
+        absl::StrCat("the states differ at index ", status.applied.value(),
+                     ": ", seen.reported_by, " has ", seen.digest, ", ",
+                     Name(node), " has ", digest)));
     return;
   }
   if (seen.members.insert(node).second && seen.members.size() == kNodes) {
@@ -240,15 +241,15 @@ void Run::CompareState(size_t node, const StatusReply& status) {
   }
 }
 
-// A version that rises too early is one that an old member cannot follow, and
-// there is no way back for the others. (Until a member that was started has
-// applied its log, it says a lower one.)
+// If the version rises too early, an old member cannot follow, and the other
+// members cannot be rolled back. A restarted member reports a lower version
+// until it has applied its Raft log.
 void Run::CheckVersion(size_t node, const StatusReply& status) {
-  if (!OldLeft() || report_.before == raft::Version(0) ||
+  if (!AnyOldMember() || report_.before == raft::Version(0) ||
       status.version <= report_.before) {
     return;
   }
-  Found(absl::FailedPreconditionError(
+  Fail(absl::FailedPreconditionError(
       absl::StrCat(Name(node), " says that the cluster version rose from ",
                    report_.before.value(), " to ", status.version.value(),
                    " while there were members of the old release")));
@@ -256,10 +257,10 @@ void Run::CheckVersion(size_t node, const StatusReply& status) {
 
 void Run::CheckRunning() {
   for (size_t node = 0; node < kNodes; ++node) {
-    if (members_[node].asker == nullptr || cluster_->running(node)) continue;
-    members_[node].asker.reset();
+    if (members_[node].poller == nullptr || cluster_->running(node)) continue;
+    members_[node].poller.reset();
     const int code = cluster_->WaitForEnd(node);
-    Found(absl::UnknownError(
+    Fail(absl::UnknownError(
         absl::StrCat(Name(node), " ended by itself with exit code ", code)));
   }
 }
@@ -267,8 +268,8 @@ void Run::CheckRunning() {
 void Run::CheckCalls() {
   report_.longest_call = load_->longest_call();
   if (report_.longest_call <= options_.call_max) return;
-  Found(absl::DeadlineExceededError(
-      absl::StrFormat("a client waited %.1f ms for an answer",
+  Fail(absl::DeadlineExceededError(
+      absl::StrFormat("a client waited %.1f ms for a response",
                       InMillis(report_.longest_call))));
 }
 
@@ -277,14 +278,14 @@ absl::Status Run::WaitUntil(const std::string& what,
   const absl::Status waited = load_->WaitUntil(what.c_str(), [&] {
     CheckRunning();
     CheckCalls();
-    return !wrong_.ok() || done();
+    return !failure_.ok() || done();
   });
-  return wrong_.ok() ? waited : wrong_;
+  return failure_.ok() ? waited : failure_;
 }
 
 // --------------------------------------------------------------- the steps
 
-void Run::Tell(const std::string& text) const {
+void Run::Log(const std::string& text) const {
   if (!options_.verbose) return;
   std::printf("%s; %llu entries committed, longest call %.1f ms\n",
               text.c_str(),
@@ -295,7 +296,7 @@ void Run::Tell(const std::string& text) const {
 
 absl::Status Run::Start() {
   auto cluster = LocalCluster::Create({.registryd = options_.old_registryd,
-                                       .folder = folder_.path(),
+                                       .folder = directory_.path(),
                                        .nodes = kNodes,
                                        .flags = {"--snapshot_mib=1"},
                                        .released = true});
@@ -318,14 +319,14 @@ absl::Status Run::Start() {
   absl::Status ready =
       WaitUntil("the cluster of the old release does not work", [&] {
         return load_->acknowledged() >= wanted &&
-               AllSaid([](const StatusReply&) { return true; });
+               AllReport([](const StatusReply&) { return true; });
       });
   if (!ready.ok()) return ready;
   report_.before = members_[0].status->version;
   return absl::OkStatus();
 }
 
-absl::Status Run::LetLead(size_t node) {
+absl::Status Run::MakeLeader(size_t node) {
   const auto leads = [&] {
     const std::optional<StatusReply>& status = members_[node].status;
     return status.has_value() && status->role == raft::Role::kLeader;
@@ -341,9 +342,9 @@ absl::Status Run::LetLead(size_t node) {
       });
 }
 
-// Until a member that is away needs more than the log of `leader`.
+// Writes until a stopped member cannot catch up from the Raft log of `leader`.
 absl::Status Run::OutgrowLog(size_t leader) {
-  absl::Status done = LetLead(leader);
+  absl::Status done = MakeLeader(leader);
   if (!done.ok()) return done;
   const auto taken = [&] {
     return Counter(*members_[leader].status, "snapshots_taken");
@@ -367,7 +368,7 @@ absl::Status Run::OutgrowLog(size_t leader) {
 }
 
 absl::Status Run::CommitPart(size_t leader) {
-  absl::Status leads = LetLead(leader);
+  absl::Status leads = MakeLeader(leader);
   if (!leads.ok()) return leads;
   const Index first = Committed();
   const uint64_t part = (options_.entries + kParts - 1) / kParts;
@@ -376,15 +377,15 @@ absl::Status Run::CommitPart(size_t leader) {
       [&] { return Committed() >= first + part; });
   if (!done.ok()) return done;
   report_.mixed_entries += Committed() - first;
-  Tell(absl::StrCat("  led by ", Name(leader)));
+  Log(absl::StrCat("  led by ", Name(leader)));
   return absl::OkStatus();
 }
 
-// A member that leads is the harder case: it hands over to the other release.
+// Stopping a leader is the harder case: it must hand over to the other release.
 absl::Status Run::Stop(size_t node) {
-  absl::Status done = LetLead(node);
+  absl::Status done = MakeLeader(node);
   if (!done.ok()) return done;
-  members_[node].asker.reset();
+  members_[node].poller.reset();
   members_[node].status.reset();
   kill(cluster_->pid(node),
        options_.planted == Planted::kCrash ? SIGKILL : SIGTERM);
@@ -415,8 +416,8 @@ absl::Status Run::Replace(size_t node, bool by_new, size_t sender) {
   });
   if (!done.ok()) return done;
   Watch(node);
-  // Before that, to stop another one would leave no majority that is up to
-  // date, and the clients would wait.
+  // If another member stopped before this member has caught up, no majority
+  // would be up to date, and the clients would wait.
   const Index target = Committed();
   const uint64_t snapshots = options_.snapshots ? 1 : 0;
   done = WaitUntil(
@@ -426,27 +427,27 @@ absl::Status Run::Replace(size_t node, bool by_new, size_t sender) {
         return member.status.has_value() && member.status->applied >= target &&
                Counter(*member.status, "snapshots_installed") >= snapshots;
       });
-  if (done.ok()) Tell(absl::StrCat(Name(node), " is back"));
+  if (done.ok()) Log(absl::StrCat(Name(node), " is back"));
   return done;
 }
 
-// While clients write, members are seldom asked at the same index, but they are
-// asked all the time.
+// Under load, all members rarely report the same index, but continuous polling
+// eventually finds such an index.
 absl::Status Run::CompareStates() {
   const Index from = Committed();
   absl::Status done =
-      WaitUntil(absl::StrCat("the members were never asked at one index after ",
+      WaitUntil(absl::StrCat("the members never reported the same index after ",
                              from.value()),
                 [&] { return compared_ > from; });
   if (done.ok()) {
-    Tell(absl::StrCat("equal states at index ", compared_.value()));
+    Log(absl::StrCat("equal states at index ", compared_.value()));
   }
   return done;
 }
 
 absl::Status Run::AwaitNewestVersion() {
   const auto rose = [&] {
-    return AllSaid([](const StatusReply& status) {
+    return AllReport([](const StatusReply& status) {
       return status.version == raft::kNewestVersion;
     });
   };
@@ -462,14 +463,13 @@ absl::Status Run::AwaitNewestVersion() {
                      raft::kNewestVersion.value()));
   }
   report_.after = raft::kNewestVersion;
-  Tell(absl::StrCat("cluster version ", report_.after.value()));
+  Log(absl::StrCat("cluster version ", report_.after.value()));
   return absl::OkStatus();
 }
 
 absl::Status Run::Upgrade() {
-  // Who is replaced, who of the other release sends it a snapshot, and who
-  // leads afterwards: one of each release, and at last the one that is replaced
-  // next.
+  // `sender` runs the other release, and sends the replaced member a snapshot.
+  // Then a member of each release leads. The last leader is replaced next.
   struct Step {
     size_t replaced;
     bool by_new;
@@ -478,7 +478,7 @@ absl::Status Run::Upgrade() {
   };
   constexpr std::array<Step, 4> kMixed = {{{0, true, 1, {0, 1}},
                                            {1, true, 2, {2, 0}},
-                                           {0, false, 1, {1, 0}},  // and back
+                                           {0, false, 1, {1, 0}},  // a rollback
                                            {0, true, 2, {1, 2}}}};
   for (const Step& step : kMixed) {
     absl::Status done = Replace(step.replaced, step.by_new, step.sender);
@@ -498,11 +498,11 @@ absl::StatusOr<RollingUpgradeReport> Run::Do() {
   if (done.ok()) done = Upgrade();
   if (!done.ok()) {
     if (cluster_ == nullptr) return done;
-    return absl::Status(done.code(), absl::StrCat(done.message(), Described()));
+    return absl::Status(done.code(), absl::StrCat(done.message(), Describe()));
   }
   done = load_->Finish();
   CheckCalls();
-  if (done.ok()) done = wrong_;
+  if (done.ok()) done = failure_;
   if (options_.planted == Planted::kLostWrite) load_->PlantLoss();
   if (done.ok()) done = load_->Check(options_.history_out);
   if (!done.ok()) return done;

@@ -26,28 +26,28 @@ enum class Planted {
 struct RollingUpgradeOptions {
   std::string old_registryd;  // paths of the programs
   std::string new_registryd;
-  uint64_t entries = 5000;  // committed while members are of both releases
-  // Members that come back need a snapshot of the other release, not only its
-  // log.
+  uint64_t entries = 5000;  // committed while the releases are mixed
+  // Restarted members need a snapshot from the other release, not only its
+  // Raft log.
   bool snapshots = true;
   size_t clients = 6;
   size_t in_flight = 2;  // for each client
-  uint64_t seed = 1;     // of what is asked
+  uint64_t seed = 1;     // determines the requests
   // The longest that a client may wait for a response. It gives up after twice
   // this time. A handover takes milliseconds and an election a few hundred, and
   // the rest allows for a busy disk.
   raft::Duration call_max = raft::Millis(5'000);
   std::string history_out;  // the history, one JSON object a line
-  bool verbose = false;     // a line a step on standard output
+  bool verbose = false;     // prints a line for each step
   Planted planted = Planted::kNothing;
 };
 
 struct RollingUpgradeReport {
-  uint64_t mixed_entries = 0;  // committed while members were of both releases
-  uint64_t states_compared = 0;  // indexes at which all members were asked
+  uint64_t mixed_entries = 0;    // committed while the releases were mixed
+  uint64_t states_compared = 0;  // indexes that all members reported
   raft::Version before;          // the cluster version
   raft::Version after;
-  raft::Duration longest_call;  // from asking to the answer
+  raft::Duration longest_call;  // from request to response
   uint64_t calls = 0;
   uint64_t acknowledged = 0;  // writes
 };

@@ -1,5 +1,4 @@
-// rolling_upgrade: from a registryd of an older release to the one of this
-// build.
+// rolling_upgrade upgrades a cluster from an older release to this build.
 //
 //   ./bazelw run //tools:rolling_upgrade -- --old=/usr/bin/registryd
 #include <signal.h>
@@ -22,20 +21,21 @@ int main(int argc, char** argv) {
   int64_t entries = 5000, clients = 6, in_flight = 2, seed = 1;
   raregistry::tools::Flags flags;
   flags.Text("old", &options.old_registryd, "PATH",
-             "registryd of the older release; must be given");
+             "registryd of the older release; required");
   flags.Number("entries", &entries, 1, 100'000'000, "N",
-               "committed while members are of both releases");
+               "entries to commit while the releases are mixed");
   flags.Number("clients", &clients, 1, 1000, "N", "clients");
-  flags.Number("in_flight", &in_flight, 1, 1000, "N", "calls of a client");
-  flags.Number("seed", &seed, 0, INT64_MAX, "N", "of what is asked");
+  flags.Number("in_flight", &in_flight, 1, 1000, "N",
+               "concurrent requests per client");
+  flags.Number("seed", &seed, 0, INT64_MAX, "N", "seed of the requests");
   flags.Text("history_out", &options.history_out, "FILE",
-             "write what the clients saw there, as lincheck reads it");
+             "write the clients' history, in lincheck's format");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (!words.ok() || !words->empty() || options.old_registryd.empty()) {
-    const std::string wrong(words.ok()
-                                ? "wanted is --old=PATH, and no other words"
-                                : words.status().message());
-    std::fprintf(stderr, "%s\n%s", wrong.c_str(), flags.Help().c_str());
+    const std::string problem(
+        words.ok() ? "pass --old=PATH, and no positional arguments"
+                   : words.status().message());
+    std::fprintf(stderr, "%s\n%s", problem.c_str(), flags.Help().c_str());
     return 2;
   }
   options.old_registryd = raregistry::tools::CallerPath(options.old_registryd);

@@ -18,7 +18,7 @@ using absl::StatusCode;
 constexpr char kRegistryd[] = "tools/registryd";  // in the runfiles
 constexpr uint64_t kEntries = 400;
 
-// A program that is `commands` of the shell.
+// Writes a shell script, and returns its path.
 std::string Script(const std::string& name, const std::string& commands) {
   std::string path = absl::StrCat(std::getenv("TEST_TMPDIR"), "/", name, ".sh");
   std::ofstream(path) << "#!/bin/sh\n" << commands << "\n";
@@ -26,8 +26,7 @@ std::string Script(const std::string& name, const std::string& commands) {
   return path;
 }
 
-// In the place of an older release, which a test does not have: this one, with
-// the cluster version held where the first release had it.
+// Imitates an older release: the current registryd, held at cluster version 1.
 std::string HeldRegistryd() {
   return Script(
       "held", absl::StrCat("exec ", kRegistryd, " \"$@\" --cluster_version=1"));
@@ -69,7 +68,7 @@ TEST(RollingUpgrade, AnotherStateIsReported) {
                  StatusCode::kDataLoss, "the states differ at index");
 }
 
-// n1 alone holds the version, and is the first that is replaced.
+// Only n1 holds the version back, and n1 is replaced first.
 TEST(RollingUpgrade, AVersionThatRisesTooEarlyIsReported) {
   const std::string only_n1 =
       Script("only_n1", absl::StrCat("case \"$*\" in *--node=1\\ *) exec ",

@@ -1,5 +1,5 @@
-// What a registry is used for, over three real members, with each client at
-// another one of them. The simulator has the same under faults, by its rules:
+// Tests the main uses of a registry on three real members, with each client at
+// a different member. These simulator rules check the same uses under faults:
 //   a unique name            one_believer, tokens_rise (sim/workloads/names)
 //   many start at once       OneOfTwoHundredServes (sim/workloads/names)
 //   a duplicate name         one_step, held_when_told (sim/workloads/names)
@@ -26,7 +26,7 @@ class ThreeMembersTest : public testing::Test {
  protected:
   void SetUp() override {
     auto cluster = LocalCluster::Create(
-        {.registryd = "tools/registryd", .folder = folder_.path()});
+        {.registryd = "tools/registryd", .folder = directory_.path()});
     ASSERT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);
     ASSERT_TRUE(cluster_->StartAll().ok());
@@ -38,7 +38,7 @@ class ThreeMembersTest : public testing::Test {
     }
   }
 
-  TemporaryFolder folder_{"three-members-test-"};
+  TemporaryFolder directory_{"three-members-test-"};
   std::unique_ptr<LocalCluster> cluster_;
   std::vector<std::unique_ptr<Client>> clients_;
 };
@@ -129,7 +129,7 @@ TEST_F(ThreeMembersTest, NoUpdateIsLost) {
             Value(300));
 }
 
-// Its leader is lost, and the server goes on to answer by its name.
+// The server still responds under its name after the leader is killed.
 TEST_F(ThreeMembersTest, AServerIsCalledByItsName) {
   const Held held = clients_[0]->Unique("users").Start(
       "ann", [balance = 100](const Message& message) mutable {
