@@ -1,18 +1,14 @@
 """Durable actors: activations, reads, writes, idle actors and overload."""
 
 import contextlib
-import json
-import os
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
-from collections.abc import Callable, Iterator
-from typing import NamedTuple
+from collections.abc import Callable
 
-from benchmark import processes, report
-from benchmark.deployment import Deployment, Load
+from benchmark import cpu, processes, report
+from benchmark.deployment import App, Deployment, Load
 from benchmark.peers import Etcd
-from benchmark.report import Comparison, Target
+from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, summary
 
@@ -22,50 +18,30 @@ IN_FLIGHT, MORE_IN_FLIGHT = 256, 1_000
 BASELINE = Load("register", IN_FLIGHT, 1)
 
 
-class App(NamedTuple):
-    """A process of tools/acceptance/actors/app.cc."""
-
-    process: subprocess.Popen[str]
-
-    def ask(self, *command: object) -> dict[str, float]:
-        assert self.process.stdin and self.process.stdout
-        print(*command, file=self.process.stdin, flush=True)
-        if not (line := self.process.stdout.readline()):
-            processes.finish(self.process)
-        return dict(json.loads(line))
-
-
-@contextlib.contextmanager
-def start_app(cluster: Deployment, mode: str) -> Iterator[App]:
-    argv = [cluster.settings.program("actor_app"), mode]
-    env = os.environ | {"RAREGISTRY_ENDPOINTS": cluster.endpoints}
-    with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
-        yield App(process)
-        processes.finish(process)
-
-
 def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
     settings = cluster.settings
 
     def rate(
         caller: App, method: str, in_flight: int, seconds: float, state: int = size
     ) -> float:
-        result = caller.ask("run", method, state, actors, in_flight, seconds)
+        meter = cpu.Meter([*cluster.pids, host.process.pid], caller.process.pid)
+        result = caller.command("run", method, state, actors, in_flight, seconds)
+        cost = cpu.cost(meter.read(), result["calls"])
         processes.settle(cluster.pids)
-        return result["calls"] / result["seconds"]
+        return cpu.Rate(result["calls"] / result["seconds"], cost, threaded=True)
 
     def activations() -> float:
-        host.ask("reset")
-        with start_app(cluster, "load") as caller:
+        host.command("reset")
+        with cluster.app("actor_app", "load") as caller:
             return rate(caller, "pid", IN_FLIGHT, 0)
 
     def calls(method: str, in_flight: int) -> float:
-        with start_app(cluster, "load") as caller:
+        with cluster.app("actor_app", "load") as caller:
             rate(caller, method, in_flight, 0)  # locates the actors
             return rate(caller, method, in_flight, settings.seconds)
 
     def small_writes() -> float:
-        with start_app(cluster, "load") as caller:
+        with cluster.app("actor_app", "load") as caller:
             rate(caller, "fill", IN_FLIGHT, 0, SMALL)
             result = rate(caller, "fill", IN_FLIGHT, settings.seconds, SMALL)
             rate(caller, "fill", IN_FLIGHT, 0)
@@ -81,44 +57,46 @@ def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
         writes: lambda: calls("fill", IN_FLIGHT),
         str(BASELINE): cluster.rate(BASELINE),
     }
-    rows: list[tuple[str, str, Target | None]]
-    rows = [(row, str(BASELINE), None) for row in list(candidates)[:3]]
+    rows = [(row, str(BASELINE)) for row in list(candidates)[:3]]
     if size == SMALL:
         more = name("Durable writes", in_flight=MORE_IN_FLIGHT)
         candidates[more] = lambda: calls("fill", MORE_IN_FLIGHT)
-        rows.append((more, writes, Target(1, at_least=True)))
+        rows.append((more, writes))
     else:
         small = name("Durable writes", SMALL)
         candidates[small] = small_writes
-        rows.append((writes, small, Target(0.5, at_least=True)))
-    with start_app(cluster, "host") as host, contextlib.ExitStack() as stack:
+        rows.append((writes, small))
+    with cluster.app("actor_app", "host") as host, contextlib.ExitStack() as stack:
         if settings.etcd:
             peer = Etcd(stack, settings)
             flags = {"update_keys": actors, "value_bytes": size}
             candidates[etcd] = lambda: peer.measure(IN_FLIGHT, 1, **flags).rate
-            rows.append((writes, etcd, None))
-        host.ask("ready")
-        with start_app(cluster, "load") as writer:
+            rows.append((writes, etcd))
+        host.command("ready")
+        with cluster.app("actor_app", "load") as writer:
             rate(writer, "fill", IN_FLIGHT, 0)
         rates = dict(zip(candidates, alternate(settings.rounds, *candidates.values())))
-    return [Comparison(a, rates[a], b, rates[b], target) for a, b, target in rows]
+    return [Comparison(a, rates[a], b, rates[b]) for a, b in rows]
 
 
 def _idle_cost(cluster: Deployment, actors: int, added: int, size: int) -> list[str]:
     """Measures growth, so that the host's buffers and thread pool cancel out."""
-    with start_app(cluster, "host") as host, start_app(cluster, "load") as caller:
+    with (
+        cluster.app("actor_app", "host") as host,
+        cluster.app("actor_app", "load") as caller,
+    ):
         status = f"{host.process.pid}/status"
 
         def usage(count: int) -> tuple[str, float, float]:
-            caller.ask("run", "fill", size, count, IN_FLIGHT, 0)
+            caller.command("run", "fill", size, count, IN_FLIGHT, 0)
             processes.settle([host.process.pid])
             return (
                 processes.proc_field(status, "Threads"),
-                host.ask("status")["heap_bytes"],
+                host.command("status")["heap_bytes"],
                 processes.proc_bytes(status, "VmRSS"),
             )
 
-        host.ask("ready")
+        host.command("ready")
         before, after = usage(actors), usage(actors + added)
     heap, resident = (after[1] - before[1]) / added, (after[2] - before[2]) / added
     return [
@@ -142,13 +120,13 @@ def durable(settings: Settings) -> None:
         "byte of an incompressible state. An activation is a new caller's first read "
         "of a stored, inactive actor. In etcd, an update reads a key and writes it if "
         "it is unchanged; the callers share one connection and never conflict, and the "
-        "history is compacted before each sample."
+        "history is compacted before each sample. The host counts as a server."
     )
     report.comparisons(rates)
     report.paragraph(
         "The next table shows by how many bytes the host grows for each idle actor. "
-        "The overhead is the heap without the state and its rollback copy; its target "
-        "is at most 2,048 bytes. The nodes also store the actor's name and record."
+        "The overhead is the heap without the state and its rollback copy. The nodes "
+        "also store the actor's name and record."
     )
     header = ["State", "Idle actors", "Threads", "Resident", "Heap", "Overhead"]
     report.table(header, idle)
@@ -166,21 +144,25 @@ def _bare_rate(handler_ms: int, seconds: float) -> float:
 def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str]:
     seconds, timeout = (0.05, 1) if cluster.settings.smoke else (10, 5)
     capacity = 1_000 / handler_ms
-    with start_app(cluster, "host") as host, start_app(cluster, "load") as caller:
+    with (
+        cluster.app("actor_app", "host") as host,
+        cluster.app("actor_app", "load") as caller,
+    ):
 
         def latency_ms() -> float:
-            return 1_000 * caller.ask("run", "sleep", handler_ms, 1, 1, 0)["seconds"]
+            result = caller.command("run", "sleep", handler_ms, 1, 1, 0)
+            return 1_000 * result["seconds"]
 
         def period() -> dict[str, float]:
             rate = factor * capacity
             with ThreadPoolExecutor() as pool:
                 bare = pool.submit(_bare_rate, handler_ms, seconds)
-                result = caller.ask("offer", handler_ms, rate, seconds, timeout)
+                result = caller.command("offer", handler_ms, rate, seconds, timeout)
             files = (f"{app.process.pid}/status" for app in (host, caller))
             resident = sum(processes.proc_bytes(file, "VmRSS") for file in files)
             return result | {"mib": resident / 2**20, "bare": bare.result()}
 
-        host.ask("ready")
+        host.command("ready")
         _, before = latency_ms(), latency_ms()
         periods = [period() for _ in range(4)]
         time.sleep(timeout)
@@ -204,8 +186,8 @@ def overload(settings: Settings) -> None:
     report.paragraph(
         "One durable actor gets writes with a timeout of 5 s, for four periods of "
         "10 s. Its capacity is one call per handler time. Successes are those of the "
-        "worst period, with a target of 80% of capacity. In parentheses is what a "
-        "bare loop of the same sleeps reached meanwhile. Memory is that of host and "
+        "worst period. The figure in parentheses is what a plain loop of the same "
+        "sleeps reached meanwhile. Memory is that of host and "
         "caller after each period. Latency is measured before the load and 5 s after."
     )
     header = ["Handler", "Load", "Successes", "Unknown outcomes", "MiB", "Latency, ms"]

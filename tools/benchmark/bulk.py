@@ -6,7 +6,7 @@ import time
 from benchmark import report
 from benchmark.deployment import Deployment, Load, milliseconds
 from benchmark.processes import proc_bytes, settle
-from benchmark.report import Comparison, Target
+from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, summary
 
@@ -47,14 +47,11 @@ def import_and_backup(settings: Settings) -> list[Comparison]:
         "any node. A node at rest has had no writes for several seconds, and has "
         "compacted its Raft log and returned the memory."
     )
-    by_loadgen = "`loadgen`, 16 × 256"
-    rows = (
-        (f"Import of {settings.names:,} names, s", imports, by_loadgen, writes, 1.2),
-        (f"Backup of {total:,} names, s", backups, "a restart", restarts, 2),
-        ("Memory at rest, MB", memory, "after a restart", fresh, 1.15),
-    )
+    loadgen = "`loadgen`, 16 × 256"
     return [
-        *(Comparison(*row[:4], Target(row[4])) for row in rows),
+        Comparison(f"Import of {settings.names:,} names, s", imports, loadgen, writes),
+        Comparison(f"Backup of {total:,} names, s", backups, "a restart", restarts),
+        Comparison("Memory at rest, MB", memory, "after a restart", fresh),
         Comparison("Memory before coming to rest, MB", busy, "a restart", fresh),
     ]
 
@@ -87,7 +84,7 @@ def backup_latency(settings: Settings) -> list[Comparison]:
         f"Under this load, a backup takes {summary(durations)} s."
     )
     name = "p99 of writes during a backup, µs"
-    return [Comparison(name, during, "no backup", without, Target(1.6))]
+    return [Comparison(name, during, "no backup", without)]
 
 
 def backup_peak(settings: Settings) -> list[Comparison]:

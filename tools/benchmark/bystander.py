@@ -1,4 +1,4 @@
-"""What a bystander notices while the dearest rows of the cost table run."""
+"""What a bystander notices while the most expensive rows of the cost table run."""
 
 import hashlib
 import signal
@@ -26,7 +26,6 @@ ROWS = (
 ADMIN_SECRET = b"rr_cost_test_administrator"  # as in tools/cost/world.h
 MEMORY_MIB = 256
 WRITES_PER_SECOND = 200
-LONGEST_MS = 250
 LOCK_LOST = 123
 
 
@@ -37,10 +36,10 @@ def _run_row(cluster: Deployment, row: str) -> None:
     follower = cluster.roles()[-1]
     with spawn(argv, stdin=subprocess.PIPE) as load:
         assert load.stdin is not None and load.stdout is not None
-        for order in load.stdout:
-            if order.startswith("stop"):
+        for command in load.stdout:
+            if command.startswith("stop"):
                 cluster.end(follower, signal.SIGTERM)
-            elif order.startswith("start"):
+            elif command.startswith("start"):
                 cluster.start(follower, cluster.registryd)
             print(file=load.stdin, flush=True)
         processes.finish(load)
@@ -71,19 +70,16 @@ def _observe(settings: Settings, row: str) -> list[str]:
             raise BenchmarkError(f"the bystander's lock failed: {errors}")
         peak = max(processes.proc_bytes(f"{p}/status", "VmHWM") for p in cluster.pids)
     kept, mib = holder.returncode == 0, peak / 2**20
-    met = kept and not elections and longest_ms <= LONGEST_MS and mib <= MEMORY_MIB
     cells = [number(longest_ms), number(mib), str(elections)]
-    return [f"`{row}`", *cells, "kept" if kept else "lost", "met" if met else "missed"]
+    return [f"`{row}`", *cells, "kept" if kept else "lost"]
 
 
-def beside_dearest_rows(settings: Settings) -> None:
+def under_heavy_work(settings: Settings) -> None:
     report.paragraph(
         f"Three nodes have `memory_mib = {MEMORY_MIB}`. A bystander holds a lock with "
         f"a lease of 2 s, and registers {WRITES_PER_SECOND} names per second. "
-        "Meanwhile one row of the cost table is prepared and run at its full size. "
-        "The target is no election, no lost lock, no write over "
-        f"{LONGEST_MS} ms, and no node above its memory limit."
+        "Meanwhile one row of the cost table is prepared and run at its full size."
     )
     header = ["Row", "Longest write, ms", "Peak resident MiB", "Elections", "Lock"]
     rows = ROWS[:1] if settings.smoke else ROWS
-    report.table([*header, "Target"], (_observe(settings, row) for row in rows))
+    report.table(header, (_observe(settings, row) for row in rows))

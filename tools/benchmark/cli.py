@@ -11,8 +11,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from benchmark import actors, bulk, features, latency, machine, peers, report
-from benchmark import bystander, messages, scaling, throughput
+from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
+from benchmark import bystander, holders, interference, messages, scaling, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -39,7 +39,7 @@ SECTIONS = {
     "steady": Section("A steady load", latency.steady_load),
     "open_loop": Section("Latency against throughput", latency.open_loop),
     "failover": Section("Leader failure", latency.failover, short_samples=True),
-    "bystander": Section("A bystander under heavy work", bystander.beside_dearest_rows),
+    "bystander": Section("A bystander under heavy work", bystander.under_heavy_work),
     "http": Section("HTTP", features.http),
     "tls": Section("TLS", features.tls, short_samples=True),
     "embedded": Section("Embedded nodes", features.embedded, short_samples=True),
@@ -49,7 +49,13 @@ SECTIONS = {
     "recorder": Section("Flight recorder", features.recorder, default=False),
     "streams": Section("Event streams", features.streams, default=False),
     "backup_peak": Section("Worst period of a backup", bulk.backup_peak, default=False),
+    "snapshots": Section("Snapshots", interference.snapshots, default=False),
+    "watches": Section("Many watches", interference.watches, default=False),
+    "holders": Section("Held names under failures", holders.names, default=False),
+    "servers": Section("Failover of a server", holders.servers, default=False),
+    "release": Section("Comparison with a release", throughput.release, default=False),
 }
+GROUPS = {"security": ["tls", "accounts"]}
 
 
 def _path(text: str) -> pathlib.Path:
@@ -63,12 +69,15 @@ def _parser() -> argparse.ArgumentParser:
         f"  {name:13}{section.title}{'' if section.default else ' (on request)'}\n"
         for name, section in SECTIONS.items()
     )
+    for name, members in GROUPS.items():
+        sections += f"  {name:13}The sections {' and '.join(members)}\n"
     parser = argparse.ArgumentParser(
         prog="benchmark",
         description="Measures RaRegistry on this machine, and prints Markdown.",
         epilog=f"sections:\n{sections}\nexamples:\n"
         "  benchmark --peers --etcd=/opt/etcd/etcd --large > results.md\n"
-        "  benchmark --only=writes,lookups --rounds=11",
+        "  benchmark --only=writes,lookups --rounds=11\n"
+        "  benchmark --only=release --baseline=121344c",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument_group("measurements").add_argument
@@ -77,8 +86,14 @@ def _parser() -> argparse.ArgumentParser:
     add("--rounds", type=int, metavar="N", help="samples per candidate (default: 5)")
     add("--seconds", type=float, metavar="S", help="length of a sample (default: 1)")
     add("--names", type=int, metavar="N", help="names to import (default: 1000000)")
+    add("--stops", type=int, metavar="N", help="servers to stop cleanly (default: 5)")
     add("--smoke", action="store_true", help="use tiny sizes, to test the benchmark")
-    add = parser.add_argument_group("peers").add_argument
+    add = parser.add_argument_group("comparisons").add_argument
+    add(
+        "--baseline",
+        metavar="RELEASE",
+        help="compare with a commit in testdata/released, or the path of a registryd",
+    )
     add("--peers", action="store_true", help="also run etcd and Redis")
     add("--etcd", type=_path, metavar="PATH", help="run this etcd, 3.5 or later")
     add("--redis", type=_path, metavar="PATH", help="run this redis-server, 7 or later")
@@ -91,9 +106,9 @@ def _parser() -> argparse.ArgumentParser:
 def parse(argv: list[str]) -> argparse.Namespace:
     parser = _parser()
     if parser.parse_args(argv).smoke:
-        parser.set_defaults(rounds=1, seconds=0.2, names=2_000)
+        parser.set_defaults(rounds=1, seconds=0.2, names=2_000, stops=2)
     else:
-        parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000)
+        parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000, stops=5)
     args = parser.parse_args(argv)
     if args.rounds < 1:
         parser.error("--rounds must be at least 1")
@@ -101,15 +116,33 @@ def parse(argv: list[str]) -> argparse.Namespace:
         parser.error("--seconds must be between 0.1 and 300")
     if args.names < 1_000:
         parser.error("--names must be at least 1000")
+    if not 1 <= args.stops <= 100:
+        parser.error("--stops must be between 1 and 100")
     args.sections = [name for name, section in SECTIONS.items() if section.default]
     if args.only is not None:
-        args.sections = args.only.split(",")
+        names = args.only.split(",")
+        args.sections = [one for name in names for one in GROUPS.get(name, [name])]
     if args.large and "large" not in args.sections:
         args.sections.append("large")
+    if args.baseline and "release" not in args.sections:
+        args.sections.append("release")
+    if "release" in args.sections and not args.baseline:
+        parser.error("the section 'release' needs --baseline")
     for name in args.sections:
         if name not in SECTIONS:
             parser.error(f"unknown section '{name}'; choose from {', '.join(SECTIONS)}")
     return args
+
+
+def _find_release(name: str, binaries: pathlib.Path) -> pathlib.Path:
+    released = binaries.parent / "testdata/released" / name / "registryd"
+    for path in (released, _path(name)):
+        if path.is_file() and os.access(path, os.X_OK):
+            return path
+    raise BenchmarkError(
+        f"the baseline {name} was not found; pass a commit that "
+        "testdata/released/README.md lists, or the path of a registryd"
+    )
 
 
 def _settings(args: argparse.Namespace) -> Settings:
@@ -120,8 +153,9 @@ def _settings(args: argparse.Namespace) -> Settings:
         plot = pathlib.Path(tempfile.gettempdir(), plot.name)
     etcd = args.etcd or (args.peers and "etcd")
     redis = args.redis or (args.peers and "redis-server")
+    binaries = args.bin or built
     return Settings(
-        binaries=args.bin or built,
+        binaries=binaries,
         plot=args.plot or plot,
         rounds=args.rounds,
         seconds=args.seconds,
@@ -129,6 +163,8 @@ def _settings(args: argparse.Namespace) -> Settings:
         smoke=args.smoke,
         redis=peers.find_redis(str(redis)) if redis else None,
         etcd=peers.find_etcd(str(etcd)) if etcd else None,
+        baseline=_find_release(args.baseline, binaries) if args.baseline else None,
+        stops=args.stops,
     )
 
 
@@ -137,6 +173,8 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
     programs |= dict.fromkeys(("overload", "messages", "timers"), "actor_app")
+    for section in ("snapshots", "watches", "holders", "servers"):
+        programs[section] = "benchmark_clients"
     programs["bystander"] = "cost_load"
     for section, program in programs.items():
         if section in sections:
@@ -165,7 +203,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
             print(f"benchmark: the report will be incomplete: {error}", file=sys.stderr)
 
 
-def _print_method(settings: Settings) -> None:
+def _print_method(settings: Settings, baseline: str | None) -> None:
     version = run(settings.program("registryd"), "--version").splitlines()[0]
     rows = [
         ("Machine", machine.description()),
@@ -173,6 +211,8 @@ def _print_method(settings: Settings) -> None:
         ("etcd", settings.etcd.version if settings.etcd else "not run"),
         ("Redis", settings.redis.version if settings.redis else "not run"),
     ]
+    if baseline:
+        rows.append(("Release", baseline))
     report.paragraph("## Setup and method")
     report.table(["Component", "Description"], rows)
     report.paragraph(
@@ -189,6 +229,13 @@ def _print_method(settings: Settings) -> None:
         "a figure without a range is a single sample. Ratios are computed within each "
         "round, so their median can differ from the ratio of the medians."
     )
+    report.paragraph(
+        "CPU time per request is the sum over all servers, plus that of the load "
+        "generator. A ratio is marked as limited by a load generator if the generator "
+        f"used {cpu.SATURATED:.0%} of its only thread or, with several threads, "
+        f"{cpu.SATURATED:.0%} of half the cores. Such a ratio partly compares the "
+        "generators, so compare the servers' CPU times instead."
+    )
     if settings.smoke:
         report.paragraph("**This is a smoke test. Its figures are not meaningful.**")
 
@@ -202,7 +249,7 @@ def _run(args: argparse.Namespace) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     settings = _settings(args)
     _check_requirements(args, settings)
-    _print_method(settings)
+    _print_method(settings, args.baseline)
     machine.touch_memory(3_000 * settings.names)
     short = dataclasses.replace(settings, seconds=settings.seconds / 2)
     for name in args.sections:

@@ -8,14 +8,14 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Iterator
-from typing import NamedTuple, Self
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, NamedTuple, Self
 
-from benchmark import parsing, processes
+from benchmark import cpu, parsing, processes
 from benchmark.parsing import Sample
 from benchmark.processes import run, wait_for
 from benchmark.settings import SOURCES, VALUE_BYTES, Settings
-from http_test_cluster import Cluster
+from http_test_cluster import Cluster, free_ports
 
 REGISTRY = "s"
 REST_SECONDS = 5
@@ -38,17 +38,48 @@ def milliseconds(seconds: float) -> str:
     return f"{math.ceil(seconds * 1000)}ms"
 
 
+class App(NamedTuple):
+    """A program that reads commands, and prints a line of JSON for each command."""
+
+    process: subprocess.Popen[str]
+
+    def command(self, *words: object) -> dict[str, float]:
+        assert self.process.stdin and self.process.stdout
+        request = " ".join(map(str, words)) + "\n"
+        # If the program has failed, `finish` reports its message.
+        with contextlib.suppress(BrokenPipeError):
+            os.write(self.process.stdin.fileno(), request.encode())
+        if not (line := self.process.stdout.readline()):
+            processes.finish(self.process)
+        return dict(json.loads(line))
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
 class Deployment(Cluster):
-    def __init__(self, settings: Settings, config: str = "", size: int = 3) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        config: str = "",
+        size: int = 3,
+        baseline: bool = False,
+    ) -> None:
+        """With `baseline`, the nodes run `settings.baseline`, and have no HTTP port."""
         self.settings = settings
         self.client_env: dict[str, str] = {}
         self.imported = 0
-        self.registryd = settings.program("registryd")
+        current = settings.program("registryd")
+        self.registryd = str(settings.baseline) if baseline else current
         registryctl = settings.program("registryctl")
         if settings.smoke:
             # Shortens the first election of each cluster.
             config += "heartbeat_ms = 20\nelection_ms = 150\n"
-        super().__init__(self.registryd, registryctl, config, size=size)
+        self.extra_config = config
+        super().__init__(
+            self.registryd, registryctl, config, released=baseline, size=size
+        )
         self.ctl("create", REGISTRY, "--kind=unique")
 
     def __enter__(self) -> Self:
@@ -78,21 +109,70 @@ class Deployment(Cluster):
             busy = processes.cpu_seconds(self.pids) - before > 0.1
             quiet_seconds = 0 if busy else quiet_seconds + 1
 
-    def _status(self, node: str, field: str) -> int:
-        """Asks the node itself, because its metrics are up to a second old."""
+    def ctl_argv(self, node: str, *args: str) -> list[str]:
         endpoint = f"--endpoints=127.0.0.1:{self.clients[node]}"
-        flags = (endpoint, "--timeout=120s", "--output=json")
-        status = json.loads(run(self._registryctl, "status", *flags))
-        return int(status["endpoints"][0][field])
+        return [self._registryctl, endpoint, "--timeout=120s", *args]
+
+    def _status(self, node: str) -> dict[str, Any]:
+        """Queries the node itself, because its metrics are up to a second old."""
+        output = run(*self.ctl_argv(node, "status", "--output=json"))
+        return dict(json.loads(output)["endpoints"][0])
 
     def applied(self, node: str) -> int:
-        return self._status(node, "applied")
+        return int(self._status(node)["applied"])
 
     def term(self, node: str) -> int:
-        return self._status(node, "term")
+        return int(self._status(node)["term"])
 
     def names(self, node: str) -> int:
-        return self._status(node, "registrations")
+        return int(self._status(node)["registrations"])
+
+    def leader(self, candidates: Iterable[str] = ()) -> str:
+        """Waits until one of the candidates (by default, any node) leads."""
+
+        def leaders() -> list[tuple[int, str]]:
+            states = {node: self._status(node) for node in candidates or self.nodes}
+            return [(s["term"], n) for n, s in states.items() if s["role"] == "leader"]
+
+        return max(wait_for("a leader", leaders))[1]
+
+    @contextlib.contextmanager
+    def app(self, program: str, *args: str) -> Iterator[App]:
+        argv = [self.settings.program(program), *args]
+        env = os.environ | {"RAREGISTRY_ENDPOINTS": self.endpoints}
+        with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
+            yield App(process)
+            if process.returncode is None:
+                processes.finish(process)
+
+    @contextlib.contextmanager
+    def joiner(self, node: int) -> Iterator[tuple[int, Callable[[], None]]]:
+        """Yields the PID of a new node, and a function that adds it as a learner."""
+        name = str(node)
+        peer, self.clients[name] = free_ports(2)
+        member = f"{name}=127.0.0.1:{peer}/127.0.0.1:{self.clients[name]}"
+        lines = (self.folder / "n1.conf").read_text().splitlines(keepends=True)
+        config = self.folder / f"n{name}.conf"
+        config.write_text("".join(s for s in lines if not s.startswith("http_")))
+        flags = [f"--config={config}", f"--data_dir={self.folder}/n{name}"]
+        flags += [f"--node={name}", f"--cluster={member}"]
+
+        def join() -> None:
+            applied = self.applied(self.leader())
+            self.ctl("member", "add", member, "--learner")
+            wait_for(
+                "the new member to catch up",
+                lambda: self.applied(name) >= applied,
+                interval=0.1,  # Faster polling would disturb the measurement.
+            )
+
+        run(self.registryd, "format", "--join", *flags)
+        with processes.spawn([self.registryd, *flags]) as process:
+            assert process.stdout
+            if not process.stdout.readline():
+                processes.finish(process)
+            yield process.pid, join
+            self.ctl("member", "remove", name)
 
     def _loadgen(self, load: Load, **overrides: object) -> list[str]:
         flags: dict[str, object] = {
@@ -116,10 +196,11 @@ class Deployment(Cluster):
             # On a busy machine, a short interval might contain no response at all.
             requests = 100 if "rate" in flags else 100 + 20 * load.in_flight
             flags.setdefault("count", requests)
-        output = run(*self._loadgen(load, **flags), **self.client_env)
+        argv = self._loadgen(load, **flags)
+        output, readings = cpu.run(self.pids, *argv, **self.client_env)
         if settle:
             processes.settle(self.pids)
-        return parsing.load_result(output)
+        return parsing.load_result(output).with_cost(readings)
 
     def rate(self, load: Load) -> Callable[[], float]:
         """Returns a candidate for `stats.alternate`."""
@@ -129,14 +210,16 @@ class Deployment(Cluster):
     def writing(self, load: Load, **flags: object) -> Iterator[Callable[[], Sample]]:
         """Measures writes until the yielded function is called."""
 
-        def stop(process: subprocess.Popen[str]) -> Sample:
+        def stop(process: subprocess.Popen[str], meter: cpu.Meter) -> Sample:
+            readings = meter.read()
             process.send_signal(signal.SIGINT)
-            return parsing.load_result(processes.finish(process))
+            return parsing.load_result(processes.finish(process)).with_cost(readings)
 
         leader = self.roles()[0]
         self.wait_for_imported_names(leader)
         limit = milliseconds(processes.TIMEOUT_SECONDS)
         with processes.spawn(self._loadgen(load, duration=limit, **flags)) as process:
+            meter = cpu.Meter(self.pids, process.pid)
             wait_for(
                 "the first write",
                 lambda: process.poll() or self.names(leader) > self.imported,
@@ -144,10 +227,11 @@ class Deployment(Cluster):
             if process.returncode:
                 processes.finish(process)
             time.sleep(self.settings.warmup)
+            meter.read()
             if self.settings.smoke:
                 names = self.names(leader) + load.connections
                 wait_for("a measured write", lambda: self.names(leader) > names)
-            yield functools.partial(stop, process)
+            yield functools.partial(stop, process, meter)
         processes.settle(self.pids)
 
     def measure_http(self, load: Load) -> Sample:
@@ -155,7 +239,8 @@ class Deployment(Cluster):
         leader = self.roles()[0]
         session = os.urandom(8).hex()
         self.ask("PUT", f"sessions/{session}?ttl=3600s", node=leader)
-        output = run(
+        output, readings = cpu.run(
+            self.pids,
             processes.find_tool("wrk", "benchmark"),
             *("--threads=1", f"--connections={load.connections}", "--timeout=60s"),
             f"--duration={math.ceil(self.settings.seconds)}s",
@@ -165,7 +250,7 @@ class Deployment(Cluster):
         )
         self.ask("DELETE", f"sessions/{session}", node=leader)
         processes.settle(self.pids)
-        return parsing.load_result(output)
+        return parsing.load_result(output).with_cost(readings)
 
     def wait_for_imported_names(self, node: str) -> None:
         wait_for(

@@ -27,7 +27,7 @@ var (
 	warmup      = flag.Duration("warmup", 0, "load before the measurement")
 	duration    = flag.Duration("duration", time.Second, "length of the measurement")
 	rate        = flag.Float64("rate", 0, "scheduled requests per second; 0 is a closed loop")
-	updateKeys  = flag.Int("update_keys", 0, "read and rewrite so many keys instead of registering")
+	updateKeys  = flag.Int("update_keys", 0, "read and rewrite this many keys instead of registering")
 	signal      = flag.Int("signal", 0, "send this to the leader, and measure the pause at a follower")
 	pids        = flag.String("pids", "", "process IDs in the order of the endpoints")
 	ctx         = context.Background()
@@ -166,11 +166,12 @@ func main() {
 	}
 	sort.Ints(all)
 	json.NewEncoder(os.Stdout).Encode(map[string]any{
-		"answered":   len(all),
-		"elapsed_ms": duration.Milliseconds(),
-		"per_second": float64(len(all)) / duration.Seconds(),
-		"latency_us": map[string]int{"p50": all[len(all)/2], "p99": all[len(all)*99/100]},
-		"gap_us":     all[len(all)-1],
-		"errors":     map[string]int{},
+		"answered":      len(all),
+		"begin_unix_ms": begin.UnixMilli(),
+		"elapsed_ms":    duration.Milliseconds(),
+		"per_second":    float64(len(all)) / duration.Seconds(),
+		"latency_us":    map[string]int{"p50": all[len(all)/2], "p99": all[len(all)*99/100]},
+		"gap_us":        all[len(all)-1],
+		"errors":        map[string]int{},
 	})
 }

@@ -61,7 +61,7 @@ def tls(settings: Settings) -> list[Comparison]:
 
 def accounts(settings: Settings) -> list[Comparison]:
     with Deployment(settings) as plain, Deployment(settings) as secure:
-        admin = secure.administrator()
+        admin = secure.administrator(secure.extra_config)
         _, account = secure.ask("PUT", "accounts/a?allow=write:*", secret=admin)
         secure.client_env["RAREGISTRY_SECRET"] = account["secret"]
         return _compare(secure, "no accounts", plain)

@@ -16,13 +16,18 @@ from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, number, summary
 
-COLUMNS = ["Responses/s", "p50, µs", "p99, µs"]
+COLUMNS = ["Responses/s", report.CPU_COLUMN, "p50, µs", "p99, µs"]
 UTILIZATIONS = (0.1, 0.3, 0.5, 0.7, 0.9, 1.1)
 STEADY_RATES = (2_000, 5_000)
 
 
 def _columns(samples: list[Sample]) -> list[tuple[float, ...]]:
     return list(zip(*((s.rate, s.p50_us, s.p99_us) for s in samples)))
+
+
+def _cells(samples: list[Sample]) -> list[str]:
+    rates, *latencies = _columns(samples)
+    return [summary(rates), report.cpu(rates), *map(summary, latencies)]
 
 
 def single_client(settings: Settings) -> None:
@@ -35,7 +40,7 @@ def single_client(settings: Settings) -> None:
             etcd = Etcd(stack, settings)
             candidates["Registration in etcd"] = partial(etcd.measure, 1, 1)
         results = zip(candidates, alternate(settings.rounds, *candidates.values()))
-    rows = ([name, *map(summary, _columns(samples))] for name, samples in results)
+    rows = ([name, *_cells(samples)] for name, samples in results)
     report.table(["Operation, 1 × 1", *COLUMNS], rows)
 
 
@@ -99,9 +104,9 @@ def open_loop(settings: Settings) -> None:
             rates = [max(100, int(statistics.median(peaks) * u)) for u in utilizations]
             candidates = (partial(cluster.measure, load, rate=rate) for rate in rates)
             results = alternate(settings.long_rounds, *candidates)
-            for rate, columns in zip(rates, map(_columns, results)):
-                rows.append([load.noun, number(rate), *map(summary, columns)])
-                point = [statistics.median(column) for column in columns]
+            for rate, samples in zip(rates, results):
+                rows.append([load.noun, number(rate), *_cells(samples)])
+                point = [statistics.median(column) for column in _columns(samples)]
                 curves.setdefault(load.noun, []).append(point)
     report.paragraph(
         f"16 connections send requests on a fixed schedule, at {utilizations[0]:.0%} "

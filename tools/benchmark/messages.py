@@ -2,10 +2,10 @@
 
 import time
 
-from benchmark import processes, report
-from benchmark.actors import IN_FLIGHT, SMALL, App, start_app
-from benchmark.deployment import Deployment
-from benchmark.report import Comparison, Target
+from benchmark import cpu, processes, report
+from benchmark.actors import IN_FLIGHT, SMALL
+from benchmark.deployment import App, Deployment
+from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, number
 
@@ -13,26 +13,29 @@ TIMERS_PER_ACTOR = 100
 
 
 def _await_runs(host: App, kind: str, count: float) -> dict[str, float]:
-    processes.wait_for(f"{count:,.0f} {kind}", lambda: host.ask("runs")[kind] >= count)
-    return host.ask("runs")
+    what = f"{count:,.0f} {kind}"
+    processes.wait_for(what, lambda: host.command("runs")[kind] >= count)
+    return host.command("runs")
 
 
 def transfers(settings: Settings) -> list[Comparison]:
     actors, timers = (20, 3) if settings.smoke else (1_000, 51)
-    with Deployment(settings) as cluster, start_app(cluster, "host") as host:
-        host.ask("ready")
+    with Deployment(settings) as cluster, cluster.app("actor_app", "host") as host:
+        host.command("ready")
 
         def rate(method: str, request: int) -> float:
-            before, start = host.ask("runs")["deposits"], time.monotonic()
+            before, start = host.command("runs")["deposits"], time.monotonic()
+            meter = cpu.Meter([*cluster.pids, host.process.pid], caller.process.pid)
             load = (method, request, actors, IN_FLIGHT, settings.seconds)
-            calls = caller.ask("run", *load)["calls"]
+            calls = caller.command("run", *load)["calls"]
             if method == "transfer":
                 _await_runs(host, "deposits", before + calls)
             seconds = time.monotonic() - start
+            cost = cpu.cost(meter.read(), calls)
             processes.settle(cluster.pids)
-            return calls / seconds
+            return cpu.Rate(calls / seconds, cost, threaded=True)
 
-        with start_app(cluster, "load") as caller:
+        with cluster.app("actor_app", "load") as caller:
             rate("fill", SMALL)
             completed, writes = alternate(
                 settings.rounds,
@@ -40,7 +43,7 @@ def transfers(settings: Settings) -> list[Comparison]:
                 lambda: rate("fill", SMALL),
             )
             for count in range(1, timers + 1):
-                caller.ask("run", "remind", f"1@{time.monotonic() + 0.1}", 1, 1, 0)
+                caller.command("run", "remind", f"1@{time.monotonic() + 0.1}", 1, 1, 0)
                 time.sleep(0.12)
                 late = _await_runs(host, "rings", count)
     times = (number(1_000 * late[key]) for key in ("median", "earliest", "latest"))
@@ -50,8 +53,7 @@ def transfers(settings: Settings) -> list[Comparison]:
         "idle cluster, {} timers fired {} ({}–{}) ms late.".format(timers, *times)
     )
     name = f"Transfers/s, {IN_FLIGHT} in flight"
-    target = Target(0.25, at_least=True)
-    return [Comparison(name, completed, "durable writes", writes, target)]
+    return [Comparison(name, completed, "durable writes", writes)]
 
 
 def many_timers(settings: Settings) -> None:
@@ -59,15 +61,15 @@ def many_timers(settings: Settings) -> None:
     waiting, due = settings.names, settings.names // 10
     with (
         Deployment(settings) as cluster,
-        start_app(cluster, "host") as host,
-        start_app(cluster, "load") as caller,
+        cluster.app("actor_app", "host") as host,
+        cluster.app("actor_app", "load") as caller,
     ):
 
         def remind(actors: int, each: int, when: float) -> None:
-            caller.ask("run", "remind", f"{each}@{when}", actors, IN_FLIGHT, 0)
+            caller.command("run", "remind", f"{each}@{when}", actors, IN_FLIGHT, 0)
 
         def idle() -> tuple[float, int]:
-            host.ask("reset")
+            host.command("reset")
             cluster.rest()
             return cluster.resident_mb(), cluster.applied(cluster.roles()[0])
 
@@ -78,11 +80,11 @@ def many_timers(settings: Settings) -> None:
         entries = cluster.applied(cluster.roles()[0]) - applied
         when = time.monotonic() + 1 + due / 5_000
         remind(due, 1, when)
-        host.ask("reset")
+        host.command("reset")
         time.sleep(max(0, when - time.monotonic()))
         calls = [0.0]
-        while host.ask("runs")["rings"] < due:
-            calls.append(caller.ask("run", "fill", SMALL, 1, 1, 0)["seconds"])
+        while host.command("runs")["rings"] < due:
+            calls.append(caller.command("run", "fill", SMALL, 1, 1, 0)["seconds"])
             time.sleep(0.01)
         seconds = time.monotonic() - when
     rows = [

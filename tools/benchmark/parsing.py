@@ -3,7 +3,10 @@
 import dataclasses
 import json
 import re
+from collections.abc import Sequence
+from typing import Self
 
+from benchmark import cpu
 from benchmark.processes import BenchmarkError
 
 
@@ -16,6 +19,17 @@ class Sample:
     p99_us: float
     gap_ms: float
     max_us: float = 0
+    start: float | None = None  # Unix time; None if the whole process was measured
+
+    def with_cost(
+        self, readings: Sequence[cpu.Reading], threaded: bool = False
+    ) -> Self:
+        """Turns `rate` into a `cpu.Rate`."""
+        period: tuple[float, ...] = ()
+        if self.start is not None:
+            period = self.start, self.start + max(self.seconds, 0.001)
+        cost = cpu.cost(readings, self.requests, *period)
+        return dataclasses.replace(self, rate=cpu.Rate(self.rate, cost, threaded))
 
 
 def load_result(output: str) -> Sample:
@@ -31,6 +45,7 @@ def load_result(output: str) -> Sample:
             p99_us=result["latency_us"]["p99"],
             gap_ms=result.get("gap_us", 0) / 1000,
             max_us=result["latency_us"].get("max", 0),
+            start=result.get("begin_unix_ms", 0) / 1000 or None,
         )
     except (ValueError, LookupError, TypeError) as error:
         raise BenchmarkError(f"unexpected load generator output: {output!r}") from error
@@ -49,10 +64,15 @@ def redis_rate(output: str) -> float:
     return float(_groups(r'"GET","([\d.]+)"', output, "the rate of GET")[0])
 
 
-def call_cost(output: str) -> tuple[float, float]:
-    """Returns the microseconds per call by name, and per echo."""
-    by_name, echo = _groups(r"\((\d+) calls/s\).*\((\d+)/s\)", output, "the call rates")
-    return 1e6 / int(by_name), 1e6 / int(echo)
+def call_cost(output: str) -> tuple[cpu.Rate, cpu.Rate]:
+    """Returns the rates of calls by name and of the echo."""
+    rates = _groups(r"\((\d+) calls/s\).*\((\d+)/s\)", output, "the call rates")
+    pattern = r"by name (\S+) \+ (\S+), echo (\S+) \+ (\S+)"
+    costs = [float(text) for text in _groups(pattern, output, "the CPU times")]
+    return (
+        cpu.Rate(int(rates[0]), cpu.Cost(*costs[:2]), threaded=True),
+        cpu.Rate(int(rates[1]), cpu.Cost(*costs[2:]), threaded=True),
+    )
 
 
 def version(program: str, output: str, minimum: tuple[int, int]) -> str:

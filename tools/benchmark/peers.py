@@ -7,7 +7,7 @@ import signal
 import socket
 import tempfile
 
-from benchmark import parsing, processes
+from benchmark import cpu, parsing, processes
 from benchmark.processes import BenchmarkError, find_tool, run
 from benchmark.settings import SOURCES, VALUE_BYTES, Peer, Settings
 from http_test_cluster import free_ports
@@ -86,7 +86,7 @@ class Etcd:
                 ports[n],
                 settings.etcd.server,
                 *(f"--name=n{n}", f"--initial-cluster={members}", "--log-level=error"),
-                *("--heartbeat-interval=50", "--election-timeout=300"),  # as ours
+                *("--heartbeat-interval=50", "--election-timeout=300"),  # as RaRegistry
                 f"--quota-backend-bytes={8 << 30}",
                 f"--listen-client-urls={urls[n]}",
                 f"--advertise-client-urls={urls[n]}",
@@ -96,27 +96,29 @@ class Etcd:
             for n in range(3)
         ]
 
-    def measure(self, callers: int, links: int, **flags: object) -> parsing.Sample:
-        """`links` is the number of connections. `flags` go to etcd_load.go."""
+    def measure(
+        self, callers: int, connections: int, **flags: object
+    ) -> parsing.Sample:
+        """`flags` are passed to etcd_load.go."""
         defaults: dict[str, object] = {
             "endpoints": self.endpoints,
             "pids": ",".join(map(str, self.pids)),
             "value_bytes": VALUE_BYTES,
             "callers": callers,
-            "connections": links,
+            "connections": connections,
             # Thousands of callers need longer to reach a steady state.
             "warmup": f"{2 * self.settings.warmup:f}s",
             "duration": f"{self.settings.seconds:f}s",
         }
         words = (f"--{name}={value}" for name, value in (defaults | flags).items())
         # Rare garbage collection leaves more of the shared cores to the servers.
-        output = run(self.driver, *words, GOGC="800")
+        output, readings = cpu.run(self.pids, self.driver, *words, GOGC="800")
         if "signal" in flags:
             for pid in self.pids:
                 os.kill(pid, signal.SIGKILL)
-            return parsing.load_result(output)
-        processes.settle(self.pids)
-        return parsing.load_result(output)
+        else:
+            processes.settle(self.pids)
+        return parsing.load_result(output).with_cost(readings, threaded=True)
 
 
 class Redis:
@@ -128,7 +130,7 @@ class Redis:
         [self.port] = free_ports(1)
         self._last_rates: dict[tuple[int, int], float] = {}
         flags = ["--bind", "127.0.0.1", "--port", str(self.port), "--save", ""]
-        _start(stack, self.port, settings.redis.server, *flags)
+        self.pid = _start(stack, self.port, settings.redis.server, *flags)
         value = b"v" * VALUE_BYTES
         # These are the keys that redis-benchmark reads, so every GET returns a value.
         with socket.create_connection(("127.0.0.1", self.port), 60) as connection:
@@ -139,12 +141,13 @@ class Redis:
                         raise BenchmarkError(f"Redis refused a SET: {response!r}")
 
     def _get(self, connections: int, in_flight: int, requests: float) -> float:
-        output = run(
+        output, readings = cpu.run(
+            [self.pid],
             *(self.driver, "-h", "127.0.0.1", "-p", str(self.port), "--csv"),
             *("-t", "get", "-r", str(self.settings.keys), "-n", str(int(requests))),
             *("-c", str(connections), "-P", str(in_flight)),
         )
-        return parsing.redis_rate(output)
+        return cpu.Rate(parsing.redis_rate(output), cpu.cost(readings, requests))
 
     def rate(self, connections: int, in_flight: int) -> float:
         """redis-benchmark takes a request count, which the previous rate determines."""

@@ -12,8 +12,9 @@ import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeVar
 
+T = TypeVar("T")
 LIBC = ctypes.CDLL(None)
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
@@ -61,12 +62,16 @@ def run(*argv: str, **env: str) -> str:
         return finish(process)
 
 
-def wait_for(what: str, condition: Callable[[], object], seconds: float = 120) -> None:
+def wait_for(
+    what: str, condition: Callable[[], T], seconds: float = 120, interval: float = 0.01
+) -> T:
+    """Returns the first true value of `condition`."""
     deadline = time.monotonic() + seconds
-    while not condition():
+    while not (value := condition()):
         if time.monotonic() > deadline:
             raise BenchmarkError(f"timed out after {seconds:g} s waiting for {what}")
-        time.sleep(0.01)
+        time.sleep(interval)
+    return value
 
 
 def cpu_seconds(pids: Sequence[int]) -> float:

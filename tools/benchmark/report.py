@@ -5,21 +5,21 @@ import statistics
 import textwrap
 from collections.abc import Iterable, Sequence
 
-from benchmark.stats import ratios, summary
+from benchmark.cpu import Rate
+from benchmark.stats import number, ratios, summary
+
+CPU_COLUMN = "CPU µs per request"
 
 
-@dataclasses.dataclass(frozen=True)
-class Target:
-    ratio: float
-    at_least: bool = False
+def cpu(values: Sequence[float]) -> str:
+    """Formats the median costs of the servers and of the load generator."""
+    costs = [value.cost for value in values if isinstance(value, Rate)]
+    return " + ".join(number(statistics.median(side)) for side in zip(*costs))
 
-    def verdict(self, measured: Sequence[float]) -> str:
-        goal = f"{'≥' if self.at_least else '≤'} {self.ratio:g}"
-        if not measured:
-            return goal
-        median = statistics.median(measured)
-        met = median >= self.ratio if self.at_least else median <= self.ratio
-        return f"{goal}, {'met' if met else 'missed'}"
+
+def _generator_limited(values: Sequence[float]) -> bool:
+    limited = sum(isinstance(v, Rate) and v.generator_limited for v in values)
+    return 2 * limited > len(values)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,16 +30,25 @@ class Comparison:
     values: Sequence[float]
     baseline_name: str
     baseline: Sequence[float]
-    target: Target | None = None
 
-    def cells(self) -> list[str]:
-        ratio = ratios(self.values, self.baseline) if self.baseline else []
+    def _ratio(self) -> str:
+        if not self.baseline:
+            return ""
+        text = summary(ratios(self.values, self.baseline))
+        sides = {"result": self.values, "baseline": self.baseline}
+        if limited := [name for name in sides if _generator_limited(sides[name])]:
+            text += f"; the load generator limits the {' and the '.join(limited)}"
+        return text
+
+    def cells(self, with_cpu: bool) -> list[str]:
+        baseline = summary(self.baseline) if self.baseline else "not run"
         return [
             self.name,
             summary(self.values),
-            f"{self.baseline_name}: {summary(self.baseline) if ratio else 'not run'}",
-            summary(ratio) if ratio else "",
-            self.target.verdict(ratio) if self.target else "",
+            *[cpu(self.values)] * with_cpu,
+            f"{self.baseline_name}: {baseline}",
+            *[cpu(self.baseline)] * with_cpu,
+            self._ratio(),
         ]
 
 
@@ -55,7 +64,7 @@ def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> None:
 
 
 def comparisons(rows: Sequence[Comparison]) -> None:
-    header = ["Measurement", "Result", "Baseline", "Ratio"]
-    if any(row.target for row in rows):
-        header.append("Target")
-    table(header, (row.cells()[: len(header)] for row in rows))
+    with_cpu = any(cpu(row.values) for row in rows)
+    costs = [CPU_COLUMN] * with_cpu
+    header = ["Measurement", "Result", *costs, "Baseline", *costs, "Ratio"]
+    table(header, (row.cells(with_cpu) for row in rows))

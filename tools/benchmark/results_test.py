@@ -1,12 +1,14 @@
 """Tests the benchmark's statistics, parsers and tables."""
 
+import dataclasses
 import itertools
 import json
+import sys
 import unittest
 
-from benchmark import parsing, stats
+from benchmark import cpu, parsing, processes, stats
 from benchmark.processes import BenchmarkError
-from benchmark.report import Comparison, Target
+from benchmark.report import Comparison
 
 RESULT = {
     "answered": 3000,
@@ -39,17 +41,39 @@ class StatisticsTest(unittest.TestCase):
         self.assertEqual(stats.summary([100]), "100")
 
     def test_ratios_are_computed_within_rounds(self):
-        row = Comparison("x", [10, 20, 90], "peer", [5, 40, 30], Target(2, True))
-        self.assertEqual(row.cells()[3:], ["2.00 (0.500–3.00)", "≥ 2, met"])
+        row = Comparison("x", [10, 20, 90], "peer", [5, 40, 30])
+        self.assertEqual(row.cells(with_cpu=False)[3], "2.00 (0.500–3.00)")
 
-    def test_targets_have_a_direction(self):
-        self.assertEqual(Target(1.2).verdict([1, 1.3, 1.3]), "≤ 1.2, missed")
-        self.assertEqual(Target(1.2).verdict([1, 1.1, 9]), "≤ 1.2, met")
-        self.assertEqual(Target(11, at_least=True).verdict([8]), "≥ 11, missed")
+    def test_an_absent_peer_gives_no_ratio(self):
+        row = Comparison("x", [cpu.Rate(100, cpu.Cost(2, 1))], "etcd", [])
+        cells = ["x", "100", "2.00 + 1.00", "etcd: not run", "", ""]
+        self.assertEqual(row.cells(with_cpu=True), cells)
 
-    def test_an_absent_peer_gives_no_verdict(self):
-        row = Comparison("x", [100], "etcd", [], Target(11, at_least=True))
-        self.assertEqual(row.cells(), ["x", "100", "etcd: not run", "", "≥ 11"])
+
+class CpuTest(unittest.TestCase):
+    def test_only_the_measured_period_counts(self) -> None:
+        readings = [cpu.Reading(*r) for r in ((10, 0, 0), (11, 9, 9), (13, 13, 10))]
+        whole = parsing.load_result(json.dumps(RESULT | {"answered": 10**6}))
+        part = dataclasses.replace(whole, start=11.25)
+        for sample, cost in ((whole, (13, 10)), (part, (3, 0.75))):
+            self.assertEqual(sample.with_cost(readings).rate.cost, cost)
+
+    def test_a_saturated_generator_marks_the_ratio(self) -> None:
+        idle, busy = (cpu.Rate(100_000, cpu.Cost(20, us)) for us in (7, 9))
+        for ours, theirs, note in (
+            (idle, idle, ""),
+            (idle, busy, "; the load generator limits the baseline"),
+            (busy, busy, "; the load generator limits the result and the baseline"),
+        ):
+            row = Comparison("x", [ours], "peer", [theirs])
+            self.assertEqual(row.cells(with_cpu=True)[-1], "1.00" + note)
+
+    def test_servers_and_generator_have_separate_clocks(self) -> None:
+        spin = "import time\nwhile time.process_time() < 0.1: pass"
+        with processes.spawn(["sleep", "600"]) as server:
+            _, readings = cpu.run([server.pid], sys.executable, "-c", spin)
+        self.assertGreaterEqual(readings[-1].generator, 0.1)
+        self.assertLess(readings[-1].servers, readings[-1].generator)
 
 
 class ParsingTest(unittest.TestCase):
@@ -68,7 +92,10 @@ class ParsingTest(unittest.TestCase):
 
     def test_call_cost(self):
         output = "by name 12.5 us a call (80000 calls/s), echo 8.0 us (125000/s), ratio"
-        self.assertEqual(parsing.call_cost(output), (12.5, 8))
+        output += "\nCPU us per call: by name 9.50 + 11.00, echo 6.00 + 7.25\n"
+        rates = parsing.call_cost(output)
+        self.assertEqual(rates, (80_000, 125_000))
+        self.assertEqual([rate.cost for rate in rates], [(9.5, 11), (6, 7.25)])
 
     def test_versions_are_compared_as_numbers(self):
         output = "etcd Version: 3.10.1\nGo Version: go1.24.0"

@@ -9,6 +9,7 @@ from benchmark.processes import BenchmarkError
 
 VALUE_BYTES = 64
 SOURCES = pathlib.Path(__file__).parent
+PROGRAM_DIRECTORIES = (".", "acceptance/member", "acceptance/actors", "cost", "load")
 
 
 class Peer(NamedTuple):
@@ -27,6 +28,8 @@ class Settings:
     smoke: bool
     etcd: Peer | None
     redis: Peer | None
+    baseline: pathlib.Path | None = None  # the registryd of a release
+    stops: int = 5
 
     @property
     def long_rounds(self) -> int:
@@ -43,7 +46,7 @@ class Settings:
         return min(10_000, self.names // 10)
 
     def program(self, name: str) -> str:
-        for directory in (".", "acceptance/member", "acceptance/actors", "cost"):
+        for directory in PROGRAM_DIRECTORIES:
             if os.access(path := self.binaries / directory / name, os.X_OK):
                 return str(path)
         raise BenchmarkError(

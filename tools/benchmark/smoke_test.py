@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -13,6 +14,8 @@ import unittest
 import skip
 
 COMMAND = [sys.executable, "tools/benchmark/__main__.py", "--smoke", *sys.argv[1:]]
+POSITIVE = r"[0.]*[1-9][\d,.]*"
+COST = rf"^{POSITIVE} \+ {POSITIVE}$"
 
 
 class SmokeTest(unittest.TestCase):
@@ -60,10 +63,37 @@ class SmokeTest(unittest.TestCase):
         self.assertEqual(len(sections), 19)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
-        for target in ("≥ 16 |", "≥ 1 |", "≥ 0.7 |", "≥ 0.25, ", "≤ 1.2, ", "≤ 1.6, "):
-            self.assertIn(target, output)
-        self.assertRegex(output, r"Durable writes/s, 16 KiB.*≥ 0.5, ")
+        self.assertNotRegex(output, r"(?i)\b(target|met|missed)\b")
+        self.assert_rates_have_costs(output, at_least=19)
         self.assertNotIn(self.directory, output)
+
+    def assert_rates_have_costs(self, output: str, at_least: int) -> None:
+        rows = re.findall(r"(?m)^\| [A-Z][a-z ]+/s,.*", output)
+        self.assertGreaterEqual(len(rows), at_least)
+        for row in rows:
+            cells = row.split(" | ")
+            self.assertRegex(cells[2], COST, row)
+            if "not run" not in cells[3]:
+                self.assertRegex(cells[4], COST, row)
+
+    def test_snapshots_and_watches(self) -> None:
+        output = self.finish(self.start("--only=snapshots,watches"), 0)
+        for row in ("saves a snapshot", "receives the state", "released", "p99, µs"):
+            pattern = rf"{row}[^|]* \| {POSITIVE} \| [a-z ]+: {POSITIVE}"
+            self.assertRegex(output, pattern)
+        self.assertRegex(output, rf"received\s{POSITIVE}\schanges")
+
+    def test_holders_and_servers(self) -> None:
+        output = self.finish(self.start("--only=holders,servers", "--stops=1"), 0)
+        self.assertIn("| Names kept with the same token | 10 of 10 |", output)
+        self.assertRegex(output, r"clients were idle \| ([3-9]|\d\d+) ")
+        for row in ("holder's name, ms", "after a kill, ms", "all successful"):
+            self.assertRegex(output, rf"{row} \| {POSITIVE}")
+
+    def test_accounts_and_the_first_release(self) -> None:
+        output = self.finish(self.start("--only=accounts", "--baseline=bc9533e"), 0)
+        self.assertRegex(output, rf"Lookups/s.* release: {POSITIVE}")
+        self.assert_rates_have_costs(output, at_least=3)
 
     def test_a_signal_removes_processes_and_files(self):
         process = self.start_cluster()
@@ -80,8 +110,11 @@ class SmokeTest(unittest.TestCase):
     def test_errors_name_their_cause(self):
         missing = f"{self.directory}/missing"
         for flag, code, message in (
-            ("--only=writs", 2, "unknown section 'writs'"),
+            ("--only=security,writs", 2, "unknown section 'writs'"),
             ("--rounds=0", 2, "--rounds must be at least 1"),
+            ("--only=security,release", 2, "'release' needs --baseline"),
+            ("--stops=0", 2, "--stops must be between 1 and 100"),
+            (f"--baseline={missing}", 1, f"the baseline {missing} was not found"),
             (f"--etcd={missing}", 1, f"{missing} was not found"),
             (f"--bin={missing}", 1, f"is not in {missing}"),
         ):

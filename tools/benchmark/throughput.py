@@ -1,4 +1,4 @@
-"""Closed-loop throughput, compared with etcd, Redis and a TCP echo."""
+"""Closed-loop throughput, compared with etcd, Redis, a TCP echo and a release."""
 
 import contextlib
 import math
@@ -8,13 +8,20 @@ from benchmark import parsing, report
 from benchmark.deployment import Deployment, Load
 from benchmark.peers import Etcd, Redis
 from benchmark.processes import run
-from benchmark.report import Comparison, Target
+from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, fastest
 
 PIPELINES = [(4, 64), (16, 64), (4, 256), (16, 256)]
 # Requests in flight over all connections, and connections.
 ETCD_PIPELINES = [(256, 1), (256, 4), (1024, 1), (1024, 4), (2048, 1), (2048, 16)]
+RELEASE_LOADS = (
+    Load("register", 256, 1),
+    Load("register", 4, 64),
+    Load("register", 16, 64),
+    Load("lookup", 64, 1),
+    Load("lookup", 64, 16),
+)
 
 
 def writes(settings: Settings) -> list[Comparison]:
@@ -31,10 +38,10 @@ def writes(settings: Settings) -> list[Comparison]:
             return etcd.measure(*shape).rate
 
         etcd_best = fastest(ETCD_PIPELINES, etcd_rate) if etcd else (1, 1)
-        for load, shape, target in (
-            (Load("register", 256, 1), (256, 256), None),
-            (Load("register", 1, 256), (256, 1), None),
-            (best, etcd_best, Target(16, at_least=True)),
+        for load, shape, note in (
+            (Load("register", 256, 1), (256, 256), ""),
+            (Load("register", 1, 256), (256, 1), ""),
+            (best, etcd_best, " (best setting of each)"),
         ):
             candidates, peer = [cluster.rate(load)], "etcd"
             if etcd:
@@ -44,8 +51,7 @@ def writes(settings: Settings) -> list[Comparison]:
                 peer = f"etcd, {shape[1]} × {shape[0] / shape[1]:g}"
             ours, *theirs = alternate(settings.rounds, *candidates)
             baseline = theirs[0] if theirs else []
-            note = " (best setting of each)" if target else ""
-            rows.append(Comparison(f"{load}{note}", ours, peer, baseline, target))
+            rows.append(Comparison(f"{load}{note}", ours, peer, baseline))
     report.paragraph(
         "A registration in etcd is a create-if-absent transaction with a lease, sent "
         "over gRPC to the leader of three nodes. Separate trial runs select the best "
@@ -59,15 +65,14 @@ def lookups(settings: Settings) -> list[Comparison]:
     rows = []
     with Deployment(settings) as cluster, contextlib.ExitStack() as stack:
         redis = Redis(stack, settings) if settings.redis else None
-        for in_flight, ratio in ((1, 1.0), (16, 0.7)):
+        for in_flight in (1, 16):
             load = Load("lookup", 64, in_flight)
             candidates = [cluster.rate(load)]
             if redis:
                 candidates.append(partial(redis.rate, load.connections, in_flight))
             ours, *theirs = alternate(settings.rounds, *candidates)
             baseline = theirs[0] if theirs else []
-            target = Target(ratio, at_least=True)
-            rows.append(Comparison(str(load), ours, "Redis GET", baseline, target))
+            rows.append(Comparison(str(load), ours, "Redis GET", baseline))
     report.paragraph(
         f"Both systems read {settings.keys:,} keys at random. Redis runs as one node "
         "without persistence, under load from `redis-benchmark`."
@@ -82,7 +87,17 @@ def calls(settings: Settings) -> list[Comparison]:
     by_name, echo = zip(*samples)
     report.paragraph(
         "Each call has a thread that waits for the response from another process. The "
-        "echo passes messages between threads in the same way."
+        "echo passes messages between threads in the same way. The CPU times are those "
+        "of the server's process and the caller's process."
     )
-    name = "µs per call by name, 64 in flight"
-    return [Comparison(name, by_name, "TCP echo", echo, Target(1.15))]
+    return [Comparison("Calls by name/s, 64 in flight", by_name, "TCP echo", echo)]
+
+
+def release(settings: Settings) -> list[Comparison]:
+    rows = []
+    with Deployment(settings) as new, Deployment(settings, baseline=True) as old:
+        for load in RELEASE_LOADS[2:4] if settings.smoke else RELEASE_LOADS:
+            ours, theirs = alternate(settings.rounds, new.rate(load), old.rate(load))
+            rows.append(Comparison(str(load), ours, "release", theirs))
+    report.paragraph("Both clusters get their load from the current `loadgen`.")
+    return rows

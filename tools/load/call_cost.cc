@@ -1,13 +1,13 @@
-// call_cost: what a call by name costs, between two processes of this machine.
+// call_cost measures calls by name between two processes on this machine.
 //
 //   ./bazelw run //tools:call_cost -- --in_flight=64 --seconds=5
 //   ./bazelw run //tools:call_cost -- --in_flight=64 --then
 //
-// Each call in flight has a thread that waits for its reply (Call); with --then
-// each reply starts the next call instead (CallThen).
-// A second process runs a server under a name, and beside it an echo over TCP
-// with the same hand-overs between threads (EchoSocket). The two take turns, so
-// that they share what else this machine does. What counts is the ratio.
+// Each call in flight has a thread that waits for its response (Call). With
+// --then, each response starts the next call instead (CallThen).
+// A second process runs a server under a name, and also a TCP echo that passes
+// messages between threads in the same way (EchoSocket). The two loads
+// alternate, so that other work on the machine affects both equally.
 #include <raregistry/client.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -17,6 +17,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <functional>
 #include <string>
 #include <thread>
@@ -45,7 +46,35 @@ struct Settings {
   bool then = false;
 };
 
-// The other process: a server under a name, and an echo.
+// The microseconds that a call takes.
+struct Cost {
+  double elapsed = 0;
+  double server_cpu = 0;
+  double caller_cpu = 0;
+};
+
+double CpuMicros(pid_t process) {
+  clockid_t clock = 0;
+  timespec time{};
+  CHECK_EQ(clock_getcpuclockid(process, &clock), 0);
+  CHECK_EQ(clock_gettime(clock, &time), 0);
+  return static_cast<double>(time.tv_sec) * 1e6 +
+         static_cast<double>(time.tv_nsec) / 1e3;
+}
+
+// `run` makes calls, and returns their number.
+void AddRound(pid_t server, Cost* mean, const std::function<int64_t()>& run) {
+  const double server_cpu = CpuMicros(server);
+  const double caller_cpu = CpuMicros(getpid());
+  const auto start = Clock::now();
+  const auto divisor = static_cast<double>(run() * kRounds);
+  const std::chrono::duration<double, std::micro> took = Clock::now() - start;
+  mean->elapsed += took.count() / divisor;
+  mean->server_cpu += (CpuMicros(server) - server_cpu) / divisor;
+  mean->caller_cpu += (CpuMicros(getpid()) - caller_cpu) / divisor;
+}
+
+// Runs in the second process.
 int Serve() {
   Client cluster;
   const Held held = cluster.Unique("servers").Start(
@@ -69,10 +98,10 @@ int Serve() {
   std::_Exit(0);
 }
 
-// Calls for `length`, one thread for each call in flight; returns microseconds
-// for each call. `call`: waits for the reply, as this caller.
-double Measure(const Settings& settings, Clock::duration length,
-               const std::function<void(uint64_t caller)>& call) {
+// Runs one thread for each call in flight, and returns the number of calls.
+// `call` waits for the response.
+int64_t CallFromThreads(const Settings& settings, Clock::duration length,
+                        const std::function<void(uint64_t caller)>& call) {
   std::atomic<int64_t> calls = 0;
   const auto begun = Clock::now();
   std::vector<std::thread> callers;
@@ -84,29 +113,26 @@ double Measure(const Settings& settings, Clock::duration length,
     });
   }
   for (std::thread& caller : callers) caller.join();
-  const std::chrono::duration<double, std::micro> took = Clock::now() - begun;
-  return took.count() / static_cast<double>(calls);
+  return calls;
 }
 
-// Where each reply starts the next call: one thread takes all of them.
+// Each response starts the next call, and one thread receives all responses.
 class Chains {
  public:
-  // `call`: does not wait.
+  // `call` must not wait for the response.
   Chains(Clock::duration length, std::function<void()> call)
       : begun_(Clock::now()), length_(length), call_(std::move(call)) {}
-  // A reply is there.
-  void Go() {
+  void OnResponse() {
     ++calls_;
     if (Clock::now() - begun_ < length_) return call_();
     --open_;
   }
-  double MicrosOfACall(int64_t in_flight) {
+  // Returns the number of calls.
+  int64_t Run(int64_t in_flight) {
     open_ = in_flight;
     for (int64_t i = 0; i < in_flight; ++i) call_();
     while (open_ > 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    const std::chrono::duration<double, std::micro> took =
-        Clock::now() - begun_;
-    return took.count() / static_cast<double>(calls_);
+    return calls_;
   }
 
  private:
@@ -117,7 +143,7 @@ class Chains {
   std::atomic<int64_t> calls_ = 0;
 };
 
-int Compare(const Settings& settings, uint16_t port) {
+int Compare(const Settings& settings, pid_t server, uint16_t port) {
   Client cluster;
   auto servers = cluster.Unique("servers");
   const std::string text(static_cast<size_t>(settings.bytes), 'x');
@@ -138,35 +164,46 @@ int Compare(const Settings& settings, uint16_t port) {
   };
   const auto length = std::chrono::milliseconds(settings.seconds * 1000 /
                                                 (2 * int64_t{kRounds}));
-  double by_name = 0;
-  double by_echo = 0;
+  Cost by_name;
+  Cost by_echo;
   for (int round = 0; round < kRounds; ++round) {
     if (settings.then) {
       Chains* calls = nullptr;
-      const auto answered = [&](const Result<std::string>& reply) {
+      const auto on_response = [&](const Result<std::string>& reply) {
         CHECK(reply);
-        calls->Go();
+        calls->OnResponse();
       };
-      Chains by_then(length, [&] { servers.CallThen(kKey, text, answered); });
+      Chains by_then(length,
+                     [&] { servers.CallThen(kKey, text, on_response); });
       calls = &by_then;
-      by_name += by_then.MicrosOfACall(settings.in_flight) / kRounds;
+      AddRound(server, &by_name,
+               [&] { return by_then.Run(settings.in_flight); });
       Chains by_queue(length, [&] { echo.Send({0, text}); });
-      std::thread taker([&] {
-        while (replies[0].Pop().id == 0) by_queue.Go();
+      std::thread receiver([&] {
+        while (replies[0].Pop().id == 0) by_queue.OnResponse();
       });
-      by_echo += by_queue.MicrosOfACall(settings.in_flight) / kRounds;
+      AddRound(server, &by_echo,
+               [&] { return by_queue.Run(settings.in_flight); });
       replies[0].Push({.id = 1});
-      taker.join();
+      receiver.join();
     } else {
-      by_name += Measure(settings, length, call_server) / kRounds;
-      by_echo += Measure(settings, length, call_echo) / kRounds;
+      AddRound(server, &by_name,
+               [&] { return CallFromThreads(settings, length, call_server); });
+      AddRound(server, &by_echo,
+               [&] { return CallFromThreads(settings, length, call_echo); });
     }
   }
   std::printf(
       "%lld in flight: by name %.1f us a call (%.0f calls/s), echo %.1f us "
       "(%.0f/s), ratio %.2f\n",
-      static_cast<long long>(settings.in_flight), by_name, 1e6 / by_name,
-      by_echo, 1e6 / by_echo, by_name / by_echo);
+      static_cast<long long>(settings.in_flight), by_name.elapsed,
+      1e6 / by_name.elapsed, by_echo.elapsed, 1e6 / by_echo.elapsed,
+      by_name.elapsed / by_echo.elapsed);
+  std::printf(
+      "CPU us per call, server + caller: by name %.2f + %.2f, echo %.2f + "
+      "%.2f\n",
+      by_name.server_cpu, by_name.caller_cpu, by_echo.server_cpu,
+      by_echo.caller_cpu);
   return 0;
 }
 
@@ -175,12 +212,13 @@ int Main(const char* program, const std::vector<std::string>& args) {
   bool serve = false;
   Flags flags;
   flags.Number("in_flight", &settings.in_flight, 1, 10'000, "N",
-               "calls that wait for a reply at the same time");
-  flags.Number("seconds", &settings.seconds, 1, 600, "N", "length in all");
-  flags.Number("bytes", &settings.bytes, 0, 1'000'000, "N", "of a message");
+               "concurrent calls");
+  flags.Number("seconds", &settings.seconds, 1, 600, "N", "total duration");
+  flags.Number("bytes", &settings.bytes, 0, 1'000'000, "N",
+               "size of a message");
   flags.Switch("then", &settings.then,
-               "each reply starts the next call: no thread waits for it");
-  flags.Switch("serve", &serve, "be the other process");
+               "start each call from a callback instead of blocking");
+  flags.Switch("serve", &serve, "run as the server process");
   const auto words = flags.Parse(args);
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",
@@ -189,10 +227,10 @@ int Main(const char* program, const std::vector<std::string>& args) {
     return 2;
   }
   if (serve) return Serve();
-  TemporaryFolder folder("call-cost-");
+  TemporaryFolder directory("call-cost-");
   const auto cluster =
       LocalCluster::Create({.registryd = SiblingProgram(program, "registryd"),
-                            .folder = folder.path(),
+                            .folder = directory.path(),
                             .nodes = 1});
   const absl::Status started =
       cluster.ok() ? (*cluster)->StartAll() : cluster.status();
@@ -201,11 +239,12 @@ int Main(const char* program, const std::vector<std::string>& args) {
     return 1;
   }
   setenv("RAREGISTRY_ENDPOINTS", (*cluster)->client_address(0).c_str(), 1);
-  const auto other = ChildProcess::Start({program, "--serve"});
-  CHECK(other.ok());
-  const auto line = (*other)->WaitForLine("port ", raft::Millis(10'000));
+  const auto server = ChildProcess::Start({program, "--serve"});
+  CHECK(server.ok());
+  const auto line = (*server)->WaitForLine("port ", raft::Millis(10'000));
   CHECK(line.ok());
-  return Compare(settings, static_cast<uint16_t>(std::stoi(line->substr(5))));
+  return Compare(settings, (*server)->pid(),
+                 static_cast<uint16_t>(std::stoi(line->substr(5))));
 }
 
 }  // namespace
