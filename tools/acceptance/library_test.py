@@ -9,7 +9,7 @@ import subprocess
 import sys
 import unittest
 
-from http_test_cluster import Cluster, until
+from cluster import Cluster, until
 
 REGISTRYD, REGISTRYCTL, USER = sys.argv[1:4]
 PROCESSES = 4

@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 import raregistry
-from http_test_cluster import PATIENCE, Cluster
+from cluster import PATIENCE, Cluster
 
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
 

@@ -16,7 +16,7 @@ import unittest
 
 import wire
 from expectations import NOBODY, OPERATIONS, PUBLIC, ROUTES
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 WRONG_SECRET = "rr_" + "0" * 48
 INVALID, DENIED = 12, 16  # registry/protocol/error.h

@@ -18,7 +18,7 @@ import unittest
 
 import wire
 from authority import Authority
-from http_test_cluster import PATIENCE, Node, free_ports, until
+from cluster import PATIENCE, Node, free_ports, until
 
 REGISTRYD = "tools/registryd"
 SECRET, NODE_NAME = "rr_" + "5" * 48, "spiffe://test/node"

@@ -8,7 +8,7 @@ from unittest import mock
 
 import raregistry
 from authority import Authority
-from http_test_cluster import PATIENCE, Cluster
+from cluster import PATIENCE, Cluster
 
 WORKS, UNUSABLE, REVOKED = "works", "the folder is unusable", "revoked"
 

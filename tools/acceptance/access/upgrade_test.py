@@ -15,7 +15,7 @@ import unittest
 
 import skip
 import raregistry  # of release 1.2.0; see BUILD.bazel
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 OLD = sys.argv[1] if sys.argv[1:] else "testdata/released/7cd5b43"
 PROGRAM_NAME = "spiffe://example.org/orders"

@@ -10,7 +10,7 @@ import unittest
 
 import skip
 from ctl_fixture import REGISTRYD, CtlTest
-from http_test_cluster import PATIENCE
+from cluster import PATIENCE
 
 RELEASE_1_0 = "testdata/released/bc9533e/registryd"
 RELEASE_1_1 = "testdata/released/fc3cf09/registryd"

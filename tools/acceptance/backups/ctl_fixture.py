@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from http_test_cluster import PATIENCE, free_ports
+from cluster import PATIENCE, free_ports
 
 REGISTRYD = "tools/registryd"
 REGISTRYCTL = "tools/registryctl"

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from typing import Any, Iterator, Optional
 
-from http_test_cluster import PATIENCE, Cluster
+from cluster import PATIENCE, Cluster
 
 REGISTRYD = os.path.abspath(os.environ.get("REGISTRYD", "tools/registryd"))
 REGISTRYCTL = os.path.abspath(os.environ.get("REGISTRYCTL", "tools/registryctl"))

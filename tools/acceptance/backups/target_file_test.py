@@ -13,7 +13,7 @@ import tempfile
 import unittest
 
 from ctl_fixture import REGISTRYD, CtlTest, run
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 
 INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 

@@ -12,7 +12,7 @@ import sys
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 
 
 class ActorsTest(HttpCase):

@@ -9,7 +9,7 @@ import json
 import threading
 
 from http_case import HttpCase, main
-from http_test_cluster import PATIENCE
+from cluster import PATIENCE
 
 Event = collections.namedtuple("Event", "id name data")
 

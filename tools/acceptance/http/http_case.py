@@ -11,7 +11,7 @@ import unittest
 import uuid
 from typing import Any
 
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 
 class HttpCase(unittest.TestCase):

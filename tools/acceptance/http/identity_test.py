@@ -19,7 +19,7 @@ import unittest
 from unittest import mock
 
 import skip
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 READS_FAILED = 'requests_total{surface="binary",result="unavailable"}'

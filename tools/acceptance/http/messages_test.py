@@ -12,7 +12,7 @@ import sys
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 
 class MessagesTest(HttpCase):

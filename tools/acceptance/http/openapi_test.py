@@ -17,7 +17,7 @@ import sys
 import jsonschema
 import skip
 from http_case import HttpCase, main
-from http_test_cluster import PATIENCE, free_ports, until
+from cluster import PATIENCE, free_ports, until
 
 OPENAPI_SCHEMA = "/usr/share/openapi-specification/schemas/v3.0/schema.json"
 METHODS = ("GET", "PUT", "POST", "DELETE")

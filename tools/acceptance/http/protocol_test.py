@@ -12,7 +12,7 @@ import time
 import types
 
 from http_case import HttpCase, main
-from http_test_cluster import until
+from cluster import until
 
 
 def request(line, *headers, body=""):

@@ -15,7 +15,7 @@ import threading
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 
 WRITES = int(os.environ.get("WRITES", 400))
 KILLS = int(os.environ.get("KILLS", 2))

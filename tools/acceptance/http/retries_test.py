@@ -7,7 +7,7 @@ relay_test.py repeats actor calls.
 import signal
 
 from http_case import HttpCase, main
-from http_test_cluster import free_ports, until
+from cluster import free_ports, until
 
 
 class RetriesTest(HttpCase):

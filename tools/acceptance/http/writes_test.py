@@ -7,7 +7,7 @@ import json
 import signal
 
 from http_case import HttpCase, main
-from http_test_cluster import until
+from cluster import until
 
 # A waiting PUT looks at its queue position three times in each lease.
 SHORT_LEASE = "ttl=6s"

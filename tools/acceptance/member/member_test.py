@@ -20,7 +20,7 @@ import urllib.request
 
 import skip
 from authority import Authority
-from http_test_cluster import free_ports, until
+from cluster import free_ports, until
 
 APP, REGISTRYD, REGISTRYCTL = (os.path.abspath(path) for path in sys.argv[1:4])
 # glibc installs handlers for its own signals 32 and 33 with the first thread.

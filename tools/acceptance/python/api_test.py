@@ -14,7 +14,7 @@ import unittest
 
 import raregistry
 import raregistry.aio
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 from support import ClusterTest, endpoints_of, start_cluster
 
 

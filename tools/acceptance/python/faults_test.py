@@ -20,7 +20,7 @@ from unittest import mock
 
 import skip
 import raregistry
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
 
 RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+ HTTP")

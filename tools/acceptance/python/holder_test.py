@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import raregistry
-from http_test_cluster import PATIENCE
+from cluster import PATIENCE
 from raregistry._identity import truncated
 from support import ClusterTest
 

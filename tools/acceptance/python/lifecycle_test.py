@@ -13,7 +13,7 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 from raregistry._network import Network
 from support import ClusterTest, endpoints_of
 

@@ -11,7 +11,7 @@ from typing import Any, Callable, Optional
 
 import skip
 import raregistry
-from http_test_cluster import PATIENCE, Cluster, until
+from cluster import PATIENCE, Cluster, until
 
 Filter = Callable[[bytes], bytes]
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))

@@ -16,7 +16,7 @@ import urllib.parse
 import urllib.request
 
 from browser import Browser
-from http_test_cluster import Cluster, until
+from cluster import Cluster, until
 
 MARKUP = "</td><img src=x onerror=document.title=1>//../&a=#%+"
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from http_test_cluster import until
+from cluster import until
 from machines import REGISTRYCTL, Machines
 
 

@@ -20,7 +20,7 @@ import unittest
 import uuid
 
 import skip
-from http_test_cluster import PATIENCE, Cluster, free_ports, until
+from cluster import PATIENCE, Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL, PAGE = sys.argv[1:4]
 SPEEDUP = 1 if "--full-waits" in sys.argv else 20

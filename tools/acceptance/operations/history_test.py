@@ -8,7 +8,7 @@ import subprocess
 import time
 import unittest
 
-from http_test_cluster import until
+from cluster import until
 from machines import REGISTRYCTL, Machines
 
 

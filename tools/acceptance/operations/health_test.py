@@ -11,7 +11,7 @@ import sys
 import threading
 import unittest
 
-from http_test_cluster import PATIENCE, Cluster, free_ports, until
+from cluster import PATIENCE, Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:3])
 NAMES = 3000

@@ -14,7 +14,7 @@ import subprocess
 import unittest
 
 import skip
-from http_test_cluster import Cluster, until
+from cluster import Cluster, until
 
 ME, OTHER = "session=11111111-aaaa", "session=22222222-bbbb"
 

@@ -11,7 +11,7 @@ import sys
 import threading
 import unittest
 
-from http_test_cluster import Cluster, free_ports, until
+from cluster import Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 VALUE_BYTES = 60_000

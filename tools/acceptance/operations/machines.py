@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from http_test_cluster import PATIENCE, free_ports, until
+from cluster import PATIENCE, free_ports, until
 
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
 APP = "tools/acceptance/member/app"

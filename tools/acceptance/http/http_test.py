@@ -21,7 +21,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from http_test_cluster import Cluster, until
+from cluster import Cluster, until
 
 REGISTRYD, REGISTRYCTL = (os.path.abspath(path) for path in sys.argv[1:3])
 SERVER = os.path.abspath(sys.argv[4])

@@ -15,7 +15,7 @@ from unittest import mock
 
 import skip
 from authority import Authority
-from http_test_cluster import Node, free_ports
+from cluster import Node, free_ports
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[6])))

@@ -12,7 +12,7 @@ import threading
 import unittest
 
 import skip
-from http_test_cluster import Cluster, until
+from cluster import Cluster, until
 
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
 

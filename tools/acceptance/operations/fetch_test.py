@@ -11,7 +11,7 @@ import unittest
 from unittest import mock
 
 import skip
-from http_test_cluster import PATIENCE, until
+from cluster import PATIENCE, until
 from machines import REGISTRYCTL, Machines
 
 RELEASE_1_2 = "testdata/released/7cd5b43/registryd"

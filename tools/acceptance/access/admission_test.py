@@ -17,7 +17,7 @@ import tempfile
 import unittest
 
 from authority import Authority
-from http_test_cluster import PATIENCE, Node, free_ports, until
+from cluster import PATIENCE, Node, free_ports, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 sys.argv[1:] = sys.argv[3:]

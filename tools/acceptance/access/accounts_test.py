@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-from http_test_cluster import PATIENCE, Node, free_ports
+from cluster import PATIENCE, Node, free_ports
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[3])))

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 from collections.abc import Iterable
 
+import skip
 import supervisor
 
 CLONE_NEWUSER = 0x10000000
@@ -70,8 +71,6 @@ class Namespaces(Network):
 
         works = os.waitpid(supervisor.fork(attempt), 0)[1] == 0
         if "TEST_TARGET" in os.environ:
-            import skip  # Only tests have this module.
-
             skip.has(works, "network namespaces and the program ip, for partitions")
         return works
 

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from authority import Authority
-from http_test_cluster import until
+from cluster import until
 from machines import Machines
 
 SAMPLES = "testdata/enrollment"

@@ -10,7 +10,7 @@ import unittest
 
 import skip
 from authority import Authority
-from http_test_cluster import PATIENCE, Cluster, Node
+from cluster import PATIENCE, Cluster, Node
 
 REGISTRYD, REGISTRYCTL, RELEASE_1_2 = sys.argv[1:4]
 
