@@ -77,7 +77,7 @@ class LibraryTest(unittest.TestCase):
                 leader = cluster.roles()[0]
                 cluster.end(leader)
                 kills_under_load += any(one.poll() is None for one in updaters)
-                cluster.start(leader, REGISTRYD)
+                cluster.start(leader)
 
         self.assertEqual([one.wait() for one in updaters], [0] * PROCESSES)
         self.assertGreater(kills_under_load, 0)

@@ -5,19 +5,16 @@ import datetime
 import hashlib
 import http.client
 import json
-import pathlib
 import re
 import resource
 import socket
 import ssl
 import struct
-import subprocess
 import sys
-import tempfile
 import unittest
 
 from authority import Authority
-from cluster import PATIENCE, Node, free_ports, until
+from cluster import PATIENCE, Cluster, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 sys.argv[1:] = sys.argv[3:]
@@ -43,60 +40,42 @@ def hello_frame(node=None, address=b""):
 
 class AdmissionTest(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.cluster = Cluster(REGISTRYD, REGISTRYCTL, size=5, start=False)
+        self.addCleanup(self.cluster.close)
+        self.folder = self.cluster.folder
         self.ca = Authority(self.folder, "ca")
         self.tls = self.ca.issue("node")
         self.program = self.ca.issue("program", "DNS:localhost")
-        ports = free_ports(15)
-        self.peer, self.client, self.http = (
-            dict(enumerate(ports[i::3], 1)) for i in range(3)
-        )
-        self.hosts = dict.fromkeys(self.peer, "127.0.0.1")
-        self.nodes, self.clusters = {}, {}
-        self.addCleanup(lambda: [node.end() for node in self.nodes.values()])
-
-    def member(self, n):
-        return f"{n}={self.hosts[n]}:{self.peer[n]}/127.0.0.1:{self.client[n]}"
+        self.peer_port = self.cluster.peers["1"]
+        self.client_port = self.cluster.clients["1"]
+        self.http_port = self.cluster.http["1"]
+        self.hosts = self.cluster.peer_hosts
+        self.listed = {}  # the nodes in each node's `cluster` setting
 
     def configure(self, n, **keys):
-        own = {
-            "data_dir": self.folder / f"n{n}",
-            "node": n,
-            "cluster_token": "admission",
-            "founding_wait_ms": 0,
-            "cluster": ",".join(map(self.member, self.clusters.get(n, [n]))),
-            "http_listen": f"127.0.0.1:{self.http[n]}",
-        }
-        config = self.folder / f"n{n}.conf"
-        config.write_text("".join(f"{k} = {v}\n" for k, v in (own | keys).items()))
-        return config
+        entries = self.cluster.entries(self.listed.get(n, n))
+        self.cluster.configure(n, cluster=entries, **keys)
 
-    def start(self, n=1, cluster=None, join=False, **keys):
-        self.clusters[n] = cluster or [n]
-        config = self.configure(n, **keys)
+    def start(self, n="1", cluster=None, join=False, **keys):
+        self.listed[n] = cluster or n
+        self.configure(n, **keys)
         if not (self.folder / f"n{n}").exists():
-            words = [REGISTRYD, "format", f"--config={config}"] + join * ["--join"]
-            subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
-        self.nodes[n] = Node(REGISTRYD, config)
-        self.assertIn("ready", self.nodes[n].process.stdout.readline())
-        return self.nodes[n]
+            self.cluster.format(n, *["--join"] * join)
+        return self.cluster.start(n)
 
-    def reload(self, expected, n=1, **keys):
+    def reload(self, expected, **keys):
         """Returns the log line with `expected`. Keys replace the configuration."""
         if keys:
-            self.configure(n, **keys)
-        self.nodes[n].process.send_signal(1)
-        return self.nodes[n].hears(expected)
+            self.configure("1", **keys)
+        return self.cluster.nodes["1"].reload(expected)
 
     def check(self, **keys):
-        words = [REGISTRYD, "--check", f"--config={self.configure(1, **keys)}"]
-        return subprocess.run(words, capture_output=True, text=True)
+        self.configure("1", **keys)
+        return self.cluster.run_registryd("1", "--check")
 
-    def ctl(self, *words, n=1):
-        endpoint = f"--endpoints=127.0.0.1:{self.client[n]}"
-        words = [REGISTRYCTL, endpoint, f"--timeout={PATIENCE}s", *words]
-        run = subprocess.run(words, capture_output=True, text=True)
-        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+    def ctl(self, *words, n="1"):
+        self.cluster.endpoints = self.cluster.endpoints_of(n)
+        self.cluster.ctl(f"--timeout={PATIENCE}s", *words)
 
     def connect(self, port):
         return self.enterContext(
@@ -119,8 +98,11 @@ class AdmissionTest(unittest.TestCase):
                 return response.status
         return None
 
+    def await_readiness(self, n):
+        until(lambda: self.get(self.connect(self.cluster.http[n]), "/readyz") == 200)
+
     def admits(self, tls):
-        return self.get(self.encrypt(self.connect(self.http[1]), tls)) == 200
+        return self.get(self.encrypt(self.connect(self.http_port), tls)) == 200
 
     def replace(self, name, text):
         """Atomically, because the node also reads its files by itself."""
@@ -194,11 +176,7 @@ class AdmissionTest(unittest.TestCase):
         self.assertTrue(self.admits(self.program))
 
     def test_without_http_the_clients_may_have_another_ca(self):
-        config = self.configure(1, cluster=self.member(1), client_tls=self.tls)
-        config.write_text(re.sub("http_listen.*", "", config.read_text()))
-        subprocess.run([REGISTRYD, "format", f"--config={config}"], check=True)
-        self.nodes[1] = Node(REGISTRYD, config)
-        self.assertIn("ready", self.nodes[1].process.stdout.readline())
+        self.start(client_tls=self.tls, http_listen=None, http_names=None)
         self.replace("ca.crt", Authority(self.folder, "other").pem)
         self.reload("loaded the new TLS files")
 
@@ -209,61 +187,60 @@ class AdmissionTest(unittest.TestCase):
 
     def test_a_program_cannot_be_a_node_that_was_never_a_member(self):
         node = self.start(peer_tls=self.tls)
-        node.hears("leads term")
-        self.hosts[5] = "localhost"
-        self.start(5, [1, 5], peer_tls=self.program)
-        line = node.hears("refused a connection from n5")
+        node.await_log("leads term")
+        self.hosts["5"] = "localhost"
+        self.start("5", "15", peer_tls=self.program)
+        line = node.await_log("refused a connection from n5")
         self.assertIn("does not match any host in the cluster", line)
 
     def test_a_program_is_disconnected_when_a_leader_is_elected(self):
-        for n in (1, 2, 3):
-            self.start(n, [1, 2, 3], peer_tls=self.tls)
+        for n in "123":
+            self.start(n, "123", peer_tls=self.tls)
         self.ctl("create", "before", "--kind=unique")
-        until(lambda: self.get(self.connect(self.http[3]), "/readyz") == 200)
-        self.nodes.pop(3).end()
+        self.await_readiness("3")
+        self.cluster.end("3")
         self.ctl("member", "remove", "3")
         self.ctl("create", "after", "--kind=unique")  # n1 has seen the removal commit
-        node = self.nodes[1]
+        node = self.cluster.nodes["1"]
         node.reload()  # skips the earlier lines of its log
-        self.nodes.pop(2).end()
-        node.hears("no leader known")
-        self.hosts[3] = "localhost"
-        self.start(3, [1, 2, 3], peer_tls=self.program)
-        node.hears("peer n3 is up")
-        self.start(2, [1, 2, 3], peer_tls=self.tls)
-        node.hears("refused a connection from n3")
-        node.hears("peer n3 is down")
+        self.cluster.end("2")
+        node.await_log("no leader known")
+        self.hosts["3"] = "localhost"
+        self.start("3", "123", peer_tls=self.program)
+        node.await_log("peer n3 is up")
+        self.start("2", "123", peer_tls=self.tls)
+        node.await_log("refused a connection from n3")
+        node.await_log("peer n3 is down")
 
     def test_nodes_on_new_hosts_join_and_update_a_node_that_missed_it(self):
-        self.hosts = {n: f"127.0.0.{n}" for n in self.hosts}
-        for n in (1, 2, 3):
-            self.start_on_own_host(n, [1, 2, 3])
+        self.hosts.update({n: f"127.0.0.{n}" for n in self.hosts})
+        for n in "123":
+            self.start_on_own_host(n, "123")
         self.ctl("create", "before", "--kind=unique")
-        until(lambda: self.get(self.connect(self.http[3]), "/readyz") == 200)
-        self.nodes.pop(3).end()
-        for n in (4, 5):
+        self.await_readiness("3")
+        self.cluster.end("3")
+        for n in "45":
             self.start_on_own_host(n, join=True)
-            self.ctl("member", "add", self.member(n), "--wait")
-        for n in (1, 2):
-            self.ctl("member", "remove", str(n), n=4)
-            self.nodes.pop(n).end()
-        self.start_on_own_host(3, [1, 2, 3]).hears(" follows n")
+            self.ctl("member", "add", self.cluster.entries(n), "--wait")
+        for n in "12":
+            self.ctl("member", "remove", n, n="4")
+            self.cluster.end(n)
+        self.start_on_own_host("3", "123").await_log(" follows n")
         # Without n5, a write needs n3, which knew neither n4 nor its host.
-        self.nodes.pop(5).end()
-        self.ctl("create", "after", "--kind=unique", n=4)
+        self.cluster.end("5")
+        self.ctl("create", "after", "--kind=unique", n="4")
 
     def test_a_recovered_node_stops_an_old_member_that_it_does_not_know(self):
-        self.hosts[4] = "127.0.0.4"
-        self.start_on_own_host(1)
-        self.start_on_own_host(4, join=True)
-        self.ctl("member", "add", self.member(4), "--wait")
-        for n in (4, 1):
-            self.nodes.pop(n).end()
-        config = f"--config={self.folder / 'n1.conf'}"
-        subprocess.run([REGISTRYD, "recover", config, "--go", "--now"], check=True)
-        self.start_on_own_host(1).hears("leads term")
-        self.nodes[4] = Node(REGISTRYD, self.folder / "n4.conf")
-        self.assertEqual(self.nodes[4].process.wait(PATIENCE), 3)
+        self.hosts["4"] = "127.0.0.4"
+        self.start_on_own_host("1")
+        self.start_on_own_host("4", join=True)
+        self.ctl("member", "add", self.cluster.entries("4"), "--wait")
+        for n in "41":
+            self.cluster.end(n)
+        recovery = self.cluster.run_registryd("1", "recover", "--go", "--now")
+        self.assertEqual(recovery.returncode, 0, recovery.stderr)
+        self.start_on_own_host("1").await_log("leads term")
+        self.assertEqual(self.cluster.launch("4").process.wait(PATIENCE), 3)
 
     def test_a_missing_peer_name_is_a_warning(self):
         warning = "peer_tls_name is not set"
@@ -271,7 +248,7 @@ class AdmissionTest(unittest.TestCase):
         self.assertEqual((run.returncode, warning in run.stderr), (0, True))
         run = self.check(peer_tls=self.tls, peer_tls_name="127.0.0.1")
         self.assertEqual((run.returncode, run.stderr), (0, ""))
-        self.start(peer_tls=self.tls).hears(warning)
+        self.start(peer_tls=self.tls).await_log(warning)
         self.reload(warning)
 
     def test_names_in_a_certificate_are_escaped(self):
@@ -280,16 +257,16 @@ class AdmissionTest(unittest.TestCase):
         stranger = Authority(self.folder, "other").issue("odd", f"DER:{san.hex()}")
         node = self.start(client_tls=self.tls)
         self.assertFalse(self.admits(stranger))
-        self.assertIn(r"x\naudit account=admin", node.hears("refused a connection"))
+        self.assertIn(r"x\naudit account=admin", node.await_log("refused a connection"))
 
     def test_the_address_in_a_hello_is_escaped(self):
         hello = hello_frame(7, b"x\naudit account=admin:1")
         node = self.start()
-        self.connect(self.peer[1]).sendall(hello)
-        self.assertIn(r"x\naudit account=admin", node.hears("n7 at"))
+        self.connect(self.peer_port).sendall(hello)
+        self.assertIn(r"x\naudit account=admin", node.await_log("n7 at"))
         self.reload("SIGHUP", peer_tls=self.tls)
-        self.encrypt(self.connect(self.peer[1]), self.program).sendall(hello)
-        line = node.hears("refused a connection from n7")
+        self.encrypt(self.connect(self.peer_port), self.program).sendall(hello)
+        line = node.await_log("refused a connection from n7")
         self.assertIn(r"x\naudit account=admin", line)
 
     def stream(self, connection):
@@ -314,12 +291,12 @@ class AdmissionTest(unittest.TestCase):
     def test_required_certificates_apply_to_open_connections(self):
         self.start(client_tls=self.tls)
         self.ctl("create", "s", "--kind=unique")
-        kept = self.stream(self.encrypt(self.connect(self.http[1]), self.program))
+        kept = self.stream(self.encrypt(self.connect(self.http_port), self.program))
         ended = [
-            self.stream(self.connect(self.http[1])),
-            self.stream(self.encrypt(self.connect(self.http[1]))),
-            self.greet(self.connect(self.client[1])),
-            self.greet(self.encrypt(self.connect(self.client[1]))),
+            self.stream(self.connect(self.http_port)),
+            self.stream(self.encrypt(self.connect(self.http_port))),
+            self.greet(self.connect(self.client_port)),
+            self.greet(self.encrypt(self.connect(self.client_port))),
         ]
         self.reload("SIGHUP", client_tls=self.tls, client_certificates="required")
         for connection in ended:
@@ -330,14 +307,14 @@ class AdmissionTest(unittest.TestCase):
     def test_forbidden_plaintext_ends_http_streams(self):
         self.start(client_tls=self.tls)
         self.ctl("create", "s", "--kind=unique")
-        stream = self.stream(self.connect(self.http[1]))
+        stream = self.stream(self.connect(self.http_port))
         self.reload("SIGHUP", client_tls=self.tls, plaintext="none")
         self.assert_ends(stream)
 
     def test_a_delayed_handshake_does_not_escape_a_revocation(self):
         self.start(client_tls=self.tls)
-        delayed = self.connect(self.http[1])
-        witness = self.encrypt(self.connect(self.http[1]), self.program)
+        delayed = self.connect(self.http_port)
+        witness = self.encrypt(self.connect(self.http_port), self.program)
         self.assertEqual(self.get(witness), 200)
         self.replace("crl.pem", self.ca.crl(self.program / "tls.crt"))
         self.reload("loaded the new TLS files")
@@ -349,11 +326,11 @@ class AdmissionTest(unittest.TestCase):
     def test_a_new_peer_name_applies_to_open_connections(self):
         name = "spiffe://test/node"
         named = self.ca.issue("named", f"IP:127.0.0.1,URI:{name}")
-        node = self.start(1, [1, 2], peer_tls=named)
-        self.start(2, [1, 2], peer_tls=self.tls)
-        node.hears("peer n2 is up")
+        node = self.start("1", "12", peer_tls=named)
+        self.start("2", "12", peer_tls=self.tls)
+        node.await_log("peer n2 is up")
         self.reload("peer n2 is down", peer_tls=named, peer_tls_name=name)
-        node.hears(f"the other side is not {name}")
+        node.await_log(f"the other side is not {name}")
 
     def test_certificates_cannot_be_required_without_a_ca(self):
         (self.tls / "ca.crt").unlink()
@@ -365,15 +342,15 @@ class AdmissionTest(unittest.TestCase):
         self.replace("ca.crt", "")
         line = self.reload("ca.crt: is missing or empty")
         self.assertIn("previous TLS files", line)
-        self.assert_ends(self.encrypt(self.connect(self.client[1])))
-        self.greet(self.encrypt(self.connect(self.client[1]), self.program))
+        self.assert_ends(self.encrypt(self.connect(self.client_port)))
+        self.greet(self.encrypt(self.connect(self.client_port), self.program))
 
     def test_required_certificates_with_plaintext_are_a_warning(self):
         warning = "anyone can connect without TLS"
         keys = {"client_tls": self.tls, "client_certificates": "required"}
         self.assertEqual(self.check(**keys).stderr, "")
         self.assertIn(warning, self.check(**keys, plaintext="clients").stderr)
-        self.start(**keys, plaintext="clients").hears(warning)
+        self.start(**keys, plaintext="clients").await_log(warning)
         self.reload(warning)
 
     def crowd(self, port, count, first_bytes):
@@ -384,22 +361,22 @@ class AdmissionTest(unittest.TestCase):
 
     def test_unfinished_handshakes_do_not_block_clients(self):
         self.start(client_tls=self.tls)
-        established = self.encrypt(self.connect(self.http[1]))
+        established = self.encrypt(self.connect(self.http_port))
         self.assertEqual(self.get(established), 200)
         for first_bytes in (b"", b"\x16"):
-            self.crowd(self.http[1], 520, first_bytes)
-            self.assertEqual(self.get(self.connect(self.http[1])), 200)
+            self.crowd(self.http_port, 520, first_bytes)
+            self.assertEqual(self.get(self.connect(self.http_port)), 200)
             self.assertTrue(self.admits(self.program))
-            self.crowd(self.client[1], 520, first_bytes)
-            self.greet(self.encrypt(self.connect(self.client[1])))
+            self.crowd(self.client_port, 520, first_bytes)
+            self.greet(self.encrypt(self.connect(self.client_port)))
         self.assertEqual(self.get(established), 200)
 
     def test_silent_connections_do_not_block_the_peer_port(self):
         node = self.start()
         self.reload("SIGHUP", peer_tls=self.tls)
-        self.crowd(self.peer[1], 300, b"")
-        self.encrypt(self.connect(self.peer[1]), self.tls)
-        node.hears("connection limit")
+        self.crowd(self.peer_port, 300, b"")
+        self.encrypt(self.connect(self.peer_port), self.tls)
+        node.await_log("connection limit")
 
     def test_check_tries_both_folders_for_both_uses(self):
         for usage, missing in (("serverAuth", "client"), ("clientAuth", "server")):
@@ -418,10 +395,10 @@ class AdmissionTest(unittest.TestCase):
     def test_the_log_names_a_wrong_key_usage(self):
         tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
         node = self.start(client_tls=tls)
-        node.hears("is not valid for a TLS client")
+        node.await_log("is not valid for a TLS client")
         self.reload("is not valid for a TLS client")
         self.assertFalse(self.admits(tls))
-        self.assertIn("extendedKeyUsage", node.hears("refused a connection"))
+        self.assertIn("extendedKeyUsage", node.await_log("refused a connection"))
 
     def test_a_reload_keeps_a_folder_that_works(self):
         tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
@@ -433,12 +410,12 @@ class AdmissionTest(unittest.TestCase):
 
     def test_a_reload_does_not_adopt_rejected_files(self):
         keys = {"peer_tls": self.tls, "client_tls": self.tls}
-        node = self.start(1, [1, 2], **keys)
+        node = self.start("1", "12", **keys)
         self.replace("ca.crt", Authority(self.folder, "other").pem)
         self.reload("failed verification")
         self.reload("changed: peer_tls_name", **keys, peer_tls_name="127.0.0.1")
-        self.start(2, [1, 2], peer_tls=self.ca.issue("second"))
-        node.hears("peer n2 is up")
+        self.start("2", "12", peer_tls=self.ca.issue("second"))
+        node.await_log("peer n2 is up")
         self.assertTrue(self.admits(self.program))
         # The files in use must meet the new settings, and still count as working.
         line = self.reload("SIGHUP", **keys, peer_tls_name="elsewhere")
@@ -465,9 +442,9 @@ class AdmissionTest(unittest.TestCase):
         self.assertTrue(self.admits(self.program))
         self.reload("between nodes is off", client_tls=self.tls, plaintext="peers")
         self.reload("changed: plaintext", client_tls=self.tls, plaintext="clients")
-        self.configure(1)
+        self.configure("1")
         self.reload("disabled for client and HTTP connections")
-        node.hears("changed: client_tls")
+        node.await_log("changed: client_tls")
 
     def test_a_reload_warns_of_each_protection_that_it_removes(self):
         self.replace("crl.pem", self.ca.crl())
@@ -488,14 +465,16 @@ class AdmissionTest(unittest.TestCase):
             keys = {k: v for k, v in (keys | {key: value}).items() if v}
             line = self.reload("this reload weakens security", **keys)
             self.assertRegex(line, f"warning.*{warning}")
-            node.hears(f"changed: {key}")
+            node.await_log(f"changed: {key}")
 
     def test_many_accounts_begin_at_once_beside_wrong_secrets(self):
         admin = hashlib.sha256(b"admin").hexdigest()
         self.start(client_tls=self.tls, admin_secret_sha256=admin)
 
         def send(method, path, secret):
-            connection = http.client.HTTPConnection("127.0.0.1", self.http[1], PATIENCE)
+            connection = http.client.HTTPConnection(
+                "127.0.0.1", self.http_port, PATIENCE
+            )
             self.addCleanup(connection.close)
             headers = {"Authorization": f"Bearer {secret}"}
             connection.request(method, path, headers=headers)

@@ -8,9 +8,7 @@ import unittest
 from unittest import mock
 
 import raregistry
-from cluster import PATIENCE, Cluster
-
-REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
+from cluster import PATIENCE, REGISTRYCTL, REGISTRYD, Cluster
 
 
 class MisplacedSecretTest(unittest.TestCase):
@@ -81,7 +79,7 @@ class MisplacedSecretTest(unittest.TestCase):
     def test_the_audit_log(self):
         leader = self.cluster.nodes[self.cluster.roles()[0]]
         self.cluster.ctl("drop", self.secret, secret=self.secret, code=1)
-        self.assert_hidden(leader.hears("action=drop"))
+        self.assert_hidden(leader.await_log("action=drop"))
 
     def test_python(self):
         def fails(variables, **arguments):

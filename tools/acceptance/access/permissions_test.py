@@ -60,7 +60,7 @@ class PermissionsTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster("tools/registryd", "tools/registryctl")
+        cls.cluster = Cluster()
         cls.addClassCleanup(cls.cluster.close)
         cls.admin = cls.cluster.administrator()
         cls.leader, cls.follower, _ = cls.cluster.roles()

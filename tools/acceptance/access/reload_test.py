@@ -9,7 +9,6 @@ import hashlib
 import http.client
 import itertools
 import pathlib
-import signal
 import socket
 import ssl
 import subprocess
@@ -18,9 +17,8 @@ import unittest
 
 import wire
 from authority import Authority
-from cluster import PATIENCE, Node, free_ports, until
+from cluster import PATIENCE, REGISTRYD, Cluster, until
 
-REGISTRYD = "tools/registryd"
 SECRET, NODE_NAME = "rr_" + "5" * 48, "spiffe://test/node"
 ADMIN = {"admin_secret_sha256": hashlib.sha256(SECRET.encode()).hexdigest()}
 REFUSALS = (ssl.SSLError, ConnectionError)
@@ -75,33 +73,22 @@ class ReloadTest(unittest.TestCase):
         authority = Authority(self.folder, "ca")
         self.tls = authority.issue("node", f"IP:127.0.0.1,URI:{NODE_NAME}")
         self.program = authority.issue("program")
-        self.config = self.folder / "node.conf"
 
     def configure(self, keys):
-        own = {
-            "data_dir": self.data,
-            "format": "if_empty",
-            "node": 1,
-            "cluster_token": "reload",
-            "founding_wait_ms": 0,
-            "cluster": f"1=127.0.0.1:{self.peer}/127.0.0.1:{self.client}",
-            "http_listen": f"127.0.0.1:{self.http}",
-        }
-        text = "".join(f"{k} = {v}\n" for k, v in (own | keys).items() if v != "")
-        self.config.write_text(text.format(tls=self.tls, folder=self.folder))
+        paths = {"tls": self.tls, "folder": self.folder}
+        settings = {key: value.format(**paths) or None for key, value in keys.items()}
+        self.cluster.configure("1", **settings)
 
     @contextlib.contextmanager
     def new_node(self, keys):
-        self.data = self.folder / f"data{next(NUMBERS)}"
-        self.peer, self.client, self.http = free_ports(3)
-        self.configure(keys)
-        self.node = Node(REGISTRYD, self.config)
-        try:
-            self.assertIn("ready", self.node.process.stdout.readline())
+        settings = {"format": "if_empty", "http_names": None}
+        self.cluster = Cluster(size=1, start=False, settings=settings)
+        with contextlib.closing(self.cluster):
+            self.peer, self.http = self.cluster.peers["1"], self.cluster.http["1"]
+            self.configure(keys)
+            self.node = self.cluster.start("1")
             until(lambda: self.request("/readyz") == 200)
             yield
-        finally:
-            self.node.end()
 
     def reload(self, keys):
         self.configure(keys)
@@ -109,11 +96,10 @@ class ReloadTest(unittest.TestCase):
 
     def new_log_lines(self):
         """A reload of a faulty file changes nothing, and logs a warning as the end."""
-        self.config.write_text("no key")
-        self.node.process.send_signal(signal.SIGHUP)
-        lines = [self.node.hears("\n")]
+        self.cluster.config("1").write_text("no key")
+        lines = [self.node.reload("\n")]
         while "reload failed" not in lines[-1]:
-            lines.append(self.node.hears("\n"))
+            lines.append(self.node.await_log("\n"))
         return lines
 
     def connect(self, port, encrypted, certificate=None):

@@ -12,9 +12,7 @@ import threading
 import unittest
 
 import skip
-from cluster import Cluster, until
-
-REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
+from cluster import REGISTRYCTL, REGISTRYD, Cluster, until
 
 
 class Load(threading.Thread):
@@ -142,8 +140,8 @@ class SecuringTest(unittest.TestCase):
         self.begin_load(REGISTRYCTL)
         put = "names/counters/web?session=11111111-aaaa&ttl=60s"
         self.assertEqual(members.ask("PUT", put, "before")[0], 200)
-        members.nodes["1"].hears("tls.crt expires on")
-        members.nodes["1"].hears("tls.crt expired")
+        members.nodes["1"].await_log("tls.crt expires on")
+        members.nodes["1"].await_log("tls.crt expired")
         words = ("registries", "--timeout=1s", f"--tls={self.tls}/client")
         self.assertRegex(members.ctl(*words, code=3), "has expired.*from .* to ")
         self.load.goes_on()
@@ -153,7 +151,7 @@ class SecuringTest(unittest.TestCase):
             members.end(node)
         for node in "123":
             members.start(node, REGISTRYD)
-        members.nodes["1"].hears("certificate has expired")
+        members.nodes["1"].await_log("certificate has expired")
         for node in "123":
             members.reload(node, self.keys("midnight") + "plaintext = peers\n")
         members.ctl("create", "again", "--kind=unique")

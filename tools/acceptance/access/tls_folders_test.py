@@ -24,7 +24,7 @@ class TlsFoldersTest(unittest.TestCase):
         with open(cls.node / "tls.crt", "a", encoding="ascii") as chain:
             chain.write(cls.middle.pem)
         keys = f"client_tls = {cls.node}\n"
-        cls.cluster = Cluster("tools/registryd", "tools/registryctl", keys)
+        cls.cluster = Cluster(more=keys)
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.ctl("create", "s", "--kind=unique")
         cls.endpoint = f"https://127.0.0.1:{cls.cluster.http['1']}"

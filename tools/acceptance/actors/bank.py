@@ -18,7 +18,7 @@ from typing import Any
 
 import supervisor
 from fleet import NODES, App, Failure, wait_for
-from network import Network
+from network import Network, entries
 
 PROGRAM = os.path.abspath("tools/acceptance/actors/actor_app")
 REGISTRYCTL = os.path.abspath("tools/registryctl")
@@ -45,8 +45,7 @@ class Bank:
     def __init__(self, directory: pathlib.Path) -> None:
         self.directory = directory
         network = Network()
-        addresses = {node: network.add_host() for node in NODES}
-        self.members = [f"{n}={a}:7101/{a}:7201" for n, a in addresses.items()]
+        self.members = entries(network.add_host() for _ in NODES)
         self.cluster = {
             "RAREGISTRY_CLUSTER": ",".join(self.members),
             "RAREGISTRY_CLUSTER_TOKEN": "bank",

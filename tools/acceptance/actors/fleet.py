@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from network import Namespaces, Network
+from network import Namespaces, Network, entries
 
 T = TypeVar("T")
 NODES = (1, 2, 3)
@@ -70,8 +70,7 @@ class Fleet:
         self._directory = directory
         self.network = Namespaces() if Namespaces.available() else Network()
         self.addresses = {node: self.network.add_host() for node in NODES}
-        members = (f"{n}={a}:7101/{a}:7201" for n, a in self.addresses.items())
-        self._env = {"RAREGISTRY_CLUSTER": ",".join(members)}
+        self._env = {"RAREGISTRY_CLUSTER": ",".join(entries(self.addresses.values()))}
         self.hosts: dict[int, App] = {}
         self.start(*NODES)
         self.caller = App([program, "check"], self._env, directory / "caller.log")

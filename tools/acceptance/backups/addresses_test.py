@@ -3,7 +3,8 @@
 import json
 import unittest
 
-from ctl_fixture import REGISTRYD, CtlTest, run
+from cluster import REGISTRYD
+from ctl_fixture import CtlTest, run
 
 NO_HOSTS = {
     "${POD_IP}": "not expanded",
@@ -37,7 +38,7 @@ class AddressesTest(CtlTest):
         for host, cause in NO_HOSTS.items():
             self.assert_refused(cause, "--check", f"--cluster=1={host}:1/a:2")
             self.assert_refused(cause, "--check", f"--cluster=1=a:1/{host}:2")
-        own = f"--cluster={self.member('1')}"
+        own = f"--cluster={self.new_cluster(1).entries('1')}"
         for key in ("peer_listen", "client_listen", "http_listen"):
             self.assert_refused("not expanded", "--check", own, f"--{key}=$(IP):1")
         for action in ([], ["format"]):
@@ -45,8 +46,9 @@ class AddressesTest(CtlTest):
 
     def test_unusual_hosts_stay_valid(self):
         hosts = ["DB-1.example.", "app_db_1", "3f2a9c", "127.1", "[fe80::1%eth0]"]
+        own = self.new_cluster(1).entries("1")
         for host in hosts + ["[::ffff:10.0.0.1]", "a" * 63]:
-            cluster = f"--cluster={self.member('1')},2={host}:1/{host}:2,3={host}:3/b:4"
+            cluster = f"--cluster={own},2={host}:1/{host}:2,3={host}:3/b:4"
             result = self.registryd("--check", cluster)
             self.assertEqual(result.returncode, 0, result.stderr)
 
@@ -63,30 +65,30 @@ class AddressesTest(CtlTest):
         self.assert_refused(cause, cluster)
 
     def test_member_add_refuses_bad_and_used_addresses(self):
-        (node,) = self.found(REGISTRYD)
+        cluster = self.found(REGISTRYD)
+        cluster.reserve("2")
+        peer = cluster.address("1").partition("/")[0]
         result = self.ctl("member", "add", "2=${POD_IP}:1/${POD_IP}:2", code=2)
         self.assertIn(b"not expanded", result.stderr)
-        twin = f"2={node.peer.upper()}/{self.member('2').client}"
+        twin = f"2={peer.upper()}/{cluster.endpoints_of('2')}"
         for words in (["add", twin], ["replace", "7", twin]):
             result = self.ctl("member", *words, code=1)
-            self.assertIn(f"n1 has the peer address {node.peer}", str(result.stderr))
+            self.assertIn(f"n1 has the peer address {peer}", str(result.stderr))
         self.assertEqual(self.nodes(), ["n1"])
 
     def test_a_node_can_be_replaced_at_its_address(self):
-        members = self.found(REGISTRYD, REGISTRYD, REGISTRYD)
-        self.endpoints = members[:2]
-        last = members[2]
+        cluster = self.found(REGISTRYD, REGISTRYD, REGISTRYD)
+        cluster.endpoints = cluster.endpoints_of("12")
         for old, new in (("3", "3.2"), ("3.2", "4")):
-            last.process.kill()
-            last.process.wait()
-            last.node, last.data = new, self.folder / new
-            self.succeed(REGISTRYD, "format", "--join", *last.flags())
-            self.start(last, last.flags())
+            cluster.end("3")
+            entry = f"{new}={cluster.address('3')}"
+            self.configure("3", node=new, data_dir=cluster.folder / new, cluster=entry)
+            cluster.format("3", "--join")
+            cluster.start("3")
             for _ in range(2):  # A finished change may be repeated.
-                self.ctl("member", "replace", old, last, "--wait")
+                self.ctl("member", "replace", old, entry, "--wait")
             self.assertEqual(self.nodes(), ["n1", "n2", f"n{new}"])
-        last.node = "4.2"
-        self.ctl("member", "add", last)
+        self.ctl("member", "add", f"4.2={cluster.address('3')}")
 
     def nodes(self):
         reply = json.loads(self.ctl("member", "--output=json").stdout)

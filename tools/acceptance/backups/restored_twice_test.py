@@ -10,7 +10,7 @@ import unittest
 
 import skip
 from authority import Authority
-from cluster import PATIENCE, Cluster, Node
+from cluster import PATIENCE, Cluster
 
 REGISTRYD, REGISTRYCTL, RELEASE_1_2 = sys.argv[1:4]
 
@@ -19,37 +19,21 @@ class RestoredTwiceTest(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(REGISTRYD, REGISTRYCTL)
         self.addCleanup(self.cluster.close)
+        self.registryd = self.cluster.run_registryd
         self.write("kept")
         self.backup = str(self.cluster.folder / "backup")
         self.cluster.ctl("backup", self.backup)
-        self.end_all()
+        self.cluster.end_all()
 
     def write(self, key):
         line = json.dumps({"registry": "s", "key": key, "value": 1})
         self.cluster.ctl("import", "-", "--create=unique", text=line + "\n")
-
-    def end_all(self):
-        for node in tuple(self.cluster.nodes):
-            self.cluster.end(node)
-
-    def registryd(self, node, *words):
-        return subprocess.run(
-            [REGISTRYD, *words, f"--config={self.cluster.folder}/n{node}.conf"],
-            capture_output=True,
-            text=True,
-            timeout=PATIENCE,
-        )
 
     def restore(self, nodes, source=None):
         for node in nodes:
             shutil.rmtree(self.cluster.folder / f"n{node}")
             done = self.registryd(node, "restore", source or self.backup, "--now")
             self.assertEqual(done.returncode, 0, done.stderr)
-
-    def launch(self, node):
-        started = Node(REGISTRYD, self.cluster.folder / f"n{node}.conf")
-        self.cluster.nodes[node] = started
-        return started
 
     def assert_yields(self, node, to):
         done = self.registryd(node)
@@ -77,12 +61,12 @@ class RestoredTwiceTest(unittest.TestCase):
     def format_and_add(self, node, form, add):
         form, add = shlex.split(form), shlex.split(add)
         subprocess.run([REGISTRYD, *form[1:]], check=True, capture_output=True)
-        self.cluster.start(node, REGISTRYD)
+        self.cluster.start(node)
         subprocess.run([REGISTRYCTL, *add[1:], "--wait", "--timeout=60s"], check=True)
 
     def test_one_of_three_simultaneous_starts_serves(self):
         self.restore("123", "--empty")
-        nodes = [self.launch(node).process for node in "123"]
+        nodes = [self.cluster.launch(node).process for node in "123"]
         ready = [node.stdout.readline().startswith("ready ") for node in nodes]
         self.assertEqual(ready.count(True), 1)
         for node, serves in zip(nodes, ready):
@@ -93,22 +77,22 @@ class RestoredTwiceTest(unittest.TestCase):
     def test_a_node_that_has_served_wins_and_the_others_join_it(self):
         # Node 2 is neither the lowest number nor the latest restore.
         self.restore("231")
-        self.cluster.start("2", REGISTRYD)
-        self.cluster.nodes["2"].hears("did not respond")
+        self.cluster.start("2")
+        self.cluster.nodes["2"].await_log("did not respond")
         self.cluster.ctl("lookup", "s", "kept")
         self.join("3", self.assert_yields("3", to="n2"))
 
         # A node that has only joined speaks for the restored cluster too.
         self.cluster.end("2")
         self.assert_yields("1", to=r"n3\.2")
-        self.cluster.start("2", REGISTRYD)
+        self.cluster.start("2")
         self.cluster.ctl("lookup", "s", "kept")
-        self.end_all()
+        self.cluster.end_all()
         self.assertEqual(self.registryd("1").returncode, 3)
 
         # A deliberate second restore replaces that cluster.
         self.restore("2")
-        self.cluster.start("2", REGISTRYD)
+        self.cluster.start("2")
         self.assertEqual(self.registryd("3").returncode, 3)
         self.cluster.ctl("lookup", "s", "kept")
 
@@ -116,10 +100,10 @@ class RestoredTwiceTest(unittest.TestCase):
         self.restore("13")
         with socket.create_server(("127.0.0.1", self.cluster.peers["2"])) as silent:
             silent.settimeout(PATIENCE)
-            self.launch("1")
+            self.cluster.launch("1")
             with silent.accept()[0]:
                 self.cluster.end("1")
-        self.cluster.start("3", REGISTRYD)
+        self.cluster.start("3")
         self.assert_yields("1", to="n3")
 
     def test_recover_on_two_machines_with_tls_between_nodes(self):
@@ -131,33 +115,29 @@ class RestoredTwiceTest(unittest.TestCase):
             for node in "123"
             if self.registryd(node, "recover", "--go", "--now").returncode == 0
         ]
-        self.cluster.start(recovered[-1], REGISTRYD)
+        self.cluster.start(recovered[-1])
         self.assert_yields(recovered[0], to=f"n{recovered[-1]}")
 
     def test_a_repeated_recovery_still_yields(self):
         self.restore("12")
         again = self.registryd("2", "recover", "--go", "--now")
         self.assertEqual(again.returncode, 0, again.stderr)
-        self.cluster.start("1", REGISTRYD)
+        self.cluster.start("1")
         self.assert_yields("2", to="n1")
 
     def test_a_running_node_of_the_replaced_cluster_is_reported(self):
         self.restore("1")
-        self.cluster.start("1", REGISTRYD)
+        self.cluster.start("1")
         self.cluster.ctl("backup", self.backup)
         self.cluster.end("1")
         self.restore("2")
-        self.cluster.start("1", REGISTRYD)
-        self.launch("2").hears("is still running the old cluster")
-
-    def address(self, node):
-        peer, client = self.cluster.peers[node], self.cluster.clients[node]
-        return f"127.0.0.1:{peer}/127.0.0.1:{client}"
+        self.cluster.start("1")
+        self.cluster.launch("2").await_log("is still running the old cluster")
 
     def start_and_remove_node_2(self):
         """The log and the backups name the members once they have changed."""
         for node in "123":
-            self.cluster.start(node, REGISTRYD)
+            self.cluster.start(node)
         self.cluster.ctl("member", "remove", "2", "--wait")
         self.write("later")
 
@@ -165,13 +145,13 @@ class RestoredTwiceTest(unittest.TestCase):
         self.start_and_remove_node_2()
         for node in "32":
             self.cluster.end(node)
-        alone = f"--cluster=3={self.address('3')}"
+        alone = f"--cluster={self.cluster.entries('3')}"
         recover = ["recover", "--go", "--now"]
         for check in (["--check"], []):
             done = self.registryd("3", *recover, alone, *check)
             self.assertEqual(done.returncode, 3, done.stdout)
             self.assertIn("n1 at", done.stderr)
-        moved = f"{alone},1={self.address('2')}"
+        moved = f"{alone},1={self.cluster.address('2')}"
         done = self.registryd("3", *recover, moved, "--check")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
@@ -179,23 +159,23 @@ class RestoredTwiceTest(unittest.TestCase):
         done = self.registryd("3", *recover, alone)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("the disk lists members that are missing", done.stderr)
-        self.assertIn(f"`cluster` setting: 1={self.address('1')}.", done.stderr)
-        self.assertIn(f"member add 1.2={self.address('1')}", done.stdout)
+        self.assertIn(f"`cluster` setting: {self.cluster.entries('1')}.", done.stderr)
+        self.assertIn(f"member add 1.2={self.cluster.address('1')}", done.stdout)
 
     def test_restore_names_the_members_that_only_the_backup_knows(self):
         self.start_and_remove_node_2()
         self.cluster.ctl("backup", self.backup)
-        self.end_all()
+        self.cluster.end_all()
         shutil.rmtree(self.cluster.folder / "n1")
-        listed = f"--cluster=1={self.address('1')}"
+        listed = f"--cluster={self.cluster.entries('1')}"
         with socket.create_server(("127.0.0.1", self.cluster.peers["3"])) as third:
             done = self.registryd("1", "restore", self.backup, "--now", listed)
             third.setblocking(False)
             self.assertRaises(BlockingIOError, third.accept)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("the backup lists members that are missing", done.stderr)
-        self.assertIn(f"`cluster` setting: 3={self.address('3')}.", done.stderr)
-        self.cluster.start("1", REGISTRYD)
+        self.assertIn(f"`cluster` setting: {self.cluster.entries('3')}.", done.stderr)
+        self.cluster.start("1")
         shutil.rmtree(self.cluster.folder / "n3")
         form, add = self.commands(done.stdout)
         self.format_and_add("3", form.replace("/n1 ", "/n3 "), add)
@@ -210,7 +190,7 @@ class RestoredTwiceTest(unittest.TestCase):
 
         # After its upgrade, the node does not take its own member for a rival.
         self.cluster.end("2")
-        self.cluster.start("2", REGISTRYD)
+        self.cluster.start("2")
         self.cluster.ctl("lookup", "s", "kept")
 
 

@@ -3,7 +3,8 @@
 import json
 import unittest
 
-from ctl_fixture import REGISTRYD, CtlTest
+from cluster import REGISTRYD
+from ctl_fixture import CtlTest
 
 
 class StatusTest(CtlTest):
@@ -16,31 +17,35 @@ class StatusTest(CtlTest):
         backup = self.folder / "backup"
         self.ctl("backup", backup)
         # No node is configured with the others, so none can detect them.
-        members = [self.member(node) for node in "123"]
-        for member in members:
-            self.succeed(REGISTRYD, "restore", backup, "--now", *member.flags())
-            self.start(member, member.flags())
-            self.endpoints = [member]
+        cluster = self.new_cluster(3)
+        for node in "123":
+            self.configure(node, cluster=cluster.entries(node))
+            restore = cluster.run_registryd(node, "restore", backup, "--now")
+            self.assertEqual(restore.returncode, 0, restore.stderr)
+            cluster.start(node)
+            cluster.endpoints = cluster.endpoints_of(node)
             self.ctl("registries")
-        self.endpoints = members
+        cluster.endpoints = cluster.endpoints_of("123")
         table = self.ctl("status", code=1).stdout.decode()
-        for other in members[1:]:
-            pair = f"{members[0].client} and {other.client}"
+        for other in "23":
+            pair = f"{cluster.endpoints_of('1')} and {cluster.endpoints_of(other)}"
             self.assertIn(f"{pair} are members of different clusters", table)
         self.assertIs(self.different_clusters(code=1), True)
 
     def test_two_clusters_with_the_same_node_numbers(self):
         first = self.found(REGISTRYD)
         for token in ("t", "another"):
-            self.endpoints = first + self.found(REGISTRYD, token=token)
+            second = self.found(REGISTRYD, cluster_token=token)
+            second.endpoints = f"{first.endpoints},{second.endpoints}"
             self.assertIs(self.different_clusters(code=1), True)
 
     def test_one_cluster_and_a_node_that_has_not_joined_yet(self):
-        members = self.found(REGISTRYD, REGISTRYD)
-        joining = self.member("3")
-        self.succeed(REGISTRYD, "format", "--join", *joining.flags())
-        self.start(joining, joining.flags())
-        self.endpoints = members + members + [joining]
+        cluster = self.found(REGISTRYD, REGISTRYD)
+        cluster.reserve("3")
+        self.configure("3", cluster=cluster.entries("3"))
+        cluster.format("3", "--join")
+        cluster.start("3")
+        cluster.endpoints = cluster.endpoints_of("12123")
         self.assertIs(self.different_clusters(code=0), False)
 
 

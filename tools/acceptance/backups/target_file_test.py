@@ -1,19 +1,19 @@
 """Exit code 0 of registryctl means that the file it wrote is complete."""
 
-import contextlib
 import json
 import os
 import pathlib
+import queue
 import resource
-import select
 import signal
-import socket
 import subprocess
 import tempfile
+import threading
 import unittest
 
-from ctl_fixture import REGISTRYD, CtlTest, run
-from cluster import PATIENCE, until
+from cluster import PATIENCE, REGISTRYD, until
+from ctl_fixture import CtlTest, run
+from proxy import Proxy
 
 INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -23,15 +23,10 @@ def default_signals():
         signal.signal(number, signal.SIG_DFL)
 
 
-def address_of(member):
-    host, port = member.client.split(":")
-    return host, int(port)
-
-
 class TargetFileTest(CtlTest):
     def setUp(self):
         super().setUp()
-        (self.node,) = self.found(REGISTRYD)
+        self.node = self.found(REGISTRYD).nodes["1"]
         self.out = self.folder / "out"
         self.out.mkdir()
         self.file = self.out / "file"
@@ -79,33 +74,30 @@ class TargetFileTest(CtlTest):
     def test_a_signal_does_not_lose_the_secret_of_a_change_that_was_sent(self):
         hashes = self.ctl("account", "secret", "--offline", "--output=json").stdout
         admin = json.loads(hashes)
-        self.node.process.kill()
-        self.node.process.wait()
-        flag = f"--admin_secret_sha256={admin['admin_secret_sha256']}"
-        self.start(self.node, self.node.flags() + [flag])
+        cluster = self.cluster
+        cluster.end("1")
+        self.configure("1", admin_secret_sha256=admin["admin_secret_sha256"])
+        cluster.start("1")
         env = os.environ | {"RAREGISTRY_SECRET": admin["secret"]}
-        until(lambda: run(*self.command("account"), env=env).returncode == 0)
-        proxy = self.member("1")
-        self.endpoints = [proxy]
-        with socket.create_server(address_of(proxy)) as listener:
-            words = ("account", "create", "marker", "--allow=read:*")
-            process = self.spawn_ctl(*words, f"--out={self.file}", env=env)
-            client = listener.accept()[0]
-        server = socket.create_connection(address_of(self.node))
-        with client, server, contextlib.suppress(ConnectionError):
-            # Forwards both ways, and sends the signal when the change passes.
-            signalled = False
-            while True:
-                source = select.select([client, server], [], [])[0][0]
-                if not (data := source.recv(1 << 16)):
-                    break
-                if source is client and b"marker" in data and not signalled:
-                    process.terminate()
-                    signalled = True
-                (server if source is client else client).sendall(data)
-        self.assertTrue(signalled)
+        until(lambda: run(*cluster.ctl_command("account"), env=env).returncode == 0)
+        unsignaled = queue.Queue()
+        signaled = threading.Event()
+
+        def signal_at_the_change(data):
+            if b"marker" in data and not signaled.is_set():
+                signaled.set()
+                unsignaled.get().terminate()
+            return data
+
+        proxy = Proxy(cluster.clients["1"], requests=signal_at_the_change)
+        self.addCleanup(proxy.close)
+        cluster.endpoints = proxy.endpoint
+        words = ("account", "create", "marker", "--allow=read:*")
+        process = self.spawn_ctl(*words, f"--out={self.file}", env=env)
+        unsignaled.put(process)
         self.assertEqual(process.wait(PATIENCE), 0)
-        self.endpoints = [self.node]
+        self.assertTrue(signaled.is_set())
+        cluster.endpoints = cluster.endpoints_of("1")
         self.ctl("registries", env={"RAREGISTRY_SECRET_FILE": str(self.file)})
 
     def test_nohup_keeps_a_backup_running(self):

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 
 from authority import Authority
-from network import Namespaces, Network
+from network import Namespaces, Network, entries
 
 ROOT = pathlib.Path.cwd()  # Bazel starts programs and tests in their runfiles.
 REGISTRYCTL = str(ROOT / "tools/registryctl")
@@ -31,13 +31,10 @@ class Deployment:
             self._list_nodes()
 
     def _list_nodes(self) -> None:
-        nodes = list(enumerate(self.hosts, start=1))
-        self._shared["RAREGISTRY_CLUSTER"] = ",".join(
-            f"{node}={host}:7101/{host}:7201" for node, host in nodes
-        )
+        self._shared["RAREGISTRY_CLUSTER"] = ",".join(entries(self.hosts))
         self._endpoints = ",".join(f"{host}:7201" for host in self.hosts)
         if not self.isolated:
-            for node, host in nodes:
+            for node, host in enumerate(self.hosts, start=1):
                 self._own[host]["RAREGISTRY_NODE"] = str(node)
 
     def enable_tls_and_admin(self) -> None:

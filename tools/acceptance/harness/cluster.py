@@ -1,4 +1,6 @@
-"""Three members with HTTP ports, for tests."""
+"""Runs real nodes on loopback addresses, and sends them requests."""
+
+from __future__ import annotations
 
 import contextlib
 import http.client
@@ -13,164 +15,232 @@ import tempfile
 import threading
 import time
 import urllib.request
-from typing import Any, Callable, Optional
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
-
-PATIENCE = 60
+# Bazel starts a test in its runfiles directory.
+REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
+PATIENCE = 60  # This limit, in seconds, only ends a test that hangs.
+PIPES: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
 
 
 def free_ports(count: int) -> list[int]:
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+    with contextlib.ExitStack() as stack:
+        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
+        for one in sockets:
+            one.bind(("127.0.0.1", 0))
+        return [one.getsockname()[1] for one in sockets]
 
 
-class Node:
-    """A member, whose log can be waited for."""
-
-    def __init__(self, registryd: str, config: pathlib.Path, **options: Any) -> None:
-        self.process = subprocess.Popen(
-            [registryd, f"--config={config}"],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            **options,
-        )
-        self.lines: queue.Queue[str] = queue.Queue()
-        self.reader = threading.Thread(target=self._read)
-        self.reader.start()
-
-    def _read(self) -> None:
-        assert self.process.stderr is not None
-        for line in self.process.stderr:
-            self.lines.put(line)
-        self.lines.put("")
-
-    def hears(self, words: str) -> str:
-        """The next line with these words."""
-        line = " "
-        while line and words not in line:
-            line = self.lines.get(timeout=PATIENCE)
-        assert line, f"ended without saying {words}"
-        return line
-
-    def reload(self) -> str:
-        self.process.send_signal(signal.SIGHUP)
-        return self.hears("SIGHUP")
-
-    def end(self) -> None:
-        self.process.kill()
-        self.process.wait()
-        self.reader.join()
-        for stream in (self.process.stdout, self.process.stderr):
-            assert stream is not None
-            stream.close()
-
-
-def until(holds: Callable[[], Any]) -> Any:
-    """For what no event tells, such as a metric: the first value that is true."""
+def until(condition: Callable[[], Any]) -> Any:
+    """Polls for a change that raises no event, and returns the first true value."""
     deadline = time.monotonic() + PATIENCE
-    while not (value := holds()):
-        assert time.monotonic() < deadline, "it does not happen"
+    while not (value := condition()):
+        assert time.monotonic() < deadline, f"still false after {PATIENCE} s"
         time.sleep(0.02)
     return value
 
 
-class Cluster:
-    """`http`: the ports, by node. `more`: further lines for their configuration.
+def config_text(settings: Mapping[str, object]) -> str:
+    """Formats a configuration file. A setting whose value is None is left out."""
+    return "".join(f"{k} = {v}\n" for k, v in settings.items() if v is not None)
 
-    `released`: the program is of a release that knows none of these keys.
-    `size`: the number of members, at most three.
+
+class Node:
+    """The process of a node. `options` are passed to Popen.
+
+    `log` collects the diagnostic log, unless `options` redirect standard error.
+    """
+
+    def __init__(
+        self, program: str, config: pathlib.Path | None, **options: Any
+    ) -> None:
+        argv = [program, f"--config={config}"] if config else [program]
+        self.process = subprocess.Popen(argv, text=True, **(PIPES | options))
+        self.log: list[str] = []
+        self._unread: queue.Queue[str] = queue.Queue()
+        self._reader = threading.Thread(target=self._read)
+        self._reader.start()
+
+    def _read(self) -> None:
+        for line in self.process.stderr or ():
+            self.log.append(line)
+            self._unread.put(line)
+        self._unread.put("")
+
+    def await_ready(self) -> None:
+        assert self.process.stdout is not None
+        assert self.process.stdout.readline().startswith("ready "), self.await_log(":")
+
+    def await_log(self, text: str) -> str:
+        """Skips to the next line of the log that contains `text`, and returns it."""
+        line = " "
+        while line and text not in line:
+            line = self._unread.get(timeout=PATIENCE)
+        assert line, f"the node exited without logging {text!r}"
+        return line
+
+    def reload(self, expected: str = "SIGHUP") -> str:
+        """Sends SIGHUP, and returns the next log line that contains `expected`."""
+        self.process.send_signal(signal.SIGHUP)
+        return self.await_log(expected)
+
+    def end(self, how: int = signal.SIGKILL) -> None:
+        self.process.send_signal(how)
+        self.process.wait()
+        self._reader.join()
+        self.process.__exit__(None, None, None)  # closes the pipes
+
+
+class Cluster:
+    """The nodes "1" to `size`, with their files in a temporary `directory`.
+
+    Unless `start` is false, the nodes are configured with `more` and `released`,
+    formatted and started. `settings` apply to every later `configure` as well.
+    `ctl_timeout` is the default `--timeout` of registryctl; None omits the flag.
     """
 
     def __init__(
         self,
-        registryd: str,
-        registryctl: str,
+        registryd: str = REGISTRYD,
+        registryctl: str = REGISTRYCTL,
         more: str = "",
         released: bool = False,
         size: int = 3,
+        *,
+        start: bool = True,
+        host: str = "127.0.0.1",
+        ctl_timeout: int | None = 30,
+        settings: Mapping[str, object] | None = None,
     ) -> None:
-        self._registryctl = registryctl
-        self._folder = tempfile.TemporaryDirectory()
-        self.folder = pathlib.Path(self._folder.name)
-        ports = free_ports(9)
-        self._members = "123"[:size]
-        self.peers = dict(zip(self._members, ports[:3]))
-        self.clients = dict(zip(self._members, ports[3:6]))
-        self.http = dict(zip(self._members, ports[6:]))
-        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self.clients.values())
-        self.nodes: dict[str, Node] = {}
-        for node in self._members:
+        self.registryd, self.registryctl = registryd, registryctl
+        self._host, self._ctl_timeout = host, ctl_timeout
+        self._shared_settings = dict(settings or {})
+        self._temporary = tempfile.TemporaryDirectory()
+        self.folder = pathlib.Path(self._temporary.name)
+        self.nodes: dict[str, Node] = {}  # the running nodes
+        self.peer_hosts: dict[str, str] = {}
+        # These three hold the ports of each node.
+        self.peers: dict[str, int] = {}
+        self.clients: dict[str, int] = {}
+        self.http: dict[str, int] = {}
+        self.initial_members = [str(number + 1) for number in range(size)]
+        self.reserve(*self.initial_members)
+        self.endpoints = self.endpoints_of(self.initial_members)
+        for node in self.initial_members if start else ():
             self.configure(node, more, released)
-            subprocess.run(
-                [registryd, "format", f"--config={self.folder}/n{node}.conf"],
-                check=True,
-                stdout=subprocess.DEVNULL,
-            )
+            self.format(node)
             self.start(node, registryd)
 
-    def configure(self, node: str, more: str = "", released: bool = False) -> None:
-        cluster = ",".join(
-            f"{n}=127.0.0.1:{self.peers[n]}/127.0.0.1:{self.clients[n]}"
-            for n in self._members
-        )
-        text = (
-            f"data_dir = {self.folder}/n{node}\nnode = {node}\ncluster_token = t\n"
-            f"cluster = {cluster}\n"
-        )
-        if not released:
-            text += (
-                f"http_listen = localhost:{self.http[node]}\nfounding_wait_ms = 0\n"
-                "http_names = registry.example.com\n"
-            )
-        (self.folder / f"n{node}.conf").write_text(text + more)
+    def close(self) -> None:
+        self.end_all()
+        self._temporary.cleanup()
 
-    def start(self, node: str, registryd: str) -> None:
-        self.nodes[node] = Node(registryd, self.folder / f"n{node}.conf")
-        output = self.nodes[node].process.stdout
-        assert output is not None
-        assert output.readline().startswith("ready "), self.nodes[node].hears(":")
+    def reserve(self, *nodes: str) -> None:
+        """Chooses the addresses of further nodes."""
+        tables = (self.peers, self.clients, self.http)
+        # The kernel may offer a port again while its node is not running.
+        taken = {port for table in tables for port in table.values()}
+        ports = set(free_ports(3 * len(nodes) + len(taken))) - taken
+        for node in nodes:
+            self.peer_hosts[node] = self._host
+            for table in tables:
+                table[node] = ports.pop()
+
+    def address(self, node: str) -> str:
+        """Returns the peer address and the client address, as PEER/CLIENT."""
+        return f"{self.peer_hosts[node]}:{self.peers[node]}/{self.endpoints_of([node])}"
+
+    def entries(self, nodes: Iterable[str]) -> str:
+        """Lists nodes in the syntax of the `cluster` setting and of `member add`."""
+        return ",".join(f"{node}={self.address(node)}" for node in nodes)
+
+    def endpoints_of(self, nodes: Iterable[str]) -> str:
+        return ",".join(f"{self._host}:{self.clients[node]}" for node in nodes)
+
+    def config(self, node: str) -> pathlib.Path:
+        return self.folder / f"n{node}.conf"
+
+    def configure(
+        self, node: str, /, more: str = "", released: bool = False, **settings: object
+    ) -> None:
+        """Replaces the node's configuration file.
+
+        `settings` override the defaults, and `more` is appended as text. `released`
+        omits the defaults that the oldest releases do not know.
+        """
+        defaults: dict[str, object] = {
+            "data_dir": self.folder / f"n{node}",
+            "node": node,
+            "cluster_token": "t",
+            "cluster": self.entries(self.initial_members),
+        }
+        if not released:
+            defaults["http_listen"] = f"localhost:{self.http[node]}"
+            defaults["http_names"] = "registry.example.com"
+            defaults["founding_wait_ms"] = 0
+        text = config_text(defaults | self._shared_settings | settings)
+        self.config(node).write_text(text + more)
+
+    def run_registryd(
+        self, node: str, *args: str, program: str = ""
+    ) -> subprocess.CompletedProcess[str]:
+        """Runs registryd with the node's configuration until it exits."""
+        argv = [program or self.registryd, *args, f"--config={self.config(node)}"]
+        return subprocess.run(argv, text=True, timeout=PATIENCE, **PIPES)
+
+    def format(self, node: str, *flags: str, program: str = "") -> None:
+        result = self.run_registryd(node, "format", *flags, program=program)
+        assert result.returncode == 0, result.stderr
+
+    def launch(self, node: str, program: str = "") -> Node:
+        """Starts the node's process without waiting for it."""
+        self.nodes[node] = Node(program or self.registryd, self.config(node))
+        return self.nodes[node]
+
+    def start(self, node: str, program: str = "") -> Node:
+        self.launch(node, program).await_ready()
+        return self.nodes[node]
 
     def reload(self, node: str, more: str) -> None:
+        """Applies a new configuration, which must not need a restart."""
         self.configure(node, more)
-        said = self.nodes[node].reload()
-        assert "changed: " in said and "restart" not in said, said
-
-    def close(self) -> None:
-        for node in tuple(self.nodes):
-            self.end(node)
-        self._folder.cleanup()
+        line = self.nodes[node].reload()
+        assert "changed: " in line and "restart" not in line, line
 
     def end(self, node: str, how: int = signal.SIGKILL) -> None:
-        self.nodes[node].process.send_signal(how)
-        self.nodes[node].process.wait()
-        self.nodes.pop(node).end()
+        self.nodes[node].end(how)
+        del self.nodes[node]
+
+    def end_all(self) -> None:
+        for node in list(self.nodes):
+            self.end(node)
+
+    def ctl_command(self, *args: object) -> list[str]:
+        """Returns a command line of registryctl that contacts `self.endpoints`."""
+        words = [str(arg) for arg in args]
+        if self._ctl_timeout and not any(w.startswith("--timeout") for w in words):
+            words.insert(0, f"--timeout={self._ctl_timeout}s")
+        return [self.registryctl, f"--endpoints={self.endpoints}", *words]
+
+    def run_ctl(
+        self, *args: object, code: int = 0, **options: Any
+    ) -> subprocess.CompletedProcess[Any]:
+        """Runs registryctl, which must exit with `code`. `options` go to Popen."""
+        result = subprocess.run(self.ctl_command(*args), **(PIPES | options))
+        assert result.returncode == code, f"{args}: {result.returncode} {result.stderr}"
+        return result
 
     def ctl(
-        self, *args: str, text: Optional[str] = None, code: int = 0, secret: str = ""
+        self, *args: str, text: str | None = None, code: int = 0, secret: str = ""
     ) -> str:
-        """What it prints; its complaint, if it is expected to fail."""
-        patient = not any(word.startswith("--timeout") for word in args)
-        run = subprocess.run(
-            [self._registryctl, f"--endpoints={self.endpoints}"]
-            + ["--timeout=30s"] * patient
-            + list(args),
-            input=text,
-            env=os.environ | {"RAREGISTRY_SECRET": secret},
-            check=False,
-            capture_output=True,
-            text=True,
-        )
-        assert run.returncode == code, f"{args}: {run.returncode} {run.stderr}"
-        return run.stderr if code else run.stdout
+        """Returns the standard output, or the standard error if `code` is not 0."""
+        env = os.environ | {"RAREGISTRY_SECRET": secret}
+        result = self.run_ctl(*args, code=code, input=text, env=env, text=True)
+        return str(result.stderr if code else result.stdout)
 
     def administrator(self, more: str = "") -> str:
-        """The secret of `admin`, whose hash all members take by a reload."""
+        """Gives `admin` a secret by reloading all nodes, and returns the secret."""
         made = json.loads(self.ctl("account", "secret", "--offline", "--output=json"))
         line = f"admin_secret_sha256 = {made['admin_secret_sha256']}\n"
         for node in self.nodes:
@@ -181,31 +251,32 @@ class Cluster:
     def send(
         self, method: str, path: str, body: str = "", node: str = "1", secret: str = ""
     ) -> http.client.HTTPConnection:
-        """A request for a path below /v1, whose answer is not read yet."""
+        """Sends a request for a path below /v1, and leaves the response unread."""
         link = http.client.HTTPConnection("localhost", self.http[node], PATIENCE)
         headers = {"Authorization": f"Bearer {secret}"} if secret else {}
         link.request(method, f"/v1/{path}", body or None, headers)
         return link
 
-    def ask(self, *request: str, **more: str) -> tuple[int, Any]:
-        """As `send`: the status, and the JSON of the answer."""
-        with contextlib.closing(self.send(*request, **more)) as link:
-            answer = link.getresponse()
-            return answer.status, json.load(answer)
+    def ask(self, *request: str, **options: str) -> tuple[int, Any]:
+        """Calls `send`, and returns the status and the JSON of the response."""
+        with contextlib.closing(self.send(*request, **options)) as link:
+            response = link.getresponse()
+            return response.status, json.load(response)
+
+    def get(self, path: str, node: str = "1") -> Any:
+        """Returns the JSON at an absolute path. An error status raises."""
+        url = f"http://localhost:{self.http[node]}{path}"
+        with urllib.request.urlopen(url) as response:
+            return json.load(response)
 
     def metrics(self, node: str) -> dict[str, float]:
-        """By series, without the prefix raregistry_."""
+        """Returns the value of each series, named without the prefix raregistry_."""
         url = f"http://localhost:{self.http[node]}/metrics"
-        with urllib.request.urlopen(url) as answer:
-            lines = [line.decode().split() for line in answer if line[:1] != b"#"]
+        with urllib.request.urlopen(url) as response:
+            lines = [line.decode().split() for line in response if line[:1] != b"#"]
         return {name.removeprefix("raregistry_"): float(n) for name, n in lines}
 
     def roles(self) -> list[str]:
-        """The nodes that run, the leader first."""
+        """Returns the running nodes, with the leader first."""
         leads = until(lambda: [n for n in self.nodes if self.metrics(n).get("leader")])
         return sorted(self.nodes, key=lambda node: node not in leads)
-
-    def get(self, path: str, node: str = "1") -> Any:
-        url = f"http://localhost:{self.http[node]}{path}"
-        with urllib.request.urlopen(url) as answer:
-            return json.load(answer)

@@ -17,6 +17,11 @@ CLONE_NEWNET = 0x40000000
 Link = tuple[str, str]  # packets from the first address to the second
 
 
+def entries(hosts: Iterable[str]) -> list[str]:
+    """Returns the entries of the `cluster` setting for one node on each host."""
+    return [f"{node}={host}:7101/{host}:7201" for node, host in enumerate(hosts, 1)]
+
+
 class Network:
     """All hosts are on loopback.
 

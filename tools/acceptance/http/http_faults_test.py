@@ -49,7 +49,7 @@ class WithMembers(unittest.TestCase):
     KEYS = ""
 
     def setUp(self):
-        self.members = Cluster("tools/registryd", "tools/registryctl", self.KEYS)
+        self.members = Cluster(more=self.KEYS)
         self.addCleanup(self.members.close)
         self.members.ctl("create", "s", "--kind=unique")
         self.ask = self.members.ask

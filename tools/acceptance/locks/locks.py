@@ -16,11 +16,11 @@ import supervisor
 from checker import Checker
 from faults import Faults, suspect_locks
 from journal import Failure, Journal, Violated
+from lossy_proxy import LossyProxy
 from network import Namespaces, Network
 from observer import Observer
 from processes import BINARY_KINDS, HERE, KEYS, KINDS, Client, Node, Setting
 from processes import start_nodes
-from proxy import Address, Proxy
 
 ROOT = HERE.parents[2]  # of the source tree, or of Bazel's runfiles
 # The shortest lease with which a frozen leader costs no lock
@@ -97,22 +97,30 @@ def open_network(choice: str) -> Network:
     return Network()
 
 
-def http_address(node: Node) -> Address:
-    return node.host, node.http_port
+def make_proxies(
+    setting: Setting, nodes: list[Node], observer: Observer
+) -> list[LossyProxy]:
+    """Returns a proxy for each HTTP port, and then one for the binary protocol."""
+
+    def to_http(node: Node) -> LossyProxy:
+        return LossyProxy(setting, lambda: node, node.http_port)
+
+    # A follower would redirect the client to the leader, past the proxy.
+    to_leader = LossyProxy(setting, lambda: observer.leader, nodes[0].client_port)
+    return [*map(to_http, nodes), to_leader]
 
 
 def make_clients(
-    setting: Setting, nodes: list[Node], observer: Observer, proxy: Proxy
+    setting: Setting, nodes: list[Node], proxies: list[LossyProxy]
 ) -> list[Client]:
-    """Of each kind, one client connects directly and one through the proxy."""
+    """Of each kind, one client connects directly and one through a proxy."""
     http = {
         "direct": [f"{node.host}:{node.http_port}" for node in nodes],
-        "proxied": [proxy.listen(functools.partial(http_address, n)) for n in nodes],
+        "proxied": [proxy.endpoint for proxy in proxies[:-1]],
     }
     binary = {
         "direct": [f"{node.host}:{node.client_port}" for node in nodes],
-        # A follower would redirect the client to the leader, past the proxy.
-        "proxied": [proxy.listen(lambda: (observer.leader.host, nodes[0].client_port))],
+        "proxied": [proxies[-1].endpoint],
     }
     clients: list[Client] = []
     for kind in setting.kinds:
@@ -166,8 +174,8 @@ def compete(setting: Setting, seconds: float) -> None:
     journal = setting.journal
     nodes = start_nodes(setting)
     observer = Observer(setting, nodes)
-    proxy = Proxy(journal, setting.network.own_address, setting.seed, setting.lease)
-    clients = make_clients(setting, nodes, observer, proxy)
+    proxies = make_proxies(setting, nodes, observer)
+    clients = make_clients(setting, nodes, proxies)
 
     def watch_processes() -> None:
         while True:
@@ -188,7 +196,8 @@ def compete(setting: Setting, seconds: float) -> None:
         client.kill()
     await_free_locks(journal)
     print(f"Cluster version: {observer.cluster_version}")
-    print(f"Faults: {listed(faults.counts)}; the proxy closed {proxy.closed}")
+    closed = sum(proxy.connections_closed for proxy in proxies)
+    print(f"Faults: {listed(faults.counts)}; the proxy closed {closed}")
     print(f"Turns: {listed(journal.read(turns_by_name))}")
     print(f"Checks that returned true: {journal.read(lambda c: c.valid_checks)}")
 

@@ -5,12 +5,12 @@ import os
 import pathlib
 import random
 import signal
-import socket
 import subprocess
 import sys
 import threading
 from collections.abc import Sequence
 
+from cluster import free_ports
 from journal import Failure, Journal
 from network import Network
 
@@ -121,10 +121,7 @@ class Node(Group):
 
 
 def start_nodes(setting: Setting) -> list[Node]:
-    listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
-    ports = [listener.getsockname()[1] for listener in listeners]
-    for listener in listeners:
-        listener.close()
+    ports = free_ports(3)
     nodes = [Node(setting, number, ports) for number in (1, 2, 3)]
     for node in nodes:
         node.format(nodes)

@@ -12,7 +12,7 @@ from unittest import mock
 
 import skip
 from cluster import PATIENCE, until
-from machines import REGISTRYCTL, Machines
+from machines import Machines
 
 RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
 OLD = "20200101-000000-halted"
@@ -38,7 +38,7 @@ def open_request(recording):
 
 class FetchTest(Machines):
     def run_ctl(self, *words, code=0):
-        command = [REGISTRYCTL, f"--endpoints={self.client[1]}", *words]
+        command = self.first_node_ctl(*words)
         run = subprocess.run(command, capture_output=True, text=True, umask=0)
         self.assertEqual(run.returncode, code, run.stdout + run.stderr)
         return run.stdout
@@ -63,7 +63,7 @@ class FetchTest(Machines):
     def start_alone(self, content, **settings):
         """Starts one node that has the saved recording OLD."""
         self.configure(size=1, rejoin="manual", format="if_empty")
-        self.start(1, **settings)
+        self.start("1", **settings)
         self.await_voters("n1")
         traces = self.root / "n1/traces"
         traces.mkdir(exist_ok=True)
@@ -72,8 +72,8 @@ class FetchTest(Machines):
 
     def connect(self):
         """Returns a function that sends a FetchRequest and returns the response."""
-        host, port = self.client[1].split(":")
-        link = self.enterContext(socket.create_connection((host, port), PATIENCE))
+        address = ("127.0.0.1", self.cluster.clients["1"])
+        link = self.enterContext(socket.create_connection(address, PATIENCE))
         stream = self.enterContext(link.makefile("rb"))
 
         def exchange(kind, payload):
@@ -92,16 +92,16 @@ class FetchTest(Machines):
         self.assertEqual([row["node"] for row in first], ["n1", "n2", "n3"])
         self.assertIn("lease", self.replay("out", "--break=key=r/job gone", "--why"))
 
-        self.kill(3)
-        self.start(3)
-        self.await_output(3, "-killed.trace")
+        self.kill("3")
+        self.start("3")
+        self.await_output("3", "-killed.trace")
         killed = self.fetch("--saved", "--match=killed", into="killed")
         self.assertEqual([row["node"] for row in killed], ["n3"])
         self.assertIn("steps as recorded", self.replay("killed"))
 
-        self.kill(3)
-        self.running[2].send_signal(signal.SIGSTOP)
-        until(lambda: self.request(1, "GET", "/readyz") is None)
+        self.kill("3")
+        self.running["2"].process.send_signal(signal.SIGSTOP)
+        until(lambda: self.request("1", "GET", "/readyz") is None)
         alone, frozen, stopped = self.fetch(into="alone", code=1)
         self.assertEqual(alone["error"], "")
         self.assertGreater(alone["id"], first[0]["id"])
@@ -139,19 +139,15 @@ class FetchTest(Machines):
             self.fetch("--saved")
         self.assertIn("permission_denied", self.fetch("--saved", code=1)[0]["error"])
         self.assertIn(b"needs cluster", send(b""))
-        self.await_output(1, "result=permission_denied")
-        self.assertRegex(self.output(1), f"account=admin .* action=fetch of={OLD}")
-        self.assertEqual(self.output(1).count(f"action=fetch of={OLD}"), 2)
+        self.await_output("1", "result=permission_denied")
+        self.assertRegex(self.output("1"), f"account=admin .* action=fetch of={OLD}")
+        self.assertEqual(self.output("1").count(f"action=fetch of={OLD}"), 2)
 
     def test_a_node_of_release_1_2(self):
-        flags = [f"--data_dir={self.root}/n1", f"--cluster={self.entry(1)}"]
-        flags += ["--node=1", "--cluster_token=t"]
-        subprocess.run([skip.release(RELEASE_1_2), "format", *flags], check=True)
-        node = self.enterContext(
-            subprocess.Popen([RELEASE_1_2, *flags], stdout=subprocess.PIPE)
-        )
-        self.addCleanup(node.terminate)
-        self.assertIn(b"ready", node.stdout.readline())
+        self.cluster.configure("1", released=True, cluster=self.cluster.entries("1"))
+        self.cluster.format("1", program=skip.release(RELEASE_1_2))
+        self.cluster.start("1", RELEASE_1_2)
+        self.addCleanup(self.cluster.end, "1", signal.SIGTERM)
         self.run_ctl("create", "r", "--kind=unique")
         # A node that has just started may have nothing to save yet.
         until(lambda: "cannot send recordings" in self.fetch(code=1)[0]["error"])

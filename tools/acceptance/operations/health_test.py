@@ -5,54 +5,31 @@ import http.client
 import json
 import os
 import signal
-import socket
 import subprocess
 import sys
 import threading
 import unittest
 
 from cluster import PATIENCE, Cluster, free_ports, until
+from proxy import Proxy
 
 REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:3])
 NAMES = 3000
 
 
-class SlowLink:
-    """Forwards connections to a port, at about 800 kB/s until `fast` is set."""
+class SlowLink(Proxy):
+    """Forwards about 800 kB/s until `fast` is set."""
 
     def __init__(self, port, target):
         self.fast = threading.Event()
         self.forwarded = 0
-        self.target = target
-        self.listener = socket.create_server(("127.0.0.1", port))
-        threading.Thread(target=self.accept, daemon=True).start()
+        super().__init__(target, listen=("127.0.0.1", port))
 
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                link = self.listener.accept()[0]
-                threading.Thread(target=self.serve, args=[link], daemon=True).start()
-
-    def serve(self, near):
-        with near, contextlib.suppress(OSError):
-            with socket.create_connection(("127.0.0.1", self.target)) as far:
-                back = threading.Thread(target=self.copy, args=[far, near], daemon=True)
-                back.start()
-                self.copy(near, far)
-                back.join()
-
-    def copy(self, source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(16384):
-                sink.sendall(data)
-                self.forwarded += len(data)
-                self.fast.wait(len(data) / 800e3)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
+    def chunks(self, source):
+        while data := source.recv(16384):
+            yield data
+            self.forwarded += len(data)
+            self.fast.wait(len(data) / 800e3)
 
 
 class HealthTest(unittest.TestCase):
@@ -96,7 +73,7 @@ class HealthTest(unittest.TestCase):
         link = SlowLink(cluster.peers["3"], port)
         self.addCleanup(link.close)
         cluster.configure("3", f"{more}peer_listen = 127.0.0.1:{port}\n")
-        cluster.start("3", REGISTRYD)
+        cluster.start("3")
 
         def ready():
             is_ready = self.readiness("3") == "ok\n"
@@ -122,16 +99,11 @@ class HealthTest(unittest.TestCase):
     def join(self, node, *flags):
         """Adds a node, and returns its standings when it is first ready."""
         cluster = self.cluster
-        peer, client, cluster.http[node] = free_ports(3)
-        member = f"{node}=127.0.0.1:{peer}/127.0.0.1:{client}"
-        config = cluster.folder / f"n{node}.conf"
-        config.write_text(
-            f"data_dir = {cluster.folder}/n{node}\nnode = {node}\ncluster_token = t\n"
-            f"cluster = {member}\nhttp_listen = localhost:{cluster.http[node]}\n"
-        )
-        command = [REGISTRYD, "format", "--join", f"--config={config}"]
-        subprocess.run(command, check=True, capture_output=True)
-        cluster.start(node, REGISTRYD)
+        cluster.reserve(node)
+        member = cluster.entries([node])
+        cluster.configure(node, cluster=member, founding_wait_ms=None)
+        cluster.format(node, "--join")
+        cluster.start(node)
         self.assertNotEqual(self.readiness(node), "ok\n")
         cluster.ctl("member", "add", member, *flags)
         until(lambda: self.readiness(node) == "ok\n")

@@ -8,13 +8,13 @@ import subprocess
 import time
 import unittest
 
-from cluster import until
-from machines import REGISTRYCTL, Machines
+from cluster import REGISTRYCTL, until
+from machines import Machines
 
 
 class HistoryTest(Machines):
     def spawn(self, *words):
-        command = [REGISTRYCTL, f"--endpoints={self.client[1]}", *words]
+        command = self.first_node_ctl(*words)
         process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         self.enterContext(process)
         self.addCleanup(process.kill)
@@ -26,11 +26,11 @@ class HistoryTest(Machines):
         return holder
 
     def get(self, path):
-        return json.loads(until(lambda: self.request(1, "GET", path)))
+        return json.loads(until(lambda: self.request("1", "GET", path)))
 
-    def removal(self, key, node=1):
+    def removal(self, key, node="1"):
         def removals():
-            flags = [f"--endpoints={self.client[node]}", "--output=json"]
+            flags = [f"--endpoints={self.cluster.endpoints_of(node)}", "--output=json"]
             command = [REGISTRYCTL, *flags, "history", "r", key]
             page = json.loads(subprocess.run(command, capture_output=True).stdout)
             changes = page["changes"] if page.get("node") == f"n{node}" else []
@@ -49,18 +49,18 @@ class HistoryTest(Machines):
         holder.send_signal(signal.SIGSTOP)
         change = self.removal("job")
         self.assertEqual(change["registration"]["machine"], socket.gethostname())
-        times = [self.removal("job", node)["time_ms"] or 0 for node in (1, 2, 3)]
+        times = [self.removal("job", node)["time_ms"] or 0 for node in "123"]
         self.assertTrue(before <= max(times) <= time.time() * 1000, times)
         table = self.ctl("history", "r", "job")
         self.assertRegex(table, "unregistered +job .* expired +lease_ran_out")
         self.assertIn("has the changes after revision 0", table)
-        self.await_output(times.index(max(times)) + 1, "lease expired: names=1")
+        self.await_output("123"[times.index(max(times))], "lease expired: names=1")
 
-        self.kill(3)
+        self.kill("3")
         subprocess.run(["tools/replay", *traces.glob("n3-*")], check=True)
-        self.start(3)
-        self.assertEqual(self.removal("job", 3), change | {"time_ms": None})
-        self.assertNotIn("lease expired", self.output(3))
+        self.start("3")
+        self.assertEqual(self.removal("job", "3"), change | {"time_ms": None})
+        self.assertNotIn("lease expired", self.output("3"))
 
     def test_causes(self):
         self.create_cluster()
@@ -68,14 +68,18 @@ class HistoryTest(Machines):
         for key in ("release", "end", "force", "close"):
             until(
                 lambda: self.request(
-                    1, "PUT", f"/v1/names/r/{key}?session=session-of-the-{key}&ttl=60s"
+                    "1",
+                    "PUT",
+                    f"/v1/names/r/{key}?session=session-of-the-{key}&ttl=60s",
                 )
             )
-        self.request(1, "DELETE", "/v1/names/r/release?session=session-of-the-release")
-        self.request(1, "DELETE", "/v1/names/r/force?force=true")
-        self.request(1, "DELETE", "/v1/sessions/session-of-the-close")
+        self.request(
+            "1", "DELETE", "/v1/names/r/release?session=session-of-the-release"
+        )
+        self.request("1", "DELETE", "/v1/names/r/force?force=true")
+        self.request("1", "DELETE", "/v1/sessions/session-of-the-close")
         held = "/v1/names/r/hold?session=session-of-the-hold&ttl=60s&hold"
-        link = http.client.HTTPConnection(self.http[1])
+        link = http.client.HTTPConnection(self.http_address("1"))
         link.request("PUT", held)
         with link.getresponse() as response:
             response.read1()
@@ -117,7 +121,7 @@ class HistoryTest(Machines):
         self.assertEqual(watched, paged[-2::-1])
         self.assertEqual(self.spawn("watch", "r", "--after=999999").wait(), 2)
         self.assertEqual(self.spawn("history", "missing").wait(), 1)
-        self.assertIsNone(self.request(1, "GET", "/v1/history/r/k1?prefix=k"))
+        self.assertIsNone(self.request("1", "GET", "/v1/history/r/k1?prefix=k"))
         self.assertIn("history", self.ctl("--help"))
 
 

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from cluster import until
-from machines import REGISTRYCTL, Machines
+from machines import Machines
 
 
 def replay(*words):
@@ -24,13 +24,12 @@ class IncidentTest(Machines):
     def stop_nodes(self):
         """A killed node would leave its recording in shared memory."""
         for node in self.running.values():
-            node.terminate()
-            node.wait()
+            node.end(signal.SIGTERM)
 
     def hold(self, program, machine, ttl):
         holder = subprocess.Popen(
-            [REGISTRYCTL, f"--endpoints={self.client[1]}", "register", "r", "job"]
-            + ["private", "--hold", f"--ttl={ttl}"],
+            self.first_node_ctl("register", "r", "job", "private", "--hold")
+            + [f"--ttl={ttl}"],
             env=dict(
                 os.environ, RAREGISTRY_PROGRAM=program, RAREGISTRY_MACHINE=machine
             ),

@@ -3,15 +3,14 @@
 Arguments: the paths of registryd and registryctl.
 """
 
-import contextlib
 import pathlib
 import re
-import socket
 import sys
 import threading
 import unittest
 
 from cluster import Cluster, free_ports, until
+from proxy import Proxy
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 VALUE_BYTES = 60_000
@@ -20,42 +19,29 @@ LENGTH = slice(0, 4)  # in the header of a frame
 PATIENT = "election_ms = 1000\n"
 
 
-class HeldLink:
-    """A proxy that forwards 1 MB to its target, and the rest after `release`."""
+class HeldLink(Proxy):
+    """Forwards 1 MB to its target, and the rest after `release`."""
 
     def __init__(self, port, target):
-        self.listener = socket.create_server(("127.0.0.1", port))
         self.holding = threading.Event()
         self.release = threading.Event()
-        threading.Thread(target=self.accept, args=[target], daemon=True).start()
+        super().__init__(target, listen=("127.0.0.1", port))
 
     def close(self):
         self.release.set()
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
+        super().close()
 
-    def accept(self, target):
-        with contextlib.suppress(OSError):
-            while True:
-                near = self.listener.accept()[0]
-                far = socket.create_connection(("127.0.0.1", target))
-                for ends in ((near, far), (far, near)):
-                    threading.Thread(target=self.copy, args=ends, daemon=True).start()
-
-    def copy(self, source, sink):
+    def chunks(self, source):
+        """Yields whole frames, because a node gives up on a frame that stalls."""
         copied = 0
-        with source, contextlib.suppress(OSError):
-            # Whole frames, because a node gives up on a frame that stalls.
-            stream = source.makefile("rb")
+        with source.makefile("rb") as stream:
             while header := stream.read(16):
                 frame = header + stream.read(int.from_bytes(header[LENGTH], "little"))
                 copied += len(frame)
                 if copied > 1_000_000:
                     self.holding.set()
                     self.release.wait()
-                sink.sendall(frame)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
+                yield frame
 
 
 class LimitsTest(unittest.TestCase):
@@ -104,7 +90,7 @@ class LimitsTest(unittest.TestCase):
             self.write("PUT", key)
         [port] = free_ports(1)
         cluster.configure(slow, f"{settings}peer_listen = 127.0.0.1:{port}\n")
-        cluster.start(slow, REGISTRYD)
+        cluster.start(slow)
         link = HeldLink(cluster.peers[slow], port)
         self.addCleanup(link.close)
         until(link.holding.is_set)
@@ -125,7 +111,7 @@ class LimitsTest(unittest.TestCase):
         slow = self.catch_up_slowly(PATIENT + "memory_mib = 84\n")
         metrics = self.cluster.metrics(self.leader)
         self.assertEqual(metrics["catch_ups_abandoned_total"], 1)
-        line = self.cluster.nodes[self.leader].hears("cannot catch up")
+        line = self.cluster.nodes[self.leader].await_log("cannot catch up")
         self.assertIn(f"n{slow} ", line)
         self.assertIn("the 4 MiB", line)
 

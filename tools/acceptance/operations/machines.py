@@ -4,19 +4,16 @@ import contextlib
 import http.client
 import itertools
 import json
-import pathlib
 import shutil
 import subprocess
-import tempfile
 import threading
 import unittest
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from cluster import PATIENCE, free_ports, until
+from cluster import PATIENCE, REGISTRYCTL, REGISTRYD, Cluster, Node, config_text, until
 
-REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
 APP = "tools/acceptance/member/app"
 
 
@@ -26,23 +23,17 @@ class Machines(unittest.TestCase):
     embedded = False
 
     def setUp(self) -> None:
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        ports = free_ports(15)
-        self.peer, self.client, self.http = (
-            {n: f"127.0.0.1:{ports.pop()}" for n in range(1, 6)} for _ in range(3)
-        )
-        self.running: dict[int, subprocess.Popen[str]] = {}
+        self.cluster = Cluster(size=5, start=False, ctl_timeout=PATIENCE)
+        self.addCleanup(self.cluster.close)
+        self.root, self.running = self.cluster.folder, self.cluster.nodes
         self.acknowledged: list[str] = []
         self.keys = (f"key{n}" for n in itertools.count())
         self.addCleanup(lambda: self.kill(*self.running))
         self.configure()
 
-    def entry(self, node: int, suffix: str = "") -> str:
-        return f"{node}{suffix}={self.peer[node]}/{self.client[node]}"
-
     def configure(self, size: int = 3, **settings: object) -> None:
         settings = {
-            "cluster": ",".join(self.entry(n + 1) for n in range(size)),
+            "cluster": self.cluster.entries("12345"[:size]),
             "cluster_token": "t",
             "founding_wait_ms": 0,
             "recorder_mib": 0,
@@ -51,53 +42,55 @@ class Machines(unittest.TestCase):
             "rejoin_after_ms": 0,
             **settings,
         }
-        lines = (f"{key} = {value}\n" for key, value in settings.items())
-        (self.root / "shared.conf").write_text("".join(lines))
+        (self.root / "shared.conf").write_text(config_text(settings))
 
-    def environment(self, node: int, **settings: object) -> dict[str, str]:
+    def http_address(self, node: str) -> str:
+        return f"127.0.0.1:{self.cluster.http[node]}"
+
+    def environment(self, node: str, **settings: object) -> dict[str, str]:
         settings |= {
             "config": self.root / "shared.conf",
             "node": node,
             "data_dir": self.root / f"n{node}",
-            "http_listen": self.http[node],
+            "http_listen": self.http_address(node),
         }
         return {f"RAREGISTRY_{key.upper()}": str(v) for key, v in settings.items()}
 
-    def start(self, *nodes: int, **settings: object) -> None:
+    def start(self, *nodes: str, **settings: object) -> None:
         for node in nodes:
             with open(self.root / f"n{node}.log", "w", encoding="utf-8") as log:
-                self.running[node] = subprocess.Popen(
-                    [APP if self.embedded else REGISTRYD],
+                self.running[node] = Node(
+                    APP if self.embedded else REGISTRYD,
+                    config=None,
                     env=self.environment(node, **settings),
                     stdin=subprocess.PIPE,
                     stdout=log,
                     stderr=log,
-                    text=True,
                 )
             if self.embedded:
-                print("member", file=self.running[node].stdin, flush=True)
+                print("member", file=self.running[node].process.stdin, flush=True)
 
-    def kill(self, *nodes: int) -> None:
+    def kill(self, *nodes: str) -> None:
         for node in nodes:
-            self.running[node].kill()
+            self.running[node].process.kill()
         for node in nodes:
-            self.running.pop(node).communicate()
+            self.cluster.end(node)
             print(f"--- Output of node {node} in {self.id()}\n{self.output(node)}")
 
-    def lose_disks(self, *nodes: int) -> None:
+    def lose_disks(self, *nodes: str) -> None:
         self.kill(*nodes)
         for node in nodes:
             shutil.rmtree(self.root / f"n{node}")
 
-    def output(self, node: int) -> str:
+    def output(self, node: str) -> str:
         return (self.root / f"n{node}.log").read_text()
 
-    def await_output(self, node: int, words: str) -> None:
-        process = self.running[node]
+    def await_output(self, node: str, words: str) -> None:
+        process = self.running[node].process
         until(lambda: words in self.output(node) or process.poll() is not None)
         self.assertIn(words, self.output(node))
 
-    def registryd(self, node: int, *words: str, code: int = 0) -> str:
+    def registryd(self, node: str, *words: str, code: int = 0) -> str:
         run = subprocess.run(
             [REGISTRYD, *words],
             env=self.environment(node),
@@ -109,13 +102,16 @@ class Machines(unittest.TestCase):
         return run.stdout + run.stderr
 
     def ctl(self, *words: str) -> str:
-        endpoints = ",".join(self.client[node] for node in self.running)
-        flags = [f"--endpoints={endpoints}", f"--timeout={PATIENCE}s"]
-        return subprocess.check_output([REGISTRYCTL, *flags, *words], text=True)
+        self.cluster.endpoints = self.cluster.endpoints_of(self.running)
+        return self.cluster.ctl(*words)
 
-    def request(self, node: int, method: str, path: str) -> bytes | None:
+    def first_node_ctl(self, *words: object) -> list[object]:
+        """Returns a command line of registryctl that contacts only node 1."""
+        return [REGISTRYCTL, f"--endpoints={self.cluster.endpoints_of('1')}", *words]
+
+    def request(self, node: str, method: str, path: str) -> bytes | None:
         """Returns the body of a successful response."""
-        link = http.client.HTTPConnection(self.http[node], timeout=PATIENCE)
+        link = http.client.HTTPConnection(self.http_address(node), timeout=PATIENCE)
         failures = (OSError, http.client.HTTPException)
         with contextlib.closing(link), contextlib.suppress(*failures):
             link.request(method, path)
@@ -124,10 +120,10 @@ class Machines(unittest.TestCase):
                 return response.read()
         return None
 
-    def status(self, node: int) -> Any:
+    def status(self, node: str) -> Any:
         return json.loads(until(lambda: self.request(node, "GET", "/v1/status")))
 
-    def has_voters(self, node: int, *names: str) -> bool:
+    def has_voters(self, node: str, *names: str) -> bool:
         """Whether the node's membership consists of exactly these voters."""
         members = self.status(node)["members"]
         found = [(m["node"], m["before"], m["after"]) for m in members]
@@ -135,18 +131,18 @@ class Machines(unittest.TestCase):
 
     def await_voters(self, *names: str) -> None:
         for name in names:
-            node = int(name[1])
+            node = name[1]
             until(lambda: self.has_voters(node, *names))
             until(lambda: self.request(node, "GET", "/readyz") is not None)
 
     def create_cluster(self, **settings: object) -> None:
-        self.start(1, 2, 3, **settings)
+        self.start("1", "2", "3", **settings)
         self.await_voters("n1", "n2", "n3")
         until(lambda: all(self.status(n)["version"] >= 4 for n in self.running))
         self.ctl("create", "r", "--kind=unique")
-        until(lambda: self.write(1))
+        until(lambda: self.write("1"))
 
-    def write(self, node: int) -> bool:
+    def write(self, node: str) -> bool:
         key = next(self.keys)
         if self.request(node, "PUT", f"/v1/metadata/r/{key}") is None:
             return False
@@ -159,7 +155,7 @@ class Machines(unittest.TestCase):
         stop = threading.Event()
 
         def run() -> None:
-            nodes = itertools.cycle((1, 2, 3))
+            nodes = itertools.cycle("123")
             while not stop.wait(0.005):
                 self.write(next(nodes))
 
@@ -171,6 +167,6 @@ class Machines(unittest.TestCase):
                 stop.set()
             writer.result()
 
-    def assert_writes_survive(self, node: int) -> None:
+    def assert_writes_survive(self, node: str) -> None:
         for key in self.acknowledged:
             until(lambda: self.request(node, "GET", f"/v1/metadata/r/{key}"))

@@ -15,14 +15,14 @@ import tempfile
 import unittest
 import urllib.request
 
+from cluster import Node, config_text
+
 REGISTRYD, ALERTS, MAKE_CERTIFICATES = map(os.path.abspath, sys.argv[1:4])
 
 
 class ServiceTest(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.config = self.folder / "registryd.conf"
         self.write()
         self.manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -37,63 +37,43 @@ class ServiceTest(unittest.TestCase):
             "node": "auto",
             "cluster_token": "t",
             "cluster": "1=127.0.0.1:0/127.0.0.1:0,2=192.0.2.1:1/192.0.2.1:2",
-            "absent": "",
             "http_listen": "127.0.0.1:0",
         } | more
-        self.config.write_text("".join(f"{k} = {v}\n" for k, v in keys.items() if v))
+        self.config.write_text(config_text(keys))
 
     def start(self, **env):
-        node = subprocess.Popen(
-            [REGISTRYD, f"--config={self.config}"],
-            env=env,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-        )
-        self.addCleanup(node.wait)
-        self.addCleanup(node.kill)
-        self.addCleanup(node.stderr.close)
-        self.addCleanup(node.stdout.close)
+        node = Node(REGISTRYD, self.config, env=env)
+        self.addCleanup(node.end)
         return node
 
     def told(self, state):
         while state not in self.manager.recv(1000).decode():
             pass
 
-    def heard(self, node, words):
-        return next(line for line in node.stderr if words in line)
-
     def test_life(self):
         node = self.start(NOTIFY_SOCKET=str(self.folder / "notify"), WATCHDOG_USEC="9")
         # Though its cluster has no majority.
         self.told("READY=1")
         self.told("WATCHDOG=1")
-        self.assertIn("node=n1", node.stdout.readline())
+        self.assertIn("node=n1", node.process.stdout.readline())
         self.write(log_format="json", http_names="new.example.com", election_ms="999")
-        node.send_signal(signal.SIGHUP)
-        said = json.loads(self.heard(node, "SIGHUP"))
+        said = json.loads(node.reload())
         self.assertEqual((said["level"], said["node"]), ("info", "n1"))
         self.assertRegex(said["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
         self.assertIn("restart required to apply: election_ms", said["message"])
         self.write(election_ms="1")
-        node.send_signal(signal.SIGHUP)
-        self.assertIn("reload failed", self.heard(node, "SIGHUP"))
-        node.terminate()
+        self.assertIn("reload failed", node.reload())
+        node.process.terminate()
         self.told("STOPPING=1")
-        self.assertEqual(node.wait(), 0)
+        self.assertEqual(node.process.wait(), 0)
 
     def test_journal_notes_time_and_level_itself(self):
         with open(self.folder / "journal", "wb") as journal:
             file = os.fstat(journal.fileno())
-            node = subprocess.Popen(
-                [REGISTRYD, f"--config={self.config}"],
-                env={"JOURNAL_STREAM": f"{file.st_dev}:{file.st_ino}"},
-                stdout=subprocess.PIPE,
-                stderr=journal,
-            )
-            node.stdout.readline()
-            node.terminate()
-            node.communicate()
+            env = {"JOURNAL_STREAM": f"{file.st_dev}:{file.st_ino}"}
+            node = Node(REGISTRYD, self.config, env=env, stderr=journal)
+            node.process.stdout.readline()
+            node.end(signal.SIGTERM)
         lines = (self.folder / "journal").read_text().splitlines()
         self.assertIn("<6>stopping on SIGTERM", lines)
 
@@ -117,7 +97,7 @@ class ServiceTest(unittest.TestCase):
         member = self.folder / "member"
         self.write(cluster="1=127.0.0.1:0/127.0.0.1:0", node="1", client_tls=member)
         node = self.start()
-        ready = node.stdout.readline()
+        ready = node.process.stdout.readline()
         port = re.search(r" http=127.0.0.1:(\d+)", ready).group(1)
         url = f"http://127.0.0.1:{port}/metrics"
         while "raregistry_leader_changes_total" not in (

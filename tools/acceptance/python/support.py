@@ -1,19 +1,16 @@
 """What the tests of the Python package share. The README lists their environment."""
 
-import contextlib
 import os
-import socket
 import subprocess
 import sys
-import threading
 import unittest
-from typing import Any, Callable, Optional
+from typing import Any
 
 import skip
 import raregistry
 from cluster import PATIENCE, Cluster, until
+from proxy import Filter, Proxy
 
-Filter = Callable[[bytes], bytes]
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
 
 
@@ -63,7 +60,7 @@ class ClusterTest(unittest.TestCase):
         """This test's registry, through a new client."""
         return self.client(endpoints, **options).unique(self.registry)
 
-    def proxy(self, **filters: Filter) -> "Proxy":
+    def proxy(self, **filters: Filter) -> Proxy:
         proxy = Proxy(self.cluster.http["1"], **filters)
         self.addCleanup(proxy.close)
         return proxy
@@ -96,52 +93,3 @@ class ClusterTest(unittest.TestCase):
         printed = process.communicate(timeout=PATIENCE)[0]
         self.assertEqual(process.returncode, 0, printed)
         return printed
-
-
-class Proxy:
-    """Forwards connections to a port. The filters may delay or replace the bytes."""
-
-    def __init__(
-        self,
-        port: int,
-        requests: Optional[Filter] = None,
-        responses: Optional[Filter] = None,
-    ) -> None:
-        self._port = port
-        self._filters = (requests or bytes, responses or bytes)
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self._sockets: list[socket.socket] = []
-        self.endpoint = f"127.0.0.1:{self._listener.getsockname()[1]}"
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def close_connections(self) -> None:
-        """Both sides of each connection see an orderly end."""
-        while self._sockets:
-            _shut(self._sockets.pop())
-
-    def close(self) -> None:
-        _shut(self._listener)
-        self.close_connections()
-
-    def _accept(self) -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                client = self._listener.accept()[0]
-                node = socket.create_connection(("127.0.0.1", self._port))
-                self._sockets += [client, node]
-                for ends in zip((client, node), (node, client), self._filters):
-                    threading.Thread(target=_forward, args=ends, daemon=True).start()
-
-
-def _forward(source: socket.socket, target: socket.socket, change: Filter) -> None:
-    with contextlib.suppress(OSError):
-        while data := source.recv(65536):
-            target.sendall(change(data))
-    with contextlib.suppress(OSError):
-        target.shutdown(socket.SHUT_WR)
-
-
-def _shut(link: socket.socket) -> None:
-    with contextlib.suppress(OSError):
-        link.shutdown(socket.SHUT_RDWR)
-    link.close()
