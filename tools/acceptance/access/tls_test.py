@@ -15,7 +15,7 @@ from unittest import mock
 
 import skip
 from authority import Authority
-from cluster import PATIENCE, Cluster
+from cluster import PATIENCE, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[6])))
@@ -118,9 +118,9 @@ class TlsTest(unittest.TestCase):
         )
         with program(sys.executable, "-c", script) as client:
             self.assertEqual(client.stdout.read(), "10.0.0.7:80\n")
-        # The member tells the front once a second.
-        while 'client",result="ok"} 0' in (text := self.ask("/metrics")[1]):
-            pass
+        # The node updates its metrics once a second.
+        until(lambda: 'client",result="ok"} 0' not in self.ask("/metrics")[1])
+        text = self.ask("/metrics")[1]
         self.assertIn('expiry_timestamp_seconds{listener="http",file="ca.crt"}', text)
 
     @contextlib.contextmanager

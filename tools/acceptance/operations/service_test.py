@@ -15,7 +15,7 @@ import tempfile
 import unittest
 import urllib.request
 
-from cluster import Node, config_text
+from cluster import PATIENCE, Node, config_text, until
 
 REGISTRYD, ALERTS, MAKE_CERTIFICATES = map(os.path.abspath, sys.argv[1:4])
 
@@ -100,10 +100,13 @@ class ServiceTest(unittest.TestCase):
         ready = node.process.stdout.readline()
         port = re.search(r" http=127.0.0.1:(\d+)", ready).group(1)
         url = f"http://127.0.0.1:{port}/metrics"
-        while "raregistry_leader_changes_total" not in (
-            text := urllib.request.urlopen(url).read().decode()
-        ):
-            pass
+
+        def complete_metrics():
+            with urllib.request.urlopen(url, timeout=PATIENCE) as response:
+                text = response.read().decode()
+            return "raregistry_leader_changes_total" in text and text
+
+        text = until(complete_metrics)
         wanted = set(re.findall(r"raregistry_\w+", pathlib.Path(ALERTS).read_text()))
         self.assertGreater(len(wanted), 8)
         # These exist only for a type that has messages.
