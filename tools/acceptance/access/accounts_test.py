@@ -1,4 +1,4 @@
-"""Who may do what, in a cluster of real processes."""
+"""Tests accounts and permissions on a real cluster."""
 
 import os
 import signal
@@ -25,9 +25,9 @@ class AccountsTest(unittest.TestCase):
 
     def test_closing_a_cluster_that_runs(self):
         self.ctl("create", "services", "--kind=unique")
-        # Nobody makes an account without a secret, whatever `anonymous` may do.
-        said = self.ctl("account", "create", "me", "--allow=cluster", code=1)
-        self.assertIn("account secret --offline", said)
+        # Creating an account needs a secret, whatever permissions `anonymous` has.
+        output = self.ctl("account", "create", "me", "--allow=cluster", code=1)
+        self.assertIn("account secret --offline", output)
         old = subprocess.Popen(
             [REGISTRYCTL, self.first_node, "register", "services", "old", "1"]
             + ["--hold"],
@@ -43,41 +43,41 @@ class AccountsTest(unittest.TestCase):
         ).strip()
         self.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
 
-        said = self.ctl("lookup", "services", "old", code=1)
-        self.assertIn("not authenticated: needs read:services:old", said)
-        # What a program holds that has no secret yet stays its own.
+        output = self.ctl("lookup", "services", "old", code=1)
+        self.assertIn("not authenticated: needs read:services:old", output)
+        # A program that has no secret yet keeps its names.
         self.assertIn('"1"', self.ctl("lookup", "services", "old", secret=orders))
         self.ctl("register", "services", "web/1", "x", "--ttl=30s", secret=orders)
-        said = self.ctl(
+        output = self.ctl(
             "register", "services", "db", "x", "--ttl=30s", secret=orders, code=1
         )
-        self.assertIn("has write:services:web/,read:services", said)
-        said = self.ctl(
+        self.assertIn("has write:services:web/,read:services", output)
+        output = self.ctl(
             "unregister", "services", "web/1", "--force", secret=orders, code=1
         )
-        self.assertIn("needs admin:services:web/1", said)
+        self.assertIn("needs admin:services:web/1", output)
         old.terminate()
         old.wait()
         old.stdout.close()
 
         self.ctl("account", "remove", "orders", secret=admin)
-        status, told = self.ask("GET", "names/services/web/1", secret=admin)
-        self.assertEqual((status, told["error"]), (404, "not_found"))
-        said = self.ctl("lookup", "services", "web/1", secret=orders, code=1)
-        self.assertIn("no account has this secret", said)
+        status, body = self.ask("GET", "names/services/web/1", secret=admin)
+        self.assertEqual((status, body["error"]), (404, "not_found"))
+        output = self.ctl("lookup", "services", "web/1", secret=orders, code=1)
+        self.assertIn("no account has this secret", output)
 
-        said = self.ctl("account", "remove", "admin", secret=admin, code=1)
-        self.assertIn("nobody able to manage accounts", said)
-        self.no_secret_is_left(admin, orders)
+        output = self.ctl("account", "remove", "admin", secret=admin, code=1)
+        self.assertIn("nobody able to manage accounts", output)
+        self.assert_not_stored(admin, orders)
 
-    def no_secret_is_left(self, *secrets):
-        """Neither in the log nor in a file of a member."""
+    def assert_not_stored(self, *secrets):
+        """Checks the diagnostic logs and all files of the nodes."""
         for node in self.cluster.nodes.values():
             node.end(signal.SIGTERM)
         text = "".join(line for n in self.cluster.nodes.values() for line in n.log)
         self.assertIn("action=account-create of=orders result=ok", text)
         self.assertIn("audit account=anonymous", text)
-        files = [path for path in self.cluster.folder.rglob("*") if path.is_file()]
+        files = [path for path in self.cluster.directory.rglob("*") if path.is_file()]
         self.assertGreater(len(files), 6)
         for secret in secrets:
             self.assertNotIn(secret, text)
@@ -96,8 +96,8 @@ class AccountsTest(unittest.TestCase):
         self.ctl("registries", secret=first, code=1)
         self.ctl("registries", secret=third.strip())
 
-        # A lost administrator comes back by the configuration; its first secret does
-        # not, once it was replaced.
+        # The configuration restores access for `admin`, but a secret that has been
+        # replaced stays invalid.
         again = self.cluster.administrator()
         third = self.ctl("account", "secret", "admin", "--output=value", secret=again)
         self.ctl("account", secret=admin, code=1)
@@ -110,9 +110,9 @@ class AccountsTest(unittest.TestCase):
     def test_programs_follow_their_secret(self):
         admin = self.cluster.administrator()
         self.ctl("create", "services", "--kind=unique")
-        file = self.cluster.folder / "a.secret"
-        rights = "--allow=write:services"
-        self.ctl("account", "create", "a", rights, f"--out={file}", secret=admin)
+        file = self.cluster.directory / "a.secret"
+        permissions = "--allow=write:services"
+        self.ctl("account", "create", "a", permissions, f"--out={file}", secret=admin)
         self.assertEqual(file.stat().st_mode & 0o777, 0o600)
         self.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
         watch = subprocess.Popen(
@@ -133,13 +133,13 @@ class AccountsTest(unittest.TestCase):
         watch.wait()
         watch.stdout.close()
 
-        said = self.ctl("lock", "job", "--", "echo", "done", secret=secret, code=125)
-        self.assertIn("needs write:locks", said)
+        output = self.ctl("lock", "job", "--", "echo", "done", secret=secret, code=125)
+        self.assertIn("needs write:locks", output)
         self.ctl("account", "allow", "a", "--allow=write:locks", secret=admin)
-        said = self.ctl("lock", "job", "--", "echo", "done", secret=secret)
-        self.assertEqual(said, "done\n")
-        said = self.ctl("status", code=3)
-        self.assertIn("RAREGISTRY_SECRET", said)
+        output = self.ctl("lock", "job", "--", "echo", "done", secret=secret)
+        self.assertEqual(output, "done\n")
+        output = self.ctl("status", code=3)
+        self.assertIn("RAREGISTRY_SECRET", output)
 
     def test_a_lock_that_is_lost_with_its_secret_names_that_cause(self):
         admin = self.cluster.administrator()
@@ -157,20 +157,20 @@ class AccountsTest(unittest.TestCase):
         self.assertEqual(lock.stdout.readline(), "held\n")
         for _ in range(2):
             self.ctl("account", "secret", "a", secret=admin)
-        _, said = lock.communicate()
+        _, output = lock.communicate()
         self.assertEqual(lock.returncode, 123)
-        self.assertRegex(said, "was lost .*secret")
+        self.assertRegex(output, "was lost .*secret")
 
-    def test_slips(self):
-        said = self.ctl("account", "allow", "a", code=2)
-        self.assertIn("--allow=none", said)
-        said = self.ctl("account", "create", "a", "--allow=write:s:a/*", code=2)
-        self.assertIn("without a *", said)
-        said = self.ctl("account", "secret", code=2)
-        self.assertIn("--offline", said)
-        status, told = self.ask("PUT", "accounts/a", "read:*")
+    def test_usage_errors(self):
+        output = self.ctl("account", "allow", "a", code=2)
+        self.assertIn("--allow=none", output)
+        output = self.ctl("account", "create", "a", "--allow=write:s:a/*", code=2)
+        self.assertIn("without a *", output)
+        output = self.ctl("account", "secret", code=2)
+        self.assertIn("--offline", output)
+        status, body = self.ask("PUT", "accounts/a", "read:*")
         self.assertEqual(status, 400)
-        self.assertIn("?allow=", told["title"])
+        self.assertIn("?allow=", body["title"])
 
     def test_over_http(self):
         admin = self.cluster.administrator()
@@ -178,20 +178,20 @@ class AccountsTest(unittest.TestCase):
         self.assertEqual(status, 200, web)
         secret = web["secret"]
         self.assertTrue(secret.startswith("rr_"))
-        # Again: other rights, and no other secret.
-        status, told = self.ask("PUT", "accounts/web?allow=write:*", secret=admin)
-        self.assertEqual((status, told["allow"]), (200, ["write:*"]))
-        self.assertNotIn("secret", told)
+        # A second PUT changes the permissions and creates no new secret.
+        status, body = self.ask("PUT", "accounts/web?allow=write:*", secret=admin)
+        self.assertEqual((status, body["allow"]), (200, ["write:*"]))
+        self.assertNotIn("secret", body)
         self.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
 
         name = "names/services/a?session=somebody&ttl=30s&create=unique"
-        status, told = self.ask("PUT", name, "1")
-        self.assertEqual((status, told["error"]), (401, "permission_denied"))
-        status, told = self.ask("PUT", name, "1", secret=secret)
-        self.assertEqual((status, told["registration"]["value"]), (200, "1"))
-        # The session is that of the account, and its text alone opens it to nobody.
-        status, told = self.ask("PUT", name, "2", secret=admin)
-        self.assertEqual((status, told["error"]), (403, "permission_denied"), told)
+        status, body = self.ask("PUT", name, "1")
+        self.assertEqual((status, body["error"]), (401, "permission_denied"))
+        status, body = self.ask("PUT", name, "1", secret=secret)
+        self.assertEqual((status, body["registration"]["value"]), (200, "1"))
+        # The session belongs to the account. Knowing its name grants no access.
+        status, body = self.ask("PUT", name, "2", secret=admin)
+        self.assertEqual((status, body["error"]), (403, "permission_denied"), body)
 
         path = "changes/services?output=stream"
         connection = self.cluster.send("GET", path, secret=secret)

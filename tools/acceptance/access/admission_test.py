@@ -14,7 +14,7 @@ import sys
 import unittest
 
 from authority import Authority
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 sys.argv[1:] = sys.argv[3:]
@@ -42,8 +42,8 @@ class AdmissionTest(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(REGISTRYD, REGISTRYCTL, size=5, start=False)
         self.addCleanup(self.cluster.close)
-        self.folder = self.cluster.folder
-        self.ca = Authority(self.folder, "ca")
+        self.directory = self.cluster.directory
+        self.ca = Authority(self.directory, "ca")
         self.tls = self.ca.issue("node")
         self.program = self.ca.issue("program", "DNS:localhost")
         self.peer_port = self.cluster.peers["1"]
@@ -59,7 +59,7 @@ class AdmissionTest(unittest.TestCase):
     def start(self, n="1", cluster=None, join=False, **keys):
         self.listed[n] = cluster or n
         self.configure(n, **keys)
-        if not (self.folder / f"n{n}").exists():
+        if not (self.directory / f"n{n}").exists():
             self.cluster.format(n, *["--join"] * join)
         return self.cluster.start(n)
 
@@ -75,11 +75,11 @@ class AdmissionTest(unittest.TestCase):
 
     def ctl(self, *words, n="1"):
         self.cluster.endpoints = self.cluster.endpoints_of(n)
-        self.cluster.ctl(f"--timeout={PATIENCE}s", *words)
+        self.cluster.ctl(f"--timeout={TIMEOUT}s", *words)
 
     def connect(self, port):
         return self.enterContext(
-            socket.create_connection(("127.0.0.1", port), PATIENCE)
+            socket.create_connection(("127.0.0.1", port), TIMEOUT)
         )
 
     def encrypt(self, connection, tls=None):
@@ -110,16 +110,16 @@ class AdmissionTest(unittest.TestCase):
         (self.tls / "next").replace(self.tls / name)
 
     def test_an_empty_or_truncated_file_is_rejected(self):
-        first = Authority(self.folder, "other").crl()
+        first = Authority(self.directory, "other").crl()
         lists = first + self.ca.crl(self.program / "tls.crt")
-        damaged = ["", lists[:-100], lists[: len(first) + 8]]
-        for text in damaged:
+        corrupt = ["", lists[:-100], lists[: len(first) + 8]]
+        for text in corrupt:
             self.replace("crl.pem", text)
             run = self.check(client_tls=self.tls)
             self.assertEqual((run.returncode, "crl.pem" in run.stderr), (2, True))
         self.replace("crl.pem", lists)
         self.start(client_tls=self.tls)
-        for name, text in (("crl.pem", ""), ("ca.crt", ""), ("crl.pem", damaged[1])):
+        for name, text in (("crl.pem", ""), ("ca.crt", ""), ("crl.pem", corrupt[1])):
             complete = (self.tls / name).read_text()
             self.replace(name, text)
             self.assertIn("previous TLS files", self.reload(f"{self.tls}/{name}: "))
@@ -130,8 +130,8 @@ class AdmissionTest(unittest.TestCase):
         until(lambda: self.admits(self.program))
 
     def test_lists_with_an_intermediate_ca(self):
-        middle = Authority(self.folder, "middle", self.ca)
-        side = Authority(self.folder, "side", self.ca)
+        middle = Authority(self.directory, "middle", self.ca)
+        side = Authority(self.directory, "side", self.ca)
         good, bad, aside = middle.issue("good"), middle.issue("bad"), side.issue("as")
         middle.issue("node")
         self.replace("ca.crt", middle.pem + side.pem + self.ca.pem)
@@ -153,7 +153,7 @@ class AdmissionTest(unittest.TestCase):
         self.assertFalse(self.admits(self.program))
 
     def test_a_list_applies_to_the_ca_that_signed_it(self):
-        twin = Authority(self.folder, "twin", subject="ca")
+        twin = Authority(self.directory, "twin", subject="ca")
         good, bad = twin.issue("good"), twin.issue("bad")
         self.replace("ca.crt", self.ca.pem + twin.pem)
         # The list of one CA names a serial number of the other.
@@ -166,18 +166,18 @@ class AdmissionTest(unittest.TestCase):
         self.reload("loaded the new TLS files")
         until(lambda: not self.admits(bad))
         self.assertEqual(list(map(self.admits, callers)), [True, False, True, False])
-        self.replace("crl.pem", Authority(self.folder, "third", subject="ca").crl())
+        self.replace("crl.pem", Authority(self.directory, "third", subject="ca").crl())
         self.assertIn("previous TLS files", self.reload("is not signed by that CA"))
 
     def test_files_that_lock_the_node_out_are_rejected(self):
         self.start(client_tls=self.tls)
-        self.replace("ca.crt", Authority(self.folder, "other").pem)
+        self.replace("ca.crt", Authority(self.directory, "other").pem)
         self.assertIn("previous TLS files", self.reload("failed verification"))
         self.assertTrue(self.admits(self.program))
 
     def test_without_http_the_clients_may_have_another_ca(self):
         self.start(client_tls=self.tls, http_listen=None, http_names=None)
-        self.replace("ca.crt", Authority(self.folder, "other").pem)
+        self.replace("ca.crt", Authority(self.directory, "other").pem)
         self.reload("loaded the new TLS files")
 
     def start_on_own_host(self, n, cluster=None, join=False):
@@ -240,7 +240,7 @@ class AdmissionTest(unittest.TestCase):
         recovery = self.cluster.run_registryd("1", "recover", "--go", "--now")
         self.assertEqual(recovery.returncode, 0, recovery.stderr)
         self.start_on_own_host("1").await_log("leads term")
-        self.assertEqual(self.cluster.launch("4").process.wait(PATIENCE), 3)
+        self.assertEqual(self.cluster.launch("4").process.wait(TIMEOUT), 3)
 
     def test_a_missing_peer_name_is_a_warning(self):
         warning = "peer_tls_name is not set"
@@ -254,9 +254,9 @@ class AdmissionTest(unittest.TestCase):
     def test_names_in_a_certificate_are_escaped(self):
         name = b"x\naudit account=admin"
         san = bytes([0x30, len(name) + 2, 0x82, len(name)]) + name
-        stranger = Authority(self.folder, "other").issue("odd", f"DER:{san.hex()}")
+        untrusted = Authority(self.directory, "other").issue("odd", f"DER:{san.hex()}")
         node = self.start(client_tls=self.tls)
-        self.assertFalse(self.admits(stranger))
+        self.assertFalse(self.admits(untrusted))
         self.assertIn(r"x\naudit account=admin", node.await_log("refused a connection"))
 
     def test_the_address_in_a_hello_is_escaped(self):
@@ -283,7 +283,7 @@ class AdmissionTest(unittest.TestCase):
             until(lambda: not connection.recv(1000))
 
     def greet(self, connection):
-        """Says the hello of a client, after which the connection may stay idle."""
+        """Sends the hello of a client, after which the connection may stay idle."""
         connection.sendall(hello_frame())
         self.assertTrue(connection.recv(1000))
         return connection
@@ -378,7 +378,7 @@ class AdmissionTest(unittest.TestCase):
         self.encrypt(self.connect(self.peer_port), self.tls)
         node.await_log("connection limit")
 
-    def test_check_tries_both_folders_for_both_uses(self):
+    def test_check_tries_both_directories_for_both_uses(self):
         for usage, missing in (("serverAuth", "client"), ("clientAuth", "server")):
             tls = self.ca.issue(usage, "IP:127.0.0.1", f"extendedKeyUsage={usage}")
             for key in ("peer_tls", "client_tls"):
@@ -400,7 +400,7 @@ class AdmissionTest(unittest.TestCase):
         self.assertFalse(self.admits(tls))
         self.assertIn("extendedKeyUsage", node.await_log("refused a connection"))
 
-    def test_a_reload_keeps_a_folder_that_works(self):
+    def test_a_reload_keeps_a_directory_that_works(self):
         tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
         working = {"peer_tls": self.tls, "client_tls": self.tls}
         self.start(**working)
@@ -411,7 +411,7 @@ class AdmissionTest(unittest.TestCase):
     def test_a_reload_does_not_adopt_rejected_files(self):
         keys = {"peer_tls": self.tls, "client_tls": self.tls}
         node = self.start("1", "12", **keys)
-        self.replace("ca.crt", Authority(self.folder, "other").pem)
+        self.replace("ca.crt", Authority(self.directory, "other").pem)
         self.reload("failed verification")
         self.reload("changed: peer_tls_name", **keys, peer_tls_name="127.0.0.1")
         self.start("2", "12", peer_tls=self.ca.issue("second"))
@@ -473,7 +473,7 @@ class AdmissionTest(unittest.TestCase):
 
         def send(method, path, secret):
             connection = http.client.HTTPConnection(
-                "127.0.0.1", self.http_port, PATIENCE
+                "127.0.0.1", self.http_port, TIMEOUT
             )
             self.addCleanup(connection.close)
             headers = {"Authorization": f"Bearer {secret}"}

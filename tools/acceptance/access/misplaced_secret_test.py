@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 import raregistry
-from cluster import PATIENCE, REGISTRYCTL, REGISTRYD, Cluster
+from cluster import TIMEOUT, REGISTRYCTL, REGISTRYD, Cluster
 
 
 class MisplacedSecretTest(unittest.TestCase):
@@ -36,7 +36,7 @@ class MisplacedSecretTest(unittest.TestCase):
                 env={k: v.replace("@", self.secret) for k, v in variables.items()},
                 capture_output=True,
                 text=True,
-                timeout=PATIENCE,
+                timeout=TIMEOUT,
             )
             self.assertNotEqual(run.returncode, 0)
             self.assert_hidden(run.stdout + run.stderr)
@@ -59,7 +59,7 @@ class MisplacedSecretTest(unittest.TestCase):
             self.assert_fails_discreetly(REGISTRYCTL, *line.split())
 
     def test_registryd(self):
-        config = self.cluster.folder / "n1.conf"
+        config = self.cluster.directory / "n1.conf"
         check = (REGISTRYD, "--check", f"--config={config}")
         keys = subprocess.check_output([*check, "--print-effective-config"], text=True)
         keys = set(re.findall(r"(\w+) = ", keys)) - {"cluster_token"}
@@ -72,9 +72,9 @@ class MisplacedSecretTest(unittest.TestCase):
     def test_a_reload(self):
         for line in ("client_tls = @", "peer_tls_name = @", "@ = 1", "record = 'a' @"):
             self.cluster.configure("2", line.replace("@", self.secret))
-            said = self.cluster.nodes["2"].reload()
-            self.assertIn("reload failed", said)
-            self.assert_hidden(said)
+            output = self.cluster.nodes["2"].reload()
+            self.assertIn("reload failed", output)
+            self.assert_hidden(output)
 
     def test_the_audit_log(self):
         leader = self.cluster.nodes[self.cluster.roles()[0]]

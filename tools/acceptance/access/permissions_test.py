@@ -16,7 +16,7 @@ import unittest
 
 import wire
 from expectations import NOBODY, OPERATIONS, PUBLIC, ROUTES
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 WRONG_SECRET = "rr_" + "0" * 48
 INVALID, DENIED = 12, 16  # registry/protocol/error.h
@@ -86,12 +86,12 @@ class PermissionsTest(unittest.TestCase):
 
     @classmethod
     def ask(cls, secret, request):
-        return wire.ask(cls.cluster.clients[cls.leader], secret, request, PATIENCE)
+        return wire.ask(cls.cluster.clients[cls.leader], secret, request, TIMEOUT)
 
     @classmethod
     def status(cls, method, target, secret):
         link = http.client.HTTPConnection(
-            "localhost", cls.cluster.http[cls.follower], PATIENCE
+            "localhost", cls.cluster.http[cls.follower], TIMEOUT
         )
         has_body = method in ("PUT", "POST") and "add=" not in target
         has_body &= target.startswith(("names", "metadata", "calls", "records"))

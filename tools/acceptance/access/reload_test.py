@@ -17,7 +17,7 @@ import unittest
 
 import wire
 from authority import Authority
-from cluster import PATIENCE, REGISTRYD, Cluster, until
+from cluster import TIMEOUT, REGISTRYD, Cluster, until
 
 SECRET, NODE_NAME = "rr_" + "5" * 48, "spiffe://test/node"
 ADMIN = {"admin_secret_sha256": hashlib.sha256(SECRET.encode()).hexdigest()}
@@ -38,7 +38,7 @@ RELOADED = {
 }
 # By key: a value that differs from the one in use.
 RESTARTED = {
-    "data_dir": "{folder}/other",
+    "data_dir": "{directory}/other",
     "node": "2",
     "cluster": "1=127.0.0.1:1/127.0.0.1:2,2=127.0.0.1:3/127.0.0.1:4,"
     "3=127.0.0.1:5/127.0.0.1:6",
@@ -60,7 +60,7 @@ RESTARTED = {
     "rejoin": "auto",
     "rejoin_after_ms": "1",
     "cluster_version": "3",
-    "record": "{folder}/recording",
+    "record": "{directory}/recording",
     "recorder_mib": "8",
     "recorder_saved_mib": "128",
     "format": "",
@@ -69,13 +69,13 @@ RESTARTED = {
 
 class ReloadTest(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        authority = Authority(self.folder, "ca")
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        authority = Authority(self.directory, "ca")
         self.tls = authority.issue("node", f"IP:127.0.0.1,URI:{NODE_NAME}")
         self.program = authority.issue("program")
 
     def configure(self, keys):
-        paths = {"tls": self.tls, "folder": self.folder}
+        paths = {"tls": self.tls, "directory": self.directory}
         settings = {key: value.format(**paths) or None for key, value in keys.items()}
         self.cluster.configure("1", **settings)
 
@@ -95,7 +95,7 @@ class ReloadTest(unittest.TestCase):
         return self.node.reload()
 
     def new_log_lines(self):
-        """A reload of a faulty file changes nothing, and logs a warning as the end."""
+        """Reloads an invalid file, whose warning marks the end of the new lines."""
         self.cluster.config("1").write_text("no key")
         lines = [self.node.reload("\n")]
         while "reload failed" not in lines[-1]:
@@ -103,7 +103,7 @@ class ReloadTest(unittest.TestCase):
         return lines
 
     def connect(self, port, encrypted, certificate=None):
-        link = socket.create_connection(("127.0.0.1", port), PATIENCE)
+        link = socket.create_connection(("127.0.0.1", port), TIMEOUT)
         if not encrypted:
             return link
         context = ssl.create_default_context(cafile=self.tls / "ca.crt")
@@ -152,7 +152,7 @@ class ReloadTest(unittest.TestCase):
         return False
 
     def has_peer_tls_name(self):
-        """A program says that it is a new node, on the host of this one."""
+        """A program claims to be a new node on the running node's host."""
         node = {"slot": next(NUMBERS), "incarnation": 1}
         hello = {"node": node, "address": f"127.0.0.1:{self.peer}"}
         with self.connect(self.peer, True, self.program) as link:

@@ -38,7 +38,7 @@ class Load(threading.Thread):
             if done.returncode != 0:
                 self.failures.append(done.stderr)
 
-    def goes_on(self):
+    def await_progress(self):
         wanted = self.added + 3
         until(lambda: self.added >= wanted)
         assert not self.failures, self.failures
@@ -58,8 +58,10 @@ class SecuringTest(unittest.TestCase):
         self.tls = self.enterContext(tempfile.TemporaryDirectory())
         subprocess.run(["net/tls/make_certificates", self.tls], check=True)
 
-    def keys(self, folder):
-        return f"peer_tls = {self.tls}/{folder}\nclient_tls = {self.tls}/{folder}\n"
+    def keys(self, directory):
+        return (
+            f"peer_tls = {self.tls}/{directory}\nclient_tls = {self.tls}/{directory}\n"
+        )
 
     def cluster(self, more="", registryd=REGISTRYD):
         self.members = Cluster(registryd, REGISTRYCTL, more, registryd != REGISTRYD)
@@ -73,9 +75,9 @@ class SecuringTest(unittest.TestCase):
     def step(self, keys):
         for node in "123":
             self.members.reload(node, keys)
-            self.load.goes_on()
+            self.load.await_progress()
 
-    def nothing_is_lost(self, secret=""):
+    def assert_nothing_is_lost(self, secret=""):
         self.load.stop()
         self.assertEqual(self.load.failures, [])
         words = ("lookup", "counters", "n", "--output=value")
@@ -90,13 +92,13 @@ class SecuringTest(unittest.TestCase):
             if node == "3":
                 self.half_way()
             members.end(node, signal.SIGTERM)
-            # The first one tries TLS beside members that know none.
+            # The first node tries TLS while the other nodes do not support it.
             members.configure(node, changing if node == "1" else "")
             members.start(node, REGISTRYD)
-            self.load.goes_on()
+            self.load.await_progress()
         for node in "23":
             members.reload(node, changing)
-            self.load.goes_on()
+            self.load.await_progress()
         plain = 'plaintext_connections{listener="peer"}'
         until(lambda: not any(members.metrics(node)[plain] for node in "123"))
         self.step(self.keys("member"))
@@ -104,19 +106,19 @@ class SecuringTest(unittest.TestCase):
         allow = ("account", "allow", "anonymous")
         members.ctl(*allow, "--allow=write:counters", secret=admin)
         members.end(members.roles()[0])
-        self.load.goes_on()
+        self.load.await_progress()
         self.load.stop()
         members.ctl(*allow, "--allow=none", secret=admin)
-        self.nothing_is_lost(admin)
+        self.assert_nothing_is_lost(admin)
         old = subprocess.run(self.load.words + ["count", "counters"], check=False)
         self.assertNotEqual(old.returncode, 0)
 
     def half_way(self):
         self.members.ctl("transfer", "2")
         self.assertEqual(self.members.ask("GET", "names/counters/n", node="2")[0], 200)
-        status, told = self.members.ask("PUT", "names/counters/x?hold", node="2")
+        status, body = self.members.ask("PUT", "names/counters/x?hold", node="2")
         self.assertEqual(status, 503)
-        self.assertIn("n3 holds it back", told["detail"])
+        self.assertIn("n3 holds it back", body["detail"])
 
     def test_from_bc9533e(self):
         self.from_release("bc9533e")
@@ -125,15 +127,15 @@ class SecuringTest(unittest.TestCase):
         self.from_release("fc3cf09")
 
     def test_another_ca(self):
-        """Trust both, then new certificates, then trust the new one alone."""
+        """Trusts both CAs, replaces the certificates, then trusts only the new CA."""
         members = self.cluster(self.keys("member"))
         shutil.copy(f"{self.tls}/both/ca.crt", f"{self.tls}/client")
         self.begin_load(REGISTRYCTL, f"--tls={self.tls}/client")
-        for folder in ("both", "next", "other"):
-            self.step(self.keys(folder))
+        for directory in ("both", "next", "other"):
+            self.step(self.keys(directory))
         members.end(members.roles()[0])
-        self.load.goes_on()
-        self.nothing_is_lost()
+        self.load.await_progress()
+        self.assert_nothing_is_lost()
 
     def test_certificates_end_at_midnight(self):
         members = self.cluster(self.keys("midnight"))
@@ -144,9 +146,9 @@ class SecuringTest(unittest.TestCase):
         members.nodes["1"].await_log("tls.crt expired")
         words = ("registries", "--timeout=1s", f"--tls={self.tls}/client")
         self.assertRegex(members.ctl(*words, code=3), "has expired.*from .* to ")
-        self.load.goes_on()
+        self.load.await_progress()
         self.assertEqual(members.ask("PUT", put, "after")[0], 200)
-        self.nothing_is_lost()
+        self.assert_nothing_is_lost()
         for node in "123":
             members.end(node)
         for node in "123":
@@ -161,7 +163,7 @@ class SecuringTest(unittest.TestCase):
         admin = members.administrator()
         members.ctl("account", "allow", "anonymous", "--allow=none", secret=admin)
         members.end("1")
-        words = [REGISTRYD, "recover", f"--config={members.folder}/n1.conf", "--go"]
+        words = [REGISTRYD, "recover", f"--config={members.directory}/n1.conf", "--go"]
         only_tls = f"client_tls = {self.tls}/member\nplaintext = none\n"
         for keys in ("", only_tls):
             for node in "23":

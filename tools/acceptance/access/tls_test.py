@@ -15,7 +15,7 @@ from unittest import mock
 
 import skip
 from authority import Authority
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[6])))
@@ -24,8 +24,8 @@ sys.argv[1:] = sys.argv[7:]
 
 class TlsTest(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.run([MAKE_CERTIFICATES, self.folder], check=True)
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run([MAKE_CERTIFICATES, self.directory], check=True)
         self.cluster = Cluster(REGISTRYD, REGISTRYCTL, start=False, ctl_timeout=None)
         self.addCleanup(self.cluster.close)
         self.nodes = self.cluster.nodes
@@ -41,34 +41,34 @@ class TlsTest(unittest.TestCase):
 
     def configure(self, node, nodes="123", **keys):
         for name in keys.keys() & {"peer_tls", "client_tls"}:
-            keys[name] = self.folder / keys[name]
+            keys[name] = self.directory / keys[name]
         self.cluster.configure(node, cluster=self.cluster.entries(nodes), **keys)
 
     def ctl(self, *words, tls=None, code=0):
-        flags = [f"--tls={self.folder / tls}"] if tls else []
+        flags = [f"--tls={self.directory / tls}"] if tls else []
         run = self.cluster.run_ctl(*flags, *words, code=code, text=True)
         return run.stdout + run.stderr
 
     def ask(self, path, tls=None):
-        """Status and text, over HTTP or HTTPS."""
-        port, words = self.http_port, {"timeout": PATIENCE}
+        """Returns the status and the body of a GET over HTTP or HTTPS."""
+        port, words = self.http_port, {"timeout": TIMEOUT}
         if tls is None:
             connection = http.client.HTTPConnection("127.0.0.1", port, **words)
         else:
-            trusted = ssl.create_default_context(cafile=self.folder / tls / "ca.crt")
-            if (self.folder / tls / "tls.crt").exists():
-                own = self.folder / tls
+            trusted = ssl.create_default_context(cafile=self.directory / tls / "ca.crt")
+            if (self.directory / tls / "tls.crt").exists():
+                own = self.directory / tls
                 trusted.load_cert_chain(own / "tls.crt", own / "tls.key")
             connection = http.client.HTTPSConnection(
                 "127.0.0.1", port, context=trusted, **words
             )
         connection.request("GET", path)
-        answer = connection.getresponse()
-        text = answer.read().decode()
+        response = connection.getresponse()
+        text = response.read().decode()
         connection.close()
-        return answer.status, text
+        return response.status, text
 
-    def test_who_is_let_in(self):
+    def test_which_clients_are_admitted(self):
         """Each refusal names its cause, on both sides."""
         self.start(peer_tls="member", client_tls="member-crl", plaintext="none")
         self.ctl("create", "services", "--kind=unique", tls="client")
@@ -90,11 +90,11 @@ class TlsTest(unittest.TestCase):
         self.assertEqual((status, "services" in text), (200, True))
 
     def test_programs(self):
-        """C++, with a call between two programs, and Python; by their folders."""
+        """C++ programs, which call each other, and Python use a TLS directory."""
         self.start("1", client_tls="member", plaintext="none")
         environment = os.environ | {
             "RAREGISTRY_ENDPOINTS": f"127.0.0.1:{self.client_port}",
-            "RAREGISTRY_TLS": f'"{self.folder / "program"}"',  # as env files have it
+            "RAREGISTRY_TLS": f'"{self.directory / "program"}"',  # as env files have it
             "RAREGISTRY_HTTP": f"https://localhost:{self.http_port}",
             "PYTHONPATH": PYTHON,
         }
@@ -125,9 +125,9 @@ class TlsTest(unittest.TestCase):
 
     @contextlib.contextmanager
     def serving(self, tls, **variables):
-        """Runs the server counters/visits; `tls` is its folder, or None."""
+        """Runs the server counters/visits; `tls` is its directory, or None."""
         variables["RAREGISTRY_ENDPOINTS"] = f"127.0.0.1:{self.client_port}"
-        variables["RAREGISTRY_TLS"] = str(self.folder / tls) if tls else ""
+        variables["RAREGISTRY_TLS"] = str(self.directory / tls) if tls else ""
         words = [CALL_BY_NAME, "serve"]
         with subprocess.Popen(words, env=os.environ | variables) as server:
             try:
@@ -138,13 +138,13 @@ class TlsTest(unittest.TestCase):
                 server.terminate()
 
     def call(self, tls, code=0, mutual="0"):
-        timeout = f"--timeout={2 if code else PATIENCE}s"
+        timeout = f"--timeout={2 if code else TIMEOUT}s"
         words = ["call", "counters", "visits", "one more", timeout]
         with mock.patch.dict(os.environ, {"RAREGISTRY_MUTUAL_TLS": mutual}):
             return self.ctl(*words, tls=tls, code=code)
 
     def relay(self):
-        link = http.client.HTTPConnection("127.0.0.1", self.http_port, PATIENCE)
+        link = http.client.HTTPConnection("127.0.0.1", self.http_port, TIMEOUT)
         with contextlib.closing(link):
             link.request("POST", "/v1/calls/counters/visits", "one more")
             response = link.getresponse()
@@ -161,7 +161,7 @@ class TlsTest(unittest.TestCase):
             self.assertEqual(self.call("program"), "1\n")
 
     def test_a_server_may_have_a_certificate_for_client_use_only(self):
-        authority = Authority(self.folder, "own")
+        authority = Authority(self.directory, "own")
         authority.issue("node")
         authority.issue("app", "DNS:app", "extendedKeyUsage=clientAuth")
         self.start("1", client_tls="node")
@@ -200,10 +200,9 @@ class TlsTest(unittest.TestCase):
         self.assertEqual(self.ask("/readyz", "client")[0], 200)
 
     def test_a_member_is_who_its_certificate_says(self):
-        """One with another's certificate takes no part; the others say why."""
+        """A node cannot take part with the certificate of another machine."""
         self.start(peer_tls="member")
         self.ctl("create", "services", "--kind=unique")
-        # With that of another machine it does not even start.
         self.cluster.end("3")
         self.configure("3", peer_tls="elsewhere")
         node = self.cluster.launch("3")
@@ -213,7 +212,7 @@ class TlsTest(unittest.TestCase):
         self.assertEqual((check.returncode, "10.0.0.1" in check.stderr), (2, True))
 
     def test_a_member_comes_from_its_address(self):
-        """One that says it is n3 needs the certificate of the address of n3."""
+        """A node that claims to be n3 needs a certificate for n3's address."""
         for node in "123":
             self.cluster.peer_hosts["3"] = "127.0.0.1" if node == "3" else "127.0.0.3"
             self.configure(node, peer_tls="member")
@@ -225,14 +224,14 @@ class TlsTest(unittest.TestCase):
         self.start(peer_tls="named", peer_tls_name="spiffe://example.org/member")
         self.ctl("create", "services", "--kind=unique")
         # A certificate of the same CA, with another name.
-        with contextlib.suppress(OSError), self.shake(
+        with contextlib.suppress(OSError), self.handshake(
             self.peer_port, "program"
         ) as link:
             link.recv(1)
         self.assertIn("refused", self.nodes["1"].await_log("example.org/program"))
 
-    def shake(self, port, tls, newest=ssl.TLSVersion.TLSv1_3):
-        own = self.folder / tls
+    def handshake(self, port, tls, newest=ssl.TLSVersion.TLSv1_3):
+        own = self.directory / tls
         context = ssl.create_default_context(cafile=own / "ca.crt")
         context.load_cert_chain(own / "tls.crt", own / "tls.key")
         context.check_hostname, context.maximum_version = False, newest
@@ -242,7 +241,7 @@ class TlsTest(unittest.TestCase):
         """The response comes, and ends with a closure alert."""
         self.start("1", peer_tls="member", client_tls="member")
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
-            with self.shake(self.http_port, "program", version) as link:
+            with self.handshake(self.http_port, "program", version) as link:
                 link.suppress_ragged_eofs = False
                 link.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
                 socket.socket.shutdown(link, socket.SHUT_WR)  # and keep TLS
@@ -253,17 +252,17 @@ class TlsTest(unittest.TestCase):
         """A resumed session would skip the list of revoked certificates."""
         self.start("1", peer_tls="member", client_tls="member")
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
-            with self.shake(self.http_port, "program", version) as link:
+            with self.handshake(self.http_port, "program", version) as link:
                 link.sendall(b"GET /livez HTTP/1.1\r\n\r\n")
                 self.assertIn(b" 200 ", link.recv(1000))
                 self.assertFalse(link.session.has_ticket)
         for port in (self.peer_port, self.client_port):
             with self.assertRaises(OSError):
-                self.shake(port, "member", ssl.TLSVersion.TLSv1_2)
+                self.handshake(port, "member", ssl.TLSVersion.TLSv1_2)
 
     def test_files_as_kubernetes_writes_them(self):
-        """Links into a folder that is swapped; read without a signal."""
-        mounted = self.folder / "mounted"
+        """The files link into a swapped directory, and reload without a signal."""
+        mounted = self.directory / "mounted"
         mounted.mkdir()
         (mounted / "..data").symlink_to("../member")
         for name in ("tls.crt", "tls.key", "ca.crt"):
@@ -282,11 +281,11 @@ class TlsTest(unittest.TestCase):
         self.ctl("registries")
 
     def test_check_warns_of_a_certificate_that_others_refuse(self):
-        shutil.copytree(self.folder / "other", self.folder / "foreign")
-        shutil.copy(self.folder / "member" / "ca.crt", self.folder / "foreign")
+        shutil.copytree(self.directory / "other", self.directory / "foreign")
+        shutil.copy(self.directory / "member" / "ca.crt", self.directory / "foreign")
         cases = {"member-crl": "^$", "expired": "has expired", "foreign": "issuer"}
-        for folder, warning in cases.items():
-            self.configure("1", peer_tls=folder, peer_tls_name="localhost")
+        for directory, warning in cases.items():
+            self.configure("1", peer_tls=directory, peer_tls_name="localhost")
             run = self.cluster.run_registryd("1", "--check")
             self.assertEqual(run.returncode, 0, run.stderr)
             self.assertRegex(run.stderr, warning)
@@ -299,7 +298,7 @@ class TlsTest(unittest.TestCase):
     def test_wrong_files_end_the_start(self):
         self.start("1")
         self.cluster.end("1")
-        (self.folder / "member" / "tls.key").unlink()
+        (self.directory / "member" / "tls.key").unlink()
         self.configure("1", "1", peer_tls="member")
         node = self.cluster.launch("1")
         self.assertIn("is missing", node.await_log("member/tls.key"))

@@ -1,7 +1,7 @@
 """A cluster that was secured by the manual of release 1.2.0 upgrades node by node.
 
 Its configuration, its certificates and its programs stay as they are, and no call may
-fail. An optional argument names another folder with the programs of 1.2.0.
+fail. An optional argument names another directory with the programs of 1.2.0.
 """
 
 import contextlib
@@ -15,7 +15,7 @@ import unittest
 
 import skip
 import raregistry  # of release 1.2.0; see BUILD.bazel
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 OLD = sys.argv[1] if sys.argv[1:] else "testdata/released/7cd5b43"
 PROGRAM_NAME = "spiffe://example.org/orders"
@@ -69,8 +69,8 @@ class UpgradeTest(unittest.TestCase):
 
     def reload(self, more):
         for node in "123":
-            folder = self.tls / f"node{node}"
-            keys = f"peer_tls = {folder}\nclient_tls = {folder}\n"
+            directory = self.tls / f"node{node}"
+            keys = f"peer_tls = {directory}\nclient_tls = {directory}\n"
             self.cluster.reload(node, keys + more)
 
     def secure(self):
@@ -87,9 +87,12 @@ class UpgradeTest(unittest.TestCase):
             cluster.ctl("account", *words.split(), secret=self.admin)
         self.secret = (self.tls / "web.secret").read_text().strip()
 
-    def adder(self, key, folder, secret):
+    def adder(self, key, directory, secret):
         """One registryctl holds a counter, and others add to it."""
-        flags = [f"--tls={self.tls / folder}", f"--endpoints={self.cluster.endpoints}"]
+        flags = [
+            f"--tls={self.tls / directory}",
+            f"--endpoints={self.cluster.endpoints}",
+        ]
         words = ["register", "s", key, "0", "--integer", "--hold"]
         holder = self.enterContext(
             subprocess.Popen(
@@ -107,7 +110,7 @@ class UpgradeTest(unittest.TestCase):
         """The Python package holds one name all the time, and takes others."""
         urls = ",".join(f"https://127.0.0.1:{n}" for n in self.cluster.http.values())
         options = {"tls": f"{self.tls}/client", "secret": self.secret}
-        client = self.enterContext(raregistry.Client(urls, timeout=PATIENCE, **options))
+        client = self.enterContext(raregistry.Client(urls, timeout=TIMEOUT, **options))
         names = client.unique("s")
         self.enterContext(names.hold("kept", "value"))
 

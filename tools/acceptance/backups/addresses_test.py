@@ -26,7 +26,7 @@ NO_HOSTS = {
 
 class AddressesTest(CtlTest):
     def registryd(self, *words):
-        data = f"--data_dir={self.folder}/data"
+        data = f"--data_dir={self.directory}/data"
         return run(REGISTRYD, *words, data, "--node=1", "--cluster_token=t")
 
     def assert_refused(self, cause, *words):
@@ -82,7 +82,9 @@ class AddressesTest(CtlTest):
         for old, new in (("3", "3.2"), ("3.2", "4")):
             cluster.end("3")
             entry = f"{new}={cluster.address('3')}"
-            self.configure("3", node=new, data_dir=cluster.folder / new, cluster=entry)
+            self.configure(
+                "3", node=new, data_dir=cluster.directory / new, cluster=entry
+            )
             cluster.format("3", "--join")
             cluster.start("3")
             for _ in range(2):  # A finished change may be repeated.

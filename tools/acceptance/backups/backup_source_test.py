@@ -5,7 +5,7 @@ import signal
 import unittest
 
 import skip
-from cluster import PATIENCE, REGISTRYD
+from cluster import TIMEOUT, REGISTRYD
 from ctl_fixture import CtlTest
 from proxy import Proxy
 
@@ -19,10 +19,10 @@ class BackupSourceTest(CtlTest):
         cluster = self.found(skip.release(RELEASE_1_0), RELEASE_1_1, REGISTRYD)
         self.assert_restores(self.ctl("backup", "-").stdout)
         cluster.endpoints = cluster.endpoints_of("12")
-        errors = self.ctl("backup", self.folder / "b", code=3).stderr.decode()
+        errors = self.ctl("backup", self.directory / "b", code=3).stderr.decode()
         for old in cluster.endpoints.split(","):
             self.assertIn(f"{old} runs a release before 1.2", errors)
-        self.assertFalse((self.folder / "b").exists())
+        self.assertFalse((self.directory / "b").exists())
 
     def test_release_1_2_takes_a_backup_during_an_upgrade(self):
         self.found(skip.release(RELEASE_1_1), RELEASE_1_2)
@@ -44,7 +44,7 @@ class BackupSourceTest(CtlTest):
             backup = self.spawn_ctl("backup", "-", "--timeout=3s")
             self.assertTrue(os.read(backup.stdout.fileno(), 1))
             cluster.nodes["1"].process.send_signal(how)
-            errors = backup.communicate(timeout=PATIENCE)[1].decode()
+            errors = backup.communicate(timeout=TIMEOUT)[1].decode()
             self.assertEqual(backup.returncode, 3, errors)
             self.assertIn(f"{cluster.endpoints} stopped sending the backup", errors)
 
@@ -61,7 +61,7 @@ class BackupSourceTest(CtlTest):
         cluster = self.found(REGISTRYD)
         self.fill(1)
         # The node halts when it cannot create the file of its snapshot.
-        (cluster.folder / "n1/snapshots/local.tmp").mkdir(parents=True)
+        (cluster.directory / "n1/snapshots/local.tmp").mkdir(parents=True)
         result = self.ctl("backup", "-", "--timeout=3s", code=3)
         self.assertIn(b"waiting for snapshot data", result.stderr)
 

@@ -7,19 +7,19 @@ import tempfile
 import unittest
 from typing import Any
 
-from cluster import PATIENCE, PIPES, REGISTRYD, Cluster, free_ports
+from cluster import TIMEOUT, PIPES, REGISTRYD, Cluster, free_ports
 
 
 def run(*words: Any, **options: Any) -> subprocess.CompletedProcess[bytes]:
     """Runs a program to its end, and captures its output by default."""
-    return subprocess.run(list(map(str, words)), timeout=PATIENCE, **(PIPES | options))
+    return subprocess.run(list(map(str, words)), timeout=TIMEOUT, **(PIPES | options))
 
 
 class CtlTest(unittest.TestCase):
     """`ctl` and `spawn_ctl` contact the endpoints of the newest `cluster`."""
 
     def setUp(self) -> None:
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def new_cluster(self, size: int, **settings: object) -> Cluster:
         """Returns a cluster whose nodes are not configured yet."""
@@ -27,7 +27,7 @@ class CtlTest(unittest.TestCase):
             size=size,
             start=False,
             host="localhost",
-            ctl_timeout=PATIENCE,
+            ctl_timeout=TIMEOUT,
             settings={"http_listen": None, "http_names": None, **settings},
         )
         self.addCleanup(self.cluster.close)
@@ -57,7 +57,7 @@ class CtlTest(unittest.TestCase):
         return process
 
     def ctl(self, *words: Any, **options: Any) -> subprocess.CompletedProcess[bytes]:
-        return self.cluster.run_ctl(*words, timeout=PATIENCE, **options)
+        return self.cluster.run_ctl(*words, timeout=TIMEOUT, **options)
 
     def spawn_ctl(self, *words: Any, **options: Any) -> subprocess.Popen[bytes]:
         return self.spawn(*self.cluster.ctl_command(*words), **options)
@@ -73,13 +73,13 @@ class CtlTest(unittest.TestCase):
     def assert_restores(self, *backups: bytes) -> None:
         restores = []
         for backup in backups:
-            folder = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
-            (folder / "backup").write_bytes(backup)
-            flags = [f"--data_dir={folder}/data", "--node=1", "--cluster_token=t"]
+            directory = pathlib.Path(tempfile.mkdtemp(dir=self.directory))
+            (directory / "backup").write_bytes(backup)
+            flags = [f"--data_dir={directory}/data", "--node=1", "--cluster_token=t"]
             flags.append("--cluster=1=localhost:{}/localhost:{}".format(*free_ports(2)))
             restores.append(
-                self.spawn(REGISTRYD, "restore", folder / "backup", "--now", *flags)
+                self.spawn(REGISTRYD, "restore", directory / "backup", "--now", *flags)
             )
         for restore in restores:
-            errors = restore.communicate(timeout=PATIENCE)[1]
+            errors = restore.communicate(timeout=TIMEOUT)[1]
             self.assertEqual(restore.returncode, 0, errors)

@@ -45,14 +45,16 @@ class FlagsTest(DiskCase):
             for command in OBEYED["--help"] - commands:
                 with self.subTest(command=command, flag=flag):
                     words = command.split() + ["backup"] * (command == "restore")
-                    said = self.expect(2, self.registryd(self.folder, *words, flag))
-                    self.assertIn(flag.split("=")[0] + " can only be used with", said)
-                    self.assertEqual(contents(self.folder), {})
+                    output = self.expect(
+                        2, self.registryd(self.directory, *words, flag)
+                    )
+                    self.assertIn(flag.split("=")[0] + " can only be used with", output)
+                    self.assertEqual(contents(self.directory), {})
 
     def test_check_never_writes(self):
-        old = self.restored(self.folder / "old")
-        new = self.folder / "above" / "new"
-        before = contents(self.folder)
+        old = self.restored(self.directory / "old")
+        new = self.directory / "above" / "new"
+        before = contents(self.directory)
         for code, data, words, says in (
             (0, new, ["--format=if_empty"], "is valid"),
             (0, new, ["--print-effective-config"], "node = 1"),
@@ -71,20 +73,20 @@ class FlagsTest(DiskCase):
                 if "--node=9" in words:
                     command.remove("--node=1")
                 self.assertIn(says, self.expect(code, command + words))
-                self.assertEqual(contents(self.folder), before)
+                self.assertEqual(contents(self.directory), before)
 
     def test_check_verifies_a_backup_next_to_its_running_cluster(self):
         check = [REGISTRYD, "restore", "--check"]
-        config = f"--config={self.cluster.folder}/n1.conf"
+        config = f"--config={self.cluster.directory}/n1.conf"
         self.expect(0, check + [str(self.backup), config])
         self.expect(0, check + [str(self.backup)])
         self.expect(2, check + [str(self.backup), "--node=1"])
-        self.expect(3, check + [str(self.folder / "missing")])
+        self.expect(3, check + [str(self.directory / "missing")])
         good = self.backup.read_bytes()
         flipped = good[:99_999] + bytes([good[99_999] ^ 1]) + good[100_000:]
         for bad in (b"", good[:30], good[:99_999], good[:-1], good + b"\n", flipped):
-            (self.folder / "bad").write_bytes(bad)
-            self.assertIn("damaged", self.expect(3, check + [f"{self.folder}/bad"]))
+            (self.directory / "bad").write_bytes(bad)
+            self.assertIn("damaged", self.expect(3, check + [f"{self.directory}/bad"]))
             piped = subprocess.run(check + ["-"], input=bad, capture_output=True)
             self.assertEqual(piped.returncode, 3)
 
@@ -92,7 +94,7 @@ class FlagsTest(DiskCase):
 class DirectoryTest(DiskCase):
     def test_restore_reads_pipes(self):
         def restore(case):
-            data = self.folder / f"n{case[0]}"
+            data = self.directory / f"n{case[0]}"
             words = self.registryd(data, "--now")
             environment = os.environ | {"B": str(self.backup), "F": f"{data}.fifo"}
             self.expect(0, ["bash", "-c", case[1], "bash"] + words, env=environment)
@@ -107,13 +109,13 @@ class DirectoryTest(DiskCase):
         )
         in_parallel(restore, list(enumerate(scripts)))
 
-    def test_lost_output_is_told_from_a_failed_command(self):
+    def test_lost_output_is_distinguished_from_a_failed_command(self):
         for name, words in (
             ("a", ["format"]),
             ("b", ["restore", str(self.backup), "--now"]),
             ("b", ["recover", "--go", "--now"]),
         ):
-            data = self.folder / name
+            data = self.directory / name
             full = ["sh", "-c", '"$@" >/dev/full', "sh"] + self.registryd(data, *words)
             self.assertNotIn("is complete", self.expect(1, full + ["--check"]))
             self.assertIn(f"{data} is complete", self.expect(1, full))
@@ -123,22 +125,22 @@ class DirectoryTest(DiskCase):
         def limit():
             resource.setrlimit(resource.RLIMIT_FSIZE, (50_000, 50_000))
 
-        restore = self.registryd(self.folder, "restore", str(self.backup), "--now")
+        restore = self.registryd(self.directory, "restore", str(self.backup), "--now")
         self.assertIn("too large", self.expect(1, restore, preexec_fn=limit))
-        self.assertEqual(contents(self.folder), {})
+        self.assertEqual(contents(self.directory), {})
 
     def test_format_and_its_check_refuse_what_is_no_directory(self):
-        (self.folder / "file").touch()
-        (self.folder / "link").symlink_to("missing")
+        (self.directory / "file").touch()
+        (self.directory / "link").symlink_to("missing")
         for name in ("file", "link", "file/below", "link/below"):
-            words = self.registryd(self.folder / name, "format")
+            words = self.registryd(self.directory / name, "format")
             self.assertIn("not a directory", self.expect(3, words + ["--check"]))
             self.expect(3, words)
-        (self.folder / "missing").mkdir()
-        self.expect(0, self.registryd(self.folder / "link", "format", "--check"))
+        (self.directory / "missing").mkdir()
+        self.expect(0, self.registryd(self.directory / "link", "format", "--check"))
 
     def test_restore_ignores_sighup(self):
-        words = self.registryd(self.folder, "restore", "-", "--now")
+        words = self.registryd(self.directory, "restore", "-", "--now")
         with started(words, stdin=subprocess.PIPE) as restore:
             # The write returns once the command reads, and it waits for the end.
             restore.stdin.buffer.write(self.backup.read_bytes())
@@ -147,13 +149,13 @@ class DirectoryTest(DiskCase):
         self.assertEqual(restore.returncode, 0)
 
     def test_a_fresh_mount_is_empty(self):
-        (self.folder / "lost+found").mkdir()
-        (self.folder / "lost+found" / "#12").write_text("kept")
-        self.assertEqual(self.inspect(self.restored(self.folder))[0], NAMES)
-        self.assertEqual(contents(self.folder)["lost+found/#12"], b"kept")
+        (self.directory / "lost+found").mkdir()
+        (self.directory / "lost+found" / "#12").write_text("kept")
+        self.assertEqual(self.inspect(self.restored(self.directory))[0], NAMES)
+        self.assertEqual(contents(self.directory)["lost+found/#12"], b"kept")
 
     def test_restore_deletes_nothing_that_it_did_not_write(self):
-        data = self.restored(self.folder / "data")
+        data = self.restored(self.directory / "data")
 
         def refused():
             before = contents(data)
@@ -172,19 +174,21 @@ class DirectoryTest(DiskCase):
         refused()  # This is a data directory that has lost its identity file.
 
     def test_no_empty_cluster_replaces_a_restore_that_is_not_finished(self):
-        serve = self.registryd(self.folder, "--format=if_empty", *LISTEN)
-        with started(self.registryd(self.folder, "restore", "--empty")) as waiting:
+        serve = self.registryd(self.directory, "--format=if_empty", *LISTEN)
+        with started(self.registryd(self.directory, "restore", "--empty")) as waiting:
             self.assertIn("waiting", waiting.stderr.readline())
             waiting.send_signal(signal.SIGSTOP)
             self.expect(3, serve)
-            self.expect(3, self.registryd(self.folder, "restore", "--empty", "--now"))
-        self.restored(self.folder)
-        (self.folder / "identity").rename(self.folder / "restore.unfinished")
+            self.expect(
+                3, self.registryd(self.directory, "restore", "--empty", "--now")
+            )
+        self.restored(self.directory)
+        (self.directory / "identity").rename(self.directory / "restore.unfinished")
         for words in (["format"], ["format", "--check"]):
-            said = self.expect(3, self.registryd(self.folder, *words))
-            self.assertIn("repeat `registryd restore`", said)
+            output = self.expect(3, self.registryd(self.directory, *words))
+            self.assertIn("repeat `registryd restore`", output)
         self.assertIn("repeat `registryd restore`", self.expect(3, serve))
-        self.assertEqual(self.inspect(self.restored(self.folder))[0], NAMES)
+        self.assertEqual(self.inspect(self.restored(self.directory))[0], NAMES)
 
 
 class UsersTest(DiskCase):
@@ -192,8 +196,8 @@ class UsersTest(DiskCase):
 
     def setUp(self):
         super().setUp()
-        self.folder.chmod(0o755)
-        self.program = shutil.copy(REGISTRYD, self.folder)
+        self.directory.chmod(0o755)
+        self.program = shutil.copy(REGISTRYD, self.directory)
         try:
             run([self.program, "--help"], **AS_SERVICE)
         except OSError as error:
@@ -202,7 +206,7 @@ class UsersTest(DiskCase):
             self.skipTest(f"this user cannot run a program as another: {error}")
 
     def mount(self, name):
-        data = self.folder / name
+        data = self.directory / name
         data.mkdir(0o750)
         (data / "lost+found").mkdir(0o700)
         os.chown(data, SERVICE, SERVICE)
@@ -250,11 +254,11 @@ class UsersTest(DiskCase):
         in_parallel(create_and_recover, cases)
 
     def test_a_directory_that_cannot_be_written_is_reported_before_the_wait(self):
-        restore = self.registryd(self.folder / "roots", "restore", "--empty")
-        (self.folder / "roots").mkdir(0o755)
-        said = self.expect(1, restore, **AS_SERVICE)
-        self.assertIn("Permission denied", said)
-        self.assertNotIn("waiting", said)
+        restore = self.registryd(self.directory / "roots", "restore", "--empty")
+        (self.directory / "roots").mkdir(0o755)
+        output = self.expect(1, restore, **AS_SERVICE)
+        self.assertIn("Permission denied", output)
+        self.assertNotIn("waiting", output)
 
     def test_root_in_a_directory_that_the_service_writes_through_its_group(self):
         restore = ["restore", "--empty", "--now"]
@@ -266,17 +270,17 @@ class UsersTest(DiskCase):
             os.chown(mount, 0, SERVICE)
             mount.chmod(0o2770)
             for words in commands:
-                said = self.expect(0, self.registryd(mount / below, *words))
-                self.assertIn(f"group {SERVICE} can only read", said)
-                self.expect(0, ["sh", "-c", said.split("run `")[1].split("`")[0]])
+                output = self.expect(0, self.registryd(mount / below, *words))
+                self.assertIn(f"group {SERVICE} can only read", output)
+                self.expect(0, ["sh", "-c", output.split("run `")[1].split("`")[0]])
             with self.serving(mount / below, **AS_SERVICE):
                 pass
-        said = self.expect(0, self.registryd(self.mount("own"), "format"))
-        self.assertNotIn("warning", said)
+        output = self.expect(0, self.registryd(self.mount("own"), "format"))
+        self.assertNotIn("warning", output)
 
     def test_an_owner_who_cannot_reach_the_directory(self):
         data = self.mount("data")
-        self.folder.chmod(0o700)
+        self.directory.chmod(0o700)
         restore = self.registryd(data, "restore", "--empty")
         self.assertIn("who cannot open it", self.expect(1, restore))
         self.assertIn("owned by root", self.expect(0, self.registryd(data, "format")))

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from typing import Any, Iterator, Optional
 
-from cluster import PATIENCE, Cluster
+from cluster import TIMEOUT, Cluster
 
 REGISTRYD = os.path.abspath(os.environ.get("REGISTRYD", "tools/registryd"))
 REGISTRYCTL = os.path.abspath(os.environ.get("REGISTRYCTL", "tools/registryctl"))
@@ -20,7 +20,7 @@ LISTEN = ["--peer_listen=127.0.0.1:0", "--client_listen=127.0.0.1:0"]
 
 def run(words: list[str], **more: Any) -> "subprocess.CompletedProcess[str]":
     return subprocess.run(
-        words, capture_output=True, text=True, timeout=PATIENCE, check=False, **more
+        words, capture_output=True, text=True, timeout=TIMEOUT, check=False, **more
     )
 
 
@@ -60,7 +60,7 @@ class DiskCase(unittest.TestCase):
             for n in range(NAMES)
         ]
         cls.cluster.ctl("import", "-", text="\n".join(lines) + "\n")
-        cls.backup = cls.cluster.folder / "names.backup"
+        cls.backup = cls.cluster.directory / "names.backup"
         cls.cluster.ctl("backup", str(cls.backup))
         # These ports are reserved and refuse connections, like a stopped member's.
         addresses = []
@@ -72,9 +72,9 @@ class DiskCase(unittest.TestCase):
         cls.addresses = "/".join(addresses)
 
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = pathlib.Path(directory.name)
         self.program = REGISTRYD
 
     def registryd(self, data: pathlib.Path, *words: str) -> list[str]:

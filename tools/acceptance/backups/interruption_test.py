@@ -52,10 +52,10 @@ class Command:
     temporary = (".tmp", ".part", ".unfinished")
     killed = False
 
-    def __init__(self, case, folder):
+    def __init__(self, case, directory):
         self.case = case
-        self.folder = folder
-        self.file = folder / "result"
+        self.directory = directory
+        self.file = directory / "result"
         self.prepare()
 
     def prepare(self):
@@ -72,7 +72,7 @@ class Command:
         self.case.expect(self.repeated_when_complete if complete else 0, self.words())
 
     def leftovers(self):
-        names = contents(self.folder)
+        names = contents(self.directory)
         return [name for name in names if name.endswith(self.temporary)]
 
     def registryctl(self, *words):
@@ -86,15 +86,15 @@ class Format(Command):
     names = 0
 
     def prepare(self):
-        (self.folder / "lost+found").mkdir()
+        (self.directory / "lost+found").mkdir()
 
     def words(self):
-        return self.case.registryd(self.folder, "format")
+        return self.case.registryd(self.directory, "format")
 
     def is_complete(self):
-        if not (self.folder / "identity").exists():
+        if not (self.directory / "identity").exists():
             return False
-        self.case.assertEqual(self.case.inspect(self.folder)[0], self.names)
+        self.case.assertEqual(self.case.inspect(self.directory)[0], self.names)
         return True
 
 
@@ -103,21 +103,21 @@ class Restore(Format):
 
     def words(self):
         backup = str(self.case.backup)
-        return self.case.registryd(self.folder, "restore", backup, "--now")
+        return self.case.registryd(self.directory, "restore", backup, "--now")
 
 
 class Recover(Command):
     def prepare(self):
-        shutil.copytree(self.case.survivor, self.folder, dirs_exist_ok=True)
+        shutil.copytree(self.case.survivor, self.directory, dirs_exist_ok=True)
 
     def words(self):
-        return self.case.registryd(self.folder, "recover", "--go", "--now")
+        return self.case.registryd(self.directory, "recover", "--go", "--now")
 
     def is_complete(self):
-        copies = list(self.folder.glob("before-recovery-*"))
+        copies = list(self.directory.glob("before-recovery-*"))
         if copies:
             self.case.assertEqual(contents(min(copies)), contents(self.case.survivor))
-        names, index = self.case.inspect(self.folder)
+        names, index = self.case.inspect(self.directory)
         self.case.assertEqual(names, NAMES)
         return index > self.case.survivor_index
 
@@ -126,17 +126,17 @@ class SaveRecording(Command):
     temporary = (".part",)  # The killed node may have left others.
 
     def prepare(self):
-        self.case.expect(0, self.case.registryd(self.folder, "format"))
-        with self.case.serving(self.folder) as node:
+        self.case.expect(0, self.case.registryd(self.directory, "format"))
+        with self.case.serving(self.directory) as node:
             while "leads term" not in (line := node.stderr.readline()):
                 self.case.assertTrue(line)
             node.kill()
 
     def words(self):
-        return self.case.registryd(self.folder, "save_recording")
+        return self.case.registryd(self.directory, "save_recording")
 
     def is_complete(self):
-        sizes = {file.stat().st_size for file in self.folder.glob("traces/*.trace")}
+        sizes = {file.stat().st_size for file in self.directory.glob("traces/*.trace")}
         # Every copy of one recording has the same size.
         self.case.assertLessEqual(len(sizes), 1)
         self.case.assertNotIn(0, sizes)
@@ -158,8 +158,8 @@ class Backup(Command):
     def is_complete(self):
         if self.file.read_bytes() == b"the previous backup":
             return False
-        said = self.case.expect(0, [REGISTRYD, "restore", str(self.file), "--check"])
-        self.case.assertIn(f"{NAMES} names", said)
+        output = self.case.expect(0, [REGISTRYD, "restore", str(self.file), "--check"])
+        self.case.assertIn(f"{NAMES} names", output)
         return True
 
 
@@ -179,7 +179,7 @@ class CreateAccount(Command):
     verb = ("create", "--allow=read:*")
 
     def account(self, *words):
-        return self.registryctl("account", words[0], self.folder.name, *words[1:])
+        return self.registryctl("account", words[0], self.directory.name, *words[1:])
 
     def as_admin(self, words):
         return ["env", f"RAREGISTRY_SECRET={self.case.admin}"] + words
@@ -232,10 +232,10 @@ class InterruptionTest(DiskCase):
         super().setUpClass()
         cls.admin = cls.cluster.administrator("recorder_mib = 1\n")
 
-    def new_folder(self):
-        folder = self.folder / f"run{next(self.runs)}"
-        folder.mkdir()
-        return folder
+    def new_directory(self):
+        directory = self.directory / f"run{next(self.runs)}"
+        directory.mkdir()
+        return directory
 
     def at_each_step(self, what, steps, numbers, attempt):
         """Runs in parallel, because `restore` and `recover` sleep up to a second."""
@@ -253,9 +253,9 @@ class InterruptionTest(DiskCase):
                 future.result()
 
     def interrupt(self, row, step, number):
-        command = row(self, self.new_folder())
+        command = row(self, self.new_directory())
         command.killed = number == signal.SIGKILL
-        before = contents(command.folder) if row is not SaveRecording else None
+        before = contents(command.directory) if row is not SaveRecording else None
         done = run(command.words(), env=interrupting(step, number))
         complete = command.is_complete()
         # The number of sends varies, so a run may end before its step.
@@ -266,25 +266,25 @@ class InterruptionTest(DiskCase):
                 # A shell reports death by the signal as 128 + N as well.
                 self.assertIn(done.returncode, (128 + number, -number), done.stderr)
             if not complete and before is not None:
-                self.assertEqual(contents(command.folder), before)
+                self.assertEqual(contents(command.directory), before)
         if not complete or command.killed:
             command.repeat(complete)
             self.assertTrue(command.is_complete())
         # The name of a partial recording has its time, so no later run replaces it.
         if row is not SaveRecording:
             self.assertEqual(command.leftovers(), [])
-        shutil.rmtree(command.folder)
+        shutil.rmtree(command.directory)
 
     def test_every_command_at_every_step(self):
-        self.survivor = self.restored(self.folder / "survivor")
+        self.survivor = self.restored(self.directory / "survivor")
         self.survivor_index = self.inspect(self.survivor)[1]
         for row in COMMANDS:
-            undisturbed = row(self, self.new_folder())
-            said = self.expect(0, undisturbed.words(), env=interrupting(0, 0))
+            undisturbed = row(self, self.new_directory())
+            output = self.expect(0, undisturbed.words(), env=interrupting(0, 0))
             self.assertTrue(undisturbed.is_complete())
             self.at_each_step(
                 row.__name__,
-                steps_in(said),
+                steps_in(output),
                 [signal.SIGKILL] + [DISK_FULL] * row.survives_a_full_disk,
                 lambda step, number: self.interrupt(row, step, number),
             )
@@ -293,7 +293,7 @@ class InterruptionTest(DiskCase):
         """Its exit code is 0 for every stop, so only the next start can tell."""
 
         def attempt(step, number):
-            data = self.new_folder()
+            data = self.new_directory()
             words = self.registryd(data, "--format=if_empty", *LISTEN)
             code = -number if number == signal.SIGKILL else 0
             self.expect(code, words, env=interrupting(step, number))
@@ -301,7 +301,7 @@ class InterruptionTest(DiskCase):
                 pass
             shutil.rmtree(data)
 
-        words = self.registryd(self.new_folder(), "format")
+        words = self.registryd(self.new_directory(), "format")
         steps = steps_in(self.expect(0, words, env=interrupting(0, 0)))
         self.at_each_step("if_empty", steps, [signal.SIGKILL], attempt)
 
@@ -331,8 +331,8 @@ class InterruptionTest(DiskCase):
 
     def test_the_wait_for_leases(self):
         for data, words in (
-            (self.new_folder(), ["restore", str(self.backup)]),
-            (self.restored(self.new_folder()), ["recover", "--go"]),
+            (self.new_directory(), ["restore", str(self.backup)]),
+            (self.restored(self.new_directory()), ["recover", "--go"]),
         ):
             before = contents(data)
             with self.subTest(words[0]), started(self.registryd(data, *words)) as child:
@@ -340,15 +340,15 @@ class InterruptionTest(DiskCase):
                 self.assert_stops(child, data, before)
 
     def test_the_wait_for_a_backup_from_a_pipe(self):
-        words = self.registryd(self.folder, "restore", "-", "--now")
+        words = self.registryd(self.directory, "restore", "-", "--now")
         with started(words, stdin=subprocess.PIPE) as child:
             # This is more than the pipe holds, so the command has begun to read.
             child.stdin.buffer.write(self.backup.read_bytes()[:-1])
             child.stdin.flush()
-            self.assert_stops(child, self.folder, {})
+            self.assert_stops(child, self.directory, {})
 
     def test_the_wait_for_the_configuration(self):
-        data, config = self.new_folder(), self.folder / "config"
+        data, config = self.new_directory(), self.directory / "config"
         os.mkfifo(config)
         commands = ("format", "restore --empty", "recover", "save_recording", "--check")
         for words in commands:

@@ -10,7 +10,7 @@ import unittest
 
 import skip
 from authority import Authority
-from cluster import PATIENCE, Cluster
+from cluster import TIMEOUT, Cluster
 
 REGISTRYD, REGISTRYCTL, RELEASE_1_2 = sys.argv[1:4]
 
@@ -21,7 +21,7 @@ class RestoredTwiceTest(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.registryd = self.cluster.run_registryd
         self.write("kept")
-        self.backup = str(self.cluster.folder / "backup")
+        self.backup = str(self.cluster.directory / "backup")
         self.cluster.ctl("backup", self.backup)
         self.cluster.end_all()
 
@@ -31,7 +31,7 @@ class RestoredTwiceTest(unittest.TestCase):
 
     def restore(self, nodes, source=None):
         for node in nodes:
-            shutil.rmtree(self.cluster.folder / f"n{node}")
+            shutil.rmtree(self.cluster.directory / f"n{node}")
             done = self.registryd(node, "restore", source or self.backup, "--now")
             self.assertEqual(done.returncode, 0, done.stderr)
 
@@ -47,7 +47,7 @@ class RestoredTwiceTest(unittest.TestCase):
     def join(self, node, message):
         """Runs the commands that the node has printed."""
         move, form, add = self.commands(message)
-        data = self.cluster.folder / f"n{node}"
+        data = self.cluster.directory / f"n{node}"
         (data / "lost+found").mkdir()
         directory, identity = data.stat().st_ino, (data / "identity").read_bytes()
         subprocess.run(move, shell=True, check=True)
@@ -71,7 +71,7 @@ class RestoredTwiceTest(unittest.TestCase):
         self.assertEqual(ready.count(True), 1)
         for node, serves in zip(nodes, ready):
             if not serves:
-                self.assertEqual(node.wait(PATIENCE), 3)
+                self.assertEqual(node.wait(TIMEOUT), 3)
         self.write("only")
 
     def test_a_node_that_has_served_wins_and_the_others_join_it(self):
@@ -99,7 +99,7 @@ class RestoredTwiceTest(unittest.TestCase):
     def test_a_node_that_is_killed_during_its_check_checks_again(self):
         self.restore("13")
         with socket.create_server(("127.0.0.1", self.cluster.peers["2"])) as silent:
-            silent.settimeout(PATIENCE)
+            silent.settimeout(TIMEOUT)
             self.cluster.launch("1")
             with silent.accept()[0]:
                 self.cluster.end("1")
@@ -107,9 +107,9 @@ class RestoredTwiceTest(unittest.TestCase):
         self.assert_yields("1", to="n3")
 
     def test_recover_on_two_machines_with_tls_between_nodes(self):
-        folder = Authority(self.cluster.folder, "ca").issue("node")
+        directory = Authority(self.cluster.directory, "ca").issue("node")
         for node in "123":
-            self.cluster.configure(node, f"peer_tls = {folder}\n")
+            self.cluster.configure(node, f"peer_tls = {directory}\n")
         recovered = [
             node
             for node in "123"
@@ -166,7 +166,7 @@ class RestoredTwiceTest(unittest.TestCase):
         self.start_and_remove_node_2()
         self.cluster.ctl("backup", self.backup)
         self.cluster.end_all()
-        shutil.rmtree(self.cluster.folder / "n1")
+        shutil.rmtree(self.cluster.directory / "n1")
         listed = f"--cluster={self.cluster.entries('1')}"
         with socket.create_server(("127.0.0.1", self.cluster.peers["3"])) as third:
             done = self.registryd("1", "restore", self.backup, "--now", listed)
@@ -176,7 +176,7 @@ class RestoredTwiceTest(unittest.TestCase):
         self.assertIn("the backup lists members that are missing", done.stderr)
         self.assertIn(f"`cluster` setting: {self.cluster.entries('3')}.", done.stderr)
         self.cluster.start("1")
-        shutil.rmtree(self.cluster.folder / "n3")
+        shutil.rmtree(self.cluster.directory / "n3")
         form, add = self.commands(done.stdout)
         self.format_and_add("3", form.replace("/n1 ", "/n3 "), add)
 

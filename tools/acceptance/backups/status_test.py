@@ -14,7 +14,7 @@ class StatusTest(CtlTest):
 
     def test_three_restores_of_one_backup(self):
         self.found(REGISTRYD)
-        backup = self.folder / "backup"
+        backup = self.directory / "backup"
         self.ctl("backup", backup)
         # No node is configured with the others, so none can detect them.
         cluster = self.new_cluster(3)

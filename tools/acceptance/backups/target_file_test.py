@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-from cluster import PATIENCE, REGISTRYD, until
+from cluster import TIMEOUT, REGISTRYD, until
 from ctl_fixture import CtlTest, run
 from proxy import Proxy
 
@@ -27,7 +27,7 @@ class TargetFileTest(CtlTest):
     def setUp(self):
         super().setUp()
         self.node = self.found(REGISTRYD).nodes["1"]
-        self.out = self.folder / "out"
+        self.out = self.directory / "out"
         self.out.mkdir()
         self.file = self.out / "file"
 
@@ -53,9 +53,9 @@ class TargetFileTest(CtlTest):
         first, second, third = (self.begin("backup", self.file) for _ in range(3))
         self.assertEqual(len(self.temporaries()), 3)
         second.terminate()
-        self.assertEqual(second.wait(PATIENCE), 128 + signal.SIGTERM)
+        self.assertEqual(second.wait(TIMEOUT), 128 + signal.SIGTERM)
         self.resume()
-        self.assertEqual([first.wait(PATIENCE), third.wait(PATIENCE)], [0, 0])
+        self.assertEqual([first.wait(TIMEOUT), third.wait(TIMEOUT)], [0, 0])
         self.assertEqual(os.listdir(self.out), ["file"])
         self.assert_restores(self.file.read_bytes())
 
@@ -67,7 +67,7 @@ class TargetFileTest(CtlTest):
             for number in INTERRUPTS:
                 process = self.begin(*words)
                 process.send_signal(number)
-                self.assertEqual(process.wait(PATIENCE), 128 + number)
+                self.assertEqual(process.wait(TIMEOUT), 128 + number)
                 self.assertEqual(os.listdir(self.out), ["file"])
                 self.assertEqual(self.file.read_text(), "previous")
 
@@ -95,7 +95,7 @@ class TargetFileTest(CtlTest):
         words = ("account", "create", "marker", "--allow=read:*")
         process = self.spawn_ctl(*words, f"--out={self.file}", env=env)
         unsignaled.put(process)
-        self.assertEqual(process.wait(PATIENCE), 0)
+        self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertTrue(signaled.is_set())
         cluster.endpoints = cluster.endpoints_of("1")
         self.ctl("registries", env={"RAREGISTRY_SECRET_FILE": str(self.file)})
@@ -108,7 +108,7 @@ class TargetFileTest(CtlTest):
         )
         process.send_signal(signal.SIGHUP)
         self.resume()
-        self.assertEqual(process.wait(PATIENCE), 0)
+        self.assertEqual(process.wait(TIMEOUT), 0)
 
     def test_the_next_command_removes_what_sigkill_left(self):
         process = self.begin("backup", self.out / "monday")

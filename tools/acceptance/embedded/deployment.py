@@ -16,17 +16,17 @@ class Deployment:
     shows. On loopback, every address is local, so they also get their node numbers.
     """
 
-    def __init__(self, folder: pathlib.Path, machines: int) -> None:
-        self.folder = folder
+    def __init__(self, directory: pathlib.Path, machines: int) -> None:
+        self.directory = directory
         self.isolated = Namespaces.available()
         self._network = Namespaces() if self.isolated else Network()
         self.hosts = [self._network.add_host() for _ in range(machines)]
         self._shared: dict[str, str] = {}
-        self._own = {host: {"HOME": str(folder / host)} for host in self.hosts}
+        self._own = {host: {"HOME": str(directory / host)} for host in self.hosts}
         self._endpoints = "127.0.0.1:7200"
         self._admin: dict[str, str] = {}
         for host in self.hosts:
-            (folder / host).mkdir()
+            (directory / host).mkdir()
         if machines > 1 or not self.isolated:
             self._list_nodes()
 
@@ -39,12 +39,12 @@ class Deployment:
 
     def enable_tls_and_admin(self) -> None:
         """Call this before the first start. Processes then authenticate as admin."""
-        authority = Authority(self.folder, "ca")
+        authority = Authority(self.directory, "ca")
         for host in self.hosts:
             tls = str(authority.issue(f"tls-{host}", f"IP:{host},IP:127.0.0.1"))
             for name in ("PEER_TLS", "CLIENT_TLS", "TLS"):
                 self._own[host][f"RAREGISTRY_{name}"] = tls
-        secret = self.folder / "admin.secret"
+        secret = self.directory / "admin.secret"
         printed = self.must("account", "secret", "--offline", f"--out={secret}")
         digest = printed.partition("admin_secret_sha256 = ")[2].split()[0]
         self._admin = {"RAREGISTRY_SECRET_FILE": str(secret)}
@@ -52,7 +52,7 @@ class Deployment:
 
     def require_accounts(self) -> None:
         """Processes that start from now on use an account of their own."""
-        secret = self.folder / "app.secret"
+        secret = self.directory / "app.secret"
         self.must("account", "create", "app", "--allow=write:*", f"--out={secret}")
         self.must("account", "allow", "anonymous", "--allow=none")
         self._shared["RAREGISTRY_SECRET_FILE"] = str(secret)

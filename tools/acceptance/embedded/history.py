@@ -4,7 +4,7 @@ An event is a line "PID KIND DETAIL":
 
     served TOKEN    the worker's server has run a message under this token
     probing         the worker is about to ask whether it holds the server's name
-    holding TOKEN   the answer was yes
+    holding TOKEN   the worker does hold the name
     found           a lookup has shown a name that the worker holds
     lost KEY        a lookup has not shown a name that the worker holds
     called          the worker has registered a name and then called the server
@@ -38,7 +38,7 @@ class History:
         elif kind in ("served", "holding"):
             self._use_token(pid, int(detail))
         # A process may be descheduled before it writes, so only tokens that were
-        # seen before its question count.
+        # seen before its probe count.
         if kind == "holding" and int(detail) < self._highest_at_probe[pid]:
             raise Violation(
                 f"process {pid} still held token {detail} after another process "

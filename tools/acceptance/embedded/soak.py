@@ -61,14 +61,14 @@ class Fleet:
         self.history = History()
         self._deployment = deployment
         self._hosts = (deployment.hosts * 3)[:3]
-        self._output = (deployment.folder / "events.log").open("ab")
-        self._events = (deployment.folder / "events.log").open("rb")
+        self._output = (deployment.directory / "events.log").open("ab")
+        self._events = (deployment.directory / "events.log").open("rb")
         self._unread = b""
         self._workers = {slot: self._start(slot) for slot in range(3)}
 
     def _start(self, slot: int) -> subprocess.Popen[bytes]:
         host = self._hosts[slot]
-        with (self._deployment.folder / f"worker{slot}.log").open("ab") as log:
+        with (self._deployment.directory / f"worker{slot}.log").open("ab") as log:
             return subprocess.Popen(
                 self._deployment.command(host, WORKER),
                 env=self._deployment.environment(host),
@@ -162,16 +162,16 @@ def soak(arguments: argparse.Namespace, deployment: Deployment) -> None:
         raise RuntimeError("the run has verified too little")
 
 
-def run(arguments: argparse.Namespace, folder: pathlib.Path) -> int:
-    deployment = Deployment(folder, arguments.machines)
+def run(arguments: argparse.Namespace, directory: pathlib.Path) -> int:
+    deployment = Deployment(directory, arguments.machines)
     network = "network namespaces" if deployment.isolated else "loopback addresses"
     print(f"Seed {arguments.seed}, on {network}", flush=True)
     try:
         soak(arguments, deployment)
     except (Violation, RuntimeError) as failure:
-        for log in sorted(folder.glob("worker*.log")):
+        for log in sorted(directory.glob("worker*.log")):
             print(f"{log.name}:\n{log.read_text(errors='replace')[-3000:]}")
-        print(f"FAILED: {failure}\nAll events, logs and data are in {folder}")
+        print(f"FAILED: {failure}\nAll events, logs and data are in {directory}")
         return supervisor.FAILED
     print("PASSED")
     return 0

@@ -15,12 +15,12 @@ class Authority:
 
     def __init__(
         self,
-        folder: pathlib.Path,
+        directory: pathlib.Path,
         name: str,
         parent: Authority | None = None,
         subject: str | None = None,
     ) -> None:
-        self.folder, self.path = folder, folder / name
+        self.directory, self.path = directory, directory / name
         signer = parent.signer() if parent else []
         self.openssl(
             *("req", "-x509", *NEW_KEY, "-days", "90", *signer),
@@ -48,17 +48,17 @@ class Authority:
     def issue(
         self, name: str, names: str = "IP:127.0.0.1", *extensions: str
     ) -> pathlib.Path:
-        """Returns a folder with tls.crt, tls.key and ca.crt."""
-        folder = self.folder / name
-        folder.mkdir(exist_ok=True)
+        """Returns a directory with tls.crt, tls.key and ca.crt."""
+        directory = self.directory / name
+        directory.mkdir(exist_ok=True)
         extensions += (f"subjectAltName={names}", "basicConstraints=CA:FALSE")
         self.openssl(
             *("req", "-x509", *NEW_KEY, "-days", "60", *self.signer()),
             *("-subj", f"/CN={name}", *(w for e in extensions for w in ("-addext", e))),
-            *("-keyout", folder / "tls.key", "-out", folder / "tls.crt"),
+            *("-keyout", directory / "tls.key", "-out", directory / "tls.crt"),
         )
-        (folder / "ca.crt").write_text(self.pem)
-        return folder
+        (directory / "ca.crt").write_text(self.pem)
+        return directory
 
     def crl(self, *revoked: Word, options: Sequence[str] = ()) -> str:
         """Revokes these certificate files, and returns the CA's list."""

@@ -20,7 +20,7 @@ from typing import Any
 
 # Bazel starts a test in its runfiles directory.
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
-PATIENCE = 60  # This limit, in seconds, only ends a test that hangs.
+TIMEOUT = 60  # This limit, in seconds, only ends a test that hangs.
 PIPES: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
 
 
@@ -34,9 +34,9 @@ def free_ports(count: int) -> list[int]:
 
 def until(condition: Callable[[], Any]) -> Any:
     """Polls for a change that raises no event, and returns the first true value."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not (value := condition()):
-        assert time.monotonic() < deadline, f"still false after {PATIENCE} s"
+        assert time.monotonic() < deadline, f"still false after {TIMEOUT} s"
         time.sleep(0.02)
     return value
 
@@ -76,7 +76,7 @@ class Node:
         """Skips to the next line of the log that contains `text`, and returns it."""
         line = " "
         while line and text not in line:
-            line = self._unread.get(timeout=PATIENCE)
+            line = self._unread.get(timeout=TIMEOUT)
         assert line, f"the node exited without logging {text!r}"
         return line
 
@@ -117,7 +117,7 @@ class Cluster:
         self._host, self._ctl_timeout = host, ctl_timeout
         self._shared_settings = dict(settings or {})
         self._temporary = tempfile.TemporaryDirectory()
-        self.folder = pathlib.Path(self._temporary.name)
+        self.directory = pathlib.Path(self._temporary.name)
         self.nodes: dict[str, Node] = {}  # the running nodes
         self.peer_hosts: dict[str, str] = {}
         # These three hold the ports of each node.
@@ -159,7 +159,7 @@ class Cluster:
         return ",".join(f"{self._host}:{self.clients[node]}" for node in nodes)
 
     def config(self, node: str) -> pathlib.Path:
-        return self.folder / f"n{node}.conf"
+        return self.directory / f"n{node}.conf"
 
     def configure(
         self, node: str, /, more: str = "", released: bool = False, **settings: object
@@ -170,7 +170,7 @@ class Cluster:
         omits the defaults that the oldest releases do not know.
         """
         defaults: dict[str, object] = {
-            "data_dir": self.folder / f"n{node}",
+            "data_dir": self.directory / f"n{node}",
             "node": node,
             "cluster_token": "t",
             "cluster": self.entries(self.initial_members),
@@ -187,7 +187,7 @@ class Cluster:
     ) -> subprocess.CompletedProcess[str]:
         """Runs registryd with the node's configuration until it exits."""
         argv = [program or self.registryd, *args, f"--config={self.config(node)}"]
-        return subprocess.run(argv, text=True, timeout=PATIENCE, **PIPES)
+        return subprocess.run(argv, text=True, timeout=TIMEOUT, **PIPES)
 
     def format(self, node: str, *flags: str, program: str = "") -> None:
         result = self.run_registryd(node, "format", *flags, program=program)
@@ -252,7 +252,7 @@ class Cluster:
         self, method: str, path: str, body: str = "", node: str = "1", secret: str = ""
     ) -> http.client.HTTPConnection:
         """Sends a request for a path below /v1, and leaves the response unread."""
-        link = http.client.HTTPConnection("localhost", self.http[node], PATIENCE)
+        link = http.client.HTTPConnection("localhost", self.http[node], TIMEOUT)
         headers = {"Authorization": f"Bearer {secret}"} if secret else {}
         link.request(method, f"/v1/{path}", body or None, headers)
         return link

@@ -44,7 +44,7 @@ def _exit_with(work: Callable[[], int]) -> NoReturn:
 
 
 def supervise(run: Callable[[pathlib.Path], int]) -> int:
-    """Calls `run` with a temporary folder, which is kept only if it returns FAILED."""
+    """Calls `run` with a temporary directory, which is kept only after FAILED."""
     caller = os.getpid()
     signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED)
     supervisor = fork(lambda: _supervisor(caller, run))
@@ -64,16 +64,16 @@ def _supervisor(caller: int, run: Callable[[pathlib.Path], int]) -> int:
     if os.getppid() != caller:
         return FAILED
     parent = os.environ.get("TEST_TMPDIR")
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="raregistry-run-", dir=parent))
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="raregistry-run-", dir=parent))
 
     def unblocked() -> int:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, AWAITED)
-        return run(folder)
+        return run(directory)
 
     code = _wait_for(fork(unblocked))
     _kill_descendants()
     if code != FAILED:
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
     return code
 
 

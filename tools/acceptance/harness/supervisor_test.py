@@ -8,17 +8,17 @@ import subprocess
 import sys
 import unittest
 
-# Starts a frozen process in a session of its own and an orphan, prints the folder, and
-# exits with the code that it reads. All processes inherit its standard output.
+# Starts a frozen process in a session of its own and an orphan, prints the directory,
+# and exits with the code that it reads. All processes inherit its standard output.
 RUN = """
 import signal, subprocess, sys
 import supervisor
 
-def run(folder):
+def run(directory):
     frozen = subprocess.Popen(["sleep", "600"], start_new_session=True)
     frozen.send_signal(signal.SIGSTOP)
     subprocess.run("setsid sleep 600 &", shell=True, check=True)
-    print(folder, flush=True)
+    print(directory, flush=True)
     return int(input())
 
 sys.exit(supervisor.supervise(run))
@@ -27,7 +27,7 @@ sys.exit(supervisor.supervise(run))
 
 class SupervisorTest(unittest.TestCase):
     def end_run(self, how):
-        """Returns the exit code, and whether the folder was kept."""
+        """Returns the exit code, and whether the directory was kept."""
         with subprocess.Popen(
             [sys.executable, "-c", RUN],
             cwd=pathlib.Path(__file__).parent,
@@ -36,21 +36,21 @@ class SupervisorTest(unittest.TestCase):
             start_new_session=True,
             text=True,
         ) as caller:
-            folder = pathlib.Path(caller.stdout.readline().strip())
-            self.assertTrue(folder.name.startswith("raregistry-run-"))
-            self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
+            directory = pathlib.Path(caller.stdout.readline().strip())
+            self.assertTrue(directory.name.startswith("raregistry-run-"))
+            self.addCleanup(shutil.rmtree, directory, ignore_errors=True)
             if isinstance(how, str):
                 print(how, file=caller.stdin, flush=True)
             else:
                 os.killpg(caller.pid, how)
             # The pipe ends only when the last process has ended.
             self.assertEqual(caller.stdout.read(), "")
-        return caller.returncode, folder.exists()
+        return caller.returncode, directory.exists()
 
     def test_a_run_that_passes(self):
         self.assertEqual(self.end_run("0"), (0, False))
 
-    def test_a_run_that_fails_keeps_its_folder(self):
+    def test_a_run_that_fails_keeps_its_directory(self):
         self.assertEqual(self.end_run("1"), (1, True))
         self.assertEqual(self.end_run("this raises ValueError"), (1, True))
 

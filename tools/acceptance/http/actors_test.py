@@ -12,7 +12,7 @@ import sys
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 
 
 class ActorsTest(HttpCase):
@@ -20,7 +20,7 @@ class ActorsTest(HttpCase):
         self.await_version()
         self.host = self.start_host()
         self.address = f"localhost:{self.cluster.http['1']}"
-        client = self.enterContext(raregistry.Client(self.address, timeout=PATIENCE))
+        client = self.enterContext(raregistry.Client(self.address, timeout=TIMEOUT))
         self.users = client.unique("users")
         self.ok("GET", "names/users.hosts/host?wait=50s")
 
@@ -58,7 +58,7 @@ class ActorsTest(HttpCase):
             return await users.call(key, "", method="get")
 
         async def run():
-            async with raregistry.aio.Client(self.address, timeout=PATIENCE) as client:
+            async with raregistry.aio.Client(self.address, timeout=TIMEOUT) as client:
                 users = client.unique("users")
                 return await asyncio.gather(*(set_and_get(users, key) for key in keys))
 

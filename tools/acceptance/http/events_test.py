@@ -9,7 +9,7 @@ import json
 import threading
 
 from http_case import HttpCase, main
-from cluster import PATIENCE
+from cluster import TIMEOUT
 
 Event = collections.namedtuple("Event", "id name data")
 
@@ -39,7 +39,7 @@ class EventsTest(HttpCase):
 
     def watch(self, query="", headers=None):
         port = self.cluster.http["2"]
-        connection = http.client.HTTPConnection("localhost", port, PATIENCE)
+        connection = http.client.HTTPConnection("localhost", port, TIMEOUT)
         self.addCleanup(connection.close)
         path = f"/v1/changes/{self.registry}?output=stream{query}"
         connection.request("GET", path, headers=headers or {})

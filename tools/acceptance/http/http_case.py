@@ -11,7 +11,7 @@ import unittest
 import uuid
 from typing import Any
 
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 
 class HttpCase(unittest.TestCase):
@@ -78,7 +78,7 @@ class HttpCase(unittest.TestCase):
 
     def connect(self) -> socket.socket:
         address = ("localhost", self.cluster.http["1"])
-        connection = socket.create_connection(address, PATIENCE)
+        connection = socket.create_connection(address, TIMEOUT)
         self.addCleanup(connection.close)
         return connection
 

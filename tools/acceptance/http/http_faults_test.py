@@ -1,4 +1,4 @@
-"""What a client of HTTP sees when members, connections or it itself fail.
+"""Tests what an HTTP client sees when nodes, connections or the client fail.
 
 The programs are found below the working directory.
 """
@@ -45,7 +45,7 @@ def events(stream):
             named = False
 
 
-class WithMembers(unittest.TestCase):
+class ClusterCase(unittest.TestCase):
     KEYS = ""
 
     def setUp(self):
@@ -56,16 +56,16 @@ class WithMembers(unittest.TestCase):
         self.leader, self.follower, self.third = self.members.roles()
 
     def ok(self, *request, **more):
-        status, told = self.ask(*request, **more)
-        self.assertEqual(status, 200, told)
-        return told
+        status, body = self.ask(*request, **more)
+        self.assertEqual(status, 200, body)
+        return body
 
     def open(self, *request, **more):
         link = self.members.send(*request, **more)
         self.addCleanup(link.close)
-        answer = link.getresponse()
-        self.addCleanup(answer.close)
-        return answer
+        response = link.getresponse()
+        self.addCleanup(response.close)
+        return response
 
     def signal(self, how, *nodes):
         for node in nodes:
@@ -77,8 +77,8 @@ class WithMembers(unittest.TestCase):
         )
 
 
-class MembersFailTest(WithMembers):
-    def test_the_leader_dies_before_it_answers(self):
+class MembersFailTest(ClusterCase):
+    def test_the_leader_dies_before_it_responds(self):
         self.ok("PUT", f"names/s/n?{ME}&ttl=60s&integer", "0")
 
         def add(number):
@@ -93,10 +93,10 @@ class MembersFailTest(WithMembers):
         self.ok("PUT", f"names/s/first?{OTHER}&ttl=60s", node=self.leader)
         self.signal(signal.SIGSTOP, self.follower, self.third)
         put = ("PUT", f"names/s/a?{ME}&ttl=60s", "x", self.leader)
-        status, told = self.ask(*put)
-        # The second, if the leader has stepped down before it was asked.
+        status, body = self.ask(*put)
+        # The status is 503 if the leader stepped down before the request arrived.
         self.assertIn(
-            (status, told["error"]), [(504, "outcome_unknown"), (503, "unavailable")]
+            (status, body["error"]), [(504, "outcome_unknown"), (503, "unavailable")]
         )
         self.assertIn("age_ms", self.ok("GET", "names/s?at_least=0", node=self.leader))
         self.signal(signal.SIGCONT, self.follower, self.third)
@@ -110,8 +110,8 @@ class MembersFailTest(WithMembers):
         again = self.ok(*put, self.third)
         self.assertEqual([again["registration"]], done["registrations"])
         for removed in (1, 0):
-            told = self.ok("DELETE", f"names/s/a?{ME}", node=self.third)
-            self.assertEqual(told["removed"], removed)
+            body = self.ok("DELETE", f"names/s/a?{ME}", node=self.third)
+            self.assertEqual(body["removed"], removed)
 
     def test_a_member_that_is_cut_off_breaks_the_transfer_off(self):
         held = self.open("PUT", "names/s/a?hold&ttl=2s", node=self.follower)
@@ -139,7 +139,7 @@ class MembersFailTest(WithMembers):
         self.names_outlive_their_member(signal.SIGKILL)
 
 
-class ClientsFailTest(WithMembers):
+class ClientsFailTest(ClusterCase):
     def test_heartbeats_in_a_duplicate_registry(self):
         for node in "123123":
             self.ok("PUT", f"names/d/a?{ME}&ttl=60s&create=duplicate", "x", node)
@@ -156,13 +156,13 @@ class ClientsFailTest(WithMembers):
         self.ok("PUT", f"names/s/lock?{ME}&ttl=1s")
         second = self.ok("PUT", f"names/s/lock?{OTHER}&ttl=60s&wait=50s")
         self.ok("DELETE", f"names/s/lock?{OTHER}")
-        status, told = self.ask("PUT", f"names/s/lock?{ME}")
-        self.assertEqual((status, told["error"]), (409, "session_expired"))
+        status, body = self.ask("PUT", f"names/s/lock?{ME}")
+        self.assertEqual((status, body["error"]), (409, "session_expired"))
         third = self.ok("PUT", f"names/s/lock?{ME}&ttl=60s")
         tokens = [one["registration"]["revision"] for one in (second, third)]
         self.assertLess(*tokens)
 
-    def test_who_names_a_session_renews_it(self):
+    def test_a_request_that_names_a_session_renews_it(self):
         self.open("PUT", "names/s/renewed?hold&ttl=2s").readline()
         self.open("PUT", f"names/s/stopped?{ME}&hold&ttl=3s").readline()
         self.goes("stopped")
@@ -176,7 +176,7 @@ class ClientsFailTest(WithMembers):
         self.goes("a")
 
     def test_a_stream_goes_on_behind_each_event(self):
-        """Also within one revision, and at another member."""
+        """A stream also resumes within one revision, and at another node."""
         after = self.ok("GET", "names/s")["revision"]
         for key in "abc":
             self.ok("PUT", f"names/s/{key}?{ME}&ttl=60s")
@@ -194,21 +194,21 @@ class ClientsFailTest(WithMembers):
         self.ok("DELETE", "registries/s")
         self.ok("PUT", f"names/s/a?{ME}&ttl=60s&create=unique")
         self.assertEqual(self.ask("GET", f"changes/s?after={after}")[0], 410)
-        told = events(self.open("GET", f"changes/s?output=stream&after={after}"))
-        kinds = [next(told)[1]["event"] for _ in range(3)]
+        stream = events(self.open("GET", f"changes/s?output=stream&after={after}"))
+        kinds = [next(stream)[1]["event"] for _ in range(3)]
         self.assertEqual(kinds, ["reset", "registered", "complete"])
 
     def test_a_revision_that_was_never_given_out(self):
         self.assertEqual(self.ask("GET", "changes/s?after=999999&wait=1s")[0], 410)
 
     def test_a_reader_stops_reading(self):
-        """It misses more than the kernel and the member keep for it."""
-        told = events(self.open("GET", "changes/s?output=stream"))
-        self.assertEqual(next(told)[1]["event"], "complete")
+        """The reader falls behind by more than the kernel and the node buffer."""
+        stream = events(self.open("GET", "changes/s?output=stream"))
+        self.assertEqual(next(stream)[1]["event"], "complete")
         keys = [str(number) for number in range(200)]
         for key in keys:
             self.ok("PUT", f"names/s/{key}?{ME}&ttl=60s", "x" * 60_000)
-        self.assertEqual([next(told)[1]["key"] for _ in keys], keys)
+        self.assertEqual([next(stream)[1]["key"] for _ in keys], keys)
 
     def test_many_watchers_come_back_one_by_one(self):
         streams = [self.open("GET", "changes/s?output=stream") for _ in range(200)]
@@ -216,11 +216,11 @@ class ClientsFailTest(WithMembers):
         retries = {int(stream.readline().split()[1]) // 500 for stream in streams}
         self.assertEqual(retries, {1, 2, 3, 4, 5})
         self.ok("PUT", f"names/s/a?{ME}&ttl=60s")
-        for told in map(events, streams):
-            self.assertEqual([next(told)[1].get("key") for _ in "12"], [None, "a"])
+        for stream in map(events, streams):
+            self.assertEqual([next(stream)[1].get("key") for _ in "12"], [None, "a"])
 
 
-class SeenFromOutsideTest(WithMembers):
+class SeenFromOutsideTest(ClusterCase):
     def test_metrics_follow_what_clients_do_and_name_none_of_it(self):
         before = set(self.members.metrics(self.leader))
         self.ok("PUT", f"names/%22%7D%0A/a?{ME}&ttl=60s&create=unique")
@@ -244,12 +244,12 @@ class SeenFromOutsideTest(WithMembers):
             ("calls/s/a", 1_000_001, 413, "1,000,000"),
         ):
             with self.subTest(words):
-                said, told = self.ask("PUT", path, "x" * size)
-                self.assertEqual(said, status, told)
-                self.assertIn(words, told["title"] + told["detail"])
+                actual, body = self.ask("PUT", path, "x" * size)
+                self.assertEqual(actual, status, body)
+                self.assertIn(words, body["title"] + body["detail"])
 
 
-class AccountsTest(WithMembers):
+class AccountsTest(ClusterCase):
     KEYS = "requests_per_second = 50\nsessions_per_account = 3\n"
 
     def setUp(self):
@@ -260,20 +260,20 @@ class AccountsTest(WithMembers):
 
     def test_a_stream_ends_with_its_account(self):
         path = "changes/s?prefix=web/&output=stream"
-        told = events(self.open("GET", path, secret=self.web))
-        last, _ = next(told)
+        stream = events(self.open("GET", path, secret=self.web))
+        last, _ = next(stream)
         self.ok("DELETE", "accounts/web", secret=self.admin)
         self.ok("PUT", f"names/s/web/1?{ME}&ttl=60s")
-        self.assertEqual([one for _, one in told], [{"event": "denied"}])
+        self.assertEqual([one for _, one in stream], [{"event": "denied"}])
         again = self.ask("GET", f"{path}&after={last}", secret=self.web)
         self.assertEqual(again[0], 401)
         wrong = 'denied_total{reason="wrong_secret"}'
         until(lambda: any(self.members.metrics(node)[wrong] for node in "123"))
 
-    def test_a_range_needs_the_right_for_all_of_it(self):
-        status, told = self.ask("GET", "names/s?prefix=we", secret=self.web)
+    def test_a_range_needs_permission_for_all_of_it(self):
+        status, body = self.ask("GET", "names/s?prefix=we", secret=self.web)
         self.assertEqual(status, 403)
-        self.assertIn("has write:s:web/", told["detail"])
+        self.assertIn("has write:s:web/", body["detail"])
 
     def test_a_session_passes_to_the_first_account(self):
         put = ("PUT", f"names/s/web/1?{ME}&ttl=60s")
@@ -299,9 +299,9 @@ class AccountsTest(WithMembers):
             self.members.end(node, signal.SIGTERM)
         self.members.start("1", "tools/registryd")
         until(lambda: "starting" not in str(self.ask("GET", "status")))
-        status, told = self.ask("GET", "status")
+        status, body = self.ask("GET", "status")
         self.assertEqual(status, 503)
-        self.assertIn("change of accounts", told["detail"])
+        self.assertIn("change of accounts", body["detail"])
 
     def test_a_recording_has_no_secret_and_needs_a_permission(self):
         for port in (self.members.clients["1"], self.members.peers["1"]):
@@ -331,13 +331,13 @@ class AccountsTest(WithMembers):
             self.assertFalse(self.web.encode() in recording.read_bytes())
 
     def recordings(self):
-        return list((self.members.folder / "n1").rglob("*.trace"))
+        return list((self.members.directory / "n1").rglob("*.trace"))
 
     def test_a_secret_is_never_in_a_url_or_a_flag(self):
-        status, told = self.ask("GET", f"registries?secret={self.web}")
+        status, body = self.ask("GET", f"registries?secret={self.web}")
         self.assertEqual(status, 400)
-        said = self.members.ctl("registries", f"--secret={self.web}", code=2)
-        self.assertNotIn(self.web, said + json.dumps(told))
+        output = self.members.ctl("registries", f"--secret={self.web}", code=2)
+        self.assertNotIn(self.web, output + json.dumps(body))
 
     def test_a_lost_secret_is_made_anew(self):
         secret = self.ok("POST", "accounts/web", secret=self.admin)["secret"]
@@ -348,13 +348,13 @@ class AccountsTest(WithMembers):
         def open_session(number, secret):
             return self.ask("PUT", f"sessions/session-{number}?ttl=60s", secret=secret)
 
-        # The member that is asked has one of the three.
-        answers = [open_session(number, self.web) for number in (1, 2, 3, 1)]
-        self.assertEqual([status for status, _ in answers], [200, 200, 507, 200])
-        self.assertIn("sessions_per_account = 3", answers[2][1]["detail"])
+        # The node that serves the requests uses one of the three sessions.
+        responses = [open_session(number, self.web) for number in (1, 2, 3, 1)]
+        self.assertEqual([status for status, _ in responses], [200, 200, 507, 200])
+        self.assertIn("sessions_per_account = 3", responses[2][1]["detail"])
         words = ("register", "s", "web/1", "x", "--ttl=9s")
-        said = self.members.ctl(*words, secret=self.web, code=1)
-        self.assertIn("sessions_per_account = 3", said)
+        output = self.members.ctl(*words, secret=self.web, code=1)
+        self.assertIn("sessions_per_account = 3", output)
         self.assertEqual(open_session(3, self.admin)[0], 200)
         self.ok("DELETE", "sessions/session-1", secret=self.web)
         self.members.ctl(*words, secret=self.web)
@@ -366,8 +366,8 @@ class AccountsTest(WithMembers):
         for link in links:
             self.addCleanup(link.close)
         self.ok("GET", path, secret=self.admin)
-        told = [json.load(link.getresponse()) for link in links]
-        refused = [one for one in told if "error" in one]
+        bodies = [json.load(link.getresponse()) for link in links]
+        refused = [one for one in bodies if "error" in one]
         self.assertLessEqual(len(refused), 550)
         self.assertIn("requests_per_second = 50", refused[0]["detail"])
 

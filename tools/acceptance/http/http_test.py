@@ -1,4 +1,4 @@
-"""What a member answers over HTTP, asked as curl and browsers ask it.
+"""Tests the HTTP API with the requests that curl and browsers send.
 
 Arguments: registryd, registryctl, docs/http.md, examples/call_by_name,
 docs/reference/http-api.md.
@@ -33,7 +33,7 @@ NAMES = """{"registry":"s","kind":"unique"}
 
 
 class PageTest(unittest.TestCase):
-    """The commands of the page print what stands there, but for revisions."""
+    """The documented commands print the documented output, except for revisions."""
 
     def test_first_commands_of_the_guide(self):
         self.check_first_commands(sys.argv[3])
@@ -46,10 +46,10 @@ class PageTest(unittest.TestCase):
         block = re.search(r"(?:^    .*\n+)+", page, re.M).group()
         commands = re.findall(r"^    \$ (.*)\n((?:    [^$].*\n+)*)", block, re.M)
         self.assertGreater(len(commands), 5)
-        with tempfile.TemporaryDirectory() as folder:
+        with tempfile.TemporaryDirectory() as directory:
             member = subprocess.Popen(
                 [REGISTRYD],
-                env={"XDG_DATA_HOME": folder},
+                env={"XDG_DATA_HOME": directory},
                 stdout=subprocess.PIPE,
                 text=True,
             )
@@ -76,13 +76,15 @@ class PageTest(unittest.TestCase):
                 words = ["/bin/bash", "-c", f"exec {command} --no-progress-meter 2>&1"]
                 wanted = printed.split()
                 with subprocess.Popen(words, env=env, stdout=subprocess.PIPE) as run:
-                    said = []
+                    output = []
                     for line in run.stdout:
-                        said += line.decode().split()
-                        if " -N " in command and len(said) >= len(wanted):
-                            run.kill()  # these answers do not end
+                        output += line.decode().split()
+                        if " -N " in command and len(output) >= len(wanted):
+                            run.kill()  # these responses do not end
                 number = r'(revision":|session":|modified":|retry: |id: )\d+'
-                same = [re.sub(number, r"\1N", " ".join(one)) for one in (said, wanted)]
+                same = [
+                    re.sub(number, r"\1N", " ".join(one)) for one in (output, wanted)
+                ]
                 self.assertEqual(same[0], same[1], command)
 
 
@@ -102,8 +104,8 @@ class HttpTest(unittest.TestCase):
         with contextlib.closing(connection):
             named = {name.replace("_", "-"): value for name, value in headers.items()}
             connection.request(method, path, body, headers=named)
-            answer = connection.getresponse()
-            return answer.status, answer.headers, answer.read().decode()
+            response = connection.getresponse()
+            return response.status, response.headers, response.read().decode()
 
     def get(self, path, node="1"):
         status, _, body = self.ask(path, node)
@@ -112,16 +114,16 @@ class HttpTest(unittest.TestCase):
 
     def wait_for(self, path, node, status):
         deadline = time.monotonic() + 30
-        while (answer := self.ask(path, node))[0] != status:
-            self.assertLess(time.monotonic(), deadline, answer)
+        while (response := self.ask(path, node))[0] != status:
+            self.assertLess(time.monotonic(), deadline, response)
             time.sleep(0.05)
-        return answer[2]
+        return response[2]
 
     def test_names(self):
         held = self.get("/v1/names/s/web%2F1", "2")["registrations"]
         self.assertEqual([one["value"] for one in held], ["10.0.0.1:80"])
         status, headers, body = self.ask("/v1/names/s?prefix=web&output=value", "3")
-        # A value with a line of its own would be a line of somebody's nginx.conf.
+        # A line break in a value could inject a line into a generated nginx.conf.
         self.assertEqual((status, body), (200, "10.0.0.1:80\n3\n"))
         self.assertEqual(headers["Raregistry-Left-Out"], "1")
         self.assertEqual(headers["Raregistry-Node"], "n3")
@@ -154,11 +156,11 @@ class HttpTest(unittest.TestCase):
         for number, value in enumerate(["a:1 weight=9; server b:2", "}", ""]):
             line = {"registry": "services", "key": f"web/{number}", "value": value}
             self.ctl("import", "-", "--create=unique", text=json.dumps(line))
-        with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
-            ["sh", "-c", loop], cwd=folder, stdout=subprocess.PIPE, process_group=0
+        with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
+            ["sh", "-c", loop], cwd=directory, stdout=subprocess.PIPE, process_group=0
         ) as run:
             try:
-                file = pathlib.Path(folder, "servers.conf")
+                file = pathlib.Path(directory, "servers.conf")
                 run.stdout.readline()
                 never_empty = "server 127.0.0.1:1 down;\n"
                 self.assertEqual(file.read_text(), never_empty)
@@ -258,10 +260,10 @@ class HttpTest(unittest.TestCase):
         polled = self.get(f"/v1/changes/s?after={before}&wait=30s", "2")
         self.assertEqual([one["key"] for one in polled["changes"]], ["web/1"])
         seen = events.readline().decode().removeprefix("id: ").strip()
-        told = json.loads(events.readline().decode().removeprefix("data: "))
-        self.assertEqual(told, polled["changes"][0])
-        self.assertGreaterEqual(int(seen), told["revision"])
-        # A browser that comes back says what it has seen, at any member.
+        body = json.loads(events.readline().decode().removeprefix("data: "))
+        self.assertEqual(body, polled["changes"][0])
+        self.assertGreaterEqual(int(seen), body["revision"])
+        # A browser that reconnects to any node sends the last ID that it has seen.
         self.ctl("update", "s", "web/3", "--add=1")
         again = self.connect("1")
         self.addCleanup(again.close)
@@ -273,8 +275,8 @@ class HttpTest(unittest.TestCase):
         events = again.getresponse()
         for _ in ("retry", "", "id"):
             events.readline()
-        told = json.loads(events.readline().decode().removeprefix("data: "))
-        self.assertEqual((told["key"], told["registration"]["value"]), ("web/3", 4))
+        body = json.loads(events.readline().decode().removeprefix("data: "))
+        self.assertEqual((body["key"], body["registration"]["value"]), ("web/3", 4))
 
     def write(self, method, path, body=None, node="1"):
         status, _, text = self.ask("/v1/" + path, node, method, body)
@@ -299,7 +301,7 @@ class HttpTest(unittest.TestCase):
         for removed in (1, 0):
             end = self.write("DELETE", "sessions/11111111-aaaa")
             self.assertEqual(end[1]["removed"], removed)
-        # A lock that renews without ttl must not begin anew.
+        # A lock that renews without ttl must not open a new session.
         for node in "123":
             status, gone = self.write("PUT", mine, "10.0.0.5:80", node)
             self.assertEqual((status, gone["error"]), (409, "session_expired"))
@@ -314,10 +316,10 @@ class HttpTest(unittest.TestCase):
         )
         self.assertEqual(made[1]["registration"]["value"], 41)
         add = f"{path}?add=1&session=11111111-aaaa&sequence=1"
-        answers = [self.write("POST", add, node=node) for node in "123"]
-        self.assertEqual(answers[0][1]["previous"], 41)
-        self.assertEqual(answers, answers[:1] * 3)
-        # The first of them makes the counter, and is counted.
+        responses = [self.write("POST", add, node=node) for node in "123"]
+        self.assertEqual(responses[0][1]["previous"], 41)
+        self.assertEqual(responses, responses[:1] * 3)
+        # The first request creates the counter, and is counted.
         new = "names/hits/all?add=1&create&session=11111111-aaaa&sequence=2"
         sums = [self.write("POST", new, node=node)[1] for node in "123"]
         self.assertEqual([one["registration"]["value"] for one in sums], [1, 1, 1])
@@ -327,23 +329,23 @@ class HttpTest(unittest.TestCase):
     def hold(self, path, node):
         connection = self.connect(node)
         connection.request("PUT", f"/v1/{path}", "me")
-        answer = connection.getresponse()
-        return connection, answer, json.loads(answer.readline())
+        response = connection.getresponse()
+        return connection, response, json.loads(response.readline())
 
     def test_held_by_a_connection(self):
-        first, _, told = self.hold("names/locks/nightly?hold&create=unique", "1")
-        self.assertTrue(told["held"])
+        first, _, body = self.hold("names/locks/nightly?hold&create=unique", "1")
+        self.assertTrue(body["held"])
         self.assertEqual(self.ask("/v1/names/locks/nightly?hold", "2", "PUT")[0], 409)
         waits = threading.Thread(target=first.close)
-        waits.start()  # the next in the queue has it at once
-        second, _, told = self.hold("names/locks/nightly?hold&wait=30s", "2")
+        waits.start()  # the next waiter gets the lock immediately
+        second, _, body = self.hold("names/locks/nightly?hold&wait=30s", "2")
         waits.join()
-        third, answer, _ = self.hold("names/s/mine?session=33333333-cccc&hold", "3")
+        third, response, _ = self.hold("names/s/mine?session=33333333-cccc&hold", "3")
         self.ctl("unregister", "locks", "nightly", "--force")
         self.ctl("unregister", "s", "mine", "--force")
-        # Whoever holds it must not take the end for a good one.
+        # The holder must not mistake the end of the stream for a normal release.
         with self.assertRaises(http.client.IncompleteRead):
-            answer.read()
+            response.read()
         second.close()
         third.close()
 
@@ -367,14 +369,12 @@ class HttpTest(unittest.TestCase):
         held, _, _ = self.hold("names/s/held?hold", "3")
         status = json.loads(self.ctl("status", "--output=json"))
         leader = next(
-            one["node"][1]
-            for one in status["endpoints"]
-            if one.get("role") == "leader"
+            one["node"][1] for one in status["endpoints"] if one.get("role") == "leader"
         )
         self.end(leader)
         for node in sorted(set("123") - {leader}):
             self.assertEqual(self.write("PUT", mine, "x", node), first)
-        # Who held a name through the killed member finds it until its lease ends.
+        # A name held through the killed node remains until its lease expires.
         self.assertEqual(len(self.get("/v1/names/s/held", node)["registrations"]), 1)
         held.close()
 
@@ -390,8 +390,8 @@ class HttpTest(unittest.TestCase):
         self.addCleanup(server.kill)
         self.get("/v1/names/counters/visits?wait=60s")
         for count in "123":
-            said = self.ask("/v1/calls/counters/visits", count, "POST", "one more")
-            self.assertEqual(said[::2], (200, count))
+            output = self.ask("/v1/calls/counters/visits", count, "POST", "one more")
+            self.assertEqual(output[::2], (200, count))
         longest = self.ask("/v1/calls/counters/visits", "1", "POST", "x" * 1_000_000)
         self.assertEqual(longest[::2], (200, "3"))
 
@@ -405,7 +405,7 @@ class HttpTest(unittest.TestCase):
         self.assertIn("no_leader: ", self.wait_for("/readyz", "1", 503))
         self.assertEqual(self.ask("/livez")[0], 200)
         self.assertIn("\nraregistry_quorum_margin -1\n", self.ask("/metrics")[2])
-        # Nobody can say what is true now; what this member knows it can say.
+        # Without a majority, the node can serve only stale reads.
         self.assertEqual(self.ask("/v1/names/s/web/1")[0], 503)
         self.assertEqual(self.ask("/v1/names/s/web/1?at_least=0")[0], 200)
 
@@ -454,7 +454,7 @@ class HttpTest(unittest.TestCase):
 
 class UpgradeTest(unittest.TestCase):
     def test_half_way(self):
-        """Names are read, and who writes hears what is missing."""
+        """Reads work, and a write reports what is missing."""
         members = Cluster(REGISTRYD, REGISTRYCTL, "cluster_version = 2\n")
         self.addCleanup(members.close)
         members.ctl("import", "-", text=NAMES)

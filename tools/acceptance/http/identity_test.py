@@ -19,14 +19,14 @@ import unittest
 from unittest import mock
 
 import skip
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 READS_FAILED = 'requests_total{surface="binary",result="unavailable"}'
 
 
 def status_with_unknown_host(cluster, secret):
-    link = http.client.HTTPConnection("localhost", cluster.http["1"], PATIENCE)
+    link = http.client.HTTPConnection("localhost", cluster.http["1"], TIMEOUT)
     with contextlib.closing(link):
         headers = {"Host": "other.example", "Authorization": f"Bearer {secret}"}
         link.request("GET", "/v1/registries", headers=headers)
@@ -43,7 +43,7 @@ def statuses(links):
 
 
 class ClosedClusterCase(unittest.TestCase):
-    """The tests of a class share a cluster in which `anonymous` has no rights."""
+    """The tests of a class share a cluster in which `anonymous` has no permissions."""
 
     @classmethod
     def start(cls, configuration=""):
@@ -72,10 +72,10 @@ class ClosedClusterCase(unittest.TestCase):
 class NodeCertificateTest(ClosedClusterCase):
     @classmethod
     def setUpClass(cls):
-        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        subprocess.run([MAKE_CERTIFICATES, folder], check=True)
-        cls.certificate = {"RAREGISTRY_TLS": f"{folder}/member"}
-        cls.start(f"client_tls = {folder}/member\n")
+        directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        subprocess.run([MAKE_CERTIFICATES, directory], check=True)
+        cls.certificate = {"RAREGISTRY_TLS": f"{directory}/member"}
+        cls.start(f"client_tls = {directory}/member\n")
 
     def setUp(self):
         self.as_admin("PUT", "accounts/ops?allow=cluster&certificate=localhost")
@@ -92,20 +92,22 @@ class NodeCertificateTest(ClosedClusterCase):
 
 class MixedClusterTest(unittest.TestCase):
     def test_anonymous_requests_work_where_certificates_are_required(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        subprocess.run([MAKE_CERTIFICATES, folder], check=True)
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run([MAKE_CERTIFICATES, directory], check=True)
         self.enterContext(
-            mock.patch.dict(os.environ, {"RAREGISTRY_TLS": f"{folder}/program"})
+            mock.patch.dict(os.environ, {"RAREGISTRY_TLS": f"{directory}/program"})
         )
-        tls = ssl.create_default_context(cafile=f"{folder}/program/ca.crt")
-        tls.load_cert_chain(f"{folder}/program/tls.crt", f"{folder}/program/tls.key")
+        tls = ssl.create_default_context(cafile=f"{directory}/program/ca.crt")
+        tls.load_cert_chain(
+            f"{directory}/program/tls.crt", f"{directory}/program/tls.key"
+        )
         made = subprocess.check_output(
             [REGISTRYCTL, "account", "secret", "--offline", "--output=json"]
         )
         cluster = Cluster(
             skip.release(RELEASED),
             REGISTRYCTL,
-            f"client_tls = {folder}/member\nclient_certificates = required\n"
+            f"client_tls = {directory}/member\nclient_certificates = required\n"
             f"admin_secret_sha256 = {json.loads(made)['admin_secret_sha256']}\n",
         )
         self.addCleanup(cluster.close)
@@ -115,7 +117,7 @@ class MixedClusterTest(unittest.TestCase):
             cluster.end(node, signal.SIGTERM)
             cluster.start(node, REGISTRYD)
             link = http.client.HTTPSConnection(
-                "localhost", cluster.http[node], timeout=PATIENCE, context=tls
+                "localhost", cluster.http[node], timeout=TIMEOUT, context=tls
             )
             cluster.ctl("registries")
             link.request("PUT", f"/v1/names/s/{node}?session=some-session&ttl=5m")
@@ -220,10 +222,10 @@ class CallsTest(ClosedClusterCase):
             self.assertEqual(status, 403)
             self.assertIn(f"needs {missing}:counters:visits", body["detail"])
         for secret in ("", "wrong"):
-            said = self.cluster.ctl(
+            output = self.cluster.ctl(
                 "call", "counters", "visits", "x", secret=secret, code=1
             )
-            self.assertIn("permission_denied", said)
+            self.assertIn("permission_denied", output)
 
     def test_a_remembered_address_does_not_outlast_the_permission(self):
         secret = self.new_account("demoted", "call:counters")
@@ -245,7 +247,7 @@ class CallsTest(ClosedClusterCase):
         self.assertEqual((statuses(calls), refusals), ({200}, {401}))
 
 
-class RightsTest(ClosedClusterCase):
+class PermissionsTest(ClosedClusterCase):
     @classmethod
     def setUpClass(cls):
         cls.start()
@@ -290,15 +292,15 @@ class RightsTest(ClosedClusterCase):
         self.assertEqual((status, body.get("keys")), (200, keys))
         self.assertEqual(self.status("GET", "keys/s?prefix=a", secret=secret), 403)
 
-    def test_a_colon_in_a_right_is_encoded_twice(self):
+    def test_a_colon_in_a_permission_is_encoded_twice(self):
         secret = self.new_account("colon", "write:a%253Ab")
         put = ("PUT", "registries/a:b?kind=unique")
         self.assertEqual(self.status(*put, secret=secret), 200)
 
     def test_registryctl_names_the_missing_permission(self):
         secret = self.new_account("viewer", "read:*")
-        said = self.cluster.ctl("export", secret=secret, code=1)
-        self.assertIn("--leased", said)
+        output = self.cluster.ctl("export", secret=secret, code=1)
+        self.assertIn("--leased", output)
         self.cluster.ctl("export", "--leased", secret=secret)
         self.assertIn("permission_denied", self.cluster.ctl("debug", "dump", code=1))
         dump = subprocess.run(
@@ -311,7 +313,7 @@ class RightsTest(ClosedClusterCase):
         self.assertIn("needs cluster", dump.stdout)
 
     def test_a_new_secret_keeps_the_access_to_its_file(self):
-        file = self.cluster.folder / "kept.secret"
+        file = self.cluster.directory / "kept.secret"
         file.write_text(self.new_account("kept", "read:s"))
         file.chmod(0o640)
         with contextlib.suppress(OSError):  # only root may give a file away
@@ -325,7 +327,7 @@ class RightsTest(ClosedClusterCase):
             self.assertEqual(getattr(file.stat(), field), getattr(old, field))
 
     def test_create_does_not_overwrite_a_secret(self):
-        file = self.cluster.folder / "first.secret"
+        file = self.cluster.directory / "first.secret"
 
         def create(name, code):
             words = ("account", "create", name, "--allow=read:s", f"--out={file}")
@@ -340,7 +342,7 @@ class RightsTest(ClosedClusterCase):
 
     def test_a_secret_that_every_user_can_read_causes_a_warning(self):
         for mode, warns in ((0o644, True), (0o640, False)):
-            file = self.cluster.folder / f"{mode}.secret"
+            file = self.cluster.directory / f"{mode}.secret"
             file.touch()
             file.chmod(mode)
             for words in (["create", "--allow=read:s"], ["secret"]):
@@ -357,10 +359,10 @@ class RightsTest(ClosedClusterCase):
     def test_a_secret_in_place_of_an_account_name_is_not_sent(self):
         secret = self.new_account("mistaken", "read:s")
         for words in (["remove"], ["secret"], ["create", "--allow=none"], []):
-            said = self.cluster.ctl(
+            output = self.cluster.ctl(
                 "account", *words, secret, secret=self.admin, code=2
             )
-            self.assertNotIn(secret, said)
+            self.assertNotIn(secret, output)
         for method, query in (("DELETE", ""), ("POST", ""), ("PUT", "?allow=none")):
             status, body = self.cluster.ask(
                 method, f"accounts/{secret}{query}", secret=self.admin
@@ -369,7 +371,7 @@ class RightsTest(ClosedClusterCase):
             self.assertNotIn(secret, str(body))
 
     def test_an_offline_secret_is_neither_overwritten_nor_printed(self):
-        file = self.cluster.folder / "offline.secret"
+        file = self.cluster.directory / "offline.secret"
         make = ("account", "secret", "--offline", f"--out={file}", "--output=json")
         printed = json.loads(self.cluster.ctl(*make))
         self.assertEqual(list(printed), ["admin_secret_sha256"])
@@ -451,7 +453,7 @@ class ReadOnlyAnonymousTest(ClosedClusterCase):
 
     def test_sessions_are_bounded(self):
         links = [
-            self.cluster.send("PUT", f"sessions/stranger-{n}?ttl=1h")
+            self.cluster.send("PUT", f"sessions/intruder-{n}?ttl=1h")
             for n in range(300)
         ]
         self.assertEqual(statuses(links), {200, 401})
@@ -484,14 +486,14 @@ class DataDirectoryTest(unittest.TestCase):
         cluster.ctl("debug", "dump")
         for node in "123":
             cluster.end(node)
-        config = f"--config={cluster.folder}/n1.conf"
+        config = f"--config={cluster.directory}/n1.conf"
         subprocess.check_output([REGISTRYD, "recover", config, "--go", "--now"])
-        folders = [one for one in cluster.folder.rglob("*") if one.is_dir()]
-        self.assertIn("traces", str(folders))
-        self.assertIn("before-recovery", str(folders))
-        for folder in folders:
-            self.assertEqual(folder.stat().st_mode & 0o777, 0o750, folder)
-        existing = cluster.folder / "existing"
+        directories = [one for one in cluster.directory.rglob("*") if one.is_dir()]
+        self.assertIn("traces", str(directories))
+        self.assertIn("before-recovery", str(directories))
+        for directory in directories:
+            self.assertEqual(directory.stat().st_mode & 0o777, 0o750, directory)
+        existing = cluster.directory / "existing"
         existing.mkdir()
         subprocess.check_output([REGISTRYD, "format", config, f"--data_dir={existing}"])
         self.assertEqual(existing.stat().st_mode & 0o777, 0o755)
@@ -502,25 +504,25 @@ class RestoreTest(unittest.TestCase):
         cluster = Cluster(REGISTRYD, REGISTRYCTL)
         self.addCleanup(cluster.close)
         cluster.ctl("create", "s", "--kind=unique")
-        cluster.ctl("backup", f"{cluster.folder}/open")
+        cluster.ctl("backup", f"{cluster.directory}/open")
         admin = cluster.administrator()
         cluster.ctl("account", "allow", "anonymous", "--allow=read:s", secret=admin)
-        cluster.ctl("backup", f"{cluster.folder}/closed", secret=admin)
+        cluster.ctl("backup", f"{cluster.directory}/closed", secret=admin)
         for node in "123":
             cluster.end(node)
 
         def restore(name):
             return subprocess.check_output(
-                [REGISTRYD, "restore", f"{cluster.folder}/{name}", "--now"]
-                + [f"--config={cluster.folder}/n1.conf"]
-                + [f"--data_dir={cluster.folder}/{name}.data"],
+                [REGISTRYD, "restore", f"{cluster.directory}/{name}", "--now"]
+                + [f"--config={cluster.directory}/n1.conf"]
+                + [f"--data_dir={cluster.directory}/{name}.data"],
                 text=True,
             )
 
         self.assertIn("clients have all permissions", restore("open"))
-        said = restore("closed")
-        self.assertIn("  admin: cluster\n  anonymous: read:s\n", said)
-        self.assertNotIn("clients have all permissions", said)
+        output = restore("closed")
+        self.assertIn("  admin: cluster\n  anonymous: read:s\n", output)
+        self.assertNotIn("clients have all permissions", output)
 
 
 if __name__ == "__main__":

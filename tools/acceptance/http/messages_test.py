@@ -12,7 +12,7 @@ import sys
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 
 
 class MessagesTest(HttpCase):
@@ -21,7 +21,7 @@ class MessagesTest(HttpCase):
         self.await_version()
         self.ok("PUT", f"registries/{self.registry}.hosts?kind=duplicate")
         self.address = f"localhost:{self.cluster.http['1']}"
-        self.client = raregistry.Client(self.address, timeout=PATIENCE)
+        self.client = raregistry.Client(self.address, timeout=TIMEOUT)
         self.addCleanup(self.client.close)
 
     def start_host(self):
@@ -41,7 +41,7 @@ class MessagesTest(HttpCase):
         users = self.start_host()
 
         async def send():
-            async with raregistry.aio.Client(self.address, timeout=PATIENCE) as client:
+            async with raregistry.aio.Client(self.address, timeout=TIMEOUT) as client:
                 return await client.unique("users").send("aio", "aio", method="set")
 
         self.ok("POST", "messages/users/http?method=set&delay=10ms", "http", node="2")

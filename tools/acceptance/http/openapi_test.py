@@ -17,7 +17,7 @@ import sys
 import jsonschema
 import skip
 from http_case import HttpCase, main
-from cluster import PATIENCE, free_ports, until
+from cluster import TIMEOUT, free_ports, until
 
 OPENAPI_SCHEMA = "/usr/share/openapi-specification/schemas/v3.0/schema.json"
 METHODS = ("GET", "PUT", "POST", "DELETE")
@@ -65,7 +65,7 @@ class OpenApiTest(HttpCase):
         self.succeeded = set()
 
     def new_connection(self):
-        return http.client.HTTPConnection("localhost", self.cluster.http["1"], PATIENCE)
+        return http.client.HTTPConnection("localhost", self.cluster.http["1"], TIMEOUT)
 
     def fetch(self, method, target, body=None, headers=None):
         with contextlib.closing(self.new_connection()) as connection:

@@ -57,7 +57,7 @@ class ProtocolCase(HttpCase):
 
 
 class ClosingTest(ProtocolCase):
-    def test_requests_before_a_half_close_are_answered(self):
+    def test_requests_before_a_half_close_get_responses(self):
         text = request(self.put, body="v") + request(f"GET /v1/{self.name}") * 2
         stream = self.send(text + "GET /unfinished", half_close=True)
         self.assertEqual([read_response(stream).status for _ in range(3)], [200] * 3)
@@ -87,7 +87,7 @@ class ClosingTest(ProtocolCase):
         self.assertEqual(self.ok("GET", f"queue/{self.registry}/k")["waiting"], [])
 
     def test_the_node_closes_only_its_sending_side_first(self):
-        """A full close would answer the first write with a reset."""
+        """A full close would cause a reset at the first write."""
         stream = self.send(request("GET /livez", "Connection: close"))
         self.assertEqual(read_response(stream).status, 200)
         self.assertEqual(stream.read(), b"")
@@ -248,7 +248,7 @@ class RequestLineTest(ProtocolCase):
                 self.assertEqual(response.status, 405, (method, path))
                 self.assertIn("GET, HEAD", response.headers["Allow"])
 
-    def test_a_wrong_method_is_told_the_right_ones(self):
+    def test_a_wrong_method_gets_the_allowed_methods(self):
         for line, allowed in (
             ("GET /v1/calls/r/k", "POST"),
             ("POST /v1/records/r/k", "GET, HEAD, PUT, DELETE"),

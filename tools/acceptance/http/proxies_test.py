@@ -20,7 +20,7 @@ import unittest
 import uuid
 
 import skip
-from cluster import PATIENCE, Cluster, free_ports, until
+from cluster import TIMEOUT, Cluster, free_ports, until
 
 REGISTRYD, REGISTRYCTL, PAGE = sys.argv[1:4]
 SPEEDUP = 1 if "--full-waits" in sys.argv else 20
@@ -67,7 +67,7 @@ class Proxy:
     def __init__(self, kind, nodes, speedup=1):
         program = skip.program(kind)
         (self.port,) = free_ports(1)
-        self._folder = tempfile.TemporaryDirectory()
+        self._directory = tempfile.TemporaryDirectory()
         page = pathlib.Path(PAGE).read_text(encoding="utf-8")
         (text,) = re.findall(f"```{kind}\n(.*?)```", page, re.DOTALL)
         for number, port in enumerate(nodes, 1):
@@ -79,7 +79,7 @@ class Proxy:
             lambda found: f"{found[1]} {int(found[2]) * 1000 // speedup}ms",
             (NGINX if kind == "nginx" else HAPROXY) % text,
         )
-        config = pathlib.Path(self._folder.name, "proxy.conf")
+        config = pathlib.Path(self._directory.name, "proxy.conf")
         config.write_text(text)
         self._words = {
             "nginx": [program, "-e", "stderr", "-p", config.parent, "-c", config],
@@ -105,10 +105,10 @@ class Proxy:
 
     def close(self):
         self.stop()
-        self._folder.cleanup()
+        self._directory.cleanup()
 
     def send(self, method, path, host=NAME):
-        link = http.client.HTTPConnection("127.0.0.1", self.port, 2 * PATIENCE)
+        link = http.client.HTTPConnection("127.0.0.1", self.port, 2 * TIMEOUT)
         link.request(method, f"/v1/{path}", headers={"Host": f"{host}:{self.port}"})
         return link
 

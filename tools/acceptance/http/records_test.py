@@ -9,7 +9,7 @@ import sys
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 
 LARGEST = bytes(range(256)) * 256
 
@@ -19,7 +19,7 @@ class RecordsTest(HttpCase):
         self.await_version()
         super().setUp()
         self.address = f"localhost:{self.cluster.http['1']}"
-        client = self.enterContext(raregistry.Client(self.address, timeout=PATIENCE))
+        client = self.enterContext(raregistry.Client(self.address, timeout=TIMEOUT))
         self.jobs = client.unique(self.registry)
 
     def records(self, subcommand, *args, **options):
@@ -64,7 +64,7 @@ class RecordsTest(HttpCase):
                     await held.save(f"{key}{step}")
 
         async def run():
-            async with raregistry.aio.Client(self.address, timeout=PATIENCE) as client:
+            async with raregistry.aio.Client(self.address, timeout=TIMEOUT) as client:
                 jobs = client.unique(self.registry)
                 await asyncio.gather(*(work(jobs, key) for key in "abc"))
                 await jobs.save("b", b"")
@@ -105,7 +105,7 @@ class RecordsTest(HttpCase):
             (["get"], 2, "KEY is missing"),
             (["get", "k"], 1, "the record does not exist"),
             (["put", "k", ""], 2, "records delete"),
-            (["put", "k", f"--file={self.cluster.folder}"], 2, "Is a directory"),
+            (["put", "k", f"--file={self.cluster.directory}"], 2, "Is a directory"),
             (["get", "--prefix=a"], 2, "only to `list` and `delete`"),
             (["delete"], 2, "KEY is missing"),
             (["delete", "--prefix="], 2, "pass --all"),
@@ -190,7 +190,7 @@ class RecordsTest(HttpCase):
         until(waiting)
         self.cluster.ctl("end-session", str(waiting()[0]["session"]))
         self.cluster.ctl("unregister", "locks", "busy", "--force")
-        self.assertEqual(waiter.wait(PATIENCE), 0)
+        self.assertEqual(waiter.wait(TIMEOUT), 0)
 
     def test_drop_and_export_mention_records(self):
         self.records("put", "k", "v")

@@ -15,7 +15,7 @@ import threading
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 
 WRITES = int(os.environ.get("WRITES", 400))
 KILLS = int(os.environ.get("KILLS", 2))
@@ -36,7 +36,7 @@ class RelayTest(HttpCase):
         )
         self.ok("GET", "names/rooms.hosts/host?wait=50s")
         self.addresses = [f"localhost:{port}" for port in self.cluster.http.values()]
-        client = raregistry.Client(self.addresses, timeout=PATIENCE)
+        client = raregistry.Client(self.addresses, timeout=TIMEOUT)
         self.rooms = self.enterContext(client).unique("rooms")
 
     def test_every_write_is_applied_once_although_nodes_are_killed(self) -> None:
@@ -55,7 +55,7 @@ class RelayTest(HttpCase):
                 progress.release()
 
         async def run_tasks() -> None:
-            async with raregistry.aio.Client(self.addresses, timeout=PATIENCE) as one:
+            async with raregistry.aio.Client(self.addresses, timeout=TIMEOUT) as one:
                 rooms = one.unique("rooms")
                 await asyncio.gather(*(write_async(rooms, key) for key in keys[1::2]))
 
@@ -65,7 +65,7 @@ class RelayTest(HttpCase):
             callers.append(pool.submit(asyncio.run, run_tasks()))
             for kill in range(KILLS):
                 share = range(WRITES // (KILLS + 1))
-                if not all(progress.acquire(timeout=PATIENCE) for _ in share):
+                if not all(progress.acquire(timeout=TIMEOUT) for _ in share):
                     break
                 node = "123"[kill % 3]  # the clients move on in this order
                 self.cluster.end(node)

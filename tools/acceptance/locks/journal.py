@@ -14,7 +14,7 @@ from checker import Checker
 T = TypeVar("T")
 
 # Only ends a run that hangs. No verdict on safety depends on it.
-PATIENCE = 120
+TIMEOUT = 120
 
 
 class Failure(Exception):
@@ -59,10 +59,10 @@ class Journal:
 
     def wait(self, missing: Callable[[Checker], str]) -> None:
         """Waits until `missing`, which says what has not happened yet, is empty."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while text := self.read(missing):
             if time.monotonic() > deadline:
-                raise Failure(f"after {PATIENCE} s, {text}")
+                raise Failure(f"after {TIMEOUT} s, {text}")
             time.sleep(0.02)
 
     def fail(self, text: str) -> None:

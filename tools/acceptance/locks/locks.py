@@ -45,18 +45,18 @@ def parse_arguments() -> argparse.Namespace:
         "--programs",
         type=existing_path,
         default=str(ROOT / ("tools" if in_bazel else "bazel-bin/tools")),
-        help="the folder with registryd and registryctl (those that Bazel has built)",
+        help="the directory with registryd and registryctl (those that Bazel built)",
     )
     add(
         "--cpp-worker",
         type=existing_path,
-        help="the C++ client (acceptance/locks/cpp_worker in the folder of programs)",
+        help="the C++ client (acceptance/locks/cpp_worker below --programs)",
     )
     add(
         "--python-package",
         type=existing_path,
         default=str(ROOT / "net/python"),
-        help="a wheel, or the folder that contains `raregistry` (net/python)",
+        help="a wheel, or the directory that contains `raregistry` (net/python)",
     )
     add(
         "--network",
@@ -202,8 +202,8 @@ def compete(setting: Setting, seconds: float) -> None:
     print(f"Checks that returned true: {journal.read(lambda c: c.valid_checks)}")
 
 
-def run(arguments: argparse.Namespace, folder: pathlib.Path) -> int:
-    print(f"Seed {arguments.seed}, {arguments.seconds:g} s, in {folder}", flush=True)
+def run(arguments: argparse.Namespace, directory: pathlib.Path) -> int:
+    print(f"Seed {arguments.seed}, {arguments.seconds:g} s, in {directory}", flush=True)
     try:
         # A process can enter a user namespace only while it has no other thread.
         network = open_network(arguments.network)
@@ -218,9 +218,9 @@ def run(arguments: argparse.Namespace, folder: pathlib.Path) -> int:
         kinds=arguments.kinds,
         seed=arguments.seed,
         lease=LEASE,
-        folder=folder,
+        directory=directory,
         network=network,
-        journal=Journal(folder / "events.log"),
+        journal=Journal(directory / "events.log"),
     )
     try:
         compete(setting, arguments.seconds)
@@ -229,7 +229,7 @@ def run(arguments: argparse.Namespace, folder: pathlib.Path) -> int:
             print(f"PASSED: the run has found the expected violation: {failure}")
             return 0
         print(f"The last events:\n{setting.journal.last_events(60)}")
-        print(f"FAILED: {failure}\nAll events, logs and data are in {folder}")
+        print(f"FAILED: {failure}\nAll events, logs and data are in {directory}")
         return supervisor.FAILED
     if arguments.expect_violation:
         print("FAILED: the run has found no violation")

@@ -34,7 +34,7 @@ class Setting:
     kinds: Sequence[str]
     seed: int
     lease: float
-    folder: pathlib.Path
+    directory: pathlib.Path
     network: Network
     journal: Journal
 
@@ -46,7 +46,7 @@ class Group:
         self.name = name
         self.host = setting.network.add_host()
         self._setting = setting
-        self._log = setting.folder / f"{name}.log"
+        self._log = setting.directory / f"{name}.log"
         self._process: subprocess.Popen[bytes] | None = None
         self._lock = threading.Lock()
 
@@ -97,17 +97,17 @@ class Node(Group):
         super().__init__(setting, f"n{number}")
         self.number = number
         self.peer_port, self.client_port, self.http_port = ports
-        self._config = setting.folder / f"{self.name}.conf"
+        self._config = setting.directory / f"{self.name}.conf"
 
     def format(self, nodes: list["Node"]) -> None:
         cluster = ",".join(
             f"{n.number}={n.host}:{n.peer_port}/{n.host}:{n.client_port}" for n in nodes
         )
         self._config.write_text(
-            f"data_dir = {self._setting.folder / self.name}\n"
+            f"data_dir = {self._setting.directory / self.name}\n"
             f"node = {self.number}\n"
             f"cluster = {cluster}\n"
-            f"cluster_token = {self._setting.folder.name}\n"
+            f"cluster_token = {self._setting.directory.name}\n"
             f"http_listen = {self.host}:{self.http_port}\n"
             "plaintext = peers,clients,http\n"
             "founding_wait_ms = 0\n"

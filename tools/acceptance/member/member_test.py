@@ -476,13 +476,13 @@ class MemberTest(unittest.TestCase):
         resource.prlimit(app.pid, resource.RLIMIT_NOFILE, (500, hard))
         proc = pathlib.Path(f"/proc/{app.pid}")
 
-        def surroundings():
+        def process_state():
             status = proc / "status"
             masks = (status_field(status, f"Sig{x}") for x in ("Cgt", "Ign", "Blk"))
             signals = [int(mask, 16) & STANDARD_SIGNALS for mask in masks]
             return signals, status_field(status, "Umask"), (proc / "limits").read_text()
 
-        before = surroundings()
+        before = process_state()
         self.assertEqual(os.listdir(proc / "task"), [str(app.pid)])
         self.ok(app, "member", "wait")
         threads = set(os.listdir(proc / "task")) - {str(app.pid)}
@@ -492,7 +492,7 @@ class MemberTest(unittest.TestCase):
             for number in signal.SIGINT, signal.SIGTERM, signal.SIGPIPE, signal.SIGXFSZ:
                 self.assertTrue(blocked >> (number - 1) & 1)
         self.ok(app, "client", "hold name")
-        self.assertEqual(surroundings(), before)
+        self.assertEqual(process_state(), before)
         with urllib.request.urlopen(f"http://{http}/v1/names/r/name") as response:
             self.assertEqual(response.status, 200)
         self.assertEqual(app.exit(), 0)

@@ -11,7 +11,7 @@ import unittest
 from unittest import mock
 
 import skip
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 from machines import Machines
 
 RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
@@ -73,7 +73,7 @@ class FetchTest(Machines):
     def connect(self):
         """Returns a function that sends a FetchRequest and returns the response."""
         address = ("127.0.0.1", self.cluster.clients["1"])
-        link = self.enterContext(socket.create_connection(address, PATIENCE))
+        link = self.enterContext(socket.create_connection(address, TIMEOUT))
         stream = self.enterContext(link.makefile("rb"))
 
         def exchange(kind, payload):

@@ -10,7 +10,7 @@ import sys
 import threading
 import unittest
 
-from cluster import PATIENCE, Cluster, free_ports, until
+from cluster import TIMEOUT, Cluster, free_ports, until
 from proxy import Proxy
 
 REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:3])
@@ -40,7 +40,7 @@ class HealthTest(unittest.TestCase):
 
     def readiness(self, node):
         link = http.client.HTTPConnection(
-            "localhost", self.cluster.http[node], PATIENCE
+            "localhost", self.cluster.http[node], TIMEOUT
         )
         with contextlib.closing(link):
             link.request("GET", "/readyz")

@@ -16,7 +16,7 @@ REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 VALUE_BYTES = 60_000
 LENGTH = slice(0, 4)  # in the header of a frame
 # A busy machine must not cause an election, which would restart the transfer.
-PATIENT = "election_ms = 1000\n"
+SLOW_ELECTIONS = "election_ms = 1000\n"
 
 
 class HeldLink(Proxy):
@@ -102,13 +102,13 @@ class LimitsTest(unittest.TestCase):
         return slow
 
     def test_a_slow_follower_needs_only_one_snapshot(self):
-        slow = self.catch_up_slowly(PATIENT)
+        slow = self.catch_up_slowly(SLOW_ELECTIONS)
         self.assertEqual(self.counter(slow, "snapshots_installed"), 1)
         metrics = self.cluster.metrics(self.leader)
         self.assertEqual(metrics["catch_ups_abandoned_total"], 0)
 
     def test_the_leader_reports_a_follower_beyond_the_bound(self):
-        slow = self.catch_up_slowly(PATIENT + "memory_mib = 84\n")
+        slow = self.catch_up_slowly(SLOW_ELECTIONS + "memory_mib = 84\n")
         metrics = self.cluster.metrics(self.leader)
         self.assertEqual(metrics["catch_ups_abandoned_total"], 1)
         line = self.cluster.nodes[self.leader].await_log("cannot catch up")

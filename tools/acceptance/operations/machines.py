@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from cluster import PATIENCE, REGISTRYCTL, REGISTRYD, Cluster, Node, config_text, until
+from cluster import TIMEOUT, REGISTRYCTL, REGISTRYD, Cluster, Node, config_text, until
 
 APP = "tools/acceptance/member/app"
 
@@ -23,9 +23,9 @@ class Machines(unittest.TestCase):
     embedded = False
 
     def setUp(self) -> None:
-        self.cluster = Cluster(size=5, start=False, ctl_timeout=PATIENCE)
+        self.cluster = Cluster(size=5, start=False, ctl_timeout=TIMEOUT)
         self.addCleanup(self.cluster.close)
-        self.root, self.running = self.cluster.folder, self.cluster.nodes
+        self.root, self.running = self.cluster.directory, self.cluster.nodes
         self.acknowledged: list[str] = []
         self.keys = (f"key{n}" for n in itertools.count())
         self.addCleanup(lambda: self.kill(*self.running))
@@ -96,7 +96,7 @@ class Machines(unittest.TestCase):
             env=self.environment(node),
             capture_output=True,
             text=True,
-            timeout=PATIENCE,
+            timeout=TIMEOUT,
         )
         self.assertEqual(run.returncode, code, run.stderr)
         return run.stdout + run.stderr
@@ -111,7 +111,7 @@ class Machines(unittest.TestCase):
 
     def request(self, node: str, method: str, path: str) -> bytes | None:
         """Returns the body of a successful response."""
-        link = http.client.HTTPConnection(self.http_address(node), timeout=PATIENCE)
+        link = http.client.HTTPConnection(self.http_address(node), timeout=TIMEOUT)
         failures = (OSError, http.client.HTTPException)
         with contextlib.closing(link), contextlib.suppress(*failures):
             link.request(method, path)

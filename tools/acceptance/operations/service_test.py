@@ -1,6 +1,6 @@
-"""A node as the service of a machine: what it tells systemd, and hears from it.
+"""Tests a node as a systemd service: notifications, signals and the journal.
 
-Arguments: registryd, the alert rules.
+Arguments: registryd, the alert rules and make_certificates.
 """
 
 import json
@@ -15,24 +15,24 @@ import tempfile
 import unittest
 import urllib.request
 
-from cluster import PATIENCE, Node, config_text, until
+from cluster import TIMEOUT, Node, config_text, until
 
 REGISTRYD, ALERTS, MAKE_CERTIFICATES = map(os.path.abspath, sys.argv[1:4])
 
 
 class ServiceTest(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.config = self.folder / "registryd.conf"
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.config = self.directory / "registryd.conf"
         self.write()
         self.manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.addCleanup(self.manager.close)
-        self.manager.bind(str(self.folder / "notify"))
+        self.manager.bind(str(self.directory / "notify"))
         self.manager.settimeout(60)
 
     def write(self, **more):
         keys = {
-            "data_dir": self.folder / "data",
+            "data_dir": self.directory / "data",
             "format": "if_empty",
             "node": "auto",
             "cluster_token": "t",
@@ -46,35 +46,37 @@ class ServiceTest(unittest.TestCase):
         self.addCleanup(node.end)
         return node
 
-    def told(self, state):
+    def await_notification(self, state):
         while state not in self.manager.recv(1000).decode():
             pass
 
     def test_life(self):
-        node = self.start(NOTIFY_SOCKET=str(self.folder / "notify"), WATCHDOG_USEC="9")
-        # Though its cluster has no majority.
-        self.told("READY=1")
-        self.told("WATCHDOG=1")
+        node = self.start(
+            NOTIFY_SOCKET=str(self.directory / "notify"), WATCHDOG_USEC="9"
+        )
+        # The node reports readiness although its cluster has no majority.
+        self.await_notification("READY=1")
+        self.await_notification("WATCHDOG=1")
         self.assertIn("node=n1", node.process.stdout.readline())
         self.write(log_format="json", http_names="new.example.com", election_ms="999")
-        said = json.loads(node.reload())
-        self.assertEqual((said["level"], said["node"]), ("info", "n1"))
-        self.assertRegex(said["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
-        self.assertIn("restart required to apply: election_ms", said["message"])
+        record = json.loads(node.reload())
+        self.assertEqual((record["level"], record["node"]), ("info", "n1"))
+        self.assertRegex(record["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
+        self.assertIn("restart required to apply: election_ms", record["message"])
         self.write(election_ms="1")
         self.assertIn("reload failed", node.reload())
         node.process.terminate()
-        self.told("STOPPING=1")
+        self.await_notification("STOPPING=1")
         self.assertEqual(node.process.wait(), 0)
 
     def test_journal_notes_time_and_level_itself(self):
-        with open(self.folder / "journal", "wb") as journal:
+        with open(self.directory / "journal", "wb") as journal:
             file = os.fstat(journal.fileno())
             env = {"JOURNAL_STREAM": f"{file.st_dev}:{file.st_ino}"}
             node = Node(REGISTRYD, self.config, env=env, stderr=journal)
             node.process.stdout.readline()
             node.end(signal.SIGTERM)
-        lines = (self.folder / "journal").read_text().splitlines()
+        lines = (self.directory / "journal").read_text().splitlines()
         self.assertIn("<6>stopping on SIGTERM", lines)
 
     def test_check(self):
@@ -84,7 +86,7 @@ class ServiceTest(unittest.TestCase):
             return run.returncode, run.stdout + run.stderr
 
         self.assertEqual(check(), (0, "the configuration is valid for node n1\n"))
-        self.assertFalse((self.folder / "data").exists())
+        self.assertFalse((self.directory / "data").exists())
         self.write(cluster="1=192.0.2.1:1/192.0.2.1:2")
         code, text = check()
         self.assertEqual(code, 2)
@@ -93,8 +95,8 @@ class ServiceTest(unittest.TestCase):
         self.assertIn("more than one node", check()[1])
 
     def test_alerts_name_what_there_is(self):
-        subprocess.run([MAKE_CERTIFICATES, self.folder], check=True)
-        member = self.folder / "member"
+        subprocess.run([MAKE_CERTIFICATES, self.directory], check=True)
+        member = self.directory / "member"
         self.write(cluster="1=127.0.0.1:0/127.0.0.1:0", node="1", client_tls=member)
         node = self.start()
         ready = node.process.stdout.readline()
@@ -102,7 +104,7 @@ class ServiceTest(unittest.TestCase):
         url = f"http://127.0.0.1:{port}/metrics"
 
         def complete_metrics():
-            with urllib.request.urlopen(url, timeout=PATIENCE) as response:
+            with urllib.request.urlopen(url, timeout=TIMEOUT) as response:
                 text = response.read().decode()
             return "raregistry_leader_changes_total" in text and text
 

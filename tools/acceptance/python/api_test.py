@@ -14,7 +14,7 @@ import unittest
 
 import raregistry
 import raregistry.aio
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 from support import ClusterTest, endpoints_of, start_cluster
 
 
@@ -155,7 +155,7 @@ class ApiTest(ClusterTest):
         asyncio.run(run())
 
     def test_outage(self):
-        """An outage never looks like an answer."""
+        """An outage never looks like a result."""
         client = raregistry.Client("http://127.0.0.1:1", timeout=0.1)
         self.assertRaises(raregistry.Unavailable, client.unique("x").lookup, "y")
         self.assertRaises(ConnectionError, client.unique("x").hold, "y")
@@ -234,7 +234,7 @@ class ApiTest(ClusterTest):
 
     def test_arguments_are_converted_or_refused(self):
         client = raregistry.Client(
-            self.endpoints.split(","), lease=decimal.Decimal(600), timeout=PATIENCE
+            self.endpoints.split(","), lease=decimal.Decimal(600), timeout=TIMEOUT
         )
         self.addCleanup(client.close)
         names = client.unique(self.registry)
@@ -313,7 +313,7 @@ class ApiTest(ClusterTest):
         )
         self.addCleanup(server.wait)
         self.addCleanup(server.terminate)
-        self.assertIn("127.0.0.1:", counters.wait("visits", PATIENCE).host)
+        self.assertIn("127.0.0.1:", counters.wait("visits", TIMEOUT).host)
         self.assertEqual(counters.call("visits", "one more"), "1")
         self.assertEqual(counters.call("visits", b"one more"), b"2")
 
@@ -346,7 +346,7 @@ class QuotaTest(unittest.TestCase):
         self.addCleanup(cluster.close)
         with self.assertRaises(raregistry.NoSpace) as refused:
             for key in "abcdefgh":
-                client = raregistry.Client(endpoints_of(cluster), timeout=PATIENCE)
+                client = raregistry.Client(endpoints_of(cluster), timeout=TIMEOUT)
                 self.addCleanup(client.close)
                 client.unique("names").lock(key)
         self.assertIsInstance(refused.exception, raregistry.Unavailable)

@@ -20,7 +20,7 @@ from unittest import mock
 
 import skip
 import raregistry
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
 
 RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+ HTTP")
@@ -58,7 +58,7 @@ class FaultsTest(ClusterTest):
         proxy = self.proxy()
         first = self.names(proxy.endpoint, lease=3).lock("job")
         proxy.close()
-        self.assertTrue(self.names().lock("job", timeout=PATIENCE))
+        self.assertTrue(self.names().lock("job", timeout=TIMEOUT))
         self.assertFalse(first)
 
     def test_hold_is_false_when_its_stream_breaks(self):
@@ -75,7 +75,7 @@ class FaultsTest(ClusterTest):
         proxy, renewed = self.renewals()
         names = self.names(proxy.endpoint, lease=3)
         names.hold("web")
-        self.assertTrue(renewed.wait(PATIENCE))
+        self.assertTrue(renewed.wait(TIMEOUT))
 
     def test_hundreds_of_tasks_wait_for_one_lock(self):
         printed = self.output(
@@ -197,7 +197,7 @@ sys.stdin.read()
 
         proxy, renewed = self.renewals(responses=close)
         self.names(proxy.endpoint, lease=3).hold("web")
-        self.assertTrue(renewed.wait(PATIENCE))
+        self.assertTrue(renewed.wait(TIMEOUT))
 
     def test_lease_runs_while_the_machine_sleeps(self):
         lock, read = self.names().lock("job"), time.clock_gettime
@@ -243,7 +243,7 @@ sys.stdin.read()
             change = threads.submit(next, client.unique(self.registry).watch())
             until(lambda: polled.is_set() or change.done())
             self.names().hold("first")
-            self.assertEqual(change.result(PATIENCE).registration.key, "first")
+            self.assertEqual(change.result(TIMEOUT).registration.key, "first")
 
     def test_watch_in_a_forked_child_raises(self):
         printed = self.output(
@@ -329,15 +329,15 @@ class CertificateTest(unittest.TestCase):
     def cluster_of_the_recipe(self, change):
         page = pathlib.Path(os.environ["TLS_PAGE"]).read_text()
         recipe = re.search(r"^    openssl req -x509.*?\n\n", page, re.S | re.M)[0]
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
         script = change(recipe.replace("10.0.0.1", "127.0.0.1"))
         subprocess.run(
-            ["bash", "-ec", script], cwd=folder.name, check=True, capture_output=True
+            ["bash", "-ec", script], cwd=directory.name, check=True, capture_output=True
         )
-        cluster = start_cluster(f"client_tls = {folder.name}\n")
+        cluster = start_cluster(f"client_tls = {directory.name}\n")
         self.addCleanup(cluster.close)
-        return cluster, folder.name
+        return cluster, directory.name
 
     def test_ca_without_key_usage(self):
         def without_key_usage(script):
@@ -345,22 +345,22 @@ class CertificateTest(unittest.TestCase):
             self.assertEqual(count, 1)
             return script
 
-        cluster, folder = self.cluster_of_the_recipe(without_key_usage)
+        cluster, directory = self.cluster_of_the_recipe(without_key_usage)
         with mock.patch.object(ssl, "create_default_context", self.strict_context):
-            with raregistry.Client(endpoints_of(cluster), tls=folder) as client:
+            with raregistry.Client(endpoints_of(cluster), tls=directory) as client:
                 names, value = client.unique("names"), "x" * 65536
                 with names.hold("web", value):
                     self.assertEqual(names.lookup("web").value, value)
         # The certificate names 127.0.0.1, and the system does not know its CA.
-        for host, tls in (("localhost", folder), ("127.0.0.1", None)):
+        for host, tls in (("localhost", directory), ("127.0.0.1", None)):
             endpoint = f"https://{host}:{cluster.http['1']}"
             with raregistry.Client(endpoint, tls=tls, timeout=1) as client:
                 self.assertRaises(raregistry.Unavailable, client.unique("a").hold, "b")
 
     def test_recipe_passes_strict_checks(self):
         """This one tests the manual, so it passes with any package."""
-        cluster, folder = self.cluster_of_the_recipe(str)
-        context = self.strict_context(cafile=f"{folder}/ca.crt")
+        cluster, directory = self.cluster_of_the_recipe(str)
+        context = self.strict_context(cafile=f"{directory}/ca.crt")
         with socket.create_connection(("127.0.0.1", cluster.http["1"])) as link:
             context.wrap_socket(link, server_hostname="127.0.0.1").close()
 

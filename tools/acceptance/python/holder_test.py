@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import raregistry
-from cluster import PATIENCE
+from cluster import TIMEOUT
 from raregistry._identity import truncated
 from support import ClusterTest
 
@@ -30,7 +30,7 @@ class HolderTest(ClusterTest):
             env={"RAREGISTRY_ENDPOINTS": self.cluster.endpoints, **environment},
             capture_output=True,
             text=True,
-            timeout=PATIENCE,
+            timeout=TIMEOUT,
         )
 
     def test_reads_and_errors(self):

@@ -13,7 +13,7 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
-from cluster import PATIENCE, until
+from cluster import TIMEOUT, until
 from raregistry._network import Network
 from support import ClusterTest, endpoints_of
 
@@ -33,7 +33,7 @@ class LifecycleTest(ClusterTest):
         threads, files = set(threading.enumerate()), descriptors()
         gc.disable()  # reference counting alone must find the client
         self.addCleanup(gc.enable)
-        use(lambda: raregistry.Client(self.endpoints, lease=601, timeout=PATIENCE))
+        use(lambda: raregistry.Client(self.endpoints, lease=601, timeout=TIMEOUT))
         until(lambda: set(threading.enumerate()) <= threads and descriptors() <= files)
         self.assertEqual(self.sessions(), set())
 
@@ -67,8 +67,8 @@ class LifecycleTest(ClusterTest):
             waiter = threads.submit(names.lock, "taken")
             until(lambda: self.queue("taken") and changes.gi_running)
             client.close()
-            self.assertIsInstance(waiter.exception(PATIENCE), raregistry.Unavailable)
-            self.assertEqual(watcher.result(PATIENCE), [])
+            self.assertIsInstance(waiter.exception(TIMEOUT), raregistry.Unavailable)
+            self.assertEqual(watcher.result(TIMEOUT), [])
         self.assertFalse(lock)
         self.assertEqual(self.queue("taken"), [])
         self.assertTrue(names.hold("mine"))
@@ -134,7 +134,7 @@ multiprocessing.get_context("fork").Process(target=child).start()
 
     def test_tasks_share_one_holding(self):
         async def run():
-            client = raregistry.aio.Client(self.endpoints, lease=600, timeout=PATIENCE)
+            client = raregistry.aio.Client(self.endpoints, lease=600, timeout=TIMEOUT)
             async with client:
                 names = client.unique(self.registry)
                 shared = names.lock("job", timeout=0)
@@ -153,7 +153,7 @@ multiprocessing.get_context("fork").Process(target=child).start()
 
     def test_watch_survives_cancellation(self):
         async def run():
-            client = raregistry.aio.Client(self.endpoints, lease=600, timeout=PATIENCE)
+            client = raregistry.aio.Client(self.endpoints, lease=600, timeout=TIMEOUT)
             async with client:
                 names = client.unique(self.registry)
                 changes = names.watch()
@@ -224,7 +224,7 @@ sys.stdin.read()
                 left = lines
                 if not interrupted():
                     break
-                with names.locked("job", timeout=PATIENCE):
+                with names.locked("job", timeout=TIMEOUT):
                     pass
         self.assertTrue(50 < lines < 999, lines)
 
@@ -243,7 +243,7 @@ except raregistry.Unavailable as error:
         )
         until(lambda: self.queue("job"))
         waiter.terminate()
-        printed = waiter.communicate(timeout=PATIENCE)[0]
+        printed = waiter.communicate(timeout=TIMEOUT)[0]
         self.assertEqual(printed, "the client was closed\n")
 
     def test_cancellation_at_every_await(self):
@@ -274,7 +274,7 @@ except raregistry.Unavailable as error:
                 step = 0
                 while await cancel_at(step, cluster.unique(self.registry)):
                     step += 1
-                    other.lock("job", timeout=PATIENCE).update("free again")
+                    other.lock("job", timeout=TIMEOUT).update("free again")
                     observer.close()
                 self.assertGreaterEqual(step, 4)
 
@@ -286,13 +286,13 @@ except raregistry.Unavailable as error:
         holder = self.names().hold("job")
 
         async def run():
-            client = raregistry.aio.Client(self.endpoints, timeout=PATIENCE)
+            client = raregistry.aio.Client(self.endpoints, timeout=TIMEOUT)
             async with client:
                 names = client.unique(self.registry)
                 threads, files = threading.active_count(), descriptors()
                 locks = [asyncio.ensure_future(names.lock("job")) for _ in range(3000)]
                 waits = [
-                    asyncio.ensure_future(names.wait("late", 10 * PATIENCE))
+                    asyncio.ensure_future(names.wait("late", 10 * TIMEOUT))
                     for _ in range(300)
                 ]
                 while not self.queue("job"):
@@ -331,7 +331,7 @@ except raregistry.Unavailable as error:
         held = self.names(other).lock("job")
         names = self.names(endpoints_of(self.cluster, follower), timeout=4)
         with ThreadPoolExecutor(1) as threads:
-            waiter = threads.submit(names.lock, "job", timeout=PATIENCE)
+            waiter = threads.submit(names.lock, "job", timeout=TIMEOUT)
             until(lambda: self.queue("job"))
             process = self.cluster.nodes[follower].process
             process.send_signal(signal.SIGSTOP)
@@ -344,7 +344,7 @@ except raregistry.Unavailable as error:
         held = names.hold("web")
         with mock.patch.object(threading, "excepthook") as reported:
             with mock.patch.object(Network, "poll", side_effect=MemoryError):
-                self.assertRaises(raregistry.Unavailable, names.wait, "none", PATIENCE)
+                self.assertRaises(raregistry.Unavailable, names.wait, "none", TIMEOUT)
                 until(lambda: reported.called)
         self.assertFalse(held)
         self.await_free("web")

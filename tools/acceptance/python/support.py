@@ -8,7 +8,7 @@ from typing import Any
 
 import skip
 import raregistry
-from cluster import PATIENCE, Cluster, until
+from cluster import TIMEOUT, Cluster, until
 from proxy import Filter, Proxy
 
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
@@ -51,7 +51,7 @@ class ClusterTest(unittest.TestCase):
         return self.id().rpartition(".")[2]
 
     def client(self, endpoints: str = "", **options: Any) -> raregistry.Client:
-        options = {"timeout": PATIENCE, "lease": 10 * PATIENCE, **options}
+        options = {"timeout": TIMEOUT, "lease": 10 * TIMEOUT, **options}
         client = raregistry.Client(endpoints or self.endpoints, **options)
         self.addCleanup(client.close)
         return client
@@ -69,7 +69,7 @@ class ClusterTest(unittest.TestCase):
         return self.cluster.get(f"/v1/queue/{self.registry}/{key}")["waiting"]
 
     def await_free(self, key: str) -> None:
-        path = f"/v1/names/{self.registry}/{key}?gone&wait={PATIENCE}s"
+        path = f"/v1/names/{self.registry}/{key}?gone&wait={TIMEOUT}s"
         self.assertEqual(self.cluster.get(path)["registrations"], [])
 
     def program(self, source: str, **environment: str) -> "subprocess.Popen[str]":
@@ -90,6 +90,6 @@ class ClusterTest(unittest.TestCase):
     def output(self, source: str, **environment: str) -> str:
         """Runs a program to its end, which must be a successful one."""
         process = self.program(source, **environment)
-        printed = process.communicate(timeout=PATIENCE)[0]
+        printed = process.communicate(timeout=TIMEOUT)[0]
         self.assertEqual(process.returncode, 0, printed)
         return printed

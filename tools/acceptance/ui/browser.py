@@ -13,7 +13,7 @@ from typing import Any
 import skip
 
 CHROMIUM = os.environ.get("CHROMIUM", "chromium")
-PATIENCE = 60
+TIMEOUT = 60
 FLAGS = [
     "--headless",
     "--remote-debugging-pipe",
@@ -65,7 +65,7 @@ class Browser:
 
     def close(self) -> None:
         try:
-            self._process.communicate(timeout=PATIENCE)  # It exits with the pipe.
+            self._process.communicate(timeout=TIMEOUT)  # It exits with the pipe.
         finally:
             self._process.kill()
             self._profile.cleanup()
@@ -85,7 +85,7 @@ class Browser:
         output = self._process.stdout
         assert output is not None
         while b"\0" not in self._unread:
-            assert select.select([output], [], [], PATIENCE)[0], "Chromium is silent"
+            assert select.select([output], [], [], TIMEOUT)[0], "Chromium is silent"
             chunk = os.read(output.fileno(), 1 << 20)
             assert chunk, "Chromium has exited"
             self._unread += chunk
@@ -113,7 +113,7 @@ class Browser:
 
     def wait(self, script: str) -> Any:
         """Returns the first true value of a JavaScript expression."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while not (value := self.evaluate(script)):
             assert time.monotonic() < deadline, (script, self.text("body"), self.errors)
             time.sleep(0.05)

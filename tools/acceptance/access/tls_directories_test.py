@@ -1,4 +1,4 @@
-"""The Python client and registryctl accept and refuse the same TLS folders."""
+"""The Python client and registryctl accept and refuse the same TLS directories."""
 
 import pathlib
 import subprocess
@@ -8,15 +8,17 @@ from unittest import mock
 
 import raregistry
 from authority import Authority
-from cluster import PATIENCE, Cluster
+from cluster import TIMEOUT, Cluster
 
-WORKS, UNUSABLE, REVOKED = "works", "the folder is unusable", "revoked"
+WORKS, UNUSABLE, REVOKED = "works", "the directory is unusable", "revoked"
 
 
-class TlsFoldersTest(unittest.TestCase):
+class TlsDirectoriesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.directory = pathlib.Path(
+            cls.enterClassContext(tempfile.TemporaryDirectory())
+        )
         cls.root = cls.authority("root")
         cls.middle = cls.authority("middle", cls.root)
         cls.other = cls.authority("other")
@@ -31,7 +33,7 @@ class TlsFoldersTest(unittest.TestCase):
 
     @classmethod
     def authority(cls, name, parent=None):
-        return Authority(cls.folder, name, parent)
+        return Authority(cls.directory, name, parent)
 
     @staticmethod
     def crl(authority, *revoked, options=()):
@@ -39,24 +41,26 @@ class TlsFoldersTest(unittest.TestCase):
         pathlib.Path(f"{authority.path}.db").write_text("")
         return authority.crl(*revoked, options=options)
 
-    def folder_with(self, files):
-        folder = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+    def directory_with(self, files):
+        directory = pathlib.Path(tempfile.mkdtemp(dir=self.directory))
         for name, text in ({"ca.crt": self.root.pem} | files).items():
             if text is not None:
-                (folder / name).write_text(text, encoding="utf-8")
-        return folder
+                (directory / name).write_text(text, encoding="utf-8")
+        return directory
 
-    def of_registryctl(self, folder, timeout):
+    def of_registryctl(self, directory, timeout):
         words = ["tools/registryctl", f"--endpoints={self.cluster.endpoints}"]
-        words += [f"--tls={folder}", f"--timeout={timeout}s", "registries"]
+        words += [f"--tls={directory}", f"--timeout={timeout}s", "registries"]
         run = subprocess.run(words, capture_output=True, text=True)
         if run.returncode == 3 and REVOKED in run.stderr:
             return REVOKED
         return {0: WORKS, 2: UNUSABLE}.get(run.returncode, run.stderr)
 
-    def of_python(self, folder, timeout):
+    def of_python(self, directory, timeout):
         try:
-            client = raregistry.Client(self.endpoint, tls=str(folder), timeout=timeout)
+            client = raregistry.Client(
+                self.endpoint, tls=str(directory), timeout=timeout
+            )
         except OSError:
             return UNUSABLE
         with client:
@@ -72,11 +76,13 @@ class TlsFoldersTest(unittest.TestCase):
 
     def expect(self, expected, cases):
         # Both clients repeat a refused handshake until their timeout.
-        timeout = 1 if expected == REVOKED else PATIENCE
+        timeout = 1 if expected == REVOKED else TIMEOUT
         for name, files in cases.items():
             for client in (self.of_registryctl, self.of_python):
                 with self.subTest(name, client=client.__name__):
-                    self.assertEqual(client(self.folder_with(files), timeout), expected)
+                    self.assertEqual(
+                        client(self.directory_with(files), timeout), expected
+                    )
 
     @staticmethod
     def dates(year):
@@ -86,7 +92,7 @@ class TlsFoldersTest(unittest.TestCase):
     def own_files(self):
         return {n: (self.program / n).read_text() for n in ("tls.crt", "tls.key")}
 
-    def test_folders_that_work(self):
+    def test_directories_that_work(self):
         middle, unrelated = self.middle, self.program / "tls.crt"
         lists = {
             "a current list": self.crl(middle, unrelated),
@@ -146,16 +152,18 @@ class TlsFoldersTest(unittest.TestCase):
         cases["a key with a password"] = own | {"tls.key": Authority.openssl(*locked)}
         self.expect(UNUSABLE, cases)
 
-    def test_a_damaged_list_leaves_the_previous_one_in_use(self):
+    def test_a_corrupt_list_leaves_the_previous_one_in_use(self):
         revoking = self.crl(self.middle, self.node / "tls.crt")
         first = self.other.crl()
-        folder = self.folder_with({"crl.pem": first + revoking})
-        with raregistry.Client(self.endpoint, tls=str(folder), timeout=1) as client:
-            (folder / "crl.pem").write_text(first + revoking[:8])
+        directory = self.directory_with({"crl.pem": first + revoking})
+        with raregistry.Client(self.endpoint, tls=str(directory), timeout=1) as client:
+            (directory / "crl.pem").write_text(first + revoking[:8])
             self.assertEqual(self.outcome(client), REVOKED)
 
     def test_python_makes_no_call_when_mutual_tls_is_required(self):
-        with raregistry.Client(self.endpoint, tls=str(self.folder_with({}))) as client:
+        with raregistry.Client(
+            self.endpoint, tls=str(self.directory_with({}))
+        ) as client:
             with mock.patch.dict("os.environ", RAREGISTRY_MUTUAL_TLS="True"):
                 with self.assertRaisesRegex(raregistry.Invalid, "MUTUAL_TLS"):
                     client.unique("s").call("server", "message")
