@@ -60,8 +60,8 @@ class ClusterTest(unittest.TestCase):
         """This test's registry, through a new client."""
         return self.client(endpoints, **options).unique(self.registry)
 
-    def proxy(self, **filters: Filter) -> Proxy:
-        proxy = Proxy(self.cluster.http["1"], **filters)
+    def proxy(self, requests: Filter = bytes, responses: Filter = bytes) -> Proxy:
+        proxy = Proxy(self.cluster.http["1"], requests, responses)
         self.addCleanup(proxy.close)
         return proxy
 
