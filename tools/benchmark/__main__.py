@@ -5,7 +5,7 @@ import sys
 
 if __name__ == "__main__":
     tools = pathlib.Path(__file__).absolute().parents[1]
-    sys.path[:1] = [str(tools), str(tools / "acceptance")]
+    sys.path[:1] = [str(tools), str(tools / "acceptance/harness")]
     from benchmark import cli
 
     sys.exit(cli.main(sys.argv[1:]))

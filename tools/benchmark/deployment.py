@@ -15,7 +15,7 @@ from benchmark import cpu, parsing, processes
 from benchmark.parsing import Sample
 from benchmark.processes import run, wait_for
 from benchmark.settings import SOURCES, VALUE_BYTES, Settings
-from http_test_cluster import Cluster, free_ports
+from cluster import Cluster, free_ports
 
 REGISTRY = "s"
 REST_SECONDS = 5
@@ -111,7 +111,7 @@ class Deployment(Cluster):
 
     def ctl_argv(self, node: str, *args: str) -> list[str]:
         endpoint = f"--endpoints=127.0.0.1:{self.clients[node]}"
-        return [self._registryctl, endpoint, "--timeout=120s", *args]
+        return [self.registryctl, endpoint, "--timeout=120s", *args]
 
     def _status(self, node: str) -> dict[str, Any]:
         """Queries the node itself, because its metrics are up to a second old."""
@@ -151,10 +151,10 @@ class Deployment(Cluster):
         name = str(node)
         peer, self.clients[name] = free_ports(2)
         member = f"{name}=127.0.0.1:{peer}/127.0.0.1:{self.clients[name]}"
-        lines = (self.folder / "n1.conf").read_text().splitlines(keepends=True)
-        config = self.folder / f"n{name}.conf"
+        lines = (self.directory / "n1.conf").read_text().splitlines(keepends=True)
+        config = self.directory / f"n{name}.conf"
         config.write_text("".join(s for s in lines if not s.startswith("http_")))
-        flags = [f"--config={config}", f"--data_dir={self.folder}/n{name}"]
+        flags = [f"--config={config}", f"--data_dir={self.directory}/n{name}"]
         flags += [f"--node={name}", f"--cluster={member}"]
 
         def join() -> None:
@@ -260,12 +260,12 @@ class Deployment(Cluster):
 
     def _time_ctl(self, *args: str) -> float:
         start = time.monotonic()
-        run(self._registryctl, f"--endpoints={self.endpoints}", "--timeout=120s", *args)
+        run(self.registryctl, f"--endpoints={self.endpoints}", "--timeout=120s", *args)
         return time.monotonic() - start
 
     def import_names(self, count: int) -> float:
         """Returns the seconds that it took, as do `backup` and `restart`."""
-        path = self.folder / "names.jsonl"
+        path = self.directory / "names.jsonl"
         # The keys are as long as loadgen's. http_load.lua uses the same format.
         line = f'{{"registry":"{REGISTRY}","key":"service-%016d",'
         line += f'"value":"{"v" * VALUE_BYTES}"}}\n'
@@ -284,7 +284,7 @@ class Deployment(Cluster):
     def backup(self) -> float:
         # After any write, the node cannot reuse its last snapshot.
         self.ctl("create", REGISTRY, "--kind=unique")
-        path = self.folder / "names.backup"
+        path = self.directory / "names.backup"
         seconds = self._time_ctl("backup", str(path))
         path.unlink()
         return seconds

@@ -36,7 +36,7 @@ class DeploymentTest(unittest.TestCase):
             status = f"{pid}/status"
             return proc_bytes(status, "VmHWM") - proc_bytes(status, "VmRSS") > 15e6
 
-        wait_for("a snapshot", lambda: list(self.node.folder.rglob("snapshot-*")))
+        wait_for("a snapshot", lambda: list(self.node.directory.rglob("snapshot-*")))
         wait_for("the memory to be returned", returned)
         self.node.restart("1")
         self.assertEqual(self.node.names("1"), 220_000)

@@ -15,7 +15,7 @@ from benchmark.processes import BenchmarkError
 from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate
-from http_test_cluster import Node
+from cluster import Node
 
 LOADS = (Load("lookup", 16, 1), Load("lookup", 16, 16), Load("register", 16, 64))
 
@@ -52,7 +52,7 @@ def http(settings: Settings) -> list[Comparison]:
 def tls(settings: Settings) -> list[Comparison]:
     report.paragraph("Both the clients and the connections between nodes use TLS.")
     with Deployment(settings) as plain:
-        files = Authority(plain.folder, "ca").issue("member")
+        files = Authority(plain.directory, "ca").issue("member")
         config = f"peer_tls = {files}\nclient_tls = {files}\n"
         with Deployment(settings, config) as secure:
             secure.client_env["RAREGISTRY_TLS"] = str(files)
@@ -75,8 +75,8 @@ def recorder(settings: Settings) -> list[Comparison]:
 class EmbeddedDeployment(Deployment):
     """Each node is a `Member` in the application tools/acceptance/member/app.cc."""
 
-    def start(self, node: str, registryd: str) -> None:
-        config = self.folder / f"n{node}.conf"
+    def start(self, node: str, program: str = "") -> Node:
+        config = self.directory / f"n{node}.conf"
         env = os.environ | {"RAREGISTRY_CONFIG": str(config)}
         app = self.settings.program("app")
         self.nodes[node] = Node(app, config, env=env, stdin=subprocess.PIPE)
@@ -86,6 +86,7 @@ class EmbeddedDeployment(Deployment):
         process.stdout.readline()
         if (status := process.stdout.readline().strip()) not in ("ok", "waiting"):
             raise BenchmarkError(f"the embedded node did not start: {status}")
+        return self.nodes[node]
 
 
 def embedded(settings: Settings) -> list[Comparison]:

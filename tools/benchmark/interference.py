@@ -32,7 +32,7 @@ def _during(writer: App, work: Callable[[], object]) -> dict[str, float]:
 
 
 def _snapshot_files(cluster: Deployment, *nodes: str) -> set[str]:
-    directories = (cluster.folder / f"n{node}" / "snapshots" for node in nodes)
+    directories = (cluster.directory / f"n{node}" / "snapshots" for node in nodes)
     return {str(path) for directory in directories for path in directory.glob("*")}
 
 

@@ -10,7 +10,7 @@ import tempfile
 from benchmark import cpu, parsing, processes
 from benchmark.processes import BenchmarkError, find_tool, run
 from benchmark.settings import SOURCES, VALUE_BYTES, Peer, Settings
-from http_test_cluster import free_ports
+from cluster import free_ports
 
 GOPATH = pathlib.Path("/usr/share/gocode")
 # The import path of etcd's gRPC API in Debian 12, and in Debian 13.
