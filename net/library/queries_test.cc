@@ -206,14 +206,14 @@ TEST_F(QueriesTest, AWrongSecretCountsAsAMissingPermission) {
   server_.AllowOnly("write:names");
   raregistry::Options options = ToServer();
   options.secret = "not the secret of any account";
-  Client stranger(options);
-  const auto names = stranger.Unique("names");
+  Client outsider(options);
+  const auto names = outsider.Unique("names");
   const Held held[] = {
       names.Hold("a"), names.Lock("b"),
       names.Start("c", [](const raregistry::Message&) { return ""; })};
   for (const Error& error :
        {held[0].error(), held[1].error(), held[2].error(),
-        names.Call("a", "").error(), stranger.Members().error()}) {
+        names.Call("a", "").error(), outsider.Members().error()}) {
     EXPECT_TRUE(error.permission_denied) << error;
   }
   EXPECT_EQ(held[2].error().code, Code::kUnavailable);

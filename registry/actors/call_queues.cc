@@ -324,15 +324,17 @@ void CallQueues::Complete(HostedActor actor, Env* env) {
 void CallQueues::RefuseBatch(HostedActor actor, CallOutcome outcome,
                              const std::string& text, Env* env) {
   Requests& batch = Of(actor->id).batch;
-  while (!batch.empty())
+  while (!batch.empty()) {
     Answer(actor, &batch, batch.begin(), outcome, text, env);
+  }
 }
 
 void CallQueues::RefuseQueue(HostedActor actor, CallOutcome outcome,
                              const std::string& text, Env* env) {
   Requests& queue = Of(actor->id).queue;
-  while (!queue.empty())
+  while (!queue.empty()) {
     Answer(actor, &queue, queue.begin(), outcome, text, env);
+  }
 }
 
 void CallQueues::Answer(HostedActor actor, Requests* list,

@@ -57,8 +57,9 @@ Failure NeedsVersion(raft::Version since, raft::Version version,
 }
 
 Failure Stamp(const Admission::View& view, Admission::Candidate* candidate) {
-  if (!view.clock.IsSettled(view.now))
+  if (!view.clock.IsSettled(view.now)) {
     return {Error::kUnavailable, "a new leader"};
+  }
   candidate->command.stamp = view.clock.Read(view.now);
   candidate->payload = raft::Bytes(
       StampedAt(candidate->command.stamp, candidate->payload.view()));
@@ -170,8 +171,9 @@ bool Admission::DelaysForIdentity(const View& view, Operation* operation) {
   for (const raft::VersionHeld& held : view.raft.version_held()) {
     if (held.versions.allows != raft::Version(0)) return false;
   }
-  if (!opens_wait_until_)
+  if (!opens_wait_until_) {
     opens_wait_until_ = view.now + view.config.raft.election;
+  }
   return view.now < *opens_wait_until_;
 }
 

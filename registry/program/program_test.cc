@@ -151,7 +151,6 @@ TEST(ProgramViewTest, AViewOutlastsATimeoutThatIsShorterThanARoundTrip) {
   EXPECT_TRUE(listed);
 }
 
-// A message of it runs still, and its thread has left it.
 TEST_F(ProgramTest, ASendWaitsForItsTypeToBeHosted) {
   Send();
   RunUntil(Millis(120));
@@ -178,6 +177,21 @@ TEST_F(ProgramTest, OtherRefusalsOfASendAreFinal) {
   EXPECT_EQ(SendResults(), std::vector{Error::kPermissionDenied});
 }
 
+// Repeating a send with an unknown outcome could store its message twice.
+TEST(PendingSendsTest, RepeatsOnlyASendThatCertainlyHadNoEffect) {
+  PendingSends sends;
+  const StoreMessage store{
+      QuestionId(1), {"t", "k", "m"}, Time(0) + Millis(1'000)};
+  sends.Add(store);
+  EXPECT_FALSE(
+      sends.OnResult(store.question, Failure{Error::kSessionExpired}, Time(0)));
+  EXPECT_EQ(sends.NextDue(Time(0)), nullptr);
+  EXPECT_EQ(*sends.NextDue(sends.NextDeadline()), store);
+  EXPECT_TRUE(sends.OnResult(store.question, Failure{Error::kOutcomeUnknown},
+                             Time(0) + Millis(60)));
+  EXPECT_EQ(sends.size(), 0U);
+}
+
 TEST_F(ProgramTest, APausedSendEndsWithoutEffectWhenTheProgramEnds) {
   Send();
   RunUntil(Millis(10));
@@ -187,6 +201,7 @@ TEST_F(ProgramTest, APausedSendEndsWithoutEffectWhenTheProgramEnds) {
   EXPECT_EQ(SendResults(), std::vector{Error::kUnavailable});
 }
 
+// One of its messages still runs, although its thread has returned.
 TEST_F(ProgramTest, AReleasedServerIsNotAskedWhenItsSessionEnds) {
   StartServer();
   Receive(1);

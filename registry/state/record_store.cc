@@ -89,7 +89,7 @@ std::vector<CallConflict> RecordStore::ConflictsOf(
 
 const StoredRecord* RecordStore::FindRecord(Revision type,
                                             std::string_view key) const {
-  const auto found = records_.find(std::tie(type, key));
+  const auto found = records_.find(RecordKey(type, key));
   return found == records_.end() ? nullptr : &found->second;
 }
 
@@ -114,8 +114,9 @@ bool RecordStore::PutRecord(RecordKey key, StoredRecord record,
   const auto [entry, added] = records_.try_emplace(std::move(key));
   const auto& name = std::get<std::string>(entry->first);
   if (!added) {
-    if (update.cut != nullptr)
+    if (update.cut != nullptr) {
       update.cut->CopyRecord(entry->first, entry->second);
+    }
     update.digest -= entry->second.digest;
     record_bytes_ -= SavedBytes(name, entry->second.value);
   }
@@ -211,8 +212,9 @@ bool RecordStore::PutReceipt(ReceiptKey key, Receipt receipt,
     ++totals.count;
     ++receipt_count_;
   } else {
-    if (update.cut != nullptr)
+    if (update.cut != nullptr) {
       update.cut->CopyReceipt(entry->first, entry->second);
+    }
     update.digest -= entry->second.digest;
     totals.digest -= entry->second.digest;
     receipt_bytes_ -= SavedBytes(registry, entry->second.response);

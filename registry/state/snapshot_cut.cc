@@ -42,10 +42,10 @@ void SnapshotCut::CopyRecord(const RecordKey& place,
 
 void SnapshotCut::CopyMessage(Revision type, std::string_view place,
                               const ActorMessage& message) {
+  const std::string_view last_key = last_message.key;
   if (message.modified > index || table > Table::kMessages ||
-      std::tuple(type, place, message.id) <=
-          std::tuple(last_type, std::string_view(last_message.key),
-                     last_message.id)) {
+      std::tie(type, place, message.id) <=
+          std::tie(last_type, last_key, last_message.id)) {
     return;
   }
   wire::SnapshotRecord record;

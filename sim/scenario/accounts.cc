@@ -148,9 +148,9 @@ std::vector<TimedOperation> DrawAccountChanges(uint64_t seed, uint32_t clients,
     if (at_us >= last_us) return all;
     // Occasionally, a client tries a request without permission.
     const uint64_t other = draws.Below(clients);
-    const bool stranger = draws.Chance(100'000);
+    const bool by_other = draws.Chance(100'000);
     all.push_back({.at_us = at_us,
-                   .client = stranger ? static_cast<uint32_t>(other) : 0,
+                   .client = by_other ? static_cast<uint32_t>(other) : 0,
                    .body = DrawChange(&draws)});
   }
 }

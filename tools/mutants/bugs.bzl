@@ -442,6 +442,8 @@ BUGS = [
     _bug("messages/requests_take_no_memory", "//registry/state:message_store.cc",
          "memory_is_counted"),
     _bug("messages/retries_first", "//registry/node:due_requests.cc", test = "Isolation"),
+    _bug("messages/refused_send_repeated", "//registry/program:pending_sends.cc",
+         "no_effect_if_refused"),
     _bug("messages/senders_share_a_queue", "//registry/state:mailboxes.cc",
          test = "Isolation"),
     _bug("messages/sends_left_out", "//registry/actors:deliveries.cc", "never_lost"),

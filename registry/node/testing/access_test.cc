@@ -13,7 +13,7 @@
 namespace raregistry::registry {
 namespace {
 
-constexpr ConnectionId kStranger{1};
+constexpr ConnectionId kAnonymousClient{1};
 constexpr ConnectionId kAdmin{2};
 constexpr ConnectionId kProgram{3};
 constexpr raft::Versions kRelease12{raft::Version(3), raft::Version(3)};
@@ -128,12 +128,12 @@ TEST_F(AccessTest, ARestartedNodeAnswersNothingUnderOldPermissions) {
   AllowAnonymous({});
   Restart(follower);
   const std::vector<uint64_t> asked = {
-      Ask(follower, kStranger, Stale()),
+      Ask(follower, kAnonymousClient, Stale()),
       Ask(follower, kProgram, Stale()),
-      Ask(follower, kStranger, StatusRequest{}),
-      Ask(follower, kStranger, StatusRequest{.save_recording = true}),
-      Ask(follower, kStranger, ReadRequest{Changes{.registry = "r"}}),
-      Ask(follower, kStranger,
+      Ask(follower, kAnonymousClient, StatusRequest{}),
+      Ask(follower, kAnonymousClient, StatusRequest{.save_recording = true}),
+      Ask(follower, kAnonymousClient, ReadRequest{Changes{.registry = "r"}}),
+      Ask(follower, kAnonymousClient,
           ReadRequest{Backup{.snapshot = {raft::Index(1), raft::Term(1)}}})};
   world->Run(raft::Millis(2'000));
   for (const uint64_t id : asked) {
@@ -143,8 +143,9 @@ TEST_F(AccessTest, ARestartedNodeAnswersNothingUnderOldPermissions) {
 
   world->HealAll();
   world->Run(raft::Millis(1'000));
-  EXPECT_EQ(world->As<ReadReply>(Ask(follower, kStranger, Stale())).error,
-            Error::kPermissionDenied);
+  EXPECT_EQ(
+      world->As<ReadReply>(Ask(follower, kAnonymousClient, Stale())).error,
+      Error::kPermissionDenied);
   EXPECT_TRUE(world->As<ReadReply>(Ask(follower, kAdmin, Stale())).age);
 }
 
@@ -164,83 +165,89 @@ TEST_F(AccessTest, AChangeThatANewLeaderHasRemovedBlocksNothing) {
   Ask(deposed, kAdmin,
       Encoded(admin, ChangeAccount{"anonymous", AllowAccount{}}));
   // A change that is being replicated is no reason to refuse the status.
-  world->As<StatusReply>(Ask(deposed, kStranger, StatusRequest{}));
+  world->As<StatusReply>(Ask(deposed, kAnonymousClient, StatusRequest{}));
   world->Run(raft::Millis(2'000));
-  const uint64_t refused = Ask(deposed, kStranger, Stale());
+  const uint64_t refused = Ask(deposed, kAnonymousClient, Stale());
   world->Run(raft::Millis(2'000));
   EXPECT_EQ(world->As<Failure>(refused).error, Error::kUnavailable);
   world->HealAll();
   world->Run(raft::Millis(1'000));
-  EXPECT_TRUE(world->As<ReadReply>(Ask(deposed, kStranger, Stale())).age);
+  EXPECT_TRUE(
+      world->As<ReadReply>(Ask(deposed, kAnonymousClient, Stale())).age);
 }
 
 // Its traces must replay.
 TEST_F(AccessTest, ANodeOfRelease12DecidesAsThatDid) {
   Start({}, kRelease12);
-  const SessionId session = Open(kStranger);
-  ASSERT_EQ(Do(kStranger, session, Register{"r", "a"}), Error::kOk);
+  const SessionId session = Open(kAnonymousClient);
+  ASSERT_EQ(Do(kAnonymousClient, session, Register{"r", "a"}), Error::kOk);
   AllowAnonymous({{Right::kRead}});
-  EXPECT_EQ(ReadSession(kStranger, session).error, Error::kPermissionDenied);
+  EXPECT_EQ(ReadSession(kAnonymousClient, session).error,
+            Error::kPermissionDenied);
   const uint64_t id =
-      Ask(leader, kStranger, Encoded(session, Register{"r", "b"}));
+      Ask(leader, kAnonymousClient, Encoded(session, Register{"r", "b"}));
   EXPECT_EQ(world->As<CommandReply>(id).error, Error::kPermissionDenied);
-  EXPECT_EQ(Do(kStranger, session, EndSession{}), Error::kOk);
+  EXPECT_EQ(Do(kAnonymousClient, session, EndSession{}), Error::kOk);
   Restart(follower);
-  EXPECT_TRUE(world->As<ReadReply>(Ask(follower, kStranger, Stale())).age);
+  EXPECT_TRUE(
+      world->As<ReadReply>(Ask(follower, kAnonymousClient, Stale())).age);
 }
 
 // ----------------------------------------------------- sessions of `anonymous`
 
 TEST_F(AccessTest, AnonymousReadsTheLeaseOfItsSessionButNoAddress) {
   Start();
-  const SessionId session = Open(kStranger);
-  ASSERT_EQ(Do(kStranger, session, SetHost{"10.0.0.1:80"}), Error::kOk);
+  const SessionId session = Open(kAnonymousClient);
+  ASSERT_EQ(Do(kAnonymousClient, session, SetHost{"10.0.0.1:80"}), Error::kOk);
   AllowAnonymous({{Right::kWrite, "r"}});
   const std::vector<SessionInfo> bare = {{session, kLongLease}};
-  EXPECT_EQ(ReadSession(kStranger, session).sessions, bare);
+  EXPECT_EQ(ReadSession(kAnonymousClient, session).sessions, bare);
   EXPECT_EQ(ReadSession(kAdmin, session).sessions.at(0).host, "10.0.0.1:80");
-  EXPECT_EQ(ReadSession(kStranger, admin).error, Error::kPermissionDenied);
-  EXPECT_EQ(ReadSession(kStranger, session - 1).error,
+  EXPECT_EQ(ReadSession(kAnonymousClient, admin).error,
+            Error::kPermissionDenied);
+  EXPECT_EQ(ReadSession(kAnonymousClient, session - 1).error,
             Error::kPermissionDenied);
   AllowAnonymous({});
-  EXPECT_EQ(ReadSession(kStranger, session).error, Error::kPermissionDenied);
+  EXPECT_EQ(ReadSession(kAnonymousClient, session).error,
+            Error::kPermissionDenied);
 }
 
 TEST_F(AccessTest, TheNumberOfASessionIsNoPermissionToEndIt) {
   Start();
-  const SessionId session = Open(kStranger);
-  ASSERT_EQ(Do(kStranger, session, Register{"r", "a"}), Error::kOk);
+  const SessionId session = Open(kAnonymousClient);
+  ASSERT_EQ(Do(kAnonymousClient, session, Register{"r", "a"}), Error::kOk);
   CreateProgram({{Right::kRead}, {Right::kWrite, "other"}});
   for (const std::vector<Grant>& grants : std::vector<std::vector<Grant>>{
            {}, {{Right::kRead}}, {{Right::kWrite, "other"}}}) {
     AllowAnonymous(grants);
     for (const Operation& operation : std::vector<Operation>{
              EndSession{}, EndSession{session}, EndProcess{}, SetHost{"a:1"}}) {
-      EXPECT_EQ(Do(kStranger, session, operation), Error::kPermissionDenied);
+      EXPECT_EQ(Do(kAnonymousClient, session, operation),
+                Error::kPermissionDenied);
       EXPECT_EQ(Do(kProgram, session, operation), Error::kPermissionDenied);
     }
   }
   EXPECT_EQ(world->node(leader).state().registration_count(), 1U);
   EXPECT_EQ(world->KeepAlive(leader, session), Error::kOk);
   AllowAnonymous({{Right::kWrite, "r"}});
-  EXPECT_EQ(Do(kStranger, session, EndSession{}), Error::kOk);
+  EXPECT_EQ(Do(kAnonymousClient, session, EndSession{}), Error::kOk);
 }
 
 TEST_F(AccessTest, AProgramThatGetsItsSecretKeepsItsSession) {
   Start();
-  const SessionId session = Open(kStranger);
-  ASSERT_EQ(Do(kStranger, session, Register{"r", "web/1"}), Error::kOk);
+  const SessionId session = Open(kAnonymousClient);
+  ASSERT_EQ(Do(kAnonymousClient, session, Register{"r", "web/1"}), Error::kOk);
   CreateProgram({{Right::kWrite, "r", "web/"}});
   AllowAnonymous({});
   EXPECT_EQ(Do(kProgram, session, Register{"r", "web/2"}), Error::kOk);
   EXPECT_EQ(Do(kProgram, session, EndSession{}), Error::kOk);
 }
 
-TEST_F(AccessTest, AStrangerWritesNothingToTheLog) {
+TEST_F(AccessTest, AnAnonymousClientWritesNothingToTheLog) {
   Start();
-  const SessionId session = Open(kStranger);
+  const SessionId session = Open(kAnonymousClient);
   const CommandRequest done = Encoded(session, Register{"r", "a"});
-  ASSERT_EQ(ErrorOf(Ask(leader, kStranger, done)), Error::kOk);
+  ASSERT_EQ(ErrorOf(Ask(leader, kAnonymousClient, done)), Error::kOk);
   AllowAnonymous({});
   Lines();
   const raft::Index last = world->node(leader).raft().last_index();
@@ -255,48 +262,49 @@ TEST_F(AccessTest, AStrangerWritesNothingToTheLog) {
       {admin, EndProcess{}},
       {SessionId(999), EndSession{}}};
   for (const auto& [in, operation] : commands) {
-    EXPECT_EQ(Do(kStranger, in, operation), Error::kPermissionDenied);
+    EXPECT_EQ(Do(kAnonymousClient, in, operation), Error::kPermissionDenied);
   }
   EXPECT_EQ(world->node(leader).raft().last_index(), last);
   EXPECT_EQ(Lines().size(), commands.size());
   // The repetition of what was done gets its reply.
-  EXPECT_EQ(ErrorOf(Ask(leader, kStranger, done)), Error::kOk);
+  EXPECT_EQ(ErrorOf(Ask(leader, kAnonymousClient, done)), Error::kOk);
 }
 
 // ---------------------------------------------------------------------- quotas
 
 TEST_F(AccessTest, RenewalsAndReleasesOverHttpDoNotCount) {
   Start({.requests_per_second = 3});
-  const SessionId front = Open(kStranger);
+  const SessionId front = Open(kAnonymousClient);
   const ActFor hold{
       .nonce = "of-a-client", .ttl = kLongLease, .what = Register{"r", "a"}};
-  const SessionId session =
-      world->As<CommandReply>(Ask(leader, kStranger, Encoded(front, hold)))
-          .session;
+  const SessionId session = world
+                                ->As<CommandReply>(Ask(leader, kAnonymousClient,
+                                                       Encoded(front, hold)))
+                                .session;
   for (int i = 0; i < 3; ++i) {
-    Do(kStranger, front, hold);
-    Ask(follower, kStranger, Stale());
+    Do(kAnonymousClient, front, hold);
+    Ask(follower, kAnonymousClient, Stale());
   }
   ActFor change = hold;
   change.what = Register{"r", "a", "another value"};
-  ASSERT_EQ(Do(kStranger, front, change), Error::kUnavailable);
-  EXPECT_EQ(Do(kStranger, front, hold), Error::kOk);
-  EXPECT_EQ(Do(kStranger, front, ActFor{"a-new-session", kLongLease}),
+  ASSERT_EQ(Do(kAnonymousClient, front, change), Error::kUnavailable);
+  EXPECT_EQ(Do(kAnonymousClient, front, hold), Error::kOk);
+  EXPECT_EQ(Do(kAnonymousClient, front, ActFor{"a-new-session", kLongLease}),
             Error::kUnavailable);
-  EXPECT_EQ(ReadSession(kStranger, session).error, Error::kOk);
+  EXPECT_EQ(ReadSession(kAnonymousClient, session).error, Error::kOk);
   for (const ActFor::What& what : std::vector<ActFor::What>{
            StayOpen{}, Unregister{"r", "a"}, EndProcess{1}, EndSession{}}) {
     const ActFor act{.nonce = hold.nonce,
                      .what = what,
                      .fenced = std::holds_alternative<EndProcess>(what)};
-    EXPECT_EQ(Do(kStranger, front, act), Error::kOk);
+    EXPECT_EQ(Do(kAnonymousClient, front, act), Error::kOk);
   }
 }
 
 TEST_F(AccessTest, RelaySessionsBeyondTheQuotaAreFewAndTakeNoNames) {
   Start({.sessions_per_account = 1});
   CreateProgram({{Right::kWrite}});
-  for (const ConnectionId who : {kProgram, kStranger}) {
+  for (const ConnectionId who : {kProgram, kAnonymousClient}) {
     const SessionId own = Open(who);
     const auto relay = [&](int n) {
       return OpenSession{std::to_string(own.value() * 100 + n) + "@http-relay",
