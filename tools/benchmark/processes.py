@@ -5,20 +5,17 @@ import ctypes
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import time
-import traceback
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NoReturn, TypeVar
+from typing import Any, TypeVar
+
+import supervisor
 
 T = TypeVar("T")
 LIBC = ctypes.CDLL(None)
-PR_SET_PDEATHSIG = 1
-PR_SET_CHILD_SUBREAPER = 36
-STOP_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT}
 TIMEOUT_SECONDS = 1800
 
 
@@ -107,52 +104,25 @@ def proc_bytes(file: str, name: str) -> int:
     return int(proc_field(file, name).removesuffix("kB")) * 1024
 
 
-def _run_child(work: Callable[[], None], directory: str) -> NoReturn:
-    code = 1
-    try:
-        os.setpgid(0, 0)
-        signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-        # If the supervisor is killed, the servers must not keep running.
-        signal.signal(signal.SIGHUP, lambda *_: os.killpg(0, signal.SIGKILL))
-        LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGHUP)
-        signal.pthread_sigmask(signal.SIG_SETMASK, [])
-        os.environ["TMPDIR"] = os.environ["TEST_TMPDIR"] = tempfile.tempdir = directory
-        work()
-        code = 0
-    except (BenchmarkError, OSError, subprocess.SubprocessError) as error:
-        print(f"benchmark: {error}", file=sys.stderr)
-    except Exception:
-        traceback.print_exc()
-    finally:
-        os._exit(code)
-
-
 def supervise(work: Callable[[], None]) -> int:
-    """Runs `work` in its own process group and temporary directory.
+    """Runs `work` with a temporary directory, and returns the exit code.
 
-    Both are removed however `work` ends, even halfway through starting a cluster.
-    Returns the exit code. The stop signals stay blocked, so the caller should exit.
+    The directory and all processes are removed however `work` ends, even halfway
+    through starting a cluster. The stop signals stay blocked, so the caller exits.
     """
-    signals = STOP_SIGNALS | {signal.SIGCHLD}
-    signal.pthread_sigmask(signal.SIG_BLOCK, signals)
-    LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1)
+
+    def guarded(directory: pathlib.Path) -> int:
+        tempfile.tempdir = str(directory)
+        os.environ["TMPDIR"] = os.environ["TEST_TMPDIR"] = str(directory)
+        try:
+            work()
+        except (BenchmarkError, OSError, subprocess.SubprocessError) as error:
+            print(f"benchmark: {error}", file=sys.stderr)
+            return supervisor.FAILED
+        return 0
+
     # /tmp is often in memory, where a durable write would cost nothing.
     parent = os.path.abspath(os.environ.get("TMPDIR") or "/var/tmp")
     if not os.access(parent, os.W_OK):
         sys.exit(f"benchmark: cannot write to {parent}; set TMPDIR to a directory")
-    with tempfile.TemporaryDirectory(prefix="benchmark-", dir=parent) as directory:
-        child = os.fork()
-        if child == 0:
-            _run_child(work, directory)
-        os.setpgid(child, child)
-        while (received := signal.sigwait(signals)) == signal.SIGCHLD:
-            if os.waitid(os.P_PID, child, os.WEXITED | os.WNOHANG | os.WNOWAIT):
-                break
-        os.killpg(child, signal.SIGKILL)
-        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-        with contextlib.suppress(ChildProcessError):
-            while True:
-                os.wait()
-    if received in STOP_SIGNALS:
-        return 128 + received
-    return code if code >= 0 else 128 - code
+    return supervisor.supervise(guarded, parent, keep_on_failure=False)

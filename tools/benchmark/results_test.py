@@ -6,7 +6,7 @@ import json
 import sys
 import unittest
 
-from benchmark import cpu, parsing, processes, stats
+from benchmark import cpu, parsing, processes, stats, throughput
 from benchmark.processes import BenchmarkError
 from benchmark.report import Comparison
 
@@ -96,6 +96,11 @@ class ParsingTest(unittest.TestCase):
         rates = parsing.call_cost(output)
         self.assertEqual(rates, (80_000, 125_000))
         self.assertEqual([rate.cost for rate in rates], [(9.5, 11), (6, 7.25)])
+
+    def test_a_build_that_is_slower_than_the_release_fails(self):
+        throughput.check_not_slower([Comparison("reads", [96], "release", [100])])
+        with self.assertRaisesRegex(BenchmarkError, "reads runs at 0.50"):
+            throughput.check_not_slower([Comparison("reads", [50], "release", [100])])
 
     def test_versions_are_compared_as_numbers(self):
         output = "etcd Version: 3.10.1\nGo Version: go1.24.0"

@@ -2,19 +2,21 @@
 
 import contextlib
 import math
+import statistics
 from functools import partial
 
 from benchmark import parsing, report
 from benchmark.deployment import Deployment, Load
 from benchmark.peers import Etcd, Redis
-from benchmark.processes import run
+from benchmark.processes import BenchmarkError, run
 from benchmark.report import Comparison
 from benchmark.settings import Settings
-from benchmark.stats import alternate, fastest
+from benchmark.stats import alternate, fastest, ratios
 
 PIPELINES = [(4, 64), (16, 64), (4, 256), (16, 256)]
 # Requests in flight over all connections, and connections.
 ETCD_PIPELINES = [(256, 1), (256, 4), (1024, 1), (1024, 4), (2048, 1), (2048, 16)]
+RELEASE_RATIO_MIN = 0.95
 RELEASE_LOADS = (
     Load("register", 256, 1),
     Load("register", 4, 64),
@@ -93,11 +95,23 @@ def calls(settings: Settings) -> list[Comparison]:
     return [Comparison("Calls by name/s, 64 in flight", by_name, "TCP echo", echo)]
 
 
-def release(settings: Settings) -> list[Comparison]:
+def check_not_slower(rows: list[Comparison]) -> None:
+    for row in rows:
+        ratio = statistics.median(ratios(row.values, row.baseline))
+        if ratio < RELEASE_RATIO_MIN:
+            raise BenchmarkError(
+                f"{row.name} runs at {ratio:.2f} of the release's rate, "
+                f"which is below {RELEASE_RATIO_MIN}"
+            )
+
+
+def release(settings: Settings) -> None:
     rows = []
     with Deployment(settings) as new, Deployment(settings, baseline=True) as old:
         for load in RELEASE_LOADS[2:4] if settings.smoke else RELEASE_LOADS:
             ours, theirs = alternate(settings.rounds, new.rate(load), old.rate(load))
             rows.append(Comparison(str(load), ours, "release", theirs))
     report.paragraph("Both clusters get their load from the current `loadgen`.")
-    return rows
+    report.comparisons(rows)
+    if not settings.smoke:
+        check_not_slower(rows)

@@ -43,11 +43,16 @@ def _exit_with(work: Callable[[], int]) -> NoReturn:
         os._exit(code)
 
 
-def supervise(run: Callable[[pathlib.Path], int]) -> int:
-    """Calls `run` with a temporary directory, which is kept only after FAILED."""
+def supervise(
+    run: Callable[[pathlib.Path], int],
+    parent: str | None = None,
+    keep_on_failure: bool = True,
+) -> int:
+    """Calls `run` with a new directory in `parent`, which only FAILED can keep."""
+    parent = parent or os.environ.get("TEST_TMPDIR")
     caller = os.getpid()
     signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED)
-    supervisor = fork(lambda: _supervisor(caller, run))
+    supervisor = fork(lambda: _supervisor(caller, run, parent, keep_on_failure))
     while True:
         if signal.sigwait(AWAITED) in STOP_SIGNALS:
             os.kill(supervisor, signal.SIGTERM)
@@ -56,14 +61,15 @@ def supervise(run: Callable[[pathlib.Path], int]) -> int:
             return _exit_code(status)
 
 
-def _supervisor(caller: int, run: Callable[[pathlib.Path], int]) -> int:
+def _supervisor(
+    caller: int, run: Callable[[pathlib.Path], int], parent: str | None, keep: bool
+) -> int:
     os.setsid()
     libc = ctypes.CDLL(None)
     libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     libc.prctl(PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)
     if os.getppid() != caller:
         return FAILED
-    parent = os.environ.get("TEST_TMPDIR")
     directory = pathlib.Path(tempfile.mkdtemp(prefix="raregistry-run-", dir=parent))
 
     def unblocked() -> int:
@@ -72,7 +78,7 @@ def _supervisor(caller: int, run: Callable[[pathlib.Path], int]) -> int:
 
     code = _wait_for(fork(unblocked))
     _kill_descendants()
-    if code != FAILED:
+    if code != FAILED or not keep:
         shutil.rmtree(directory)
     return code
 
