@@ -85,8 +85,12 @@ class Deployment(Cluster):
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error: object, *_: object) -> None:
+        """The other nodes would hide a dead node, and give figures that are wrong."""
+        dead = [n for n, node in self.nodes.items() if node.process.poll() is not None]
         self.close()
+        if dead and error is None:
+            raise processes.BenchmarkError(f"node {dead[0]} exited during the run")
 
     @property
     def pids(self) -> list[int]:

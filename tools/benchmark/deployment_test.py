@@ -46,6 +46,12 @@ class DeploymentTest(unittest.TestCase):
         sample = self.node.measure(load, rate=2_000_000, duration="20ms", warmup="0s")
         self.assertGreaterEqual(sample.requests, 40_000)
 
+    def test_a_node_that_dies_fails_the_measurement(self):
+        with self.assertRaisesRegex(BenchmarkError, "node 1 exited"):
+            with Deployment(SETTINGS, size=1) as cluster:
+                cluster.nodes["1"].process.kill()
+                cluster.nodes["1"].process.wait()
+
     def test_a_count_is_exact(self):
         for flags in ({}, {"rate": 100_000}):
             sample = self.node.measure(Load("register", 3, 7), count=1000, **flags)
