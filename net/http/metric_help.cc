@@ -73,7 +73,7 @@ constexpr MetricHelpEntry kMetricHelp[] = {
     {"raregistry_message_bytes",
      "The memory that the messages and timers of an actor type use."},
     {"raregistry_message_longest_wait_seconds",
-     "The longest time for which a due message has been waiting for a host."},
+     "The longest time for which a due message has been waiting or running."},
     {"raregistry_messages",
      "The number of stored messages and timers, including failing and parked "
      "messages."},

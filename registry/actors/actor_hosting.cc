@@ -20,7 +20,7 @@ void ActorHosting::AddHost(const HostActors& settings) {
   activations_.AddHost(settings);
   batches_.AddHost(settings.host);
   confirmations_.AddHost(settings);
-  deliveries_.AddHost(settings.host);
+  deliveries_.AddHost(types_.at(settings.host).settings);
 }
 
 void ActorHosting::RemoveHost(ActorHostId host) {
@@ -286,7 +286,11 @@ void ActorHosting::OnDeliveryResponse(ClusterResponse* response, Env* env) {
   if (type == types_.end()) return;
   if (purpose == kDue) {
     const auto evict = [&] { return EvictIdleActor(type->first, env); };
-    return deliveries_.OnDue(&type->second, &result, evict, Parts(env));
+    for (const ActivationId leaving :
+         deliveries_.OnDue(&type->second, &result, evict, Parts(env))) {
+      Advance(Find(leaving), env);
+    }
+    return;
   }
   const auto follow = [&](HostedActor actor, Deliveries::Next next) {
     Follow(actor, next, env);

@@ -13,6 +13,9 @@ constexpr raft::Duration kUselessOfferPause = raft::Millis(100);
 constexpr raft::Duration kRefusedTakePause = raft::Millis(1'000);
 constexpr raft::Duration kVersionCheckInterval = raft::Millis(2'000);
 constexpr raft::Duration kThreadWaitMax = raft::Millis(1'000);
+// A message that has waited so long for a host with its method fails instead.
+// It would otherwise stay at the front of the line, and hold up other actors.
+constexpr raft::Duration kMethodWaitMax = raft::Millis(5'000);
 constexpr raft::Duration kDeliverySweep = raft::Millis(100);
 
 // Does not end within a UTF-8 character.
@@ -20,6 +23,56 @@ std::string StoredError(std::string_view text) {
   size_t size = std::min(text.size(), kMessageErrorBytesMax);
   while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
   return std::string(text.substr(0, size));
+}
+
+void HandOver(HostedActor actor, raft::Time now) {
+  actor.type->condition.DeclineForMessages(actor->key, now);
+  actor->RequestStop(ActorStopReason::kRebalance);
+}
+
+// An actor that all hosts have refused stays, because it would only return. The
+// leader lets another host take it after kHolderPatience.
+bool HandOverOffered(HostedType* type, const DueActor& due,
+                     const Deliveries::Context& context) {
+  Activation* actor = context.activations.Find(ActivationId(due.holder.local));
+  if (actor == nullptr || actor->process() != due.holder ||
+      actor->token != due.token || actor->stop.has_value() ||
+      actor->last_resort || !type->condition.PeerDelivers()) {
+    return false;
+  }
+  // A new activation first serves its call. The other hosts may be as busy as
+  // this host, so only a host without message threads lets it go sooner.
+  const bool has_served = type->settings.delivery_threads == 0 &&
+                          context.batches.status(actor->id).has_object;
+  if (!has_served && context.env.now < actor->verify_at) return false;
+  HandOver({actor, type}, context.env.now);
+  return true;
+}
+
+// Removes the messages whose method only another host has, and their
+// successors. The rest still runs, because that host may lack other methods.
+// Returns whether any message was removed.
+bool LeaveToPeers(const HostedType& type, MessagePage* page) {
+  std::map<std::string, bool> of_peer;  // for the methods that this host lacks
+  std::vector<ActorMessage> left;
+  const auto leaves = [&](const ActorMessage& message) {
+    if (std::ranges::any_of(left, [&](const ActorMessage& earlier) {
+          return earlier.SharesQueueWith(message);
+        })) {
+      return true;
+    }
+    if (type.load.FindMethod(message.method) != HostLoad::kUnknownMethod ||
+        page->now - message.waits_since() >= kMethodWaitMax) {
+      return false;
+    }
+    const auto [known, is_new] = of_peer.try_emplace(message.method);
+    if (is_new) known->second = type.condition.PeerDelivers(message.method);
+    if (known->second) {
+      left.push_back({.kind = message.kind, .source = message.source});
+    }
+    return known->second;
+  };
+  return std::erase_if(page->messages, leaves) > 0;
 }
 
 bool HasFailed(const ActorResult& result) {
@@ -48,44 +101,47 @@ void Deliveries::OnVersion(const CallResult& result, Env* env) {
 // An actor that has begun calls meanwhile keeps the thread for its next turn.
 void Deliveries::Settle(HostedType* type, const Context& context) {
   Intake& intake = intakes_.at(type->settings.host);
-  while (!intake.waiting.empty() &&
-         intake.threads < type->settings.delivery_threads) {
-    const ActivationId id = intake.waiting.front();
-    intake.waiting.pop_front();
-    Delivery& delivery = deliveries_.at(id);
-    delivery.listed = false;
-    delivery.has_thread = true;
-    ++intake.threads;
+  for (ActivationId id; (id = intake.threads.Grant()) != ActivationId();) {
     Start({context.activations.Find(id), type}, context);
   }
   if (!intake.asking) AskForWork(*type, &context.env);
 }
 
+// A delivery behind a running call uses no room, so that slow calls delay no
+// other actor. Nor does one that has run, unless saves are piling up.
 void Deliveries::AskForWork(const HostedType& type, Env* env) {
   const HostActors& settings = type.settings;
   Intake& intake = intakes_.at(settings.host);
-  const size_t open =
-      intake.open.size() - std::min(intake.open.size(), intake.behind_calls);
-  if (!intake.accepting || intake.ask_at > env->now) return;
-  // A host that takes no messages still needs the version, to send and patch.
-  const bool needs_version =
-      settings.durable && env->options.patch_from_bytes != SIZE_MAX;
-  if (env->cluster_version < kMessagesSince &&
-      (needs_version || settings.delivery_threads > 0)) {
+  if (!intake.accepting || intake.ask_at > env->now || !settings.durable)
+    return;
+  if (env->cluster_version < kMessagesSince) {
+    // A host that takes no messages still needs the version, to send and patch.
+    if (settings.delivery_threads == 0 &&
+        env->options.patch_from_bytes == SIZE_MAX) {
+      return;
+    }
     intake.ask_at = env->now + kRefusedTakePause;
     return AskForVersion(env);
   }
-  if (type.condition.stuck() || intake.threads >= settings.delivery_threads ||
-      open >= kTakenActorsMax) {
-    return;
-  }
+  const bool hands_over =
+      intake.threads.AreBlocked(env->options.hung_after, env->now) &&
+      type.condition.PeerDelivers();
+  const size_t without_room =
+      intake.behind_calls + std::min(intake.committing.size(), kTakenActorsMax);
+  const size_t open =
+      intake.open.size() - std::min(intake.open.size(), without_room);
+  const size_t room = hands_over ? kTakenActorsMax : intake.threads.Room(open);
+  if (type.condition.stuck() || room == 0) return;
   intake.asking = true;
-  const raft::Duration wait =
-      intake.own_only ? kUselessOfferPause : kChangesWaitMax;
+  const bool own_only = std::exchange(intake.own_only, false) || hands_over;
+  // The host must soon ask again if it may regain room.
+  const raft::Duration wait = own_only && settings.delivery_threads > 0
+                                  ? kUselessOfferPause
+                                  : kChangesWaitMax;
   env->Read({Env::Purpose::kDue, settings.host.value()},
             DueActors{settings.type, env->sessions.ids[kHostSession], wait,
-                      static_cast<uint32_t>(kTakenActorsMax - open),
-                      std::exchange(intake.own_only, false)},
+                      static_cast<uint32_t>(std::min(room, kTakenActorsMax)),
+                      own_only},
             wait + Env::kRequestTimeout.value());
 }
 
@@ -102,34 +158,45 @@ void Deliveries::PauseTaking(HostedType* type, const CallResult& result,
                          env);
 }
 
-void Deliveries::OnDue(HostedType* type, CallResult* result,
-                       const std::function<bool()>& make_room,
-                       const Context& context) {
+std::vector<ActivationId> Deliveries::OnDue(
+    HostedType* type, CallResult* result,
+    const std::function<bool()>& make_room, const Context& context) {
+  Env& env = context.env;
   Intake& intake = intakes_.at(type->settings.host);
   intake.asking = false;
   auto* reply = std::get_if<ReadReply>(result);
   if (reply == nullptr || !reply->messages.has_value()) {
-    return PauseTaking(type, *result, &context.env);
+    PauseTaking(type, *result, &env);
+    return {};
   }
   intake.cluster_full = reply->messages->cluster_full;
   std::vector<DueActor>& offer = reply->messages->due;
-  if (offer.empty() || !intake.accepting || type->condition.stuck()) return;
+  if (offer.empty() || !intake.accepting || type->condition.stuck()) return {};
+  const bool blocked =
+      intake.threads.AreBlocked(env.options.hung_after, env.now);
+  std::vector<ActivationId> leaving;
   TakeMessages take{type->settings.type};
   for (DueActor& due : offer) {
-    const ActivationId id = due.interrupted
-                                ? ActivationId()
-                                : PrepareTaking(*type, due, make_room, context);
+    ActivationId id;
+    if (!due.interrupted && blocked) {
+      if (HandOverOffered(type, due, context)) {
+        leaving.emplace_back(due.holder.local);
+      }
+    } else if (!due.interrupted) {
+      id = PrepareTaking(*type, due, make_room, context);
+    }
     if (id == ActivationId() && !due.interrupted) continue;
     intake.taking.push_back(id);
     take.actors.push_back({std::move(due.key), id.value(), due.token});
   }
   if (take.actors.empty()) {
-    intake.ask_at = context.env.now + kUselessOfferPause;
-    return;
+    intake.ask_at = env.now + kUselessOfferPause;
+  } else {
+    intake.asking = true;
+    env.Write({Env::Purpose::kTake, type->settings.host.value()}, kHostSession,
+              std::move(take));
   }
-  intake.asking = true;
-  context.env.Write({Env::Purpose::kTake, type->settings.host.value()},
-                    kHostSession, std::move(take));
+  return leaving;
 }
 
 ActivationId Deliveries::PrepareTaking(const HostedType& type,
@@ -151,6 +218,8 @@ ActivationId Deliveries::PrepareTaking(const HostedType& type,
     if (actor->pinned) return {};
   } else if (due.holder.session == context.env.sessions.ids[kHostSession]) {
     activations.ReleaseOrphan(due.holder, &context.env);
+    return {};
+  } else if (type.condition.DeclinesMessagesOf(due.key, context.env.now)) {
     return {};
   } else if (keys.size() >= type.settings.max_active && !make_room()) {
     intakes_.at(host).own_only = true;
@@ -221,6 +290,7 @@ Deliveries::Next Deliveries::OnRead(HostedActor actor, CallResult* result,
     End(actor, context);
     return Next::kNothing;
   }
+  delivery.moves = LeaveToPeers(*actor.type, &*reply->messages);
   for (ActorMessage& message : reply->messages->messages) {
     delivery.messages.push_back(
         std::make_shared<const ActorMessage>(std::move(message)));
@@ -249,18 +319,10 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
     End(actor, context);
     return false;
   }
-  Intake& intake = intakes_.at(actor->host);
-  if (!delivery.has_thread) {
-    if (intake.threads >= actor.type->settings.delivery_threads ||
-        !intake.waiting.empty()) {
-      if (!std::exchange(delivery.listed, true)) {
-        intake.waiting.push_back(actor->id);
-      }
-      return false;
-    }
-    delivery.has_thread = true;
-    ++intake.threads;
-  }
+  DeliveryThreads& threads = ThreadsOf(*actor.activation);
+  if (!threads.Acquire(actor->id)) return false;
+  threads.NoteStart(context.env.now);
+  intakes_.at(actor->host).committing.erase(actor->id);
   delivery.stage = Stage::kRunning;
   delivered_last_.insert(actor->id);
   const HostLoad& load = actor.type->load;
@@ -277,19 +339,20 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
   return true;
 }
 
-void Deliveries::ReturnThread(const Activation& actor) {
-  Delivery& delivery = deliveries_.at(actor.id);
-  Intake& intake = intakes_.at(actor.host);
-  if (std::exchange(delivery.has_thread, false)) --intake.threads;
-  if (std::exchange(delivery.listed, false)) intake.waiting.remove(actor.id);
-}
-
 // A delivery behind a running call stays. Otherwise another host would take an
 // actor whose handler hangs, and could hang too.
 void Deliveries::OnTick(HostedType* type, const Context& context) {
   const raft::Time now = context.env.now;
   Intake& intake = intakes_.at(type->settings.host);
   if (intake.check_at > now) return;
+  const bool blocked =
+      intake.threads.AreBlocked(context.env.options.hung_after, now);
+  if (!std::exchange(intake.blocked, blocked) && blocked) {
+    type->condition.Report(ActorReport::Kind::kHost, "", "",
+                           "takes no messages, because the handlers on all of "
+                           "its threads for messages are slow or hang",
+                           &context.env);
+  }
   intake.behind_calls = 0;
   intake.check_at =
       intake.open.empty() ? raft::Time::Never() : now + kDeliverySweep;
@@ -302,8 +365,13 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
       if (now - status.last_start < kDeliverySweep) continue;
       ++intake.behind_calls;
       delivery.since = now;
-      ReturnThread(*actor.activation);
-    } else if (delivery.listed && now - delivery.since >= kThreadWaitMax) {
+      ThreadsOf(*actor.activation).Release(actor->id);
+    } else if (intake.threads.IsWaiting(actor->id) &&
+               now - delivery.since >= kThreadWaitMax) {
+      // An actor that has not run loses nothing, and any host can then take it.
+      if (!status.has_object && !context.calls.HasQueued(actor->id)) {
+        actor->RequestStop(ActorStopReason::kRebalance);
+      }
       End(actor, context);
     } else {
       Start(actor, context);  // Its calls may have been deferred.
@@ -325,7 +393,7 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
   Delivery& delivery = deliveries_.at(actor->id);
   delivery.stage = Stage::kWaiting;
   delivery.since = context.env.now;
-  ReturnThread(*actor.activation);
+  ThreadsOf(*actor.activation).Release(actor->id);
   const bool has_run = context.batches.EndRun(actor, *run, context.env.now);
   if (run->broken.has_value()) {
     Fail(actor, *run->broken, context);
@@ -335,6 +403,10 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
     End(actor, context);
     return Next::kAdvance;
   }
+  int64_t took_us = 0;
+  for (const ActorResult& result : run->results) took_us += result.took.value();
+  ThreadsOf(*actor.activation).NoteRun(raft::Duration(took_us));
+  intakes_.at(actor->host).committing.insert(actor->id);
   delivery.stage = Stage::kSaving;
   delivery.results = std::move(run->results);
   context.batches.QueueSave(actor->id, std::move(run->state));
@@ -416,6 +488,7 @@ void Deliveries::OnSaved(HostedActor actor, const Context& context) {
   // Another host may have the code, or the dependency, that this one lacks.
   const bool moves = actor.type->condition.has_peers() &&
                      std::ranges::none_of(delivery.results, &ActorResult::ok);
+  if (delivery.moves) HandOver(actor, context.env.now);
   Close(actor.activation, context);
   if ((moves || intakes_.at(actor->host).cluster_full) &&
       !context.calls.HasQueued(actor->id)) {
@@ -471,7 +544,7 @@ void Deliveries::End(HostedActor actor, const Context& context,
       delivery.stage == Stage::kSaving &&
       context.batches.status(actor->id).IsFree(*actor.activation);
   if (delivery.stage != Stage::kWaiting && !save_abandoned) return;
-  ReturnThread(*actor.activation);
+  ThreadsOf(*actor.activation).Release(actor->id);
   if (actor->session != env.sessions.ids[kHostSession]) {
     return Close(actor.activation, context);
   }
@@ -489,17 +562,19 @@ void Deliveries::End(HostedActor actor, const Context& context,
 Deliveries::Next Deliveries::OnEnded(HostedActor actor,
                                      const CallResult& result,
                                      const Context& context) {
+  const bool moves = deliveries_.at(actor->id).moves;
   Close(actor.activation, context);
-  return ErrorOf(result) == Error::kOk ||
-                 actor->phase == Activation::Phase::kReleasing
-             ? Next::kNothing
-             : Next::kStopAsLost;
+  if (actor->phase == Activation::Phase::kReleasing) return Next::kNothing;
+  if (ErrorOf(result) != Error::kOk) return Next::kStopAsLost;
+  if (moves) HandOver(actor, context.env.now);
+  return actor->stop.has_value() ? Next::kAdvance : Next::kNothing;
 }
 
 void Deliveries::Close(Activation* actor, const Context& context) {
-  ReturnThread(*actor);
+  ThreadsOf(*actor).Release(actor->id);
   deliveries_.erase(actor->id);
   intakes_.at(actor->host).open.erase(actor->id);
+  intakes_.at(actor->host).committing.erase(actor->id);
   context.activations.Pin(actor, false);
 }
 

@@ -3,6 +3,10 @@
 // command, and reads the messages of each. A message is removed by the save
 // that stores its effect.
 //
+// A host asks only for what it can start soon. If it cannot run the messages of
+// one of its actors and another host can, it hands the actor over: it stops the
+// actor after the current batch, and declines the key for a while.
+//
 // A delivery that loses its name counts as a crash of its messages. An open
 // delivery therefore pins its activation.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_DELIVERIES_H_
@@ -11,7 +15,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <map>
 #include <set>
 #include <string>
@@ -19,6 +22,7 @@
 
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
+#include "registry/actors/delivery_threads.h"
 
 namespace raregistry::registry {
 
@@ -35,7 +39,10 @@ class Deliveries {
   // What the caller must do with the actor.
   enum class Next : uint8_t { kNothing, kAdvance, kStopAsLost };
 
-  void AddHost(ActorHostId host) { intakes_[host]; }
+  void AddHost(const HostActors& settings) {
+    intakes_.emplace(settings.host,
+                     Intake{DeliveryThreads(settings.delivery_threads)});
+  }
   void RemoveHost(ActorHostId host) { intakes_.erase(host); }
   // Only a host that accepts activations takes messages.
   void SetAccepting(ActorHostId host, bool accepting) {
@@ -47,9 +54,11 @@ class Deliveries {
   void OnVersion(const CallResult& result, Env* env);
   // Hands out free threads, and asks for more work if the host has room.
   void Settle(HostedType* type, const Context& context);
-  // `make_room` stops an idle actor, and returns whether it found one.
-  void OnDue(HostedType* type, CallResult* result,
-             const std::function<bool()>& make_room, const Context& context);
+  // `make_room` stops an idle actor, and returns whether it found one. Returns
+  // the actors that are handed over, which the caller must advance.
+  std::vector<ActivationId> OnDue(HostedType* type, CallResult* result,
+                                  const std::function<bool()>& make_room,
+                                  const Context& context);
   // Calls `then` for each actor of the command.
   void OnTaken(HostedType* type, const CallResult& result,
                const std::function<void(HostedActor, Next)>& then,
@@ -87,17 +96,18 @@ class Deliveries {
  private:
   // How a host gets deliveries. It has one Due or Take outstanding at most.
   struct Intake {
+    DeliveryThreads threads;
     bool accepting = false;
     bool asking = false;
     bool own_only = false;  // it had no room for an actor of the last offer
     bool cluster_full = false;
     raft::Time ask_at;
-    std::vector<ActivationId> taking;  // as in the Take; 0: only closes
-    std::set<ActivationId> open;       // the actors that have a delivery
-    size_t behind_calls = 0;           // of those, at the last check
-    size_t threads = 0;                // that deliveries use or have reserved
-    std::list<ActivationId> waiting;   // for a thread
+    std::vector<ActivationId> taking;   // as in the Take; 0: only closes
+    std::set<ActivationId> open;        // the actors that have a delivery
+    std::set<ActivationId> committing;  // of those
+    size_t behind_calls = 0;            // of those, at the last check
     raft::Time check_at = raft::Time::Never();
+    bool blocked = false;  // its threads were, at the last check
   };
   enum class Stage : uint8_t {
     kTaking,
@@ -110,9 +120,8 @@ class Deliveries {
   struct Delivery {
     Stage stage = Stage::kTaking;
     raft::Time since;
-    bool has_thread = false;
-    bool listed = false;  // in Intake::waiting
     bool singly = false;  // the cluster has refused a batch of it
+    bool moves = false;   // it leaves messages to a host that has their methods
     std::vector<SharedMessage> messages;   // that are still taken
     std::set<std::string> changed_timers;  // by calls
     std::vector<ActorResult> results;      // of the first messages
@@ -127,7 +136,9 @@ class Deliveries {
   ActivationId PrepareTaking(const HostedType& type, const DueActor& due,
                              const std::function<bool()>& make_room,
                              const Context& context);
-  void ReturnThread(const Activation& actor);
+  DeliveryThreads& ThreadsOf(const Activation& actor) {
+    return intakes_.at(actor.host).threads;
+  }
   MessageChanges ChangesOf(const Activation& actor) const;
   void NoteResults(HostedActor actor, const Context& context);
   void Fail(HostedActor actor, const std::string& why, const Context& context);

@@ -14,6 +14,10 @@ constexpr raft::Duration kReportInterval = raft::Millis(10'000);
 // Per interval. The operator needs every key whose handler hangs.
 constexpr uint32_t kHungReportsMax = 32;
 
+bool TakesMessages(const ListedHost& host) {
+  return host.marks.find(kMessagesMark) != std::string::npos;
+}
+
 std::string HungText(const HostCondition::Handler& one, raft::Duration time) {
   const char* hook = one.stopping ? "stopping" : "starting";
   return absl::StrCat("has been ",
@@ -30,12 +34,20 @@ void HostCondition::OnHostList(HostList list, const Pid& own) {
   });
   peers_ = std::move(list);
   knows_peers_ = true;
+  peer_delivers_ = std::ranges::any_of(peers_, TakesMessages);
   outranked_ = durable && !durable_;
 }
 
 bool HostCondition::PeerOffers(std::string_view method) const {
   return std::ranges::any_of(
       peers_, [&](const ListedHost& peer) { return peer.Offers(method); });
+}
+
+bool HostCondition::PeerDelivers(std::optional<std::string_view> method) const {
+  if (!method.has_value()) return peer_delivers_;
+  return std::ranges::any_of(peers_, [&](const ListedHost& peer) {
+    return TakesMessages(peer) && peer.Offers(*method);
+  });
 }
 
 HostHealth HostCondition::health() const {
@@ -51,7 +63,7 @@ std::string HostCondition::WhyRefused(const ActorHeader& header,
   if (stuck_) return std::string(kHostStuck);
   const auto found = declined_.find(header.activate);
   if (found != declined_.end() && !header.retry && now < found->second.until &&
-      (!found->second.lacks_method || !has_method)) {
+      (found->second.cause != Declined::Cause::kMethod || !has_method)) {
     return found->second.why;
   }
   return "";
@@ -66,7 +78,20 @@ void HostCondition::Decline(const std::string& key, Declined declined) {
 void HostCondition::DeclineForMethod(const std::string& key, raft::Time now) {
   Decline(key,
           {now + kDeclineTime, "no host that has the method accepts the actor",
-           /*lacks_method=*/true});
+           Declined::Cause::kMethod});
+}
+
+// Calls are refused too, or they would bring the actor straight back.
+void HostCondition::DeclineForMessages(const std::string& key, raft::Time now) {
+  Decline(key, {now + kDeclineTime, "the host cannot run the actor's messages",
+                Declined::Cause::kMessages});
+}
+
+bool HostCondition::DeclinesMessagesOf(const std::string& key,
+                                       raft::Time now) const {
+  const auto found = declined_.find(key);
+  return found != declined_.end() && now < found->second.until &&
+         found->second.cause == Declined::Cause::kMessages;
 }
 
 // The start may take as long to fail on each of the other hosts.

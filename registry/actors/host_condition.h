@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +38,8 @@ class HostCondition {
   // Whether another host takes actors.
   bool has_peers() const { return !peers_.empty(); }
   bool PeerOffers(std::string_view method) const;
+  // Whether another host takes messages, and lists the method if one is given.
+  bool PeerDelivers(std::optional<std::string_view> method = {}) const;
   // Whether the host is volatile, and another host of its type is durable.
   bool outranked() const { return outranked_; }
   // A volatile host must know that it is not outranked.
@@ -51,6 +54,9 @@ class HostCondition {
     return declined_.contains(key);
   }
   void DeclineForMethod(const std::string& key, raft::Time now);
+  // Leaves a key to a host that can run its messages.
+  void DeclineForMessages(const std::string& key, raft::Time now);
+  bool DeclinesMessagesOf(const std::string& key, raft::Time now) const;
   // Leaves a key whose start has failed after `took` to the other hosts.
   void DeclineBroken(const std::string& key, const std::string& why,
                      raft::Duration took, raft::Time now);
@@ -76,9 +82,10 @@ class HostCondition {
  private:
   // Why the host leaves a key to other hosts for a while.
   struct Declined {
+    enum class Cause : uint8_t { kBroken, kMethod, kMessages };
     raft::Time until;
     std::string why;
-    bool lacks_method = false;
+    Cause cause = Cause::kBroken;
   };
   struct ReportLimit {
     raft::Time resets;
@@ -92,6 +99,7 @@ class HostCondition {
   bool durable_;
   HostList peers_;
   bool knows_peers_ = false;
+  bool peer_delivers_ = false;
   bool outranked_ = false;
   bool stuck_ = false;
   raft::Time inspect_at_ = raft::Time::Never();

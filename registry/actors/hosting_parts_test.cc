@@ -122,6 +122,25 @@ TEST_F(HostingPartTest, AHostIsStuckOnlyWithoutAFreeThread) {
   EXPECT_EQ(condition.WhyRefused({"other"}, true, env_.now), kHostStuck);
 }
 
+TEST(DeliveryThreadsTest, HaveRoomForMoreDeliveriesOnlyIfTheyAreShort) {
+  DeliveryThreads threads(2);
+  EXPECT_EQ(threads.Room(0), 2U);
+  EXPECT_EQ(threads.Room(2), 0U);
+  for (int i = 0; i < 30; ++i) threads.NoteRun(raft::Micros(100));
+  EXPECT_EQ(threads.Room(4), kTakenActorsMax - 4);
+
+  const std::vector<ActivationId> ids = {ActivationId(9), ActivationId(8),
+                                         ActivationId(7), ActivationId(6)};
+  for (const ActivationId id : ids) {
+    EXPECT_EQ(threads.Acquire(id), id > ids[2]);
+  }
+  EXPECT_EQ(threads.Room(4), 0U);
+  EXPECT_EQ(threads.Grant(), ActivationId());
+  threads.Release(ids[0]);
+  EXPECT_EQ(threads.Grant(), ids[2]);
+  EXPECT_TRUE(threads.IsWaiting(ids[3]));
+}
+
 TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {
   Activations activations;
   CallQueues calls;
@@ -130,7 +149,7 @@ TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {
   const Deliveries::Context parts{activations, calls, batches, env_};
   activations.AddHost(settings_);
   batches.AddHost(settings_.host);
-  deliveries.AddHost(settings_.host);
+  deliveries.AddHost(settings_);
   deliveries.SetAccepting(settings_.host, true);
 
   CallResult offer = ReadReply{.messages = MessagePage{.due = {{.key = "r"}}}};

@@ -23,8 +23,8 @@ constexpr uint32_t kExaminationsPerRewind = 8;
 // A host whose session has ended asks again, with its new session.
 constexpr raft::Duration kEndedSessionWait = raft::Millis(100);
 // While only one host at a time may take a type: the pauses after an
-// interruption, in which the supervisor restarts the crashed host, and how long
-// a slow delivery delays that host's next one.
+// interruption, in which the supervisor restarts the crashed host. In
+// release 1.4, a slow delivery also delayed that host's next one.
 constexpr raft::Duration kCrashPause = raft::Millis(2'000);
 constexpr raft::Duration kCrashPauseWithoutVoter = raft::Millis(30'000);
 constexpr raft::Duration kCautiousRound = raft::Millis(1'000);
@@ -128,8 +128,9 @@ class DueRequests::Examination {
       const raft::Duration pause =
           view_.voter_missing ? kCrashPauseWithoutVoter : kCrashPause;
       if (view_.cluster_now < last->time + pause || takers.size() > 1 ||
-          view_.now < type_.last_offer +
-                          (takers.empty() ? kOfferTime : kCautiousRound)) {
+          view_.now < type_.last_offer + (takers.empty() || view_.paced
+                                              ? kOfferTime
+                                              : kCautiousRound)) {
         ExamineBy(view_.now + kOfferTime);
         return false;
       }
@@ -226,8 +227,11 @@ class DueRequests::Examination {
     });
     if (host == hosts_.end()) return;
     if (!std::exchange(offers_to_any_, true)) type_.taking.clear();
-    type_.taking.insert((*host)->asked.session);
-    Offer(*host, std::move(actor), interruptions);
+    Request* const chosen = *host;
+    type_.taking.insert(chosen->asked.session);
+    // The hosts get actors in turn, so that slow handlers use all of them.
+    if (view_.paced) std::rotate(host, host + 1, hosts_.end());
+    Offer(chosen, std::move(actor), interruptions);
   }
 
   // An actor can be in several lines.

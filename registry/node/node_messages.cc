@@ -8,6 +8,26 @@
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
+namespace {
+
+// For the replay of its traces: release 1.4 ignored the open deliveries.
+raft::Duration LongestWaitOfRelease14(const MessageStore& store, Revision type,
+                                      ClusterTime now) {
+  constexpr size_t kSample = 256;
+  raft::Duration longest(0);
+  if (!store.Has(type)) return longest;
+  for (const auto line : {MessageStore::kImmediate, MessageStore::kTimed,
+                          MessageStore::kRetries}) {
+    size_t seen = 0;
+    for (const auto& [position, actor] : store.ActorsIn(type, line)) {
+      if (seen++ == kSample) break;
+      longest = std::max(longest, now - actor.first->waits_since());
+    }
+  }
+  return longest;
+}
+
+}  // namespace
 
 void Node::OnClockReading(const ClockReading& reading, Effects* effects) {
   clock_.OnReading(reading.node, reading.time, now_, raft_.members());
@@ -79,8 +99,12 @@ void Node::AddMessageTotals(const ListMessages& asked,
                             MessagePage* page) const {
   page->now = cluster_time();
   if (asked.token != Revision()) return;
-  page->totals = state_.messages().TotalsOf(
-      state_.CreatedOf(asked.registry).value_or(Revision()), page->now);
+  const Revision type = state_.TypeOf(asked.registry);
+  page->totals = state_.messages().TotalsOf(type, page->now);
+  if (!budget_.limited()) {
+    page->totals.longest_wait =
+        LongestWaitOfRelease14(state_.messages(), type, page->now);
+  }
 }
 
 }  // namespace raregistry::registry

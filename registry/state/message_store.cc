@@ -388,7 +388,8 @@ MessageTotals MessageStore::TotalsOf(Revision type, ClusterTime now) const {
   const Type* in = FindType(type);
   if (in == nullptr) return {};
   MessageTotals totals = in->totals;
-  for (const Line waiting : {kImmediate, kTimed, kRetries}) {
+  // A delivery counts, because its handler may hang.
+  for (const Line waiting : {kImmediate, kTimed, kRetries, kTaken}) {
     const Actors& line = in->actors[waiting];
     size_t seen = 0;
     for (auto next = line.begin(); next != line.end() && seen++ < kWaitSample;

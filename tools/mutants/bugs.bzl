@@ -403,6 +403,7 @@ BUGS = [
          "runs_while_held", seed = 229),
 
     # Durable messages and timers.
+    _bug("messages/actor_not_handed_over", "//registry/actors:deliveries.cc", test = "NoIdleRoom"),
     _bug("messages/actors_have_no_queues", "//registry/state:mailboxes.cc",
          "sender_order"),
     _bug("messages/batch_passes_failure", "//registry/actors:batch_execution.cc", "sender_order"),
@@ -421,6 +422,7 @@ BUGS = [
          "never_lost"),
     _bug("messages/failing_actor_stays", "//registry/actors:deliveries.cc",
          test = "Isolation"),
+    _bug("messages/first_host_takes_all", "//registry/node:due_requests.cc", test = "NoIdleRoom"),
     _bug("messages/gone_message_accepted", "//registry/state:mailboxes.cc",
          "apply_order cancel_is_final", seed = 5),
     _bug("messages/holder_never_replaced", "//registry/node:due_requests.cc", test = "Isolation"),
@@ -451,6 +453,8 @@ BUGS = [
          "boot state_agreement", seed = 4),
     _bug("messages/take_sees_ended_holder", "//registry/state:state_machine_messages.cc",
          "apply_order state_agreement", seed = 13),
+    _bug("messages/takes_beyond_room", "//registry/actors:delivery_threads.cc",
+         test = "NoIdleRoom"),
     _bug("messages/takes_early", "//registry/state:mailboxes.cc", "never_early"),
     _bug("messages/timer_removed_by_name", "//registry/state:mailboxes.cc",
          "never_lost"),

@@ -185,6 +185,13 @@ TEST_F(NodeMessagesTest, AWatchSeesTheRemovalsOfATakeFirst) {
   EXPECT_EQ(seen, (ActorKeys{"-k1", "-k2", "+k1", "+k2"}));
 }
 
+TEST_F(NodeMessagesTest, TheLongestWaitIncludesARunningDelivery) {
+  Write(a, SendToActor{"t", "k", "m"});
+  Write(a, TakeMessages{"t", {{"k", 1}}});
+  world.Run(raft::Millis(15'000));
+  EXPECT_EQ(Page().totals.longest_wait, raft::Millis(15'000));
+}
+
 TEST_F(NodeMessagesTest, TheEndOfAHostOffersItsDeliveries) {
   Write(a, SendToActor{"t", "k", "m"});
   Write(a, TakeMessages{"t", {{"k", 1}}});

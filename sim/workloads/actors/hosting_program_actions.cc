@@ -92,6 +92,11 @@ void HostingProgram::UpdateHosts() {
     if (durable && context_->options.messages) {
       event.methods.insert(event.methods.end(), {kStubborn, kPoison});
       event.delivery_threads = draws.Chance(500'000) ? 1 : 8;
+      // Likewise, the first program always takes messages.
+      if (process_ != context_->options.first_program &&
+          draws.Chance(150'000)) {
+        event.delivery_threads = 0;
+      }
     }
     run_.link->Do(std::move(event));
   }

@@ -224,11 +224,11 @@ TEST_F(Isolation, ActorsLeaveAHostWhoseHandlersHang) {
   });
   EXPECT_EQ(hung.size(), kThreads / 2);
   expected_ -= static_cast<int>(hung.size());
-  ExpectDoneWithin(13'000);
+  ExpectDoneWithin(6'500);
 }
 
-TEST_F(Isolation, ActorsLeaveAHostThatTakesNoMessages) {
-  hosts = {{.delivers = false}, {}};
+TEST_F(Isolation, ActorsAreTakenFromAHostThatKnowsNoMessages) {
+  hosts = {{.library_1_3 = true}, {}};
   Play(13'000, [this](int ms) {
     if (ms < 200) Call(Key(ms));
     if (ms >= 1'000 && ms < 1'200) SendAt(ms, Key(ms - 1'000));
@@ -236,6 +236,149 @@ TEST_F(Isolation, ActorsLeaveAHostThatTakesNoMessages) {
   ExpectDoneWithin(11'000);
   ASSERT_FALSE(effects.empty());
   EXPECT_GT(effects.back().ms, 10'000);
+}
+
+class NoIdleRoom : public ScriptTest {
+ protected:
+  // One handler sends all jobs, so they are due at the same time.
+  void SendJobs(Handler* handler, int jobs, int ms) {
+    for (int i = 0; i < jobs; ++i, ++expected_) {
+      handler->result.outgoing.push_back({.registry = "t",
+                                          .key = Key(expected_),
+                                          .method = "m",
+                                          .request = std::to_string(ms)});
+    }
+  }
+};
+
+// After short handlers, each host has room for all six jobs.
+TEST_F(NoIdleRoom, TheLeaderDealsJobsToAllHosts) {
+  hosts.resize(3);
+  handle = [this](Handler* handler) {
+    if (handler->request == "start") SendJobs(handler, 6, 3'000);
+    if (handler->request == "3000") handler->ms = 4'000;
+  };
+  Play(9'000, [this](int ms) {
+    if (ms < 2'000) Send({"t", "warm" + std::to_string(ms), "", "short"});
+    if (ms == 3'000) Send({"t", "sender", "", "start"});
+  });
+  ExpectDoneWithin(5'000);
+}
+
+TEST_F(NoIdleRoom, ASmallHostTakesOnlyWhatItCanStart) {
+  hosts = {{.threads = 2}, {.threads = 40}};
+  handle = [this](Handler* handler) {
+    if (handler->request == "start") SendJobs(handler, 21, 0);
+    if (handler->request == "0") handler->ms = 4'000;
+  };
+  Play(6'000, [this](int ms) {
+    if (ms == 0) Send({"t", "sender", "", "start"});
+  });
+  ExpectDoneWithin(5'000);
+}
+
+TEST_F(NoIdleRoom, AHostThatExpectedShortJobsReleasesThoseItCannotStart) {
+  hosts = {{.threads = 2}, {.threads = 40}};
+  handle = [this](Handler* handler) {
+    if (handler->request == "start") SendJobs(handler, 21, 3'000);
+    if (handler->request == "3000") handler->ms = 4'000;
+  };
+  Play(10'000, [this](int ms) {
+    if (ms < 2'000) Send({"t", "warm" + std::to_string(ms), "", "short"});
+    if (ms == 3'000) Send({"t", "sender", "", "start"});
+  });
+  ExpectDoneWithin(6'000);
+}
+
+TEST_F(NoIdleRoom, CallsSucceedWhileAllMessageThreadsHang) {
+  hosts.resize(3);
+  handle = [](Handler* handler) {
+    if (handler->is_message) handler->ms = 3'600'000;
+  };
+  Play(16'000, [this](int ms) {
+    if (ms < 200) Send({"t", Key(ms), "", "hangs"});
+    if (ms == 1'000) Send({"t", "called", "", "waits"});
+    if (ms >= 7'000 && ms < 15'000 && ms % 100 == 0) Call("called");
+  });
+  EXPECT_EQ(std::ranges::count(effects, "", &Effect::request), 80);
+}
+
+TEST_F(NoIdleRoom, MessagesForAHungCanaryDoNotHoldUpOthers) {
+  hosts = {{}, {.methods = {"m", "new"}}};
+  handle = [](Handler* handler) {
+    if (handler->request == "new" && handler->host == 0)
+      handler->result = kThrown;
+    if (handler->request == "new" && handler->host == 1)
+      handler->ms = 3'600'000;
+  };
+  Play(18'000, [this](int ms) {
+    if (ms < 1'000) Send({"t", Key(ms), "new", "new"});
+    if (ms >= 2'000 && ms < 10'000 && ms % 500 == 0) SendAt(ms, Key(ms));
+  });
+  ExpectDoneWithin(7'500);
+}
+
+TEST_F(NoIdleRoom, OneHostRunsAsManyJobsAsItHasThreadsFor) {
+  hosts = {{.threads = 1'000}};
+  handle = [this](Handler* handler) {
+    if (handler->request == "start") SendJobs(handler, 250, 0);
+    if (handler->request == "0") handler->ms = 3'000;
+  };
+  Play(6'000, [this](int ms) {
+    if (ms == 0) Send({"t", "first", "", "start"});
+    if (ms == 0) Send({"t", "second", "", "start"});
+  });
+  EXPECT_EQ(expected_, 500);
+  ExpectDoneWithin(5'000);
+}
+
+TEST_F(NoIdleRoom, AHostThatTakesNoMessagesHandsItsActorsOver) {
+  hosts = {{.delivers = false}, {}};
+  Play(5'000, [this](int ms) {
+    if (ms < 4'000 && ms % 100 == 0) {
+      for (int key = 0; key < 20; ++key) Call(Key(key));
+    }
+    if (ms >= 2'000 && ms < 2'200) SendAt(ms, Key((ms - 2'000) / kTickMs));
+  });
+  ExpectDoneWithin(1'000);
+}
+
+TEST_F(NoIdleRoom, AHandOverLetsTheRunningCallFinish) {
+  hosts = {{.delivers = false, .threads = 20}, {.threads = 20}};
+  int calls = 0;
+  int on_first_host = 0;
+  handle = [&](Handler* handler) {
+    if (handler->is_message) return;
+    handler->ms = 3'000;
+    ++calls;
+    on_first_host += handler->host == 0 ? 1 : 0;
+  };
+  Play(6'000, [this](int ms) {
+    if (ms >= 1'000 && ms < 1'100) Call(Key(ms));
+    if (ms >= 1'000 && ms < 1'100) SendAt(ms, Key(ms), 1'000);
+  });
+  EXPECT_GT(on_first_host, 0);
+  EXPECT_EQ(calls, 10);
+  EXPECT_EQ(std::ranges::count(effects, "", &Effect::request), 10);
+  ExpectDoneWithin(3'000);
+}
+
+// Each host lacks the other's method, and calls keep all actors active.
+TEST_F(NoIdleRoom, AMessageMovesItsActorToAHostWithTheMethod) {
+  hosts = {{.methods = {"m", "old"}}, {.methods = {"m", "new"}}};
+  handle = [](Handler* handler) {
+    if (!handler->is_message) return;
+    EXPECT_EQ(handler->request, handler->host == 0 ? "2000" : "2010");
+  };
+  Play(9'000, [this](int ms) {
+    for (int key = 0; key < 10; ++key) {
+      if (ms % 100 == 0 && ms < 8'000) Call(Key(key));
+      if (ms != 2'000 && ms != 2'010) continue;
+      Send({"t", Key(key), ms == 2'000 ? "old" : "new", std::to_string(ms)});
+      ++expected_;
+    }
+  });
+  ExpectDoneWithin(5'000);
 }
 
 class Goodput : public ScriptTest {

@@ -95,19 +95,25 @@ class MessageScript::Program : public SimulatedClient {
         {.endpoints = world_->endpoints,
          .nonce = "scripted-program-" + std::to_string(process_) + "-" +
                   std::to_string(turns_.life())});
+    const bool hosts = number_ < script_->hosts.size();
+    if (hosts && script_->hosts[number_].library_1_3) {
+      options.actors.patch_from_bytes = SIZE_MAX;
+    }
     link_ = std::make_unique<registry::ProgramLink>(
         options, world_->network->transport(process_), time(),
         [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
-    if (number_ == script_->hosts.size()) return;
+    if (!hosts) return;
     const Host& host = script_->hosts[number_];
+    threads_ = host.threads;
     for (size_t i = 0; i < host.types.size(); ++i) {
       Do(registry::HostActors{
           .host = registry::ActorHostId(i + 1),
           .type = host.types[i],
           .durable = true,
           .max_active = host.max_active,
-          .methods = {kScriptMethod},
-          .delivery_threads = host.delivers ? kThreads / 2 : 0});
+          .methods = host.methods,
+          .delivery_threads =
+              host.delivers && !host.library_1_3 ? threads_ / 2 : 0});
     }
   }
 
@@ -121,7 +127,7 @@ class MessageScript::Program : public SimulatedClient {
       link_->Do(std::move(running_.extract(running_.begin()).mapped().run));
     }
     link_->OnTurnEnd();
-    for (; running_.size() < kThreads && !waiting_.empty();
+    for (; running_.size() < threads_ && !waiting_.empty();
          waiting_.pop_front()) {
       const registry::RunBatch& batch = waiting_.front();
       Object object;
@@ -165,7 +171,7 @@ class MessageScript::Program : public SimulatedClient {
     } else if (const auto* inspect =
                    std::get_if<registry::InspectHandlers>(&effect)) {
       registry::HandlersSeen seen{
-          inspect->host, {}, running_.size() < kThreads};
+          inspect->host, {}, running_.size() < threads_};
       for (const auto& [end, one] : running_) {
         if (one.host != inspect->host) continue;
         seen.running.push_back({one.run.activation, kScriptMethod, one.since});
@@ -189,6 +195,7 @@ class MessageScript::Program : public SimulatedClient {
   std::vector<registry::ProgramEvent> events_;
   std::deque<registry::RunBatch> waiting_;
   std::multimap<raft::Time, Running> running_;  // by their end
+  size_t threads_ = 0;
   bool crashed_ = false;
 };
 
@@ -276,7 +283,7 @@ void MessageScript::Play(int length_ms, const std::function<void(int)>& tick) {
 
 void MessageScript::Send(registry::SendToActor send) {
   Program* const client = workload_->programs.back();
-  send.method = kScriptMethod;
+  if (send.method.empty()) send.method = kScriptMethod;
   client->Do(registry::StoreMessage{registry::QuestionId(++last_id_),
                                     std::move(send),
                                     client->time() + raft::Millis(5'000)});

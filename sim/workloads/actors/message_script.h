@@ -17,12 +17,15 @@ namespace raregistry::sim {
 
 class MessageScript {
  public:
-  static constexpr size_t kThreads = 4;  // of a program
+  static constexpr size_t kThreads = 4;  // of a host, by default
   static constexpr int kTickMs = 10;
   struct Host {
     std::vector<std::string> types = {"t"};
-    bool delivers = true;  // false: as with library 1.3
+    bool delivers = true;
+    bool library_1_3 = false;  // it knows nothing of messages
     uint64_t max_active = 100'000;
+    size_t threads = kThreads;
+    std::vector<std::string> methods = {"m"};
   };
   // One execution of a handler. The test sets the fields from `result` on.
   struct Handler {
@@ -46,7 +49,7 @@ class MessageScript {
   void Play(int length_ms, const std::function<void(int ms)>& tick);
 
   // These are for `tick`. They use a program that hosts nothing.
-  void Send(registry::SendToActor send);
+  void Send(registry::SendToActor send);  // The default method is "m".
   void Call(const std::string& key);
   const registry::StateMachine& state() const;
   // Passes an event to a host. Its ActorHostIds count its types from 1.

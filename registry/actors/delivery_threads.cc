@@ -1,0 +1,56 @@
+#include "registry/actors/delivery_threads.h"
+
+#include <algorithm>
+
+namespace raregistry::registry {
+
+bool DeliveryThreads::Acquire(ActivationId id) {
+  if (holders_.contains(id)) return true;
+  if (holders_.size() < threads_ && waiting_.empty()) {
+    holders_.insert(id);
+    return true;
+  }
+  if (positions_.try_emplace(id, last_position_ + 1).second) {
+    waiting_.emplace(++last_position_, id);
+  }
+  return false;
+}
+
+ActivationId DeliveryThreads::Grant() {
+  if (waiting_.empty() || holders_.size() >= threads_) return {};
+  const ActivationId id = waiting_.begin()->second;
+  Release(id);
+  holders_.insert(id);
+  return id;
+}
+
+void DeliveryThreads::Release(ActivationId id) {
+  holders_.erase(id);
+  if (const auto position = positions_.extract(id)) {
+    waiting_.erase(position.mapped());
+  }
+}
+
+// One very slow delivery must not throttle the host for long.
+void DeliveryThreads::NoteRun(raft::Duration took) {
+  run_time_ = raft::Duration(
+      (3 * run_time_.value() + std::min(took, kBatchTime).value()) / 4);
+}
+
+bool DeliveryThreads::AreBlocked(raft::Duration time, raft::Time now) const {
+  return threads_ == 0 ||
+         (holders_.size() >= threads_ && now - last_start_ >= time);
+}
+
+// A thread can start several short deliveries within kBatchTime. Counting at
+// most one offer of them limits the harm if the next handlers are slow.
+size_t DeliveryThreads::Room(size_t open) const {
+  const size_t free = threads_ - holders_.size();
+  const size_t each = kBatchTime.value() / (run_time_.value() + 1);
+  const size_t wanted = std::max(
+      free, std::min(std::min(free, kTakenActorsMax) * each, kTakenActorsMax));
+  const size_t without_thread = open - std::min(open, holders_.size());
+  return wanted - std::min(wanted, without_thread);
+}
+
+}  // namespace raregistry::registry
