@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "raft/base/digest.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/write_exchange.h"
 #include "registry/text/message_text.h"
@@ -59,8 +60,10 @@ class MessagesRead final : public ReadExchange {
 class MessageSendExchange final : public WriteExchange {
  public:
   MessageSendExchange(SendToActor send,
-                      const std::optional<CallIdentity>& identity)
+                      const std::optional<CallIdentity>& identity,
+                      RecentWrites* recent)
       : send_(std::move(send)),
+        recent_(identity.has_value() ? recent : nullptr),
         repeat_(identity.has_value() && identity->call.repeat) {
     if (!identity.has_value()) {
       // All clients share the node's session. In its queue, one client's
@@ -82,8 +85,7 @@ class MessageSendExchange final : public WriteExchange {
       NoteRefusal(reply.error);
       return Fail(reply);
     }
-    // This is the stored response to an update with the same sequence number.
-    if (reply.current.has_value()) {
+    if (BelongsToAnotherRequest(reply)) {
       return Fail(Error::kConflict, "sequence");
     }
     JsonWriter json;
@@ -96,6 +98,15 @@ class MessageSendExchange final : public WriteExchange {
     return false;
   }
 
+  // A used sequence number gets the stored response, which would report this
+  // message although it was not stored. Only an update's response has
+  // `current`.
+  bool BelongsToAnotherRequest(const CommandReply& reply) {
+    return reply.current.has_value() ||
+           (recent_ != nullptr &&
+            !recent_->Attribute(reply.revision, raft::DigestOf(send_)));
+  }
+
   // An earlier attempt may have stored the message.
   void NoteRefusal(Error error) {
     if (repeat_ && ErrorOfRepeat(error) == Error::kOutcomeUnknown) {
@@ -104,7 +115,41 @@ class MessageSendExchange final : public WriteExchange {
   }
 
   SendToActor send_;
+  RecentWrites* const recent_;  // null without a sequence number
   const bool repeat_;
+};
+
+class MessageCancelExchange final : public WriteExchange {
+ public:
+  MessageCancelExchange(std::string type, MessagePlace message)
+      : type_(std::move(type)), message_(std::move(message)) {
+    Call(Operation(ResolveMessages{
+        .registry = type_, .messages = {message_}, .discard = true}));
+  }
+
+ private:
+  Outcome OnReply(const CallResult& result, raft::Time) override {
+    const auto& reply = std::get<CommandReply>(result);
+    if (reply.error != Error::kOk) {
+      return Fail(reply);
+    }
+    // Unlike a name that is already gone, this is an error: the message may
+    // have taken effect.
+    if (reply.removed == 0) {
+      return Fail(Error::kNotFound, kMessageGone);
+    }
+    JsonWriter json;
+    json.BeginObject();
+    json.Key("registry").Text(type_);
+    json.Key("key").Text(message_.key);
+    json.Key("id").Text(std::to_string(message_.id.value()));
+    json.Key("revision").Unsigned(reply.revision.value());
+    json.EndObject();
+    return JsonResponse(&json);
+  }
+
+  const std::string type_;
+  const MessagePlace message_;
 };
 
 }  // namespace
@@ -115,8 +160,16 @@ std::unique_ptr<HttpExchange> NewMessagesRead(ReadQuery query,
 }
 
 std::unique_ptr<HttpExchange> NewMessageSend(
-    SendToActor send, const std::optional<CallIdentity>& identity) {
-  return std::make_unique<MessageSendExchange>(std::move(send), identity);
+    SendToActor send, const std::optional<CallIdentity>& identity,
+    RecentWrites* recent) {
+  return std::make_unique<MessageSendExchange>(std::move(send), identity,
+                                               recent);
+}
+
+std::unique_ptr<HttpExchange> NewMessageCancel(std::string type,
+                                               MessagePlace message) {
+  return std::make_unique<MessageCancelExchange>(std::move(type),
+                                                 std::move(message));
 }
 
 }  // namespace raregistry::registry

@@ -4,10 +4,12 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "registry/http_api/call_sessions.h"
 #include "registry/http_api/exchange.h"
 #include "registry/http_api/read_exchange.h"
+#include "registry/http_api/recent_writes.h"
 #include "registry/protocol/messages.h"
 
 namespace raregistry::registry {
@@ -17,7 +19,11 @@ std::unique_ptr<HttpExchange> NewMessagesRead(ReadQuery query,
                                               ListMessages list);
 // POST /v1/messages/TYPE/KEY
 std::unique_ptr<HttpExchange> NewMessageSend(
-    SendToActor send, const std::optional<CallIdentity>& identity);
+    SendToActor send, const std::optional<CallIdentity>& identity,
+    RecentWrites* recent);
+// DELETE /v1/messages/TYPE/KEY?id=ID
+std::unique_ptr<HttpExchange> NewMessageCancel(std::string type,
+                                               MessagePlace message);
 
 }  // namespace raregistry::registry
 

@@ -35,9 +35,10 @@ class MessageRoutesTest : public testing::Test {
   // Returns the status, and keeps the body.
   int Ask(const std::string& method, const std::string& target,
           const std::string& body = "") {
-    HttpRoute route =
-        RouteOf({.method = method, .body = body},
-                *ParseTarget("/v1/messages/" + target), nullptr, nullptr, {});
+    const std::string path =
+        target.starts_with('/') ? target : "/v1/messages/" + target;
+    HttpRoute route = RouteOf({.method = method, .body = body},
+                              *ParseTarget(path), nullptr, &knowledge_, {});
     while (route.index() == 0) {
       HttpExchange& exchange = *std::get<0>(route);
       if (auto response = exchange.Take(Execute(exchange.next()), {})) {
@@ -65,6 +66,7 @@ class MessageRoutesTest : public testing::Test {
   }
 
   reads_test::TestCluster cluster_;
+  NodeKnowledge knowledge_;
   SessionId session_ = cluster_.Open();
   Sequence sequence_;
   std::string body_;
@@ -119,6 +121,67 @@ TEST_F(MessageRoutesTest, TheResponseToAnUpdateIsNotTakenForAMessage) {
                                 .any_owner = true}});
   EXPECT_EQ(Ask("POST", send + "1"), 409);
   EXPECT_TRUE(Stored().empty());
+}
+
+TEST_F(MessageRoutesTest, ADifferentMessageCannotReuseASequence) {
+  const std::string session = OpenSender() + "1";
+  EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
+  const std::string first = body_;
+  for (const char* other : {"t/bob?method=m", "u/ann?method=m",
+                            "t/ann?method=n", "t/ann?method=m&delay=1s"}) {
+    EXPECT_EQ(Ask("POST", other + session, "x"), 409) << other;
+  }
+  EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "y"), 409);
+  EXPECT_TRUE(Said("different request")) << body_;
+  ASSERT_EQ(Stored().size(), 1u);
+
+  // A true repeat succeeds after the message is gone, also at another node.
+  Do(ResolveMessages{"t", {{"ann", Stored()[0].id}}, /*discard=*/true});
+  for (int node = 0; node < 2; ++node) {
+    EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
+    EXPECT_EQ(body_, first);
+    knowledge_ = {};
+  }
+}
+
+TEST_F(MessageRoutesTest, AMessageAndARecordWriteCannotShareASequence) {
+  const std::string send = "t/k?method=m" + OpenSender();
+  const Revision token =
+      Do(ActFor{.nonce = "the-sender", .what = Register{"t", "k", "v"}})
+          .revision;
+  const std::string save = "/v1/records/t/k?session=the-sender&token=" +
+                           std::to_string(token.value()) + "&sequence=";
+  EXPECT_EQ(Ask("PUT", save + "1", "state"), 200);
+  EXPECT_EQ(Ask("POST", send + "1"), 409);
+  EXPECT_TRUE(Stored().empty());
+  EXPECT_EQ(Ask("POST", send + "2"), 200);
+  EXPECT_EQ(Ask("PUT", save + "2", "state"), 409);
+}
+
+TEST(RecentWritesTest, ForgetsTheOldestWrite) {
+  RecentWrites recent;
+  for (uint64_t i = 1; i <= RecentWrites::kWritesMax + 1; ++i) {
+    ASSERT_TRUE(recent.Attribute(Revision(i), 1));
+  }
+  EXPECT_TRUE(recent.Attribute(Revision(1), 2));
+  EXPECT_FALSE(recent.Attribute(Revision(2), 2));
+}
+
+TEST_F(MessageRoutesTest, DeleteCancelsOneMessageOnce) {
+  Ask("POST", "t/k?method=first");
+  Ask("POST", "t/k?method=second");
+  const std::string id = std::to_string(Stored()[0].id.value());
+  for (const char* query : {"", "id=", "id=0", "id=-1", "id=x", "id=1&all"}) {
+    EXPECT_EQ(Ask("DELETE", std::string("t/k?") + query), 400) << query;
+  }
+  EXPECT_EQ(Ask("DELETE", "t?id=" + id), 405);
+  EXPECT_EQ(Ask("DELETE", "t/other?id=" + id), 404);
+  EXPECT_EQ(Ask("DELETE", "t/k?id=" + id), 200);
+  EXPECT_TRUE(Said("\"id\":\"" + id + "\"")) << body_;
+  EXPECT_EQ(Ask("DELETE", "t/k?id=" + id), 404);
+  EXPECT_TRUE(Said("may have run")) << body_;
+  ASSERT_EQ(Stored().size(), 1u);
+  EXPECT_EQ(Stored()[0].method, "second");
 }
 
 TEST_F(MessageRoutesTest, OnlyAFirstAttemptIsRefusedForCertain) {

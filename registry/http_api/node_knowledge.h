@@ -1,6 +1,7 @@
 // NodeKnowledge: what earlier requests have told a node about the cluster. With
 // it, a PUT that changes nothing needs no log entry. Any of it may be missing
-// or outdated; that costs a call, and never causes a wrong response.
+// or outdated; that costs a call, and never causes a wrong response to a client
+// that uses each sequence number for only one request.
 #ifndef RAREGISTRY_REGISTRY_HTTP_API_NODE_KNOWLEDGE_H_
 #define RAREGISTRY_REGISTRY_HTTP_API_NODE_KNOWLEDGE_H_
 
@@ -12,6 +13,7 @@
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
+#include "registry/http_api/recent_writes.h"
 #include "registry/protocol/values.h"
 
 namespace raregistry::registry {
@@ -62,6 +64,8 @@ class NodeKnowledge {
            found->second.at >= registered;
   }
 
+  RecentWrites* recent_writes() { return &recent_writes_; }
+
  private:
   static constexpr size_t kSessionsMax = 100'000;
   struct Kind {
@@ -72,6 +76,7 @@ class NodeKnowledge {
   raft::Version cluster_version_ = raft::kFirstVersion;
   absl::btree_map<std::string, Session> sessions_;
   absl::btree_map<std::string, Kind> kinds_;
+  RecentWrites recent_writes_;
 };
 
 }  // namespace raregistry::registry

@@ -32,9 +32,9 @@ class RecordRoutesTest : public testing::Test {
   // Returns the status, and keeps the body.
   int Ask(const std::string& method, const std::string& target,
           const std::string& body = "") {
-    HttpRoute route =
-        RouteOf({.method = method, .body = body},
-                *ParseTarget("/v1/records/" + target), nullptr, nullptr, {});
+    HttpRoute route = RouteOf({.method = method, .body = body},
+                              *ParseTarget("/v1/records/" + target), nullptr,
+                              &knowledge_, {});
     while (route.index() == 0) {
       HttpExchange& exchange = *std::get<0>(route);
       if (auto response = exchange.Take(Execute(exchange.next()), {})) {
@@ -65,6 +65,7 @@ class RecordRoutesTest : public testing::Test {
   }
 
   reads_test::TestCluster cluster_;
+  NodeKnowledge knowledge_;
   SessionId session_ = cluster_.Open();
   std::string body_;
   raft::Version version_ = raft::kNewestVersion;  // as the node reports it

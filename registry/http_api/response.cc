@@ -86,6 +86,10 @@ constexpr TitleRule kTitleRules[] = {
      .equals = kTypeNotHosted,
      .title = "no program has ever hosted this actor type; check its name, or "
               "start a host first"},
+    {.error = Error::kNotFound,
+     .equals = kMessageGone,
+     .title = "this actor has no message with this ID; the message may have "
+              "run or been canceled"},
     {.error = Error::kNotFound, .title = "nobody holds this name"},
     {.error = Error::kCompacted,
      .title = "the changes since that revision are not available; list the "
@@ -271,7 +275,8 @@ constexpr TitleRule kTitleRules[] = {
               "remove them with `registryctl messages discard TYPE`"},
     {.error = Error::kConflict,
      .equals = "sequence",
-     .title = "this session has already used a higher sequence number"},
+     .title = "this session has already used a higher sequence number, or has "
+              "used this number for a different request; use a new number"},
     {.error = Error::kConflict,
      .equals = "last",
      .title = "this is the last account with the `cluster` permission; grant "

@@ -40,7 +40,7 @@ constexpr RouteMethods kRouteMethods[] = {
     {"members", 0, "GET, HEAD"},
     {"members", 1, "PUT, DELETE"},
     {"messages", 1, "GET, HEAD"},
-    {"messages", 2, "GET, HEAD, POST"},
+    {"messages", 2, "GET, HEAD, POST, DELETE"},
     {"metadata", 1, "GET, HEAD"},
     {"metadata", 2, "GET, HEAD, PUT, DELETE"},
     {"names", 1, "GET, HEAD"},

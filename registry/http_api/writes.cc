@@ -49,7 +49,8 @@ class WriteParser {
           "unknown path or method; use PUT, POST or DELETE with "
           "/v1/names/REGISTRY/KEY, or PUT or DELETE with /v1/sessions/SESSION, "
           "/v1/registries/REGISTRY, /v1/records/REGISTRY/KEY or "
-          "/v1/metadata/REGISTRY/KEY, or POST with /v1/messages/TYPE/KEY");
+          "/v1/metadata/REGISTRY/KEY, or POST or DELETE with "
+          "/v1/messages/TYPE/KEY");
     }
     if (const auto& refusal = parameters_.refusal()) return *refusal;
     return exchange;
@@ -83,6 +84,9 @@ class WriteParser {
     if (resource == "sessions") return put ? PutSession() : DeleteSession();
     if (resource == "registries") return put ? PutRegistry() : DeleteRegistry();
     if (resource == "records") return ChangeRecord(put);
+    if (resource == "messages" && !put) {
+      return DeleteMessage();
+    }
     return resource == "metadata" ? ChangeMetadata(put) : nullptr;
   }
 
@@ -364,7 +368,7 @@ class WriteParser {
           "a record cannot be empty; send the value as the body, or use DELETE "
           "to remove the record");
     }
-    return NewRecordWrite(std::move(write));
+    return NewRecordWrite(std::move(write), knowledge_->recent_writes());
   }
 
   Exchange PostMessage() {
@@ -383,7 +387,20 @@ class WriteParser {
         .request = request_.body,
         .delay = parameters_.Time("delay").value_or(raft::Duration(0))};
     return NewMessageSend(std::move(send),
-                          ReadCallIdentity(request_.secret, &parameters_));
+                          ReadCallIdentity(request_.secret, &parameters_),
+                          knowledge_->recent_writes());
+  }
+
+  Exchange DeleteMessage() {
+    parameters_.Know({"id", "registry", "key"});
+    const int64_t id = parameters_.Count("id").value_or(0);
+    if (id == 0) {
+      parameters_.Refuse(
+          "the `id` parameter is missing or 0; pass the `id` that was returned "
+          "when the message was sent or listed");
+    }
+    return NewMessageCancel(registry_,
+                            {key_, ActorMessageId(static_cast<uint64_t>(id))});
   }
 
   const HttpRequest& request_;

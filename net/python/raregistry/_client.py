@@ -366,6 +366,14 @@ class Registry:
         """
         return _run(self._runner, self._core.send(key, message, method, delay))
 
+    def cancel(self, key: Key, message_id: str) -> bool:
+        """Discards a message or timer of the actor `key`. This needs `admin`.
+
+        Returns True if the message will never take effect, and False if it was no
+        longer stored, because it had already run or been canceled.
+        """
+        return _run(self._runner, self._core.cancel(key, message_id))
+
     def watch(self, prefix: str = "") -> Iterator[Change]:
         """Yields the current registrations and then each change.
 

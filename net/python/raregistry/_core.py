@@ -249,6 +249,13 @@ class RegistryCore:
             lambda machine: machine.counters.send_message(request), writes=True
         )
 
+    def cancel(self, key: Key, message_id: str) -> Operation[bool]:
+        where = self._where(key=key, id=_arguments.text(message_id))
+        return Operation(
+            lambda machine: _operations.cancel_message(machine.nodes, where),
+            writes=True,
+        )
+
     def watch(self, prefix: str) -> WatchCore:
         return WatchCore(self.runner, _operations.Watch(self._where(prefix=prefix)))
 

@@ -43,6 +43,16 @@ def call_server(nodes: Nodes, request: Request) -> Steps[bytes]:
     return (yield from perform(nodes, request)).body
 
 
+def cancel_message(nodes: Nodes, where: Parameters) -> Steps[bool]:
+    try:
+        yield from perform(nodes, Request("DELETE", "/v1/messages", where, b"", "id"))
+    except NotFound as error:
+        if error.detail != "message":
+            raise
+        return False
+    return True
+
+
 def wait(nodes: Nodes, name: Parameters, timeout: float) -> Steps[Registration]:
     end = nodes.scheduler.now + timeout
     reply = yield from nodes.send(lookup_request(name))

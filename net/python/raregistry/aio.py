@@ -392,5 +392,8 @@ class Registry:
     ) -> str:
         return await _run(self._runner, self._core.send(key, message, method, delay))
 
+    async def cancel(self, key: Key, message_id: str) -> bool:
+        return await _run(self._runner, self._core.cancel(key, message_id))
+
     def watch(self, prefix: str = "") -> Changes:
         return Changes(self._core.watch(prefix))

@@ -6,6 +6,7 @@ from typing import Any, Optional, Union
 
 from raregistry import Invalid, NotFound, OutcomeUnknown, Unavailable
 from raregistry._machine import Call, Machine
+from raregistry._operations import cancel_message
 from raregistry._requests import PROBE, Exchange, Parameters, Request, Response, Send
 from raregistry._tasks import Steps
 
@@ -63,7 +64,7 @@ class ScriptedTest(unittest.TestCase):
         result: Result = self.session
         if exchange.request is PROBE:
             result = None if self.freezes else OK
-        elif exchange.request.method == "POST":
+        elif exchange.request.path in ("/v1/calls", "/v1/messages"):
             result = script[len(self.attempts)]
             self.attempts.append(exchange.request.parameters)
         if isinstance(result, Response):
@@ -168,6 +169,18 @@ class MessagesTest(ScriptedTest):
         self.assertIn("cluster version 5", str(error))
         self.session = Response(200, b'{"session":7,"version":5}')
         self.assertEqual(self.call(STORED), "9216")
+
+
+class CancelTest(ScriptedTest):
+    def begin(self, machine: Machine) -> Steps[Any]:
+        return cancel_message(machine.nodes, {"id": "9216"})
+
+    def test_a_lost_attempt_may_have_removed_the_message(self) -> None:
+        gone = problem(404, "not_found", "message")
+        self.assertIs(self.call(gone), False)
+        self.assertIs(self.call(LOST, STORED), True)
+        self.assertIsInstance(self.call(LOST, gone), OutcomeUnknown)
+        self.assertIsInstance(self.call(problem(404, "not_found")), NotFound)
 
 
 if __name__ == "__main__":

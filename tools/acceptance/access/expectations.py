@@ -132,6 +132,9 @@ ROUTES: dict[str, dict[str, Need]] = {
         "messages/$ACTORS/a/k?method=m&session=$NAME&session_number=$NUMBER"
         "&sequence=1&first": SEND,
     },
+    "DELETE /v1/messages/{registry_name}/{key_path}": {
+        "messages/$ACTORS/a/k?id=$MESSAGE": RESOLVE
+    },
     "GET /v1/members": {"members": CLUSTER},
     "PUT /v1/members/{node}": {
         "members/8?peer=$ADDRESS&client=$ADDRESS&learner": CLUSTER

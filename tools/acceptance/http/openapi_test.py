@@ -213,13 +213,15 @@ class OpenApiTest(HttpCase):
         self.check("POST", send, status=404)
         self.check("PUT", "/v1/registries/r.hosts?kind=duplicate")
         number = self.check("PUT", "/v1/sessions/my-session?ttl=10m")["session"]
-        self.check("POST", f"{send}&delay=7d", b"\xff")
+        delayed = self.check("POST", f"{send}&delay=7d", b"\xff")["id"]
         send += f"&session=my-session&session_number={number}"
         self.check("POST", f"{send}&sequence=2")
         self.check("POST", f"{send}&sequence=1", status=504)
         self.check("POST", f"{send}&sequence=1&first", status=409)
         for path in ("", "?limit=1", "/k?max_age=1m", "/k?failing"):
             self.check("GET", f"/v1/messages/r{path}")
+        self.check("DELETE", f"/v1/messages/r/k?id={delayed}")
+        self.check("DELETE", f"/v1/messages/r/k?id={delayed}", status=404)
 
     def check_removals(self):
         self.check("DELETE", "/v1/metadata/r/k")

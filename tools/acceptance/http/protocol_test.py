@@ -253,7 +253,7 @@ class RequestLineTest(ProtocolCase):
             ("GET /v1/calls/r/k", "POST"),
             ("POST /v1/records/r/k", "GET, HEAD, PUT, DELETE"),
             ("POST /v1/history/r", "GET, HEAD"),
-            ("PUT /v1/messages/r/k", "GET, HEAD, POST"),
+            ("PUT /v1/messages/r/k", "GET, HEAD, POST, DELETE"),
             ("POST /v1/records?registry=r&key=k", "GET, HEAD, PUT, DELETE"),
             ("GET /v1/sessions/a-session", "PUT, DELETE"),
             ("PATCH /v1/names/r/k", "GET, HEAD, PUT, POST, DELETE"),
