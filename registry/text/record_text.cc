@@ -30,11 +30,16 @@ void WriteRecordFields(std::string_view registry, const ReadReply& page,
 void WriteRecordSaved(const SaveRecord& save, Revision revision, bool released,
                       JsonWriter* json) {
   json->BeginObject();
+  WriteRecordSavedFields(save, revision, released, json);
+  json->EndObject();
+}
+
+void WriteRecordSavedFields(const SaveRecord& save, Revision revision,
+                            bool released, JsonWriter* json) {
   json->Key("registry").Text(save.registry);
   json->Key("key").Text(save.key);
   json->Key("revision").Unsigned(revision.value());
   json->Key("released").Bool(released);
-  json->EndObject();
 }
 
 }  // namespace raregistry::registry

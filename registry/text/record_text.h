@@ -19,6 +19,9 @@ void WriteRecordFields(std::string_view registry, const ReadReply& page,
 // `released` says whether the write removed a holder of the name.
 void WriteRecordSaved(const SaveRecord& save, Revision revision, bool released,
                       JsonWriter* json);
+// Like WriteRecordSaved, without the enclosing braces.
+void WriteRecordSavedFields(const SaveRecord& save, Revision revision,
+                            bool released, JsonWriter* json);
 
 }  // namespace raregistry::registry
 

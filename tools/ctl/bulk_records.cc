@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/http_api/record_write.h"
+#include "tools/ctl/cluster_messages.h"
+#include "tools/ctl/leftover_messages.h"
 #include "tools/ctl/progress.h"
 
 namespace raregistry::tools::registryctl {
@@ -20,11 +22,6 @@ using registry::ReadReply;
 using registry::RecordWrite;
 
 constexpr uint32_t kDeletionsInFlight = 256;
-
-CommandReply AsCommandReply(const CallResult& result) {
-  if (const auto* reply = std::get_if<CommandReply>(&result)) return *reply;
-  return {.error = registry::ErrorOf(result), .detail = DetailOf(result)};
-}
 
 // Sends the commands of `write` in turn. `done` always gets a CommandReply.
 void StartRecordWrite(net::AsyncClient* client, RecordWrite write,
@@ -77,27 +74,21 @@ class RecordDeletion {
       : ctl_(ctl),
         prefix_(std::move(prefix)),
         force_(force),
+        actors_{.type = ctl.word(0),
+                .range = registry::KeyRange::OfPrefix(prefix_)},
         client_(&loop_, Options(ctl)) {}
 
-  int Run() {
-    registry::ListRecords list{.registry = ctl_.word(0),
-                               .range = registry::KeyRange::OfPrefix(prefix_),
-                               .limit = kDeletionsInFlight,
-                               .keys_only = true};
-    net::BlockingClient reader({.client = ctl_.ReadOptions()});
-    Progress progress;
-    ReadReply page;
-    do {
-      page = ctl_.Read(&reader, list);
-      failure_ = {.error = page.error, .detail = page.detail};
-      for (const std::string& key : page.keys) {
-        list.after = key;
-        Delete(key);
+  int Run(bool discard_messages) {
+    DeleteAll();
+    if (discard_messages && failure_.error == Error::kOk) {
+      discarded_ = DiscardLeftoverMessages(ctl_, actors_);
+      // A message may have run before the discard, and created a record again.
+      if (discarded_->error == Error::kOk && discarded_->remaining == 0) {
+        const size_t removed_once = removed_;
+        DeleteAll();
+        removed_ = removed_once;
       }
-      AwaitResponses();
-      progress.Show([this] { return absl::StrCat(removed_, " deleted"); });
-    } while (page.more && failure_.error == Error::kOk);
-    progress.Clear();
+    }
     if (client_.client().session() != registry::SessionId()) {
       client_.Start(
           registry::Operation(registry::EndSession{}), [](const CallResult&) {},
@@ -108,6 +99,28 @@ class RecordDeletion {
   }
 
  private:
+  void DeleteAll() {
+    registry::ListRecords list{.registry = actors_.type,
+                               .range = actors_.range,
+                               .limit = kDeletionsInFlight,
+                               .keys_only = true};
+    net::BlockingClient reader({.client = ctl_.ReadOptions()});
+    Progress progress;
+    ReadReply page;
+    do {
+      page = ctl_.Read(&reader, list);
+      failure_ = {.error = page.error, .detail = page.detail};
+      for (const std::string& key : page.keys) {
+        list.after = key;
+        if (!actors_.spared_keys.contains(key)) {
+          Delete(key);
+        }
+      }
+      AwaitResponses();
+      progress.Show([this] { return absl::StrCat(removed_, " deleted"); });
+    } while (page.more && failure_.error == Error::kOk);
+  }
+
   static registry::ClientOptions Options(const Invocation& ctl) {
     registry::ClientOptions options = ctl.WriteOptions(kRecordWriterLease);
     options.in_flight_max = kDeletionsInFlight;
@@ -121,12 +134,12 @@ class RecordDeletion {
   void Delete(const std::string& key) {
     const registry::SaveRecord save{
         .registry = ctl_.word(0), .key = key, .value = ""};
-    const auto count = [this](const CallResult& result) {
+    const auto count = [this, key](const CallResult& result) {
       const auto& reply = std::get<CommandReply>(result);
       if (reply.error == Error::kOk) {
         removed_ += reply.removed;
       } else if (reply.error == Error::kAlreadyRegistered) {
-        ++held_;
+        actors_.spared_keys.insert(key);
       } else if (failure_.error != Error::kOutcomeUnknown) {
         failure_ = reply;
       }
@@ -145,32 +158,50 @@ class RecordDeletion {
       }
       return ctl_.Report(failure_);
     }
+    if (discarded_.has_value() && discarded_->error != Error::kOk) {
+      return ctl_.Report(discarded_->error, discarded_->detail);
+    }
+    const size_t held = actors_.spared_keys.size();
     if (ctl_.json()) {
-      PrintJsonObject([this](JsonWriter* json) {
+      PrintJsonObject([&](JsonWriter* json) {
         json->Key("registry").Text(ctl_.word(0));
         json->Key("prefix").Text(prefix_);
         json->Key("removed").Unsigned(removed_);
-        json->Key("held").Unsigned(held_);
+        json->Key("held").Unsigned(held);
+        if (discarded_.has_value()) {
+          WriteLeftoverFields(*discarded_, json);
+        }
       });
     } else if (!ctl_.bare()) {
       std::printf("deleted %zu record%s\n", removed_, removed_ == 1 ? "" : "s");
+      if (discarded_.has_value()) {
+        std::printf("discarded %s\n",
+                    MessageCount(discarded_->changed).c_str());
+      }
     }
-    if (held_ == 0) return kDone;
+    if (!discarded_.has_value()) {
+      WarnOfLeftoverMessages(ctl_, actors_);
+    }
+    const int code = ReportRemaining(discarded_.value_or(SweepResult()));
+    if (held == 0) {
+      return code;
+    }
     std::fprintf(
         stderr,
         "registryctl records: kept %zu %s held; pass --force to release the "
         "names first\n",
-        held_, held_ == 1 ? "record whose name is" : "records whose names are");
+        held, held == 1 ? "record whose name is" : "records whose names are");
     return kRefused;
   }
 
   const Invocation& ctl_;
   const std::string prefix_;
   const bool force_;
+  MessageSelection actors_;  // spares the keys whose names are held
   net::EventLoop loop_;
   net::AsyncClient client_;
   size_t removed_ = 0;
-  size_t held_ = 0;
+  std::optional<SweepResult> discarded_;
   CommandReply failure_;
 };
 
@@ -185,6 +216,13 @@ std::string DetailOf(const CallResult& result) {
   }
   const auto* read = std::get_if<ReadReply>(&result);
   return read != nullptr ? read->detail : "";
+}
+
+CommandReply AsCommandReply(const CallResult& result) {
+  if (const auto* reply = std::get_if<CommandReply>(&result)) {
+    return *reply;
+  }
+  return {.error = registry::ErrorOf(result), .detail = DetailOf(result)};
 }
 
 // The read prevents this:
@@ -209,9 +247,9 @@ void ImportRecord(net::AsyncClient* client, const ImportLine& entry,
   client->Start(registry::ReadOperation(read), on_read);
 }
 
-int DeleteRecords(const Invocation& ctl, const std::string& prefix,
-                  bool force) {
-  return RecordDeletion(ctl, prefix, force).Run();
+int DeleteRecords(const Invocation& ctl, const std::string& prefix, bool force,
+                  bool discard_messages) {
+  return RecordDeletion(ctl, prefix, force).Run(discard_messages);
 }
 
 }  // namespace raregistry::tools::registryctl

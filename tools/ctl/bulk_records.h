@@ -16,6 +16,9 @@ inline constexpr raft::Duration kRecordWriterLease = raft::Millis(10'000);
 // The `detail` of a failed CallResult, or an empty string.
 std::string DetailOf(const registry::CallResult& result);
 
+// The response to a command, with a failure in its `error` and `detail`.
+registry::CommandReply AsCommandReply(const registry::CallResult& result);
+
 // Saves the record `entry`. `done` gets a successful ReadReply if the record
 // already has this value. With `force`, a different value is replaced, and an
 // active actor is released. `entry` and `kinds` must live until `done`.
@@ -24,7 +27,8 @@ void ImportRecord(net::AsyncClient* client, const ImportLine& entry,
                   const net::AsyncClient::Done& done);
 
 // `records delete REGISTRY --prefix=PREFIX`. Returns the exit code.
-int DeleteRecords(const Invocation& ctl, const std::string& prefix, bool force);
+int DeleteRecords(const Invocation& ctl, const std::string& prefix, bool force,
+                  bool discard_messages);
 
 }  // namespace raregistry::tools::registryctl
 

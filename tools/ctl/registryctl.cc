@@ -204,7 +204,10 @@ Subcommands:
   messages retry TYPE     run the failing and parked messages now; with --id,
                           run that message now, even if it is a timer
   messages discard TYPE   delete all messages and timers, or those that KEY,
-                          --id and --failing select
+                          --id, --method, --timer and --failing select
+
+`discard` also stops periodic timers. If handlers send messages faster than it
+can discard them, it says how many remain, and exits with 1.
 
 `list` needs the `write` permission. `retry` and `discard` need `admin`.)",
      .run = RunMessages},
@@ -232,6 +235,9 @@ Subcommands:
   records put REGISTRY KEY VALUE   write a record; --file can replace VALUE
   records delete REGISTRY KEY      delete a record; --prefix or --all can
                                    replace KEY
+
+A waiting message or timer can create a deleted actor's record again. `delete`
+warns of such messages, and discards them if you pass --discard-messages.
 
 Reading needs the `write` permission. `put` and `delete` need `admin`, and fail
 while the name is held unless you pass --force. Under `registryctl lock NAME`,

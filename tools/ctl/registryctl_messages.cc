@@ -13,6 +13,9 @@
 #include "registry/text/message_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/bulk_records.h"
+#include "tools/ctl/cluster_messages.h"
+#include "tools/ctl/message_selection.h"
+#include "tools/ctl/message_sweep.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -21,10 +24,6 @@ namespace {
 using registry::ActorMessage;
 using registry::Error;
 using registry::ReadReply;
-
-std::string MessageCount(uint64_t count) {
-  return absl::StrCat(count, count == 1 ? " message" : " messages");
-}
 
 std::string SenderCell(const ActorMessage& message) {
   switch (message.kind) {
@@ -102,51 +101,43 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
 // One run of `registryctl messages`. Each step returns an exit code.
 class MessagesCommand {
  public:
-  MessagesCommand(const Invocation& ctl, std::optional<int64_t> id,
-                  bool failing)
-      : ctl_(ctl),
-        id_(id),
-        list_{.registry = ctl.word(0), .failing = failing},
-        reader_({.client = ctl.ReadOptions()}) {
-    if (ctl.words() > 1) {
-      list_.range = registry::KeyRange::OfKey(ctl.word(1));
+  MessagesCommand(const Invocation& ctl, MessageSelection selection)
+      : ctl_(ctl), selection_(std::move(selection)), cluster_(ctl) {}
+
+  int Run(const std::string& subcommand) {
+    if (const int code = CheckVersion(); code != kDone) {
+      return code;
     }
+    return subcommand == "list" ? List() : Resolve(subcommand == "discard");
   }
 
+ private:
   int List() {
     JsonWriter json;
     json.BeginObject();
-    json.Key("registry").Text(list_.registry);
+    json.Key("registry").Text(selection_.type);
     json.Key("messages").BeginArray();
-    const int code = ForEachPage([&] {
-      std::vector<std::vector<std::string>> rows;
-      if (selected_ == 0 && !keys_.empty()) {
-        rows.push_back({"KEY", "ID", "METHOD", "FROM", "STATE", "DUE",
-                        "FAILURES", "ERROR"});
+    MessagePager pager(&cluster_, &selection_);
+    while (pager.Next()) {
+      ShowPage(pager, &json);
+      if (!OutputStillWorks()) {
+        return kNotPrinted;
       }
-      for (size_t i = 0; i < keys_.size(); ++i) {
-        if (ctl_.json()) {
-          WriteListedMessage(keys_[i], page_.messages[i], page_.now, &json);
-        } else {
-          rows.push_back(MessageRow(keys_[i], page_.messages[i], page_.now));
-        }
-      }
-      if (!ctl_.json()) {
-        PrintTable(rows);
-      }
-      return OutputStillWorks() ? kDone : kNotPrinted;
-    });
-    if (code != kDone) {
-      return code;
     }
-    const std::string why = WhyMessagesWait();
+    if (pager.reply().error != Error::kOk) {
+      return ctl_.Report(pager.reply());
+    }
+    if (selection_.id.has_value() && pager.selected() == 0) {
+      return ReportMissingId();
+    }
+    const std::string why = WhyMessagesWait(pager.page().totals);
     if (!ctl_.json()) {
-      PrintSummary(why);
+      PrintSummary(pager.page().totals, why);
       return kDone;
     }
     json.EndArray();
-    json.Key("revision").Unsigned(begun_.value());
-    WriteMessageTotalsFields(page_, &json);
+    json.Key("revision").Unsigned(pager.first_revision().value());
+    WriteMessageTotalsFields(pager.page(), &json);
     why.empty() ? json.Key("waiting_because").Null()
                 : json.Key("waiting_because").Text(why);
     json.EndObject();
@@ -154,76 +145,57 @@ class MessagesCommand {
     return kDone;
   }
 
-  int Resolve(bool discard) {
-    net::BlockingClient writer(
-        {.client = ctl_.WriteOptions(kRecordWriterLease)});
-    uint64_t changed = 0;
-    const int code = ForEachPage([&]() -> int {
-      registry::ResolveMessages part{list_.registry, {}, discard};
-      for (size_t i = 0; i < keys_.size(); ++i) {
-        const ActorMessage& one = page_.messages[i];
-        // Any kill of a host interrupts harmless messages.
-        if (discard && list_.failing && !id_.has_value() && one.failures == 0 &&
-            !one.parked()) {
-          ++kept_;
-        } else {
-          part.messages.push_back({keys_[i], one.id});
-        }
-        if (part.messages.empty() ||
-            (part.messages.size() < registry::kResolvedMessagesMax &&
-             i + 1 < keys_.size())) {
-          continue;
-        }
-        const registry::CommandReply reply = writer.Do(part);
-        if (reply.error != Error::kOk) {
-          return ctl_.Report(reply);
-        }
-        changed += reply.removed;
-        part.messages.clear();
-      }
-      return kDone;
-    });
-    if (writer.session() != registry::SessionId()) {
-      writer.Do(registry::EndSession{}, kEndTimeout);
+  void ShowPage(const MessagePager& pager, JsonWriter* json) const {
+    const std::vector<std::string>& keys = pager.reply().keys;
+    const registry::MessagePage& page = pager.page();
+    std::vector<std::vector<std::string>> rows;
+    if (!keys.empty() && pager.selected() == keys.size()) {
+      rows.push_back(
+          {"KEY", "ID", "METHOD", "FROM", "STATE", "DUE", "FAILURES", "ERROR"});
     }
-    const char* const verb = discard ? "discarded" : "retried";
-    if (code == kDone) {
-      PrintResolved(verb, changed);
-    } else if (changed > 0) {
-      std::fprintf(stderr, "  %s %s before this error\n", verb,
-                   MessageCount(changed).c_str());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (ctl_.json()) {
+        WriteListedMessage(keys[i], page.messages[i], page.now, json);
+      } else {
+        rows.push_back(MessageRow(keys[i], page.messages[i], page.now));
+      }
+    }
+    if (!ctl_.json()) {
+      PrintTable(rows);
+    }
+  }
+
+  int Resolve(bool discard) {
+    const SweepResult result = discard ? DiscardMessages(&cluster_, selection_)
+                                       : RetryMessages(&cluster_, selection_);
+    if (result.error == Error::kOk) {
+      PrintResolved(discard, result);
+      return ReportRemaining(result);
+    }
+    const int code = result.detail == registry::kMessageGone
+                         ? ReportMissingId()
+                         : ctl_.Report(result.error, result.detail);
+    if (result.changed > 0) {
+      std::fprintf(stderr, "  %s %s before this error\n",
+                   discard ? "discarded" : "retried",
+                   MessageCount(result.changed).c_str());
     }
     return code;
   }
 
- private:
-  // Calls `visit` with the selected messages of each page in `page_`.
-  template <typename Visit>
-  int ForEachPage(const Visit& visit) {
-    int code = CheckVersion();
-    bool more = true;
-    while (code == kDone && more) {
-      ReadReply reply = ctl_.Read(&reader_, list_);
-      if (reply.error != Error::kOk) {
-        return ctl_.Report(reply);
-      }
-      Select(std::move(reply));
-      code = visit();
-      selected_ += keys_.size();
-      list_.after = page_.next;
-      more = page_.next.has_value() && !(id_.has_value() && selected_ > 0);
+  int ReportMissingId() const {
+    if (selection_.method.has_value() || selection_.timer.has_value()) {
+      return ctl_.Report(Error::kNotFound, "no selected message has this ID");
     }
-    if (code == kDone && id_.has_value() && selected_ == 0) {
-      return ctl_.Report(Error::kNotFound,
-                         list_.failing ? "no failing message has this ID"
-                                       : registry::kMessageGone);
-    }
-    return code;
+    return ctl_.Report(Error::kNotFound, selection_.failing
+                                             ? "no failing message has this ID"
+                                             : registry::kMessageGone);
   }
 
   // A node of an older release would leave ListMessages unanswered.
   int CheckVersion() {
-    const registry::CallResult result = reader_.Call(registry::StatusRequest{});
+    const registry::CallResult result =
+        cluster_.reader()->Call(registry::StatusRequest{});
     const auto* status = std::get_if<registry::StatusReply>(&result);
     if (status == nullptr) {
       return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
@@ -239,38 +211,21 @@ class MessagesCommand {
                                     ", and this is ", status->version.value()));
   }
 
-  // Ignores the messages that were sent after the command began.
-  void Select(ReadReply reply) {
-    if (begun_ == registry::Revision()) {
-      begun_ = reply.revision;
-    }
-    page_ = std::move(reply.messages).value_or(registry::MessagePage());
-    std::vector<ActorMessage> all = std::exchange(page_.messages, {});
-    keys_.clear();
-    for (size_t i = 0; i < all.size(); ++i) {
-      if (all[i].id < registry::MessageIdAt(begun_ + 1, 0) &&
-          (!id_.has_value() || std::cmp_equal(*id_, all[i].id.value()))) {
-        keys_.push_back(std::move(reply.keys[i]));
-        page_.messages.push_back(std::move(all[i]));
-      }
-    }
-  }
-
-  std::string WhyMessagesWait() {
-    if (page_.totals.pending == 0) {
+  std::string WhyMessagesWait(const registry::MessageTotals& totals) {
+    if (totals.pending == 0) {
       return "";
     }
     const ReadReply hosts =
-        ctl_.Read(&reader_, registry::LookupOfHosts(list_.registry));
+        ctl_.Read(cluster_.reader(), registry::LookupOfHosts(selection_.type));
     return hosts.error == Error::kOk || hosts.error == Error::kNotFound
                ? WhyNoHostDelivers(registry::HostListIn(hosts))
                : "";
   }
 
-  void PrintSummary(const std::string& why_they_wait) const {
-    const registry::MessageTotals& totals = page_.totals;
-    std::string text = absl::StrCat("the type ", Shown(list_.registry), " has ",
-                                    MessageCount(totals.pending), " (",
+  void PrintSummary(const registry::MessageTotals& totals,
+                    const std::string& why_they_wait) const {
+    std::string text = absl::StrCat("the type ", Shown(selection_.type),
+                                    " has ", MessageCount(totals.pending), " (",
                                     totals.failing, " failing, ", totals.parked,
                                     " parked, ", totals.bytes, " bytes)\n");
     if (!why_they_wait.empty()) {
@@ -284,38 +239,37 @@ class MessagesCommand {
     std::fputs(text.c_str(), stdout);
   }
 
-  void PrintResolved(const char* verb, uint64_t changed) const {
-    const uint64_t skipped = selected_ - changed;
+  void PrintResolved(bool discard, const SweepResult& result) const {
+    const char* const verb = discard ? "discarded" : "retried";
     if (ctl_.json()) {
       PrintJsonObject([&](JsonWriter* json) {
-        json->Key("registry").Text(list_.registry);
-        json->Key(verb).Unsigned(changed);
-        json->Key("skipped").Unsigned(skipped);
+        json->Key("registry").Text(selection_.type);
+        json->Key(verb).Unsigned(result.changed);
+        json->Key("skipped").Unsigned(result.kept + result.missed);
+        if (discard) {
+          json->Key("remaining").Unsigned(result.remaining);
+        }
       });
       return;
     }
-    std::printf("%s %s\n", verb, MessageCount(changed).c_str());
-    if (kept_ > 0) {
+    std::printf("%s %s\n", verb, MessageCount(result.changed).c_str());
+    if (result.kept > 0) {
       std::printf(
           "kept %s that never failed, but lost a host; to discard "
           "those too, use --id or omit --failing\n",
-          MessageCount(kept_).c_str());
+          MessageCount(result.kept).c_str());
     }
-    if (skipped > kept_) {
-      std::printf("skipped %s that a host is running or has finished\n",
-                  MessageCount(skipped - kept_).c_str());
+    if (result.missed > 0) {
+      std::printf(discard
+                      ? "%s finished while this command was running\n"
+                      : "skipped %s that a host is running or has finished\n",
+                  MessageCount(result.missed).c_str());
     }
   }
 
   const Invocation& ctl_;
-  const std::optional<int64_t> id_;
-  registry::ListMessages list_;
-  net::BlockingClient reader_;
-  registry::Revision begun_;  // of the first page
-  registry::MessagePage page_;
-  std::vector<std::string> keys_;  // of page_.messages
-  uint64_t selected_ = 0;          // on the pages that were visited
-  uint64_t kept_ = 0;
+  const MessageSelection selection_;
+  ClusterMessages cluster_;
 };
 
 }  // namespace
@@ -352,10 +306,14 @@ int RunSend(Invocation* ctl) {
 
 int RunMessages(Invocation* ctl) {
   std::optional<int64_t> id;
-  bool failing = false;
+  MessageSelection selection;
   ctl->flags().Number("id", &id, 1, INT64_MAX, "ID",
                       "select only the message with this ID");
-  ctl->flags().Switch("failing", &failing,
+  ctl->flags().Text("method", &selection.method, "NAME",
+                    "select only the messages and timers for this method");
+  ctl->flags().Text("timer", &selection.timer, "NAME",
+                    "select only the timers with this name");
+  ctl->flags().Switch("failing", &selection.failing,
                       "select only failing and parked messages");
   if (auto code = ctl->Parse(1, 3)) {
     return *code;
@@ -372,11 +330,19 @@ int RunMessages(Invocation* ctl) {
   if (ctl->words() > 1 && ctl->word(1).empty()) {
     return ctl->Usage("KEY is empty");
   }
+  if (selection.method == "" || selection.timer == "") {
+    return ctl->Usage("the name after --method or --timer is empty");
+  }
+  selection.type = ctl->word(0);
+  if (ctl->words() > 1) {
+    selection.range = registry::KeyRange::OfKey(ctl->word(1));
+  }
+  if (id.has_value()) {
+    selection.id = registry::ActorMessageId(static_cast<uint64_t>(*id));
+  }
   // Otherwise, `retry` would fire every waiting timer early.
-  failing |= subcommand == "retry" && !id.has_value();
-  MessagesCommand command(*ctl, id, failing);
-  return subcommand == "list" ? command.List()
-                              : command.Resolve(subcommand == "discard");
+  selection.failing |= subcommand == "retry" && !id.has_value();
+  return MessagesCommand(*ctl, std::move(selection)).Run(subcommand);
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -14,7 +14,9 @@
 #include "registry/text/record_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/bulk_records.h"
+#include "tools/ctl/cluster_messages.h"
 #include "tools/ctl/guard/enclosing_lock.h"
+#include "tools/ctl/leftover_messages.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -30,6 +32,7 @@ struct RecordFlags {
   bool keys_only = false;
   bool force = false;
   bool all = false;
+  bool discard_messages = false;
   bool many() const { return all || prefix.has_value(); }
 };
 
@@ -47,6 +50,9 @@ std::string WhyRecordUsageIsWrong(const Invocation& ctl,
   if (!list && flags.keys_only) return "--keys-only applies only to `list`";
   if (subcommand != "delete") {
     if (flags.all) return "--all applies only to `delete`";
+    if (flags.discard_messages) {
+      return "--discard-messages applies only to `delete`";
+    }
     if (!list && flags.prefix.has_value()) {
       return "--prefix applies only to `list` and `delete`";
     }
@@ -161,17 +167,13 @@ int UseEnclosingLock(const Invocation& ctl,
   return kDone;
 }
 
-// An empty value deletes the record.
-int StoreRecord(const Invocation& ctl, const std::string& value,
-                const RecordFlags& flags) {
-  registry::RecordWriteRequest request{
-      .save = {.registry = ctl.word(0),
-               .key = ctl.word(1),
-               .token = registry::Revision(flags.token.value_or(0)),
-               .value = value},
-      .force = flags.force};
-  const int code = UseEnclosingLock(ctl, &request);
-  if (code != kDone) return code;
+struct StoredRecord {
+  registry::CommandReply reply;
+  bool released = false;
+};
+
+StoredRecord WriteRecord(const Invocation& ctl,
+                         const registry::RecordWriteRequest& request) {
   net::BlockingClient client({.client = ctl.WriteOptions(kRecordWriterLease)});
   registry::RecordWrite write(request);
   std::optional<registry::CommandReply> reply;
@@ -184,17 +186,87 @@ int StoreRecord(const Invocation& ctl, const std::string& value,
     reply->error = Error::kNotOwner;
     reply->detail = "the enclosing `registryctl lock` has lost its lock";
   }
-  if (reply->error != Error::kOk) return ctl.Report(*reply);
+  return {*std::move(reply), write.released()};
+}
+
+// `discarded` is null without --discard-messages.
+void PrintStored(const Invocation& ctl, const registry::SaveRecord& save,
+                 const StoredRecord& stored, const SweepResult* discarded) {
+  const uint64_t revision = stored.reply.revision.value();
   if (ctl.json()) {
-    JsonWriter json;
-    registry::WriteRecordSaved(write.save(), reply->revision, write.released(),
-                               &json);
-    PrintJson(&json);
+    PrintJsonObject([&](JsonWriter* json) {
+      registry::WriteRecordSavedFields(save, stored.reply.revision,
+                                       stored.released, json);
+      if (discarded != nullptr) {
+        WriteLeftoverFields(*discarded, json);
+      }
+    });
   } else if (!ctl.bare()) {
     std::printf("%s%s the record at revision %s\n",
-                write.released() ? "released the name and " : "",
-                value.empty() ? "deleted" : "saved",
-                std::to_string(reply->revision.value()).c_str());
+                stored.released ? "released the name and " : "",
+                save.deletes() ? "deleted" : "saved",
+                std::to_string(revision).c_str());
+    if (discarded != nullptr) {
+      std::printf("discarded %s\n", MessageCount(discarded->changed).c_str());
+    }
+  }
+}
+
+// The deletion comes first, so that a refused deletion discards nothing. A
+// message can therefore run before the discard, and create the record again.
+int DiscardAfterDeletion(const Invocation& ctl,
+                         const registry::RecordWriteRequest& request,
+                         const MessageSelection& actor, StoredRecord stored) {
+  const SweepResult discarded = DiscardLeftoverMessages(ctl, actor);
+  if (discarded.error != Error::kOk) {
+    return ctl.Report(discarded.error, discarded.detail);
+  }
+  net::BlockingClient reader({.client = ctl.ReadOptions()});
+  const ReadReply found =
+      ctl.Read(&reader, registry::ListRecords{.registry = actor.type,
+                                              .range = actor.range,
+                                              .keys_only = true});
+  if (found.error != Error::kOk) {
+    return ctl.Report(found);
+  }
+  if (!found.keys.empty() && discarded.remaining == 0) {
+    const StoredRecord again = WriteRecord(ctl, request);
+    if (again.reply.error != Error::kOk) {
+      std::fputs(
+          "registryctl records: the messages were discarded, but the actor "
+          "had already created its record again\n",
+          stderr);
+      return ctl.Report(again.reply);
+    }
+    stored = {again.reply, stored.released || again.released};
+  }
+  PrintStored(ctl, request.save, stored, &discarded);
+  return ReportRemaining(discarded);
+}
+
+// An empty value deletes the record.
+int StoreRecord(const Invocation& ctl, const std::string& value,
+                const RecordFlags& flags) {
+  registry::RecordWriteRequest request{
+      .save = {.registry = ctl.word(0),
+               .key = ctl.word(1),
+               .token = registry::Revision(flags.token.value_or(0)),
+               .value = value},
+      .force = flags.force};
+  const int code = UseEnclosingLock(ctl, &request);
+  if (code != kDone) return code;
+  const StoredRecord stored = WriteRecord(ctl, request);
+  if (stored.reply.error != Error::kOk) {
+    return ctl.Report(stored.reply);
+  }
+  const MessageSelection actor{.type = ctl.word(0),
+                               .range = registry::KeyRange::OfKey(ctl.word(1))};
+  if (flags.discard_messages) {
+    return DiscardAfterDeletion(ctl, request, actor, stored);
+  }
+  PrintStored(ctl, request.save, stored, /*discarded=*/nullptr);
+  if (value.empty()) {
+    WarnOfLeftoverMessages(ctl, actor);
   }
   return kDone;
 }
@@ -239,6 +311,8 @@ int RunRecords(Invocation* ctl) {
                     "read the value from FILE, or from standard input for -");
   ctl->flags().Switch("force", &flags.force,
                       "release the name first if a program holds it");
+  ctl->flags().Switch("discard-messages", &flags.discard_messages,
+                      "also delete the actors' messages and timers");
   ctl->flags().Number("token", &flags.token, 1, INT64_MAX, "TOKEN",
                       "with --force, release only the holder with this token");
   if (auto code = ctl->Parse(1, 4)) return *code;
@@ -249,7 +323,8 @@ int RunRecords(Invocation* ctl) {
   if (subcommand == "get") return PrintRecord(*ctl);
   if (subcommand == "put") return PutRecord(*ctl, flags);
   if (flags.many()) {
-    return DeleteRecords(*ctl, flags.prefix.value_or(""), flags.force);
+    return DeleteRecords(*ctl, flags.prefix.value_or(""), flags.force,
+                         flags.discard_messages);
   }
   return StoreRecord(*ctl, "", flags);
 }

@@ -92,6 +92,62 @@ class MessagesTest(HttpCase):
         self.assertEqual(self.messages("discard", name, "many")["discarded"], 1050)
         self.assertEqual(self.messages("list", name)["totals"]["pending"], 1)
 
+    def test_a_message_is_canceled_by_its_id(self):
+        actors = self.client.unique(self.registry)
+        first, second = (actors.send("a/k", method="m", delay=60) for _ in range(2))
+
+        async def cancel():
+            async with raregistry.aio.Client(self.address, timeout=TIMEOUT) as client:
+                return await client.unique(self.registry).cancel("a/k", second)
+
+        self.assertIs(actors.cancel("other", first), False)
+        self.assertIs(actors.cancel("a/k", first), True)
+        self.assertIs(actors.cancel("a/k", first), False)
+        self.assertEqual([asyncio.run(cancel()) for _ in range(2)], [True, False])
+        self.assertEqual(self.keys_with_messages(), [])
+        with self.assertRaisesRegex(raregistry.Invalid, "`id`"):
+            actors.cancel("a/k", "")
+
+    def keys_with_messages(self, *flags):
+        listed = self.messages("list", self.registry, *flags)
+        return [one["key"] for one in listed["messages"]]
+
+    def test_messages_are_selected_by_method(self):
+        name = self.registry
+        for key, method in ("a", "old"), ("b", "new"), ("c", "old"):
+            self.ok("POST", f"messages/{name}/{key}?method={method}")
+        self.assertEqual(self.keys_with_messages("--method=old"), ["a", "c"])
+        self.assertEqual(self.keys_with_messages("--timer=old"), [])
+        self.assertEqual(
+            self.messages("discard", name, "--method=old"),
+            {"registry": name, "discarded": 2, "skipped": 0, "remaining": 0},
+        )
+        self.assertEqual(self.keys_with_messages(), ["b"])
+
+    def test_deleting_a_record_mentions_or_discards_its_messages(self):
+        name = self.registry
+        for key in ("a", "b/free", "b/held", "c"):
+            self.ok("PUT", f"records/{name}/{key}", "state")
+            self.ok("POST", f"messages/{name}/{key}?method=m&delay=1h")
+        self.ok("PUT", f"names/{name}/b/held?session={self.new_session()}")
+
+        def delete(*words, code=0):
+            words = ("records", "delete", name, *words, "--output=json")
+            return self.cluster.run_ctl(*words, code=code, text=True)
+
+        self.assertIn("the actor has 1 message", delete("a").stderr)
+        self.assertIn("actors have 1 message", delete("--prefix=c").stderr)
+        self.assertEqual(delete("b").stderr, "")
+        done = json.loads(delete("a", "--discard-messages").stdout)
+        self.assertEqual((done["key"], done["discarded"]), ("a", 1))
+        # An actor that keeps its record also keeps its messages.
+        delete("b/held", "--discard-messages", code=1)
+        done = json.loads(delete("--prefix=b/", "--discard-messages", code=1).stdout)
+        self.assertEqual((done["removed"], done["held"], done["discarded"]), (1, 1, 1))
+        self.assertEqual(self.keys_with_messages(), ["b/held", "c"])
+        self.assertEqual(delete("--all", "--force", "--discard-messages").stderr, "")
+        self.assertEqual(self.keys_with_messages(), [])
+
     def test_list_says_why_messages_wait(self):
         name, session = self.registry, self.new_session()
         self.cluster.ctl("send", name, "k", "m")
@@ -135,6 +191,9 @@ class MessagesTest(HttpCase):
             (("messages", "retyr", name), 2, "did you mean retry"),
             (("messages", "list"), 2, "TYPE is missing"),
             (("messages", "discard", name, ""), 2, "KEY is empty"),
+            (("messages", "discard", name, "--method="), 2, "is empty"),
+            (("messages", "discard", name, "--timer="), 2, "is empty"),
+            (("records", "list", name, "--discard-messages"), 2, "only to `delete`"),
         ):
             self.assertIn(cause, self.cluster.ctl(*words, code=code))
         with self.assertRaisesRegex(raregistry.NotFound, "ever hosted"):
@@ -152,6 +211,11 @@ class MessagesTest(HttpCase):
         self.assertIn("version 5", old.ctl("messages", "list", "t", code=3))
         sent = old.ctl("send", "t", "k", "m", "--timeout=3s", code=3)
         self.assertIn("version 5", sent)
+        self.assertEqual(old.ask("DELETE", "messages/t/k?id=1")[0], 503)
+        old.ctl("create", "t", "--kind=unique")
+        for words in "k", "k --discard-messages", "--all --discard-messages":
+            done = old.run_ctl("records", "delete", "t", *words.split())
+            self.assertEqual(done.stderr, b"")
         with raregistry.Client(f"localhost:{old.http['1']}") as client:
             with self.assertRaisesRegex(raregistry.Unavailable, "version 5"):
                 client.unique("t").send("k", method="m")

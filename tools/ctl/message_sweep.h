@@ -1,0 +1,42 @@
+// Retries or discards the selected messages. All I/O goes through
+// MessageAccess.
+#ifndef RAREGISTRY_TOOLS_CTL_MESSAGE_SWEEP_H_
+#define RAREGISTRY_TOOLS_CTL_MESSAGE_SWEEP_H_
+
+#include <cstdint>
+#include <string>
+
+#include "registry/protocol/error.h"
+#include "tools/ctl/message_selection.h"
+
+namespace raregistry::tools::registryctl {
+
+// DiscardMessages gives up after so many rounds in a row that each find at
+// least as many messages as some earlier round.
+inline constexpr int kFruitlessRoundsMax = 20;
+
+struct SweepResult {
+  registry::Error error = registry::Error::kOk;
+  std::string detail;
+  uint64_t changed = 0;
+  uint64_t missed = 0;  // had finished or, for a retry, were running
+  uint64_t kept = 0;    // never failed, but lost a host
+  // The selected messages that a discard gave up on, and the first of them.
+  uint64_t remaining = 0;
+  std::string remaining_key;
+  std::string remaining_method;
+};
+
+SweepResult RetryMessages(MessageAccess* access,
+                          const MessageSelection& selection);
+
+// The cluster discards by ID, and a message can run between the listing and
+// the discard. Its handler may then set a timer again, under a new ID. This
+// function therefore also discards successors (see MessagePager), in rounds,
+// until no message escapes. A selection by ID or failure takes one round.
+SweepResult DiscardMessages(MessageAccess* access,
+                            const MessageSelection& selection);
+
+}  // namespace raregistry::tools::registryctl
+
+#endif  // RAREGISTRY_TOOLS_CTL_MESSAGE_SWEEP_H_
