@@ -16,6 +16,7 @@ constexpr raft::Duration kThreadWaitMax = raft::Millis(1'000);
 // A message that has waited so long for a host with its method fails instead.
 // It would otherwise stay at the front of the line, and hold up other actors.
 constexpr raft::Duration kMethodWaitMax = raft::Millis(5'000);
+constexpr size_t kFailedKeysMax = 1'024;
 constexpr raft::Duration kDeliverySweep = raft::Millis(100);
 
 // Does not end within a UTF-8 character.
@@ -112,14 +113,12 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
 void Deliveries::AskForWork(const HostedType& type, Env* env) {
   const HostActors& settings = type.settings;
   Intake& intake = intakes_.at(settings.host);
-  if (!intake.accepting || intake.ask_at > env->now || !settings.durable)
-    return;
+  // Without patches and threads, a simulated host stands for library 1.3.
+  const bool knows_messages =
+      settings.durable && (settings.delivery_threads > 0 ||
+                           env->options.patch_from_bytes != SIZE_MAX);
+  if (!knows_messages || !intake.accepting || intake.ask_at > env->now) return;
   if (env->cluster_version < kMessagesSince) {
-    // A host that takes no messages still needs the version, to send and patch.
-    if (settings.delivery_threads == 0 &&
-        env->options.patch_from_bytes == SIZE_MAX) {
-      return;
-    }
     intake.ask_at = env->now + kRefusedTakePause;
     return AskForVersion(env);
   }
@@ -175,6 +174,7 @@ std::vector<ActivationId> Deliveries::OnDue(
   const bool blocked =
       intake.threads.AreBlocked(env.options.hung_after, env.now);
   std::vector<ActivationId> leaving;
+  bool skipped = false;
   TakeMessages take{type->settings.type};
   for (DueActor& due : offer) {
     ActivationId id;
@@ -182,6 +182,9 @@ std::vector<ActivationId> Deliveries::OnDue(
       if (HandOverOffered(type, due, context)) {
         leaving.emplace_back(due.holder.local);
       }
+    } else if (!due.interrupted && due.token == Revision() &&
+               intake.failed.erase(due.key) > 0) {
+      skipped = true;
     } else if (!due.interrupted) {
       id = PrepareTaking(*type, due, make_room, context);
     }
@@ -190,7 +193,7 @@ std::vector<ActivationId> Deliveries::OnDue(
     take.actors.push_back({std::move(due.key), id.value(), due.token});
   }
   if (take.actors.empty()) {
-    intake.ask_at = env.now + kUselessOfferPause;
+    if (!skipped) intake.ask_at = env.now + kUselessOfferPause;
   } else {
     intake.asking = true;
     env.Write({Env::Purpose::kTake, type->settings.host.value()}, kHostSession,
@@ -489,6 +492,9 @@ void Deliveries::OnSaved(HostedActor actor, const Context& context) {
   const bool moves = actor.type->condition.has_peers() &&
                      std::ranges::none_of(delivery.results, &ActorResult::ok);
   if (delivery.moves) HandOver(actor, context.env.now);
+  std::set<std::string>& failed = intakes_.at(actor->host).failed;
+  if (failed.size() == kFailedKeysMax) failed.clear();
+  if (moves) failed.insert(actor->key);
   Close(actor.activation, context);
   if ((moves || intakes_.at(actor->host).cluster_full) &&
       !context.calls.HasQueued(actor->id)) {

@@ -105,7 +105,10 @@ class Deliveries {
     std::vector<ActivationId> taking;   // as in the Take; 0: only closes
     std::set<ActivationId> open;        // the actors that have a delivery
     std::set<ActivationId> committing;  // of those
-    size_t behind_calls = 0;            // of those, at the last check
+    // The keys whose messages have all failed here. The host skips one offer of
+    // each, which the leader then makes to another host.
+    std::set<std::string> failed;
+    size_t behind_calls = 0;  // of those, at the last check
     raft::Time check_at = raft::Time::Never();
     bool blocked = false;  // its threads were, at the last check
   };

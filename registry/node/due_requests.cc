@@ -35,6 +35,25 @@ constexpr size_t kRequestsWithoutRest = 64;
 constexpr int64_t kRestPerRequestUs = 2;
 constexpr size_t kTimeoutsPerRunMax = 1'024;
 
+// An offer may hold a single actor, and slow retries must not take most offers
+// from short new messages. The number is odd, so that every line gets rewound.
+constexpr uint32_t kExaminationsPerRetriesFirst = 15;
+
+std::array<MessageStore::Line, 3> LinesInOrder(const DueRequests::View& view,
+                                               uint32_t examination) {
+  std::array lines = {MessageStore::kImmediate, MessageStore::kTimed,
+                      MessageStore::kRetries};
+  const uint32_t phase = examination % kExaminationsPerRetriesFirst;
+  if (!view.paced) {
+    std::ranges::rotate(lines, lines.begin() + examination % lines.size());
+  } else if (phase == kExaminationsPerRetriesFirst - 1) {
+    std::ranges::reverse(lines);
+  } else if (phase % 2 == 1) {
+    std::swap(lines[0], lines[1]);
+  }
+  return lines;
+}
+
 bool HasRoom(const DueRequests::Request& request) {
   const uint32_t limit = request.asked.limit;
   return request.offered.size() <
@@ -52,9 +71,9 @@ class DueRequests::Examination {
 
   void Run() {
     if (OfferInterrupted() || !ChooseHosts()) return;
-    const uint32_t first = type_.rotation++;
-    for (uint32_t i = 0; i < MessageStore::kTaken; ++i) {
-      Scan(static_cast<MessageStore::Line>((first + i) % MessageStore::kTaken));
+    for (const MessageStore::Line line :
+         LinesInOrder(view_, type_.rotation++)) {
+      Scan(line);
     }
     if (!offers_) {
       for (auto& [actor, interruptions] : abandoned_) {

@@ -145,8 +145,7 @@ TEST_F(Isolation, AFailingQueueBlocksOnlyItself) {
   EXPECT_EQ(std::ranges::count(effects, "blocked", &Effect::request), 0);
 }
 
-// The retries alone are ten seconds of work. A host asks for work about once a
-// second, and every third offer begins with the new messages.
+// The retries alone are ten seconds of work.
 TEST_F(Isolation, RetriesDoNotStarveNewMessages) {
   hosts.resize(1);
   std::set<std::string> failed;
