@@ -102,9 +102,11 @@ class MessageSendExchange final : public WriteExchange {
   // message although it was not stored. Only an update's response has
   // `current`.
   bool BelongsToAnotherRequest(const CommandReply& reply) {
+    // A retry may compute its body or its delay again.
+    const SendToActor target{send_.registry, send_.key, send_.method};
     return reply.current.has_value() ||
            (recent_ != nullptr &&
-            !recent_->Attribute(reply.revision, raft::DigestOf(send_)));
+            !recent_->Attribute(reply.revision, raft::DigestOf(target)));
   }
 
   // An earlier attempt may have stored the message.

@@ -127,12 +127,14 @@ TEST_F(MessageRoutesTest, ADifferentMessageCannotReuseASequence) {
   const std::string session = OpenSender() + "1";
   EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
   const std::string first = body_;
-  for (const char* other : {"t/bob?method=m", "u/ann?method=m",
-                            "t/ann?method=n", "t/ann?method=m&delay=1s"}) {
+  for (const char* other :
+       {"t/bob?method=m", "u/ann?method=m", "t/ann?method=n"}) {
     EXPECT_EQ(Ask("POST", other + session, "x"), 409) << other;
   }
-  EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "y"), 409);
   EXPECT_TRUE(Said("different request")) << body_;
+  // As with release 1.4, a retry may have another body or delay.
+  EXPECT_EQ(Ask("POST", "t/ann?method=m&delay=1s" + session, "y"), 200);
+  EXPECT_EQ(body_, first);
   ASSERT_EQ(Stored().size(), 1u);
 
   // A true repeat succeeds after the message is gone, also at another node.

@@ -1,6 +1,8 @@
 #include "tools/ctl/bulk_records.h"
 
+#include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -79,13 +81,23 @@ class RecordDeletion {
         client_(&loop_, Options(ctl)) {}
 
   int Run(bool discard_messages) {
-    DeleteAll();
+    std::vector<std::string> keys;  // in order
+    DeleteIf([&](const std::string& key) {
+      if (discard_messages) {
+        keys.push_back(key);
+      }
+      return true;
+    });
+    held_ = actors_.spared_keys.size();
     if (discard_messages && failure_.error == Error::kOk) {
       discarded_ = DiscardLeftoverMessages(ctl_, actors_);
       // A message may have run before the discard, and created a record again.
       if (discarded_->error == Error::kOk && discarded_->remaining == 0) {
         const size_t removed_once = removed_;
-        DeleteAll();
+        DeleteIf([&](const std::string& key) {
+          return std::ranges::binary_search(keys, key) &&
+                 !actors_.spared_keys.contains(key);
+        });
         removed_ = removed_once;
       }
     }
@@ -99,7 +111,7 @@ class RecordDeletion {
   }
 
  private:
-  void DeleteAll() {
+  void DeleteIf(const std::function<bool(const std::string&)>& selects) {
     registry::ListRecords list{.registry = actors_.type,
                                .range = actors_.range,
                                .limit = kDeletionsInFlight,
@@ -112,7 +124,7 @@ class RecordDeletion {
       failure_ = {.error = page.error, .detail = page.detail};
       for (const std::string& key : page.keys) {
         list.after = key;
-        if (!actors_.spared_keys.contains(key)) {
+        if (selects(key)) {
           Delete(key);
         }
       }
@@ -183,14 +195,21 @@ class RecordDeletion {
       WarnOfLeftoverMessages(ctl_, actors_);
     }
     const int code = ReportRemaining(discarded_.value_or(SweepResult()));
-    if (held == 0) {
-      return code;
+    if (held > held_) {
+      std::fprintf(stderr,
+                   "registryctl records: %zu of the deleted actors had already "
+                   "created their records again, and hold their names; their "
+                   "messages were discarded; pass --force to delete them\n",
+                   held - held_);
+    }
+    if (held_ == 0) {
+      return held == 0 ? code : kRefused;
     }
     std::fprintf(
         stderr,
         "registryctl records: kept %zu %s held; pass --force to release the "
         "names first\n",
-        held, held == 1 ? "record whose name is" : "records whose names are");
+        held_, held_ == 1 ? "record whose name is" : "records whose names are");
     return kRefused;
   }
 
@@ -201,6 +220,7 @@ class RecordDeletion {
   net::EventLoop loop_;
   net::AsyncClient client_;
   size_t removed_ = 0;
+  size_t held_ = 0;  // in the first pass
   std::optional<SweepResult> discarded_;
   CommandReply failure_;
 };

@@ -13,8 +13,9 @@ bool MayComeFromType(const registry::ActorMessage& message,
     case registry::ActorMessage::Kind::kFromActor:
       return message.source.starts_with(type + "/");
     case registry::ActorMessage::Kind::kSingle:
-      // A delayed message does not record its sender.
-      return message.due != registry::ClusterTime();
+      // A delayed message does not record its sender. A retry has a due time
+      // even if the message had no delay.
+      return message.due != registry::ClusterTime() && !message.retried();
     case registry::ActorMessage::Kind::kFromSession:
       break;
   }

@@ -45,7 +45,8 @@ class MessageSweep {
       // Several pages need a second look, because they are not one snapshot:
       //   the page with the key a is read; a message for z runs, and sends to a
       //   the page with z is read, and neither message was seen
-      const bool saw_all = pager_.pages() == 1 || !is_first;
+      const bool saw_all =
+          pager_.pages() == 1 || (!is_first && pager_.selected() == 0);
       if (!ok() || (result_.missed == missed_before && saw_all)) {
         return;
       }
