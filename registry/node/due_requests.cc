@@ -45,7 +45,8 @@ std::array<MessageStore::Line, 3> LinesInOrder(const DueRequests::View& view,
                       MessageStore::kRetries};
   const uint32_t phase = examination % kExaminationsPerRetriesFirst;
   if (!view.paced) {
-    std::ranges::rotate(lines, lines.begin() + examination % lines.size());
+    std::rotate(lines.begin(), lines.begin() + examination % lines.size(),
+                lines.end());
   } else if (phase == kExaminationsPerRetriesFirst - 1) {
     std::ranges::reverse(lines);
   } else if (phase % 2 == 1) {

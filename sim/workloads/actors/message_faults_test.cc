@@ -305,10 +305,12 @@ TEST_F(NoIdleRoom, CallsSucceedWhileAllMessageThreadsHang) {
 TEST_F(NoIdleRoom, MessagesForAHungCanaryDoNotHoldUpOthers) {
   hosts = {{}, {.methods = {"m", "new"}}};
   handle = [](Handler* handler) {
-    if (handler->request == "new" && handler->host == 0)
+    if (handler->request == "new" && handler->host == 0) {
       handler->result = kThrown;
-    if (handler->request == "new" && handler->host == 1)
+    }
+    if (handler->request == "new" && handler->host == 1) {
       handler->ms = 3'600'000;
+    }
   };
   Play(18'000, [this](int ms) {
     if (ms < 1'000) Send({"t", Key(ms), "new", "new"});
