@@ -54,8 +54,8 @@ def supervise(
     signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED)
     supervisor = fork(lambda: _supervisor(caller, run, parent, keep_on_failure))
     while True:
-        if signal.sigwait(AWAITED) in STOP_SIGNALS:
-            os.kill(supervisor, signal.SIGTERM)
+        if (number := signal.sigwait(AWAITED)) in STOP_SIGNALS:
+            os.kill(supervisor, number)
         ended, status = os.waitpid(supervisor, os.WNOHANG)
         if ended:
             return _exit_code(status)

@@ -55,7 +55,7 @@ class SupervisorTest(unittest.TestCase):
         self.assertEqual(self.end_run("this raises ValueError"), (1, True))
 
     def test_a_run_that_is_interrupted(self):
-        self.assertEqual(self.end_run(signal.SIGINT), (128 + signal.SIGTERM, False))
+        self.assertEqual(self.end_run(signal.SIGINT), (128 + signal.SIGINT, False))
 
     def test_a_caller_that_is_killed(self):
         self.assertEqual(self.end_run(signal.SIGKILL), (-signal.SIGKILL, False))
