@@ -226,8 +226,9 @@ void Run::CompareState(size_t node, const StatusReply& status) {
   const std::string digest = DigestText(status);
   const auto [it, fresh] = states_.try_emplace(status.applied);
   StateSeen& seen = it->second;
-  if (fresh)
+  if (fresh) {
     seen = {.digest = digest, .reported_by = Name(node), .members = {}};
+  }
   if (seen.digest != digest) {
     Fail(absl::DataLossError(
         absl::StrCat("the states differ at index ", status.applied.value(),
