@@ -84,8 +84,8 @@ Failure Admission::CheckContent(const View& view, Candidate* candidate) {
   Command* const command = &candidate->command;
   Failure failure;
   failure.error = ParseClientCommand(payload->view(), command, &failure.detail);
-  // A node that stands in for an older release, in a replay or a simulation,
-  // refuses a newer operation as that release does: it cannot decode it.
+  // In a replay or a simulation, a node can emulate an older release. It then
+  // refuses a newer operation as undecodable, as that release does.
   if (VersionOf(command->operation) > view.config.raft.versions.understands) {
     *command = Command();
     failure = Failure{.error = Error::kInvalid, .detail = "command"};

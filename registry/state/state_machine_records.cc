@@ -1,5 +1,5 @@
-// The commands that write records: who may write, and in which order the parts
-// of a save are checked.
+// Applies SaveRecord and ForceRelease. It checks the fencing token and the
+// callers' permissions, and RecordStore then stores the records and receipts.
 #include <algorithm>
 #include <optional>
 #include <string>
