@@ -81,7 +81,10 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The number of messages that have failed and will be retried."},
     {"raregistry_messages_parked",
      "The number of messages that wait for an operator, because their hosts "
-     "crashed or were lost three times in a row."},
+     "repeatedly crashed or were lost."},
+    {"raregistry_messages_sent_in_future",
+     "The number of timers and delayed messages that will run late, because "
+     "the cluster's clock was ahead when they were sent."},
     {"raregistry_peer_reached",
      "Whether this node can reach the member in the peer label."},
     {"raregistry_plaintext_connections",

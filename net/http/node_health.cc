@@ -227,6 +227,8 @@ void AddMessages(const NodeMetrics& figures, Exposition* out) {
        {std::pair{"raregistry_messages", &MessageTotals::pending},
         std::pair{"raregistry_messages_failing", &MessageTotals::failing},
         std::pair{"raregistry_messages_parked", &MessageTotals::parked},
+        std::pair{"raregistry_messages_sent_in_future",
+                  &MessageTotals::sent_in_future},
         std::pair{"raregistry_message_bytes", &MessageTotals::bytes}}) {
     for (const auto& [type, totals] : figures.messages) {
       out->Add(name, "gauge", totals.*field, EscapedLabel("type", type));

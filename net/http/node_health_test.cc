@@ -67,7 +67,7 @@ class SelfViewTest : public testing::Test {
 
 TEST_F(SelfViewTest, ReportsMessagesByTypeAndTheClockSkew) {
   NodeMetrics figures = Well();
-  figures.messages["users"] = {5, 2, 1, 900, raft::Millis(1'500)};
+  figures.messages["users"] = {5, 2, 1, 900, raft::Millis(1'500), 3};
   figures.messages["a\"b\\c\n\x1b\xc3\xa9"] = {.pending = 7};
   figures.messages["\xff"] = {.pending = 8};
   figures.status.counters.emplace_back("clock_skew_ms", 2'500);
@@ -75,6 +75,7 @@ TEST_F(SelfViewTest, ReportsMessagesByTypeAndTheClockSkew) {
   EXPECT_EQ(Metric(R"(raregistry_messages{type="users"})"), 5);
   EXPECT_EQ(Metric(R"(raregistry_messages_failing{type="users"})"), 2);
   EXPECT_EQ(Metric(R"(raregistry_messages_parked{type="users"})"), 1);
+  EXPECT_EQ(Metric(R"(raregistry_messages_sent_in_future{type="users"})"), 3);
   EXPECT_EQ(Metric(R"(raregistry_message_bytes{type="users"})"), 900);
   EXPECT_EQ(Metric(R"(raregistry_message_longest_wait_seconds{type="users"})"),
             1.5);

@@ -26,7 +26,7 @@ namespace raregistry::raft {
 
 using Version = StrongNumber<struct VersionTag, uint32_t>;
 
-// FORMAT. All of these versions are released, so what they contain is frozen:
+// FORMAT. Versions 1 to 5 are released, so what they contain is frozen:
 //   1  release 1.0, which stores no version
 //   2  entries of kind kVersion, and the operations whose kSince is 2
 //   3  ActFor, sessions held by a connection, and accounts
@@ -34,8 +34,10 @@ using Version = StrongNumber<struct VersionTag, uint32_t>;
 //      with assigned incarnations
 //   5  followers forward the requests of clients that cannot reach the leader;
 //      the operations whose kSince is 5
+//   6  the operations and fields that registry.proto marks with this version;
+//      interrupted messages are retried at once
 inline constexpr Version kFirstVersion{1};
-inline constexpr Version kNewestVersion{5};
+inline constexpr Version kNewestVersion{6};
 // A node that understands this version reports its health and adapts to slow
 // disks, whatever the cluster version is.
 inline constexpr Version kHealthVersion{5};

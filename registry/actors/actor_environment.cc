@@ -52,6 +52,11 @@ Failure CauseOf(const CallResult& result) {
     cause.detail =
         "the cluster has no memory or disk space left for it (see `registryctl "
         "status` and the metric raregistry_records_full)";
+  } else if (cause.error == Error::kTooLarge &&
+             cause.detail == kTooManyTimers) {
+    cause.detail = "CancelTimers removes at most " +
+                   std::to_string(kCancelledTimersMax) +
+                   " timers, and the actor has more; cancel them by name";
   } else if (cause.error == Error::kKindMismatch) {
     cause.detail =
         "the registry TYPE must be unique, and TYPE.hosts duplicate, but one "

@@ -58,7 +58,7 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
     return activations_.Join(activations_.Find(found->second), ticket,
                              batches_.status(found->second).has_object, env);
   }
-  const auto& [settings, load, condition] = types_.at(host);
+  const auto& [settings, load, condition, unused] = types_.at(host);
   if (!condition.outranked() && !condition.MayServe()) {
     return env->Answer(ticket, CallOutcome::kRetry);
   }
@@ -123,7 +123,7 @@ void ActorHosting::Follow(HostedActor actor, Deliveries::Next next, Env* env) {
 void ActorHosting::StartCalls(HostedActor actor, Env* env) {
   if (!calls_.FormBatch(actor, batches_.status(actor->id), env)) return;
   RunBatch run = batches_.BeginRun(actor, env);
-  calls_.Describe(actor, env->now, &run);
+  calls_.Describe(actor, *env, &run);
   deliveries_.NoteCallsStarted(actor->id);
   if (!actor->durable) activations_.VerifyIfDue(actor.activation, env);
   env->Emit(std::move(run));
@@ -160,13 +160,14 @@ void ActorHosting::Save(HostedActor actor, Env* env) {
   calls_.AddToSave(actor->id, &save);
   // The client would hold the command, and so the actor, until its deadline.
   if (!save.messages.outgoing.empty() &&
-      env->cluster_version < kMessagesSince) {
+      env->cluster_version < save.messages.since()) {
     deliveries_.AskForVersion(env);
-    return OnSaveRefused(actor,
-                         Failure{Error::kUnavailable,
-                                 "messages and timers need cluster version 5; "
-                                 "upgrade all nodes"},
-                         env);
+    const char* why =
+        save.messages.since() == kMessagesSince
+            ? "messages and timers need cluster version 5; upgrade all nodes"
+            : "SetTimerAt and CancelTimers need cluster version 6; upgrade all "
+              "nodes";
+    return OnSaveRefused(actor, Failure{Error::kUnavailable, why}, env);
   }
   batches_.SendSave(actor->id, std::move(save), env);
 }

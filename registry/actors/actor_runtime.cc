@@ -72,6 +72,7 @@ void ActorRuntime::Parts::On(raft::Tick tick) {
   AdvanceHosts();
   for (auto& [id, host] : hosts) {
     if (!host.placement.has_value()) continue;
+    host.placement->Follow(hosting.type(id).confinements_ended, env.now);
     for (const ActivationId actor :
          host.placement->OnTick(hosting.activations().keys(id), &env)) {
       hosting.Stop(actor, ActorStopReason::kRebalance, &env);
@@ -86,6 +87,7 @@ void ActorRuntime::Parts::On(const ActorSessions& sessions) {
   if (Differ(before.founding, sessions.founding)) {
     calls.ForgetLocations(&env);
     env.cluster_version = raft::Version();
+    env.clock_offset = raft::Duration(0);
   }
   hosting.OnTick(&env);
   AdvanceHosts();

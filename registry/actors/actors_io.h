@@ -63,6 +63,8 @@ struct ActorsOptions {
   // A call ends when so many hosts have died with it. 0 means no limit.
   uint64_t host_crashes_max = 3;
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
+  // For simulations: the library of this cluster version is emulated.
+  raft::Version library = raft::kNewestVersion;
   size_t patch_from_bytes = 256;  // smaller states are always logged whole
   // Reads that finish within this time are confirmed together. The default
   // joins those of one turn of the event loop.
@@ -89,6 +91,7 @@ struct HostActors {
   std::vector<std::string> methods = {};  // the reads and the writes
   // How many deliveries of messages may run at once. With 0, it takes none.
   uint64_t delivery_threads = 0;
+  bool without_node = false;  // the program certainly embeds no node
   bool operator==(const HostActors&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -98,6 +101,7 @@ struct HostActors {
         f("move_volatile", move_volatile), f("batches_max", batches_max),
         f("methods", methods);
     if (delivery_threads > 0) f("delivery_threads", delivery_threads);
+    if (without_node) f("without_node", without_node);
   }
 };
 // May be repeated, also after the host has drained.
@@ -201,6 +205,11 @@ struct ActorRequest {
   raft::Time deadline = raft::Time::Never();  // the caller's
   raft::Time begin_by = raft::Time::Never();  // later, it could not finish
   SharedMessage message = nullptr;            // null for a call
+  // Cluster time minus the program's time. 0: the host has not learned it yet.
+  raft::Duration clock_offset = {};
+  // Estimates cluster time, which has reached the message's due time. Returns 0
+  // if it is unknown.
+  ClusterTime ClusterTimeAt(raft::Time now) const;
   // Is the same in every execution of a call, and differs between calls.
   std::string CallIdText() const;
   RAREGISTRY_FIELDS(method, read_only, session, sequence)

@@ -49,7 +49,7 @@ bool LoadState(std::string_view bytes, ActorObject* object, BatchRun* run) {
 }
 
 // The cluster would refuse the whole batch for one invalid message.
-ActorResult WithValidSends(ActorResult result) {
+ActorResult WithValidSends(ActorResult result, ClusterTime now) {
   const auto fail = [](const auto&... why) {
     return ActorResult{ActorResult::Status::kThrew,
                        absl::StrCat(std::string(kCannotSend), why...)};
@@ -63,6 +63,11 @@ ActorResult WithValidSends(ActorResult result) {
       return fail(
           "its ", field == "registry" ? "type" : field,
           error == Error::kTooLarge ? " exceeds the limit" : " is empty");
+    }
+    if (out.kind == OutgoingMessage::Kind::kSetTimerAt &&
+        now != ClusterTime() &&
+        ClusterTime(out.delay.value()) > now + kDelayMax) {
+      return fail("its time is more than 10 years ahead");
     }
     bytes += out.size();
   }
@@ -84,9 +89,12 @@ bool IsSkipped(const ActorMessage& message, const RunBatch& batch,
     if (!earlier.ok() && message.SharesQueueWith(*batch.requests[i].message)) {
       return true;
     }
+    const auto changes_it = [&message](const OutgoingMessage& out) {
+      return out.timer == message.source ||
+             out.kind == OutgoingMessage::Kind::kCancelTimers;
+    };
     if (message.kind == ActorMessage::Kind::kTimer &&
-        std::ranges::count(earlier.outgoing, message.source,
-                           &OutgoingMessage::timer) > 0) {
+        std::ranges::any_of(earlier.outgoing, changes_it)) {
       return true;
     }
   }
@@ -96,10 +104,13 @@ bool IsSkipped(const ActorMessage& message, const RunBatch& batch,
 // The new state is decoded again, so that a state which no later activation
 // could load is never committed.
 ActorResult RunDurableWrite(const RunBatch& batch, const ActorRequest& request,
-                            ActorObject* object, BatchRun* run) {
+                            raft::Time start, ActorObject* object,
+                            BatchRun* run) {
   ActorResult result =
       Limited(object->Handle(request), "response", kValueBytesMax);
-  if (!result.outgoing.empty()) result = WithValidSends(std::move(result));
+  if (!result.outgoing.empty()) {
+    result = WithValidSends(std::move(result), request.ClusterTimeAt(start));
+  }
   if (result.ok()) {
     ActorResult state = Limited(object->Encode(), "state", kValueBytesMax);
     ActorResult loaded = state.ok() ? object->Load(state.text) : state;
@@ -125,6 +136,14 @@ std::string ActorRequest::CallIdText() const {
   }
   return absl::StrCat(absl::Hex(founding.value()), "-", session.value(), "-",
                       sequence.value());
+}
+
+ClusterTime ActorRequest::ClusterTimeAt(raft::Time now) const {
+  if (clock_offset == raft::Duration(0)) return {};
+  // Only a retry can be taken early, after the clock has gone back.
+  return message == nullptr || message->retried()
+             ? now + clock_offset
+             : std::max(now + clock_offset, message->due);
 }
 
 BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
@@ -170,7 +189,7 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
     }
     run.results.push_back(
         batch.durable && !request.read_only
-            ? RunDurableWrite(batch, request, object, &run)
+            ? RunDurableWrite(batch, request, now, object, &run)
             : Limited(object->Handle(request), "response", kMessageBytesMax));
     bytes += run.results.back().text.size();
     for (const OutgoingMessage& out : run.results.back().outgoing) {

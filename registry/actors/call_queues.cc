@@ -178,12 +178,12 @@ bool CallQueues::FormBatch(HostedActor actor, const BatchStatus& status,
   return !batch.empty();
 }
 
-void CallQueues::Describe(HostedActor actor, raft::Time now, RunBatch* run) {
+void CallQueues::Describe(HostedActor actor, const Env& env, RunBatch* run) {
   Calls& calls = Of(actor->id);
-  run->time = BatchTime(actor.type->load, calls.batch, now);
+  run->time = BatchTime(actor.type->load, calls.batch, env.now);
   run->requests.reserve(calls.batch.size());
   for (const Request& request : calls.batch) {
-    run->requests.push_back(request.call);
+    run->requests.emplace_back(request.call).clock_offset = env.clock_offset;
     CheckBy(actor->id, &calls, request.call.begin_by);
   }
 }

@@ -42,7 +42,7 @@ class CallQueues {
   // Moves calls from the queue to the batch. Returns whether it found any.
   bool FormBatch(HostedActor actor, const BatchStatus& status, Env* env);
   // Adds the batch's calls to `run`, and sets its time.
-  void Describe(HostedActor actor, raft::Time now, RunBatch* run);
+  void Describe(HostedActor actor, const Env& env, RunBatch* run);
   // Takes the results of the first calls, and queues the others again. Returns
   // nullopt if the batch has been answered meanwhile.
   std::optional<Commit> OnRun(HostedActor actor,

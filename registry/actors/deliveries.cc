@@ -8,11 +8,7 @@
 namespace raregistry::registry {
 namespace {
 
-constexpr raft::Duration kUselessOfferPause = raft::Millis(100);
-// Also lets healthy hosts take the actors that a failing host would get.
-constexpr raft::Duration kRefusedTakePause = raft::Millis(1'000);
 constexpr raft::Duration kVersionCheckInterval = raft::Millis(2'000);
-constexpr raft::Duration kThreadWaitMax = raft::Millis(1'000);
 // A message that has waited so long for a host with its method fails instead.
 // It would otherwise stay at the front of the line, and hold up other actors.
 constexpr raft::Duration kMethodWaitMax = raft::Millis(5'000);
@@ -26,28 +22,42 @@ std::string StoredError(std::string_view text) {
   return std::string(text.substr(0, size));
 }
 
-void HandOver(HostedActor actor, raft::Time now) {
-  actor.type->condition.DeclineForMessages(actor->key, now);
+void HandOver(HostedActor actor, bool busy, raft::Time now) {
+  actor.type->condition.DeclineForMessages(actor->key, busy, now);
   actor->RequestStop(ActorStopReason::kRebalance);
 }
 
 // An actor that all hosts have refused stays, because it would only return. The
-// leader lets another host take it after kHolderPatience.
+// leader later lets another host take it.
 bool HandOverOffered(HostedType* type, const DueActor& due,
                      const Deliveries::Context& context) {
   Activation* actor = context.activations.Find(ActivationId(due.holder.local));
-  if (actor == nullptr || actor->process() != due.holder ||
+  if (actor == nullptr || actor->process() != due.holder || actor->pinned ||
       actor->token != due.token || actor->stop.has_value() ||
       actor->last_resort || !type->condition.PeerDelivers()) {
     return false;
   }
-  // A new activation first serves its call. The other hosts may be as busy as
-  // this host, so only a host without message threads lets it go sooner.
-  const bool has_served = type->settings.delivery_threads == 0 &&
-                          context.batches.status(actor->id).has_object;
-  if (!has_served && context.env.now < actor->verify_at) return false;
-  HandOver({actor, type}, context.env.now);
+  // A new activation first serves its call.
+  if (!context.batches.status(actor->id).has_object &&
+      context.env.now < actor->verify_at) {
+    return false;
+  }
+  HandOver({actor, type}, /*busy=*/type->settings.delivery_threads > 0,
+           context.env.now);
   return true;
+}
+
+// A delivery behind a running call or start hook keeps the actor from being
+// taken away, which would interrupt that code.
+bool ShouldTake(const HostedType& type, const DueActor& due, bool polled,
+                const Deliveries::Context& context) {
+  if (type.settings.delivery_threads == 0) return false;
+  if (due.advice != DueActor::Advice::kMoveUnlessRunning) {
+    return due.advice == DueActor::Advice::kTake && !polled;
+  }
+  const ActivationId id(due.holder.local);
+  return context.activations.Find(id) != nullptr &&
+         context.batches.status(id).stage == BatchStatus::Stage::kRunning;
 }
 
 // Removes the messages whose method only another host has, and their
@@ -100,61 +110,24 @@ void Deliveries::OnVersion(const CallResult& result, Env* env) {
 }
 
 // An actor that has begun calls meanwhile keeps the thread for its next turn.
+// A delivery behind a running call uses no room, so that slow calls delay no
+// other actor. Nor does one that has run, unless saves are piling up.
 void Deliveries::Settle(HostedType* type, const Context& context) {
   Intake& intake = intakes_.at(type->settings.host);
   for (ActivationId id; (id = intake.threads.Grant()) != ActivationId();) {
     Start({context.activations.Find(id), type}, context);
   }
-  if (!intake.asking) AskForWork(*type, &context.env);
-}
-
-// A delivery behind a running call uses no room, so that slow calls delay no
-// other actor. Nor does one that has run, unless saves are piling up.
-void Deliveries::AskForWork(const HostedType& type, Env* env) {
-  const HostActors& settings = type.settings;
-  Intake& intake = intakes_.at(settings.host);
-  // Without patches and threads, a simulated host stands for library 1.3.
-  const bool knows_messages =
-      settings.durable && (settings.delivery_threads > 0 ||
-                           env->options.patch_from_bytes != SIZE_MAX);
-  if (!knows_messages || !intake.accepting || intake.ask_at > env->now) return;
-  if (env->cluster_version < kMessagesSince) {
-    intake.ask_at = env->now + kRefusedTakePause;
-    return AskForVersion(env);
+  Env& env = context.env;
+  if (!intake.requests.MayAsk(*type, env)) return;
+  if (env.cluster_version < kMessagesSince) {
+    intake.requests.PauseForVersion(env.now);
+    return AskForVersion(&env);
   }
-  const bool hands_over =
-      intake.threads.AreBlocked(env->options.hung_after, env->now) &&
-      type.condition.PeerDelivers();
   const size_t without_room =
       intake.behind_calls + std::min(intake.committing.size(), kTakenActorsMax);
   const size_t open =
       intake.open.size() - std::min(intake.open.size(), without_room);
-  const size_t room = hands_over ? kTakenActorsMax : intake.threads.Room(open);
-  if (type.condition.stuck() || room == 0) return;
-  intake.asking = true;
-  const bool own_only = std::exchange(intake.own_only, false) || hands_over;
-  // The host must soon ask again if it may regain room.
-  const raft::Duration wait = own_only && settings.delivery_threads > 0
-                                  ? kUselessOfferPause
-                                  : kChangesWaitMax;
-  env->Read({Env::Purpose::kDue, settings.host.value()},
-            DueActors{settings.type, env->sessions.ids[kHostSession], wait,
-                      static_cast<uint32_t>(std::min(room, kTakenActorsMax)),
-                      own_only},
-            wait + Env::kRequestTimeout.value());
-}
-
-void Deliveries::PauseTaking(HostedType* type, const CallResult& result,
-                             Env* env) {
-  const Error error = ErrorOf(result);
-  const bool lasts = error == Error::kPermissionDenied ||
-                     error == Error::kNoSpace || error == Error::kNotFound;
-  intakes_.at(type->settings.host).ask_at =
-      env->now + (lasts ? kRefusedTakePause : kUselessOfferPause);
-  if (!lasts) return;
-  type->condition.Report(ActorReport::Kind::kHost, "", "",
-                         "cannot take messages: " + CauseOf(result).detail,
-                         env);
+  intake.requests.Ask(*type, intake.threads.Room(open), &env);
 }
 
 std::vector<ActivationId> Deliveries::OnDue(
@@ -162,42 +135,38 @@ std::vector<ActivationId> Deliveries::OnDue(
     const std::function<bool()>& make_room, const Context& context) {
   Env& env = context.env;
   Intake& intake = intakes_.at(type->settings.host);
-  intake.asking = false;
-  auto* reply = std::get_if<ReadReply>(result);
-  if (reply == nullptr || !reply->messages.has_value()) {
-    PauseTaking(type, *result, &env);
-    return {};
-  }
-  intake.cluster_full = reply->messages->cluster_full;
-  std::vector<DueActor>& offer = reply->messages->due;
-  if (offer.empty() || !intake.accepting || type->condition.stuck()) return {};
-  const bool blocked =
-      intake.threads.AreBlocked(env.options.hung_after, env.now);
+  std::vector<DueActor>* offer = intake.requests.OnDue(type, result, &env);
+  if (offer == nullptr) return {};
   std::vector<ActivationId> leaving;
-  bool skipped = false;
+  bool useful = false;
   TakeMessages take{type->settings.type};
-  for (DueActor& due : offer) {
+  for (DueActor& due : *offer) {
+    if (take.actors.size() == kTakenActorsMax) break;
+    const bool advised = due.advice != DueActor::Advice::kTake;
+    useful |= advised;
     ActivationId id;
-    if (!due.interrupted && blocked) {
-      if (HandOverOffered(type, due, context)) {
+    if (due.interrupted) {
+      // The Take only closes the delivery.
+    } else if (!ShouldTake(*type, due, intake.requests.polled(), context)) {
+      // A leader of release 1.4 also makes offers to a host without room.
+      if ((advised || !intake.requests.polled()) &&
+          HandOverOffered(type, due, context)) {
         leaving.emplace_back(due.holder.local);
       }
-    } else if (!due.interrupted && due.token == Revision() &&
-               intake.failed.erase(due.key) > 0) {
-      skipped = true;
-    } else if (!due.interrupted) {
+    } else if (due.token == Revision() && intake.failed.erase(due.key) > 0) {
+      useful = true;
+    } else {
       id = PrepareTaking(*type, due, make_room, context);
     }
     if (id == ActivationId() && !due.interrupted) continue;
+    if (id != ActivationId()) deliveries_.at(id).overdue = advised;
     intake.taking.push_back(id);
     take.actors.push_back({std::move(due.key), id.value(), due.token});
   }
-  if (take.actors.empty()) {
-    if (!skipped) intake.ask_at = env.now + kUselessOfferPause;
-  } else {
-    intake.asking = true;
-    env.Write({Env::Purpose::kTake, type->settings.host.value()}, kHostSession,
-              std::move(take));
+  if (!take.actors.empty()) {
+    intake.requests.Take(*type, std::move(take), &env);
+  } else if (!useful) {
+    intake.requests.NoteUselessOffer(env.now);
   }
   return leaving;
 }
@@ -225,7 +194,7 @@ ActivationId Deliveries::PrepareTaking(const HostedType& type,
   } else if (type.condition.DeclinesMessagesOf(due.key, context.env.now)) {
     return {};
   } else if (keys.size() >= type.settings.max_active && !make_room()) {
-    intakes_.at(host).own_only = true;
+    intakes_.at(host).requests.NoteFull();
     return {};
   } else {
     actor = activations.Add({.host = host,
@@ -244,15 +213,10 @@ void Deliveries::OnTaken(HostedType* type, const CallResult& result,
                          const Context& context) {
   Env* env = &context.env;
   Intake& intake = intakes_.at(type->settings.host);
-  intake.asking = false;
+  intake.requests.OnTaken(type, result, env);
   const auto* reply = std::get_if<CommandReply>(&result);
   const Error error = ErrorOf(result);
   const bool decided = error == Error::kOk && reply != nullptr;
-  if (!decided) PauseTaking(type, result, env);
-  if (type->condition.health() != HostHealth::kHealthy &&
-      type->condition.has_peers()) {
-    intake.ask_at = env->now + kRefusedTakePause;
-  }
   const std::vector<ActivationId> ids = std::exchange(intake.taking, {});
   for (uint32_t i = 0; i < ids.size(); ++i) {
     Activation* actor = context.activations.Find(ids[i]);
@@ -316,14 +280,21 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
   Delivery& delivery = deliveries_.at(actor->id);
   std::erase_if(delivery.messages, [&](const SharedMessage& message) {
     return message->kind == ActorMessage::Kind::kTimer &&
-           delivery.changed_timers.contains(message->source);
+           (delivery.changed_timers.contains(message->source) ||
+            delivery.changed_timers.contains(""));
   });
   if (delivery.messages.empty() || actor.type->condition.stuck()) {
     End(actor, context);
     return false;
   }
   DeliveryThreads& threads = ThreadsOf(*actor.activation);
-  if (!threads.Acquire(actor->id)) return false;
+  if (!threads.Acquire(actor->id)) {
+    if (delivery.overdue) {
+      HandOver(actor, /*busy=*/true, context.env.now);
+      End(actor, context);
+    }
+    return false;
+  }
   threads.NoteStart(context.env.now);
   intakes_.at(actor->host).committing.erase(actor->id);
   delivery.stage = Stage::kRunning;
@@ -335,7 +306,8 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
         {.method = message->method,
          .read_only = load.read_only(load.FindMethod(message->method)),
          .text = SharedText(message, &message->request),
-         .message = message});
+         .message = message,
+         .clock_offset = context.env.clock_offset});
     if (delivery.singly) break;
   }
   context.env.Emit(std::move(run));
@@ -370,7 +342,7 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
       delivery.since = now;
       ThreadsOf(*actor.activation).Release(actor->id);
     } else if (intake.threads.IsWaiting(actor->id) &&
-               now - delivery.since >= kThreadWaitMax) {
+               now - delivery.since >= intake.requests.patience()) {
       // An actor that has not run loses nothing, and any host can then take it.
       if (!status.has_object && !context.calls.HasQueued(actor->id)) {
         actor->RequestStop(ActorStopReason::kRebalance);
@@ -385,8 +357,7 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
 raft::Time Deliveries::NextDeadline(raft::Time now) const {
   raft::Time next = raft::Time::Never();
   for (const auto& [id, intake] : intakes_) {
-    next = std::min(next, intake.check_at);
-    if (intake.ask_at > now) next = std::min(next, intake.ask_at);
+    next = std::min({next, intake.check_at, intake.requests.NextDeadline(now)});
   }
   return next;
 }
@@ -420,7 +391,7 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
 
 MessageChanges Deliveries::ChangesOf(const Activation& actor) const {
   const Delivery& delivery = deliveries_.at(actor.id);
-  const bool full = intakes_.at(actor.host).cluster_full;
+  const bool full = intakes_.at(actor.host).requests.cluster_full();
   MessageChanges changes{.finish =
                              !delivery.singly || delivery.messages.size() == 1};
   for (size_t i = 0; i < delivery.results.size(); ++i) {
@@ -491,12 +462,12 @@ void Deliveries::OnSaved(HostedActor actor, const Context& context) {
   // Another host may have the code, or the dependency, that this one lacks.
   const bool moves = actor.type->condition.has_peers() &&
                      std::ranges::none_of(delivery.results, &ActorResult::ok);
-  if (delivery.moves) HandOver(actor, context.env.now);
+  if (delivery.moves) HandOver(actor, /*busy=*/false, context.env.now);
   std::set<std::string>& failed = intakes_.at(actor->host).failed;
   if (failed.size() == kFailedKeysMax) failed.clear();
   if (moves) failed.insert(actor->key);
   Close(actor.activation, context);
-  if ((moves || intakes_.at(actor->host).cluster_full) &&
+  if ((moves || intakes_.at(actor->host).requests.cluster_full()) &&
       !context.calls.HasQueued(actor->id)) {
     actor->RequestStop(moves ? ActorStopReason::kRebalance
                              : ActorStopReason::kIdle);
@@ -572,7 +543,7 @@ Deliveries::Next Deliveries::OnEnded(HostedActor actor,
   Close(actor.activation, context);
   if (actor->phase == Activation::Phase::kReleasing) return Next::kNothing;
   if (ErrorOf(result) != Error::kOk) return Next::kStopAsLost;
-  if (moves) HandOver(actor, context.env.now);
+  if (moves) HandOver(actor, /*busy=*/false, context.env.now);
   return actor->stop.has_value() ? Next::kAdvance : Next::kNothing;
 }
 

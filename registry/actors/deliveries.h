@@ -23,6 +23,7 @@
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
 #include "registry/actors/delivery_threads.h"
+#include "registry/actors/work_requests.h"
 
 namespace raregistry::registry {
 
@@ -44,9 +45,8 @@ class Deliveries {
                      Intake{DeliveryThreads(settings.delivery_threads)});
   }
   void RemoveHost(ActorHostId host) { intakes_.erase(host); }
-  // Only a host that accepts activations takes messages.
   void SetAccepting(ActorHostId host, bool accepting) {
-    intakes_.at(host).accepting = accepting;
+    intakes_.at(host).requests.SetAccepting(accepting);
   }
 
   // Taking messages.
@@ -94,14 +94,10 @@ class Deliveries {
   size_t entries() const { return deliveries_.size() + delivered_last_.size(); }
 
  private:
-  // How a host gets deliveries. It has one Due or Take outstanding at most.
+  // How a host gets deliveries.
   struct Intake {
     DeliveryThreads threads;
-    bool accepting = false;
-    bool asking = false;
-    bool own_only = false;  // it had no room for an actor of the last offer
-    bool cluster_full = false;
-    raft::Time ask_at;
+    WorkRequests requests;
     std::vector<ActivationId> taking;   // as in the Take; 0: only closes
     std::set<ActivationId> open;        // the actors that have a delivery
     std::set<ActivationId> committing;  // of those
@@ -125,6 +121,7 @@ class Deliveries {
     raft::Time since;
     bool singly = false;  // the cluster has refused a batch of it
     bool moves = false;   // it leaves messages to a host that has their methods
+    bool overdue = false;  // another host has room, if this one has no thread
     std::vector<SharedMessage> messages;   // that are still taken
     std::set<std::string> changed_timers;  // by calls
     std::vector<ActorResult> results;      // of the first messages
@@ -133,8 +130,6 @@ class Deliveries {
   bool IsAt(const Activation& actor, Stage stage) const {
     return actor.pinned && deliveries_.at(actor.id).stage == stage;
   }
-  void AskForWork(const HostedType& type, Env* env);
-  void PauseTaking(HostedType* type, const CallResult& result, Env* env);
   // Returns 0 if the host cannot take the actor now.
   ActivationId PrepareTaking(const HostedType& type, const DueActor& due,
                              const std::function<bool()>& make_room,

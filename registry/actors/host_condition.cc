@@ -82,9 +82,10 @@ void HostCondition::DeclineForMethod(const std::string& key, raft::Time now) {
 }
 
 // Calls are refused too, or they would bring the actor straight back.
-void HostCondition::DeclineForMessages(const std::string& key, raft::Time now) {
+void HostCondition::DeclineForMessages(const std::string& key, bool busy,
+                                       raft::Time now) {
   Decline(key, {now + kDeclineTime, "the host cannot run the actor's messages",
-                Declined::Cause::kMessages});
+                busy ? Declined::Cause::kBusy : Declined::Cause::kMessages});
 }
 
 bool HostCondition::DeclinesMessagesOf(const std::string& key,

@@ -54,8 +54,9 @@ class HostCondition {
     return declined_.contains(key);
   }
   void DeclineForMethod(const std::string& key, raft::Time now);
-  // Leaves a key to a host that can run its messages.
-  void DeclineForMessages(const std::string& key, raft::Time now);
+  // Leaves a key to a host that can run its messages. If this host is only
+  // `busy`, it may take them itself later.
+  void DeclineForMessages(const std::string& key, bool busy, raft::Time now);
   bool DeclinesMessagesOf(const std::string& key, raft::Time now) const;
   // Leaves a key whose start has failed after `took` to the other hosts.
   void DeclineBroken(const std::string& key, const std::string& why,
@@ -82,7 +83,7 @@ class HostCondition {
  private:
   // Why the host leaves a key to other hosts for a while.
   struct Declined {
-    enum class Cause : uint8_t { kBroken, kMethod, kMessages };
+    enum class Cause : uint8_t { kBroken, kMethod, kMessages, kBusy };
     raft::Time until;
     std::string why;
     Cause cause = Cause::kBroken;

@@ -17,11 +17,12 @@ namespace raregistry::registry {
 // Approximates what a request or a save needs beyond its payload.
 inline constexpr size_t kActorOverheadBytes = 256;
 
-// Adds the names of the timers that a handler has set or canceled.
+// Adds the names of the timers that a handler has set or canceled. The empty
+// name stands for all timers.
 inline void AddTimersOf(const ActorResult& result,
                         std::set<std::string>* timers) {
   for (const OutgoingMessage& out : result.outgoing) {
-    if (!out.timer.empty()) timers->insert(out.timer);
+    if (out.kind != OutgoingMessage::Kind::kSend) timers->insert(out.timer);
   }
 }
 
@@ -34,6 +35,8 @@ struct HostedType {
   HostActors settings;
   HostLoad load;
   HostCondition condition;
+  // Counts the times that crashes had confined the type's messages to one host.
+  uint64_t confinements_ended = 0;
 };
 
 // Refers to an activation and its host, until the activation is erased.

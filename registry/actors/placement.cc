@@ -38,6 +38,16 @@ bool Placement::OnResponse(const CallResult& result, ActorEnvironment* env) {
   return true;
 }
 
+void Placement::Follow(uint64_t confinements_ended, raft::Time now) {
+  if (std::exchange(confinements_ended_, confinements_ended) ==
+          confinements_ended ||
+      rate_ == 0 || hosts_.empty()) {
+    return;
+  }
+  cursor_.clear();
+  if (move_at_ == raft::Time::Never()) move_at_ = now;
+}
+
 std::vector<ActivationId> Placement::OnTick(
     const std::map<std::string, ActivationId>& active, ActorEnvironment* env) {
   if (read_at_ <= env->now) {

@@ -32,6 +32,8 @@ class Placement {
   // Returns the activations that should stop now.
   std::vector<ActivationId> OnTick(
       const std::map<std::string, ActivationId>& active, ActorEnvironment* env);
+  // Begins another pass when HostedType::confinements_ended has changed.
+  void Follow(uint64_t confinements_ended, raft::Time now);
   raft::Time NextDeadline() const { return std::min(read_at_, move_at_); }
 
   const Pid& entry() const { return entry_; }
@@ -48,6 +50,7 @@ class Placement {
   HostList hosts_;
   raft::Time move_at_ = raft::Time::Never();
   std::string cursor_;  // the last key that the pass has examined
+  uint64_t confinements_ended_ = 0;
 };
 
 }  // namespace raregistry::registry

@@ -76,7 +76,12 @@ Violation ApplyOrderChecker::Enter(raft::Index index, const Command& command,
   const CommandName name{command.session, command.sequence};
   const auto [found, fresh] = entries_.try_emplace(name);
   Entries& entries = found->second;
-  const uint64_t digest = raft::DigestOf(command.operation);
+  // The leader stamps each copy of a Take anew.
+  const auto* take = std::get_if<TakeMessages>(&command.operation);
+  const uint64_t digest =
+      take == nullptr
+          ? raft::DigestOf(command.operation)
+          : raft::DigestOf(TakeMessages{take->registry, take->actors});
   if (fresh) {
     entries.operation_digest = digest;
   } else if (entries.operation_digest != digest) {
@@ -323,6 +328,7 @@ Violation ApplyOrderChecker::JudgeRead(const ReadOperation& operation,
     if (list.token == Revision()) {
       page.totals = model_.TotalsAt(list.registry, reply.revision);
       page.totals.longest_wait = reply.messages->totals.longest_wait;
+      page.totals.sent_in_future = reply.messages->totals.sent_in_future;
     }
   }
   if (reply != expected) {

@@ -37,6 +37,7 @@ class Model {
                          ? raft::Index(UINT64_MAX)
                          : std::min(version4_from_, index);
     checks_callers_ = version >= raft::Version(5);
+    version6_ = version >= raft::Version(6);
   }
 
   // What a read that reflects the entries up to `at` must answer. Requires
@@ -116,6 +117,8 @@ class Model {
     Revision held;      // since when a connection holds it
     uint64_t mark = 0;  // low water
     std::map<uint64_t, CommandReply> replies;
+    // The last numbered request through ActFor, from version 6 on.
+    std::pair<uint64_t, SendToActor> last_target;
     // Where each process of it may hold something.
     std::map<uint64_t, std::set<std::pair<std::string, std::string>>> places;
     // Where its processes may wait, as (registry, key).
@@ -180,6 +183,7 @@ class Model {
   CommandReply Do(raft::Index index, SessionId session, const SendToActor& op);
   CommandReply Do(raft::Index, SessionId session, const TakeMessages& op);
   CommandReply Do(raft::Index, SessionId, const ResolveMessages& op);
+  CommandReply Do(raft::Index, SessionId, const ImportMessages& op);
   std::optional<CommandReply> RefusedByReceipts(raft::Index index,
                                                 const SaveRecord& op) const;
   CommandReply ActIn(SessionId id, raft::Index index, const ActFor& op);
@@ -211,11 +215,16 @@ class Model {
   // Returns whether the actor had a delivery, interrupted or not.
   bool CloseIfInterrupted(RegistryModel* type, const std::string& key,
                           Revision token);
+  void NoteInterruption(RegistryModel* type, SessionId session) const;
+  ActorMessage Interrupted(ActorMessage one) const;
+  ActorMessage WithFirstDue(ActorMessage one) const;
+  void EraseTimers(RegistryModel* type, const std::string& key,
+                   std::optional<std::string> name) const;
   bool MustWaitForOthers(const RegistryModel& type, SessionId session) const;
   bool IsReplaceable(const std::string& type, const std::string& key,
                      const Registration& holder);
   bool Take(SessionId session, const std::string& name,
-            const TakeMessages::Actor& actor);
+            const TakeMessages::Actor& actor, Allowance allowance);
 
   // `why` registrations go, if some do.
   void SetHolders(raft::Index index, RegistryModel* registry,
@@ -261,6 +270,7 @@ class Model {
   raft::Index forgotten_;
   raft::Index version4_from_;
   bool checks_callers_ = true;
+  bool version6_ = true;
   std::map<SessionId, SessionModel> sessions_;
   std::map<std::string, SessionId> nonces_;
   // Of all that ever were: the ttl, and the end.

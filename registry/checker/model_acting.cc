@@ -65,8 +65,16 @@ CommandReply Model::ActIn(SessionId id, raft::Index index, const ActFor& op) {
     return Refuse(Error::kNotFound, "session");
   }
   if (n != 0 && n < session.mark) return Refuse(Error::kConflict, "sequence");
+  const SendToActor target =
+      send == nullptr ? SendToActor()
+                      : SendToActor{send->registry, send->key, send->method};
   if (const auto kept = session.replies.find(n);
       n != 0 && kept != session.replies.end()) {
+    if (session.last_target.first == n &&
+        session.last_target.second != target) {
+      return Refuse(Error::kConflict,
+                    send == nullptr ? "sequence" : "sequence reused");
+    }
     return kept->second;
   }
   if (auto refusal = RefusedByGuards(id, op)) return *std::move(refusal);
@@ -81,6 +89,7 @@ CommandReply Model::ActIn(SessionId id, raft::Index index, const ActFor& op) {
     reply.session = id;
     if (reply.revision == Revision(0)) reply.revision = index;
     sessions_.at(id).replies.emplace(n, reply);
+    if (version6_) sessions_.at(id).last_target = {n, target};
   }
   return reply;
 }

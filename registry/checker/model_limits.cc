@@ -132,7 +132,31 @@ MaybeRefusal CheckArguments(const TakeMessages& op) {
   return CheckKeys(op.registry, op.actors, 64, "actors");
 }
 MaybeRefusal CheckArguments(const ResolveMessages& op) {
-  return CheckKeys(op.registry, op.messages, 128, "messages");
+  if (auto refusal = CheckKeys(op.registry, op.messages, 128, "messages")) {
+    return refusal;
+  }
+  if (op.discard && op.reschedule) return Refusal{Error::kInvalid, "discard"};
+  return std::nullopt;
+}
+MaybeRefusal CheckArguments(const ImportMessages& op) {
+  using Kind = ActorMessage::Kind;
+  if (auto refusal = CheckPlace(op.registry, op.progress)) return refusal;
+  if (op.messages.size() > 128) return Refusal{Error::kTooLarge, "messages"};
+  for (const ImportedMessage& one : op.messages) {
+    MaybeRefusal refusal = CheckPlace(op.registry, one.key);
+    if (!refusal && one.kind == Kind::kTimer) {
+      refusal = CheckText(one.source, 64, "timer");
+    }
+    if (refusal) return refusal;
+    if (one.kind == Kind::kSingle
+            ? !one.source.empty()
+            : CheckText(one.source, 1280, "").has_value()) {
+      return Refusal{Error::kInvalid, "source"};
+    }
+    refusal = CheckMessage(SendToActor{"", "", one.method, one.request});
+    if (refusal) return refusal;
+  }
+  return std::nullopt;
 }
 MaybeRefusal CheckPatchAndMessages(const SaveRecord& op) {
   using Kind = OutgoingMessage::Kind;
@@ -147,7 +171,9 @@ MaybeRefusal CheckPatchAndMessages(const SaveRecord& op) {
       changes.done.size() + changes.failed.size() > 64) {
     return Refusal{Error::kTooLarge, "messages"};
   }
-  for (const OutgoingMessage& out : changes.outgoing) {
+  for (OutgoingMessage out : changes.outgoing) {
+    if (out.kind == Kind::kCancelTimers) continue;
+    if (out.kind == Kind::kSetTimerAt && out.delay.value() > 0) out.delay = {};
     MaybeRefusal refusal = out.kind == Kind::kSend
                                ? CheckPlace(out.registry, out.key)
                                : CheckText(out.timer, 64, "timer");

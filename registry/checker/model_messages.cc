@@ -11,48 +11,26 @@
 
 #include "raft/base/digest.h"
 #include "registry/checker/model.h"
+#include "registry/checker/model_message_terms.h"
 #include "registry/checker/model_rules.h"
 
 namespace raregistry::registry::checker {
 namespace {
 
-using MessageKind = ActorMessage::Kind;
-using MessagesById = std::map<ActorMessageId, ActorMessage>;
-using MessageList = std::vector<ActorMessage>;
-
 // The documented numbers, written down a second time on purpose.
 constexpr uint64_t kIdsPerRevision = 1024;
 constexpr size_t kBatchMessages = 64;
 constexpr size_t kBatchBytes = size_t{256} * 1024;
-constexpr size_t kBytesPerMessage = 380;
-constexpr size_t kExaminedPerPage = 10'000;
-constexpr int kParkedAt = 3;
 constexpr int64_t kLongestPauseMs = 300'000;
-constexpr int64_t kCautionUs = 60'000'000;
-
-bool HasQueue(const ActorMessage& one) {
-  return one.kind == MessageKind::kFromActor ||
-         one.kind == MessageKind::kFromSession;
-}
-bool InOneQueue(const ActorMessage& a, const ActorMessage& b) {
-  return HasQueue(a) && a.kind == b.kind && a.source == b.source;
-}
-bool HasFailed(const ActorMessage& one) {
-  return one.failures != 0 || one.interruptions != 0;
-}
-bool IsTaken(const ActorMessage& one) { return one.token != Revision(); }
-bool IsImmediate(const ActorMessage& one) { return one.due.micros() == 0; }
+constexpr int64_t kLongestDelayUs = int64_t{3653} * 86'400'000'000;
+constexpr int64_t kSentStepUs = 10'000'000;
+constexpr std::ptrdiff_t kCancelledAtOnce = 4096;
 
 bool IsDueAt(ClusterTime now, const ActorMessage& one) {
   const int64_t ahead_us = one.due.micros() - now.micros();
   return one.interruptions < kParkedAt &&
          (ahead_us <= 0 ||
           (HasFailed(one) && ahead_us > kLongestPauseMs * 1000));
-}
-
-bool WaitsLonger(const ActorMessage& a, const ActorMessage& b) {
-  return std::pair(IsImmediate(a) ? a.sent : a.due, a.id) <
-         std::pair(IsImmediate(b) ? b.sent : b.due, b.id);
 }
 
 ActorMessage Returned(ActorMessage one) {
@@ -90,11 +68,29 @@ std::vector<const ActorMessage*> FrontsOf(const MessagesById& mailbox) {
   return fronts;
 }
 
-MessageList BatchOf(const MessagesById& mailbox, ClusterTime now) {
+bool IsAllowed(const ActorMessage& one, Allowance allowance) {
+  switch (allowance) {
+    case Allowance::kNothing:
+      return false;
+    case Allowance::kUnstamped:
+    case Allowance::kUntried:
+      return one.interruptions == 0;
+    case Allowance::kInterruptedOnce:
+      return one.interruptions <= 1;
+    case Allowance::kInterruptedTwice:
+      return !one.last_run;
+    case Allowance::kLastRun:
+      return one.last_run;
+  }
+  return false;
+}
+
+MessageList BatchOf(const MessagesById& mailbox, ClusterTime now,
+                    Allowance allowance) {
   std::vector<const ActorMessage*> ready;
   size_t immediate = 0;
   for (const ActorMessage* one : FrontsOf(mailbox)) {
-    if (IsDueAt(now, *one) &&
+    if (IsDueAt(now, *one) && IsAllowed(*one, allowance) &&
         (!IsImmediate(*one) || ++immediate <= kBatchMessages)) {
       ready.push_back(one);
     }
@@ -115,37 +111,12 @@ MessageList BatchOf(const MessagesById& mailbox, ClusterTime now) {
     const auto next = std::find_if(
         mailbox.upper_bound(oldest->id), mailbox.end(),
         [&](const auto& one) { return InOneQueue(*oldest, one.second); });
-    if (next != mailbox.end() && IsDueAt(now, next->second)) {
+    if (next != mailbox.end() && IsDueAt(now, next->second) &&
+        IsAllowed(next->second, allowance)) {
       ready.push_back(&next->second);
     }
   }
   return batch;
-}
-
-// A delayed message runs before the first other one that was sent at or after
-// its due time.
-MessageList InExecutionOrder(const MessageList& by_id) {
-  MessageList delayed;
-  MessageList others;
-  for (const ActorMessage& one : by_id) {
-    (HasQueue(one) || IsImmediate(one) ? others : delayed).push_back(one);
-  }
-  std::ranges::sort(delayed, WaitsLonger);
-  MessageList all;
-  auto next = delayed.begin();
-  for (const ActorMessage& one : others) {
-    while (next != delayed.end() && next->due <= one.sent) {
-      all.push_back(*next++);
-    }
-    all.push_back(one);
-  }
-  all.insert(all.end(), next, delayed.end());
-  return all;
-}
-
-size_t AccountedBytes(const std::string& key, const ActorMessage& one) {
-  return kBytesPerMessage + key.size() + one.source.size() + one.method.size() +
-         one.request.size() + one.error.size();
 }
 
 template <typename T>
@@ -158,8 +129,13 @@ ActorMessage NewMessage(raft::Index index, size_t position, const T& from,
           .due = from.delay.value() == 0 ? ClusterTime() : now + from.delay};
 }
 
-bool IsWithinCaution(ClusterTime a, ClusterTime b) {
-  return std::max(a, b).micros() - std::min(a, b).micros() < kCautionUs;
+bool IsWithin(int64_t seconds, ClusterTime a, ClusterTime b) {
+  return std::max(a, b).micros() - std::min(a, b).micros() <
+         seconds * 1'000'000;
+}
+
+bool IsTimer(const MessagesById::value_type& one) {
+  return one.second.kind == MessageKind::kTimer;
 }
 
 }  // namespace
@@ -218,6 +194,12 @@ std::optional<CommandReply> Model::RefusedByMessages(
     }
   }
   for (const OutgoingMessage& out : op.messages.outgoing) {
+    if (out.kind == OutgoingMessage::Kind::kCancelTimers &&
+        std::ranges::count_if(mailbox, IsTimer) > kCancelledAtOnce) {
+      return Refuse(Error::kTooLarge, "timers");
+    }
+  }
+  for (const OutgoingMessage& out : op.messages.outgoing) {
     if (out.kind != OutgoingMessage::Kind::kSend) continue;
     const Need need{Right::kCall, out.registry, KeyRange::OfKey(out.key)};
     if (std::string why = Denied(by_, need, applied_); !why.empty()) {
@@ -228,6 +210,24 @@ std::optional<CommandReply> Model::RefusedByMessages(
     }
   }
   return std::nullopt;
+}
+
+void Model::EraseTimers(RegistryModel* type, const std::string& key,
+                        std::optional<std::string> name) const {
+  std::vector<ActorMessageId> ids;
+  for (const auto& one : MailboxOf(*type, key)) {
+    if (IsTimer(one) && (!name || one.second.source == *name)) {
+      ids.push_back(one.first);
+    }
+  }
+  for (const ActorMessageId id : ids) Erase(type, key, id);
+}
+
+ActorMessage Model::WithFirstDue(ActorMessage one) const {
+  if (version6_ && one.first_due.micros() == 0) {
+    one.first_due = IsImmediate(one) ? one.sent : one.due;
+  }
+  return one;
 }
 
 void Model::SaveMessages(RegistryModel* type, const SaveRecord& op) {
@@ -241,7 +241,21 @@ void Model::SaveMessages(RegistryModel* type, const SaveRecord& op) {
   if (op.messages.of_delivery()) Settle(type, op);
   for (size_t i = 0; i < op.messages.outgoing.size(); ++i) {
     const OutgoingMessage& out = op.messages.outgoing[i];
-    ActorMessage message = NewMessage(applied_, i, out, stamp_);
+    if (out.kind == OutgoingMessage::Kind::kCancelTimers) {
+      EraseTimers(type, op.key, std::nullopt);
+      continue;
+    }
+    const bool at_time = out.kind == OutgoingMessage::Kind::kSetTimerAt;
+    ActorMessage message =
+        NewMessage(applied_, i, out, at_time ? ClusterTime() : stamp_);
+    if (at_time) {
+      if (message.due < stamp_) {
+        message.first_due = std::exchange(message.due, stamp_);
+      }
+      message.due =
+          std::min(message.due, stamp_ + raft::Duration(kLongestDelayUs));
+      message.sent = stamp_;
+    }
     message.origin = origins[i];
     if (out.kind == OutgoingMessage::Kind::kSend) {
       if (out.delay.value() == 0) {
@@ -251,11 +265,7 @@ void Model::SaveMessages(RegistryModel* type, const SaveRecord& op) {
       Store(&registries_.at(out.registry), out.key, std::move(message));
       continue;
     }
-    for (const auto& [id, old] : MailboxOf(*type, op.key)) {
-      if (old.kind != MessageKind::kTimer || old.source != out.timer) continue;
-      Erase(type, op.key, id);
-      break;
-    }
+    EraseTimers(type, op.key, out.timer);
     if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
     message.kind = MessageKind::kTimer;
     message.source = out.timer;
@@ -266,7 +276,8 @@ void Model::SaveMessages(RegistryModel* type, const SaveRecord& op) {
 void Model::Settle(RegistryModel* type, const SaveRecord& op) {
   const Mailbox& mailbox = MailboxOf(*type, op.key);
   for (const FailedMessage& failed : op.messages.failed) {
-    ActorMessage one = mailbox.at(failed.id);
+    ActorMessage one = WithFirstDue(mailbox.at(failed.id));
+    one.last_run = false;
     if (one.failures != UINT32_MAX) ++one.failures;
     one.interruptions = 0;
     one.error = failed.error;
@@ -295,31 +306,58 @@ void Model::Settle(RegistryModel* type, const SaveRecord& op) {
   }
 }
 
+ActorMessage Model::Interrupted(ActorMessage one) const {
+  if (!version6_) {
+    ++one.interruptions;
+    return Postponed(std::move(one), stamp_);
+  }
+  one = WithFirstDue(std::move(one));
+  if (one.interruptions < 2 || std::exchange(one.last_run, true)) {
+    ++one.interruptions;
+  }
+  one.due = stamp_;
+  return Returned(std::move(one));
+}
+
+void Model::NoteInterruption(RegistryModel* type, SessionId session) const {
+  const std::optional<LastInterruption> last = type->interruption;
+  bool cautious = last && last->cautious &&
+                  IsWithin(version6_ ? 30 : 60, last->time, stamp_);
+  if (last && IsWithin(version6_ ? 5 : 60, last->time, stamp_)) {
+    if (version6_ && last->session == session) return;
+    bool explained = last->session == session;
+    for (const auto& [key, mailbox] : type->mailboxes) {
+      for (const auto& [id, one] : mailbox) {
+        explained |= version6_ && one.taker == session &&
+                     one.interruptions > 0 &&
+                     (one.last_run || one.due >= last->time);
+      }
+    }
+    cautious |= !explained;
+  }
+  type->interruption = {session, stamp_, cautious};
+}
+
 bool Model::CloseIfInterrupted(RegistryModel* type, const std::string& key,
                                Revision token) {
   bool open = false;
-  std::optional<SessionId> interrupted;
+  MessageList interrupted;
   for (const auto& [id, stored] : MailboxOf(*type, key)) {
-    if (!IsTaken(stored)) continue;
-    open = true;
-    if (stored.token == token) continue;
-    interrupted = stored.taker;
-    ActorMessage one = stored;
-    ++one.interruptions;
-    Store(type, key, Postponed(std::move(one), stamp_));
+    open |= IsTaken(stored);
+    if (IsTaken(stored) && stored.token != token) interrupted.push_back(stored);
   }
-  if (!interrupted.has_value()) return open;
-  const std::optional<LastInterruption>& last = type->interruption;
-  const bool cautious = last && IsWithinCaution(last->time, stamp_) &&
-                        (last->cautious || last->session != *interrupted);
-  type->interruption = {*interrupted, stamp_, cautious};
-  return true;
+  if (!interrupted.empty()) NoteInterruption(type, interrupted.back().taker);
+  for (const ActorMessage& one : interrupted) {
+    Store(type, key, Interrupted(one));
+  }
+  return open;
 }
 
 bool Model::MustWaitForOthers(const RegistryModel& type,
                               SessionId session) const {
   const std::optional<LastInterruption>& last = type.interruption;
-  if (!last || !last->cautious || !IsWithinCaution(last->time, stamp_)) {
+  if (version6_ || !last || !last->cautious ||
+      !IsWithin(60, last->time, stamp_)) {
     return false;
   }
   for (const auto& [key, mailbox] : type.mailboxes) {
@@ -344,13 +382,14 @@ bool Model::IsReplaceable(const std::string& type, const std::string& key,
 }
 
 bool Model::Take(SessionId session, const std::string& name,
-                 const TakeMessages::Actor& actor) {
+                 const TakeMessages::Actor& actor, Allowance allowance) {
   RegistryModel& type = registries_.at(name);
   if (!type.mailboxes.contains(actor.key)) return false;
   const Holders holders = type.keys[actor.key].Latest();
   Revision token = holders.empty() ? Revision() : holders.front().revision;
   if (CloseIfInterrupted(&type, actor.key, token)) return false;
-  const MessageList batch = BatchOf(MailboxOf(type, actor.key), stamp_);
+  const MessageList batch =
+      BatchOf(MailboxOf(type, actor.key), stamp_, allowance);
   if (batch.empty() || actor.process == 0 || actor.token != token ||
       MustWaitForOthers(type, session)) {
     return false;
@@ -379,7 +418,12 @@ CommandReply Model::Do(raft::Index, SessionId session, const TakeMessages& op) {
   }
   CommandReply reply{.session = session};
   for (uint32_t i = 0; i < op.actors.size(); ++i) {
-    if (!Take(session, op.registry, op.actors[i])) {
+    Allowance allowance =
+        version6_ ? op.allowance : Allowance::kInterruptedTwice;
+    if (allowance == Allowance::kLastRun && reply.conflicts.size() < i) {
+      allowance = Allowance::kNothing;
+    }
+    if (!Take(session, op.registry, op.actors[i], allowance)) {
       reply.conflicts.push_back({i, CallConflict::Kind::kNotTaken});
     }
   }
@@ -398,7 +442,20 @@ CommandReply Model::Do(raft::Index, SessionId, const ResolveMessages& op) {
       Erase(&found->second, key, id);
     } else if (IsTaken(one)) {
       continue;
+    } else if (op.reschedule) {
+      if (HasFailed(one) || IsImmediate(one) ||
+          one.sent.micros() / kSentStepUs < stamp_.micros() / kSentStepUs + 2) {
+        continue;
+      }
+      const int64_t delay_us = one.due.micros() - one.sent.micros();
+      one.due = stamp_ + raft::Duration(
+                             std::clamp<int64_t>(delay_us, 0, kLongestDelayUs));
+      one.sent = stamp_;
+      one.served = one.first_due = ClusterTime();
+      Store(&found->second, key, std::move(one));
     } else {
+      one = WithFirstDue(std::move(one));
+      one.last_run = false;
       one.due = ClusterTime();
       one.served = stamp_;
       one.interruptions = 0;
@@ -409,72 +466,50 @@ CommandReply Model::Do(raft::Index, SessionId, const ResolveMessages& op) {
   return reply;
 }
 
-void Model::ForEachMessage(const std::string& type, const KeyRange& range,
-                           raft::Index at, const SeeMessage& f) const {
-  const RegistryModel* found = FindAt(type, at);
-  if (found == nullptr) return;
-  for (auto it = found->messages.lower_bound({range.from, {}});
-       it != found->messages.end() && range.Has(it->first.key); ++it) {
-    if (const auto& one = it->second.At(at)) f(it->first.key, *one);
+CommandReply Model::Do(raft::Index index, SessionId session,
+                       const ImportMessages& op) {
+  const auto found = registries_.find(op.registry);
+  if (found == registries_.end()) return Refuse(Error::kNotFound, "registry");
+  RegistryModel& type = found->second;
+  if (type.kind != RegistryKind::kUnique) {
+    return Refuse(Error::kKindMismatch, "duplicate");
   }
-}
-
-MessageTotals Model::TotalsAt(const std::string& type, raft::Index at) const {
-  MessageTotals totals;
-  ForEachMessage(type, {}, at, [&](const auto& key, const ActorMessage& one) {
-    ++totals.pending;
-    totals.bytes += AccountedBytes(key, one);
-    if (one.interruptions >= kParkedAt) {
-      ++totals.parked;
-    } else if (HasFailed(one)) {
-      ++totals.failing;
+  if (WasHosted(op.registry) &&
+      !registries_.at(op.registry + ".hosts").keys["host"].Latest().empty()) {
+    return Refuse(Error::kConflict, "hosts");
+  }
+  Described metadata = type.metadata.Latest();
+  const Value progress = metadata.contains(op.progress)
+                             ? metadata[op.progress].value
+                             : Value(int64_t{0});
+  const auto* stored = std::get_if<int64_t>(&progress);
+  if (stored == nullptr || op.first > *stored) {
+    return Refuse(Error::kConflict, "first");
+  }
+  int64_t position = op.first;
+  const int64_t end = position + std::ssize(op.messages);
+  if (end <= *stored) return {};
+  CommandReply reply =
+      Do(index, session, SetMetadata{op.registry, op.progress, Value(end)});
+  if (reply.error != Error::kOk) return reply;
+  reply = {};
+  for (const ImportedMessage& from : op.messages) {
+    if (position++ < *stored) continue;
+    ActorMessage one{
+        .id = ActorMessageId(index.value() * kIdsPerRevision + reply.removed++),
+        .kind = from.kind,
+        .source = from.source,
+        .method = from.method,
+        .request = from.request,
+        .sent = from.sent,
+        .origin = type.created};
+    if (from.parked) one.interruptions = kParkedAt;
+    if (!HasQueue(one)) one.due = from.due;
+    if (one.kind == MessageKind::kTimer) {
+      EraseTimers(&type, from.key, one.source);
     }
-  });
-  return totals;
-}
-
-ReadReply Model::DeliveryAt(const ListMessages& op, raft::Index at) const {
-  bool holds = false;
-  ForEachIn(op.registry, op.range, at, [&](const auto&, const auto& holder) {
-    holds = holds || holder.revision == op.token;
-  });
-  if (!holds) return {.error = Error::kNotOwner};
-  MessageList taken;
-  ForEachMessage(op.registry, op.range, at, [&](const auto&, const auto& one) {
-    if (one.token == op.token) taken.push_back(one);
-  });
-  ReadReply reply;
-  reply.keys.assign(taken.size(), op.range.from);
-  reply.messages.emplace().messages = InExecutionOrder(taken);
-  return reply;
-}
-
-ReadReply Model::Answer(const ListMessages& op, raft::Index at) const {
-  if (FindAt(op.registry, at) == nullptr) {
-    return {.error = Error::kNotFound, .detail = "registry"};
+    Store(&type, from.key, std::move(one));
   }
-  if (op.token != Revision()) return DeliveryAt(op, at);
-  const size_t limit =
-      op.limit == 0 ? kPage : std::min<size_t>(op.limit, kPage);
-  ReadReply reply;
-  MessagePage& page = reply.messages.emplace();
-  size_t examined = 0;
-  size_t bytes = 0;
-  const auto add = [&](const std::string& key, const ActorMessage& one) {
-    const MessagePlace place{key, one.id};
-    if (reply.more || (op.after && place <= *op.after)) return;
-    const bool shown = !op.failing || HasFailed(one);
-    if (shown) bytes += AccountedBytes(key, one);
-    reply.more = reply.keys.size() == limit || bytes > kAnswerBytes ||
-                 examined++ == kExaminedPerPage;
-    if (reply.more) return;
-    page.next = place;
-    if (!shown) return;
-    reply.keys.push_back(key);
-    page.messages.push_back(one);
-  };
-  ForEachMessage(op.registry, op.range, at, add);
-  if (!reply.more) page.next.reset();
   return reply;
 }
 

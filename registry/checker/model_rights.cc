@@ -43,8 +43,8 @@ template <typename T>
 Need NeedsFor(const T& op) {
   if constexpr (std::is_same_v<T, OpenSession>) {
     return {.right = Right::kRead, .partly = true};
-  } else if constexpr (kIsOneOf<T, SetMetadata, DropRegistry,
-                                ResolveMessages>) {
+  } else if constexpr (kIsOneOf<T, SetMetadata, DropRegistry, ResolveMessages,
+                                ImportMessages>) {
     return {.right = Right::kAdmin, .registry = op.registry};
   } else if constexpr (std::is_same_v<T, CreateRegistry>) {
     return {.right = Right::kWrite, .registry = op.registry, .partly = true};

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "raft/base/digest.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/write_exchange.h"
 #include "registry/text/message_text.h"
@@ -60,10 +59,8 @@ class MessagesRead final : public ReadExchange {
 class MessageSendExchange final : public WriteExchange {
  public:
   MessageSendExchange(SendToActor send,
-                      const std::optional<CallIdentity>& identity,
-                      RecentWrites* recent)
+                      const std::optional<CallIdentity>& identity)
       : send_(std::move(send)),
-        recent_(identity.has_value() ? recent : nullptr),
         repeat_(identity.has_value() && identity->call.repeat) {
     if (!identity.has_value()) {
       // All clients share the node's session. In its queue, one client's
@@ -81,12 +78,14 @@ class MessageSendExchange final : public WriteExchange {
  private:
   Outcome OnReply(const CallResult& result, raft::Time) override {
     const auto& reply = std::get<CommandReply>(result);
+    // Below cluster version 6, a used sequence number always gets the stored
+    // response. Only that of an update can be told apart, by its `current`.
+    if (reply.detail == kSequenceReused || reply.current.has_value()) {
+      return Fail(Error::kConflict, "sequence");
+    }
     if (reply.error != Error::kOk) {
       NoteRefusal(reply.error);
       return Fail(reply);
-    }
-    if (BelongsToAnotherRequest(reply)) {
-      return Fail(Error::kConflict, "sequence");
     }
     JsonWriter json;
     WriteMessageSent(send_, reply.revision, &json);
@@ -98,17 +97,6 @@ class MessageSendExchange final : public WriteExchange {
     return false;
   }
 
-  // A used sequence number gets the stored response, which would report this
-  // message although it was not stored. Only an update's response has
-  // `current`.
-  bool BelongsToAnotherRequest(const CommandReply& reply) {
-    // A retry may compute its body or its delay again.
-    const SendToActor target{send_.registry, send_.key, send_.method};
-    return reply.current.has_value() ||
-           (recent_ != nullptr &&
-            !recent_->Attribute(reply.revision, raft::DigestOf(target)));
-  }
-
   // An earlier attempt may have stored the message.
   void NoteRefusal(Error error) {
     if (repeat_ && ErrorOfRepeat(error) == Error::kOutcomeUnknown) {
@@ -117,7 +105,6 @@ class MessageSendExchange final : public WriteExchange {
   }
 
   SendToActor send_;
-  RecentWrites* const recent_;  // null without a sequence number
   const bool repeat_;
 };
 
@@ -162,10 +149,8 @@ std::unique_ptr<HttpExchange> NewMessagesRead(ReadQuery query,
 }
 
 std::unique_ptr<HttpExchange> NewMessageSend(
-    SendToActor send, const std::optional<CallIdentity>& identity,
-    RecentWrites* recent) {
-  return std::make_unique<MessageSendExchange>(std::move(send), identity,
-                                               recent);
+    SendToActor send, const std::optional<CallIdentity>& identity) {
+  return std::make_unique<MessageSendExchange>(std::move(send), identity);
 }
 
 std::unique_ptr<HttpExchange> NewMessageCancel(std::string type,

@@ -9,7 +9,6 @@
 #include "registry/http_api/call_sessions.h"
 #include "registry/http_api/exchange.h"
 #include "registry/http_api/read_exchange.h"
-#include "registry/http_api/recent_writes.h"
 #include "registry/protocol/messages.h"
 
 namespace raregistry::registry {
@@ -19,8 +18,7 @@ std::unique_ptr<HttpExchange> NewMessagesRead(ReadQuery query,
                                               ListMessages list);
 // POST /v1/messages/TYPE/KEY
 std::unique_ptr<HttpExchange> NewMessageSend(
-    SendToActor send, const std::optional<CallIdentity>& identity,
-    RecentWrites* recent);
+    SendToActor send, const std::optional<CallIdentity>& identity);
 // DELETE /v1/messages/TYPE/KEY?id=ID
 std::unique_ptr<HttpExchange> NewMessageCancel(std::string type,
                                                MessagePlace message);

@@ -119,7 +119,7 @@ TEST_F(MessageRoutesTest, TheResponseToAnUpdateIsNotTakenForAMessage) {
                                 .key = "counter",
                                 .change = AddValue{1},
                                 .any_owner = true}});
-  EXPECT_EQ(Ask("POST", send + "1"), 409);
+  EXPECT_EQ(Ask("POST", send + "1&first"), 409);
   EXPECT_TRUE(Stored().empty());
 }
 
@@ -127,23 +127,23 @@ TEST_F(MessageRoutesTest, ADifferentMessageCannotReuseASequence) {
   const std::string session = OpenSender() + "1";
   EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
   const std::string first = body_;
+  knowledge_ = {};  // Another node serves the rest.
   for (const char* other :
        {"t/bob?method=m", "u/ann?method=m", "t/ann?method=n"}) {
-    EXPECT_EQ(Ask("POST", other + session, "x"), 409) << other;
+    EXPECT_EQ(Ask("POST", other + session + "&first", "x"), 409) << other;
   }
+  EXPECT_TRUE(Said("different request")) << body_;
+  EXPECT_EQ(Ask("POST", "t/bob?method=m" + session, "x"), 409);
   EXPECT_TRUE(Said("different request")) << body_;
   // As with release 1.4, a retry may have another body or delay.
   EXPECT_EQ(Ask("POST", "t/ann?method=m&delay=1s" + session, "y"), 200);
   EXPECT_EQ(body_, first);
   ASSERT_EQ(Stored().size(), 1u);
 
-  // A true repeat succeeds after the message is gone, also at another node.
+  // A true repeat succeeds after the message is gone.
   Do(ResolveMessages{"t", {{"ann", Stored()[0].id}}, /*discard=*/true});
-  for (int node = 0; node < 2; ++node) {
-    EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
-    EXPECT_EQ(body_, first);
-    knowledge_ = {};
-  }
+  EXPECT_EQ(Ask("POST", "t/ann?method=m" + session, "x"), 200);
+  EXPECT_EQ(body_, first);
 }
 
 TEST_F(MessageRoutesTest, AMessageAndARecordWriteCannotShareASequence) {
@@ -154,19 +154,10 @@ TEST_F(MessageRoutesTest, AMessageAndARecordWriteCannotShareASequence) {
   const std::string save = "/v1/records/t/k?session=the-sender&token=" +
                            std::to_string(token.value()) + "&sequence=";
   EXPECT_EQ(Ask("PUT", save + "1", "state"), 200);
-  EXPECT_EQ(Ask("POST", send + "1"), 409);
+  EXPECT_EQ(Ask("POST", send + "1&first"), 409);
   EXPECT_TRUE(Stored().empty());
   EXPECT_EQ(Ask("POST", send + "2"), 200);
   EXPECT_EQ(Ask("PUT", save + "2", "state"), 409);
-}
-
-TEST(RecentWritesTest, ForgetsTheOldestWrite) {
-  RecentWrites recent;
-  for (uint64_t i = 1; i <= RecentWrites::kWritesMax + 1; ++i) {
-    ASSERT_TRUE(recent.Attribute(Revision(i), 1));
-  }
-  EXPECT_TRUE(recent.Attribute(Revision(1), 2));
-  EXPECT_FALSE(recent.Attribute(Revision(2), 2));
 }
 
 TEST_F(MessageRoutesTest, DeleteCancelsOneMessageOnce) {
@@ -195,6 +186,17 @@ TEST_F(MessageRoutesTest, OnlyAFirstAttemptIsRefusedForCertain) {
   failure_ = {Error::kTooLarge, "delay"};
   EXPECT_EQ(Ask("POST", send), 413);
   EXPECT_TRUE(Said("10 years")) << body_;
+}
+
+TEST_F(MessageRoutesTest, TheKeyOfABacklogIsOnlyText) {
+  failure_ = {Error::kNoSpace,
+              std::string(kTooManyMessages) +
+                  "wait; the backlog is at the actor \"\x1b\n\xff" +
+                  std::string(kTooManySessions) + " of the type t"};
+  EXPECT_EQ(Ask("POST", "t/k?method=m"), 507);
+  EXPECT_TRUE(Said("too many messages are waiting")) << body_;
+  EXPECT_TRUE(IsValidUtf8(body_));
+  EXPECT_FALSE(Said("\x1b")) << body_;
 }
 
 TEST_F(MessageRoutesTest, ARefusalNamesItsCause) {

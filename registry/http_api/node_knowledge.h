@@ -13,7 +13,6 @@
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
-#include "registry/http_api/recent_writes.h"
 #include "registry/protocol/values.h"
 
 namespace raregistry::registry {
@@ -64,8 +63,6 @@ class NodeKnowledge {
            found->second.at >= registered;
   }
 
-  RecentWrites* recent_writes() { return &recent_writes_; }
-
  private:
   static constexpr size_t kSessionsMax = 100'000;
   struct Kind {
@@ -76,7 +73,6 @@ class NodeKnowledge {
   raft::Version cluster_version_ = raft::kFirstVersion;
   absl::btree_map<std::string, Session> sessions_;
   absl::btree_map<std::string, Kind> kinds_;
-  RecentWrites recent_writes_;
 };
 
 }  // namespace raregistry::registry

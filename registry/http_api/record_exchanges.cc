@@ -77,9 +77,8 @@ class RecordsRead final : public ReadExchange {
 
 class RecordWriteExchange final : public WriteExchange {
  public:
-  RecordWriteExchange(RecordWriteRequest request, RecentWrites* recent)
-      : recent_(request.sequence == Sequence() ? nullptr : recent),
-        write_(std::move(request)) {
+  explicit RecordWriteExchange(RecordWriteRequest request)
+      : write_(std::move(request)) {
     Call(write_.next());
   }
 
@@ -95,16 +94,11 @@ class RecordWriteExchange final : public WriteExchange {
           /*bare=*/false, reply->current, std::nullopt, reply->identities);
     }
     if (reply->error != Error::kOk) return Fail(*reply);
-    if (recent_ != nullptr &&
-        !recent_->Attribute(reply->revision, RecentWrites::kRecordWrite)) {
-      return Fail(Error::kConflict, "sequence");
-    }
     JsonWriter json;
     WriteRecordSaved(write_.save(), reply->revision, write_.released(), &json);
     return JsonResponse(&json);
   }
 
-  RecentWrites* const recent_;  // null without a sequence number
   RecordWrite write_;
 };
 
@@ -119,9 +113,8 @@ std::unique_ptr<HttpExchange> NewRecordsRead(ReadQuery query,
   return std::make_unique<RecordsRead>(std::move(query), std::move(list));
 }
 
-std::unique_ptr<HttpExchange> NewRecordWrite(RecordWriteRequest request,
-                                             RecentWrites* recent) {
-  return std::make_unique<RecordWriteExchange>(std::move(request), recent);
+std::unique_ptr<HttpExchange> NewRecordWrite(RecordWriteRequest request) {
+  return std::make_unique<RecordWriteExchange>(std::move(request));
 }
 
 }  // namespace raregistry::registry

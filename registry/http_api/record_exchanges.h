@@ -6,7 +6,6 @@
 
 #include "registry/http_api/exchange.h"
 #include "registry/http_api/read_exchange.h"
-#include "registry/http_api/recent_writes.h"
 #include "registry/http_api/record_write.h"
 #include "registry/protocol/records.h"
 
@@ -17,8 +16,7 @@ std::unique_ptr<HttpExchange> NewRecordRead(ReadQuery query);
 // GET /v1/records/REGISTRY
 std::unique_ptr<HttpExchange> NewRecordsRead(ReadQuery query, ListRecords list);
 // PUT and DELETE /v1/records/REGISTRY/KEY
-std::unique_ptr<HttpExchange> NewRecordWrite(RecordWriteRequest request,
-                                             RecentWrites* recent);
+std::unique_ptr<HttpExchange> NewRecordWrite(RecordWriteRequest request);
 
 }  // namespace raregistry::registry
 

@@ -225,6 +225,11 @@ constexpr TitleRule kTitleRules[] = {
      .title = "no program has ever hosted this actor type; the outcome counts "
               "as unknown because a request without first=true is a repeat"},
     {.error = Error::kOutcomeUnknown,
+     .equals = "sequence",
+     .title = "this session has used a higher sequence number, or this number "
+              "for a different request; only an earlier attempt can have taken "
+              "effect"},
+    {.error = Error::kOutcomeUnknown,
      .title = "the request may or may not have taken effect; check the current "
               "state, or retry if the request is safe to repeat"},
     {.error = Error::kNoSpace,

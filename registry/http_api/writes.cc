@@ -368,7 +368,7 @@ class WriteParser {
           "a record cannot be empty; send the value as the body, or use DELETE "
           "to remove the record");
     }
-    return NewRecordWrite(std::move(write), knowledge_->recent_writes());
+    return NewRecordWrite(std::move(write));
   }
 
   Exchange PostMessage() {
@@ -387,8 +387,7 @@ class WriteParser {
         .request = request_.body,
         .delay = parameters_.Time("delay").value_or(raft::Duration(0))};
     return NewMessageSend(std::move(send),
-                          ReadCallIdentity(request_.secret, &parameters_),
-                          knowledge_->recent_writes());
+                          ReadCallIdentity(request_.secret, &parameters_));
   }
 
   Exchange DeleteMessage() {

@@ -61,8 +61,13 @@ Failure Stamp(const Admission::View& view, Admission::Candidate* candidate) {
     return {Error::kUnavailable, "a new leader"};
   }
   candidate->command.stamp = view.clock.Read(view.now);
-  candidate->payload = raft::Bytes(
-      StampedAt(candidate->command.stamp, candidate->payload.view()));
+  Allowance allowance = Allowance::kUnstamped;
+  auto* take = std::get_if<TakeMessages>(&candidate->command.operation);
+  if (take != nullptr && view.state.version() >= kSchedulingSince) {
+    take->allowance = allowance = candidate->allowance;
+  }
+  candidate->payload = raft::Bytes(StampedAt(
+      candidate->command.stamp, candidate->payload.view(), allowance));
   if (candidate->payload.size() <= raft::kEntryBytesMax) return {Error::kOk};
   return {Error::kTooLarge, "command"};
 }
@@ -127,7 +132,7 @@ Failure Admission::Admit(const View& view, Candidate* candidate,
     if (refusal.error != Error::kOk) return refusal;
   }
   candidate->growth = GrowthOf(view, command);
-  if (Failure refusal = CheckRoom(view, command, candidate->growth);
+  if (Failure refusal = CheckRoom(view, *candidate);
       refusal.error != Error::kOk) {
     candidate->lacks_room = refusal.error == Error::kNoSpace;
     return refusal;

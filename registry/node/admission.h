@@ -47,6 +47,7 @@ class Admission {
     Command command;
     uint64_t growth = 0;  // of the memory for records and messages
     bool lacks_room = false;
+    Allowance allowance = Allowance::kUnstamped;  // the caller's, for a Take
   };
 
   explicit Admission(const NodeConfig& config) : quotas_(config) {}

@@ -4,17 +4,20 @@
 #include <cstdlib>
 #include <iterator>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
+
+#include "registry/node/wait_explanation.h"
 
 namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kOfferTime = raft::Millis(10);
 constexpr raft::Duration kDeliveryCheckInterval = raft::Millis(50);
-// Notices a change of the clocks, and the end of kHolderPatience.
+constexpr raft::Duration kAdviceInterval = raft::Millis(100);
+// Notices a change of the clocks.
 constexpr raft::Duration kExamineInterval = raft::Millis(500);
+constexpr size_t kUrgedMax = 256;
 constexpr size_t kScannedPerLineMax = 512;
 constexpr int64_t kRestPerScannedUs = 5;
 // A scan that keeps filling the hosts returns to the beginning of its line in
@@ -22,12 +25,6 @@ constexpr int64_t kRestPerScannedUs = 5;
 constexpr uint32_t kExaminationsPerRewind = 8;
 // A host whose session has ended asks again, with its new session.
 constexpr raft::Duration kEndedSessionWait = raft::Millis(100);
-// While only one host at a time may take a type: the pauses after an
-// interruption, in which the supervisor restarts the crashed host. In
-// release 1.4, a slow delivery also delayed that host's next one.
-constexpr raft::Duration kCrashPause = raft::Millis(2'000);
-constexpr raft::Duration kCrashPauseWithoutVoter = raft::Millis(30'000);
-constexpr raft::Duration kCautiousRound = raft::Millis(1'000);
 
 // TakeAnswered visits every request. With more than so many, it pauses between
 // its runs, and ends only so many requests of hosts that got no offer.
@@ -55,11 +52,12 @@ std::array<MessageStore::Line, 3> LinesInOrder(const DueRequests::View& view,
   return lines;
 }
 
-bool HasRoom(const DueRequests::Request& request) {
+size_t RoomOf(const DueRequests::Request& request) {
   const uint32_t limit = request.asked.limit;
-  return request.offered.size() <
-         (limit == 0 ? kTakenActorsMax
-                     : std::min<size_t>(limit, kTakenActorsMax));
+  if (request.asked.host.threads == DueActors::Threads::kBusy) return 0;
+  const size_t all =
+      limit == 0 ? kTakenActorsMax : std::min<size_t>(limit, kTakenActorsMax);
+  return all - std::min(all, request.offered.size());
 }
 
 }  // namespace
@@ -67,23 +65,39 @@ bool HasRoom(const DueRequests::Request& request) {
 // Fills in the offers for one type.
 class DueRequests::Examination {
  public:
-  Examination(const View& view, Revision id, Type* type)
-      : view_(view), store_(view.state.messages()), id_(id), type_(*type) {}
+  Examination(const View& view, const std::string& name, Type* type,
+              Allowances* allowances)
+      : view_(view),
+        store_(view.state.messages()),
+        name_(name),
+        id_(view.state.TypeOf(name)),
+        type_(*type),
+        allowances_(*allowances) {}
 
   void Run() {
-    if (OfferInterrupted() || !ChooseHosts()) return;
+    if (OfferInterrupted()) return;
+    allowances_.Update(view_, name_);
+    const MessageStore::Line last_runs =
+        Allowances::LineOfLastRuns(view_.state);
+    OfferLastRun(last_runs);
+    if (!ChooseHosts()) return;
+    for (const auto line :
+         {MessageStore::kInterruptedTwice, MessageStore::kInterruptedOnce}) {
+      if (line != last_runs) Scan(line);
+    }
     for (const MessageStore::Line line :
          LinesInOrder(view_, type_.rotation++)) {
       Scan(line);
     }
-    if (!offers_) {
-      for (auto& [actor, interruptions] : abandoned_) {
-        OfferToAny(std::move(actor), interruptions);
+    const bool had_offers = offers_;
+    for (Overdue& one : overdue_) {
+      if (one.holder == nullptr && (view_.paced || !had_offers)) {
+        OfferToAny(std::move(one.actor), one.first->crashes());
       }
     }
+    AdviseHolders();
     if (offers_to_any_) type_.unheld_from = view_.now + kOfferTime;
     if (offers_) {
-      type_.last_offer = view_.now;
       ExamineBy(view_.now + kOfferTime);
     } else {
       type_.rest_until =
@@ -92,6 +106,22 @@ class DueRequests::Examination {
   }
 
  private:
+  struct Host {
+    Request* request;
+    Allowance allowance;
+
+    bool TakesOthers(int crashes) const {
+      return !request->asked.own_only && Admits(allowance, crashes);
+    }
+  };
+  // An actor whose holder has left it waiting. Without a `holder` that can be
+  // advised to hand it over, it is taken away.
+  struct Overdue {
+    DueActor actor;
+    const ActorMessage* first;
+    const Host* holder = nullptr;
+  };
+
   void ExamineBy(raft::Time time) {
     type_.examine_at = std::min(type_.examine_at, time);
   }
@@ -129,36 +159,62 @@ class DueRequests::Examination {
     return true;
   }
 
-  // Keeps crashing messages from taking down one host after the other. Returns
-  // whether any host may get an offer.
-  bool ChooseHosts() {
-    const auto& takers = store_.TakersOf(id_);
-    // Two hosts may have crashed together with the previous leader.
-    const auto is_silent = [this](const auto& taker) {
-      return !view_.leases.HeardAsLeader(taker.first);
-    };
-    if (std::ranges::count_if(takers, is_silent) >= 2) {
+  // The actor is taken from its holder, because calls would bring an actor
+  // that was handed over straight back.
+  void OfferLastRun(MessageStore::Line line) {
+    // An actor is in no line while it runs other messages.
+    if (view_.now < type_.last_run_seen + kLongCrashWait &&
+        store_.First(id_, type_.last_run, line) != nullptr &&
+        store_.First(id_, type_.last_run, MessageStore::kTaken) != nullptr) {
+      allowances_.Reserve(view_, name_);
       ExamineBy(view_.now + kDeliveryCheckInterval);
-      return false;
     }
-    const Interruption* last =
-        view_.state.mailboxes().CautionOf(id_, view_.cluster_now);
-    one_host_ = last != nullptr;
-    if (one_host_) {
-      const raft::Duration pause =
-          view_.voter_missing ? kCrashPauseWithoutVoter : kCrashPause;
-      if (view_.cluster_now < last->time + pause || takers.size() > 1 ||
-          view_.now < type_.last_offer + (takers.empty() || view_.paced
-                                              ? kOfferTime
-                                              : kCautiousRound)) {
-        ExamineBy(view_.now + kOfferTime);
-        return false;
+    size_t seen = 0;
+    for (const auto& [position, actor] : store_.ActorsIn(id_, line)) {
+      if (seen++ == kTakenActorsMax) return;
+      ExamineBy(view_.now + kDeliveryCheckInterval);
+      const Record* const holder = view_.state.HolderOf(id_, *actor.key);
+      if (!actor.first->IsDue(view_.cluster_now) ||
+          (holder != nullptr && !view_.state.MayReplace(*holder))) {
+        continue;
       }
+      type_.last_run = *actor.key;
+      type_.last_run_seen = view_.now;
+      const SessionId session = allowances_.Reserve(view_, name_);
+      const auto host = std::ranges::find_if(type_.waiting, [&](auto& one) {
+        return one.asked.session == session && RoomOf(one) > 0;
+      });
+      if (session == SessionId() || host == type_.waiting.end() ||
+          allowances_.Judge(view_, name_, session).allowance !=
+              Allowance::kLastRun) {
+        return;
+      }
+      host->offered.push_back({.key = *actor.key});
+      if (holder != nullptr) {
+        host->offered.back() = {*actor.key, holder->pid(), holder->revision()};
+      }
+      type_.last_run_taken_by = view_.now + kPatience;
+      return;
     }
+  }
+
+  // Returns whether any host may get an offer.
+  bool ChooseHosts() {
+    if (view_.now < type_.last_run_taken_by) offered_.insert(type_.last_run);
+    std::erase_if(type_.urged, [this](const auto& one) {
+      return view_.now >= one.second + kLongCrashWait;
+    });
+    all_hosts_.reserve(type_.waiting.size());
     for (Request& request : type_.waiting) {
-      if (!one_host_ || takers.empty() ||
-          takers.contains(request.asked.session)) {
-        hosts_.push_back(&request);
+      if (!request.offered.empty()) continue;
+      const Allowances::Verdict verdict =
+          allowances_.Judge(view_, name_, request.asked.session);
+      if (verdict.cause != Allowances::Verdict::Cause::kNone) {
+        ExamineBy(view_.now + kDeliveryCheckInterval);
+      }
+      Host& host = all_hosts_.emplace_back(Host{&request, verdict.allowance});
+      if (RoomOf(request) > 0 && Admits(host.allowance, 0)) {
+        hosts_.push_back(&host);
       }
     }
     return !hosts_.empty();
@@ -166,6 +222,14 @@ class DueRequests::Examination {
 
   void Scan(MessageStore::Line line) {
     const MessageStore::Actors& actors = store_.ActorsIn(id_, line);
+    const int crashes = MessageStore::CrashesIn(line);
+    const auto admits = [crashes](const Host* host) {
+      return Admits(host->allowance, crashes);
+    };
+    if (crashes > 0 &&
+        (actors.empty() || std::ranges::none_of(hosts_, admits))) {
+      return;
+    }
     MessageStore::Position& cursor = type_.cursors[line];
     const ClusterTime now = view_.cluster_now;
     auto next = actors.lower_bound(cursor);
@@ -187,7 +251,7 @@ class DueRequests::Examination {
         continue;
       }
       ExamineBy(view_.now + (first->due - now));
-      if (line != MessageStore::kRetries) break;
+      if (line < MessageStore::kRetries) break;
       next = actors.lower_bound(
           {now + kRetryDelayMax + raft::Duration(1), ActorMessageId()});
     }
@@ -198,89 +262,123 @@ class DueRequests::Examination {
 
   void Consider(const std::string& key, const ActorMessage& first) {
     const Record* const holder = view_.state.HolderOf(id_, key);
-    if (holder == nullptr) return OfferToAny({.key = key}, first.interruptions);
-    const auto actor = [&] {
-      return DueActor{key, holder->pid(), holder->revision()};
-    };
-    for (Request* host : hosts_) {
-      if (host->asked.session == holder->pid().session) {
-        if (MayGet(*host, first.interruptions)) {
-          Offer(host, actor(), first.interruptions);
-        }
-        return;
+    if (holder == nullptr) return OfferToAny({.key = key}, first.crashes());
+    for (Host* host : hosts_) {
+      if (host->request->asked.session == holder->pid().session &&
+          Admits(host->allowance, first.crashes())) {
+        if (Waited(first) >= kOldHostPatience) Urge(first);
+        return Offer(host, {key, holder->pid(), holder->revision()});
       }
     }
-    // After an outage, the holder first gets its chance.
+    if (overdue_.size() < kTakenActorsMax) NoteIfOverdue(key, first, *holder);
+  }
+
+  // After an outage, the holder first gets its chance.
+  raft::Duration Waited(const ActorMessage& first) const {
     const raft::Duration waited =
         view_.cluster_now - std::max(first.waits_since(), first.served);
-    if (std::abs(waited.value()) >= kHolderPatience.value() &&
-        view_.now >= view_.leases.leading_since() + kHolderPatience &&
-        abandoned_.size() < kTakenActorsMax &&
-        view_.state.MayReplace(*holder)) {
-      abandoned_.emplace_back(actor(), first.interruptions);
-    }
+    return std::min(raft::Duration(std::abs(waited.value())),
+                    view_.now - view_.leases.leading_since());
   }
 
-  // A message that the next crash would park shares its host with no other
-  // suspect, so that a harmless message is not parked with a crashing one.
-  bool MayGet(const Request& host, uint8_t interruptions) {
-    if (interruptions == 0) return true;
-    if (!suspects_.has_value()) {
-      suspects_.emplace();
-      for (const auto& [position, actor] :
-           store_.ActorsIn(id_, MessageStore::kTaken)) {
-        uint8_t& most = (*suspects_)[actor.first->taker];
-        most = std::max(most, actor.first->interruptions);
+  void Urge(const ActorMessage& first) {
+    if (type_.urged.size() == kUrgedMax) return;
+    type_.urged.try_emplace({first.modified, first.id}, view_.now);
+  }
+
+  void NoteIfOverdue(const std::string& key, const ActorMessage& first,
+                     const Record& holder) {
+    const SessionId session = holder.pid().session;
+    const Allowances::Host* known = allowances_.Find(name_, session);
+    const bool hands_over = known != nullptr && known->hands_over();
+    if (hands_over) ExamineBy(view_.now + kAdviceInterval);
+    if (Waited(first) < (hands_over ? known->patience() : kOldHostPatience)) {
+      return;
+    }
+    const Host* advised = nullptr;
+    // Even a host that responds cannot hand over an actor whose code hangs.
+    const auto urged = type_.urged.find({first.modified, first.id});
+    if (hands_over && known->IsPresent(view_.now) &&
+        (urged == type_.urged.end() ||
+         view_.now < urged->second + kOldHostPatience)) {
+      const auto host = std::ranges::find_if(all_hosts_, [&](const Host& one) {
+        return one.request->asked.session == session;
+      });
+      if (host == all_hosts_.end() || view_.now < type_.advise_at) return;
+      advised = &*host;
+    }
+    if (!view_.state.MayReplace(holder)) return;
+    overdue_.push_back(
+        {{key, holder.pid(), holder.revision()}, &first, advised});
+  }
+
+  // Holders give up only as many actors as other hosts have room for.
+  void AdviseHolders() {
+    size_t advised = 0;
+    for (Overdue& one : overdue_) {
+      if (one.holder == nullptr) continue;
+      size_t room = 0;
+      for (const Host* host : hosts_) {
+        if (host == one.holder || !host->TakesOthers(one.first->crashes())) {
+          continue;
+        }
+        room += RoomOf(*host->request);
+        if (room > advised) break;
       }
+      std::vector<DueActor>& offer = one.holder->request->offered;
+      if (room <= advised || !offered_.insert(one.actor.key).second) continue;
+      one.actor.advice = Admits(one.holder->allowance, one.first->crashes())
+                             ? DueActor::Advice::kMoveUnlessRunning
+                             : DueActor::Advice::kMove;
+      offer.push_back(std::move(one.actor));
+      Urge(*one.first);
+      ++advised;
+      type_.advise_at = view_.now + kAdviceInterval;
     }
-    const uint8_t most = (*suspects_)[host.asked.session];
-    return most == 0 || std::max(most, interruptions) + 1 < kInterruptionsMax;
   }
 
-  void OfferToAny(DueActor actor, uint8_t interruptions) {
+  void OfferToAny(DueActor actor, int crashes) {
     if (view_.now < type_.unheld_from) {
       withheld_ = true;
       return ExamineBy(type_.unheld_from);
     }
-    const auto host = std::ranges::find_if(hosts_, [&](const Request* one) {
-      return !one->asked.own_only && MayGet(*one, interruptions);
-    });
+    const auto host = std::ranges::find_if(
+        hosts_, [&](const Host* one) { return one->TakesOthers(crashes); });
     if (host == hosts_.end()) return;
     if (!std::exchange(offers_to_any_, true)) type_.taking.clear();
-    Request* const chosen = *host;
-    type_.taking.insert(chosen->asked.session);
+    Host* const chosen = *host;
+    type_.taking.insert(chosen->request->asked.session);
     // The hosts get actors in turn, so that slow handlers use all of them.
     if (view_.paced) std::rotate(host, host + 1, hosts_.end());
-    Offer(chosen, std::move(actor), interruptions);
+    Offer(chosen, std::move(actor));
   }
 
   // An actor can be in several lines.
-  void Offer(Request* host, DueActor actor, uint8_t interruptions) {
+  void Offer(Host* host, DueActor actor) {
     if (!offered_.insert(actor.key).second) return;
     offers_ = true;
-    if (interruptions > 0) (*suspects_)[host->asked.session] = interruptions;
-    host->offered.push_back(std::move(actor));
-    if (one_host_) hosts_ = {host};
-    if (!HasRoom(*host)) std::erase(hosts_, host);
+    host->request->offered.push_back(std::move(actor));
+    if (RoomOf(*host->request) == 0) std::erase(hosts_, host);
   }
 
   const View& view_;
   const MessageStore& store_;
+  const std::string& name_;
   const Revision id_;
   Type& type_;
-  std::vector<Request*> hosts_;  // that may get more
-  std::vector<std::pair<DueActor, uint8_t>> abandoned_;
-  // The most interruptions of a message that each host has, or is offered.
-  std::optional<std::map<SessionId, uint8_t>> suspects_;
+  Allowances& allowances_;
+  std::vector<Host> all_hosts_;
+  std::vector<Host*> hosts_;  // that may get more
+  std::vector<Overdue> overdue_;
   std::set<std::string> offered_;
   int64_t scanned_ = 0;
-  bool one_host_ = false;
   bool offers_ = false;
   bool offers_to_any_ = false;
   bool withheld_ = false;  // an unheld actor of the line, until `unheld_from`
 };
 
-void DueRequests::Add(Request request) {
+void DueRequests::Add(Request request, raft::Time now) {
+  allowances_.OnAsked(request.asked, now);
   Type& type = types_[request.asked.registry];
   type.examine_at = deadline_ = raft::Time();
   // A host asks again only after its Take.
@@ -292,11 +390,13 @@ void DueRequests::Add(Request request) {
   ++size_;
 }
 
-void DueRequests::Drop(ConnectionId connection) {
+void DueRequests::Drop(ConnectionId connection, raft::Time now) {
   if (of_connection_.erase(connection) == 0) return;
   for (auto& [name, type] : types_) {
-    size_ -= std::erase_if(type.waiting, [connection](const Request& request) {
-      return request.connection == connection;
+    size_ -= std::erase_if(type.waiting, [&](const Request& request) {
+      if (request.connection != connection) return false;
+      allowances_.OnAnswered(request.asked, now);
+      return true;
     });
   }
 }
@@ -306,6 +406,10 @@ void DueRequests::TakeFinished(const View& view, Type* type,
   size_t kept = 0;
   for (Request& request : type->waiting) {
     const bool may_time_out = !view.paced || out->size() < kTimeoutsPerRunMax;
+    // Such a host learns the cluster's time from the response.
+    if (!view.clock_settled && request.asked.host != DueActors::Host()) {
+      request.until = std::max(request.until, view.now + kOfferTime);
+    }
     if (request.offered.empty() &&
         (view.now < request.until || !may_time_out)) {
       Request& place = type->waiting[kept++];
@@ -314,6 +418,7 @@ void DueRequests::TakeFinished(const View& view, Type* type,
     }
     const auto count = of_connection_.find(request.connection);
     if (--count->second == 0) of_connection_.erase(count);
+    allowances_.OnAnswered(request.asked, view.now);
     out->push_back(std::move(request));
   }
   type->waiting.resize(kept);
@@ -330,6 +435,9 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
   }
   const StateMachine& state = view.state;
   const bool changed = std::exchange(seen_, state.applied()) != state.applied();
+  const raft::Version before = std::exchange(version_, state.version());
+  const bool upgraded = before != raft::Version() && before != version_;
+  allowances_.Prune(view);
   std::vector<Request> answered;
   deadline_ = raft::Time::Never();
   for (auto& [name, type] : types_) {
@@ -343,7 +451,12 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
                                 : std::max(type.examine_at, type.rest_until);
     } else if (changed || type.examine_at <= view.now) {
       type.examine_at = view.now + kExamineInterval;
-      Examination(view, id, &type).Run();
+      Examination(view, name, &type, &allowances_).Run();
+    }
+    // Hosts learn the cluster version from the response.
+    for (size_t i = 0; upgraded && i < type.waiting.size(); ++i) {
+      Request& request = type.waiting[i];
+      if (request.asked.host != DueActors::Host()) request.until = view.now;
     }
     TakeFinished(view, &type, &answered);
     for (Request& request : type.waiting) {
@@ -369,7 +482,25 @@ std::vector<DueRequests::Request> DueRequests::TakeAll() {
   }
   size_ = 0;
   of_connection_.clear();
+  allowances_ = {};
   return all;
+}
+
+std::string DueRequests::Explain(const View& view, const std::string& type) {
+  if (!view.leases.leading() ||
+      !view.state.messages().Has(view.state.TypeOf(type))) {
+    return "";
+  }
+  std::vector<SessionId> asking;
+  if (const auto found = types_.find(type); found != types_.end()) {
+    for (const Request& request : found->second.waiting) {
+      if (request.asked.host.threads == DueActors::Threads::kFree) {
+        asking.push_back(request.asked.session);
+      }
+    }
+  }
+  allowances_.Update(view, type);
+  return ExplainWait(view, allowances_, type, asking);
 }
 
 }  // namespace raregistry::registry

@@ -1,5 +1,5 @@
 // DueRequests holds the DueActors requests that wait at the leader, and decides
-// which actors to offer to which host. It remembers no actor: each examination
+// which actors to offer to which host. Each examination
 // reads the state, so no wake-up can be lost. An offer is only a hint, and the
 // state machine judges the TakeMessages that follows.
 #ifndef RAREGISTRY_REGISTRY_NODE_DUE_REQUESTS_H_
@@ -11,16 +11,14 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "registry/node/leases.h"
+#include "registry/node/allowances.h"
 #include "registry/protocol/transport.h"
 #include "registry/state/state_machine.h"
 
 namespace raregistry::registry {
-
-// Another host may replace an activation that has left its messages so long.
-inline constexpr raft::Duration kHolderPatience = raft::Millis(10'000);
 
 class DueRequests {
  public:
@@ -31,28 +29,26 @@ class DueRequests {
     raft::Time until;
     std::vector<DueActor> offered = {};
   };
-  // What the leader knows at the end of a turn.
-  struct View {
-    const StateMachine& state;
-    const Leases& leases;
-    raft::Time now;
-    ClusterTime cluster_now;
-    bool voter_missing = false;
-    bool clock_settled = true;
-    bool paced = false;  // false for the traces of releases before 1.5
-  };
+  using View = LeaderView;
 
-  void Add(Request request);
-  void Drop(ConnectionId connection);
+  void Add(Request request, raft::Time now);
+  void Drop(ConnectionId connection, raft::Time now);
   // Removes the requests that have an offer, or whose time is over.
   std::vector<Request> TakeAnswered(const View& view);
   std::vector<Request> TakeAll();
+  // Returns the stamp for a Take that enters the log now.
+  Allowance OnTake(const View& view, const std::string& type, SessionId host) {
+    return allowances_.OnTake(view, type, host);
+  }
+  // Returns MessagePage::waiting_because.
+  std::string Explain(const View& view, const std::string& type);
 
   size_t size() const { return size_; }
   // Whether TakeAnswered could return anything.
   bool IsDue(const StateMachine& state, raft::Time now) const {
-    return size_ > 0 && (now >= deadline_ || (!state.messages().empty() &&
-                                              state.applied() != seen_));
+    return size_ > 0 &&
+           (now >= deadline_ || state.version() != version_ ||
+            (!state.messages().empty() && state.applied() != seen_));
   }
   raft::Time NextDeadline() const {
     return size_ == 0 ? raft::Time::Never() : deadline_;
@@ -60,7 +56,8 @@ class DueRequests {
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
-    f(types_, size_, deadline_, seen_, rest_until_, of_connection_);
+    f(types_, size_, deadline_, seen_, rest_until_, of_connection_, version_,
+      allowances_);
   }
 
  private:
@@ -71,7 +68,14 @@ class DueRequests {
     raft::Time unheld_from;      // gives the last host time to take its offer
     std::set<SessionId> taking;  // the hosts that it waits for
     raft::Time check_deliveries_at;
-    raft::Time last_offer;
+    raft::Time advise_at;  // the last advice has had time to take effect
+    // When a holder was first urged to take or hand over an overdue message, by
+    // the message's `modified` and ID. It has kOldHostPatience to do so.
+    std::map<std::pair<Revision, ActorMessageId>, raft::Time> urged;
+    // The actor whose last run is next.
+    std::string last_run;
+    raft::Time last_run_seen;
+    raft::Time last_run_taken_by;  // until then, no other host is offered it
     uint32_t rotation = 0;
     // Where the scan of a long line continues.
     std::array<MessageStore::Position, MessageStore::kTaken> cursors = {};
@@ -85,7 +89,9 @@ class DueRequests {
   raft::Time deadline_;
   raft::Time rest_until_;  // after a visit to many requests
   std::map<ConnectionId, size_t> of_connection_;  // the number of its requests
-  raft::Index seen_;  // applied at the last examination
+  raft::Index seen_;       // applied at the last examination
+  raft::Version version_;  // likewise
+  Allowances allowances_;
 };
 
 }  // namespace raregistry::registry

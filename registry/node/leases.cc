@@ -71,9 +71,10 @@ void Leases::Heard(SessionId session, raft::Time now) {
   back_.push_back(session);
 }
 
+// A node that has restarted adds all sessions just as it starts to lead.
 bool Leases::HeardAsLeader(SessionId session) const {
   const auto found = leases_.find(session.value());
-  return found == leases_.end() || found->second.heard >= floor_;
+  return found == leases_.end() || found->second.heard > floor_;
 }
 
 void Leases::StartLeading(raft::Time now) {

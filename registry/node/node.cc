@@ -76,7 +76,7 @@ void Node::Step(const Event& event, Effects* effects) {
             access_.Drop(closed.connection);
             backlog_.Drop(closed.connection);
             watchers_.Drop(closed.connection);
-            due_.Drop(closed.connection);
+            due_.Drop(closed.connection, now_);
             backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
           },
@@ -392,13 +392,15 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
     all.pending += totals.pending;
     all.failing += totals.failing;
     all.parked += totals.parked;
+    all.sent_in_future += totals.sent_in_future;
     cautious |= state_.mailboxes().CautionOf(
-                    state_.CreatedOf(type).value_or(Revision()),
-                    cluster_time()) != nullptr;
+                    state_.CreatedOf(type).value_or(Revision()), cluster_time(),
+                    state_.version()) != nullptr;
   }
   add("messages", all.pending);
   add("messages_failing", all.failing);
   add("messages_parked", all.parked);
+  if (budget_.limited()) add("messages_sent_in_future", all.sent_in_future);
   if (cautious) add("messages_cautious", 1);
   if (clock_.skew() > kClockSkewTolerated) {
     add("clock_skew_ms", clock_.skew().value() / 1'000);

@@ -338,7 +338,9 @@ class Node {
   void SendClock(Effects* effects);
   void OnDue(ConnectionId connection, uint64_t request, const DueActors& asked,
              Effects* effects);
-  bool IsVoterMissing() const;
+  LeaderView leader_view() const;
+  Allowance AllowanceFor(ConnectionId connection, SessionId host,
+                         const TakeMessages& take);
   void AnswerDue(Effects* effects);
   void AddMessageTotals(const ListMessages& asked, MessagePage* page) const;
 

@@ -62,6 +62,9 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       Job::kCommands, WorkOfChecking(command, candidate.payload.size()),
       {connection, command.session, OperationName(command.operation)});
   if (failure.error == Error::kOk) {
+    if (const auto* take = std::get_if<TakeMessages>(&command.operation)) {
+      candidate.allowance = AllowanceFor(connection, command.session, *take);
+    }
     failure = admission_.Admit(view, &candidate, count_opening);
   }
   if (candidate.lacks_room) {

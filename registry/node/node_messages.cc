@@ -16,10 +16,10 @@ raft::Duration LongestWaitOfRelease14(const MessageStore& store, Revision type,
   constexpr size_t kSample = 256;
   raft::Duration longest(0);
   if (!store.Has(type)) return longest;
-  for (const auto line : {MessageStore::kImmediate, MessageStore::kTimed,
-                          MessageStore::kRetries}) {
+  for (size_t line = 0; line < MessageStore::kTaken; ++line) {
     size_t seen = 0;
-    for (const auto& [position, actor] : store.ActorsIn(type, line)) {
+    for (const auto& [position, actor] :
+         store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
       if (seen++ == kSample) break;
       longest = std::max(longest, now - actor.first->waits_since());
     }
@@ -58,24 +58,45 @@ void Node::OnDue(ConnectionId connection, uint64_t request,
   if (refusal.error != Error::kOk) {
     return Answer(connection, request, std::move(refusal), effects);
   }
-  due_.Add({connection, request, asked,
-            now_ + std::min(asked.wait, kChangesWaitMax)});
+  DueActors known = asked;
+  // In a simulation, a node can emulate release 1.4.
+  if (config_.raft.versions.understands < kSchedulingSince) {
+    known.host = {};
+  } else if (asked.explain) {
+    MessagePage page{
+        .now = cluster_time(),
+        .version = state_.version(),
+        .waiting_because = due_.Explain(leader_view(), asked.registry)};
+    return Answer(
+        connection, request,
+        ReadReply{.revision = state_.applied(), .messages = std::move(page)},
+        effects);
+  }
+  due_.Add({connection, request, std::move(known),
+            now_ + std::min(asked.wait, kChangesWaitMax)},
+           now_);
 }
 
-bool Node::IsVoterMissing() const {
-  return std::ranges::any_of(raft_.peers(), [this](const raft::Peer& peer) {
-    const raft::Member* member = raft_.members().Find(peer.id);
-    return member != nullptr && member->after == raft::Standing::kVoter &&
-           (!peer.follower.answered ||
-            now_ - peer.follower.heard_at > config_.raft.election);
-  });
+LeaderView Node::leader_view() const {
+  return {state_,           raft_,
+          leases_,          now_,
+          cluster_time(),   clock_.IsSettled(now_),
+          budget_.limited()};
+}
+
+// A Take that the state machine will refuse must not affect the scheduling.
+Allowance Node::AllowanceFor(ConnectionId connection, SessionId host,
+                             const TakeMessages& take) {
+  const bool may_take =
+      leases_.leading() && MayRenew(connection, host) &&
+      access_.Refusal(permissions(), connection, DueActors{take.registry})
+              .error == Error::kOk;
+  return may_take ? due_.OnTake(leader_view(), take.registry, host)
+                  : Allowance::kNothing;
 }
 
 void Node::AnswerDue(Effects* effects) {
-  const DueRequests::View view{
-      state_,           leases_,          now_,
-      cluster_time(),   IsVoterMissing(), clock_.IsSettled(now_),
-      budget_.limited()};
+  const LeaderView view = leader_view();
   for (DueRequests::Request& request : due_.TakeAnswered(view)) {
     // The permission may have ended while the request waited.
     Failure refusal =
@@ -84,13 +105,17 @@ void Node::AnswerDue(Effects* effects) {
       Answer(request.connection, request.id, std::move(refusal), effects);
       continue;
     }
+    MessagePage page{.due = std::move(request.offered),
+                     .now = view.cluster_now,
+                     .cluster_full = memory_.RecordsAreFull(memory_use())};
+    if (request.asked.host != DueActors::Host()) {
+      page.version = state_.version();
+      page.one_host =
+          state_.mailboxes().CautionOf(state_.TypeOf(request.asked.registry),
+                                       page.now, page.version) != nullptr;
+    }
     Answer(request.connection, request.id,
-           ReadReply{.revision = state_.applied(),
-                     .messages =
-                         MessagePage{.due = std::move(request.offered),
-                                     .now = view.cluster_now,
-                                     .cluster_full =
-                                         memory_.RecordsAreFull(memory_use())}},
+           ReadReply{.revision = state_.applied(), .messages = std::move(page)},
            effects);
   }
 }
@@ -102,6 +127,7 @@ void Node::AddMessageTotals(const ListMessages& asked,
   const Revision type = state_.TypeOf(asked.registry);
   page->totals = state_.messages().TotalsOf(type, page->now);
   if (!budget_.limited()) {
+    page->totals.sent_in_future = 0;
     page->totals.longest_wait =
         LongestWaitOfRelease14(state_.messages(), type, page->now);
   }

@@ -42,6 +42,9 @@ uint64_t PartsOf(const Operation& operation) {
   if (const auto* take = std::get_if<TakeMessages>(&operation)) {
     return take->actors.size();
   }
+  if (const auto* all = std::get_if<ImportMessages>(&operation)) {
+    return all->messages.size();
+  }
   const auto* resolve = std::get_if<ResolveMessages>(&operation);
   return resolve == nullptr ? 0 : resolve->messages.size();
 }

@@ -30,7 +30,7 @@ void ForEachSent(const Command& command, F visit) {
           MessageStore::BytesOf(send->request.size()));
   } else if (const auto* save = std::get_if<SaveRecord>(&command.operation)) {
     for (const OutgoingMessage& out : save->messages.outgoing) {
-      if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
+      if (out.cancels()) continue;
       visit(out.kind == OutgoingMessage::Kind::kSend
                 ? Recipient{out.registry, out.key}
                 : Recipient{save->registry, save->key},

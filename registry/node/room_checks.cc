@@ -25,6 +25,29 @@ Failure TooMany(const std::string& which) {
   return {Error::kNoSpace, std::string(kTooManyMessages) + which};
 }
 
+// Names an actor, unless the sender may not know of it. Released programs show
+// the text, and their traces have it without this part.
+std::string WhereTheyWait(const Admission::View& view, ConnectionId sender,
+                          const std::string& type, std::string_view key) {
+  if (view.state.version() < kSchedulingSince) return "";
+  const Need need{Right::kCall, type, KeyRange::OfKey(key)};
+  const auto by = view.access.SignatureOf(view.state, sender);
+  if (!by.has_value() || !view.state.WhyDenied(*by, need).empty()) return "";
+  return "; the backlog is at the actor " + std::string(key) + " of the type " +
+         type;
+}
+
+Failure TooManyFrom(const Admission::View& view, ConnectionId sender,
+                    Revision origin) {
+  const MessageStore& store = view.state.messages();
+  const Revision type = store.LargestBacklogFrom(origin);
+  return TooMany("that began at one type fill the memory" +
+                 (type == Revision()
+                      ? ""
+                      : WhereTheyWait(view, sender, view.state.NameOf(type),
+                                      store.FullestActor(type))));
+}
+
 // `buffer` holds the write of a ForceRelease.
 const SaveRecord* SaveIn(const Command& command,
                          std::optional<SaveRecord>* buffer) {
@@ -87,6 +110,14 @@ int64_t MessageGrowthOf(const Admission::View& view, const Command& command) {
     return static_cast<int64_t>(MessageStore::BytesOf(
         send->key.size() + send->method.size() + send->request.size()));
   }
+  if (const auto* all = std::get_if<ImportMessages>(&command.operation)) {
+    uint64_t bytes = 0;
+    for (const ImportedMessage& one : all->messages) {
+      bytes += MessageStore::BytesOf(one.key.size() + one.source.size() +
+                                     one.method.size() + one.request.size());
+    }
+    return static_cast<int64_t>(bytes);
+  }
   const auto* save = std::get_if<SaveRecord>(&command.operation);
   return save == nullptr ? 0
                          : view.state.mailboxes().Growth(
@@ -94,7 +125,7 @@ int64_t MessageGrowthOf(const Admission::View& view, const Command& command) {
 }
 
 // The unapplied commands are examined only if they could reach a limit.
-Failure RefusalForBacklogs(const Admission::View& view,
+Failure RefusalForBacklogs(const Admission::View& view, ConnectionId sender,
                            const Command& command) {
   const uint64_t all_max =
       std::clamp(view.memory.least() / kRecipientsPerMemory, kRecipientBytesMin,
@@ -117,7 +148,8 @@ Failure RefusalForBacklogs(const Admission::View& view,
     if (reaches_limit(0)) {
       refusal =
           TooMany(std::string(queue >= queue_max ? "of this sender " : "") +
-                  "wait for an actor of the type " + std::string(to.type));
+                  "wait for an actor of the type " + std::string(to.type) +
+                  WhereTheyWait(view, sender, std::string(to.type), to.key));
     }
   });
   return refusal;
@@ -125,11 +157,10 @@ Failure RefusalForBacklogs(const Admission::View& view,
 
 // A backlog is charged to the type at which its chain began. A limit on every
 // queue would deadlock two full actors that send to each other.
-Failure RefusalForMessages(const Admission::View& view,
+Failure RefusalForMessages(const Admission::View& view, ConnectionId sender,
                            const Command& command) {
   Failure accepted{Error::kOk};
   Failure full{Error::kNoSpace, std::string(kDiskFull)};
-  Failure of_origin = TooMany("that began at one type fill the memory");
   const auto uses = [&view](Revision origin, uint64_t percent) {
     return view.memory.ExceedsShare(
         view.memory_use(), view.state.messages().BytesFrom(origin), percent);
@@ -138,8 +169,13 @@ Failure RefusalForMessages(const Admission::View& view,
   if (const SendToActor* send = SendIn(command.operation)) {
     if (view.memory.RecordsAreFull(view.memory_use())) return full;
     const Revision type = view.state.TypeOf(send->registry);
-    if (uses(type, kOriginPercentForCalls)) return of_origin;
-    return RefusalForBacklogs(view, command);
+    if (uses(type, kOriginPercentForCalls)) {
+      return TooManyFrom(view, sender, type);
+    }
+    return RefusalForBacklogs(view, sender, command);
+  }
+  if (std::holds_alternative<ImportMessages>(command.operation)) {
+    return view.memory.RecordsAreFull(view.memory_use()) ? full : accepted;
   }
   const auto* save = std::get_if<SaveRecord>(&command.operation);
   if (save == nullptr) return accepted;
@@ -149,9 +185,9 @@ Failure RefusalForMessages(const Admission::View& view,
   if (save->messages.of_delivery()) {
     if (growth <= 0) return accepted;
     for (const OutgoingMessage& out : save->messages.outgoing) {
-      if (added > 0 && uses(view.state.mailboxes().OriginOf(out, type, *save),
-                            kOriginPercentForDeliveries)) {
-        return of_origin;
+      const Revision origin = view.state.mailboxes().OriginOf(out, type, *save);
+      if (added > 0 && uses(origin, kOriginPercentForDeliveries)) {
+        return TooManyFrom(view, sender, origin);
       }
     }
     return view.memory.ExceedsShare(view.memory_use(), view.state.memory(),
@@ -165,8 +201,10 @@ Failure RefusalForMessages(const Admission::View& view,
     return full;
   }
   if (added <= 0) return accepted;
-  if (uses(type, kOriginPercentForCalls)) return of_origin;
-  return RefusalForBacklogs(view, command);
+  if (uses(type, kOriginPercentForCalls)) {
+    return TooManyFrom(view, sender, type);
+  }
+  return RefusalForBacklogs(view, sender, command);
 }
 
 }  // namespace
@@ -183,15 +221,16 @@ uint64_t GrowthOf(const Admission::View& view, const Command& command) {
   return std::max<int64_t>(0, growth);
 }
 
-Failure CheckRoom(const Admission::View& view, const Command& command,
-                  uint64_t growth) {
+Failure CheckRoom(const Admission::View& view,
+                  const Admission::Candidate& candidate) {
+  const Command& command = candidate.command;
   if (view.room != Room::kEnough) return RefusalForRoom(view, command);
   if (ChangesMessages(command.operation)) {
-    return RefusalForMessages(view, command);
+    return RefusalForMessages(view, candidate.connection, command);
   }
   const MemoryLimits::Use use = view.memory_use();
-  const bool full =
-      growth > 0 ? view.memory.RecordsAreFull(use) : view.memory.IsShort(use);
+  const bool full = candidate.growth > 0 ? view.memory.RecordsAreFull(use)
+                                         : view.memory.IsShort(use);
   return full ? RefusalForRoom(view, command) : Failure{Error::kOk};
 }
 

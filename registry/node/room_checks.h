@@ -13,9 +13,9 @@ namespace raregistry::registry {
 // check needs it.
 uint64_t GrowthOf(const Admission::View& view, const Command& command);
 
-// Returns kOk, or the refusal. `growth` is the result of GrowthOf.
-Failure CheckRoom(const Admission::View& view, const Command& command,
-                  uint64_t growth);
+// Returns kOk, or the refusal. The candidate's `growth` is that of GrowthOf.
+Failure CheckRoom(const Admission::View& view,
+                  const Admission::Candidate& candidate);
 
 }  // namespace raregistry::registry
 

@@ -23,7 +23,8 @@ bool ChangesMessages(const Operation& operation) {
   }
   return SendIn(operation) != nullptr ||
          std::holds_alternative<TakeMessages>(operation) ||
-         std::holds_alternative<ResolveMessages>(operation);
+         std::holds_alternative<ResolveMessages>(operation) ||
+         std::holds_alternative<ImportMessages>(operation);
 }
 
 raft::Version VersionOf(const Operation& operation) {
@@ -33,7 +34,9 @@ raft::Version VersionOf(const Operation& operation) {
                                         : ActFor::kGuardedSince;
   }
   const auto* save = std::get_if<SaveRecord>(&operation);
-  if (save != nullptr && save->extended()) return kMessagesSince;
+  if (save != nullptr && save->extended()) return save->messages.since();
+  const auto* resolve = std::get_if<ResolveMessages>(&operation);
+  if (resolve != nullptr && resolve->reschedule) return kSchedulingSince;
   return std::visit(
       [](const auto& kind) {
         if constexpr (requires { kind.kSince; }) return kind.kSince;

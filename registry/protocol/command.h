@@ -306,7 +306,7 @@ struct Operation
                    ForgetReplies, CloseSessions, Claim, SetMetadata,
                    DropRegistry, SetHost, ActFor, ChangeAccount,
                    TakeAdminSecret, SaveRecord, ForceRelease, SendToActor,
-                   TakeMessages, ResolveMessages> {
+                   TakeMessages, ResolveMessages, ImportMessages> {
   RAREGISTRY_DECLARE_VARIANT(Operation);
 };
 

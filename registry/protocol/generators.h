@@ -13,127 +13,11 @@
 #include "registry/protocol/draws.h"
 #include "registry/protocol/members.h"
 #include "registry/protocol/protocol.h"
+#include "registry/protocol/value_draws.h"
 
 namespace raregistry::registry {
 namespace testing {
 
-inline SessionId DrawOf(Tag<SessionId>) { return DrawStrong<SessionId>(); }
-inline Revision DrawOf(Tag<Revision>) { return DrawStrong<Revision>(); }
-inline Error DrawOf(Tag<Error>) {
-  return static_cast<Error>(*rc::gen::inRange(0, 18));
-}
-inline RegistryKind DrawOf(Tag<RegistryKind>) {
-  return DrawBool() ? RegistryKind::kUnique : RegistryKind::kDuplicate;
-}
-inline Value DrawOf(Tag<Value>) {
-  if (DrawBool()) return DrawBytes();
-  return *rc::gen::arbitrary<int64_t>();
-}
-inline Pid DrawOf(Tag<Pid>) {
-  const auto session = DrawStrong<SessionId>();
-  return {.session = session, .local = DrawNumber()};
-}
-inline Registration DrawOf(Tag<Registration>) {
-  Registration registration;
-  registration.pid = Draw<Pid>();
-  registration.value = Draw<Value>();
-  registration.revision = DrawStrong<Revision>();
-  registration.modified = DrawStrong<Revision>();
-  return registration;
-}
-
-inline UpdateValue DrawOf(Tag<UpdateValue>) {
-  UpdateValue update;
-  update.registry = DrawBytes();
-  update.key = DrawBytes();
-  if (DrawBool()) {
-    update.change = SetValue{.value = Draw<Value>()};
-  } else {
-    update.change = AddValue{.amount = *rc::gen::arbitrary<int64_t>()};
-  }
-  update.expected_modified = DrawMaybe<Revision>();
-  update.process = DrawNumber();
-  update.any_owner = DrawBool();
-  return update;
-}
-
-inline Acknowledgement DrawOf(Tag<Acknowledgement>) {
-  const auto session = DrawStrong<SessionId>();
-  return {.session = session, .below = DrawStrong<Sequence>()};
-}
-inline raft::Duration DrawOf(Tag<raft::Duration>) {
-  return raft::Micros(*rc::gen::inRange<int64_t>(0, INT64_MAX));
-}
-inline SavedCall DrawOf(Tag<SavedCall>) {
-  return {.session = Draw<SessionId>(),
-          .slot = static_cast<uint32_t>(DrawNumber()),
-          .sequence = DrawStrong<Sequence>(),
-          .failed = DrawBool(),
-          .response = DrawBytes()};
-}
-inline ActorMessageId DrawOf(Tag<ActorMessageId>) {
-  return DrawStrong<ActorMessageId>();
-}
-inline ClusterTime DrawOf(Tag<ClusterTime>) {
-  return ClusterTime(*rc::gen::inRange<int64_t>(0, kClusterTimeMax.micros()));
-}
-inline OutgoingMessage DrawOf(Tag<OutgoingMessage>) {
-  return {static_cast<OutgoingMessage::Kind>(*rc::gen::inRange(0, 3)),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          Draw<raft::Duration>(),
-          Draw<ActorMessageId>()};
-}
-inline FailedMessage DrawOf(Tag<FailedMessage>) {
-  return {Draw<ActorMessageId>(), DrawBytes()};
-}
-inline SendToActor DrawOf(Tag<SendToActor>) {
-  return {DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          Draw<raft::Duration>(),
-          DrawBool(),
-          Draw<SessionId>()};
-}
-inline TakeMessages::Actor DrawOf(Tag<TakeMessages::Actor>) {
-  return {DrawBytes(), DrawNumber(), Draw<Revision>()};
-}
-inline MessagePlace DrawOf(Tag<MessagePlace>) {
-  return {DrawBytes(), Draw<ActorMessageId>()};
-}
-inline ActorMessage DrawOf(Tag<ActorMessage>) {
-  return {Draw<ActorMessageId>(),
-          static_cast<ActorMessage::Kind>(*rc::gen::inRange(0, 4)),
-          *rc::gen::inRange<uint8_t>(0, 4),
-          static_cast<uint32_t>(DrawNumber()),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          Draw<ClusterTime>(),
-          Draw<ClusterTime>(),
-          Draw<ClusterTime>(),
-          Draw<Revision>(),
-          Draw<Revision>(),
-          Draw<SessionId>(),
-          Draw<Revision>()};
-}
-inline DueActor DrawOf(Tag<DueActor>) {
-  return {DrawBytes(), Draw<Pid>(), Draw<Revision>(), DrawBool()};
-}
-inline MessagePage DrawOf(Tag<MessagePage>) {
-  return {DrawSome<DueActor>(),
-          DrawSome<ActorMessage>(),
-          DrawMaybe<MessagePlace>(),
-          {DrawNumber(), DrawNumber(), DrawNumber(), DrawNumber(),
-           Draw<raft::Duration>()},
-          Draw<ClusterTime>(),
-          DrawBool()};
-}
 inline SaveRecord DrawOf(Tag<SaveRecord>) {
   return {.registry = DrawBytes(),
           .key = DrawBytes(),
@@ -231,8 +115,26 @@ inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
       return RemoveAccount{};
   }
 }
+inline Operation DrawMessageOperation() {
+  const std::string type = DrawBytes();
+  switch (*rc::gen::inRange(0, 5)) {
+    case 0:
+      return Draw<SendToActor>();
+    case 1:
+      return TakeMessages{type, DrawSome<TakeMessages::Actor>()};
+    case 2:
+      return ResolveMessages{type, DrawSome<MessagePlace>(), DrawBool()};
+    case 3:
+      return ResolveMessages{type, DrawSome<MessagePlace>(), false, true};
+    default:
+      return ImportMessages{type, DrawBytes(),
+                            static_cast<uint32_t>(DrawNumber()),
+                            DrawSome<ImportedMessage>()};
+  }
+}
 inline Operation DrawOf(Tag<Operation>) {
-  const int kind = *rc::gen::inRange(0, 24);
+  const int kind = *rc::gen::inRange(0, 26);
+  if (kind > 20) return DrawMessageOperation();
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
@@ -284,12 +186,6 @@ inline Operation DrawOf(Tag<Operation>) {
                           Draw<SaveRecord>().value};
     case 19:
       return DrawExtendedSave();
-    case 20:
-      return Draw<SendToActor>();
-    case 21:
-      return TakeMessages{a, DrawSome<TakeMessages::Actor>()};
-    case 22:
-      return ResolveMessages{a, DrawSome<MessagePlace>(), DrawBool()};
     default:
       return EndProcess{.process = n};
   }
@@ -389,8 +285,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
                          .limit = *rc::gen::arbitrary<uint32_t>(),
                          .keys_only = DrawBool()};
     case 12:
-      return DueActors{registry, Draw<SessionId>(), Draw<raft::Duration>(),
-                       static_cast<uint32_t>(DrawNumber()), DrawBool()};
+      return Draw<DueActors>();
     case 13:
       return DrawListMessages(registry, range());
     case 14:

@@ -20,4 +20,19 @@ raft::Duration RetryDelayOf(const ActorMessage& message) {
   return raft::Millis(most_ms - static_cast<int64_t>(hash % (most_ms / 4)));
 }
 
+raft::Version MessageChanges::since() const {
+  const auto is_new = [](const OutgoingMessage& out) {
+    return out.kind >= OutgoingMessage::Kind::kSetTimerAt;
+  };
+  return std::ranges::any_of(outgoing, is_new) ? kSchedulingSince
+                                               : kMessagesSince;
+}
+
+bool Admits(Allowance allowance, int crashes) {
+  if (allowance == Allowance::kLastRun) return crashes == kInterruptionsMax;
+  if (allowance == Allowance::kUnstamped) return crashes == 0;
+  return static_cast<int>(Allowance::kUntried) + crashes <=
+         static_cast<int>(allowance);
+}
+
 }  // namespace raregistry::registry

@@ -13,7 +13,9 @@ Rules RulesOf(const ActFor& op) {
 }
 
 Rules RulesOf(const ResolveMessages& op) {
-  AuditRule audit{.action = op.discard ? "message-discard" : "message-retry",
+  AuditRule audit{.action = op.discard      ? "message-discard"
+                            : op.reschedule ? "message-reschedule"
+                                            : "message-retry",
                   .registry = op.registry};
   if (op.messages.size() == 1) {
     audit.key = op.messages[0].key;
@@ -23,6 +25,14 @@ Rules RulesOf(const ResolveMessages& op) {
   }
   return {Permission::ForRegistry(Right::kAdmin, op.registry),
           OnFullDisk::kAccept, std::move(audit)};
+}
+
+Rules RulesOf(const ImportMessages& op) {
+  return {
+      Permission::ForRegistry(Right::kAdmin, op.registry), OnFullDisk::kRefuse,
+      AuditRule{.action = "message-import",
+                .registry = op.registry,
+                .detail = std::to_string(op.messages.size()) + " messages"}};
 }
 
 Rules RulesOf(const ChangeAccount& op) {

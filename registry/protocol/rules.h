@@ -229,6 +229,7 @@ inline Rules RulesOf(const TakeMessages& op) {
           OnFullDisk::kRefuse, NotAudited()};
 }
 Rules RulesOf(const ResolveMessages& op);
+Rules RulesOf(const ImportMessages& op);
 inline Rules RulesOf(const DueActors& op) {
   return {Permission::ForRegistry(Right::kWrite, op.registry),
           OnFullDisk::kAccept, NotAudited()};

@@ -18,6 +18,45 @@ ClusterTime DueAfter(raft::Duration delay, ClusterTime now) {
   return delay == raft::Duration(0) ? ClusterTime() : now + delay;
 }
 
+// A time in the past must not put the timer ahead of older work.
+void Schedule(const OutgoingMessage& out, ClusterTime now,
+              ActorMessage* message) {
+  if (out.kind != OutgoingMessage::Kind::kSetTimerAt) {
+    message->due = DueAfter(out.delay, now);
+    return;
+  }
+  const ClusterTime at(out.delay.value());
+  message->due = std::clamp(at, now, now + kDelayMax);
+  if (at < now) message->first_due = at;
+}
+
+void ChangeDue(ClusterTime due, const StateUpdate& update,
+               ActorMessage* message) {
+  if (update.version >= kSchedulingSince) {
+    message->first_due = message->scheduled();
+  }
+  message->due = due;
+}
+
+void CountInterruption(const StateUpdate& update, ActorMessage* message) {
+  if (update.version < kSchedulingSince) {
+    ++message->interruptions;
+    message->due = update.stamp + RetryDelayOf(*message);
+    return;
+  }
+  if (message->crashes() + 1 == kInterruptionsMax) {
+    message->last_run = true;
+  } else {
+    ++message->interruptions;
+  }
+  ChangeDue(update.stamp, update, message);
+}
+
+void ForgetInterruptions(ActorMessage* message) {
+  message->interruptions = 0;
+  message->last_run = false;
+}
+
 void EndTaking(ActorMessage* message) {
   message->token = Revision();
   message->taker = SessionId();
@@ -104,6 +143,14 @@ bool Mailboxes::AreTaken(Revision type, const SaveRecord& save) const {
                              &FailedMessage::id);
 }
 
+bool Mailboxes::CancelsTooMany(Revision type, const SaveRecord& save) const {
+  return std::ranges::count(save.messages.outgoing,
+                            OutgoingMessage::Kind::kCancelTimers,
+                            &OutgoingMessage::kind) > 0 &&
+         messages_.Timers(type, save.key, kCancelledTimersMax + 1).size() >
+             kCancelledTimersMax;
+}
+
 Revision Mailboxes::OriginOf(const OutgoingMessage& out, Revision type,
                              const SaveRecord& save) const {
   const ActorMessage* cause = messages_.Find(type, save.key, out.cause);
@@ -123,13 +170,43 @@ int64_t Mailboxes::Growth(Revision type, const SaveRecord& save) const {
   for (const OutgoingMessage& out : save.messages.outgoing) {
     const bool sends = out.kind == OutgoingMessage::Kind::kSend;
     if (!sends) remove(messages_.FindTimer(type, save.key, out.timer));
-    if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
+    if (out.cancels()) continue;
     growth +=
         static_cast<int64_t>(MessageStore::BytesOf(sends ? out.key : save.key,
                                                    EnvelopeOf(out, save)) +
                              out.method.size() + out.request.size());
   }
   return growth;
+}
+
+void Mailboxes::RemoveTimers(Revision type, std::string_view key,
+                             const OutgoingMessage& out,
+                             const StateUpdate& update) {
+  if (out.kind == OutgoingMessage::Kind::kCancelTimers) {
+    for (const ActorMessage* timer : messages_.Timers(type, key, SIZE_MAX)) {
+      Remove(type, key, timer->id, update);
+    }
+  } else if (const auto* timer = messages_.FindTimer(type, key, out.timer)) {
+    Remove(type, key, timer->id, update);
+  }
+}
+
+void Mailboxes::Import(Revision type, ImportedMessage imported, size_t position,
+                       const StateUpdate& update) {
+  ActorMessage message{
+      .id = MessageIdAt(update.revision, position),
+      .kind = imported.kind,
+      .interruptions = imported.parked ? kInterruptionsMax : uint8_t{0},
+      .source = std::move(imported.source),
+      .method = std::move(imported.method),
+      .request = std::move(imported.request),
+      .sent = imported.sent,
+      .origin = type};
+  if (!message.ordered()) message.due = imported.due;
+  if (message.kind == ActorMessage::Kind::kTimer) {
+    RemoveTimers(type, imported.key, {.timer = message.source}, update);
+  }
+  Put(type, imported.key, std::move(message), update);
 }
 
 // A fired timer is removed by its ID, and before the outgoing changes, because
@@ -150,16 +227,14 @@ void Mailboxes::Save(Revision type, SaveRecord* save,
   for (size_t i = 0; i < outgoing.size(); ++i) {
     OutgoingMessage& out = outgoing[i];
     const bool sends = out.kind == OutgoingMessage::Kind::kSend;
-    const ActorMessage* timer =
-        sends ? nullptr : messages_.FindTimer(type, save->key, out.timer);
-    if (timer != nullptr) Remove(type, save->key, timer->id, update);
-    if (out.kind == OutgoingMessage::Kind::kCancelTimer) continue;
+    if (!sends) RemoveTimers(type, save->key, out, update);
+    if (out.cancels()) continue;
     ActorMessage message = EnvelopeOf(out, *save);
     message.id = MessageIdAt(update.revision, i);
     message.method = std::move(out.method);
     message.request = std::move(out.request);
     message.sent = update.stamp;
-    message.due = DueAfter(out.delay, update.stamp);
+    Schedule(out, update.stamp, &message);
     message.origin = origins[i];
     Put(sends ? type_of(out.registry) : type, sends ? out.key : save->key,
         std::move(message), update);
@@ -179,9 +254,9 @@ void Mailboxes::SettleDelivery(Revision type, const SaveRecord& save,
     Change(type, key, failed.id, update, [&](ActorMessage* message) {
       EndTaking(message);
       message->failures += message->failures < UINT32_MAX ? 1 : 0;
-      message->interruptions = 0;
+      ForgetInterruptions(message);
       message->error = std::string(failed.error);
-      message->due = update.stamp + RetryDelayOf(*message);
+      ChangeDue(update.stamp + RetryDelayOf(*message), update, message);
       stopped.push_back({.kind = message->kind, .source = message->source});
     });
   }
@@ -195,58 +270,97 @@ void Mailboxes::SettleDelivery(Revision type, const SaveRecord& save,
     }
   }
   if (save.messages.done.empty() && save.messages.failed.empty()) return;
-  for (const auto line : {MessageStore::kImmediate, MessageStore::kTimed,
-                          MessageStore::kRetries}) {
-    const ActorMessage* next = messages_.First(type, key, line);
+  const ActorMessage* retry = nullptr;
+  for (const auto line :
+       {MessageStore::kRetries, MessageStore::kInterruptedOnce,
+        MessageStore::kInterruptedTwice, MessageStore::kLastRuns}) {
+    const ActorMessage* first = messages_.First(type, key, line);
+    if (first != nullptr &&
+        (retry == nullptr ||
+         std::pair(first->due, first->id) < std::pair(retry->due, retry->id))) {
+      retry = first;
+    }
+  }
+  for (const ActorMessage* next :
+       {messages_.First(type, key, MessageStore::kImmediate),
+        messages_.First(type, key, MessageStore::kTimed), retry}) {
     if (next == nullptr || !next->IsDue(update.stamp)) continue;
     Change(type, key, next->id, update,
            [&](ActorMessage* message) { message->served = update.stamp; });
   }
 }
 
-const Interruption* Mailboxes::CautionOf(Revision type, ClusterTime now) const {
+const Interruption* Mailboxes::CautionOf(Revision type, ClusterTime now,
+                                         raft::Version version) const {
   const auto last = interruptions_.find(type);
   return last != interruptions_.end() && last->second.cautious &&
-                 last->second.IsRecent(now)
+                 last->second.IsWithin(CautionTime(version), now)
              ? &last->second
              : nullptr;
 }
 
+// Whether the session has a last run, or a message of the previous crash.
+bool Mailboxes::IsExplained(Revision type, SessionId session,
+                            const Interruption& last,
+                            const StateUpdate& update) const {
+  const auto& taken = messages_.ActorsIn(type, MessageStore::kTaken);
+  update.work += kStepWork * taken.size();
+  return std::ranges::any_of(taken, [&](const auto& actor) {
+    const ActorMessage& first = *actor.second.first;
+    return first.taker == session && first.crashes() > 0 &&
+           (first.last_run || first.due >= last.time);
+  });
+}
+
+// The deliveries of one crash are closed one by one, and the first one counts.
+void Mailboxes::NoteInterruption(Revision type, SessionId session,
+                                 const StateUpdate& update) {
+  const auto found = interruptions_.find(type);
+  bool cautious = CautionOf(type, update.stamp, update.version) != nullptr;
+  if (found != interruptions_.end()) {
+    const Interruption& last = found->second;
+    if (update.version < kSchedulingSince) {
+      cautious |= last.session != session &&
+                  last.IsWithin(CautionTime(update.version), update.stamp);
+    } else if (last.IsWithin(kShortCrashWait, update.stamp)) {
+      if (last.session == session) return;
+      cautious = cautious || !IsExplained(type, session, last, update);
+    }
+  }
+  SetInterruption(type, Interruption{session, update.stamp, cautious}, update);
+}
+
 void Mailboxes::CloseInterrupted(Revision type, const std::string& key,
                                  const StateUpdate& update) {
-  Interruption now{.time = update.stamp};
-  for (const ActorMessage* taken : messages_.Taken(type, key)) {
-    now.session = taken->taker;
+  const MessageStore::Messages delivery = messages_.Taken(type, key);
+  NoteInterruption(type, delivery.back()->taker, update);
+  for (const ActorMessage* taken : delivery) {
     Change(type, key, taken->id, update, [&](ActorMessage* message) {
       EndTaking(message);
-      ++message->interruptions;
-      message->due = update.stamp + RetryDelayOf(*message);
+      CountInterruption(update, message);
     });
   }
-  const auto last = interruptions_.find(type);
-  now.cautious = last != interruptions_.end() &&
-                 last->second.IsRecent(update.stamp) &&
-                 (last->second.cautious || last->second.session != now.session);
-  SetInterruption(type, now, update);
 }
 
 MessageStore::Messages Mailboxes::Offer(Revision type,
                                         const TakeMessages::Actor& actor,
                                         Revision token, SessionId taker,
+                                        Allowance allowance,
                                         const StateUpdate& update) {
   if (const ActorMessage* taken =
           messages_.First(type, actor.key, MessageStore::kTaken)) {
     if (taken->token != token) CloseInterrupted(type, actor.key, update);
     return {};
   }
-  MessageStore::Messages batch =
-      messages_.NextDelivery(type, actor.key, update.stamp);
+  const bool stamped = update.version >= kSchedulingSince;
+  MessageStore::Messages batch = messages_.NextDelivery(
+      type, actor.key, update.stamp,
+      stamped ? allowance : Allowance::kInterruptedTwice);
   update.work += WorkOf(1, 0) + 4 * kStepWork * batch.size();
   if (batch.empty() || actor.process == 0 || actor.token != token) return {};
-  const auto& takers = messages_.TakersOf(type);
-  if (CautionOf(type, update.stamp) != nullptr &&
-      takers.size() > takers.count(taker)) {
-    return {};
+  if (!stamped && CautionOf(type, update.stamp, update.version) != nullptr) {
+    const auto& takers = messages_.TakersOf(type);
+    if (takers.size() > takers.count(taker)) return {};
   }
   return batch;
 }
@@ -268,12 +382,22 @@ uint64_t Mailboxes::Resolve(Revision type, const ResolveMessages& resolve,
   for (const auto& [key, id] : resolve.messages) {
     const ActorMessage* found = messages_.Find(type, key, id);
     if (found == nullptr || (found->taken() && !resolve.discard)) continue;
+    if (resolve.reschedule && !WasSentInTheFuture(*found, update.stamp)) {
+      continue;
+    }
     ++resolved;
     ActorMessage message = Remove(type, key, id, update);
     if (resolve.discard) continue;
-    message.due = ClusterTime();
-    message.served = update.stamp;
-    message.interruptions = 0;
+    if (resolve.reschedule) {
+      message.due = update.stamp + std::clamp(message.due - message.sent,
+                                              raft::Duration(0), kDelayMax);
+      message.sent = update.stamp;
+      message.served = message.first_due = ClusterTime();
+    } else {
+      ChangeDue(ClusterTime(), update, &message);
+      message.served = update.stamp;
+      ForgetInterruptions(&message);
+    }
     Put(type, key, std::move(message), update);
   }
   return resolved;

@@ -29,6 +29,8 @@ class Mailboxes {
 
   // Whether each message that the save finishes is taken with its token.
   bool AreTaken(Revision type, const SaveRecord& save) const;
+  // Whether the save cancels more timers than one entry may remove.
+  bool CancelsTooMany(Revision type, const SaveRecord& save) const;
   // Requires AreTaken. `type_of` resolves the types of the recipients.
   void Save(Revision type, SaveRecord* save,
             const std::function<Revision(std::string_view)>& type_of,
@@ -43,16 +45,24 @@ class Mailboxes {
   // name's holder. An open delivery with another token is closed instead.
   MessageStore::Messages Offer(Revision type, const TakeMessages::Actor& actor,
                                Revision token, SessionId taker,
-                               const StateUpdate& update);
+                               Allowance allowance, const StateUpdate& update);
   // Requires that no message has changed since Offer returned `batch`.
   void Take(Revision type, std::string_view key,
             const MessageStore::Messages& batch, Revision token,
             SessionId taker, const StateUpdate& update);
-  // Returns nullptr unless only one host at a time may take the type.
-  const Interruption* CautionOf(Revision type, ClusterTime now) const;
-  // Discards or retries messages, and returns their number.
+  // Returns nullptr unless any message of the type may crash its host.
+  const Interruption* CautionOf(Revision type, ClusterTime now,
+                                raft::Version version) const;
+  // FORMAT: how long that lasts after the latest interruption.
+  static raft::Duration CautionTime(raft::Version version) {
+    return version < kSchedulingSince ? raft::Millis(60'000) : kLongCrashWait;
+  }
+  // Discards, retries or reschedules messages, and returns their number.
   uint64_t Resolve(Revision type, const ResolveMessages& resolve,
                    const StateUpdate& update);
+  // `position` makes the ID unique within the entry.
+  void Import(Revision type, ImportedMessage imported, size_t position,
+              const StateUpdate& update);
   // With a token, lists the delivery that has this token.
   ReadReply List(Revision type, const ListMessages& list) const;
 
@@ -77,6 +87,12 @@ class Mailboxes {
               const StateUpdate& update, F change);
   void SettleDelivery(Revision type, const SaveRecord& save,
                       const StateUpdate& update);
+  void RemoveTimers(Revision type, std::string_view key,
+                    const OutgoingMessage& out, const StateUpdate& update);
+  void NoteInterruption(Revision type, SessionId session,
+                        const StateUpdate& update);
+  bool IsExplained(Revision type, SessionId session, const Interruption& last,
+                   const StateUpdate& update) const;
   void CloseInterrupted(Revision type, const std::string& key,
                         const StateUpdate& update);
 

@@ -24,8 +24,13 @@ struct StoredMessage : ActorMessage {
 
 MessageStore::Line LineOf(const ActorMessage& message) {
   if (message.taken()) return MessageStore::kTaken;
-  if (message.due == ClusterTime()) return MessageStore::kImmediate;
-  return message.retried() ? MessageStore::kRetries : MessageStore::kTimed;
+  if (message.due == ClusterTime() && message.crashes() == 0) {
+    return MessageStore::kImmediate;
+  }
+  if (!message.retried()) return MessageStore::kTimed;
+  return static_cast<MessageStore::Line>(
+      MessageStore::kRetries +
+      std::min<int>(message.crashes(), kInterruptionsMax));
 }
 
 // Each order also compares a message with a tuple, for searches.
@@ -107,6 +112,23 @@ class MessageStore::Type {
                : nullptr;
   }
 
+  // Visits the first message of each line in which the mailbox has one.
+  template <typename F>
+  void ForEachFirst(uint64_t mailbox, const F& visit) const {
+    auto next = by_line.lower_bound(LineKey(mailbox, kImmediate, {}, {}));
+    while (next != by_line.end() && (*next)->mailbox == mailbox) {
+      const Line line = LineOf(**next);
+      visit(line, *next);
+      if (line == kTaken) return;
+      // Most mailboxes have one message, and need no second search.
+      if (++next != by_line.end() && (*next)->mailbox == mailbox &&
+          LineOf(**next) == line) {
+        next = by_line.lower_bound(
+            LineKey(mailbox, static_cast<Line>(line + 1), {}, {}));
+      }
+    }
+  }
+
   // Appends the messages of a line that are due from `from` until `to`.
   void Collect(uint64_t mailbox, Line line, ClusterTime from, ClusterTime to,
                Messages* out) const {
@@ -149,7 +171,13 @@ class MessageStore::Type {
     if (message->retried()) {
       (message->parked() ? totals.parked : totals.failing) += sign;
     }
-    if (message->taken()) AddToCount(message->taker, sign, &takers);
+    if (message->taken()) {
+      const auto taker = takers.try_emplace(message->taker).first;
+      taker->second[message->crashes()] += sign;
+      if (taker->second == TakenCounts()) takers.erase(taker);
+    } else if (LineOf(*message) == kTimed) {
+      AddToCount(SentStepOf(message->sent), sign, &timed_by_sent_step);
+    }
     if (message->ordered()) {
       AddToCount(QueueHash(box->first, *message), bytes, &queue_bytes);
     }
@@ -161,7 +189,8 @@ class MessageStore::Type {
   absl::btree_set<const StoredMessage*, OrderBy<QueueKeyOf>> by_queue;
   absl::btree_set<const StoredMessage*, OrderBy<LineKeyOf>> by_line;
   std::array<Actors, kLines> actors;
-  std::map<SessionId, uint64_t> takers;
+  std::map<SessionId, TakenCounts> takers;
+  absl::btree_map<int64_t, uint64_t> timed_by_sent_step;
   absl::btree_map<uint64_t, uint64_t> queue_bytes;  // by QueueHash
   MessageTotals totals;
 
@@ -175,19 +204,23 @@ class MessageStore::Type {
   }
 
   void List(Mailboxes::iterator box, bool listed) {
-    for (const Line line : {kTaken, kImmediate, kTimed, kRetries}) {
-      const StoredMessage* first = First(box->second.number, line);
+    std::array<const StoredMessage*, kLines> firsts = {};
+    ForEachFirst(box->second.number, [&](Line line, const auto* first) {
+      if (line == kTaken) firsts = {};
+      firsts[line] = first;
+    });
+    for (size_t line = 0; line < kLines; ++line) {
+      const StoredMessage* first = firsts[line];
       if (first == nullptr) continue;
-      const Position position(line == kTimed || line == kRetries
-                                  ? first->due
-                                  : std::max(first->sent, first->served),
+      const Position position(line == kImmediate || line == kTaken
+                                  ? std::max(first->sent, first->served)
+                                  : first->due,
                               first->id);
       if (listed) {
         actors[line].emplace(position, Waiting{&box->first, first});
       } else {
         actors[line].erase(position);
       }
-      if (line == kTaken) return;
     }
   }
 };
@@ -233,6 +266,7 @@ void MessageStore::Add(Revision type, std::string_view key,
   const auto bytes = static_cast<int64_t>(BytesOf(key, message));
   bytes_ += bytes;
   AddToCount(message.origin, bytes, &origin_bytes_);
+  AddToCount({message.origin, type}, bytes, &bytes_by_origin_and_type_);
   const auto* stored =
       new StoredMessage{std::move(message), box->second.number};
   CHECK(in->by_id.insert(stored).second);
@@ -252,6 +286,7 @@ ActorMessage MessageStore::Remove(Revision type, std::string_view key,
   const auto bytes = static_cast<int64_t>(BytesOf(key, *stored));
   bytes_ -= bytes;
   AddToCount(stored->origin, -bytes, &origin_bytes_);
+  AddToCount({stored->origin, type}, -bytes, &bytes_by_origin_and_type_);
   in.Count(box, stored.get(), -1);
   in.by_queue.erase(stored.get());
   in.by_id.erase(found);
@@ -290,6 +325,22 @@ const ActorMessage* MessageStore::First(Revision type, std::string_view key,
   return in == nullptr ? nullptr : in->First(in->NumberOf(key), line);
 }
 
+MessageStore::Messages MessageStore::Timers(Revision type, std::string_view key,
+                                            size_t limit) const {
+  const Type* in = FindType(type);
+  if (in == nullptr) return {};
+  const uint64_t mailbox = in->NumberOf(key);
+  constexpr auto kTimer = ActorMessage::Kind::kTimer;
+  Messages timers;
+  for (auto next = in->by_queue.lower_bound(QueueKey(mailbox, kTimer, "", {}));
+       timers.size() < limit && next != in->by_queue.end() &&
+       (*next)->mailbox == mailbox && (*next)->kind == kTimer;
+       ++next) {
+    timers.push_back(*next);
+  }
+  return timers;
+}
+
 // The order of IDs keeps the queues in order, even if the clock went back.
 // Delayed messages are merged in by their due times.
 MessageStore::Messages MessageStore::Taken(Revision type,
@@ -320,16 +371,19 @@ MessageStore::Messages MessageStore::Taken(Revision type,
 
 MessageStore::Messages MessageStore::NextDelivery(Revision type,
                                                   std::string_view key,
-                                                  ClusterTime now) const {
+                                                  ClusterTime now,
+                                                  Allowance allowance) const {
   const Type* in = FindType(type);
   if (in == nullptr) return {};
   const uint64_t mailbox = in->NumberOf(key);
   Messages heap;
-  for (const Line line : {kImmediate, kTimed, kRetries}) {
+  in->ForEachFirst(mailbox, [&](Line line, const ActorMessage* /*first*/) {
+    if (line == kTaken || !Admits(allowance, CrashesIn(line))) return;
     in->Collect(mailbox, line, {}, now, &heap);
-  }
-  in->Collect(mailbox, kRetries, now + kRetryDelayMax + raft::Duration(1),
-              ClusterTime::Never(), &heap);
+    if (line < kRetries) return;
+    in->Collect(mailbox, line, now + kRetryDelayMax + raft::Duration(1),
+                ClusterTime::Never(), &heap);
+  });
   std::ranges::make_heap(heap, IsYounger);
   Messages batch;
   size_t bytes = 0;
@@ -345,7 +399,10 @@ MessageStore::Messages MessageStore::NextDelivery(Revision type,
     if (alone) break;
     const ActorMessage* next =
         in->Neighbor(static_cast<const StoredMessage*>(oldest), 1);
-    if (next == nullptr || !next->IsDue(now)) continue;
+    if (next == nullptr || !next->IsDue(now) ||
+        !Admits(allowance, next->crashes())) {
+      continue;
+    }
     heap.push_back(next);
     std::ranges::push_heap(heap, IsYounger);
   }
@@ -379,9 +436,24 @@ const MessageStore::Actors& MessageStore::ActorsIn(Revision type,
   return types_.at(type)->actors[line];
 }
 
-const std::map<SessionId, uint64_t>& MessageStore::TakersOf(
+const std::map<SessionId, MessageStore::TakenCounts>& MessageStore::TakersOf(
     Revision type) const {
   return types_.at(type)->takers;
+}
+
+const std::string& MessageStore::FullestActor(Revision type) const {
+  constexpr size_t kSample = 4;  // of each line
+  const Type& in = *types_.at(type);
+  auto fullest = in.mailboxes.begin();
+  for (const Actors& line : in.actors) {
+    size_t seen = 0;
+    for (auto next = line.begin(); next != line.end() && seen++ < kSample;
+         ++next) {
+      const auto box = in.mailboxes.find(*next->second.key);
+      if (box->second.bytes > fullest->second.bytes) fullest = box;
+    }
+  }
+  return fullest->first;
 }
 
 MessageTotals MessageStore::TotalsOf(Revision type, ClusterTime now) const {
@@ -389,14 +461,17 @@ MessageTotals MessageStore::TotalsOf(Revision type, ClusterTime now) const {
   if (in == nullptr) return {};
   MessageTotals totals = in->totals;
   // A delivery counts, because its handler may hang.
-  for (const Line waiting : {kImmediate, kTimed, kRetries, kTaken}) {
-    const Actors& line = in->actors[waiting];
+  for (const Actors& line : in->actors) {
     size_t seen = 0;
     for (auto next = line.begin(); next != line.end() && seen++ < kWaitSample;
          ++next) {
       totals.longest_wait = std::max(totals.longest_wait,
                                      now - next->second.first->waits_since());
     }
+  }
+  for (auto step = in->timed_by_sent_step.upper_bound(SentStepOf(now) + 1);
+       step != in->timed_by_sent_step.end(); ++step) {
+    totals.sent_in_future += step->second;
   }
   return totals;
 }
@@ -419,6 +494,14 @@ uint64_t MessageStore::BytesInQueueOf(Revision type, std::string_view key,
 uint64_t MessageStore::BytesFrom(Revision origin) const {
   const auto found = origin_bytes_.find(origin);
   return found == origin_bytes_.end() ? 0 : found->second;
+}
+
+Revision MessageStore::LargestBacklogFrom(Revision origin) const {
+  const auto end = bytes_by_origin_and_type_.lower_bound({origin + 1, {}});
+  const auto largest = std::max_element(
+      bytes_by_origin_and_type_.lower_bound({origin, {}}), end,
+      [](const auto& a, const auto& b) { return a.second < b.second; });
+  return largest == end ? Revision() : largest->first.second;
 }
 
 }  // namespace raregistry::registry

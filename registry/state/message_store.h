@@ -6,6 +6,7 @@
 #ifndef RAREGISTRY_REGISTRY_STATE_MESSAGE_STORE_H_
 #define RAREGISTRY_REGISTRY_STATE_MESSAGE_STORE_H_
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -25,8 +26,20 @@ class MessageStore {
  public:
   // The first message of each queue is in one of these lines, unless it is
   // parked. Every message of a delivery is in kTaken.
-  enum Line : uint8_t { kImmediate, kTimed, kRetries, kTaken };
-  static constexpr size_t kLines = 4;
+  enum Line : uint8_t {
+    kImmediate,
+    kTimed,
+    kRetries,  // after a failure; each crash adds one to this line
+    kInterruptedOnce,
+    kInterruptedTwice,
+    kLastRuns,
+    kTaken
+  };
+  static constexpr size_t kLines = kTaken + 1;
+  // The `crashes` of the messages in a line before kTaken.
+  static int CrashesIn(Line line) { return std::max(line - kRetries, 0); }
+  // How many messages a session has taken, by their `crashes`.
+  using TakenCounts = std::array<uint32_t, kInterruptionsMax + 1>;
   // The position of an actor in a line: a time, and its first message there.
   using Position = std::pair<ClusterTime, ActorMessageId>;
   struct Waiting {
@@ -64,11 +77,13 @@ class MessageStore {
                                 std::string_view name) const;
   const ActorMessage* First(Revision type, std::string_view key,
                             Line line) const;
+  // The actor's first `limit` timers, by name.
+  Messages Timers(Revision type, std::string_view key, size_t limit) const;
   // The messages of the actor's delivery, in the order of execution.
   Messages Taken(Revision type, std::string_view key) const;
   // The messages that a delivery would get now.
-  Messages NextDelivery(Revision type, std::string_view key,
-                        ClusterTime now) const;
+  Messages NextDelivery(Revision type, std::string_view key, ClusterTime now,
+                        Allowance allowance) const;
   // Visits by key and ID, until `visit` returns false. Returns whether it
   // reached the end.
   bool ForEachAfter(Revision type, const MessagePlace& after,
@@ -77,16 +92,20 @@ class MessageStore {
   // Returns 0 after the last type that has messages.
   Revision TypeAfter(Revision type) const;
   bool Has(Revision type) const { return types_.contains(type); }
-  // These two require Has(type).
+  // These three require Has(type).
   const Actors& ActorsIn(Revision type, Line line) const;
-  // The sessions that have deliveries, and the number of their messages.
-  const std::map<SessionId, uint64_t>& TakersOf(Revision type) const;
+  // The sessions that have deliveries.
+  const std::map<SessionId, TakenCounts>& TakersOf(Revision type) const;
+  // Of the actors that have waited longest, the one with the most bytes.
+  const std::string& FullestActor(Revision type) const;
 
   MessageTotals TotalsOf(Revision type, ClusterTime now) const;
   uint64_t BytesFor(Revision type, std::string_view key) const;
   uint64_t BytesInQueueOf(Revision type, std::string_view key,
                           const ActorMessage& like) const;
   uint64_t BytesFrom(Revision origin) const;
+  // The type at which most of those bytes wait, or 0.
+  Revision LargestBacklogFrom(Revision origin) const;
   uint64_t bytes() const { return bytes_; }
   size_t type_count() const { return types_.size(); }
   bool empty() const { return types_.empty(); }
@@ -98,6 +117,7 @@ class MessageStore {
 
   std::map<Revision, std::unique_ptr<Type>> types_;  // that have messages
   std::map<Revision, uint64_t> origin_bytes_;
+  std::map<std::pair<Revision, Revision>, uint64_t> bytes_by_origin_and_type_;
   uint64_t bytes_ = 0;
 };
 

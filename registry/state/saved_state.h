@@ -39,10 +39,10 @@ struct Receipt {
 struct Interruption {
   SessionId session;
   ClusterTime time;
-  bool cautious = false;  // another session's was recent then, or cautious too
+  bool cautious = false;  // any message of the type may crash its host
 
-  bool IsRecent(ClusterTime now) const {
-    return now < time + kCautionTime && time < now + kCautionTime;
+  bool IsWithin(raft::Duration limit, ClusterTime now) const {
+    return now < time + limit && time < now + limit;
   }
 };
 

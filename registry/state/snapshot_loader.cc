@@ -362,7 +362,10 @@ absl::Status SnapshotLoader::On(wire::SnapshotMessage* in) {
       key.size() > kKeyBytesMax || !FromWire(in->mutable_message(), &message) ||
       message.id == ActorMessageId() || message.modified > state_.applied_ ||
       message.request.size() > kValueBytesMax ||
-      (message.taken() && message.parked())) {
+      (message.taken() && message.parked()) ||
+      (message.last_run && message.crashes() < kInterruptionsMax) ||
+      (state_.version_ < kSchedulingSince &&
+       (message.last_run || message.first_due != ClusterTime()))) {
     return Wrong("an invalid message");
   }
   if (!state_.mailboxes_.Load(type, key, std::move(message), state_.Update())) {

@@ -120,6 +120,10 @@ class StateMachine : private StateTables {
 
   // ---- messages and timers (state_machine_messages.cc)
 
+  // Requires that the registry exists.
+  const std::string& NameOf(Revision registry) const {
+    return registries_.at(registry).name();
+  }
   const Mailboxes& mailboxes() const { return mailboxes_; }
   const MessageStore& messages() const { return mailboxes_.store(); }
   // Of the types that have messages.
@@ -283,7 +287,8 @@ class StateMachine : private StateTables {
   // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
   StateUpdate Update() {
-    return {applied_, stamp_, digest_, work_, cut_ ? &*cut_ : nullptr};
+    return {applied_, stamp_, digest_, work_, cut_ ? &*cut_ : nullptr,
+            version_};
   }
   void Advance(raft::Index index);
   void Rise(raft::Version version);
@@ -313,6 +318,7 @@ class StateMachine : private StateTables {
   CommandReply Decide(const Context& at, SendToActor&& operation);
   CommandReply Decide(const Context& at, TakeMessages&& operation);
   CommandReply Decide(const Context& at, ResolveMessages&& operation);
+  CommandReply Decide(const Context& at, ImportMessages&& operation);
   CommandReply EndAll(const Context& at, std::vector<SessionId> sessions,
                       Reason reason);
 
@@ -419,7 +425,7 @@ class StateMachine : private StateTables {
   std::optional<CommandReply> CheckMessages(const Context& at, Revision type,
                                             const SaveRecord& save) const;
   bool TakeActor(const Context& at, Registry* registry,
-                 const TakeMessages::Actor& actor);
+                 const TakeMessages::Actor& actor, Allowance allowance);
 
   // state_machine_registries.cc
   void ForgetDropped();

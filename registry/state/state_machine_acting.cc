@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "raft/base/digest.h"
 #include "registry/state/reply.h"
 #include "registry/state/state_entries.h"
 #include "registry/state/state_machine.h"
@@ -16,6 +17,18 @@ namespace {
 bool Removes(const ActFor::What& what) {
   return std::holds_alternative<Unregister>(what) ||
          std::holds_alternative<EndProcess>(what);
+}
+
+// FORMAT: the `detail` of a kept reply tells which request it belongs to. It is
+// empty below kSchedulingSince. A retry may compute a body or a delay again.
+std::string FingerprintOf(const ActFor::What& what) {
+  const auto* send = std::get_if<SendToActor>(&what);
+  if (send == nullptr) return "write";
+  raft::Digest digest;
+  digest.AddText(send->registry);
+  digest.AddText(send->key);
+  digest.AddText(send->method);
+  return std::to_string(digest.value());
 }
 
 }  // namespace
@@ -57,8 +70,21 @@ CommandReply StateMachine::ActIn(const Context& at, ActFor&& operation) {
     return Reply(index, Error::kNotFound, "session");
   }
   const Sequence sequence = operation.sequence;
+  std::string fingerprint;
   if (sequence != Sequence(0)) {
-    if (const CommandReply* kept = session.FindReply(sequence)) return *kept;
+    if (version_ >= kSchedulingSince) {
+      fingerprint = FingerprintOf(operation.what);
+    }
+    if (const CommandReply* kept = session.FindReply(sequence)) {
+      CommandReply reply = *kept;
+      if (fingerprint.empty() || reply.error != Error::kOk) return reply;
+      const std::string first = std::exchange(reply.detail, "");
+      if (first.empty() || first == fingerprint) return reply;
+      return Reply(index, Error::kConflict,
+                   std::holds_alternative<SendToActor>(operation.what)
+                       ? kSequenceReused
+                       : "sequence");
+    }
     if (sequence < session.low_water()) {
       return Reply(index, Error::kConflict, "sequence");
     }
@@ -92,7 +118,9 @@ CommandReply StateMachine::ActIn(const Context& at, ActFor&& operation) {
   //   a counter is missing; somebody makes it; the same request comes once more
   if (sequence != Sequence(0) && reply.error == Error::kOk) {
     reply.session = id;
+    reply.detail = std::move(fingerprint);
     KeepReply(id, &session, sequence, reply);  // an update ends no session
+    reply.detail.clear();
   }
   return reply;
 }

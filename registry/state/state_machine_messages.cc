@@ -31,6 +31,9 @@ std::optional<CommandReply> StateMachine::CheckMessages(
   if (!mailboxes_.AreTaken(type, save)) {
     return Reply(at.index, Error::kConflict, kMessageGone);
   }
+  if (mailboxes_.CancelsTooMany(type, save)) {
+    return Reply(at.index, Error::kTooLarge, kTooManyTimers);
+  }
   const bool checks = at.by != Revision() || !accounts_.anonymous_may_all();
   for (const OutgoingMessage& out : save.messages.outgoing) {
     if (out.kind != OutgoingMessage::Kind::kSend) continue;
@@ -66,12 +69,13 @@ bool StateMachine::MayReplace(const Record& holder) const {
 }
 
 bool StateMachine::TakeActor(const Context& at, Registry* registry,
-                             const TakeMessages::Actor& actor) {
+                             const TakeMessages::Actor& actor,
+                             Allowance allowance) {
   const Revision type = registry->created();
   Record* const holder = FindHolder(*registry, actor.key);
   Revision token = holder == nullptr ? Revision() : holder->revision();
   const MessageStore::Messages batch =
-      mailboxes_.Offer(type, actor, token, at.session, Update());
+      mailboxes_.Offer(type, actor, token, at.session, allowance, Update());
   if (batch.empty()) return false;
   const Pid self{at.session, actor.process};
   if (holder == nullptr || holder->pid() != self) {
@@ -94,9 +98,13 @@ CommandReply StateMachine::Decide(const Context& at, TakeMessages&& operation) {
   if (registry == nullptr) return Reply(at.index, Error::kNotFound, "registry");
   CommandReply reply = Reply(at.index);
   reply.session = at.session;
+  Allowance allowance = operation.allowance;
   for (uint32_t i = 0; i < operation.actors.size(); ++i) {
-    if (TakeActor(at, registry, operation.actors[i])) continue;
-    reply.conflicts.push_back({i, CallConflict::Kind::kNotTaken});
+    if (!TakeActor(at, registry, operation.actors[i], allowance)) {
+      reply.conflicts.push_back({i, CallConflict::Kind::kNotTaken});
+    } else if (allowance == Allowance::kLastRun) {
+      allowance = Allowance::kNothing;
+    }
   }
   return reply;
 }
@@ -107,6 +115,40 @@ CommandReply StateMachine::Decide(const Context& at,
   if (!type.has_value()) return Reply(at.index, Error::kNotFound, "registry");
   CommandReply reply = Reply(at.index);
   reply.removed = mailboxes_.Resolve(*type, operation, Update());
+  return reply;
+}
+
+CommandReply StateMachine::Decide(const Context& at,
+                                  ImportMessages&& operation) {
+  const Registry* const registry = FindRegistry(operation.registry);
+  if (registry == nullptr) return Reply(at.index, Error::kNotFound, "registry");
+  if (registry->kind() != RegistryKind::kUnique) {
+    return Reply(at.index, Error::kKindMismatch, ToString(registry->kind()));
+  }
+  const Registry* const hosts = FindHosts(operation.registry);
+  if (hosts != nullptr && FindHolder(*hosts, kActorHostsKey) != nullptr) {
+    return Reply(at.index, Error::kConflict, kTypeHasHosts);
+  }
+  const auto progress = registry->metadata().find(operation.progress);
+  const Value stored_value = progress == registry->metadata().end()
+                                 ? Value(int64_t{0})
+                                 : progress->second.value;
+  const auto* stored = std::get_if<int64_t>(&stored_value);
+  // After a gap, a repeated import would skip the missing messages.
+  if (stored == nullptr || *stored < operation.first) {
+    return Reply(at.index, Error::kConflict, "first");
+  }
+  const int64_t end = operation.first + std::ssize(operation.messages);
+  if (end <= *stored) return Reply(at.index);
+  CommandReply noted = Decide(
+      at, SetMetadata{operation.registry, operation.progress, Value(end)});
+  if (noted.error != Error::kOk) return noted;
+  CommandReply reply = Reply(at.index);
+  for (size_t i = *stored - operation.first; i < operation.messages.size();
+       ++i) {
+    mailboxes_.Import(registry->created(), std::move(operation.messages[i]),
+                      reply.removed++, Update());
+  }
   return reply;
 }
 

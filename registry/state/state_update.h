@@ -17,6 +17,7 @@ struct StateUpdate {
   uint64_t& work;  // as TurnBudget counts it
   // The running snapshot, which needs an entry before it changes; may be null.
   SnapshotCut* cut = nullptr;
+  raft::Version version = raft::kNewestVersion;  // of the cluster
 };
 
 }  // namespace raregistry::registry

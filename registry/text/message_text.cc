@@ -38,7 +38,7 @@ void WriteListedMessage(std::string_view key, const ActorMessage& message,
   message.parked() ? json->Null()
                    : json->Number(UnixMillis(message.waits_since()));
   json->Key("failures").Unsigned(message.failures);
-  json->Key("interruptions").Unsigned(message.interruptions);
+  json->Key("interruptions").Number(message.crashes());
   json->Key("last_error").Text(message.error);
   json->EndObject();
 }
@@ -52,6 +52,7 @@ void WriteMessageTotalsFields(const MessagePage& page, JsonWriter* json) {
   json->Key("parked").Unsigned(totals.parked);
   json->Key("bytes").Unsigned(totals.bytes);
   json->Key("longest_wait_ms").Number(totals.longest_wait.value() / 1000);
+  json->Key("sent_in_future").Unsigned(totals.sent_in_future);
   json->EndObject();
 }
 

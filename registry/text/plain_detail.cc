@@ -12,6 +12,7 @@ enum Match : uint8_t {
   kWhole,   // It is the whole detail.
   kPhrase,  // Anywhere: clients join several phrases into one detail.
   kStart,   // At the start. A user's text follows, and is not reworded.
+  kIntro,   // Anywhere. A user's text follows, as for kStart.
   kEnd,     // At the end.
 };
 
@@ -112,6 +113,17 @@ constexpr Rewording kRewordings[] = {
     {kPhrase, kAny, "too many messages that began at one type fill the memory",
      "the messages that originate at this actor type have used up their share "
      "of the cluster's memory"},
+    {kIntro, kAny, "; the backlog is at the actor ",
+     "; the backlog is at the actor "},
+    {kWhole, Error::kTooLarge, "timers",
+     "the actor has more than 4,096 timers, so they cannot be canceled at "
+     "once"},
+    {kWhole, Error::kConflict, "hosts",
+     "the actor type has hosts; stop them before you import its messages"},
+    {kWhole, Error::kConflict, "first",
+     "the metadata entry that counts the imported messages has been changed"},
+    {kWhole, Error::kNoSpace, "metadata",
+     "the registry's metadata would exceed 64 KiB; remove unused entries"},
     // Sessions.
     {kWhole, Error::kInvalid, "nonce",
      "the session name must be 8 to 64 bytes long"},
@@ -275,7 +287,9 @@ std::string PlainDetail(Error error, std::string_view detail) {
     }
     plain += row->plain;
     offset += row->original.size();
-    if (row->match == kStart) return plain.append(detail.substr(offset));
+    if (row->match == kStart || row->match == kIntro) {
+      return plain.append(detail.substr(offset));
+    }
   } while (offset < detail.size());
   return plain;
 }

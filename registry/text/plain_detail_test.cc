@@ -49,11 +49,24 @@ TEST(PlainDetailTest, ExplainsTheRefusalsOfMessagesAndPatches) {
             "no program has ever hosted the actor type no connection to x");
   EXPECT_NE(PlainDetail(Error::kNotFound, kTypeNotHosted), kTypeNotHosted);
   for (const std::string_view detail :
-       {kMessageGone, std::string_view("messages"), std::string_view("base")}) {
+       {kMessageGone, kTypeHasHosts, std::string_view("messages"),
+        std::string_view("base")}) {
     EXPECT_NE(PlainDetail(Error::kConflict, detail), detail);
   }
   EXPECT_EQ(PlainDetail(Error::kInvalid, "patch"),
             "the patch does not fit the record");
+}
+
+TEST(PlainDetailTest, KeepsTheKeyOfABacklog) {
+  const std::string where =
+      "; the backlog is at the actor x knows no leader of the type t";
+  for (const char* cause : {"that began at one type fill the memory",
+                            "wait for an actor of the type t"}) {
+    const std::string detail = std::string(kTooManyMessages) + cause + where;
+    for (const Error error : {Error::kNoSpace, Error::kOutcomeUnknown}) {
+      EXPECT_TRUE(PlainDetail(error, detail).ends_with(where)) << detail;
+    }
+  }
 }
 
 TEST(PlainDetailTest, MatchesTheConstantsOfTheProtocol) {

@@ -61,12 +61,20 @@ TEST(MessageTextTest, WritesTheIdAsAString) {
                       .interruptions = 3,
                       .source = "t",
                       .method = "m",
-                      .sent = ClusterTime(2'000)},
+                      .sent = ClusterTime(2'000),
+                      .last_run = true},
                      ClusterTime(5'000), &json);
   EXPECT_EQ(json.Take(),
             R"({"key":"k","id":"9007199254740993","method":"m","request":"",)"
             R"("timer":"t","state":"parked","sent_ms":2,"due_ms":null,)"
-            R"("failures":0,"interruptions":3,"last_error":""})");
+            R"("failures":0,"interruptions":4,"last_error":""})");
+}
+
+TEST(MessageTextTest, TheTotalsCountTimersFromTheFuture) {
+  JsonWriter json;
+  json.BeginObject();
+  WriteMessageTotalsFields({.totals = {.sent_in_future = 7}}, &json);
+  EXPECT_TRUE(json.EndObject().Take().ends_with(R"("sent_in_future":7}})"));
 }
 
 TEST(WordsTest, ParsesAProcess) {

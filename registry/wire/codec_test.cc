@@ -67,6 +67,33 @@ TEST(CommandCodec, TheSamplesOfVersion5KeepTheirMeaning) {
   }
 }
 
+TEST(CommandCodec, TheSamplesOfVersion6KeepTheirMeaning) {
+  using Kind = OutgoingMessage::Kind;
+  SaveRecord save{"cart", "ann", Revision(42)};
+  save.messages.outgoing = {{Kind::kCancelTimers},
+                            {Kind::kSetTimerAt, "", "", "idle", "Expire", "",
+                             raft::Duration(kSampleTime.micros())}};
+  const ImportedMessage timer{"ann",       ActorMessage::Kind::kTimer,
+                              "idle",      "Expire",
+                              "tea",       ClusterTime(1),
+                              kSampleTime, true};
+  const std::pair<const char*, Operation> samples[] = {
+      {"timer_save", save},
+      {"reschedule",
+       ResolveMessages{"cart", {{"ann", ActorMessageId(1024)}}, false, true}},
+      {"import", ImportMessages{"cart", "list", 3, {timer}}},
+      {"take_last_run",
+       TakeMessages{"cart", {{"ann", 5}}, Allowance::kLastRun}}};
+  for (const auto& [name, operation] : samples) {
+    SCOPED_TRACE(name);
+    const Command command{SessionId(7), Sequence(1), Sequence(),
+                          operation,    Revision(),  kSampleTime};
+    EXPECT_EQ(DecodeCommand(Sample(name)), command);
+    EXPECT_EQ(EncodeCommand(command), Sample(name));
+    EXPECT_NE(DecodeEntry(Sample(name), kMessagesSince), command);
+  }
+}
+
 TEST(ProtocolCodec, TheSampleOfAClockReadingKeepsItsMeaning) {
   ClusterTime reading;
   ASSERT_TRUE(DecodeClockReading(Sample("clock_reading"), &reading));

@@ -142,17 +142,25 @@ void CheckMessage(const std::string& method, const std::string& request,
   checks->Require(delay >= raft::Duration(0), Error::kInvalid, "delay");
   checks->Require(delay <= kDelayMax, Error::kTooLarge, "delay");
 }
+void CheckTimerName(const std::string& name, Checks* checks) {
+  checks->Require(!name.empty(), Error::kInvalid, "timer");
+  checks->Require(name.size() <= kTimerNameBytesMax, Error::kTooLarge, "timer");
+}
 void Check(const OutgoingMessage& outgoing, Checks* checks) {
-  if (outgoing.kind == OutgoingMessage::Kind::kSend) {
+  using Kind = OutgoingMessage::Kind;
+  if (outgoing.kind == Kind::kSend) {
     checks->Registry(outgoing.registry);
     checks->Key(outgoing.key);
-  } else {
-    checks->Require(!outgoing.timer.empty(), Error::kInvalid, "timer");
-    checks->Require(outgoing.timer.size() <= kTimerNameBytesMax,
-                    Error::kTooLarge, "timer");
+  } else if (outgoing.kind != Kind::kCancelTimers) {
+    CheckTimerName(outgoing.timer, checks);
   }
-  if (outgoing.kind == OutgoingMessage::Kind::kCancelTimer) return;
-  CheckMessage(outgoing.method, outgoing.request, outgoing.delay, checks);
+  if (outgoing.cancels()) return;
+  // The state machine limits a time, because that depends on the stamp.
+  CheckMessage(outgoing.method, outgoing.request,
+               outgoing.kind == Kind::kSetTimerAt
+                   ? std::min(outgoing.delay, kDelayMax)
+                   : outgoing.delay,
+               checks);
 }
 void CheckExtension(const SaveRecord& save, Checks* checks) {
   const MessageChanges& changes = save.messages;
@@ -186,6 +194,24 @@ void Check(const ResolveMessages& operation, Checks* checks) {
   checks->Require(operation.messages.size() <= kResolvedMessagesMax,
                   Error::kTooLarge, "messages");
   for (const MessagePlace& place : operation.messages) checks->Key(place.key);
+  checks->Require(!operation.discard || !operation.reschedule, Error::kInvalid,
+                  "discard");
+}
+void Check(const ImportMessages& operation, Checks* checks) {
+  using Kind = ActorMessage::Kind;
+  checks->Registry(operation.registry);
+  checks->Key(operation.progress);
+  checks->Require(operation.messages.size() <= kImportedMessagesMax,
+                  Error::kTooLarge, "messages");
+  for (const ImportedMessage& one : operation.messages) {
+    checks->Key(one.key);
+    if (one.kind == Kind::kTimer) CheckTimerName(one.source, checks);
+    checks->Require(
+        one.source.empty() == (one.kind == Kind::kSingle) &&
+            one.source.size() <= kRegistryNameBytesMax + 1 + kKeyBytesMax,
+        Error::kInvalid, "source");
+    CheckMessage(one.method, one.request, raft::Duration(0), checks);
+  }
 }
 void Check(const SaveRecord& operation, Checks* checks) {
   checks->Registry(operation.registry);

@@ -111,8 +111,10 @@ void ToWire(const SetHost& in, wire::Command* out) {
   out->mutable_set_host()->set_address(in.address);
 }
 void ToWire(const SaveRecord& in, wire::Command* out) {
-  if (in.extended()) return registry::ToWire(in, out->mutable_extended_save());
-  registry::ToWire(in, out->mutable_save_record());
+  if (!in.extended()) return registry::ToWire(in, out->mutable_save_record());
+  registry::ToWire(in, in.messages.since() == kMessagesSince
+                           ? out->mutable_extended_save()
+                           : out->mutable_timer_save());
 }
 void ToWire(const SendToActor& in, wire::Command* out) {
   registry::ToWire(in, out->mutable_send());
@@ -391,14 +393,15 @@ bool OperationFromWire(wire::Command* in, Operation* out) {
       return true;
     case wire::Command::kForceRelease:
       return OperationFromWire<ForceRelease>(in->mutable_force_release(), out);
-    case wire::Command::kExtendedSave:
-      return OperationFromWire<SaveRecord>(in->mutable_extended_save(), out);
     case wire::Command::kSend:
       return OperationFromWire<SendToActor>(in->mutable_send(), out);
+    case wire::Command::kExtendedSave:
+    case wire::Command::kTimerSave:
     case wire::Command::kTake:
-      return OperationFromWire<TakeMessages>(in->mutable_take(), out);
     case wire::Command::kResolve:
-      return OperationFromWire<ResolveMessages>(in->mutable_resolve(), out);
+    case wire::Command::kReschedule:
+    case wire::Command::kImportMessages:
+      return MessageOperationFromWire(in, out);
     case wire::Command::OPERATION_NOT_SET:
       return false;  // nothing, or an operation of a later version
   }

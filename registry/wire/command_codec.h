@@ -16,8 +16,10 @@ std::string EncodeCommand(const Command& command);
 // The same command, asked for by whoever has shown this: Command::by.
 std::string SignedBy(Revision by, std::string_view payload);
 
-// The same command with Command::stamp, which must not be 0.
-std::string StampedAt(ClusterTime stamp, std::string_view payload);
+// The same command with Command::stamp, which must not be 0, and optionally
+// with TakeMessages::allowance.
+std::string StampedAt(ClusterTime stamp, std::string_view payload,
+                      Allowance allowance = Allowance::kUnstamped);
 
 // Empty if the bytes are no Command, name no operation that this version
 // knows, or hold a number that its field cannot hold. Says nothing about

@@ -31,6 +31,7 @@ raft::Version VersionOfCommandField(int field) {
   if (field <= Wire::kTakeAdminSecretFieldNumber) return raft::Version(3);
   if (field <= Wire::kSaveRecordFieldNumber) return raft::Version(4);
   if (field <= Wire::kStampFieldNumber) return raft::Version(5);
+  if (field <= Wire::kAllowanceFieldNumber) return raft::Version(6);
   return raft::kFirstVersion;
 }
 

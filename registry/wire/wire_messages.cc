@@ -26,15 +26,116 @@ bool IsStoredTime(int64_t us) {
   return us >= 0 && us <= (kClusterTimeMax + kDelayMax).micros();
 }
 
+bool SaveFromWire(wire::ExtendedSave* in, raft::Version since,
+                  SaveRecord* out) {
+  using Kind = OutgoingMessage::Kind;
+  *out = registry::FromWire(in->mutable_save());
+  out->base = Revision(in->base());
+  MessageChanges& changes = out->messages;
+  for (wire::OutgoingMessage& one : *in->mutable_outgoing()) {
+    if (one.kind() > static_cast<uint32_t>(Kind::kCancelTimers)) return false;
+    changes.outgoing.push_back({.kind = static_cast<Kind>(one.kind()),
+                                .registry = std::move(*one.mutable_registry()),
+                                .key = std::move(*one.mutable_key()),
+                                .timer = std::move(*one.mutable_timer()),
+                                .method = std::move(*one.mutable_method()),
+                                .request = std::move(*one.mutable_request()),
+                                .delay = raft::Duration(one.delay()),
+                                .cause = ActorMessageId(one.cause())});
+  }
+  for (const uint64_t id : in->done()) changes.done.emplace_back(id);
+  for (wire::FailedMessage& one : *in->mutable_failed()) {
+    changes.failed.push_back(
+        {ActorMessageId(one.id()), std::move(*one.mutable_error())});
+  }
+  changes.finish = in->finish();
+  // Otherwise it would pass for a command of another version, which older
+  // members decode differently.
+  return out->extended() && changes.since() == since;
+}
+
+bool TakeFromWire(wire::TakeMessages* in, uint32_t allowance,
+                  TakeMessages* out) {
+  out->registry = std::move(*in->mutable_registry());
+  out->allowance = allowance <= static_cast<uint32_t>(Allowance::kLastRun)
+                       ? static_cast<Allowance>(allowance)
+                       : Allowance::kNothing;
+  for (wire::TakeMessages::Actor& actor : *in->mutable_actors()) {
+    out->actors.push_back({std::move(*actor.mutable_key()), actor.process(),
+                           Revision(actor.token())});
+  }
+  return true;
+}
+
+bool ResolveFromWire(wire::ResolveMessages* in, bool reschedule,
+                     ResolveMessages* out) {
+  out->registry = std::move(*in->mutable_registry());
+  for (wire::MessagePlace& place : *in->mutable_messages()) {
+    out->messages.push_back(PlaceFromWire(&place));
+  }
+  out->discard = in->discard();
+  out->reschedule = reschedule;
+  return true;
+}
+
+bool ImportFromWire(wire::ImportMessages* in, ImportMessages* out) {
+  using Kind = ActorMessage::Kind;
+  out->registry = std::move(*in->mutable_registry());
+  out->progress = std::move(*in->mutable_progress());
+  out->first = in->first();
+  for (wire::ImportMessages::Message& one : *in->mutable_messages()) {
+    if (one.kind() > static_cast<uint32_t>(Kind::kFromSession) ||
+        !IsStoredTime(one.sent()) || !IsStoredTime(one.due())) {
+      return false;
+    }
+    out->messages.push_back({.key = std::move(*one.mutable_key()),
+                             .kind = static_cast<Kind>(one.kind()),
+                             .source = std::move(*one.mutable_source()),
+                             .method = std::move(*one.mutable_method()),
+                             .request = std::move(*one.mutable_request()),
+                             .sent = ClusterTime(one.sent()),
+                             .due = ClusterTime(one.due()),
+                             .parked = one.parked()});
+  }
+  return true;
+}
+
 }  // namespace
+
+bool MessageOperationFromWire(wire::Command* in, Operation* out) {
+  switch (in->operation_case()) {
+    case wire::Command::kExtendedSave:
+      return SaveFromWire(in->mutable_extended_save(), kMessagesSince,
+                          &out->emplace<SaveRecord>());
+    case wire::Command::kTimerSave:
+      return SaveFromWire(in->mutable_timer_save(), kSchedulingSince,
+                          &out->emplace<SaveRecord>());
+    case wire::Command::kTake:
+      return TakeFromWire(in->mutable_take(), in->allowance(),
+                          &out->emplace<TakeMessages>());
+    case wire::Command::kResolve:
+      return ResolveFromWire(in->mutable_resolve(), /*reschedule=*/false,
+                             &out->emplace<ResolveMessages>());
+    case wire::Command::kReschedule:
+      return ResolveFromWire(in->mutable_reschedule(), /*reschedule=*/true,
+                             &out->emplace<ResolveMessages>());
+    case wire::Command::kImportMessages:
+      return ImportFromWire(in->mutable_import_messages(),
+                            &out->emplace<ImportMessages>());
+    default:
+      return false;
+  }
+}
 
 ClusterTime ToClusterTime(int64_t unix_us) {
   return ClusterTime(std::clamp<int64_t>(unix_us, 0, kClusterTimeMax.micros()));
 }
 
 // The last occurrence of a field counts, so a client cannot choose the stamp.
-std::string StampedAt(ClusterTime stamp, std::string_view payload) {
+std::string StampedAt(ClusterTime stamp, std::string_view payload,
+                      Allowance allowance) {
   wire::Command suffix;
+  suffix.set_allowance(static_cast<uint32_t>(allowance));
   suffix.set_stamp(stamp.micros());
   std::string stamped(payload);
   suffix.AppendToString(&stamped);
@@ -78,33 +179,6 @@ void ToWire(const SaveRecord& in, wire::ExtendedSave* out) {
   out->set_finish(in.messages.finish);
 }
 
-bool FromWire(wire::ExtendedSave* in, SaveRecord* out) {
-  using Kind = OutgoingMessage::Kind;
-  *out = FromWire(in->mutable_save());
-  out->base = Revision(in->base());
-  MessageChanges& changes = out->messages;
-  for (wire::OutgoingMessage& one : *in->mutable_outgoing()) {
-    if (one.kind() > static_cast<uint32_t>(Kind::kCancelTimer)) return false;
-    changes.outgoing.push_back({.kind = static_cast<Kind>(one.kind()),
-                                .registry = std::move(*one.mutable_registry()),
-                                .key = std::move(*one.mutable_key()),
-                                .timer = std::move(*one.mutable_timer()),
-                                .method = std::move(*one.mutable_method()),
-                                .request = std::move(*one.mutable_request()),
-                                .delay = raft::Duration(one.delay()),
-                                .cause = ActorMessageId(one.cause())});
-  }
-  for (const uint64_t id : in->done()) changes.done.emplace_back(id);
-  for (wire::FailedMessage& one : *in->mutable_failed()) {
-    changes.failed.push_back(
-        {ActorMessageId(one.id()), std::move(*one.mutable_error())});
-  }
-  changes.finish = in->finish();
-  // Otherwise it would pass for a command of version 4, which older members
-  // cannot decode in this form.
-  return out->extended();
-}
-
 void ToWire(const SendToActor& in, wire::SendToActor* out) {
   out->set_registry(in.registry);
   out->set_key(in.key);
@@ -129,6 +203,7 @@ bool FromWire(wire::SendToActor* in, SendToActor* out) {
 void ToWire(const TakeMessages& in, wire::Command* out) {
   wire::TakeMessages* const take = out->mutable_take();
   take->set_registry(in.registry);
+  out->set_allowance(static_cast<uint32_t>(in.allowance));
   for (const TakeMessages::Actor& actor : in.actors) {
     wire::TakeMessages::Actor* const added = take->add_actors();
     added->set_key(actor.key);
@@ -137,17 +212,9 @@ void ToWire(const TakeMessages& in, wire::Command* out) {
   }
 }
 
-bool FromWire(wire::TakeMessages* in, TakeMessages* out) {
-  out->registry = std::move(*in->mutable_registry());
-  for (wire::TakeMessages::Actor& actor : *in->mutable_actors()) {
-    out->actors.push_back({std::move(*actor.mutable_key()), actor.process(),
-                           Revision(actor.token())});
-  }
-  return true;
-}
-
 void ToWire(const ResolveMessages& in, wire::Command* out) {
-  wire::ResolveMessages* const resolve = out->mutable_resolve();
+  wire::ResolveMessages* const resolve =
+      in.reschedule ? out->mutable_reschedule() : out->mutable_resolve();
   resolve->set_registry(in.registry);
   for (const MessagePlace& place : in.messages) {
     PlaceToWire(place, resolve->add_messages());
@@ -155,13 +222,22 @@ void ToWire(const ResolveMessages& in, wire::Command* out) {
   resolve->set_discard(in.discard);
 }
 
-bool FromWire(wire::ResolveMessages* in, ResolveMessages* out) {
-  out->registry = std::move(*in->mutable_registry());
-  for (wire::MessagePlace& place : *in->mutable_messages()) {
-    out->messages.push_back(PlaceFromWire(&place));
+void ToWire(const ImportMessages& in, wire::Command* out) {
+  wire::ImportMessages* const all = out->mutable_import_messages();
+  all->set_registry(in.registry);
+  all->set_progress(in.progress);
+  all->set_first(in.first);
+  for (const ImportedMessage& one : in.messages) {
+    wire::ImportMessages::Message* const added = all->add_messages();
+    added->set_key(one.key);
+    added->set_kind(static_cast<uint32_t>(one.kind));
+    added->set_source(one.source);
+    added->set_method(one.method);
+    added->set_request(one.request);
+    added->set_sent(one.sent.micros());
+    added->set_due(one.due.micros());
+    added->set_parked(one.parked);
   }
-  out->discard = in->discard();
-  return true;
 }
 
 void ToWire(const DueActors& in, wire::Read* out) {
@@ -171,14 +247,25 @@ void ToWire(const DueActors& in, wire::Read* out) {
   due->set_wait(in.wait.value());
   due->set_limit(in.limit);
   due->set_own_only(in.own_only);
+  due->set_patience(in.host.patience.value());
+  due->set_without_node(in.host.without_node);
+  due->set_threads(static_cast<uint32_t>(in.host.threads));
+  due->set_explain(in.explain);
 }
 
 bool FromWire(wire::DueActors* in, DueActors* out) {
+  using Threads = DueActors::Threads;
+  // A value of a later release counts as no free thread.
+  const Threads threads = in->threads() <= static_cast<uint32_t>(Threads::kNone)
+                              ? static_cast<Threads>(in->threads())
+                              : Threads::kBusy;
   *out = {.registry = std::move(*in->mutable_registry()),
           .session = SessionId(in->session()),
           .wait = raft::Duration(in->wait()),
           .limit = in->limit(),
-          .own_only = in->own_only()};
+          .own_only = in->own_only(),
+          .host = {raft::Duration(in->patience()), in->without_node(), threads},
+          .explain = in->explain()};
   return in->wait() >= 0;
 }
 
@@ -218,6 +305,8 @@ void ToWire(const ActorMessage& in, wire::ActorMessage* out) {
   out->set_token(in.token.value());
   out->set_taker(in.taker.value());
   out->set_modified(in.modified.value());
+  out->set_last_run(in.last_run);
+  out->set_first_due(in.first_due.micros());
 }
 
 bool FromWire(wire::ActorMessage* in, ActorMessage* out) {
@@ -225,6 +314,7 @@ bool FromWire(wire::ActorMessage* in, ActorMessage* out) {
   *out = {.id = ActorMessageId(in->id()),
           .kind = static_cast<Kind>(in->kind()),
           .interruptions = static_cast<uint8_t>(in->interruptions()),
+          .last_run = in->last_run(),
           .failures = in->failures(),
           .source = std::move(*in->mutable_source()),
           .method = std::move(*in->mutable_method()),
@@ -236,10 +326,12 @@ bool FromWire(wire::ActorMessage* in, ActorMessage* out) {
           .origin = Revision(in->origin()),
           .token = Revision(in->token()),
           .taker = SessionId(in->taker()),
-          .modified = Revision(in->modified())};
+          .modified = Revision(in->modified()),
+          .first_due = ClusterTime(in->first_due())};
   return in->kind() <= static_cast<uint32_t>(Kind::kFromSession) &&
          in->interruptions() <= kInterruptionsMax && IsStoredTime(in->sent()) &&
-         IsStoredTime(in->due()) && IsStoredTime(in->served());
+         IsStoredTime(in->due()) && IsStoredTime(in->served()) &&
+         IsStoredTime(in->first_due());
 }
 
 void ToWire(const MessagePage& in, wire::MessagePage* out) {
@@ -249,6 +341,7 @@ void ToWire(const MessagePage& in, wire::MessagePage* out) {
     ToWire(actor.holder, added->mutable_holder());
     added->set_token(actor.token.value());
     added->set_interrupted(actor.interrupted);
+    added->set_advice(static_cast<uint32_t>(actor.advice));
   }
   for (const ActorMessage& one : in.messages) ToWire(one, out->add_messages());
   if (in.next) PlaceToWire(*in.next, out->mutable_next());
@@ -259,22 +352,36 @@ void ToWire(const MessagePage& in, wire::MessagePage* out) {
   out->set_longest_wait(in.totals.longest_wait.value());
   out->set_now(in.now.micros());
   out->set_cluster_full(in.cluster_full);
+  out->set_sent_in_future(in.totals.sent_in_future);
+  out->set_version(in.version.value());
+  out->set_one_host(in.one_host);
+  out->set_waiting_because(in.waiting_because);
 }
 
 bool FromWire(wire::MessagePage* in, MessagePage* out) {
   for (wire::MessagePage::DueActor& actor : *in->mutable_due()) {
+    const uint32_t advice = std::min(
+        actor.advice(), static_cast<uint32_t>(DueActor::Advice::kMove));
     out->due.push_back({std::move(*actor.mutable_key()),
                         FromWire(actor.holder()), Revision(actor.token()),
-                        actor.interrupted()});
+                        actor.interrupted(),
+                        static_cast<DueActor::Advice>(advice)});
   }
   for (wire::ActorMessage& one : *in->mutable_messages()) {
     if (!FromWire(&one, &out->messages.emplace_back())) return false;
   }
   if (in->has_next()) out->next = PlaceFromWire(in->mutable_next());
-  out->totals = {in->pending(), in->failing(), in->parked(), in->bytes(),
-                 raft::Duration(in->longest_wait())};
+  out->totals = {in->pending(),
+                 in->failing(),
+                 in->parked(),
+                 in->bytes(),
+                 raft::Duration(in->longest_wait()),
+                 in->sent_in_future()};
   out->now = ToClusterTime(in->now());
   out->cluster_full = in->cluster_full();
+  out->version = raft::Version(in->version());
+  out->one_host = in->one_host();
+  out->waiting_because = std::move(*in->mutable_waiting_because());
   return true;
 }
 

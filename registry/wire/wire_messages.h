@@ -6,8 +6,7 @@
 #include <cstdint>
 
 #include "raregistry/registry/wire/registry.pb.h"
-#include "registry/protocol/messages.h"
-#include "registry/protocol/records.h"
+#include "registry/protocol/command.h"
 
 namespace raregistry::registry {
 
@@ -15,16 +14,15 @@ void ToWire(const SaveRecord& in, wire::ExtendedSave* out);
 void ToWire(const SendToActor& in, wire::SendToActor* out);
 void ToWire(const TakeMessages& in, wire::Command* out);
 void ToWire(const ResolveMessages& in, wire::Command* out);
+void ToWire(const ImportMessages& in, wire::Command* out);
 void ToWire(const DueActors& in, wire::Read* out);
 void ToWire(const ListMessages& in, wire::Read* out);
 void ToWire(const ActorMessage& in, wire::ActorMessage* out);
 void ToWire(const MessagePage& in, wire::MessagePage* out);
 
 // These move strings out of `in`, and return false for an impossible value.
-bool FromWire(wire::ExtendedSave* in, SaveRecord* out);
+bool MessageOperationFromWire(wire::Command* in, Operation* out);
 bool FromWire(wire::SendToActor* in, SendToActor* out);
-bool FromWire(wire::TakeMessages* in, TakeMessages* out);
-bool FromWire(wire::ResolveMessages* in, ResolveMessages* out);
 bool FromWire(wire::DueActors* in, DueActors* out);
 bool FromWire(wire::ListMessages* in, ListMessages* out);
 bool FromWire(wire::ActorMessage* in, ActorMessage* out);

@@ -36,6 +36,13 @@ void EveryField(const registry::SaveRecord& save, F&& f) {
   f("messages", save.messages);
 }
 
+// Likewise, for traces of release 1.4.
+template <typename F>
+void EveryField(const registry::ResolveMessages& resolve, F&& f) {
+  f("registry", resolve.registry), f("messages", resolve.messages),
+      f("discard", resolve.discard), f("reschedule", resolve.reschedule);
+}
+
 }  // namespace raregistry::sim
 
 #endif  // RAREGISTRY_SIM_SCENARIO_EVERY_FIELD_H_

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "raft/base/fields.h"
-#include "sim/scenario/colon_form.h"
 #include "sim/scenario/field_text.h"
+#include "sim/scenario/operation_forms.h"
 #include "sim/scenario/workload_text.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
@@ -109,23 +109,6 @@ struct WordForm<registry::Acknowledgement> {
   }
   static std::string Wants() { return "a session and a sequence (7:3)"; }
 };
-
-template <>
-struct WordForm<registry::SavedCall> : ColonForm<registry::SavedCall> {};
-template <>
-struct WordForm<registry::OutgoingMessage>
-    : ColonForm<registry::OutgoingMessage> {};
-template <>
-struct WordForm<registry::FailedMessage> : ColonForm<registry::FailedMessage> {
-};
-template <>
-struct WordForm<registry::MessagePlace> : ColonForm<registry::MessagePlace> {};
-template <>
-struct WordForm<registry::CountHeld::Name>
-    : ColonForm<registry::CountHeld::Name> {};
-template <>
-struct WordForm<registry::TakeMessages::Actor>
-    : ColonForm<registry::TakeMessages::Actor> {};
 
 // "n4:voter", "n4:learner", "n4:none"; "n4:promote", "n4:promote:n2": a learner
 // that will vote, in the place of n2. Where it is reached the world knows.

@@ -320,6 +320,21 @@ Trial TrialOf(const registry::ResolveMessages& kind) {
   return {kind.kName, prepare, {128, 128}, 128, {50, 400}};
 }
 
+Trial TrialOf(const registry::ImportMessages& kind) {
+  const auto prepare = [](World* world, int size) {
+    constexpr char kType[] = "imported";
+    Client* const client = world->NewSession();
+    world->Do(client,
+              registry::CreateRegistry{kType, registry::RegistryKind::kUnique});
+    registry::ImportMessages all{kType, world->NewKey()};
+    for (int i = 0; i < size; ++i) {
+      all.messages.push_back({.key = Numbered(all.progress, i), .method = "m"});
+    }
+    return Sending(world, client, all);
+  };
+  return {kind.kName, prepare, {128, 128}, 128, {50, 400}};
+}
+
 template <typename... Kinds>
 std::vector<Trial> TrialsOf(const std::variant<Kinds...>& /*any*/) {
   return {TrialOf(Kinds())...};

@@ -52,6 +52,25 @@ void LargeSessionEnd(World* world, int size) {
   world->LetPass(raft::Millis(20));
 }
 
+void CancelAllTimers(World* world, int size) {
+  using Kind = registry::OutgoingMessage::Kind;
+  Client* const client = world->NewSession();
+  registry::SaveRecord save = NewActor(world, client);
+  for (int i = 1; i <= size; ++i) {
+    save.messages.outgoing.push_back({.kind = Kind::kSetTimer,
+                                      .timer = std::to_string(i),
+                                      .method = "m",
+                                      .delay = registry::kDelayMax});
+    if (i % 512 == 0 || i == size) {
+      world->Do(client, save);
+      save.messages = {};
+    }
+  }
+  world->Measure();
+  save.messages.outgoing = {{.kind = Kind::kCancelTimers}};
+  world->Send(client, save);
+}
+
 // The list begins among the names that are not freed yet.
 void ListsDuringAnEnd(World* world, int size) {
   Client* const client = world->NewSession();
@@ -216,6 +235,7 @@ std::vector<Row> OtherRows() {
       {"end/large_session", LargeSessionEnd, {105'000, 400'000}},
       {"end/lists", ListsDuringAnEnd, {30'000, 400'000}},
       {"end/waiters", HandOver, {3'000, 65'536}},
+      {"timers/cancel_all", CancelAllTimers, {4'096, 4'096}},
       {"watches/wake",
        ManyWatchesWake,
        {10'000, 65'536},

@@ -74,6 +74,9 @@ bool MessagePager::Selects(const std::string& key,
       !(with_successors_ && MayComeFromType(message, selection_.type))) {
     return false;
   }
+  if (selection_.sent_in_future && !WasSentInTheFuture(message, page_.now)) {
+    return false;
+  }
   if (selection_.timer.has_value() &&
       (message.kind != registry::ActorMessage::Kind::kTimer ||
        message.source != *selection_.timer)) {

@@ -34,6 +34,7 @@ struct MessageSelection {
   std::optional<std::string> method = {};
   std::optional<std::string> timer = {};
   bool failing = false;
+  bool sent_in_future = false;  // see WasSentInTheFuture
 };
 
 // Ignores the messages that were sent after its first page, unless

@@ -7,14 +7,17 @@
 namespace raregistry::tools::registryctl {
 namespace {
 
+enum class SweepAction : uint8_t { kRetry, kReschedule, kDiscard };
+
 class MessageSweep {
  public:
   MessageSweep(MessageAccess* access, const MessageSelection& selection,
-               bool discard)
+               SweepAction action)
       : access_(access),
         selection_(selection),
-        discard_(discard),
-        repeats_(discard && !selection.id.has_value() && !selection.failing),
+        discard_(action == SweepAction::kDiscard),
+        reschedule_(action == SweepAction::kReschedule),
+        repeats_(discard_ && !selection.id.has_value() && !selection.failing),
         pager_(access, &selection, /*with_successors=*/repeats_) {}
 
   SweepResult Run() {
@@ -87,7 +90,7 @@ class MessageSweep {
         continue;
       }
       if (unchanged++ % registry::kResolvedMessagesMax == 0) {
-        commands.push_back({selection_.type, {}, discard_});
+        commands.push_back({selection_.type, {}, discard_, reschedule_});
       }
       commands.back().messages.push_back(
           {pager_.reply().keys[i], messages[i].id});
@@ -119,6 +122,7 @@ class MessageSweep {
   MessageAccess* const access_;
   const MessageSelection& selection_;
   const bool discard_;
+  const bool reschedule_;
   const bool repeats_;
   MessagePager pager_;
   SweepResult result_;
@@ -128,12 +132,30 @@ class MessageSweep {
 
 SweepResult RetryMessages(MessageAccess* access,
                           const MessageSelection& selection) {
-  return MessageSweep(access, selection, /*discard=*/false).Run();
+  return MessageSweep(access, selection, SweepAction::kRetry).Run();
+}
+
+SweepResult RescheduleMessages(MessageAccess* access,
+                               MessageSelection selection) {
+  selection.sent_in_future = true;
+  return MessageSweep(access, selection, SweepAction::kReschedule).Run();
+}
+
+std::string SentInFutureText(uint64_t count, const std::string& shown_type) {
+  if (count == 0) {
+    return "";
+  }
+  return std::to_string(count) +
+         (count == 1 ? " timer or delayed message"
+                     : " timers or delayed messages") +
+         " will run late, because the cluster's clock has gone back; if the "
+         "clock is right now, run `registryctl messages reschedule " +
+         shown_type + "`\n";
 }
 
 SweepResult DiscardMessages(MessageAccess* access,
                             const MessageSelection& selection) {
-  return MessageSweep(access, selection, /*discard=*/true).Run();
+  return MessageSweep(access, selection, SweepAction::kDiscard).Run();
 }
 
 }  // namespace raregistry::tools::registryctl

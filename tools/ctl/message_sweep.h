@@ -1,4 +1,4 @@
-// Retries or discards the selected messages. All I/O goes through
+// Retries, reschedules or discards the selected messages. All I/O goes through
 // MessageAccess.
 #ifndef RAREGISTRY_TOOLS_CTL_MESSAGE_SWEEP_H_
 #define RAREGISTRY_TOOLS_CTL_MESSAGE_SWEEP_H_
@@ -29,6 +29,12 @@ struct SweepResult {
 
 SweepResult RetryMessages(MessageAccess* access,
                           const MessageSelection& selection);
+
+// Restarts the delays of the selected messages that were sent in the future.
+SweepResult RescheduleMessages(MessageAccess* access,
+                               MessageSelection selection);
+// A line that reports `count` such messages with the remedy, or nothing for 0.
+std::string SentInFutureText(uint64_t count, const std::string& shown_type);
 
 // The cluster discards by ID, and a message can run between the listing and
 // the discard. Its handler may then set a timer again, under a new ID. This

@@ -40,6 +40,7 @@ class MessageSweepTest : public testing::Test, public MessageAccess {
     std::vector<registry::CommandReply> replies(commands.size());
     for (size_t i = 0; i < commands.size(); ++i) {
       EXPECT_LE(commands[i].messages.size(), registry::kResolvedMessagesMax);
+      EXPECT_EQ(commands[i].reschedule, reschedules_);
       if (i < errors_.size() && errors_[i] != Error::kOk) {
         replies[i].error = errors_[i];
         continue;
@@ -82,6 +83,7 @@ class MessageSweepTest : public testing::Test, public MessageAccess {
   registry::Revision revision_{1};
   size_t page_size_ = 1000;
   int lists_ = 0;
+  bool reschedules_ = false;
   std::function<void()> after_list_ = [] {};
   std::vector<Error> errors_;  // of the commands of each page
 };
@@ -168,6 +170,24 @@ TEST_F(MessageSweepTest, FailingKeepsMessagesThatOnlyLostTheirHost) {
   EXPECT_EQ(result.changed, 2u);
   EXPECT_EQ(result.kept, 1u);
   EXPECT_EQ(result.remaining, 0u);
+}
+
+TEST_F(MessageSweepTest, OnlyTimersFromTheFutureAreRescheduled) {
+  const registry::ClusterTime hour(3'600'000'000);
+  Store("a", {.sent = hour, .due = hour});
+  Store("b", {.due = hour});
+  Store("c", {.sent = hour});
+  Store("d", {.failures = 1, .sent = hour, .due = hour});
+  reschedules_ = true;
+  EXPECT_EQ(RescheduleMessages(this, {"t"}).changed, 1u);
+  EXPECT_EQ(stored_.begin()->first.key, "b");
+}
+
+TEST(SentInFutureTextTest, NamesTheCauseAndTheRemedy) {
+  EXPECT_EQ(SentInFutureText(0, "t"), "");
+  const std::string text = SentInFutureText(2, "t");
+  EXPECT_NE(text.find("clock"), std::string::npos);
+  EXPECT_NE(text.find("messages reschedule t`"), std::string::npos);
 }
 
 TEST_F(MessageSweepTest, AnUnknownOutcomeEndsTheSweep) {

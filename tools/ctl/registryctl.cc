@@ -195,7 +195,7 @@ separate commands can run in any order.)",
      .run = RunSend,
      .prints_values = true},
     {.name = "messages",
-     .words = "list|retry|discard TYPE [KEY] [--id=ID] [--failing]",
+     .words = "list|retry|reschedule|discard TYPE [KEY] [--id=ID] [--failing]",
      .summary = "list, retry or discard the messages and timers of actors",
      .example = "registryctl messages list users --failing",
      .notes = R"(
@@ -205,11 +205,14 @@ Subcommands:
                           run that message now, even if it is a timer
   messages discard TYPE   delete all messages and timers, or those that KEY,
                           --id, --method, --timer and --failing select
+  messages reschedule TYPE
+                          restart the delays of the timers and messages that
+                          were sent while the cluster's clock was ahead
 
 `discard` also stops periodic timers. If handlers send messages faster than it
 can discard them, it says how many remain, and exits with 1.
 
-`list` needs the `write` permission. `retry` and `discard` need `admin`.)",
+`list` needs the `write` permission. The other subcommands need `admin`.)",
      .run = RunMessages},
     {.name = "update",
      .words = "REGISTRY KEY (--set=VALUE | --add=NUMBER [--create])",
@@ -256,13 +259,17 @@ FILE is a path, or - for standard input. These formats are accepted:
 
 A JSON object with the field "record" instead of "value" is a record.
 
+The file can contain the messages and timers from `export --messages`. Their
+actor types must have no hosts. The messages get new IDs, and repeating the
+import does not store them again.
+
 The names belong to a new permanent session. To remove them, pass that
 session's number to `registryctl end-session`. You can safely repeat an
 interrupted import, because names that already exist are left unchanged.)",
      .run = RunImport,
      .patience = "30s"},
     {.name = "export",
-     .words = "[REGISTRY] [--leased] [--records]",
+     .words = "[REGISTRY] [--leased] [--records] [--messages]",
      .summary = "print names and records in the format that `import` reads",
      .example = "registryctl export > names.jsonl",
      .notes = R"(
@@ -271,8 +278,8 @@ running program holds would make the name permanent, and the program could no
 longer register it.
 
 The names of active actors and of their hosts are never exported. To move
-durable actors, stop their hosts and pass --records. Messages and timers are
-never exported; `registryctl backup` includes them.)",
+durable actors, stop their senders and hosts, and pass --records --messages.
+Messages and timers keep their due times and order, but get new IDs.)",
      .run = RunExport},
     {.name = "backup",
      .words = "FILE",

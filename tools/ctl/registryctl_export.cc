@@ -11,6 +11,9 @@
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
 #include "tools/ctl/actor_entries.h"
+#include "tools/ctl/bulk_records.h"
+#include "tools/ctl/cluster_messages.h"
+#include "tools/ctl/export_messages.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -63,7 +66,7 @@ void WarnOfMessages(const Invocation& ctl, net::BlockingClient* client,
     }
     std::fprintf(stderr,
                  "warning: the registry %s %s messages or timers, which "
-                 "`export` omits; `registryctl backup` includes them\n",
+                 "`export` omits; pass --messages to include them\n",
                  Shown(info.name).c_str(),
                  page.error == Error::kOk ? "has" : "may have");
     if (page.error == Error::kUnavailable) {
@@ -94,10 +97,11 @@ void WarnOfRecords(const Invocation& ctl, net::BlockingClient* client,
 // thousand. Each step returns an exit code.
 class Export {
  public:
-  Export(const Invocation& ctl, bool leased, bool records)
+  Export(const Invocation& ctl, bool leased, bool records, bool messages)
       : ctl_(ctl),
         leased_(leased),
         with_records_(records),
+        with_messages_(messages),
         client_({.client = ctl.ReadOptions()}) {}
 
   int Run() {
@@ -109,6 +113,10 @@ class Export {
     if (ctl_.words() > 0 && !kinds_.contains(ctl_.word(0))) {
       return ctl_.Report(Error::kNotFound, "registry");
     }
+    code = with_messages_ ? PrepareMessages() : kDone;
+    if (code != kDone) {
+      return code;
+    }
     for (const registry::RegistryInfo& info : all.registries) {
       if (ctl_.words() > 0 && info.name != ctl_.word(0)) continue;
       PrintKind(info);
@@ -118,6 +126,12 @@ class Export {
         code = ExportRecords(info.name);
       }
       if (code == kDone) code = ExportNames(info.name);
+      if (code == kDone && with_messages_ && IsActorType(kinds_, info.name)) {
+        code = ExportMessages(ctl_, &client_, info.name, [this](size_t count) {
+          messages_ += count;
+          progress_.Show([this] { return Counts(); });
+        });
+      }
       if (code != kDone) return code;
     }
     progress_.Keep([this] {
@@ -126,10 +140,37 @@ class Export {
                           " leased names (pass --leased to include them)");
     });
     WarnOfOmissions(all);
-    return kDone;
+    return with_messages_ ? FinishMessages() : kDone;
   }
 
  private:
+  // A node of an older release would leave ListMessages unanswered.
+  int PrepareMessages() {
+    const registry::CallResult result = client_.Call(registry::StatusRequest{});
+    const auto* status = std::get_if<registry::StatusReply>(&result);
+    if (status == nullptr) {
+      return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
+    }
+    with_messages_ = status->version >= registry::kMessagesSince;
+    return RequireNoHosts(ctl_, &client_);
+  }
+
+  int FinishMessages() {
+    const int code = RequireNoHosts(ctl_, &client_);
+    if (code != kDone) {
+      std::fputs(
+          "  do not import this output, because a host may have run "
+          "messages during the export\n",
+          stderr);
+    } else if (messages_ > 0) {
+      std::fprintf(stderr,
+                   "exported %s, which this cluster still has; an import "
+                   "assigns new IDs\n",
+                   MessageCount(messages_).c_str());
+    }
+    return code;
+  }
+
   // A node of an older release would leave the newer reads unanswered.
   void WarnOfOmissions(const ReadReply& registries) {
     const registry::CallResult result = client_.Call(registry::StatusRequest{});
@@ -140,7 +181,7 @@ class Export {
     if (!with_records_ && status->version >= registry::ListRecords::kSince) {
       WarnOfRecords(ctl_, &client_, registries);
     }
-    if (StatusCounter(*status, "messages") > 0) {
+    if (!with_messages_ && StatusCounter(*status, "messages") > 0) {
       WarnOfMessages(ctl_, &client_, registries);
     }
   }
@@ -211,19 +252,23 @@ class Export {
   }
 
   std::string Counts() const {
-    if (!with_records_) return absl::StrCat(names_, " names");
-    return absl::StrCat(names_, " names, ", records_, " records");
+    return absl::StrCat(
+        names_, " names",
+        with_records_ ? absl::StrCat(", ", records_, " records") : "",
+        with_messages_ ? ", " + MessageCount(messages_) : "");
   }
 
   const Invocation& ctl_;
   const bool leased_;
   const bool with_records_;
+  bool with_messages_;
   net::BlockingClient client_;
   Progress progress_{/*prints=*/true};
   std::set<registry::SessionId> permanent_;
   RegistryKinds kinds_;
   size_t names_ = 0;
   size_t records_ = 0;
+  size_t messages_ = 0;
   size_t left_out_ = 0;
 };
 
@@ -232,13 +277,17 @@ class Export {
 int RunExport(Invocation* ctl) {
   bool leased = false;
   bool records = false;
+  bool messages = false;
   ctl->flags().Switch(
       "leased", &leased,
       "also export names that running programs hold under a lease");
   ctl->flags().Switch("records", &records,
                       "also export records, such as the state of actors");
+  ctl->flags().Switch(
+      "messages", &messages,
+      "also export messages and timers; their hosts must be stopped");
   if (auto code = ctl->Parse(0, 1)) return *code;
-  return Export(*ctl, leased, records).Run();
+  return Export(*ctl, leased, records, messages).Run();
 }
 
 int RunSessions(Invocation* ctl) {

@@ -1,5 +1,5 @@
 // registryctl import: registers the names of a file in a permanent session,
-// and saves its records.
+// saves its records, and stores its messages.
 //
 // Safe to repeat: a line that is there already, with this value, is left
 // alone whoever holds it; only what differs is a conflict. A run's session is
@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,18 +16,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "net/client.h"
-#include "tools/ctl/actor_entries.h"
 #include "tools/ctl/bulk_records.h"
-#include "tools/ctl/import/import_file.h"
-#include "tools/ctl/import/import_repeats.h"
-#include "tools/ctl/import/import_stop.h"
-#include "tools/ctl/import/import_window.h"
-#include "tools/ctl/import/line_queue.h"
-#include "tools/ctl/import/temporary_file.h"
-#include "tools/ctl/import_refusal.h"
-#include "tools/ctl/progress.h"
-#include "tools/ctl/registryctl_command.h"
+#include "tools/ctl/import_run.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -39,113 +28,7 @@ using registry::Error;
 using registry::ReadReply;
 using registry::RegistryKind;
 
-constexpr size_t kShownMax = 20;  // refused lines, as text
-constexpr raft::Duration kTimeout = raft::Millis(30'000);
-
-using Line = NumberedLine;
-
-// One import: reads the whole file, checks it against the registries that
-// stand, reads it again and registers with many calls in flight. Neither the
-// entries nor, as text, the refusals are kept: a million take no more memory
-// than a thousand, but for a bit each.
-class Import {
- public:
-  Import(const Invocation& ctl, File file, bool integers, bool force)
-      : ctl_(ctl),
-        file_(std::move(file)),
-        begin_(ftello(file_.get())),
-        integers_(integers),
-        force_(force),
-        client_(&loop_, Options(ctl)) {}
-
-  // The exit code.
-  int Run(const std::string& create_kind);
-
- private:
-  static registry::ClientOptions Options(const Invocation& ctl) {
-    registry::ClientOptions options = ctl.WriteOptions(raft::Duration(0));
-    options.deadline = ctl.timeout(kTimeout);
-    options.in_flight_max = ImportWindow::kMax;
-    return options;
-  }
-
-  std::FILE* FromTheBeginning() {
-    fseeko(file_.get(), begin_, SEEK_SET);
-    return file_.get();
-  }
-  // `timeout` as in AsyncClient::Start.
-  CallResult Call(registry::CallBody body,
-                  std::optional<raft::Duration> timeout = std::nullopt);
-  absl::Status ReadAll();
-  std::optional<int> LearnKinds(const std::string& create_kind);
-  std::optional<int> CheckRepeats();
-  int RefuseTwoValues(size_t line, size_t again);
-  std::optional<int> CreateMissing();
-  void RegisterAll();
-  absl::Status ReadToDo(Line* line);
-  void ReadAhead(size_t lines);
-  bool MayStart() const;
-  void StartBatch();
-  bool IsUnique(const Line& line) const {
-    return kinds_.at(line.entry.registry) == RegistryKind::kUnique;
-  }
-  void Begin(PendingLine* line, raft::Time now);
-  void Register(PendingLine* line);
-  void OnRegistered(PendingLine* line, const CallResult& result);
-  // Counts a name that has its value already: by this run, if its first answer
-  // was lost.
-  void CountThere(const registry::Registration& there);
-  void Done(PendingLine* line) {
-    ++done_;
-    lines_.Release(line);
-  }
-  void ShowProgress(bool last);
-  void EndEmptySession();
-  void PrintAsJson() const;
-  void PrintAsText() const;
-
-  const Invocation& ctl_;
-  const File file_;
-  const off_t begin_;
-  const bool integers_;
-  const bool force_;
-  net::EventLoop loop_;
-  net::AsyncClient client_;
-  Progress progress_;
-
-  // Of the first reading.
-  size_t entries_ = 0;
-  bool has_names_ = false;
-  bool has_records_ = false;
-  size_t kind_lines_ = 0;                  // that name a registry's kind
-  std::vector<Line> first_;                // of each registry, and of each kind
-  std::map<std::string, size_t> numbers_;  // of registries with names
-  Repeats repeats_;
-  ImportWindow window_{ctl_.timeout(kTimeout)};
-
-  RegistryKinds kinds_;
-  std::vector<std::string> missing_;  // registries to be created
-  std::vector<bool> repeated_;        // by entry
-  size_t todo_ = 0;                   // entries to register
-
-  // Of the second reading.
-  std::optional<ImportReader> reader_;
-  LineQueue lines_;
-  ImportStop stop_;
-  size_t read_ = 0;       // entries
-  absl::Status changed_;  // it is no longer what was checked
-  size_t next_ = 0;       // of todo_
-  size_t done_ = 0;
-  size_t registered_ = 0;
-  size_t saved_ = 0;    // records
-  size_t skipped_ = 0;  // activations and host entries
-  size_t already_there_ = 0;
-  bool unknown_ = false;  // outcome_unknown, for any line
-  size_t refused_ = 0;
-  std::vector<Refusal> refusals_;  // as text, only those to show
-  raft::Time started_;
-  bool ended_ = false;
-};
+}  // namespace
 
 CallResult Import::Call(registry::CallBody body,
                         std::optional<raft::Duration> timeout) {
@@ -166,7 +49,9 @@ absl::Status Import::ReadAll() {
     const absl::StatusOr<bool> more = reader.Read(&line);
     if (!more.ok()) return more.status();
     if (!*more) break;
-    if (entry.kind.has_value()) {
+    if (entry.message.has_value()) {
+      NoteMessage(line);
+    } else if (entry.kind.has_value()) {
       ++kind_lines_;
       if (seen.emplace(entry.registry, entry.kind).second) {
         first_.push_back(line);
@@ -235,7 +120,7 @@ std::optional<int> Import::CheckRepeats() {
     unique[number] = kinds_.at(name) == RegistryKind::kUnique;
   }
   repeated_.resize(entries_);
-  todo_ = entries_ - kind_lines_;
+  todo_ = names_and_records();
   std::pair<size_t, size_t> wrong = {0, SIZE_MAX};  // lines
   const absl::Status looked = repeats_.ForEach(
       [&](const Repeats::Mark& before, const Repeats::Mark& again) {
@@ -285,7 +170,8 @@ absl::Status Import::ReadToDo(Line* line) {
     if (!*more || read_ == entries_) {
       return absl::InvalidArgumentError("the number of entries has changed");
     }
-  } while (repeated_[read_++] || line->entry.kind.has_value());
+  } while (repeated_[read_++] || line->entry.kind.has_value() ||
+           line->entry.message.has_value());
   if (kinds_.contains(line->entry.registry)) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "an entry now refers to a different registry");
@@ -400,6 +286,7 @@ void Import::OnRegistered(PendingLine* line, const CallResult& result) {
     CountThere(*holder);
   } else {
     ++refused_;
+    refused_record_ = refused_record_ || record;
     // Answers are out of order by as much as is in flight.
     if (ctl_.json() || refusals_.size() < kShownMax + ImportWindow::kMax) {
       refusals_.push_back({line->source, error, DetailOf(result), holder});
@@ -436,25 +323,6 @@ void Import::RegisterAll() {
   if (todo_ > 0) ShowProgress(/*last=*/true);
 }
 
-// [#######-------------]  3,500 of 10,000
-void Import::ShowProgress(bool last) {
-  const auto text = [this] {
-    constexpr size_t kWidth = 40;
-    const size_t filled = done_ * kWidth / todo_;
-    const int64_t elapsed =
-        std::max<int64_t>((net::Now() - started_).value(), 1);
-    const int64_t rate = static_cast<int64_t>(done_) * 1'000'000 / elapsed;
-    return absl::StrCat("[", std::string(filled, '#'),
-                        std::string(kWidth - filled, '-'), "] ", done_, " of ",
-                        todo_, ", ", rate, " per second");
-  };
-  if (last) {
-    progress_.Keep(text);
-  } else {
-    progress_.Show(text);
-  }
-}
-
 // A session that holds nothing is only litter, and a permanent one stays. It
 // may not be open yet, where all that was asked were reads: the end waits for
 // that.
@@ -466,72 +334,6 @@ void Import::EndEmptySession() {
   ended_ = error == Error::kOk;
 }
 
-void Import::PrintAsJson() const {
-  JsonWriter json;
-  json.BeginObject();
-  json.Key("lines").Unsigned(entries_);
-  json.Key("registered").Unsigned(registered_);
-  json.Key("saved").Unsigned(saved_);
-  json.Key("skipped").Unsigned(skipped_);
-  json.Key("already_there").Unsigned(already_there_);
-  json.Key("repeated").Unsigned(entries_ - kind_lines_ - todo_);
-  json.Key("not_tried").Unsigned(todo_ - next_);
-  json.Key("conflicts");
-  WriteRefusals(refusals_, /*conflicts=*/true, &json);
-  json.Key("failed");
-  WriteRefusals(refusals_, /*conflicts=*/false, &json);
-  json.Key("session");
-  if (ended_ || client_.client().session() == registry::SessionId()) {
-    json.Null();
-  } else {
-    json.Unsigned(client_.client().session().value());
-  }
-  json.Key("elapsed_ms").Number((net::Now() - started_).value() / 1000);
-  json.EndObject();
-  PrintJson(&json);
-}
-
-void Import::PrintAsText() const {
-  std::printf("registered %zu", registered_);
-  if (has_records_) std::printf(", saved %zu records", saved_);
-  if (skipped_ > 0) {
-    std::printf(", skipped %zu entries of actors and their hosts", skipped_);
-  }
-  if (already_there_ > 0) {
-    std::printf(", %zu were there already", already_there_);
-  }
-  if (entries_ - kind_lines_ > todo_) {
-    std::printf(", %zu lines were repeats", entries_ - kind_lines_ - todo_);
-  }
-  std::printf("\n");
-  for (size_t i = 0; i < refusals_.size() && i < kShownMax; ++i) {
-    std::fprintf(stderr, "%s\n", RefusalText(refusals_[i]).c_str());
-  }
-  if (refused_ > kShownMax) {
-    std::fprintf(stderr,
-                 "%zu more lines failed; pass --output=json to list them all\n",
-                 refused_ - kShownMax);
-  }
-  if (has_records_ && !force_ && refused_ > stop_.timed_out()) {
-    std::fprintf(stderr,
-                 "existing records and active actors were not changed; to "
-                 "replace their values, pass --force\n");
-  }
-  if (has_names_ && refused_ > stop_.timed_out()) {
-    std::fprintf(stderr,
-                 "names that already exist were not changed; to change a "
-                 "value, use `registryctl update`\n");
-  }
-  std::fputs(stop_.Summary(todo_ - next_).c_str(), stderr);
-  const bool perhaps = has_names_ && !ended_ && stop_.timed_out() > 0;
-  if (registered_ > 0 || perhaps) {
-    const std::string session =
-        std::to_string(client_.client().session().value());
-    std::printf("held by session %s; registryctl end-session %s removes them\n",
-                session.c_str(), session.c_str());
-  }
-}
-
 int Import::Run(const std::string& create_kind) {
   const absl::Status read = ReadAll();
   if (!read.ok()) {
@@ -541,8 +343,14 @@ int Import::Run(const std::string& create_kind) {
   }
   std::optional<int> code = LearnKinds(create_kind);
   if (!code.has_value()) code = CheckRepeats();
+  if (!code.has_value()) {
+    code = CheckMessages();
+  }
   if (!code.has_value()) code = CreateMissing();
-  if (!code.has_value()) RegisterAll();
+  if (!code.has_value()) {
+    RegisterAll();
+    StoreMessages();
+  }
   EndEmptySession();
   if (code.has_value()) return *code;
   std::sort(refusals_.begin(), refusals_.end(),
@@ -560,17 +368,19 @@ int Import::Run(const std::string& create_kind) {
         Shown(ctl_.word(0)).c_str(), std::string(changed_.message()).c_str());
   }
   if (stop_.stopped()) return kNoAnswer;
+  if (message_error_ != Error::kOk) {
+    return ExitCodeOf(message_error_);
+  }
   return refused_ == 0 && changed_.ok() ? kDone : kRefused;
 }
-
-}  // namespace
 
 int RunImport(Invocation* ctl) {
   std::string create;
   bool integer = false;
   bool force = false;
-  ctl->flags().Switch("force", &force,
-                      "replace records that differ, and release their actors");
+  ctl->flags().Switch(
+      "force", &force,
+      "replace records, release their actors, and add to waiting messages");
   ctl->flags().Switch(
       "integer", &integer,
       "store the values of a CSV file as integers instead of strings");

@@ -25,6 +25,9 @@ using registry::ActorMessage;
 using registry::Error;
 using registry::ReadReply;
 
+// The list is complete without the leader's explanation.
+constexpr raft::Duration kExplanationTimeout = raft::Millis(300);
+
 std::string SenderCell(const ActorMessage& message) {
   switch (message.kind) {
     case ActorMessage::Kind::kTimer:
@@ -41,14 +44,13 @@ std::string SenderCell(const ActorMessage& message) {
 
 // The stored error is older than the interruptions.
 std::string LastErrorCell(const ActorMessage& message) {
-  if (message.interruptions == 0) {
+  if (message.crashes() == 0) {
     return message.error.empty() ? "-" : Shown(message.error);
   }
   return absl::StrCat(
       "crashed or lost its host ",
-      message.interruptions == 1
-          ? "once"
-          : absl::StrCat(int{message.interruptions}, " times"),
+      message.crashes() == 1 ? "once"
+                             : absl::StrCat(message.crashes(), " times"),
       message.error.empty() ? "" : "; before that: ", Shown(message.error));
 }
 
@@ -105,10 +107,21 @@ class MessagesCommand {
       : ctl_(ctl), selection_(std::move(selection)), cluster_(ctl) {}
 
   int Run(const std::string& subcommand) {
-    if (const int code = CheckVersion(); code != kDone) {
+    const int code =
+        CheckVersion(subcommand == "reschedule" ? registry::kSchedulingSince
+                                                : registry::kMessagesSince);
+    if (code != kDone) {
       return code;
     }
-    return subcommand == "list" ? List() : Resolve(subcommand == "discard");
+    if (subcommand == "discard") {
+      return Finish("discarded", DiscardMessages(&cluster_, selection_));
+    }
+    if (subcommand == "reschedule") {
+      return Finish("rescheduled", RescheduleMessages(&cluster_, selection_));
+    }
+    return subcommand == "list"
+               ? List()
+               : Finish("retried", RetryMessages(&cluster_, selection_));
   }
 
  private:
@@ -165,26 +178,24 @@ class MessagesCommand {
     }
   }
 
-  int Resolve(bool discard) {
-    const SweepResult result = discard ? DiscardMessages(&cluster_, selection_)
-                                       : RetryMessages(&cluster_, selection_);
+  int Finish(const std::string& verb, const SweepResult& result) {
     if (result.error == Error::kOk) {
-      PrintResolved(discard, result);
+      PrintResolved(verb, result);
       return ReportRemaining(result);
     }
     const int code = result.detail == registry::kMessageGone
                          ? ReportMissingId()
                          : ctl_.Report(result.error, result.detail);
     if (result.changed > 0) {
-      std::fprintf(stderr, "  %s %s before this error\n",
-                   discard ? "discarded" : "retried",
+      std::fprintf(stderr, "  %s %s before this error\n", verb.c_str(),
                    MessageCount(result.changed).c_str());
     }
     return code;
   }
 
   int ReportMissingId() const {
-    if (selection_.method.has_value() || selection_.timer.has_value()) {
+    if (selection_.method.has_value() || selection_.timer.has_value() ||
+        selection_.sent_in_future) {
       return ctl_.Report(Error::kNotFound, "no selected message has this ID");
     }
     return ctl_.Report(Error::kNotFound, selection_.failing
@@ -193,7 +204,7 @@ class MessagesCommand {
   }
 
   // A node of an older release would leave ListMessages unanswered.
-  int CheckVersion() {
+  int CheckVersion(raft::Version needed) {
     const registry::CallResult result =
         cluster_.reader()->Call(registry::StatusRequest{});
     const auto* status = std::get_if<registry::StatusReply>(&result);
@@ -201,14 +212,13 @@ class MessagesCommand {
       return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
     }
     // Every new cluster begins with the first version.
-    if (status->version >= registry::kMessagesSince ||
-        status->version == raft::kFirstVersion) {
+    if (status->version >= needed || status->version == raft::kFirstVersion) {
       return kDone;
     }
-    return ctl_.Report(Error::kUnavailable,
-                       absl::StrCat(std::string(registry::kNeedsVersion),
-                                    registry::kMessagesSince.value(),
-                                    ", and this is ", status->version.value()));
+    return ctl_.Report(
+        Error::kUnavailable,
+        absl::StrCat(std::string(registry::kNeedsVersion), needed.value(),
+                     ", and this is ", status->version.value()));
   }
 
   std::string WhyMessagesWait(const registry::MessageTotals& totals) {
@@ -217,9 +227,21 @@ class MessagesCommand {
     }
     const ReadReply hosts =
         ctl_.Read(cluster_.reader(), registry::LookupOfHosts(selection_.type));
-    return hosts.error == Error::kOk || hosts.error == Error::kNotFound
-               ? WhyNoHostDelivers(registry::HostListIn(hosts))
-               : "";
+    if (hosts.error == Error::kOk || hosts.error == Error::kNotFound) {
+      std::string why = WhyNoHostDelivers(registry::HostListIn(hosts));
+      if (!why.empty()) {
+        return why;
+      }
+    }
+    // A leader with release 1.4 ignores `explain`. The other fields keep that
+    // leader from waiting, and from offering any actor.
+    const ReadReply leader =
+        cluster_.reader()->Read(registry::DueActors{.registry = selection_.type,
+                                                    .wait = raft::Duration(0),
+                                                    .own_only = true,
+                                                    .explain = true},
+                                kExplanationTimeout);
+    return leader.messages.has_value() ? leader.messages->waiting_because : "";
   }
 
   void PrintSummary(const registry::MessageTotals& totals,
@@ -229,8 +251,10 @@ class MessagesCommand {
                                     totals.failing, " failing, ", totals.parked,
                                     " parked, ", totals.bytes, " bytes)\n");
     if (!why_they_wait.empty()) {
-      absl::StrAppend(&text, "the messages wait because ", why_they_wait, "\n");
+      absl::StrAppend(&text, "the messages wait because ", Shown(why_they_wait),
+                      "\n");
     }
+    text += SentInFutureText(totals.sent_in_future, Shown(selection_.type));
     if (totals.parked > 0) {
       text +=
           "a parked message can block later messages from its sender; fix its "
@@ -239,8 +263,8 @@ class MessagesCommand {
     std::fputs(text.c_str(), stdout);
   }
 
-  void PrintResolved(bool discard, const SweepResult& result) const {
-    const char* const verb = discard ? "discarded" : "retried";
+  void PrintResolved(const std::string& verb, const SweepResult& result) const {
+    const bool discard = verb == "discarded";
     if (ctl_.json()) {
       PrintJsonObject([&](JsonWriter* json) {
         json->Key("registry").Text(selection_.type);
@@ -252,7 +276,7 @@ class MessagesCommand {
       });
       return;
     }
-    std::printf("%s %s\n", verb, MessageCount(result.changed).c_str());
+    std::printf("%s %s\n", verb.c_str(), MessageCount(result.changed).c_str());
     if (result.kept > 0) {
       std::printf(
           "kept %s that never failed, but lost a host; to discard "
@@ -319,7 +343,8 @@ int RunMessages(Invocation* ctl) {
     return *code;
   }
   const std::string subcommand = ctl->TakeSubcommand();
-  const std::vector<std::string> known = {"list", "retry", "discard"};
+  const std::vector<std::string> known = {"list", "retry", "reschedule",
+                                          "discard"};
   if (std::ranges::count(known, subcommand) == 0) {
     return ctl->Usage("unknown subcommand " + Shown(subcommand) +
                       Hint("", subcommand, known));
@@ -342,6 +367,7 @@ int RunMessages(Invocation* ctl) {
   }
   // Otherwise, `retry` would fire every waiting timer early.
   selection.failing |= subcommand == "retry" && !id.has_value();
+  selection.sent_in_future = subcommand == "reschedule";
   return MessagesCommand(*ctl, std::move(selection)).Run(subcommand);
 }
 

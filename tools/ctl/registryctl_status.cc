@@ -11,6 +11,7 @@
 #include "registry/text/members.h"
 #include "tools/ctl/ask_members.h"
 #include "tools/ctl/cluster_comparison.h"
+#include "tools/ctl/message_sweep.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -191,18 +192,26 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
   }
   if (newest != nullptr && StatusCounter(*newest, "messages_cautious") > 0) {
     std::puts(
-        "hosts of an actor type have crashed while they ran messages, so only "
-        "one host at a time takes them, until a minute passes without a crash");
+        newest->version < registry::kSchedulingSince
+            ? "hosts of an actor type have crashed while they ran messages, so "
+              "only one host at a time takes them, until a minute passes "
+              "without a crash"
+            : "hosts of an actor type have crashed while they ran messages; "
+              "until 30 s pass without a crash, only one of the hosts that "
+              "embed a node takes them, and last runs wait");
   }
   const uint64_t parked =
       newest == nullptr ? 0 : StatusCounter(*newest, "messages_parked");
   if (parked > 0) {
     std::printf(
-        "%s %s parked after crashing or losing a host three times; see "
+        "%s %s parked after repeatedly crashing or losing a host; see "
         "`registryctl messages list TYPE --failing`\n",
         std::to_string(parked).c_str(),
         parked == 1 ? "message is" : "messages are");
   }
+  const uint64_t late =
+      newest == nullptr ? 0 : StatusCounter(*newest, "messages_sent_in_future");
+  std::fputs(SentInFutureText(late, "TYPE").c_str(), stdout);
 }
 
 // Then every other command waits, and fails.

@@ -12,6 +12,7 @@
 #include "registry/actors/actors_io.h"
 #include "registry/wire/command_codec.h"
 #include "tools/common/overloaded.h"
+#include "tools/debugger/durable_text.h"
 #include "tools/debugger/redaction.h"
 #include "tools/debugger/turn.h"
 
@@ -23,7 +24,6 @@ using registry::SessionId;
 
 // Values are truncated to this length, which is enough for a diagram.
 constexpr size_t kValueShown = 40;
-constexpr size_t kListShown = 5;
 
 std::string Sessions(const std::vector<SessionId>& sessions) {
   const size_t shown = std::min(sessions.size(), kListShown);
@@ -194,7 +194,7 @@ std::string Words(const registry::ActorMessage& message) {
   }
   if (!message.retried()) return text;
   return absl::StrCat(text, ", ", message.failures, " failures, ",
-                      int{message.interruptions}, " interruptions, error ",
+                      message.crashes(), " interruptions, error ",
                       Words(registry::Value(message.error)));
 }
 
@@ -271,73 +271,6 @@ std::string EndWords(const registry::EndProcess& end) {
                       end.process);
 }
 
-std::string IdWords(registry::ActorMessageId id) {
-  return std::to_string(id.value());
-}
-
-// "a, b, c, d, e and 2 more"
-template <typename T, typename F>
-std::string ListWords(const std::vector<T>& all, F words) {
-  std::string text;
-  for (size_t i = 0; i < std::min(all.size(), kListShown); ++i) {
-    absl::StrAppend(&text, i == 0 ? "" : ", ", words(all[i]));
-  }
-  if (all.size() <= kListShown) return text;
-  return absl::StrCat(text, " and ", Grouped(all.size() - kListShown), " more");
-}
-
-template <typename T>
-std::string MethodWords(const T& message) {
-  return absl::StrCat(Escaped(message.method), "(",
-                      Words(registry::Value(message.request)), ")",
-                      message.delay == raft::Duration(0)
-                          ? ""
-                          : " after " + Milliseconds(message.delay));
-}
-
-std::string OutgoingWords(const registry::OutgoingMessage& out) {
-  using Kind = registry::OutgoingMessage::Kind;
-  if (out.kind == Kind::kCancelTimer) {
-    return "cancels the timer " + Escaped(out.timer);
-  }
-  return absl::StrCat(out.kind == Kind::kSend
-                          ? "sends " + Name(out.registry, out.key)
-                          : "sets the timer " + Escaped(out.timer) + " to",
-                      " ", MethodWords(out));
-}
-
-std::string ChangeWords(const registry::MessageChanges& changes) {
-  std::string words;
-  if (!changes.done.empty()) {
-    absl::StrAppend(&words, ", done: ", ListWords(changes.done, IdWords));
-  }
-  if (!changes.failed.empty()) {
-    absl::StrAppend(
-        &words, ", failed: ", ListWords(changes.failed, [](const auto& one) {
-          return IdWords(one.id) + " " + Words(registry::Value(one.error));
-        }));
-  }
-  if (changes.finish) words += ", ends the delivery";
-  if (changes.outgoing.empty()) return words;
-  return words + ", " + ListWords(changes.outgoing, OutgoingWords);
-}
-
-std::string OperationWords(const registry::SendToActor& send) {
-  return absl::StrCat("Send ", Name(send.registry, send.key), " ",
-                      MethodWords(send));
-}
-std::string OperationWords(const registry::TakeMessages& take) {
-  return "Take " + ListWords(take.actors, [&](const auto& actor) {
-           return Name(take.registry, actor.key);
-         });
-}
-std::string OperationWords(const registry::ResolveMessages& resolve) {
-  return (resolve.discard ? "discards " : "retries ") +
-         ListWords(resolve.messages, [&](const auto& place) {
-           return absl::StrCat("message ", IdWords(place.id), " of ",
-                               Name(resolve.registry, place.key));
-         });
-}
 std::string OperationWords(const registry::ForceRelease& force) {
   return absl::StrCat("ForceRelease ", Name(force.registry, force.key),
                       force.record ? ", with its record" : "");

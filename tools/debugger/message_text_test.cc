@@ -44,5 +44,27 @@ TEST(WordsTest, MessagesAndPatchesAreReadable) {
             "Post(\"hi\"), cancels the timer idle");
 }
 
+TEST(WordsTest, TheOperationsOfVersion6AreReadable) {
+  using Kind = registry::OutgoingMessage::Kind;
+  const auto words = [](const registry::Operation& one) { return Words(one); };
+  EXPECT_EQ(words(registry::TakeMessages{
+                "t", {{"a"}}, registry::Allowance::kLastRun}),
+            "Take t/a; allowed: one last run");
+  EXPECT_EQ(words(registry::ResolveMessages{"t", {{"a", {}}}, false, true}),
+            "reschedules message 0 of t/a");
+  EXPECT_EQ(words(registry::ImportMessages{
+                "t", "p", 128, {{.key = "a", .method = "M"}}}),
+            "imports messages from position 128: t/a M(\"\")");
+  registry::SaveRecord save{"t", "a", registry::Revision(7)};
+  save.messages = {
+      {{Kind::kCancelTimers},
+       {Kind::kSetTimerAt, "", "", "beat", "M", "", raft::Millis(5)}}};
+  EXPECT_NE(words(save).find("cancels all timers, sets the timer beat to "
+                             "M(\"\") at Unix time 5"),
+            std::string::npos);
+  const registry::ActorMessage last{.interruptions = 2, .last_run = true};
+  EXPECT_NE(Words(last).find("3 interruptions"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace raregistry::tools

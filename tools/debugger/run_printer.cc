@@ -308,7 +308,7 @@ void RunPrinter::Messages(const std::string& pattern, const Stop& stop) const {
       json.Key("due_unix_us").Number(message.due.micros());
       json.Key("token").Unsigned(message.token.value());
       json.Key("failures").Unsigned(message.failures);
-      json.Key("interruptions").Unsigned(message.interruptions);
+      json.Key("interruptions").Number(message.crashes());
       json.Key("error").Value(ShownValue(message.error));
       json.EndObject();
       Print(json.Take() + "\n");

@@ -197,6 +197,9 @@ tests:
       - {series: 'raregistry_message_longest_wait_seconds{job="a", instance="n2", type="quick"}', values: "0+60x10"}
       - {series: 'raregistry_messages_parked{job="a", instance="n1", type="slow"}', values: "0x10"}
       - {series: 'raregistry_messages_parked{job="a", instance="n1", type="quick"}', values: "0x4 1x5"}
+      - {series: 'raregistry_messages_sent_in_future{job="a", instance="n1", type="slow"}', values: "20x10"}
+      - {series: 'raregistry_messages_sent_in_future{job="a", instance="n1", type="quick"}', values: "0x10"}
+      - {series: 'raregistry_messages_sent_in_future{job="a", instance="n2", type="quick"}', values: "20x10"}
       - {series: 'raregistry_clock_skew_seconds{job="a", instance="n1"}', values: "2.5x10"}
     promql_expr_test:
       - expr: 'count by (alertname, type) (ALERTS{alertstate="firing"})'
@@ -207,6 +210,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaregistryMessagesWaiting", type="slow"}', value: 1}
           - {labels: '{alertname="RaregistryMessagesParked", type="quick"}', value: 1}
+          - {labels: '{alertname="RaregistryTimersSentInFuture", type="slow"}', value: 1}
           - {labels: '{alertname="RaregistryClockSkew"}', value: 1}
 
   # The messages of "flaky" recover after 10 minutes.

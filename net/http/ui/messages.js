@@ -73,6 +73,9 @@ export function drawMessages({ totals, failing }) {
   return [
     heading("Messages and timers"),
     table(TOTALS_COLUMNS, [totalsCells(totals)]),
+    totals.sent_in_future > 0 &&
+      note(`The cluster's clock was ahead when ${number(totals.sent_in_future)} of them were sent, ` +
+        "so they will run late. To restart their delays, run registryctl messages reschedule."),
     failing.length > 0 && [
       heading("Failing messages"),
       table(["Key", "ID", "Method", "State", "Next attempt", "Failures", "Error"],

@@ -34,6 +34,7 @@ constexpr std::string_view NameOf(const ForceRelease&) { return ""; }
 constexpr std::string_view NameOf(const SendToActor&) { return ""; }
 constexpr std::string_view NameOf(const TakeMessages&) { return ""; }
 constexpr std::string_view NameOf(const ResolveMessages&) { return ""; }
+constexpr std::string_view NameOf(const ImportMessages&) { return ""; }
 constexpr std::string_view NameOf(const ActFor&) { return ""; }
 constexpr std::string_view NameOf(const ChangeAccount&) { return ""; }
 constexpr std::string_view NameOf(const TakeAdminSecret&) { return ""; }
@@ -206,6 +207,7 @@ void WriteArguments(const ForceRelease&, Writer*) { CHECK(false); }
 void WriteArguments(const SendToActor&, Writer*) { CHECK(false); }
 void WriteArguments(const TakeMessages&, Writer*) { CHECK(false); }
 void WriteArguments(const ResolveMessages&, Writer*) { CHECK(false); }
+void WriteArguments(const ImportMessages&, Writer*) { CHECK(false); }
 void WriteArguments(const ActFor&, Writer*) { CHECK(false); }
 void WriteArguments(const ChangeAccount&, Writer*) { CHECK(false); }
 void WriteArguments(const TakeAdminSecret&, Writer*) { CHECK(false); }

@@ -66,11 +66,26 @@ class NodeMessagesTest : public ::testing::Test {
     }
     return refusal;
   }
-  uint64_t AskDue(SessionId host) {
-    const uint64_t id = world.Ask(
-        leader, ReadRequest{DueActors{"t", host, raft::Millis(30'000)}});
+  uint64_t AskDue(SessionId host, DueActors::Host says = {}) {
+    const uint64_t id =
+        world.Ask(leader, ReadRequest{DueActors{"t", host, raft::Millis(30'000),
+                                                0, false, says}});
     world.Settle();
     return id;
+  }
+  std::string Why() {
+    return world.Read(leader, DueActors{.registry = "t", .explain = true})
+        .messages.value()
+        .waiting_because;
+  }
+  // Takes the actors' messages, and loses them.
+  void Crash(SessionId host, const ActorKeys& keys) {
+    TakeMessages take{"t"};
+    for (const std::string& key : keys) take.actors.push_back({key, 1});
+    Write(host, take);
+    Write(host, EndProcess{1});
+    for (TakeMessages::Actor& actor : take.actors) actor.process = 0;
+    Write(host, take);
   }
   ActorKeys Offered(uint64_t id) const {
     ActorKeys keys;
@@ -235,7 +250,7 @@ TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
   Write(a, TakeMessages{"t", {{"k", 1}}});
   ASSERT_EQ(Offered(due), ActorKeys{"k"});
   const Revision token = Page().messages.front().token;
-  world.Run(kHolderPatience);
+  world.Run(kOldHostPatience);
   Write(a, SaveRecord{.registry = "t",
                       .key = "k",
                       .token = token,
@@ -245,27 +260,93 @@ TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
   EXPECT_EQ(Offered(again), ActorKeys{"k"});
 }
 
-TEST_F(NodeMessagesTest, AMessageBeforeParkingSharesNoHostWithASuspect) {
+TEST_F(NodeMessagesTest, ALastRunHasTheNewestHostToItself) {
+  for (const char* key : {"k", "l"}) Write(a, SendToActor{"t", key, "m"});
+  for (int i = 0; i < kInterruptionsMax; ++i) Crash(a, {"k", "l"});
+  Write(a, SendToActor{"t", "running", "m"});
+  Write(b, TakeMessages{"t", {{"running", 2}}});
+  const uint64_t newest = AskDue(b);
+  const uint64_t older = AskDue(a);
+  world.Run(raft::Millis(29'000));
+  EXPECT_FALSE(world.answered(newest));
+  EXPECT_FALSE(world.answered(older));
+  EXPECT_EQ(Why(), "the host with session " + std::to_string(b.value()) +
+                       " is reserved for the last run of a message that has "
+                       "repeatedly lost its host, for at most another 31 s");
+  const uint64_t again = AskDue(b);
+  world.Run(raft::Millis(1'100));
+  EXPECT_EQ(Offered(again), ActorKeys{"k"});
+
+  // A client cannot choose its allowance, and a stale offer does not count.
+  Write(a, SendToActor{"t", "new", "m"});
+  Write(a, TakeMessages{"t", {{"l", 3}}, Allowance::kLastRun});
+  Write(b, TakeMessages{"t", {{"new", 3}, {"k", 4}, {"l", 5}}});
+  Write(b, TakeMessages{"t", {{"new", 3}, {"l", 5}}});
+  std::vector<bool> taken;  // by key
+  for (const ActorMessage& one : Page().messages) taken.push_back(one.taken());
+  EXPECT_EQ(taken, (std::vector{true, false, false, true}));
+}
+
+TEST_F(NodeMessagesTest, ASuspectWaitsForAVoterOnlyOnAHostWithANode) {
   Write(a, SendToActor{"t", "k", "m"});
-  Write(a, SendToActor{"t", "l", "m"});
-  const auto take = [&](uint64_t process) {
-    Write(a, TakeMessages{"t", {{"k", process}, {"l", process}}});
-  };
-  for (uint64_t process = 1; process < kInterruptionsMax; ++process) {
-    take(process);
-    Write(a, EndProcess{process});
-    take(0);
-    world.Run(raft::Millis(process == 1 ? 10'000 : 120'000));
-  }
-  EXPECT_EQ(Page().messages.front().interruptions, kInterruptionsMax - 1);
-  const ActorKeys first = Offered(AskDue(a));
-  ASSERT_EQ(first.size(), 1U);
-  Write(a, TakeMessages{"t", {{first[0], 9}}});
-  const uint64_t same = AskDue(a);
-  const uint64_t other = AskDue(b);
-  world.Run(raft::Millis(100));
-  EXPECT_FALSE(world.answered(same));
-  EXPECT_EQ(Offered(other).size(), 1U);
+  world.CutOff((leader + 1) % 3);
+  Crash(a, {"k"});
+  const uint64_t with_node = AskDue(a, {kPatience});
+  world.Run(raft::Millis(1'000));
+  EXPECT_FALSE(world.answered(with_node));
+  EXPECT_EQ(Why(),
+            "a host has crashed and a voter is missing, so hosts that "
+            "embed a node avoid messages that could crash them, for at "
+            "most another 29 s");
+  EXPECT_EQ(Offered(AskDue(b, {kPatience, /*without_node=*/true})),
+            ActorKeys{"k"});
+  world.Run(raft::Millis(4'100));
+  EXPECT_EQ(Offered(with_node), ActorKeys{"k"});
+}
+
+TEST_F(NodeMessagesTest, ABusyHolderIsAdvisedAndAnAbsentOneIsReplaced) {
+  Write(a, registry::Register{"t", "k", "actor", 1});
+  Write(a, SendToActor{"t", "k", "m"});
+  const uint64_t busy = AskDue(a, {kPatience, true, DueActors::Threads::kBusy});
+  const uint64_t idle = AskDue(b, {kPatience, true});
+  world.Run(raft::Millis(490));
+  EXPECT_FALSE(world.answered(busy));
+  EXPECT_EQ(Why(), "");
+  world.Run(raft::Millis(110));
+  EXPECT_EQ(world.As<ReadReply>(busy).messages.value().due.at(0).advice,
+            DueActor::Advice::kMoveUnlessRunning);
+  EXPECT_FALSE(world.answered(idle));
+  EXPECT_EQ(Why(),
+            "the host with session " + std::to_string(a.value()) +
+                " holds the actor k, and has not taken its messages for 1 s");
+  world.Run(raft::Millis(600));
+  EXPECT_EQ(Offered(idle), ActorKeys{"k"});
+}
+
+TEST_F(NodeMessagesTest, TheLeaderNamesTheDeliveryThatOccupiesAllThreads) {
+  Write(a, SendToActor{"t", "hung", "m"});
+  world.Run(raft::Millis(1'000));
+  EXPECT_EQ(Why(), "no host asks for messages");
+  Write(a, SetHost{"app:1"});
+  Write(a, TakeMessages{"t", {{"hung", 1}}});
+  Write(a, SendToActor{"t", "k", "m"});
+  world.Run(raft::Millis(1'000));
+  EXPECT_EQ(Why(),
+            "all threads for messages are busy, and the host with session " +
+                std::to_string(a.value()) +
+                " at app:1 is still running a message of the actor hung that "
+                "was due 2 s ago");
+}
+
+TEST_F(NodeMessagesTest, TimersThatWereSentInTheFutureCanBeRescheduled) {
+  SetClocks({kHourMs, kHourMs, kHourMs});
+  Write(a, SendToActor{"t", "k", "m", "", raft::Millis(1'000)});
+  EXPECT_EQ(Page().totals.sent_in_future, 0U);
+  SetClocks({0, 0, 0});
+  EXPECT_EQ(Page().totals.sent_in_future, 1U);
+  Write(a, ResolveMessages{"t", {{"k", Page().messages[0].id}}, false, true});
+  EXPECT_EQ(Page().totals.sent_in_future, 0U);
+  EXPECT_EQ(Page().messages[0].due, TrueTime() + raft::Millis(1'000));
 }
 
 TEST_F(NodeMessagesTest, UnappliedMessagesCountTowardTheLimits) {
@@ -287,13 +368,16 @@ TEST_F(NodeMessagesTest, DueEndsWithItsWaitOrWithTheLeadership) {
 }
 
 TEST_F(NodeMessagesTest, QueuesAndRecipientsHaveLimits) {
+  const std::string where = "; the backlog is at the actor k of the type t";
   SendToActor send{"t", "k", "m", std::string(kValueBytesMax, 'r')};
   EXPECT_EQ(Fill(a, send),
-            "too many messages of this sender wait for an actor of the type t");
+            "too many messages of this sender wait for an actor of the type t" +
+                where);
   EXPECT_EQ(Page().totals.pending, 64U);
   EXPECT_EQ(Try(b, send), "");
   send.unordered = true;
-  EXPECT_EQ(Fill(a, send), "too many messages wait for an actor of the type t");
+  EXPECT_EQ(Fill(a, send),
+            "too many messages wait for an actor of the type t" + where);
   EXPECT_EQ(Page().totals.pending, 255U);
   send.key = "other";
   EXPECT_EQ(Try(a, send), "");
@@ -302,7 +386,8 @@ TEST_F(NodeMessagesTest, QueuesAndRecipientsHaveLimits) {
 // The state may use 100,000 bytes.
 TEST_F(NodeMessagesTest, DeliveriesContinueWhileTheEntranceIsClosed) {
   const std::string full =
-      "too many messages that began at one type fill the memory";
+      "too many messages that began at one type fill the memory; the backlog "
+      "is at the actor k of the type t";
   world.Step(leader, MemberMemory{NodeHarness::Id(leader), 200'000});
   // Commands that are not applied yet count too.
   const SendToActor send{"t", "k", "m", std::string(600, 'r')};

@@ -27,6 +27,7 @@ class MessageHistory {
         .index = raft::Index(1),
         .kind = raft::EntryKind::kVersion,
         .payload = raft::Bytes(raft::EncodeVersion(kMessagesSince))});
+    model_.SetVersion(raft::Index(1), kMessagesSince);
     admin_by_ = Apply({.operation =
                            TakeAdminSecret{std::string(kSecretHashBytes, 's')}})
                     .revision;
@@ -34,6 +35,16 @@ class MessageHistory {
         Apply({.operation = OpenSession{"permanent"}, .by = admin_by_}).session;
     Run(admin_, CreateRegistry{"usual", kUnique});
     Run(admin_, CreateRegistry{"usual.hosts", kDuplicate});
+  }
+
+  void Upgrade() {
+    machine_.Apply(raft::Entry{
+        .index = machine_.applied() + 1,
+        .kind = raft::EntryKind::kVersion,
+        .payload = raft::Bytes(raft::EncodeVersion(kSchedulingSince))});
+    model_.SetVersion(machine_.applied(), kSchedulingSince);
+    // The model has an entry for every revision that is read.
+    Run(admin_, CreateRegistry{"usual", kUnique});
   }
 
   void Step() {
@@ -48,6 +59,7 @@ class MessageHistory {
 
  private:
   uint32_t Below(uint32_t n) { return raft::Mix(seed_, ++draws_) % n; }
+  bool upgraded() const { return machine_.version() >= kSchedulingSince; }
   std::string AnyType() { return Below(8) == 0 ? "rare" : "usual"; }
   std::string AnyKey() { return "k" + std::to_string(Below(4)); }
   raft::Duration AnyDelay() {
@@ -110,6 +122,8 @@ class MessageHistory {
       Apply(last_);
     } else if (choice < 24) {
       Resolve(Below(4) == 0 ? session : admin_, type);
+    } else if (choice < 26 && upgraded()) {
+      Import(Below(2) == 0 ? "rare" : type);
     } else if (choice < 36) {
       Send(session, type, key);
     } else if (choice < 66) {
@@ -142,9 +156,17 @@ class MessageHistory {
     SendToActor send{type, key, AnyMethod(), "r", AnyDelay(), Below(4) == 0};
     if (Below(4) == 0) {
       if (Below(2) == 0) send.session = sessions_[Below(sessions_.size())];
-      Run(session, ActFor{.nonce = Nonce(Below(sessions_.size())),
-                          .sequence = Below(2) == 0 ? sequence_ : Sequence(),
-                          .what = send});
+      ActFor act{.nonce = Nonce(Below(sessions_.size())),
+                 .sequence = Below(2) == 0 ? sequence_ : Sequence(),
+                 .what = send};
+      // This client reuses its numbers.
+      if (Below(3) == 0) {
+        act = {.nonce = "over-http",
+               .ttl = kTtlMax,
+               .sequence = Sequence(1 + sequence_.value() / 300),
+               .what = send};
+      }
+      Run(session, act);
       return;
     }
     // Rarely, more messages or more bytes than one delivery takes.
@@ -157,6 +179,10 @@ class MessageHistory {
 
   void Take(SessionId session, const std::string& type) {
     TakeMessages take{type};
+    if (upgraded()) {
+      take.allowance =
+          static_cast<Allowance>(Below(2) == 0 ? 4 + Below(2) : Below(6));
+    }
     for (uint32_t n = 1 + Below(2); n > 0; --n) {
       const std::string key = AnyKey();
       const Registration holder = HolderOf(type, key);
@@ -167,7 +193,8 @@ class MessageHistory {
                              holder.revision + (Below(16) == 0 ? 1 : 0)});
     }
     const Revision id = machine_.CreatedOf(type).value_or(Revision());
-    seen_["caution"] += machine_.mailboxes().CautionOf(id, now_) != nullptr;
+    seen_[upgraded() ? "caution 6" : "caution"] +=
+        machine_.mailboxes().CautionOf(id, now_, machine_.version()) != nullptr;
     const CommandReply reply = Run(session, take);
     if (reply.error != Error::kOk || !reply.conflicts.empty()) return;
     ++seen_["taken"];
@@ -178,14 +205,31 @@ class MessageHistory {
 
   void Resolve(SessionId session, const std::string& type) {
     ResolveMessages resolve{.registry = type, .discard = Below(2) == 0};
+    resolve.reschedule = upgraded() && Below(resolve.discard ? 20 : 2) == 0;
+    // The clock goes back, so that some timers were sent in the future.
+    if (resolve.reschedule) now_ = now_ + raft::Millis(-int64_t{Below(40'000)});
     const ReadReply all = machine_.Read(ListMessages{type});
     for (size_t i = 0; i < all.keys.size(); ++i) {
-      if (Below(type == "rare" ? 1 : 6) != 0) continue;
+      if (Below(type == "rare" || resolve.reschedule ? 1 : 6) != 0) continue;
       resolve.messages.push_back({all.keys[i], all.messages->messages[i].id});
     }
     resolve.messages.push_back({AnyKey(), ActorMessageId(1)});
-    seen_[resolve.discard ? "discarded" : "retried"] +=
-        Run(session, resolve).removed;
+    seen_[resolve.reschedule ? "rescheduled"
+          : resolve.discard  ? "discarded"
+                             : "retried"] += Run(session, resolve).removed;
+  }
+
+  void Import(const std::string& type) {
+    ImportMessages all{type, AnyKey(), Below(3)};
+    for (uint32_t n = Below(5); n > 0; --n) {
+      const auto kind = static_cast<ActorMessage::Kind>(Below(4));
+      const bool has_source =
+          (kind != ActorMessage::Kind::kSingle) == (Below(50) != 0);
+      all.messages.push_back({AnyKey(), kind, has_source ? AnyKey() : "",
+                              AnyMethod(), "r", now_, now_ + AnyDelay(),
+                              Below(8) == 0});
+    }
+    seen_["imported"] += Run(admin_, all).removed;
   }
 
   void ChangeValueOf(SaveRecord* save) {
@@ -222,9 +266,14 @@ class MessageHistory {
     }
     changes.finish = Below(4) != 0;
     for (uint32_t n = Below(3); n > 0; --n) {
-      changes.outgoing.push_back({static_cast<OutgoingMessage::Kind>(Below(3)),
-                                  AnyType(), AnyKey(), AnyKey(), AnyMethod(),
-                                  "request", AnyDelay(), cause});
+      const auto kind =
+          static_cast<OutgoingMessage::Kind>(Below(upgraded() ? 5 : 3));
+      raft::Duration delay = AnyDelay();
+      if (kind == OutgoingMessage::Kind::kSetTimerAt) {
+        delay = delay + (now_.micros() - Below(2'000'000) + 1'000'000);
+      }
+      changes.outgoing.push_back({kind, AnyType(), AnyKey(), AnyKey(),
+                                  AnyMethod(), "request", delay, cause});
     }
     if (Below(2) == 0) ChangeValueOf(&save);
     const uint64_t records =
@@ -249,6 +298,12 @@ class MessageHistory {
       EXPECT_EQ(machine_.Read(List{type}), model_.Read(List{type}, at));
       MessageTotals totals = machine_.MessageTotalsByType(now_)[type];
       totals.longest_wait = {};
+      const auto in_future = std::exchange(totals.sent_in_future, 0);
+      uint64_t counted = 0;
+      model_.ForEachMessage(type, {}, at, [&](const auto&, const auto& one) {
+        counted += WasSentInTheFuture(one, now_) ? 1 : 0;
+      });
+      EXPECT_EQ(in_future, counted);
       EXPECT_EQ(totals, model_.TotalsAt(type, at));
       bytes += totals.bytes;
     }
@@ -264,6 +319,7 @@ class MessageHistory {
     for (const ActorMessage& one : Listed(list)) {
       seen_["interrupted"] += one.interruptions > 0;
       seen_["parked"] += one.parked();
+      seen_["last run"] += one.last_run;
     }
   }
 
@@ -311,7 +367,10 @@ TEST(MessageModel, RepliesAndSnapshotsMatchTheModel) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     MessageHistory history(seed, &seen);
-    for (int step = 0; step < 1500 && !HasFailure(); ++step) history.Step();
+    for (uint64_t step = 0; step < 1500 && !HasFailure(); ++step) {
+      if (step == (seed % 4) * 500) history.Upgrade();
+      history.Step();
+    }
   }
   for (const char* result : {"taken",
                              "replaced",
@@ -320,6 +379,13 @@ TEST(MessageModel, RepliesAndSnapshotsMatchTheModel) {
                              "interrupted",
                              "parked",
                              "caution",
+                             "caution 6",
+                             "last run",
+                             "rescheduled",
+                             "imported",
+                             "conflict hosts",
+                             "conflict first",
+                             "conflict sequence reused",
                              "discarded",
                              "retried",
                              "patched",

@@ -48,9 +48,10 @@ class ActorMessageTest : public RegistrationTest {
     return holders.empty() ? Revision() : holders.front().revision;
   }
   // Returns the delivery that it opened.
-  Methods Take(SessionId host, const std::string& key = "k") {
+  Methods Take(SessionId host, const std::string& key = "k",
+               Allowance allowance = {}) {
     const CommandReply reply =
-        Stamped(host, TakeMessages{"u", {{key, 1, TokenOf(key)}}});
+        Stamped(host, TakeMessages{"u", {{key, 1, TokenOf(key)}}, allowance});
     EXPECT_EQ(reply.error, Error::kOk);
     if (!reply.conflicts.empty()) return {};
     const ReadReply delivery = machine_.Read(ListMessages{
@@ -168,6 +169,74 @@ TEST_F(ActorMessageTest, AfterInterruptionsOnTwoHostsOnlyOneTakes) {
   EXPECT_EQ(Take(b_, "k4"), Methods());
   Wait(1);
   EXPECT_EQ(Take(b_, "k4"), Methods{"m"});
+}
+
+// Release 1.4 does the same, and the digests of all members must agree.
+TEST_F(ActorMessageTest, APartlyFinishedDeliveryMarksADueRetryAsServed) {
+  const ActorMessageId retry = Send(b_, "fails");
+  EXPECT_EQ(Take(a_), Methods{"fails"});
+  Save({.failed = {{retry, "why"}}, .finish = true});
+  const ActorMessageId first = Send(a_, "first");
+  Send(a_, "second");
+  EXPECT_EQ(Take(a_), (Methods{"first", "second"}));
+  Wait(2'000);
+  Save({.done = {first}});
+  EXPECT_EQ(Stored().at(0).served, now_);
+}
+
+TEST_F(ActorMessageTest, AtVersion6OnlyAnInterruptedLastRunParksAMessage) {
+  Rise(kSchedulingSince);
+  Send(a_, "poison");
+  const ClusterTime sent = now_;
+  for (const Allowance needed :
+       {Allowance::kUntried, Allowance::kInterruptedOnce,
+        Allowance::kInterruptedTwice, Allowance::kLastRun}) {
+    const auto less = static_cast<Allowance>(static_cast<int>(needed) - 1);
+    EXPECT_EQ(Take(a_, "k", less), Methods());
+    EXPECT_EQ(Take(a_, "k", needed), Methods{"poison"});
+    Wait(1);
+    Interrupt();
+  }
+  EXPECT_TRUE(Stored().at(0).parked());
+  EXPECT_EQ(Stored().at(0).crashes(), 4);
+  EXPECT_EQ(Stored().at(0).scheduled(), sent);
+}
+
+TEST_F(ActorMessageTest, AtVersion6OnlyIndependentCrashesMakeATypeSuspect) {
+  Rise(kSchedulingSince);
+  const auto crash = [this](SessionId host, const std::string& key) {
+    EXPECT_EQ(Take(host, key, Allowance::kInterruptedTwice).size(), 1U);
+    Wait(1'000);
+    Interrupt(key);
+    return machine_.mailboxes().CautionOf(machine_.TypeOf("u"), now_,
+                                          kSchedulingSince) != nullptr;
+  };
+  for (const char* key : {"k", "l", "m"}) Send(a_, "Add", key);
+  EXPECT_FALSE(crash(a_, "k"));
+  EXPECT_FALSE(crash(b_, "k"));
+  Wait(4'000);
+  EXPECT_FALSE(crash(a_, "l"));
+  EXPECT_TRUE(crash(b_, "m"));
+  Wait(29'000);
+  EXPECT_FALSE(crash(a_, "m"));
+}
+
+TEST_F(ActorMessageTest, OneSaveCancelsAllTimersUpToALimit) {
+  Rise(kSchedulingSince);
+  Do(a_, Register{"u", "k", "actor", 1});
+  Send(a_, "stays");
+  for (size_t i = 0; i <= kCancelledTimersMax; ++i) {
+    OutgoingMessage timer = Timer("m", 1'000);
+    timer.timer = std::to_string(i);
+    Save({.outgoing = {timer}});
+  }
+  const OutgoingMessage all{.kind = Kind::kCancelTimers};
+  EXPECT_EQ(Save({.outgoing = {all}}).detail, kTooManyTimers);
+  Save({.outgoing = {{.kind = Kind::kCancelTimer, .timer = "0"}}});
+  EXPECT_EQ(Save({.outgoing = {all, Timer("later", 1)}}).error, Error::kOk);
+  ASSERT_EQ(Stored().size(), 2U);
+  EXPECT_EQ(Stored()[0].method, "stays");
+  EXPECT_EQ(Stored()[1].method, "later");
 }
 
 TEST_F(ActorMessageTest, TakeReplacesOnlyActivationsOfHosts) {

@@ -83,6 +83,20 @@ class StateSampleTest : public RegistrationTest,
     if (GetParam() >= 5) AddMessages(by.value());
   }
 
+  // A last run, and a kept reply with a fingerprint.
+  template <typename F>
+  void AddLastRun(const F& run) {
+    for (uint64_t process = 3; process < 5; ++process) {
+      run(TakeMessages{
+          "u", {{"crashes", process}}, Allowance::kInterruptedTwice});
+      run(EndProcess{process});
+      run(TakeMessages{"u", {{"crashes"}}});
+    }
+    run(ActFor{.nonce = "for-others",
+               .sequence = Sequence(1),
+               .what = SendToActor{"u", "over-http", "Add"}});
+  }
+
   // An interrupted, a failed and a taken message, a timer and a queued message.
   void AddMessages(Revision by) {
     const auto run = [&](Operation operation) {
@@ -118,6 +132,7 @@ class StateSampleTest : public RegistrationTest,
       run(patched);
     }
     EXPECT_EQ(machine_.FindRecord("u", "free")->value, "plate");
+    if (GetParam() >= 6) AddLastRun(run);
   }
 };
 
@@ -139,7 +154,7 @@ TEST_P(StateSampleTest, Reads) {
   EXPECT_EQ(loaded->records().FindReceipt(a_, "u", 7) != nullptr,
             GetParam() >= 4);
   EXPECT_EQ(loaded->Read(ListMessages{"u"}).keys.size(),
-            GetParam() >= 5 ? 5U : 0U);
+            GetParam() >= 5 ? GetParam() : 0U);
 }
 
 // A member of the release that introduced the version must be able to load it.
@@ -162,7 +177,7 @@ TEST_P(StateSampleTest, DISABLED_Write) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Version, StateSampleTest,
-                         ::testing::Values(2, 3, 4, 5),
+                         ::testing::Values(2, 3, 4, 5, 6),
                          ::testing::PrintToStringParamName());
 
 }  // namespace

@@ -44,12 +44,15 @@ TEST_F(StoreAloneTest, ADeliveryWithAnOldTokenCountsAsInterrupted) {
   Mailboxes mailboxes;
   mailboxes.Send(kType, kSession, {"t", "k", "m"}, At(5));
   const TakeMessages::Actor actor{"k", 1};
-  const auto batch = mailboxes.Offer(kType, actor, Revision(), kSession, At(6));
+  const auto batch = mailboxes.Offer(kType, actor, Revision(), kSession,
+                                     Allowance::kUntried, At(6));
   ASSERT_EQ(batch.size(), 1U);
   mailboxes.Take(kType, "k", batch, Revision(6), kSession, At(6));
 
   EXPECT_TRUE(
-      mailboxes.Offer(kType, actor, Revision(), kSession, At(7)).empty());
+      mailboxes
+          .Offer(kType, actor, Revision(), kSession, Allowance::kUntried, At(7))
+          .empty());
   const MessagePage page =
       mailboxes.List(kType, {"t"}).messages.value_or(MessagePage());
   EXPECT_EQ(page.messages.at(0).interruptions, 1U);

@@ -52,7 +52,11 @@ class HandlerThreads::Object : public registry::ActorObject {
     }
     HostingContext* const context = threads_->context_;
     if (durable_ && context->options.messages && !request.read_only) {
-      result.outgoing = context->plans.Of(call, key_, threads_->rests_);
+      const bool schedules =
+          context->world->state().version() >= registry::kSchedulingSince;
+      result.outgoing = context->plans.Of(
+          call, key_, threads_->rests_,
+          schedules ? request.ClusterTimeAt(Now()) : registry::ClusterTime());
     }
     if (request.message != nullptr && Fails(*request.message)) {
       result.status = Result::Status::kThrew;

@@ -42,7 +42,10 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
   actors.slots = context_->options.slots();
   actors.patch_from_bytes = SIZE_MAX;
+  actors.library = registry::SaveRecord::kSince;
   if (context_->options.messages) {
+    actors.library = draws->Chance(200'000) ? registry::kMessagesSince
+                                            : raft::kNewestVersion;
     actors.patch_from_bytes = 16;
     // Otherwise the attempt would mostly end before the check has a result.
     if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
@@ -92,6 +95,7 @@ void HostingProgram::UpdateHosts() {
     if (durable && context_->options.messages) {
       event.methods.insert(event.methods.end(), {kStubborn, kPoison});
       event.delivery_threads = draws.Chance(500'000) ? 1 : 8;
+      event.without_node = draws.Chance(500'000);
       // Likewise, the first program always takes messages.
       if (process_ != context_->options.first_program &&
           draws.Chance(150'000)) {

@@ -1,52 +1,20 @@
 // The rules for messages that hold while a fault continues. Each suite has the
 // name of its rule. All times are virtual.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
-#include "sim/workloads/actors/message_script.h"
+#include "sim/workloads/actors/script_test.h"
 
 namespace raregistry::sim {
 namespace {
 
-using Handler = MessageScript::Handler;
 using registry::OutgoingMessage;
 
 const registry::ActorResult kThrown{registry::ActorResult::Status::kThrew, "x"};
-
-class ScriptTest : public testing::Test, protected MessageScript {
- protected:
-  // Sends a message whose request is the time at which it is due.
-  void SendAt(int ms, const std::string& key, int delay_ms = 0) {
-    Send({.registry = "t",
-          .key = key,
-          .request = std::to_string(ms + delay_ms),
-          .delay = raft::Millis(delay_ms)});
-    ++expected_;
-  }
-  // Each message of SendAt has taken effect, and within this time.
-  void ExpectDoneWithin(int limit_ms) {
-    int done = 0;
-    for (const Effect& effect : effects) {
-      if (effect.request.empty() || std::isdigit(effect.request[0]) == 0) {
-        continue;
-      }
-      ++done;
-      const int late_ms = effect.ms - std::stoi(effect.request);
-      ASSERT_LE(late_ms, limit_ms) << effect.key << " at " << effect.request;
-      // Two correct wall clocks differ by up to 400 ms.
-      ASSERT_GE(late_ms, -400) << "never_early";
-    }
-    EXPECT_EQ(done, expected_);
-  }
-  registry::MessageTotals Totals() const {
-    return state().MessageTotalsByType({})["t"];
-  }
-  static std::string Key(int number) { return "k" + std::to_string(number); }
-
-  int expected_ = 0;
-};
 
 using NoLostWakeup = ScriptTest;
 
@@ -90,7 +58,6 @@ TEST_F(NoLostWakeup, ANewLeaderFindsTheDueMessages) {
   ExpectDoneWithin(1'000);
 }
 
-// An interrupted delivery would be retried only after five seconds.
 TEST_F(NoLostWakeup, ADrainReturnsMessagesWithoutPenalty) {
   hosts.resize(3);
   handle = [](Handler* handler) { handler->ms = 10; };
@@ -223,11 +190,11 @@ TEST_F(Isolation, ActorsLeaveAHostWhoseHandlersHang) {
   });
   EXPECT_EQ(hung.size(), kThreads / 2);
   expected_ -= static_cast<int>(hung.size());
-  ExpectDoneWithin(6'500);
+  ExpectDoneWithin(1'500);
 }
 
 TEST_F(Isolation, ActorsAreTakenFromAHostThatKnowsNoMessages) {
-  hosts = {{.library_1_3 = true}, {}};
+  hosts = {{.library = raft::Version(4)}, {}};
   Play(13'000, [this](int ms) {
     if (ms < 200) Call(Key(ms));
     if (ms >= 1'000 && ms < 1'200) SendAt(ms, Key(ms - 1'000));
@@ -484,46 +451,115 @@ TEST_F(DrainsWhenFull, DeliveriesStartInAFullCluster) {
   EXPECT_EQ(std::ssize(effects), sends[registry::Error::kOk]);
 }
 
-using CrashesBounded = ScriptTest;
-
-TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
-  hosts.resize(3);
-  int crashes = 0;
-  handle = [&](Handler* handler) {
-    handler->crashes = handler->request == "poison";
-    crashes += handler->crashes ? 1 : 0;
+// Half of the actors are on a host whose only thread for messages is taken.
+TEST_F(NoIdleRoom, ABusyHostHandsItsWaitingActorsOver) {
+  hosts = {{.threads = 2}, {.threads = 40}};
+  handle = [](Handler* handler) {
+    if (handler->request == "long") handler->ms = 60'000;
   };
-  registry::MessageTotals totals;
-  Play(150'000, [&](int ms) {
-    totals = Totals();
-    if (ms != 0) return;
-    for (int i = 0; i < 20; ++i) SendAt(ms, "k");
-    Send({.registry = "t", .key = "k", .request = "poison"});
+  Play(5'000, [this](int ms) {
+    if (ms < 400) Call(Key(ms / kTickMs));
+    if (ms >= 500 && ms < 600) Send({"t", Key(ms / kTickMs - 50), "", "long"});
+    if (ms >= 2'500 && ms < 2'800) SendAt(ms, Key(ms / kTickMs - 240));
   });
-  EXPECT_EQ(crashes, 3);
-  EXPECT_EQ(totals.parked, 1U);
-  ExpectDoneWithin(30'000);
-  ASSERT_FALSE(effects.empty());
-  EXPECT_GT(effects.back().ms, 5'000) << "they shared no delivery with it";
+  ExpectDoneWithin(1'500);
 }
 
-// After the first two crashes, each host has restarted before the next crashes.
-TEST_F(CrashesBounded, ManyMessagesCrashOneHostAtATime) {
-  hosts.resize(3);
-  int now_ms = 0;
-  std::vector<int> crashes;
-  handle = [&](Handler* handler) {
-    handler->crashes = true;
-    if (now_ms < 30'000) crashes.push_back(now_ms);  // Later, it stands still.
+TEST_F(NoIdleRoom, ABusyHostOfRelease14KeepsItsActorsForTenSeconds) {
+  hosts = {{.library = registry::kMessagesSince, .threads = 2},
+           {.threads = 40}};
+  handle = [](Handler* handler) {
+    if (handler->request == "long") handler->ms = 60'000;
   };
-  Play(30'000, [&](int ms) {
-    now_ms = ms;
-    if (ms % 200 == 0) Send({.registry = "t", .key = Key(ms), .request = "x"});
+  Play(14'000, [this](int ms) {
+    if (ms < 400) Call(Key(ms / kTickMs));
+    if (ms >= 500 && ms < 600) Send({"t", Key(ms / kTickMs - 50), "", "long"});
+    if (ms >= 2'500 && ms < 2'800) SendAt(ms, Key(ms / kTickMs - 240));
   });
-  ASSERT_GT(crashes.size(), 5U);
-  for (size_t i = 3; i < crashes.size(); ++i) {
-    EXPECT_GT(crashes[i] - crashes[i - 1], 1'000) << "crash " << i;
-  }
+  ExpectDoneWithin(11'000);
+  ASSERT_FALSE(effects.empty());
+  EXPECT_GT(effects.back().ms, 12'000);
+}
+
+// Long jobs occupy all message threads of two hosts, and the third has room.
+TEST_F(NoIdleRoom, TimersInterruptNoSlowCallOnSaturatedHosts) {
+  hosts = {{.threads = 20}, {.threads = 20}, {.threads = 200}};
+  int calls = 0;
+  std::set<size_t> hosts_of_calls;
+  std::map<std::string, int> ticks;
+  handle = [&](Handler* handler) {
+    if (handler->request == "long") handler->ms = 60'000;
+    if (!handler->is_message) {
+      handler->ms = 3'000;
+      ++calls;
+      hosts_of_calls.insert(handler->host);
+    }
+    if (handler->request != "tick") return;
+    ++ticks[handler->key];
+    handler->result.outgoing = {{.kind = OutgoingMessage::Kind::kSetTimer,
+                                 .timer = "tick",
+                                 .method = "m",
+                                 .request = "tick",
+                                 .delay = raft::Millis(1'000)}};
+  };
+  Play(24'000, [this](int ms) {
+    if (ms < 600) Send({"t", "job" + Key(ms), "", "long"});
+    if (ms < 2'000 || ms >= 20'000 || (ms - 2'000) % 3'600 >= 120) return;
+    const std::string key = Key((ms - 2'000) % 3'600);
+    Call(key);
+    if (ms < 3'000) Send({"t", key, "", "tick", raft::Millis(1'000)});
+  });
+  EXPECT_EQ(hosts_of_calls.size(), 3U);
+  EXPECT_EQ(calls, 5 * 12);
+  EXPECT_EQ(std::ranges::count(effects, "", &Effect::request), calls);
+  EXPECT_EQ(ticks.size(), 12U);
+  for (const auto& [key, count] : ticks) EXPECT_GE(count, 5) << key;
+}
+
+// After five seconds, the small host counts as stuck.
+TEST_F(NoIdleRoom, ATimerInterruptsNoCallOnAStuckHost) {
+  hosts = {{.threads = 2}, {.threads = 40}};
+  std::map<std::string, int> runs;
+  handle = [&](Handler* handler) {
+    if (handler->is_message) return;
+    handler->ms = 8'000;
+    if (handler->host == 0) SendAt(0, handler->key, 6'000);
+    ++runs[handler->key];
+  };
+  Play(9'500, [&](int ms) {
+    if (ms % 100 == 0 && ms < 1'000 && expected_ < 2) Call(Key(ms), 20'000);
+  });
+  ASSERT_EQ(expected_, 2);
+  for (const auto& [key, count] : runs) EXPECT_EQ(count, 1) << key;
+}
+
+using NoDrift = ScriptTest;
+
+TEST_F(NoDrift, APeriodicTimerKeepsItsPhaseThroughAFailureAndACrash) {
+  constexpr int64_t kPeriodUs = 500'000;
+  hosts.resize(2);
+  std::vector<int64_t> due_us;
+  handle = [&](Handler* handler) {
+    EXPECT_GE(handler->now, handler->due);
+    due_us.push_back(handler->due.micros());
+    handler->ms = 100;
+    handler->crashes = due_us.size() == 8;
+    if (due_us.size() == 4) handler->result = kThrown;
+    const int64_t periods =
+        (handler->now - handler->due).value() / kPeriodUs + 1;
+    handler->result.outgoing = {
+        {.kind = OutgoingMessage::Kind::kSetTimerAt,
+         .timer = "tick",
+         .method = "m",
+         .delay = raft::Duration(due_us.back() + periods * kPeriodUs)}};
+  };
+  Play(10'000, [this](int ms) {
+    if (ms == 0) Send({"t", "k", "", "", raft::Millis(100)});
+  });
+  ASSERT_GE(due_us.size(), 19U);
+  EXPECT_EQ(due_us[4], due_us[3]);
+  EXPECT_EQ(due_us[8], due_us[7]);
+  for (const int64_t us : due_us) EXPECT_EQ((us - due_us[0]) % kPeriodUs, 0);
 }
 
 }  // namespace

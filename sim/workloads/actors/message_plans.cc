@@ -30,7 +30,8 @@ registry::OutgoingMessage MessagePlans::Draw(const std::string& key,
 
 // A handler sends less than one message on average, so that chains end.
 const MessagePlans::Plan& MessagePlans::Of(uint64_t number,
-                                           const std::string& key, bool quiet) {
+                                           const std::string& key, bool quiet,
+                                           registry::ClusterTime now) {
   using Kind = registry::OutgoingMessage::Kind;
   const auto [entry, is_new] = plans_.try_emplace(number);
   Plan& plan = entry->second;
@@ -45,8 +46,11 @@ const MessagePlans::Plan& MessagePlans::Of(uint64_t number,
   }
   while (draws.Chance(250'000)) {
     const std::string name = draws.Chance(500'000) ? "a" : "b";
+    const bool is_new_kind =
+        now != registry::ClusterTime() && draws.Chance(400'000);
     if (draws.Chance(300'000)) {
       plan.push_back({.kind = Kind::kCancelTimer, .timer = name});
+      if (is_new_kind) plan.back() = {.kind = Kind::kCancelTimers};
       continue;
     }
     const registry::OutgoingMessage drawn = Draw(key, &draws);
@@ -56,6 +60,10 @@ const MessagePlans::Plan& MessagePlans::Of(uint64_t number,
                     .method = drawn.method,
                     .request = drawn.request,
                     .delay = raft::Millis(draws.Exponential(100))});
+    if (!is_new_kind) continue;
+    // Some of these times have passed at the commit.
+    plan.back().kind = Kind::kSetTimerAt;
+    plan.back().delay = plan.back().delay + (now.micros() - 50'000);
   }
   return plan;
 }

@@ -27,8 +27,10 @@ class MessagePlans {
   // Returns a new message to the actor `key`.
   registry::OutgoingMessage Draw(const std::string& key, Draws* draws);
   // Returns what the actor `key` sends for a call or message. A handler whose
-  // first execution is `quiet` sends nothing.
-  const Plan& Of(uint64_t number, const std::string& key, bool quiet);
+  // first execution is `quiet` sends nothing. With the cluster's time `now`, it
+  // also uses the timer operations of cluster version 6.
+  const Plan& Of(uint64_t number, const std::string& key, bool quiet,
+                 registry::ClusterTime now = {});
 
   bool IsMessage(uint64_t number) const { return amounts_.contains(number); }
   int64_t AmountOf(uint64_t number) const;

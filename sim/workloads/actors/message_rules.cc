@@ -61,6 +61,9 @@ void MessageRules::OnApply(const registry::Command& command,
   } else if (const auto* resolve =
                  std::get_if<registry::ResolveMessages>(&operation)) {
     OnResolve(*resolve);
+  } else if (const auto* all =
+                 std::get_if<registry::ImportMessages>(&operation)) {
+    OnImport(*all, reply);
   } else {
     takes_.insert(reply.revision);
   }
@@ -135,17 +138,43 @@ void MessageRules::OnOutgoing(const std::string& sender,
     ++counts_.of_actors;
     return Add(id, {out.key, std::stoull(out.request), sender}, out.delay);
   }
-  const auto old = std::ranges::find_if(pending_, [&](const auto& one) {
-    return one.second.key == sender && one.second.timer == out.timer;
-  });
-  if (old != pending_.end()) {
+  std::erase_if(pending_, [&](const auto& one) {
+    const Pending& old = one.second;
+    if (old.key != sender || old.timer.empty() ||
+        (old.timer != out.timer &&
+         out.kind != OutgoingMessage::Kind::kCancelTimers)) {
+      return false;
+    }
     ++counts_.timers_removed;
-    counts_.taken_timers_removed += old->second.taken;
-    cancelled_[old->first] = old->second.number;
-    pending_.erase(old);
+    counts_.taken_timers_removed += old.taken;
+    cancelled_[one.first] = old.number;
+    return true;
+  });
+  if (out.cancels()) return;
+  raft::Duration delay = out.delay;
+  if (out.kind == OutgoingMessage::Kind::kSetTimerAt) {
+    delay = registry::ClusterTime(out.delay.value()) - stamp_;
   }
-  if (out.kind == OutgoingMessage::Kind::kCancelTimer) return;
-  Add(id, {sender, std::stoull(out.request), "", out.timer}, out.delay);
+  Add(id, {sender, std::stoull(out.request), "", out.timer}, delay);
+}
+
+// The operator imports each list in one command, and sometimes repeats it.
+void MessageRules::OnImport(const registry::ImportMessages& all,
+                            const registry::CommandReply& reply) {
+  for (size_t i = 0; i < reply.removed; ++i) {
+    const registry::ImportedMessage& one = all.messages.at(i);
+    const uint64_t number = std::stoull(one.request);
+    ++counts_.imported;
+    money_ += plans_->AmountOf(number);
+    const ActorMessageId id = registry::MessageIdAt(reply.revision, i);
+    if (std::ranges::any_of(pending_, [&](const auto& other) {
+          return other.second.number == number;
+        })) {
+      Fail("effect_once", number, "is imported twice");
+    }
+    Add(id, {one.key, number, one.source}, raft::Duration(0));
+    pending_[id].scheduled = one.sent;
+  }
 }
 
 void MessageRules::OnResolve(const registry::ResolveMessages& resolve) {
@@ -158,6 +187,12 @@ void MessageRules::OnResolve(const registry::ResolveMessages& resolve) {
       money_ -= plans_->AmountOf(message.number);
       cancelled_[place.id] = message.number;
       pending_.erase(found);
+    } else if (resolve.reschedule) {
+      const ActorMessage* stored = context_->state().messages().Find(
+          context_->state().TypeOf(kDurableType), place.key, place.id);
+      if (stored == nullptr || stored->sent != stamp_) continue;
+      ++counts_.rescheduled;
+      message.due = message.scheduled = stored->due;
     } else if (!message.taken) {
       ++counts_.retried;
       message.due = {};
@@ -176,11 +211,15 @@ void MessageRules::Add(ActorMessageId id, Pending message,
     message.queue.clear();
     message.due = stamp_ + delay;
   }
+  if (context_->state().version() >= registry::kSchedulingSince) {
+    message.scheduled = stamp_ + delay;
+  }
   pending_[id] = std::move(message);
 }
 
 void MessageRules::CompareWithState() {
   std::set<ActorMessageId> stored;
+  std::set<registry::SessionId> with_last_run;
   uint64_t bytes = 0;
   ForEachStored([&](const std::string& key, const ActorMessage& message) {
     const uint64_t number = std::stoull(message.request);
@@ -194,17 +233,11 @@ void MessageRules::CompareWithState() {
     }
     stored.insert(message.id);
     bytes += kLeastMessageBytes + message.request.size();
-    Pending& known = found->second;
-    // The clock can go back after a message has been due.
-    if (message.taken() && std::exchange(known.due, {}) > stamp_) {
-      Fail("never_early", number, "is taken before its time");
+    CheckSchedule(message, &found->second);
+    if (message.taken() && message.last_run &&
+        !with_last_run.insert(message.taker).second) {
+      Fail("parked_alone", number, "shares its host with another last run");
     }
-    if (message.interruptions > known.interruptions) {
-      ++counts_.interrupted;
-      counts_.parked += message.parked();
-    }
-    known.taken = message.taken();
-    known.interruptions = message.interruptions;
   });
   for (const auto& [id, message] : pending_) {
     if (!stored.contains(id)) Fail("never_lost", message.number, "is missing");
@@ -214,6 +247,28 @@ void MessageRules::CompareWithState() {
     Fail("memory_bounded", pending_.rbegin()->second.number,
          "is stored beside " + std::to_string(bytes) + " bytes of messages");
   }
+}
+
+void MessageRules::CheckSchedule(const ActorMessage& message, Pending* known) {
+  // The clock can go back after a message has been due.
+  if (message.taken() && std::exchange(known->due, {}) > stamp_) {
+    Fail("never_early", known->number, "is taken before its time");
+  }
+  if (known->scheduled != registry::ClusterTime() &&
+      known->scheduled != message.scheduled()) {
+    Fail("no_drift", known->number, "has lost the time for which it was sent");
+  }
+  if (message.crashes() > known->interruptions) {
+    ++counts_.interrupted;
+    counts_.parked += message.parked();
+    if (message.parked() && known->interruptions != 3 &&
+        context_->state().version() >= registry::kSchedulingSince) {
+      Fail("parked_alone", known->number, "is parked without a last run");
+    }
+  }
+  counts_.last_runs += message.last_run && message.taken() && !known->taken;
+  known->taken = message.taken();
+  known->interruptions = message.crashes();
 }
 
 int64_t MessageRules::CountMoney() const {
@@ -253,7 +308,7 @@ void MessageRules::OnRecovery() {
         .timer = is_timer ? message.source : "",
         .due = message.retried() || message.taken() ? registry::ClusterTime()
                                                     : message.due,
-        .interruptions = message.interruptions,
+        .interruptions = message.crashes(),
         .taken = message.taken()};
   });
   money_ = CountMoney();
@@ -284,8 +339,9 @@ void MessageRules::OnCrash(const std::string& key,
       message.id);
   if (stored == nullptr || stored->token != message.token) return;
   Pending& known = pending_.at(message.id);
-  if (++known.crashes <= 3) return;
-  Fail("crashes_bounded", known.number, "crashes a fourth host");
+  const bool has_last_run = state.version() >= registry::kSchedulingSince;
+  if (++known.crashes <= (has_last_run ? 4 : 3)) return;
+  Fail("crashes_bounded", known.number, "crashes one host too many");
 }
 
 void MessageRules::Fail(std::string_view checker, uint64_t number,

@@ -10,8 +10,11 @@
 //   sender_order       no message overtakes an earlier one in its queue
 //   cancel_is_final    a cancelled, replaced or discarded message is gone
 //   never_early        no message is taken before its time
-//   crashes_bounded    a message crashes at most three hosts in a row
-//   memory_bounded     messages use at most half of the cluster's space
+//   crashes_bounded    a message crashes at most four hosts in a row
+//   parked_alone       only the interruption of a last run parks a message, and
+//                      no host has two last runs
+//   no_drift           retries do not change the time for which a message is
+//   due memory_bounded     messages use at most half of the cluster's space
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_MESSAGE_RULES_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_MESSAGE_RULES_H_
 
@@ -47,9 +50,13 @@ struct MessageCounts {
   uint64_t saves_refused = 0;  // because a message was gone
   uint64_t restored = 0;
   uint64_t patches = 0;
+  uint64_t last_runs = 0;
+  uint64_t rescheduled = 0;
+  uint64_t imported = 0;
   RAREGISTRY_FIELDS(of_programs, of_actors, done, timers_done, timers_removed,
                     taken_timers_removed, failed, interrupted, crashes, parked,
-                    retried, discarded, saves_refused, restored, patches)
+                    retried, discarded, saves_refused, restored, patches,
+                    last_runs, rescheduled, imported)
 };
 
 class MessageRules {
@@ -82,9 +89,10 @@ class MessageRules {
     std::string queue = {};  // empty: it has its own
     std::string timer = {};
     registry::ClusterTime due = {};
+    registry::ClusterTime scheduled = {};  // 0: unknown
     uint32_t crashes = 0;
-    uint32_t interruptions = 0;  // as last seen in the state
-    bool taken = false;          // likewise
+    int interruptions = 0;  // as last seen in the state
+    bool taken = false;     // likewise
   };
 
   void OnSave(const registry::SaveRecord& save, registry::Revision revision);
@@ -94,7 +102,10 @@ class MessageRules {
                   registry::ActorMessageId id);
   void OnResolve(const registry::ResolveMessages& resolve);
   void Add(registry::ActorMessageId id, Pending message, raft::Duration delay);
+  void OnImport(const registry::ImportMessages& all,
+                const registry::CommandReply& reply);
   void CompareWithState();
+  void CheckSchedule(const registry::ActorMessage& message, Pending* known);
   int64_t CountMoney() const;
   template <typename F>
   void ForEachStored(const F& visit) const;

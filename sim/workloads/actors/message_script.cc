@@ -22,7 +22,7 @@ constexpr char kScriptMethod[] = "m";
 
 class MessageScript::Program : public SimulatedClient {
  public:
-  Program(MessageScript* script, ClientContext* world, Process process,
+  Program(MessageScript* script, WorkloadHost* world, Process process,
           size_t number)
       : script_(script),
         world_(world),
@@ -47,10 +47,24 @@ class MessageScript::Program : public SimulatedClient {
   }
   void Rest() override {}
   void Do(registry::ProgramEvent event) {
+    if (link_ == nullptr) return;
     events_.push_back(std::move(event));
     turns_.Request();
   }
   raft::Time time() const { return turns_.Read(); }
+
+  void Crash() {
+    if (link_ == nullptr) return;
+    const int64_t down_us = script_->restart_ms * int64_t{1'000};
+    if (EmbedsNode()) world_->cluster->Crash(number_, /*power=*/false, down_us);
+    world_->network->KillProcess(process_);
+    link_.reset();
+    inbox_.clear();
+    waiting_.clear();
+    running_.clear();
+    turns_.Die();
+    world_->scheduler->After(down_us, {SimEvent::Kind::kRestart, process_});
+  }
 
   std::function<void()> on_tick;
 
@@ -67,6 +81,8 @@ class MessageScript::Program : public SimulatedClient {
       Handler handler = actor;
       handler.request = *request.text;
       handler.is_message = request.message != nullptr;
+      if (handler.is_message) handler.due = request.message->scheduled();
+      handler.now = request.ClusterTimeAt(clock);
       program->script_->handle(&handler);
       program->crashed_ = handler.crashes;
       clock = clock + raft::Millis(handler.ms);
@@ -96,9 +112,7 @@ class MessageScript::Program : public SimulatedClient {
          .nonce = "scripted-program-" + std::to_string(process_) + "-" +
                   std::to_string(turns_.life())});
     const bool hosts = number_ < script_->hosts.size();
-    if (hosts && script_->hosts[number_].library_1_3) {
-      options.actors.patch_from_bytes = SIZE_MAX;
-    }
+    if (hosts) options.actors.library = script_->hosts[number_].library;
     link_ = std::make_unique<registry::ProgramLink>(
         options, world_->network->transport(process_), time(),
         [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
@@ -113,7 +127,10 @@ class MessageScript::Program : public SimulatedClient {
           .max_active = host.max_active,
           .methods = host.methods,
           .delivery_threads =
-              host.delivers && !host.library_1_3 ? threads_ / 2 : 0});
+              host.delivers && host.library >= registry::kMessagesSince
+                  ? threads_ / 2
+                  : 0,
+          .without_node = !EmbedsNode()});
     }
   }
 
@@ -146,13 +163,8 @@ class MessageScript::Program : public SimulatedClient {
         running_.empty() ? raft::Time::Never() : running_.begin()->first));
   }
 
-  void Crash() {
-    world_->network->KillProcess(process_);
-    link_.reset();
-    waiting_.clear();
-    running_.clear();
-    turns_.Die();
-    world_->scheduler->After(1'000'000, {SimEvent::Kind::kRestart, process_});
+  bool EmbedsNode() const {
+    return script_->embedded && number_ < world_->cluster->size();
   }
 
   void OnEffect(const registry::ProgramEffect& effect) {
@@ -186,7 +198,7 @@ class MessageScript::Program : public SimulatedClient {
   }
 
   MessageScript* const script_;
-  ClientContext* const world_;
+  WorkloadHost* const world_;
   const Process process_;
   const size_t number_;
   Turns turns_;
@@ -289,18 +301,29 @@ void MessageScript::Send(registry::SendToActor send) {
                                     client->time() + raft::Millis(5'000)});
 }
 
-void MessageScript::Call(const std::string& key) {
+void MessageScript::Call(const std::string& key, int timeout_ms) {
   Program* const client = workload_->programs.back();
-  client->Do(
-      registry::StartMessage{.message = registry::MessageId(++last_id_),
-                             .registry = "t",
-                             .key = key,
-                             .deadline = client->time() + raft::Millis(5'000),
-                             .method = kScriptMethod});
+  client->Do(registry::StartMessage{
+      .message = registry::MessageId(++last_id_),
+      .registry = "t",
+      .key = key,
+      .deadline = client->time() + raft::Millis(timeout_ms),
+      .method = kScriptMethod});
 }
 
 const registry::StateMachine& MessageScript::state() const {
   return workload_->world->state();
+}
+
+void MessageScript::Kill(size_t host) { workload_->programs[host]->Crash(); }
+
+bool MessageScript::HasMajority() const {
+  const Cluster& cluster = *workload_->world->cluster;
+  uint32_t up = 0;
+  for (uint32_t node = 0; node < cluster.size(); ++node) {
+    up += cluster.up(node) ? 1 : 0;
+  }
+  return 2 * up > cluster.size();
 }
 
 void MessageScript::Do(size_t host, registry::ProgramEvent event) {

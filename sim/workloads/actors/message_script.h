@@ -22,7 +22,7 @@ class MessageScript {
   struct Host {
     std::vector<std::string> types = {"t"};
     bool delivers = true;
-    bool library_1_3 = false;  // it knows nothing of messages
+    raft::Version library = raft::kNewestVersion;  // as in ActorsOptions
     uint64_t max_active = 100'000;
     size_t threads = kThreads;
     std::vector<std::string> methods = {"m"};
@@ -34,9 +34,11 @@ class MessageScript {
     std::string key;
     std::string request;
     bool is_message = false;
+    registry::ClusterTime due = {};  // of a message
+    registry::ClusterTime now = {};
     registry::ActorResult result = {};
     int ms = 1;
-    bool crashes = false;  // the program restarts after a second
+    bool crashes = false;  // the program, and its node if it embeds one
   };
   // A committed effect of a message, or of a call with an empty request.
   struct Effect {
@@ -50,14 +52,18 @@ class MessageScript {
 
   // These are for `tick`. They use a program that hosts nothing.
   void Send(registry::SendToActor send);  // The default method is "m".
-  void Call(const std::string& key);
+  void Call(const std::string& key, int timeout_ms = 5'000);
   const registry::StateMachine& state() const;
+  void Kill(size_t host);
+  bool HasMajority() const;
   // Passes an event to a host. Its ActorHostIds count its types from 1.
   void Do(size_t host, registry::ProgramEvent event);
 
   // The settings.
   Scenario scenario;
   std::vector<Host> hosts;
+  bool embedded = false;  // each of the first hosts runs the node of its number
+  int restart_ms = 1'000;
   std::function<void(Handler*)> handle = [](Handler*) {};
 
   // The results.

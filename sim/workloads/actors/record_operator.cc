@@ -239,17 +239,40 @@ void RecordOperator::PlanBallast() {
 // Any message may be hit, also while a handler runs for it.
 void RecordOperator::PlanResolve(Draws* draws) {
   if (draws->Chance(500'000)) return;
+  const registry::StateMachine& state = world_->state();
+  const bool schedules = state.version() >= registry::kSchedulingSince;
+  // An import is refused while the type has hosts.
+  if (schedules && (draws->Chance(50'000) ||
+                    state.Read(registry::Count{kDurableHosts}).count == 0)) {
+    return PlanImport(draws);
+  }
   const bool discard = draws->Chance(300'000);
-  registry::ResolveMessages resolve{.registry = kDurableType,
-                                    .discard = discard};
+  registry::ResolveMessages resolve{
+      .registry = kDurableType,
+      .discard = discard,
+      .reschedule = schedules && !discard && draws->Chance(300'000)};
   for (const auto& [key, message] : context_->messages.Stored()) {
     if (resolve.messages.size() < registry::kResolvedMessagesMax &&
-        draws->Chance(message.retried() || message.taken() ? 300'000
-                                                           : 20'000)) {
+        (resolve.reschedule ||
+         draws->Chance(message.retried() || message.taken() ? 300'000
+                                                            : 20'000))) {
       resolve.messages.push_back({key, message.id});
     }
   }
   if (!resolve.messages.empty()) planned_.emplace_back(std::move(resolve));
+}
+
+void RecordOperator::PlanImport(Draws* draws) {
+  const std::string list = "import-" + std::to_string(steps_);
+  registry::ImportMessages all{kDurableType, list};
+  const std::string key = ActorKey(draws->Below(kActorKeys));
+  for (int i = 0; i < 2; ++i) {
+    const registry::OutgoingMessage out = context_->plans.Draw(key, draws);
+    all.messages.push_back({key, registry::ActorMessage::Kind::kFromSession,
+                            list, out.method, out.request,
+                            registry::ClusterTime(1)});
+  }
+  planned_.insert(planned_.end(), 2, all);
 }
 
 // The operator helps only the messages that have a long wait ahead. Without the

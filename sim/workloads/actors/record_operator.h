@@ -40,6 +40,7 @@ class RecordOperator : public SimulatedClient {
   void DelayResponses(bool delay);
   void PlanBallast();
   void PlanResolve(Draws* draws);
+  void PlanImport(Draws* draws);
   Finding UndeliveredMessages();
   // Returns false if there is nothing to undo.
   bool PlanRepair();

@@ -166,6 +166,11 @@ _SAVE = _HELD | {"token": "$OWN_TOKEN", "value": "v"}
 _SAVE_FREE = _REGISTRY | {"key": "a/new", "value": "v"}
 _SEND = {"registry": "$ACTORS", "key": "a/k", "method": "m"}
 _RESOLVE = {"registry": "$ACTORS", "messages": {"key": "a/k", "id": "$MESSAGE"}}
+_IMPORT = {
+    "registry": "$ACTORS",
+    "progress": "$NEW",
+    "messages": {"key": "a/k", "method": "m"},
+}
 _GRANTS = {"grants": [{"right": 1, "registry": "x"}]}
 _MEMBER = {"slot": 9, "incarnation": 1}
 _ADDRESSES = {"peer_address": "$ADDRESS", "client_address": "$ADDRESS"}
@@ -214,10 +219,13 @@ OPERATIONS: dict[str, _Cases] = {
         ({"save": _SAVE, "finish": True}, WRITE_KEY),
         ({"save": _SAVE, "outgoing": _SEND}, SAVE_AND_SEND),
     ],
+    "command.timer_save": [({"save": _SAVE, "outgoing": {"kind": 4}}, WRITE_KEY)],
     "command.send": [(_SEND, SEND)],
     "command.guarded_act_for.send": [(_SEND, SEND)],
     "command.take": [(_REGISTRY | {"actors": {"key": "a/k"}}, WRITE_ALL)],
     "command.resolve": [(_RESOLVE, RESOLVE), (_RESOLVE | {"discard": True}, RESOLVE)],
+    "command.reschedule": [(_RESOLVE, RESOLVE)],
+    "command.import_messages": [(_IMPORT, RESOLVE)],
     "command.open_session": [({"nonce": "$NEW-session", "ttl_us": 10**8}, ANY)],
     "command.end_session": [({}, OWNER), ({"target": "$FOREIGN"}, CLUSTER)],
     "command.end_process": [({"process": 0}, OWNER)],

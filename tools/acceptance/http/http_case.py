@@ -16,7 +16,7 @@ from cluster import TIMEOUT, Cluster, until
 
 class HttpCase(unittest.TestCase):
     CONFIGURATION = ""
-    VERSION = 5
+    VERSION = 6
     cluster: Cluster
 
     @classmethod

@@ -60,7 +60,7 @@ class PageTest(unittest.TestCase):
             at = dict(word.split("=", 1) for word in ready.split()[1:])
             # A PUT needs fewer revisions until the node has applied this version.
             metrics = ["curl", "-s", f"{at['http']}/metrics"]
-            until(lambda: b"cluster_version 5\n" in subprocess.check_output(metrics))
+            until(lambda: b"cluster_version 6\n" in subprocess.check_output(metrics))
             env = {
                 "PATH": f"{os.path.dirname(REGISTRYCTL)}:{os.environ['PATH']}",
                 "RAREGISTRY_ENDPOINTS": at["client"],

@@ -162,6 +162,87 @@ class MessagesTest(HttpCase):
             host = f"names/{name}.hosts/host?session={session}&process={process}"
             self.ok("PUT", host, entry)
             self.assertIn(cause, self.messages("list", name)["waiting_because"])
+        # Only the leader knows that a host which looks healthy takes nothing.
+        host = f"names/{name}.hosts/host?session={session}"
+        self.ok("PUT", host, "e durable messages")
+        until(lambda: "no host asks" in self.cluster.ctl("messages", "list", name))
+
+    def test_a_type_moves_with_its_messages(self):
+        name, session = self.registry, self.new_session()
+        actors = self.client.unique(name)
+        for request in b"first", b"\xff\x00":
+            actors.send("k", request, method="m")
+        self.ok("POST", f"messages/{name}/%FF?method=m&delay=1h")
+        self.ok("PUT", f"records/{name}/k", "state")
+        export = ("export", name, "--records", "--messages")
+        host = f"names/{name}.hosts/host?session={session}"
+        self.ok("PUT", host)
+        self.assertIn("has hosts", self.cluster.ctl(*export, code=1))
+        self.ok("DELETE", host)
+        # A host that drains has only its actors left.
+        self.ok("PUT", f"names/{name}/k?session={session}", "actor")
+        self.assertIn("has hosts", self.cluster.ctl(*export, code=1))
+        self.ok("DELETE", f"sessions/{session}")
+        file = self.cluster.ctl(*export)
+        self.assertIn("already has", self.cluster.ctl("import", "-", text=file, code=1))
+
+        other = Cluster(sys.argv[1], sys.argv[2], "cluster_version = 5\n", size=1)
+        self.addCleanup(other.close)
+        until(lambda: other.metrics("1").get("cluster_version") == 5)
+        self.assertIn("version 6", other.ctl("import", "-", text=file, code=3))
+        self.assertIn("version 6", other.ctl("messages", "reschedule", name, code=3))
+        self.assertNotIn(name, other.ctl("registries"))
+        other.end("1")
+        other.configure("1")
+        other.start("1")
+        until(lambda: other.metrics("1").get("cluster_version") == self.VERSION)
+        done = other.ctl("import", "-", text=file)
+        self.assertIn("stored 3 messages, with new IDs", done)
+        self.assertIn("skipped 3 messages", other.ctl("import", "-", text=file))
+        self.assertEqual(other.ctl(*export), file)
+
+        def listed(cluster):
+            all_ = cluster.get(f"/v1/messages/{name}")["messages"]
+            return [one | {"id": None} for one in all_]
+
+        self.assertEqual(listed(other), listed(self.cluster))
+        other.ask("PUT", f"{host}&ttl=1m")
+        self.assertIn("has hosts", other.ctl("import", "-", text=file, code=1))
+
+    def timer_line(self, key, sent_ms, delay_ms):
+        timer = {"registry": self.registry, "key": key, "timer": "t", "method": "m"}
+        times = {"sent_us": sent_ms * 1000, "due_us": (sent_ms + delay_ms) * 1000}
+        return json.dumps(timer | times | {"request": "", "parked": False}) + "\n"
+
+    def test_messages_wait_for_the_records_of_their_file(self):
+        self.ok("PUT", f"records/{self.registry}/k", "old")
+        file = self.timer_line("k", 1, 1)
+        file += json.dumps({"registry": self.registry, "key": "k", "record": "new"})
+        refusal = self.cluster.ctl("import", "-", text=file, code=1)
+        self.assertIn("1 message must still be imported", refusal)
+        self.assertEqual(self.keys_with_messages(), [])
+        done = self.cluster.ctl("import", "-", "--force", "--output=json", text=file)
+        counts = {"stored": 1, "already_there": 0, "remaining": 0}
+        self.assertEqual(json.loads(done)["messages"], counts)
+
+    def test_timers_from_the_future_are_reported_and_rescheduled(self):
+        name, hour = self.registry, 3_600_000
+        now = self.messages("list", name)["now_ms"]
+        sent = {"a": now + hour, "b": now + hour, "c": now}
+        file = "".join(self.timer_line(key, at, hour) for key, at in sent.items())
+        self.cluster.ctl("import", "-", text=file)
+        self.assertIn("clock", self.cluster.ctl("messages", "list", name))
+        totals = self.ok("GET", f"messages/{name}")["totals"]
+        self.assertEqual(totals["sent_in_future"], 2)
+        until(lambda: "messages reschedule" in self.cluster.ctl("status"))
+        series = f'messages_sent_in_future{{type="{name}"}}'
+        until(lambda: self.cluster.metrics("2").get(series) == 2)
+        self.assertEqual(self.messages("reschedule", name, "a")["rescheduled"], 1)
+        self.assertEqual(self.messages("reschedule", name)["rescheduled"], 1)
+        listed = self.messages("list", name)
+        self.assertEqual(listed["totals"]["sent_in_future"], 0)
+        delays = [one["due_ms"] - one["sent_ms"] for one in listed["messages"]]
+        self.assertEqual(delays, [hour] * 3)
 
     def test_drop_and_export_mention_messages(self):
         name = self.registry
@@ -175,6 +256,7 @@ class MessagesTest(HttpCase):
         export = [sys.argv[2], f"--endpoints={self.cluster.endpoints}", "export", name]
         run = subprocess.run(export, capture_output=True, text=True, check=True)
         self.assertIn("has messages or timers", run.stderr)
+        self.assertIn("--messages", run.stderr)
         self.cluster.ctl("messages", "discard", name)
         self.cluster.ctl("drop", name)
 

@@ -113,6 +113,7 @@ class ServiceTest(unittest.TestCase):
         self.assertGreater(len(wanted), 8)
         # These exist only for a type that has messages.
         per_type = "messages_failing messages_parked message_longest_wait_seconds"
+        per_type += " messages_sent_in_future"
         missing = {name for name in wanted if name not in text}
         self.assertEqual(missing, {f"raregistry_{name}" for name in per_type.split()})
 

@@ -18,6 +18,31 @@ absl::Status CheckLength(size_t line, const char* what, size_t size,
                                    " bytes; at most ", most, " are allowed"));
 }
 
+absl::Status CheckMessageLimits(size_t at, const ImportLine& entry) {
+  using Kind = registry::ActorMessage::Kind;
+  const registry::ImportedMessage& message = *entry.message;
+  const bool timer = message.kind == Kind::kTimer;
+  const char* const source = timer ? "timer name" : "sender";
+  if (message.method.empty()) {
+    return AtLine(at, "the method is empty");
+  }
+  if (message.source.empty() && message.kind != Kind::kSingle) {
+    return AtLine(at, absl::StrCat("the ", source, " is empty"));
+  }
+  absl::Status fits = CheckLength(
+      at, "actor type", entry.registry.size(),
+      registry::kRegistryNameBytesMax - registry::kActorHostsSuffix.size());
+  fits.Update(CheckLength(at, "method", message.method.size(),
+                          registry::kMethodBytesMax));
+  fits.Update(CheckLength(at, "request", message.request.size(),
+                          registry::kValueBytesMax));
+  fits.Update(CheckLength(
+      at, source, message.source.size(),
+      timer ? registry::kTimerNameBytesMax
+            : registry::kRegistryNameBytesMax + 1 + registry::kKeyBytesMax));
+  return fits;
+}
+
 // Checks the limits in advance, because the cluster would refuse the entry only
 // after other entries of the file were imported.
 absl::Status CheckLimits(const NumberedLine& line) {
@@ -29,6 +54,9 @@ absl::Status CheckLimits(const NumberedLine& line) {
   if (!fits.ok() || entry.kind.has_value()) return fits;
   if (entry.key.empty()) return AtLine(at, "the key is empty");
   fits = CheckLength(at, "key", entry.key.size(), registry::kKeyBytesMax);
+  if (fits.ok() && entry.message.has_value()) {
+    return CheckMessageLimits(at, entry);
+  }
   const auto* text = std::get_if<std::string>(&entry.value);
   if (!fits.ok() || text == nullptr) return fits;
   return CheckLength(at, "value", text->size(), registry::kValueBytesMax);

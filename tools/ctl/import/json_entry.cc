@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -13,6 +14,7 @@
 #include "registry/text/json.h"
 #include "tools/common/args.h"
 #include "tools/ctl/import/characters.h"
+#include "tools/ctl/import/message_line.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -150,6 +152,75 @@ absl::StatusOr<ImportLine> ReadKind(const Json& object) {
                                 : registry::RegistryKind::kDuplicate};
 }
 
+absl::Status ReadField(const Json& json, const char* field, std::string* out) {
+  absl::StatusOr<std::string> text = ReadText(json, field);
+  if (text.ok()) {
+    *out = *std::move(text);
+    return absl::OkStatus();
+  }
+  return text.status();
+}
+
+absl::Status ReadField(const Json& json, const char* field,
+                       registry::ClusterTime* out) {
+  const absl::StatusOr<registry::Value> value = ReadValue(json);
+  const auto* micros = value.ok() ? std::get_if<int64_t>(&*value) : nullptr;
+  if (micros == nullptr || *micros < 0 ||
+      *micros > registry::kClusterTimeMax.micros()) {
+    return Invalid(
+        absl::StrCat("\"", field, "\" must be a Unix time in microseconds"));
+  }
+  *out = registry::ClusterTime(*micros);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ImportLine> ReadMessage(const Json& object) {
+  ImportLine line;
+  registry::ImportedMessage& message = line.message.emplace();
+  absl::Status status;
+  size_t known = 0;
+  const auto read = [&](const char* field, auto* out) {
+    const auto found = object.find(field);
+    status.Update(
+        found != object.end()
+            ? ReadField(*found, field, out)
+            : Invalid(absl::StrCat("the message is missing the field \"", field,
+                                   "\"")));
+    ++known;
+  };
+  read("registry", &line.registry);
+  read("key", &message.key);
+  read("method", &message.method);
+  read("request", &message.request);
+  read("sent_us", &message.sent);
+  read("due_us", &message.due);
+  for (const auto& [kind, field] : kSourceFields) {
+    if (!object.contains(field)) {
+      continue;
+    }
+    if (message.kind != registry::ActorMessage::Kind::kSingle) {
+      return Invalid(
+          "a message can have at most one of the fields \"timer\", "
+          "\"from_actor\" and \"from_session\"");
+    }
+    message.kind = kind;
+    read(field, &message.source);
+  }
+  if (!status.ok()) {
+    return status;
+  }
+  const auto parked = object.find("parked");
+  if (parked == object.end() || !parked->is_boolean()) {
+    return Invalid("\"parked\" must be true or false");
+  }
+  if (object.size() != known + 1) {
+    return Invalid("the message has an unknown field");
+  }
+  message.parked = parked->get<bool>();
+  line.key = message.key;
+  return line;
+}
+
 absl::StatusOr<ImportLine> ReadFields(const Json& object) {
   if (!object.is_object()) return Invalid("not a JSON object");
   if (object.size() == 2 && object.contains("kind") &&
@@ -157,6 +228,9 @@ absl::StatusOr<ImportLine> ReadFields(const Json& object) {
     return ReadKind(object);
   }
   const bool record = object.contains("record");
+  if (!record && !object.contains("value") && object.contains("method")) {
+    return ReadMessage(object);
+  }
   const char* const content = record ? "record" : "value";
   for (const char* field : {"registry", "key", content}) {
     if (!object.contains(field)) {

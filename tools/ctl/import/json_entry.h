@@ -12,20 +12,23 @@
 
 namespace raregistry::tools::registryctl {
 
-// A name or a record with its value or, if `kind` is set, a registry.
+// A name or a record with its value, a message or, if `kind` is set, a
+// registry.
 struct ImportLine {
   std::string registry;
   std::string key;
   registry::Value value;
   std::optional<registry::RegistryKind> kind = {};
   bool record = false;  // the value is then a string that is not empty
+  std::optional<registry::ImportedMessage> message = {};  // it repeats `key`
   bool operator==(const ImportLine&) const = default;
 };
 
 // Parses an object with exactly the fields registry, key and value, or registry
-// and kind. A record has the field record instead of value. A value is a
-// string, an integer, or JsonWriter's form of other bytes and numbers. `line`
-// is the object's first line, and an error begins with a line number.
+// and kind. A record has the field record instead of value, and a message has
+// the fields of MessageLine. A value is a string, an integer, or JsonWriter's
+// form of other bytes and numbers. `line` is the object's first line, and an
+// error begins with a line number.
 absl::StatusOr<ImportLine> ParseImportLine(const std::string& object,
                                            size_t line = 1);
 

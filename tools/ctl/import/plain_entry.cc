@@ -95,6 +95,7 @@ size_t ParsePlainEntry(std::string_view text, ImportLine* entry) {
   bool has_value = false;
   entry->kind.reset();
   entry->record = false;
+  entry->message.reset();
   for (const char separator : {'{', ',', ','}) {
     if (!TakeToken({&separator, 1}, &rest)) return 0;
     if (TakeToken("\"registry\":", &rest)) {

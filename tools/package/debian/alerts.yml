@@ -100,7 +100,7 @@ groups:
         for: 1m
         labels: {severity: warn}
         annotations:
-          summary: "Messages for the actor type {{ $labels.type }} crashed or lost their hosts three times"
+          summary: "Messages for the actor type {{ $labels.type }} repeatedly crashed or lost their hosts"
           action: "Run registryctl messages list TYPE --failing; fix the handler and retry them, or discard them"
       - alert: RaregistryMessagesFailing
         # Each retry restarts the longest wait, so RaregistryMessagesWaiting misses these messages.
@@ -118,6 +118,14 @@ groups:
         annotations:
           summary: "A due message for the actor type {{ $labels.type }} has waited more than 5 minutes"
           action: "Run registryctl messages list TYPE, and start or add hosts"
+      - alert: RaregistryTimersSentInFuture
+        # A node that is cut off may not know the cluster's time.
+        expr: max by (job, type) (raregistry_messages_sent_in_future and on (job, instance) raregistry_leader == 1) > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "Timers of the actor type {{ $labels.type }} will run late, because the cluster's clock has gone back"
+          action: "Check that the clocks are right now, then run registryctl messages reschedule TYPE"
       - alert: RaregistryClockSkew
         expr: max by (job) (raregistry_clock_skew_seconds) > 1
         for: 5m

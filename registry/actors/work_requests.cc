@@ -1,0 +1,140 @@
+#include "registry/actors/work_requests.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kUselessOfferPause = raft::Millis(100);
+constexpr raft::Duration kRefusedTakePause = raft::Millis(1'000);
+// A host without room still asks, because the leader would otherwise take its
+// actors away, and interrupt their calls.
+constexpr raft::Duration kPollInterval = raft::Millis(200);
+constexpr raft::Duration kPollWait = raft::Millis(5);
+
+}  // namespace
+
+bool WorkRequests::MayAsk(const HostedType& type, const Env& env) const {
+  const bool knows_messages = env.options.library >= kSchedulingSince ||
+                              (env.options.library == kMessagesSince &&
+                               type.settings.delivery_threads > 0);
+  return !asking_ && accepting_ && type.settings.durable && knows_messages &&
+         ask_at_ <= env.now;
+}
+
+void WorkRequests::Ask(const HostedType& type, size_t room, Env* env) {
+  using Threads = DueActors::Threads;
+  const HostActors& settings = type.settings;
+  const bool hands_over = env->options.library >= kSchedulingSince;
+  const bool has_peer = type.condition.PeerDelivers();
+  if (type.condition.stuck() || env->now < rests_until_) room = 0;
+  const Threads threads = settings.delivery_threads == 0 ? Threads::kNone
+                          : room == 0                    ? Threads::kBusy
+                                                         : Threads::kFree;
+  poll_at_ = raft::Time::Never();
+  if (threads == Threads::kNone && type.condition.stuck()) return;
+  if (threads == Threads::kBusy) {
+    if (!has_peer || !hands_over) return;
+    if (env->now < sent_at_ + kPollInterval) {
+      poll_at_ = sent_at_ + kPollInterval;
+      return;
+    }
+  }
+  const bool own_only =
+      std::exchange(own_only_, false) || threads != Threads::kFree;
+  DueActors due{settings.type, env->sessions.ids[kHostSession], kChangesWaitMax,
+                static_cast<uint32_t>(std::min(room, kTakenActorsMax)),
+                own_only};
+  // The host must soon ask again if it may regain room. The first response of
+  // each leader tells it the cluster's time and version.
+  if (own_only && threads == Threads::kFree) due.wait = kUselessOfferPause;
+  if (threads == Threads::kBusy || (hands_over && !answered_)) {
+    due.wait = kPollWait;
+  }
+  if (hands_over) due.host = {patience(), settings.without_node, threads};
+  asking_ = true;
+  polled_ = threads == Threads::kBusy;
+  sent_at_ = env->now;
+  const raft::Duration timeout = due.wait + Env::kRequestTimeout.value();
+  env->Read({Env::Purpose::kDue, settings.host.value()}, std::move(due),
+            timeout);
+}
+
+std::vector<DueActor>* WorkRequests::OnDue(HostedType* type, CallResult* result,
+                                           Env* env) {
+  asking_ = false;
+  auto* reply = std::get_if<ReadReply>(result);
+  if (reply == nullptr || !reply->messages.has_value()) {
+    answered_ = false;
+    Pause(type, *result, env);
+    return nullptr;
+  }
+  MessagePage& page = *reply->messages;
+  answered_ = true;
+  if (round_trip_ == raft::Duration(0)) {
+    round_trip_ = std::min(env->now - sent_at_, kUselessOfferPause);
+  }
+  env->clock_offset = page.now - env->now;
+  env->cluster_version = std::max(env->cluster_version, page.version);
+  cluster_full_ = page.cluster_full;
+  if (std::exchange(one_host_, page.one_host) && !page.one_host) {
+    ++type->confinements_ended;
+  }
+  return page.due.empty() || !accepting_ || type->condition.stuck() ? nullptr
+                                                                    : &page.due;
+}
+
+void WorkRequests::NoteUselessOffer(raft::Time now) {
+  if (!polled_) ask_at_ = now + kUselessOfferPause;
+}
+
+void WorkRequests::Take(const HostedType& type, TakeMessages take, Env* env) {
+  asking_ = true;
+  sent_at_ = env->now;
+  env->Write({Env::Purpose::kTake, type.settings.host.value()}, kHostSession,
+             std::move(take));
+}
+
+// One Take that spans an election must not make the host patient for long.
+void WorkRequests::OnTaken(HostedType* type, const CallResult& result,
+                           Env* env) {
+  asking_ = false;
+  const raft::Duration took = std::min(env->now - sent_at_, patience());
+  round_trip_ = raft::Duration((3 * round_trip_.value() + took.value()) / 4);
+  if (ErrorOf(result) != Error::kOk) Pause(type, result, env);
+  if (type->condition.health() != HostHealth::kHealthy &&
+      type->condition.has_peers()) {
+    rests_until_ = env->now + kRefusedTakePause;
+  }
+}
+
+void WorkRequests::PauseForVersion(raft::Time now) {
+  ask_at_ = now + kRefusedTakePause;
+}
+
+void WorkRequests::Pause(HostedType* type, const CallResult& result, Env* env) {
+  const Error error = ErrorOf(result);
+  const bool lasts = error == Error::kPermissionDenied ||
+                     error == Error::kNoSpace || error == Error::kNotFound;
+  ask_at_ = env->now + (lasts ? kRefusedTakePause : kUselessOfferPause);
+  if (!lasts) return;
+  type->condition.Report(ActorReport::Kind::kHost, "", "",
+                         "cannot take messages: " + CauseOf(result).detail,
+                         env);
+}
+
+raft::Duration WorkRequests::patience() const {
+  return kPatience + 4 * round_trip_.value();
+}
+
+raft::Time WorkRequests::NextDeadline(raft::Time now) const {
+  raft::Time next = raft::Time::Never();
+  for (const raft::Time time : {ask_at_, poll_at_, rests_until_}) {
+    if (time > now) next = std::min(next, time);
+  }
+  return next;
+}
+
+}  // namespace raregistry::registry

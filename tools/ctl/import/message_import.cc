@@ -1,0 +1,152 @@
+#include "tools/ctl/import/message_import.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "raft/base/limits.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+using registry::Error;
+
+// The rest of the entry is for the type's name and the command's own fields.
+constexpr size_t kBatchBytesMax = raft::kEntryBytesMax - 4096;
+
+size_t EncodedBytesAtMost(const registry::ImportedMessage& message) {
+  constexpr size_t kTagsAndNumbers = 64;
+  return message.key.size() + message.source.size() + message.method.size() +
+         message.request.size() + kTagsAndNumbers;
+}
+
+// The import creates a missing registry later.
+bool ReadFailed(const registry::ReadReply& reply) {
+  return reply.error != Error::kOk && reply.error != Error::kNotFound;
+}
+
+}  // namespace
+
+// FORMAT: a later release must derive the same key, or it would store the
+// messages of a repeated import again.
+std::string MessageImport::List::ProgressKey() const {
+  return absl::StrCat("imported-messages-", size, "-",
+                      absl::Hex(digest.value(), absl::kZeroPad16));
+}
+
+bool MessageImport::Note(const ImportLine& entry) {
+  List& list = lists_[entry.registry];
+  list.digest.Add(*entry.message);
+  ++total_;
+  return ++list.size == 1;
+}
+
+std::optional<MessageImport::Problem> MessageImport::Check(bool force) {
+  for (auto& [type, list] : lists_) {
+    if (auto problem = CheckType(type, force, &list)) {
+      return problem;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<MessageImport::Problem> MessageImport::CheckType(
+    const std::string& type, bool force, List* list) {
+  const registry::ReadReply hosts = cluster_.read(
+      registry::Lookup{type + std::string(registry::kActorHostsSuffix),
+                       std::string(registry::kActorHostsKey)});
+  if (ReadFailed(hosts)) {
+    return Problem{hosts.error, hosts.detail};
+  }
+  if (!hosts.registrations.empty()) {
+    return Problem{Error::kConflict,
+                   "the actor type " + type +
+                       " has hosts; stop them before you import its messages"};
+  }
+  const registry::ReadReply metadata = cluster_.read(registry::Metadata{type});
+  if (ReadFailed(metadata)) {
+    return Problem{metadata.error, metadata.detail};
+  }
+  const auto key = std::ranges::find(metadata.keys, list->ProgressKey());
+  if (key != metadata.keys.end()) {
+    const auto* done = std::get_if<int64_t>(
+        &metadata.registrations[key - metadata.keys.begin()].value);
+    list->done_before = std::clamp<int64_t>(done == nullptr ? 0 : *done, 0,
+                                            static_cast<int64_t>(list->size));
+    already_there_ += list->done_before;
+    return std::nullopt;
+  }
+  // Another list has another key, so the cluster would store a message twice:
+  //   a truncated file is imported, and then the complete file
+  //   a type moves back to the cluster that still has its old messages
+  const registry::ReadReply waiting =
+      cluster_.read(registry::ListMessages{.registry = type, .limit = 1});
+  if (ReadFailed(waiting)) {
+    return Problem{waiting.error, waiting.detail};
+  }
+  if (waiting.keys.empty() || force) {
+    return std::nullopt;
+  }
+  return Problem{Error::kConflict,
+                 absl::StrCat("the actor type ", type,
+                              " already has messages, and those that are also "
+                              "in the file would run twice; run `registryctl "
+                              "messages discard ",
+                              type, "` first, or pass --force to keep them")};
+}
+
+std::optional<MessageImport::Problem> MessageImport::Store(
+    const NumberedLine& line) {
+  const registry::ImportedMessage& message = *line.entry.message;
+  const auto changed = [&line] {
+    return Problem{Error::kInvalid, "the file was modified during the import",
+                   line};
+  };
+  const auto found = lists_.find(line.entry.registry);
+  if (found == lists_.end() || found->second.seen == found->second.size) {
+    return changed();
+  }
+  List& list = found->second;
+  const uint64_t position = list.seen++;
+  list.seen_digest.Add(message);
+  const bool is_last = list.seen == list.size;
+  if (is_last && list.seen_digest.value() != list.digest.value()) {
+    return changed();
+  }
+  if (position < list.done_before) {
+    return std::nullopt;
+  }
+  const size_t bytes = EncodedBytesAtMost(message);
+  if (list.batch.messages.size() == registry::kImportedMessagesMax ||
+      list.batch_bytes + bytes > kBatchBytesMax) {
+    if (auto problem = SendBatch(&list)) {
+      return problem;
+    }
+  }
+  if (list.batch.messages.empty()) {
+    list.batch = {found->first, list.ProgressKey(),
+                  static_cast<uint32_t>(position)};
+    list.batch_line = line.number;
+  }
+  list.batch.messages.push_back(message);
+  list.batch_bytes += bytes;
+  return is_last ? SendBatch(&list) : std::nullopt;
+}
+
+// One batch is in flight at a time, because concurrent commands have no order.
+std::optional<MessageImport::Problem> MessageImport::SendBatch(List* list) {
+  const size_t size = list->batch.messages.size();
+  const NumberedLine first{list->batch_line,
+                           {list->batch.registry, list->batch.messages[0].key}};
+  list->batch_bytes = 0;
+  const registry::CommandReply reply =
+      cluster_.store(std::exchange(list->batch, {}));
+  if (reply.error != Error::kOk) {
+    return Problem{reply.error, reply.detail, first};
+  }
+  stored_ += reply.removed;
+  already_there_ += size - reply.removed;
+  return std::nullopt;
+}
+
+}  // namespace raregistry::tools::registryctl

@@ -1,0 +1,82 @@
+// MessageImport stores the messages and timers of an import file, each of them
+// once. The file is read twice: Note sees every message, then Check decides
+// whether the import may begin, and then Store sees every message again.
+//
+// The messages of one actor type form a list. The cluster counts the stored
+// part of that list in a metadata entry, whose key has a hash of the list.
+#ifndef RAREGISTRY_TOOLS_CTL_IMPORT_MESSAGE_IMPORT_H_
+#define RAREGISTRY_TOOLS_CTL_IMPORT_MESSAGE_IMPORT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "raft/base/digest.h"
+#include "registry/protocol/command.h"
+#include "registry/protocol/reads.h"
+#include "tools/ctl/import/json_file.h"
+
+namespace raregistry::tools::registryctl {
+
+class MessageImport {
+ public:
+  // All I/O. A failed request has its error in its response.
+  struct Cluster {
+    std::function<registry::ReadReply(registry::ReadOperation)> read;
+    std::function<registry::CommandReply(registry::ImportMessages)> store;
+  };
+  struct Problem {
+    registry::Error error = registry::Error::kOk;
+    std::string detail;
+    NumberedLine line = {};  // of Store: the first of the refused batch
+  };
+
+  explicit MessageImport(Cluster cluster) : cluster_(std::move(cluster)) {}
+
+  // Returns true for the first message of its type.
+  bool Note(const ImportLine& entry);
+  // Refuses a type that has hosts. Without `force`, it also refuses to begin a
+  // list if the type already has messages. It changes nothing in the cluster.
+  std::optional<Problem> Check(bool force);
+  // Sends a batch when it is full, or when it ends its list. After a problem,
+  // the caller must stop.
+  std::optional<Problem> Store(const NumberedLine& line);
+
+  uint64_t total() const { return total_; }
+  uint64_t stored() const { return stored_; }
+  uint64_t already_there() const { return already_there_; }
+  uint64_t remaining() const { return total_ - stored_ - already_there_; }
+
+ private:
+  struct List {
+    std::string ProgressKey() const;
+
+    uint64_t size = 0;
+    raft::Digest digest;
+    uint64_t done_before = 0;  // by earlier imports
+    // Of the second reading.
+    uint64_t seen = 0;
+    raft::Digest seen_digest;
+    registry::ImportMessages batch;
+    size_t batch_bytes = 0;
+    size_t batch_line = 0;
+  };
+
+  std::optional<Problem> CheckType(const std::string& type, bool force,
+                                   List* list);
+  std::optional<Problem> SendBatch(List* list);
+
+  const Cluster cluster_;
+  std::map<std::string, List> lists_;  // by type
+  uint64_t total_ = 0;
+  uint64_t stored_ = 0;
+  uint64_t already_there_ = 0;
+};
+
+}  // namespace raregistry::tools::registryctl
+
+#endif  // RAREGISTRY_TOOLS_CTL_IMPORT_MESSAGE_IMPORT_H_
