@@ -1,5 +1,7 @@
 #include "net/library/actor_code.h"
 
+#include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <utility>
 
@@ -89,6 +91,17 @@ std::string MistakeIn(const HostSettings& settings) {
   return "";
 }
 
+// ExecuteBatch checks this only if the host knows cluster time. Otherwise the
+// cluster would silently move the timer to the latest time that it allows.
+bool SetsTooDistantTimer(const ActorResult& result,
+                         const registry::ActorRequest& request) {
+  return std::ranges::any_of(result.outgoing, [&](const auto& out) {
+    return out.kind == registry::OutgoingMessage::Kind::kSetTimerAt &&
+           registry::ClusterTime(out.delay.value()) >
+               HandlerTime(request) + registry::kDelayMax;
+  });
+}
+
 }  // namespace
 
 Answer CheckHost(const HostSettings& settings) {
@@ -102,6 +115,14 @@ uint64_t DeliveryThreads(const HostSettings& settings) {
   const bool takes = settings.event.durable && settings.takes_messages &&
                      EnvironmentTakesMessages().value_or(false);
   return takes ? settings.threads - settings.threads / 2 : 0;
+}
+
+registry::ClusterTime HandlerTime(const registry::ActorRequest& request) {
+  const registry::ClusterTime estimate = request.ClusterTimeAt(net::Now());
+  if (estimate != registry::ClusterTime()) return estimate;
+  const auto wall = std::chrono::floor<std::chrono::microseconds>(
+      std::chrono::system_clock::now());
+  return registry::ClusterTime(wall.time_since_epoch().count());
 }
 
 ActorResult RunningActor::Load(std::string_view bytes) {
@@ -136,6 +157,11 @@ ActorResult RunningActor::Handle(const registry::ActorRequest& request) {
   }
   ActorResult result =
       Invoke(found->second, {.input = *request.text, .request = &request});
+  if (result.ok() && SetsTooDistantTimer(result, request)) {
+    result = {
+        ActorResult::Status::kThrew,
+        "a message or timer is invalid: its time is more than 10 years ahead"};
+  }
   if (raregistry_handler_ends != nullptr) {
     raregistry_handler_ends(result.ok() ? nullptr : result.text.c_str());
   }

@@ -54,6 +54,8 @@ struct HostSettings {
 Answer CheckHost(const HostSettings& settings);
 // How many of the host's threads may run messages.
 uint64_t DeliveryThreads(const HostSettings& settings);
+// Estimates cluster time. Until the host knows it, uses this machine's clock.
+registry::ClusterTime HandlerTime(const registry::ActorRequest& request);
 
 // What a task is running. The background thread reads it.
 struct TaskProgress {

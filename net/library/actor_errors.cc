@@ -1,5 +1,7 @@
 #include "net/library/actor_errors.h"
 
+#include <variant>
+
 #include "net/library/detail_text.h"
 
 namespace raregistry {
@@ -26,6 +28,12 @@ std::string ActorCauseText(const registry::MessageDone& done) {
 std::string NotSentText(const registry::SendToActor& send) {
   return "The message " + Quoted(send.method) + " to " +
          ActorText({send.registry, send.key}) + " was not sent";
+}
+
+std::string NotCancelledText(const NameText& name,
+                             registry::ActorMessageId id) {
+  return "The message " + std::to_string(id.value()) + " to " +
+         ActorText(name) + " was not cancelled";
 }
 
 }  // namespace
@@ -103,7 +111,11 @@ Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler) {
 Answer OfSend(const registry::SendToActor& send,
               const registry::CallResult& result) {
   const registry::Error error = registry::ErrorOf(result);
-  if (error == registry::Error::kOk) return {};
+  if (error == registry::Error::kOk) {
+    const registry::ActorMessageId id = registry::MessageIdAt(
+        std::get<registry::CommandReply>(result).revision, 0);
+    return {.number = static_cast<int64_t>(id.value())};
+  }
   if (error == registry::Error::kNotFound) {
     return Problem(Code::kNotFound,
                    NotSentText(send) +
@@ -111,6 +123,34 @@ Answer OfSend(const registry::SendToActor& send,
                        "name, or start a program that calls Actors::Host.");
   }
   return WhyFailed({send.registry, send.key}, NotSentText(send), result);
+}
+
+Answer CancelInDurableHandler(const NameText& name,
+                              registry::ActorMessageId id) {
+  return Problem(Code::kInvalid,
+                 NotCancelledText(name, id) +
+                     ": a durable actor's handler can run more than once, and "
+                     "this change would not commit with its state. Use a timer "
+                     "and WriteContext::CancelTimer.");
+}
+
+Answer OfCancel(const NameText& name, registry::ActorMessageId id,
+                const registry::CallResult& result) {
+  const std::string what = NotCancelledText(name, id);
+  switch (registry::ErrorOf(result)) {
+    case registry::Error::kOk:
+      if (std::get<registry::CommandReply>(result).removed > 0) return {};
+      return Problem(Code::kNotFound,
+                     what +
+                         ": it is not stored. It may have taken effect or been "
+                         "discarded, or the ID belongs to another actor.");
+    case registry::Error::kNotFound:
+    case registry::Error::kKindMismatch:
+      return Problem(Code::kNotFound,
+                     what + ": there is no such actor type. Check its name.");
+    default:
+      return WhyFailed(name, what, result);
+  }
 }
 
 Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {

@@ -24,8 +24,14 @@ Answer OfActorCall(const NameText& name, std::string_view method,
 
 // Returns kOk, or why Actors::Send must not store this message.
 Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler);
+// The message's ID becomes Answer::number.
 Answer OfSend(const registry::SendToActor& send,
               const registry::CallResult& result);
+// The results of Actors::Cancel.
+Answer CancelInDurableHandler(const NameText& name,
+                              registry::ActorMessageId id);
+Answer OfCancel(const NameText& name, registry::ActorMessageId id,
+                const registry::CallResult& result);
 
 // Converts the cause in an ActorHostChanged.
 Answer WhyNotHosted(const std::string& type, const registry::Failure& why);

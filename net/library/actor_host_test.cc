@@ -467,7 +467,8 @@ TEST_F(ActorHostTest, AForkedChildLeavesTheHostAlone) {
   if (child == 0) {
     for (const Error& error :
          {host.error(), host.Drain(), actors_.Call("k", "get").error(),
-          actors_.Host(Notes()).error(),
+          actors_.Host(Notes()).error(), actors_.Cancel("k", 1),
+          actors_.SendWithId("k", "add").error(),
           Records(cluster_, "notes").Load("k").error()}) {
       if (!Has(error, Code::kUnavailable, "fork")) _exit(1);
     }

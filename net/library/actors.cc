@@ -36,6 +36,15 @@ raft::Duration DelayOf(int64_t milliseconds) {
       milliseconds, 0, registry::kDelayMax.value() / 1000 + 1));
 }
 
+// The program converts the result to nanoseconds, which must not overflow.
+int64_t ProgramTimeOf(registry::ClusterTime time) {
+  return std::clamp<int64_t>(time.micros(), 0, INT64_MAX / 1000);
+}
+
+// AddOutgoing converts these by number.
+static_assert(static_cast<int>(Outgoing::Kind::kCancelTimers) ==
+              static_cast<int>(registry::OutgoingMessage::Kind::kCancelTimers));
+
 }  // namespace
 
 // ---------------------------------------------------------------- invocations
@@ -85,6 +94,25 @@ void AddOutgoing(Invocation* invocation, int kind, std::string_view type,
        .method = std::string(method),
        .request = std::string(request),
        .delay = DelayOf(delay)});
+}
+int64_t ClusterTimeOf(const Invocation* invocation) noexcept {
+  return ProgramTimeOf(HandlerTime(*invocation->request));
+}
+int64_t DueTimeOf(const Invocation* invocation, int64_t now) noexcept {
+  const registry::SharedMessage& message = invocation->request->message;
+  return message == nullptr || message->scheduled() == registry::ClusterTime()
+             ? now
+             : ProgramTimeOf(message->scheduled());
+}
+void AddTimerAt(Invocation* invocation, std::string_view timer,
+                std::string_view method, std::string_view request,
+                int64_t at) noexcept {
+  invocation->result.outgoing.push_back(
+      {.kind = registry::OutgoingMessage::Kind::kSetTimerAt,
+       .timer = std::string(timer),
+       .method = std::string(method),
+       .request = std::string(request),
+       .delay = raft::Duration(std::max<int64_t>(at, 1))});
 }
 
 // ------------------------------------------------------------------- settings
@@ -239,6 +267,23 @@ const Answer* SendToActor(Registry* registry, std::string_view key,
                                             .method = std::string(method),
                                             .request = std::string(request),
                                             .delay = DelayOf(delay)}));
+}
+
+// The separate name keeps a program from running with an older library, in
+// which every ID would be 0.
+const Answer* SendToActorWithId(Registry* registry, std::string_view key,
+                                std::string_view method,
+                                std::string_view request,
+                                int64_t delay) noexcept {
+  return SendToActor(registry, key, method, request, delay);
+}
+
+const Answer* CancelMessage(Registry* registry, std::string_view key,
+                            uint64_t id) noexcept {
+  Answer wrong = CheckKey(registry, key);
+  if (wrong.code != Code::kOk) return Give(std::move(wrong));
+  return Give(registry->core->CancelMessage(NameOf(registry, key),
+                                            registry::ActorMessageId(id)));
 }
 
 void CallActorThen(Registry* registry, std::string_view key,

@@ -94,6 +94,8 @@ class Core {
                      int64_t timeout_ms, const std::string& method);
   std::vector<registry::MethodCounts> CountsOf(const HostedActors& host);
   Answer StoreMessage(const registry::SendToActor& send);
+  // Requires that invalid() is kOk.
+  Answer CancelMessage(const NameText& name, registry::ActorMessageId id);
   std::shared_ptr<HostedActors> Host(HostSettings settings);
   Answer Drain(HostedActors& host, int64_t timeout_ms);
   // Drains the host, and waits for its handlers and hooks.

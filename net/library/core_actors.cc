@@ -7,6 +7,7 @@
 
 #include "net/library/actor_errors.h"
 #include "net/library/core.h"
+#include "net/library/endpoints.h"
 #include "net/library/handles.h"
 #include "net/runtime/event_loop.h"
 
@@ -21,6 +22,7 @@ std::shared_ptr<HostedActors> Core::Host(HostSettings settings) {
       invalid_.code != Code::kOk ? invalid_ : CheckHost(settings);
   settings.event.host = registry::ActorHostId(++last_host_);
   settings.event.delivery_threads = DeliveryThreads(settings);
+  settings.event.without_node = !ProcessMayRunNode();
   registry::HostActors event = settings.event;
   HostedActors::Owner owner{
       .done = [queue = queue_](
@@ -92,6 +94,17 @@ Answer Core::StoreMessage(const registry::SendToActor& send) {
   if (wrong.code != Code::kOk) return wrong;
   return OfSend(send,
                 Store({.send = send, .deadline = DeadlineOfWait(INT64_MAX)}));
+}
+
+Answer Core::CancelMessage(const NameText& name, registry::ActorMessageId id) {
+  if (RunningActor::InDurableHandler()) return CancelInDurableHandler(name, id);
+  const registry::Operation discard = registry::ResolveMessages{
+      .registry = name.registry, .messages = {{name.key, id}}, .discard = true};
+  return OfCancel(name, id,
+                  Exchange({.registry = name.registry,
+                            .key = name.key,
+                            .body = discard,
+                            .deadline = DeadlineOfWait(INT64_MAX)}));
 }
 
 std::vector<registry::MethodCounts> Core::CountsOf(const HostedActors& host) {

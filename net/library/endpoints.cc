@@ -1,9 +1,11 @@
 #include "net/library/endpoints.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <mutex>
 #include <set>
 #include <utility>
@@ -19,11 +21,18 @@ inline namespace v1 {
 namespace internal {
 namespace {
 
+// A forked child, and the other programs of a simulation, see the entry too.
+struct PossibleNode {
+  pid_t process;
+  std::function<bool()> may_run;
+};
+
 // A forked child keeps the offers, so that its new clients find the cluster.
 struct Offers {
   std::mutex mutex;
   std::vector<std::shared_ptr<Offer>> all;  // oldest first
   std::set<const void*> default_clients;
+  std::map<const void*, PossibleNode> nodes;  // by Member
 };
 
 // It is never destroyed, because a Member may be a static object.
@@ -119,6 +128,30 @@ std::shared_ptr<Offer> NewestOffer() {
   Offers& offers = TheOffers();
   const std::lock_guard lock(offers.mutex);
   return offers.all.empty() ? nullptr : offers.all.back();
+}
+
+void AddPossibleNode(const void* member, std::function<bool()> may_run) {
+  Offers& offers = TheOffers();
+  const std::lock_guard lock(offers.mutex);
+  offers.nodes[member] = {getpid(), std::move(may_run)};
+}
+
+void RemovePossibleNode(const void* member) {
+  Offers& offers = TheOffers();
+  const std::lock_guard lock(offers.mutex);
+  offers.nodes.erase(member);
+}
+
+bool ProcessMayRunNode() {
+  std::vector<std::function<bool()>> own;
+  {
+    Offers& offers = TheOffers();
+    const std::lock_guard lock(offers.mutex);
+    for (const auto& [member, node] : offers.nodes) {
+      if (node.process == getpid()) own.push_back(node.may_run);
+    }
+  }
+  return std::ranges::any_of(own, [](auto& may_run) { return may_run(); });
 }
 
 void AddDefaultClient(const void* client) {

@@ -1,4 +1,5 @@
-// Which endpoints a Client uses.
+// Which endpoints a Client uses, and what it knows about the Members of its
+// process.
 #ifndef RAREGISTRY_NET_LIBRARY_ENDPOINTS_H_
 #define RAREGISTRY_NET_LIBRARY_ENDPOINTS_H_
 
@@ -63,6 +64,12 @@ class Offer {
 void PublishOffer(std::shared_ptr<Offer> offer);
 void WithdrawOffer(const std::shared_ptr<Offer>& offer);
 std::shared_ptr<Offer> NewestOffer();  // null: there is no Member
+
+// Tracks the Members that may run a node. `may_run` is called on any thread,
+// but not in a forked child. Removing an unknown Member has no effect.
+void AddPossibleNode(const void* member, std::function<bool()> may_run);
+void RemovePossibleNode(const void* member);
+bool ProcessMayRunNode();
 
 // Tracks the open clients that use the default address. Removing an unknown
 // client has no effect.

@@ -165,6 +165,11 @@ Member* OpenMember(MemberSettings* settings) noexcept {
   member->node = std::make_shared<net::EmbeddedNode>(
       facts, net::Log(std::bind_front(&MemberLog::Write, member->log)));
   MakeOffer(member.get(), std::move(other));
+  if (member->node->plan().role != net::MemberRole::kMemory) {
+    AddPossibleNode(member.get(), [node = member->node] {
+      return node->state().kind != net::MemberState::Kind::kNoNode;
+    });
+  }
   StartMember(member.get());
   PublishOffer(member->offer);
   return member.release();
@@ -185,6 +190,7 @@ void CloseMember(Member* member) noexcept {
       member->thread.detach();
     }
   }
+  RemovePossibleNode(member);
   member->log->Finish();
   delete member;
 }

@@ -56,6 +56,7 @@ TEST(MemberTest, AClusterInMemoryServesClientsWithoutEndpoints) {
     EXPECT_TRUE(member.Wait());
     EXPECT_EQ(member.error().code, Code::kOk);
     EXPECT_EQ(member.endpoints(), "memory:member");
+    EXPECT_FALSE(internal::ProcessMayRunNode());
     Client implicit;
     const Held held = implicit.Unique("r").Hold("k", "v");
     ASSERT_TRUE(held) << held.error();
@@ -64,6 +65,13 @@ TEST(MemberTest, AClusterInMemoryServesClientsWithoutEndpoints) {
   }
   EXPECT_EQ(internal::ChooseEndpoints("").endpoints,
             std::vector<std::string>{"127.0.0.1:7200"});
+}
+
+TEST(MemberTest, AMemberThatFollowsAnotherAddsNoNode) {
+  const Member first({.cluster = "memory:first"});
+  const Member second;
+  EXPECT_EQ(second.error().code, Code::kNotFound);
+  EXPECT_FALSE(internal::ProcessMayRunNode());
 }
 
 TEST(MemberTest, InvalidSettingsReachTheLogTheErrorAndTheClient) {
@@ -78,9 +86,11 @@ TEST(MemberTest, InvalidSettingsReachTheLogTheErrorAndTheClient) {
                          }});
     EXPECT_FALSE(member.Wait());
     error = member.error();
+    EXPECT_TRUE(internal::ProcessMayRunNode());  // only kNotFound rules it out
     Client cluster;
     EXPECT_EQ(cluster.Unique("r").Lookup("k").error().message, error.message);
   }
+  EXPECT_FALSE(internal::ProcessMayRunNode());
   EXPECT_EQ(error.code, Code::kInvalid);
   EXPECT_NE(error.message.find("did you mean election_ms"), std::string::npos);
   EXPECT_EQ(errors, std::vector<std::string>{error.message});

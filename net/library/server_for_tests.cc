@@ -94,6 +94,16 @@ std::string ServerForTests::HostOf(const std::string& registry,
   return hosts.empty() ? "" : hosts.front().address;
 }
 
+std::string ServerForTests::MessageErrors(const std::string& type) {
+  net::BlockingClient client({.client = {.endpoints = {endpoint()}}});
+  const registry::MessagePage page =
+      client.Read(registry::ListMessages{.registry = type, .failing = true})
+          .messages.value_or(registry::MessagePage());
+  std::string errors;
+  for (const auto& message : page.messages) errors += message.error;
+  return errors;
+}
+
 void ServerForTests::AllowOnly(const std::string& grant) {
   const std::string secret = net::NewSecret();
   Stop();

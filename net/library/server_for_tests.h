@@ -22,6 +22,8 @@ class ServerForTests {
   void TakeAway(const std::string& registry, const std::string& key);
   // The address at which the holder of `key` accepts calls.
   std::string HostOf(const std::string& registry, const std::string& key);
+  // The errors that `registryctl messages list` shows for a type.
+  std::string MessageErrors(const std::string& type);
   // From now on, programs without a secret have only this permission.
   void AllowOnly(const std::string& grant);
 

@@ -78,7 +78,13 @@ struct ActorContext {
 
 // A message or a change of a timer, as a handler requested it.
 struct Outgoing {
-  enum class Kind { kSend, kSetTimer, kCancelTimer };
+  enum class Kind {
+    kSend,
+    kSetTimer,
+    kCancelTimer,
+    kSetTimerAt,
+    kCancelTimers
+  };
   Kind kind = Kind::kSend;
   std::string type = {};  // `type` and `key` are empty for a timer
   std::string key = {};
@@ -86,7 +92,8 @@ struct Outgoing {
   std::string method = {};
   std::string request = {};
   std::chrono::milliseconds delay = {};
-  bool encoded = true;  // if false, the write fails
+  bool encoded = true;                            // if false, the write fails
+  std::chrono::system_clock::time_point at = {};  // of kSetTimerAt
 };
 
 // A durable Write handler can take `WriteContext&` as its third parameter. Its
@@ -96,9 +103,12 @@ struct Outgoing {
 // A message is a stored call to a Write method, without a response. It takes
 // effect exactly once; if its handler throws, it is retried. One handler can
 // send 256 messages with 64 KiB in all. A delay is at most 10 years, and a
-// negative one counts as 0. This needs cluster version 5 (docs/messages.md).
+// negative one counts as 0. This needs cluster version 5 (docs/messages.md);
+// SetTimerAt and CancelTimers need version 6.
 class WriteContext : public ActorContext {
  public:
+  using Time = std::chrono::system_clock::time_point;
+
   explicit WriteContext(ActorContext context = {}) : ActorContext(context) {}
   // Messages sent through a copy would be lost.
   WriteContext(const WriteContext&) = delete;
@@ -124,6 +134,17 @@ class WriteContext : public ActorContext {
          .delay = delay},
         method.name, request);
   }
+  // Like SetTimer, for a time that is at most 10 years ahead. A timer for a
+  // past time fires at once. This periodic timer does not drift:
+  //   context.SetTimerAt("tick", kTick, {}, context.NextPeriod(2s));
+  template <typename Request, typename Response>
+  void SetTimerAt(std::string_view name, Method<Request, Response> method,
+                  const std::type_identity_t<Request>& request, Time at) {
+    Add({.kind = Outgoing::Kind::kSetTimerAt,
+         .timer = std::string(name),
+         .at = at},
+        method.name, request);
+  }
   // These overloads use std::string for requests.
   void Send(std::string_view type, std::string_view to, std::string_view method,
             std::string_view request = {},
@@ -134,15 +155,33 @@ class WriteContext : public ActorContext {
                 std::string_view request, std::chrono::milliseconds delay) {
     SetTimer(name, TextMethod{method}, std::string(request), delay);
   }
+  void SetTimerAt(std::string_view name, std::string_view method,
+                  std::string_view request, Time at) {
+    SetTimerAt(name, TextMethod{method}, std::string(request), at);
+  }
   // Does nothing if there is no such timer.
   void CancelTimer(std::string_view name) {
     outgoing_.push_back(
         {.kind = Outgoing::Kind::kCancelTimer, .timer = std::string(name)});
   }
+  // Cancels all timers of this actor, except those that the handler sets
+  // afterward. The write fails if the actor has more than 4,096 timers.
+  void CancelTimers() {
+    outgoing_.push_back({.kind = Outgoing::Kind::kCancelTimers});
+  }
   const std::vector<Outgoing>& outgoing() const { return outgoing_; }
+  // Returns the first of `due + period`, `due + 2 * period`, ... that is after
+  // `now`. Without a positive period, it returns the later of `due` and `now`.
+  Time NextPeriod(std::chrono::milliseconds period) const;
 
   // How often this message has failed before. It is 0 in a call.
   uint32_t failures = 0;
+  // The time for which this message or timer was scheduled. From cluster
+  // version 6 on, retries do not change it. In a call, it equals `now`.
+  Time due = {};
+  // An estimate of the cluster's time when the handler began. A host that has
+  // not learned that time yet uses its own clock.
+  Time now = {};
 
  private:
   using TextMethod = Method<std::string, std::string>;
@@ -373,6 +412,24 @@ class Actors {
   [[nodiscard]] Error Send(std::string_view key, std::string_view method,
                            std::string_view request = {},
                            std::chrono::milliseconds delay = {}) const;
+  // Like Send, and returns the message's ID.
+  template <typename Request, typename Response>
+  [[nodiscard]] Result<uint64_t> SendWithId(
+      std::string_view key, Method<Request, Response> method,
+      const std::type_identity_t<Request>& request,
+      std::chrono::milliseconds delay = {}) const;
+  [[nodiscard]] Result<uint64_t> SendWithId(
+      std::string_view key, std::string_view method,
+      std::string_view request = {},
+      std::chrono::milliseconds delay = {}) const;
+  // Discards a stored message to the actor `key`. After kOk, the message never
+  // takes effect, although its handler may have run or may still be running.
+  // - kNotFound: The message is not stored, so it may have taken effect.
+  // - kInvalid: The `admin` permission for the type is missing, or the caller
+  //   is a durable actor's handler.
+  // - kUnavailable: Nothing was discarded.
+  // - kOutcomeUnknown: The message may have been discarded, or may still be.
+  [[nodiscard]] Error Cancel(std::string_view key, uint64_t id) const;
 
  private:
   std::shared_ptr<internal::Registry> registry_;

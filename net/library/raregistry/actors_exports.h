@@ -42,6 +42,13 @@ void AddOutgoing(Invocation* invocation, int kind, std::string_view type,
                  std::string_view key, std::string_view timer,
                  std::string_view method, std::string_view request,
                  int64_t delay) noexcept;
+// The times of these three functions are microseconds since the Unix epoch.
+int64_t ClusterTimeOf(const Invocation* invocation) noexcept;
+// Returns `now` in a call.
+int64_t DueTimeOf(const Invocation* invocation, int64_t now) noexcept;
+void AddTimerAt(Invocation* invocation, std::string_view timer,
+                std::string_view method, std::string_view request,
+                int64_t at) noexcept;
 
 using StateFunction = std::function<void(void* state, Invocation*)>;
 // `make` builds a state from the input. `encode` is empty for a volatile type.
@@ -90,6 +97,13 @@ const Answer* CallActors(Registry* registry, std::string_view method,
 const Answer* SendToActor(Registry* registry, std::string_view key,
                           std::string_view method, std::string_view request,
                           int64_t delay) noexcept;
+// The Answer's number is the message's ID.
+const Answer* SendToActorWithId(Registry* registry, std::string_view key,
+                                std::string_view method,
+                                std::string_view request,
+                                int64_t delay) noexcept;
+const Answer* CancelMessage(Registry* registry, std::string_view key,
+                            uint64_t id) noexcept;
 
 // The Answer lists records as registrations with a key, a value and a revision.
 const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept;

@@ -7,6 +7,7 @@
 #include <raregistry/actors.h>
 #include <raregistry/actors_exports.h>
 
+#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -99,6 +100,14 @@ void Respond(Invocation* invocation, const F& handler,
   }
 }
 
+inline void DescribeRun(const Invocation* invocation, WriteContext* context) {
+  using std::chrono::microseconds;
+  const int64_t now = ClusterTimeOf(invocation);
+  context->failures = FailuresOf(invocation);
+  context->due = WriteContext::Time(microseconds(DueTimeOf(invocation, now)));
+  context->now = WriteContext::Time(microseconds(now));
+}
+
 inline void AddAllOutgoing(Invocation* invocation,
                            const WriteContext& context) {
   for (const Outgoing& next : context.outgoing()) {
@@ -107,8 +116,14 @@ inline void AddAllOutgoing(Invocation* invocation,
                        "a message or timer is invalid: its request "
                        "cannot be encoded");
     }
-    AddOutgoing(invocation, static_cast<int>(next.kind), next.type, next.key,
-                next.timer, next.method, next.request, next.delay.count());
+    if (next.kind == Outgoing::Kind::kSetTimerAt) {
+      const auto at = std::chrono::ceil<std::chrono::microseconds>(next.at);
+      AddTimerAt(invocation, next.timer, next.method, next.request,
+                 at.time_since_epoch().count());
+    } else {
+      AddOutgoing(invocation, static_cast<int>(next.kind), next.type, next.key,
+                  next.timer, next.method, next.request, next.delay.count());
+    }
   }
 }
 
@@ -135,7 +150,7 @@ StateFunction WrapHandler(F handler) {
         static_assert(kMaySend,
                       "Only a durable Write handler can take WriteContext&.");
         WriteContext context(ContextOf(invocation));
-        context.failures = FailuresOf(invocation);
+        DescribeRun(invocation, &context);
         internal::Respond<Response, true>(invocation, handler, state, request,
                                           context);
         AddAllOutgoing(invocation, context);
@@ -204,6 +219,24 @@ void WriteContext::Add(Outgoing next, std::string_view method,
   next.method = method;
   next.encoded = internal::Encode<true>(request, &next.request);
   outgoing_.push_back(std::move(next));
+}
+
+// A result that does not fit becomes Time::max(), which SetTimerAt refuses.
+inline WriteContext::Time WriteContext::NextPeriod(
+    std::chrono::milliseconds period) const {
+  using std::chrono::milliseconds;
+  const Time from = due < now ? now : due;
+  if (period <= milliseconds(0)) return from;
+  if (period > std::chrono::floor<milliseconds>(Time::duration::max())) {
+    return Time::max();
+  }
+  // The difference of two times may not fit in a signed number.
+  const uint64_t late = static_cast<uint64_t>(from.time_since_epoch().count()) -
+                        static_cast<uint64_t>(due.time_since_epoch().count());
+  const Time::duration step = period;
+  const Time::duration rest =
+      step - Time::duration(late % static_cast<uint64_t>(step.count()));
+  return from > Time::max() - rest ? Time::max() : from + rest;
 }
 
 template <typename State, bool kDurable>
@@ -386,6 +419,33 @@ inline Error Actors::Send(std::string_view key, std::string_view method,
                           std::chrono::milliseconds delay) const {
   const auto answer = internal::Own(internal::SendToActor(
       registry_.get(), key, method, request, delay.count()));
+  return internal::ToError(answer.get());
+}
+
+template <typename Request, typename Response>
+Result<uint64_t> Actors::SendWithId(
+    std::string_view key, Method<Request, Response> method,
+    const std::type_identity_t<Request>& request,
+    std::chrono::milliseconds delay) const {
+  std::string bytes;
+  if (!internal::Encode<true>(request, &bytes)) {
+    return internal::CannotEncode<Request>("message");
+  }
+  return SendWithId(key, method.name, bytes, delay);
+}
+
+inline Result<uint64_t> Actors::SendWithId(
+    std::string_view key, std::string_view method, std::string_view request,
+    std::chrono::milliseconds delay) const {
+  const auto answer = internal::Own(internal::SendToActorWithId(
+      registry_.get(), key, method, request, delay.count()));
+  if (!internal::IsOk(answer)) return internal::ToError(answer.get());
+  return static_cast<uint64_t>(internal::NumberOf(answer.get()));
+}
+
+inline Error Actors::Cancel(std::string_view key, uint64_t id) const {
+  const auto answer =
+      internal::Own(internal::CancelMessage(registry_.get(), key, id));
   return internal::ToError(answer.get());
 }
 
