@@ -33,6 +33,7 @@ SECTIONS = {
     "overload": Section("An overloaded actor", actors.overload),
     "messages": Section("Messages and timers", messages.transfers),
     "timers": Section("Many timers", messages.many_timers, default=False),
+    "handlers": Section("Slow handlers", messages.slow_handlers, default=False),
     "bulk": Section("Import, backup and memory", bulk.import_and_backup),
     "backup": Section("Writes during a backup", bulk.backup_latency),
     "latency": Section("A single client", latency.single_client, short_samples=True),
@@ -172,7 +173,8 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
-    programs |= dict.fromkeys(("overload", "messages", "timers"), "actor_app")
+    for section in ("overload", "messages", "timers", "handlers"):
+        programs[section] = "actor_app"
     for section in ("snapshots", "watches", "holders", "servers"):
         programs[section] = "benchmark_clients"
     programs["bystander"] = "cost_load"

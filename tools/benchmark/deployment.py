@@ -70,6 +70,7 @@ class Deployment(Cluster):
         self.settings = settings
         self.client_env: dict[str, str] = {}
         self.imported = 0
+        self._baseline = settings.baseline if baseline else None
         current = settings.program("registryd")
         self.registryd = str(settings.baseline) if baseline else current
         registryctl = settings.program("registryctl")
@@ -141,9 +142,12 @@ class Deployment(Cluster):
         return max(wait_for("a leader", leaders))[1]
 
     @contextlib.contextmanager
-    def app(self, program: str, *args: str) -> Iterator[App]:
+    def app(self, program: str, *args: str, **variables: str) -> Iterator[App]:
+        """A baseline prefers the program that is beside its registryd."""
         argv = [self.settings.program(program), *args]
-        env = os.environ | {"RAREGISTRY_ENDPOINTS": self.endpoints}
+        if self._baseline and self._baseline.with_name(program).exists():
+            argv[0] = str(self._baseline.with_name(program))
+        env = os.environ | variables | {"RAREGISTRY_ENDPOINTS": self.endpoints}
         with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
             yield App(process)
             if process.returncode is None:

@@ -1,6 +1,9 @@
 """Durable messages: transfers between actors, and timers."""
 
+import contextlib
+import functools
 import time
+from collections.abc import Iterator
 
 from benchmark import cpu, processes, report
 from benchmark.actors import IN_FLIGHT, SMALL
@@ -10,6 +13,7 @@ from benchmark.settings import Settings
 from benchmark.stats import alternate, number
 
 TIMERS_PER_ACTOR = 100
+Bank = tuple[Deployment, App, App]  # a cluster, its host and its caller
 
 
 def _await_runs(host: App, kind: str, count: float) -> dict[str, float]:
@@ -18,52 +22,89 @@ def _await_runs(host: App, kind: str, count: float) -> dict[str, float]:
     return host.command("runs")
 
 
+@contextlib.contextmanager
+def _bank(
+    settings: Settings, baseline: bool = False, **variables: str
+) -> Iterator[Bank]:
+    with (
+        Deployment(settings, baseline=baseline) as cluster,
+        cluster.app("actor_app", "host", **variables) as host,
+        cluster.app("actor_app", "load") as caller,
+    ):
+        host.command("ready")
+        yield cluster, host, caller
+
+
+def _describe_release(settings: Settings) -> None:
+    if settings.baseline:
+        own = settings.baseline.with_name("actor_app").exists()
+        library = "its own" if own else "the current"
+        report.paragraph(f"The release's host and caller use {library} library.")
+
+
 def transfers(settings: Settings) -> list[Comparison]:
     actors, timers = (20, 3) if settings.smoke else (1_000, 51)
-    with Deployment(settings) as cluster, cluster.app("actor_app", "host") as host:
-        host.command("ready")
 
-        def rate(method: str, request: int) -> float:
-            before, start = host.command("runs")["deposits"], time.monotonic()
-            meter = cpu.Meter([*cluster.pids, host.process.pid], caller.process.pid)
-            load = (method, request, actors, IN_FLIGHT, settings.seconds)
-            calls = caller.command("run", *load)["calls"]
-            if method == "transfer":
-                _await_runs(host, "deposits", before + calls)
-            seconds = time.monotonic() - start
-            cost = cpu.cost(meter.read(), calls)
-            processes.settle(cluster.pids)
-            return cpu.Rate(calls / seconds, cost, threaded=True)
+    def rate(bank: Bank, method: str, request: int) -> float:
+        cluster, host, caller = bank
+        before, start = host.command("runs")["deposits"], time.monotonic()
+        meter = cpu.Meter([*cluster.pids, host.process.pid], caller.process.pid)
+        load = (method, request, actors, IN_FLIGHT, settings.seconds)
+        calls = caller.command("run", *load)["calls"]
+        if method == "transfer":
+            _await_runs(host, "deposits", before + calls)
+        seconds = time.monotonic() - start
+        cost = cpu.cost(meter.read(), calls)
+        processes.settle(cluster.pids)
+        return cpu.Rate(calls / seconds, cost, threaded=True)
 
-        with cluster.app("actor_app", "load") as caller:
-            rate("fill", SMALL)
-            completed, writes = alternate(
-                settings.rounds,
-                lambda: rate("transfer", actors),
-                lambda: rate("fill", SMALL),
-            )
-            for count in range(1, timers + 1):
-                caller.command("run", "remind", f"1@{time.monotonic() + 0.1}", 1, 1, 0)
-                time.sleep(0.12)
-                late = _await_runs(host, "rings", count)
+    with contextlib.ExitStack() as stack:
+        banks = [stack.enter_context(_bank(settings))]
+        if settings.baseline:
+            banks.append(stack.enter_context(_bank(settings, baseline=True)))
+        for bank in banks:
+            rate(bank, "fill", SMALL)
+        writes, completed, *released = alternate(
+            settings.rounds,
+            lambda: rate(banks[0], "fill", SMALL),
+            *(functools.partial(rate, bank, "transfer", actors) for bank in banks),
+        )
+        _, host, caller = banks[0]
+        for count in range(1, timers + 1):
+            caller.command("run", "remind", f"1@{time.monotonic() + 0.1}", 1, 1, 0)
+            time.sleep(0.12)
+            late = _await_runs(host, "rings", count)
     times = (number(1_000 * late[key]) for key in ("median", "earliest", "latest"))
     report.paragraph(
         f"A transfer is a call that debits one of {actors:,} actors, and a message "
         "that credits another. A sample lasts until the last message has run. On the "
         "idle cluster, {} timers fired {} ({}–{}) ms late.".format(timers, *times)
     )
+    _describe_release(settings)
     name = f"Transfers/s, {IN_FLIGHT} in flight"
-    return [Comparison(name, completed, "durable writes", writes)]
+    rows = [Comparison(name, completed, "durable writes", writes)]
+    return rows + [Comparison(name, completed, "release", one) for one in released]
 
 
-def many_timers(settings: Settings) -> None:
+def slow_handlers(settings: Settings) -> None:
+    count, ms = (20, 100) if settings.smoke else (500, 3_000)
+    with _bank(settings, THREADS=str(2 * count), RING_MS=str(ms)) as (_, host, caller):
+        when = time.monotonic() + 2
+        caller.command("run", "remind", f"1@{when}", count, IN_FLIGHT, 0)
+        host.command("reset")
+        seconds = _await_runs(host, "rings", count)["latest"]
+    report.paragraph(
+        f"One host has {2 * count:,} threads. The timers of {count} inactive actors "
+        "become due at once."
+    )
+    name = f"Seconds until {count} handlers of {ms / 1_000:g} s have finished"
+    report.table(["Measurement", "Result"], [(name, number(seconds))])
+
+
+def _measure_timers(settings: Settings, baseline: bool) -> dict[str, float]:
     """Sets --names timers, and lets a tenth as many become due at once."""
     waiting, due = settings.names, settings.names // 10
-    with (
-        Deployment(settings) as cluster,
-        cluster.app("actor_app", "host") as host,
-        cluster.app("actor_app", "load") as caller,
-    ):
+    with _bank(settings, baseline) as (cluster, host, caller):
 
         def remind(actors: int, each: int, when: float) -> None:
             caller.command("run", "remind", f"{each}@{when}", actors, IN_FLIGHT, 0)
@@ -71,13 +112,13 @@ def many_timers(settings: Settings) -> None:
         def idle() -> tuple[float, int]:
             host.command("reset")
             cluster.rest()
-            return cluster.resident_mb(), cluster.applied(cluster.roles()[0])
+            return cluster.resident_mb(), cluster.applied(cluster.leader())
 
         empty, _ = idle()
         remind(waiting // TIMERS_PER_ACTOR, TIMERS_PER_ACTOR, time.monotonic() + 86_400)
         full, applied = idle()
         time.sleep(10 * settings.seconds)
-        entries = cluster.applied(cluster.roles()[0]) - applied
+        entries = cluster.applied(cluster.leader()) - applied
         when = time.monotonic() + 1 + due / 5_000
         remind(due, 1, when)
         host.command("reset")
@@ -87,14 +128,27 @@ def many_timers(settings: Settings) -> None:
             calls.append(caller.command("run", "fill", SMALL, 1, 1, 0)["seconds"])
             time.sleep(0.01)
         seconds = time.monotonic() - when
-    rows = [
-        (f"Bytes for each of {waiting:,} timers", (full - empty) * 1e6 / waiting),
-        (f"Log entries in {10 * settings.seconds:g} s while they wait", entries),
-        (f"Seconds until {due:,} simultaneous timers have fired", seconds),
-        (f"Slowest of {len(calls) - 1:,} calls meanwhile, ms", 1_000 * max(calls)),
-    ]
+    return {
+        f"Bytes for each of {waiting:,} timers": (full - empty) * 1e6 / waiting,
+        f"Log entries in {10 * settings.seconds:g} s while they wait": entries,
+        f"Seconds until {due:,} simultaneous timers have fired": seconds,
+        "Calls meanwhile": len(calls) - 1,
+        "Slowest of those calls, ms": 1_000 * max(calls),
+    }
+
+
+def many_timers(settings: Settings) -> None:
+    ours = _measure_timers(settings, baseline=False)
+    header = ["Measurement", "Result"]
+    rows = [[name, number(value)] for name, value in ours.items()]
+    if settings.baseline:
+        header += ["Release", "Ratio"]
+        theirs = _measure_timers(settings, baseline=True)
+        for row, (name, value) in zip(rows, theirs.items()):
+            row += [number(value), number(ours[name] / value) if value else ""]
     report.paragraph(
         f"Each actor has {TIMERS_PER_ACTOR} waiting timers. Bytes are the growth of a "
         "node's resident set. Each due timer belongs to another inactive actor."
     )
-    report.table(["Measurement", "Result"], ((a, number(b)) for a, b in rows))
+    _describe_release(settings)
+    report.table(header, rows)

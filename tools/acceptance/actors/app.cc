@@ -17,6 +17,11 @@ void ExitWithFailure(const std::string& message) {
   std::_Exit(1);
 }
 
+size_t NumberFromEnvironment(const char* name, size_t otherwise) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? otherwise : std::stoul(text);
+}
+
 void ServeCommands(
     const std::map<std::string, std::function<Figures()>>& commands) {
   for (std::string name; std::cin >> name;) {

@@ -24,6 +24,9 @@ inline std::string RoomKey(size_t room) { return "r" + std::to_string(room); }
 double MonotonicSeconds();
 [[noreturn]] void ExitWithFailure(const std::string& message);
 
+// Returns the number in an environment variable, or `otherwise` if it is unset.
+size_t NumberFromEnvironment(const char* name, size_t otherwise);
+
 // Runs commands from standard input until it ends, and prints the result of
 // each command as one line of JSON.
 using Figures = std::map<std::string, double>;

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <sstream>
 #include <stdexcept>
+#include <thread>
 #include <vector>
 
 #include "tools/acceptance/actors/app.h"
@@ -64,9 +65,41 @@ void Remind(std::string& /*state*/, const std::string& request,
   }
 }
 
+// The handler takes as many milliseconds as RING_MS in the environment says.
 void Ring(std::string& /*state*/, const std::string& time) {
+  static const std::chrono::milliseconds kTakes(
+      NumberFromEnvironment("RING_MS", 0));
+  std::this_thread::sleep_for(kTakes);
   const std::lock_guard lock(AllRuns().mutex);
   AllRuns().lateness.push_back(MonotonicSeconds() - std::stod(time));
+}
+
+constexpr std::chrono::milliseconds kPeriod(2'000);
+
+// The request is the number of periods. The rooms tick at different times.
+void StartTicking(std::string& /*state*/, const std::string& periods,
+                  WriteContext& context) {
+  const std::chrono::milliseconds offset(
+      std::hash<std::string_view>()(context.key) % kPeriod.count());
+  context.SetTimerAt("tick", "tick", periods, context.now + kPeriod + offset);
+}
+
+// The state lists each period's lateness in milliseconds, and so survives the
+// host. A skipped period counts as at least one period late.
+void Tick(std::string& state, const std::string& periods,
+          WriteContext& context) {
+  const auto late = std::chrono::floor<std::chrono::milliseconds>(
+      std::chrono::system_clock::now() - context.due);
+  const WriteContext::Time next = context.NextPeriod(kPeriod);
+  int left = std::stoi(periods) - 1;
+  state += std::to_string(late.count()) + " ";
+  for (auto due = context.due + kPeriod; due < next && left > 0;
+       due += kPeriod, --left) {
+    state += std::to_string(std::max(late, kPeriod).count()) + " ";
+  }
+  if (left > 0) {
+    context.SetTimerAt("tick", "tick", std::to_string(left), next);
+  }
 }
 
 void Faulty(std::string& state, const std::string& fault) {
@@ -92,6 +125,7 @@ Account Account::Parse(const std::string& state) {
 void AddBankMethods(DurableActor<std::string>* type) {
   type->Write("transfer", Transfer).Write("deposit", Deposit);
   type->Write("remind", Remind).Write("ring", Ring).Write("faulty", Faulty);
+  type->Write("start_ticking", StartTicking).Write("tick", Tick);
   type->Write("forward", [](auto&, auto& fault, WriteContext& context) {
     context.Send(kRoomType, context.key, "faulty", fault);
   });

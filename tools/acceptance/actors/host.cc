@@ -46,7 +46,9 @@ void RunRoomHost() {
   const Member member;
   Client cluster;
   const Actors rooms(cluster, kRoomType);
-  ActorHost host = rooms.Host(RoomType());
+  HostOptions options;
+  options.threads = NumberFromEnvironment("THREADS", options.threads);
+  ActorHost host = rooms.Host(RoomType(), options);
   const auto status = [&] {
     const auto heap = mallinfo2();
     return Figures{{"active", host.active()},
@@ -65,7 +67,7 @@ void RunRoomHost() {
   const auto reset = [&] {
     const Error error = host.Drain(kLongTimeout);
     if (error.code != Code::kOk) ExitWithFailure(error.message);
-    host = rooms.Host(RoomType());
+    host = rooms.Host(RoomType(), options);
     return ready();
   };
   Held held;

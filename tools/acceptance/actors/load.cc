@@ -4,6 +4,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
+#include <sstream>
 #include <thread>
 
 #include "tools/acceptance/actors/app.h"
@@ -54,9 +55,33 @@ class RoomLoad {
             {"seconds", MonotonicSeconds() - start}};
   }
 
-  // Sums the stored accounts. The pages are not one snapshot.
+  // Sums the stored accounts.
   Figures Totals() {
     Figures totals{{"balance", 0}, {"sent", 0}, {"received", 0}};
+    ForEachState([&](const std::string& state) {
+      const Account account = Account::Parse(state);
+      totals["balance"] += static_cast<double>(account.balance);
+      totals["sent"] += static_cast<double>(account.sent);
+      totals["received"] += static_cast<double>(account.received);
+    });
+    return totals;
+  }
+
+  // Counts the stored ticks by their lateness in milliseconds.
+  Figures Ticks() {
+    Figures counts;
+    ForEachState([&](const std::string& state) {
+      std::istringstream ticks(state);
+      for (std::string late; ticks >> late;) {
+        ++counts[late];
+      }
+    });
+    return counts;
+  }
+
+ private:
+  // The pages are not one snapshot.
+  void ForEachState(const std::function<void(const std::string&)>& visit) {
     const Records records(cluster_, kRoomType);
     for (std::string after;;) {
       const auto page = records.List("", after);
@@ -64,19 +89,15 @@ class RoomLoad {
         ExitWithFailure(page.error().message);
       }
       if (page->empty()) {
-        return totals;
+        return;
       }
       for (const Record& record : *page) {
-        const Account account = Account::Parse(record.value);
-        totals["balance"] += static_cast<double>(account.balance);
-        totals["sent"] += static_cast<double>(account.sent);
-        totals["received"] += static_cast<double>(account.received);
+        visit(record.value);
       }
       after = page->back().key;
     }
   }
 
- private:
   void CallNext() {
     const size_t number = next_++;
     if (number >= room_count_ && MonotonicSeconds() >= end_) {
@@ -111,6 +132,7 @@ void RunRoomLoad() {
   RoomLoad load;
   ServeCommands({{"run", [&] { return load.Run(); }},
                  {"totals", [&] { return load.Totals(); }},
+                 {"ticks", [&] { return load.Ticks(); }},
                  {"offer", [&] { return load.Offer(); }}});
 }
 
