@@ -87,10 +87,9 @@ int ExportMessages(const Invocation& ctl, net::BlockingClient* client,
     list.after = page.next;
   } while (list.after.has_value());
   if (exported != pending) {
-    std::fprintf(stderr,
-                 "warning: the messages of the type %s changed during the "
-                 "export; stop its senders, and export it again\n",
-                 Shown(type).c_str());
+    return ctl.Report(Error::kConflict, "the messages of the type " + type +
+                                            " changed during the export; stop "
+                                            "its senders, and export it again");
   }
   return kDone;
 }

@@ -108,8 +108,10 @@ void Import::PrintMessagesAsText() const {
                 MessageCount(messages_.stored()).c_str());
   }
   if (messages_.already_there() > 0) {
-    std::printf("skipped %s that an earlier import has stored\n",
-                MessageCount(messages_.already_there()).c_str());
+    std::printf(
+        "skipped %s that an earlier import has stored; if all have run or were "
+        "discarded, --force stores them again\n",
+        MessageCount(messages_.already_there()).c_str());
   }
   if (messages_.remaining() > 0) {
     std::fprintf(

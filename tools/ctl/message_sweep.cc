@@ -150,7 +150,7 @@ std::string SentInFutureText(uint64_t count, const std::string& shown_type) {
                      : " timers or delayed messages") +
          " will run late, because the cluster's clock has gone back; if the "
          "clock is right now, run `registryctl messages reschedule " +
-         shown_type + "`\n";
+         shown_type + "`, with --timer if others are for a fixed date\n";
 }
 
 SweepResult DiscardMessages(MessageAccess* access,

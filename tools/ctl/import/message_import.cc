@@ -31,7 +31,20 @@ bool ReadFailed(const registry::ReadReply& reply) {
 // messages of a repeated import again.
 std::string MessageImport::List::ProgressKey() const {
   return absl::StrCat("imported-messages-", size, "-",
-                      absl::Hex(digest.value(), absl::kZeroPad16));
+                      absl::Hex(digest.value(), absl::kZeroPad16),
+                      generation == 1 ? "" : absl::StrCat("-", generation));
+}
+
+std::optional<uint64_t> MessageImport::List::ProgressIn(
+    const registry::ReadReply& metadata) const {
+  const auto key = std::ranges::find(metadata.keys, ProgressKey());
+  if (key == metadata.keys.end()) {
+    return std::nullopt;
+  }
+  const auto* done = std::get_if<int64_t>(
+      &metadata.registrations[key - metadata.keys.begin()].value);
+  return std::clamp<int64_t>(done == nullptr ? 0 : *done, 0,
+                             static_cast<int64_t>(size));
 }
 
 bool MessageImport::Note(const ImportLine& entry) {
@@ -67,24 +80,34 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
   if (ReadFailed(metadata)) {
     return Problem{metadata.error, metadata.detail};
   }
-  const auto key = std::ranges::find(metadata.keys, list->ProgressKey());
-  if (key != metadata.keys.end()) {
-    const auto* done = std::get_if<int64_t>(
-        &metadata.registrations[key - metadata.keys.begin()].value);
-    list->done_before = std::clamp<int64_t>(done == nullptr ? 0 : *done, 0,
-                                            static_cast<int64_t>(list->size));
-    already_there_ += list->done_before;
-    return std::nullopt;
-  }
-  // Another list has another key, so the cluster would store a message twice:
-  //   a truncated file is imported, and then the complete file
-  //   a type moves back to the cluster that still has its old messages
   const registry::ReadReply waiting =
       cluster_.read(registry::ListMessages{.registry = type, .limit = 1});
   if (ReadFailed(waiting)) {
     return Problem{waiting.error, waiting.detail};
   }
-  if (waiting.keys.empty() || force) {
+  const uint64_t pending =
+      waiting.messages.has_value() ? waiting.messages->totals.pending : 0;
+  std::optional<uint64_t> done;
+  for (; const auto next = list->ProgressIn(metadata); ++list->generation) {
+    done = next;
+  }
+  // `force` resets the records, and so undoes the messages that have run.
+  if (done.has_value() && pending < *done && *done < list->size && !force) {
+    return Problem{
+        Error::kConflict,
+        "messages of an interrupted import into the actor type " + type +
+            " are gone; to start again, discard the rest and pass --force"};
+  }
+  if (done.has_value() && (!force || pending >= *done)) {
+    --list->generation;
+    list->done_before = *done;
+    already_there_ += *done;
+    return std::nullopt;
+  }
+  // Another list has another key, so the cluster would store a message twice:
+  //   a truncated file is imported, and then the complete file
+  //   a type moves back to the cluster that still has its old messages
+  if (pending == 0 || (force && !done.has_value())) {
     return std::nullopt;
   }
   return Problem{Error::kConflict,
@@ -92,7 +115,8 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
                               " already has messages, and those that are also "
                               "in the file would run twice; run `registryctl "
                               "messages discard ",
-                              type, "` first, or pass --force to keep them")};
+                              type, "` first",
+                              force ? "" : ", or pass --force to add to them")};
 }
 
 std::optional<MessageImport::Problem> MessageImport::Store(

@@ -40,7 +40,8 @@ class MessageImport {
   // Returns true for the first message of its type.
   bool Note(const ImportLine& entry);
   // Refuses a type that has hosts. Without `force`, it also refuses to begin a
-  // list if the type already has messages. It changes nothing in the cluster.
+  // list if the type already has messages. With it, a list whose messages have
+  // all run is imported again. It changes nothing in the cluster.
   std::optional<Problem> Check(bool force);
   // Sends a batch when it is full, or when it ends its list. After a problem,
   // the caller must stop.
@@ -54,9 +55,13 @@ class MessageImport {
  private:
   struct List {
     std::string ProgressKey() const;
+    // Returns nullopt if no import of this generation has begun.
+    std::optional<uint64_t> ProgressIn(
+        const registry::ReadReply& metadata) const;
 
     uint64_t size = 0;
     raft::Digest digest;
+    int generation = 1;        // each forced import of a spent list adds one
     uint64_t done_before = 0;  // by earlier imports
     // Of the second reading.
     uint64_t seen = 0;

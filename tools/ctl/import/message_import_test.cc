@@ -73,6 +73,17 @@ TEST(MessageLineTest, RetriesDoNotChangeTheDueTime) {
             first);
   EXPECT_EQ(Moved({.sent = sent, .served = sent, .first_due = first}).due,
             always);
+  // It was fired early, and has failed since.
+  EXPECT_EQ(
+      Moved({.failures = 1, .sent = sent, .due = first, .first_due = retry})
+          .due,
+      always);
+}
+
+TEST(MessageLineTest, ASessionOfTheOldClusterSharesNoQueueWithANewOne) {
+  const ActorMessage message{.kind = ActorMessage::Kind::kFromSession,
+                             .source = "40"};
+  EXPECT_EQ(Moved(message).source, "exported-40");
 }
 
 TEST(MessageLineTest, AWrongLineIsRefused) {
@@ -113,8 +124,8 @@ class MessageImportTest : public testing::Test {
         reply.registrations.push_back({.value = count});
       }
     } else {
-      reply.keys.resize(
-          stored_[std::get<registry::ListMessages>(read).registry].size());
+      reply.messages.emplace().totals.pending =
+          stored_[std::get<registry::ListMessages>(read).registry].size();
     }
     return reply;
   }
@@ -217,6 +228,26 @@ TEST_F(MessageImportTest, ACompleteFileDoesNotRepeatItsTruncatedCopy) {
   EXPECT_THAT(Import(Lines(3)), HasSubstr("already has messages"));
   force_ = true;
   EXPECT_EQ(Import(Lines(3)), "3+0");
+}
+
+TEST_F(MessageImportTest, OnlyForceRepeatsMessagesThatHaveAllRun) {
+  EXPECT_EQ(Import(Lines(2)), "2+0");
+  stored_["t"].pop_back();
+  EXPECT_EQ(Import(Lines(2)), "0+2");
+  force_ = true;
+  EXPECT_THAT(Import(Lines(2)), HasSubstr("already has messages"));
+  stored_["t"].pop_back();
+  EXPECT_EQ(Import(Lines(2)), "2+0");
+  EXPECT_EQ(Import(Lines(2)), "0+2");
+}
+
+TEST_F(MessageImportTest, AnImportDoesNotResumeAfterADiscard) {
+  lost_ = 1;
+  EXPECT_EQ(Import(Lines(300)), "1: ");
+  stored_.clear();
+  EXPECT_THAT(Import(Lines(300)), HasSubstr("to start again"));
+  force_ = true;
+  EXPECT_EQ(Import(Lines(300)), "300+0");
 }
 
 TEST_F(MessageImportTest, AFileThatChangesIsReported) {

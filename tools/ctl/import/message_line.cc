@@ -7,10 +7,19 @@ namespace {
 
 // The pause after a failure is not exported, because the failures are not.
 bool IsAlwaysDue(const registry::ActorMessage& message) {
-  const bool fired_early = message.due == registry::ClusterTime() &&
-                           message.first_due > message.served;
+  const bool fired_early =
+      message.first_due >
+      (message.due == registry::ClusterTime() ? message.served : message.due);
   return message.ordered() || message.scheduled() == message.sent ||
          fired_early;
+}
+
+// The new cluster may give the same number to an unrelated session.
+std::string SourceOf(const registry::ActorMessage& message) {
+  const bool is_number =
+      message.kind == registry::ActorMessage::Kind::kFromSession &&
+      message.source.find_first_not_of("0123456789") == std::string::npos;
+  return is_number ? "exported-" + message.source : message.source;
 }
 
 }  // namespace
@@ -25,7 +34,7 @@ std::string MessageLine(std::string_view type, std::string_view key,
   json.Key("request").Text(message.request);
   for (const auto& [kind, field] : kSourceFields) {
     if (kind == message.kind) {
-      json.Key(field).Text(message.source);
+      json.Key(field).Text(SourceOf(message));
     }
   }
   json.Key("sent_us").Value(message.sent.micros());
