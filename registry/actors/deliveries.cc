@@ -33,8 +33,9 @@ bool HandOverOffered(HostedType* type, const DueActor& due,
                      const Deliveries::Context& context) {
   Activation* actor = context.activations.Find(ActivationId(due.holder.local));
   if (actor == nullptr || actor->process() != due.holder || actor->pinned ||
-      actor->token != due.token || actor->stop.has_value() ||
-      actor->last_resort || !type->condition.PeerDelivers()) {
+      actor->host != type->settings.host || actor->token != due.token ||
+      actor->stop.has_value() || actor->last_resort ||
+      !type->condition.PeerDelivers()) {
     return false;
   }
   // A new activation first serves its call.
@@ -127,7 +128,9 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
       intake.behind_calls + std::min(intake.committing.size(), kTakenActorsMax);
   const size_t open =
       intake.open.size() - std::min(intake.open.size(), without_room);
-  intake.requests.Ask(*type, intake.threads.Room(open), &env);
+  const raft::Time recent =
+      env.now + raft::Duration(-intake.requests.fetch_time().value());
+  intake.requests.Ask(*type, intake.threads.Room(open, recent), &env);
 }
 
 std::vector<ActivationId> Deliveries::OnDue(
@@ -379,7 +382,8 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
   }
   int64_t took_us = 0;
   for (const ActorResult& result : run->results) took_us += result.took.value();
-  ThreadsOf(*actor.activation).NoteRun(raft::Duration(took_us));
+  ThreadsOf(*actor.activation)
+      .NoteRun(raft::Duration(took_us), context.env.now);
   intakes_.at(actor->host).committing.insert(actor->id);
   delivery.stage = Stage::kSaving;
   delivery.results = std::move(run->results);

@@ -32,7 +32,9 @@ void DeliveryThreads::Release(ActivationId id) {
 }
 
 // One very slow delivery must not throttle the host for long.
-void DeliveryThreads::NoteRun(raft::Duration took) {
+void DeliveryThreads::NoteRun(raft::Duration took, raft::Time now) {
+  if (took < kPatience) short_runs_.push_back(now);
+  if (short_runs_.size() > 2 * kTakenActorsMax) short_runs_.pop_front();
   run_time_ = raft::Duration(
       (3 * run_time_.value() + std::min(took, kBatchTime).value()) / 4);
 }
@@ -43,12 +45,17 @@ bool DeliveryThreads::AreBlocked(raft::Duration time, raft::Time now) const {
 }
 
 // A thread can start several short deliveries within kBatchTime. Counting at
-// most one offer of them limits the harm if the next handlers are slow.
-size_t DeliveryThreads::Room(size_t open) const {
+// most one offer of them limits the harm if the next handlers are slow. Far
+// from the leader, the host also fetches ahead what it runs during a fetch.
+size_t DeliveryThreads::Room(size_t open, raft::Time recent) const {
   const size_t free = threads_ - holders_.size();
   const size_t each = kBatchTime.value() / (run_time_.value() + 1);
+  // The host asks just when a run ends, so the newest run shows no rate.
+  const size_t ahead = std::max<ptrdiff_t>(
+      0, short_runs_.end() - std::ranges::upper_bound(short_runs_, recent) - 1);
   const size_t wanted = std::max(
-      free, std::min(std::min(free, kTakenActorsMax) * each, kTakenActorsMax));
+      free + ahead,
+      std::min(std::min(free, kTakenActorsMax) * each, kTakenActorsMax));
   const size_t without_thread = open - std::min(open, holders_.size());
   return wanted - std::min(wanted, without_thread);
 }

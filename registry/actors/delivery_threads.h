@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 
@@ -26,11 +27,12 @@ class DeliveryThreads {
 
   void NoteStart(raft::Time now) { last_start_ = now; }
   // `took` is the time of all handlers of one delivery.
-  void NoteRun(raft::Duration took);
+  void NoteRun(raft::Duration took, raft::Time now);
   // Whether there is no thread, or none has become free for so long.
   bool AreBlocked(raft::Duration time, raft::Time now) const;
-  // `open` counts the deliveries that have a thread or will need one.
-  size_t Room(size_t open) const;
+  // `open` counts the deliveries that have a thread or will need one. The time
+  // since `recent` is as long as fetching more deliveries takes.
+  size_t Room(size_t open, raft::Time recent) const;
 
  private:
   size_t threads_;
@@ -40,6 +42,7 @@ class DeliveryThreads {
   std::map<ActivationId, uint64_t> positions_;  // in waiting_
   raft::Time last_start_;
   raft::Duration run_time_ = kBatchTime;  // a moving average
+  std::deque<raft::Time> short_runs_;     // the ends of the latest ones
 };
 
 }  // namespace raregistry::registry

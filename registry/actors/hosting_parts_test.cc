@@ -124,21 +124,35 @@ TEST_F(HostingPartTest, AHostIsStuckOnlyWithoutAFreeThread) {
 
 TEST(DeliveryThreadsTest, HaveRoomForMoreDeliveriesOnlyIfTheyAreShort) {
   DeliveryThreads threads(2);
-  EXPECT_EQ(threads.Room(0), 2U);
-  EXPECT_EQ(threads.Room(2), 0U);
-  for (int i = 0; i < 30; ++i) threads.NoteRun(raft::Micros(100));
-  EXPECT_EQ(threads.Room(4), kTakenActorsMax - 4);
+  EXPECT_EQ(threads.Room(0, {}), 2U);
+  EXPECT_EQ(threads.Room(2, {}), 0U);
+  for (int i = 0; i < 30; ++i) threads.NoteRun(raft::Micros(100), {});
+  EXPECT_EQ(threads.Room(4, {}), kTakenActorsMax - 4);
 
   const std::vector<ActivationId> ids = {ActivationId(9), ActivationId(8),
                                          ActivationId(7), ActivationId(6)};
   for (const ActivationId id : ids) {
     EXPECT_EQ(threads.Acquire(id), id > ids[2]);
   }
-  EXPECT_EQ(threads.Room(4), 0U);
+  EXPECT_EQ(threads.Room(4, {}), 0U);
   EXPECT_EQ(threads.Grant(), ActivationId());
   threads.Release(ids[0]);
   EXPECT_EQ(threads.Grant(), ids[2]);
   EXPECT_TRUE(threads.IsWaiting(ids[3]));
+}
+
+TEST(DeliveryThreadsTest, ADistantHostFetchesAheadWhatItRunsDuringAFetch) {
+  DeliveryThreads threads(1);
+  const auto at = [](int ms) { return raft::Time() + raft::Millis(ms); };
+  for (int ms = 100; ms <= 1'000; ms += 100) {
+    threads.NoteRun(raft::Millis(100), at(ms));
+  }
+  ASSERT_TRUE(threads.Acquire(ActivationId(1)));
+  EXPECT_EQ(threads.Room(1, at(680)), 3U);
+  EXPECT_EQ(threads.Room(3, at(680)), 1U);
+  // A delivery would wait too long behind a slow handler.
+  for (int i = 0; i < 2; ++i) threads.NoteRun(raft::Millis(3'000), at(4'000));
+  EXPECT_EQ(threads.Room(1, at(3'680)), 0U);
 }
 
 TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {

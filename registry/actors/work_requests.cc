@@ -125,10 +125,6 @@ void WorkRequests::Pause(HostedType* type, const CallResult& result, Env* env) {
                          env);
 }
 
-raft::Duration WorkRequests::patience() const {
-  return kPatience + 4 * round_trip_.value();
-}
-
 raft::Time WorkRequests::NextDeadline(raft::Time now) const {
   raft::Time next = raft::Time::Never();
   for (const raft::Time time : {ask_at_, poll_at_, rests_until_}) {

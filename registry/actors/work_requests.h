@@ -32,8 +32,12 @@ class WorkRequests {
 
   bool polled() const { return polled_; }  // the last request had no room
   bool cluster_full() const { return cluster_full_; }
+  // From one request for work until the deliveries of the next one are read.
+  raft::Duration fetch_time() const {
+    return raft::Duration(4 * round_trip_.value());
+  }
   // How long a delivery may wait for a thread, and an actor for this host.
-  raft::Duration patience() const;
+  raft::Duration patience() const { return kPatience + fetch_time().value(); }
   raft::Time NextDeadline(raft::Time now) const;
 
  private:

@@ -59,7 +59,10 @@ void Allowances::OnAsked(const DueActors& asked, raft::Time now) {
   Host& host = types_[asked.registry]
                    .hosts.try_emplace(asked.session, Host{.first_asked = now})
                    .first->second;
-  host.says = asked.host;
+  // A program may host a type twice, and take messages only once.
+  if (host.waiting == 0 || asked.host.threads != DueActors::Threads::kNone) {
+    host.says = asked.host;
+  }
   host.taking = false;
   ++host.waiting;
   if (asked.own_only && asked.host.threads == DueActors::Threads::kFree) {
@@ -324,9 +327,12 @@ SessionId Allowances::Reserve(const LeaderView& view, const std::string& name) {
       continue;
     }
     // A sole host alternates last runs with other work.
-    if (view.now < std::max(type.last_run_ended, host->second.first_asked) +
-                       kPatience &&
-        IsSoleHostOfAType(view, session)) {
+    raft::Time free_since = host->second.first_asked;
+    for (const auto& [other, of_other] : types_) {
+      if (!of_other.hosts.contains(session)) continue;
+      free_since = std::max(free_since, of_other.last_run_ended);
+    }
+    if (view.now < free_since + kPatience && IsSoleHostOfAType(view, session)) {
       continue;
     }
     reservations_[session] = {name, view.now + kPatience};

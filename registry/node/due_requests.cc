@@ -52,6 +52,11 @@ std::array<MessageStore::Line, 3> LinesInOrder(const DueRequests::View& view,
   return lines;
 }
 
+// A host without room polls at a fixed rate, which limits its advice.
+bool AsksOften(const DueRequests::Request& request) {
+  return request.asked.host.threads != DueActors::Threads::kBusy;
+}
+
 size_t RoomOf(const DueRequests::Request& request) {
   const uint32_t limit = request.asked.limit;
   if (request.asked.host.threads == DueActors::Threads::kBusy) return 0;
@@ -182,7 +187,8 @@ class DueRequests::Examination {
       type_.last_run_seen = view_.now;
       const SessionId session = allowances_.Reserve(view_, name_);
       const auto host = std::ranges::find_if(type_.waiting, [&](auto& one) {
-        return one.asked.session == session && RoomOf(one) > 0;
+        return one.asked.session == session && RoomOf(one) > 0 &&
+               !one.asked.own_only;
       });
       if (session == SessionId() || host == type_.waiting.end() ||
           allowances_.Judge(view_, name_, session).allowance !=
@@ -304,7 +310,10 @@ class DueRequests::Examination {
       const auto host = std::ranges::find_if(all_hosts_, [&](const Host& one) {
         return one.request->asked.session == session;
       });
-      if (host == all_hosts_.end() || view_.now < type_.advise_at) return;
+      if (host == all_hosts_.end() ||
+          (AsksOften(*host->request) && view_.now < type_.advise_at)) {
+        return;
+      }
       advised = &*host;
     }
     if (!view_.state.MayReplace(holder)) return;
@@ -333,7 +342,9 @@ class DueRequests::Examination {
       offer.push_back(std::move(one.actor));
       Urge(*one.first);
       ++advised;
-      type_.advise_at = view_.now + kAdviceInterval;
+      if (AsksOften(*one.holder->request)) {
+        type_.advise_at = view_.now + kAdviceInterval;
+      }
     }
   }
 

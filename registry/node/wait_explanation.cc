@@ -30,10 +30,6 @@ class WaitExplanation {
       std::string why = OfLine(static_cast<MessageStore::Line>(line));
       if (!why.empty()) return why;
     }
-    for (const SessionId host : asking_) {
-      const Verdict verdict = allowances_.Judge(view_, type_, host);
-      if (verdict.cause == Verdict::Cause::kOneHost) return Of(verdict, host);
-    }
     return OldestDelivery(kShortCrashWait);
   }
 
@@ -61,9 +57,8 @@ class WaitExplanation {
     if (waited < kPatience) return "";
     if (asking_.empty()) {
       const std::string oldest = OldestDelivery(raft::Duration(0));
-      return oldest.empty()
-                 ? "no host asks for messages"
-                 : "all threads for messages are busy, and " + oldest;
+      return oldest.empty() ? "no host asks for messages"
+                            : "no host has room for more, and " + oldest;
     }
     const bool is_last = line == Allowances::LineOfLastRuns(view_.state);
     std::string why;
@@ -135,7 +130,7 @@ class WaitExplanation {
     const raft::Duration age = view_.cluster_now - actor->first->waits_since();
     if (age < at_least) return "";
     return absl::StrCat(HostName(actor->first->taker),
-                        " is still running a message of the actor ",
+                        " has not finished a message of the actor ",
                         *actor->key, " that was due ", WholeSeconds(age),
                         " ago");
   }

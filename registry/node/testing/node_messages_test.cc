@@ -287,6 +287,15 @@ TEST_F(NodeMessagesTest, ALastRunHasTheNewestHostToItself) {
   EXPECT_EQ(taken, (std::vector{true, false, false, true}));
 }
 
+TEST_F(NodeMessagesTest, ASecondHostWithoutThreadsHidesNoHostOfItsSession) {
+  Write(a, SendToActor{"t", "k", "m"});
+  for (int i = 0; i < kInterruptionsMax; ++i) Crash(a, {"k"});
+  const uint64_t takes = AskDue(a, {kPatience, true});
+  AskDue(a, {kPatience, true, DueActors::Threads::kNone});
+  world.Run(raft::Millis(1'000));
+  EXPECT_EQ(Offered(takes), ActorKeys{"k"});
+}
+
 TEST_F(NodeMessagesTest, ASuspectWaitsForAVoterOnlyOnAHostWithANode) {
   Write(a, SendToActor{"t", "k", "m"});
   world.CutOff((leader + 1) % 3);
@@ -332,9 +341,9 @@ TEST_F(NodeMessagesTest, TheLeaderNamesTheDeliveryThatOccupiesAllThreads) {
   Write(a, SendToActor{"t", "k", "m"});
   world.Run(raft::Millis(1'000));
   EXPECT_EQ(Why(),
-            "all threads for messages are busy, and the host with session " +
+            "no host has room for more, and the host with session " +
                 std::to_string(a.value()) +
-                " at app:1 is still running a message of the actor hung that "
+                " at app:1 has not finished a message of the actor hung that "
                 "was due 2 s ago");
 }
 

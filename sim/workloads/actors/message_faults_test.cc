@@ -451,9 +451,9 @@ TEST_F(DrainsWhenFull, DeliveriesStartInAFullCluster) {
   EXPECT_EQ(std::ssize(effects), sends[registry::Error::kOk]);
 }
 
-// Half of the actors are on a host whose only thread for messages is taken.
-TEST_F(NoIdleRoom, ABusyHostHandsItsWaitingActorsOver) {
-  hosts = {{.threads = 2}, {.threads = 40}};
+// Most actors are on hosts whose only thread for messages is taken.
+TEST_F(NoIdleRoom, BusyHostsHandTheirWaitingActorsOver) {
+  hosts = {{.threads = 2}, {.threads = 2}, {.threads = 40}};
   handle = [](Handler* handler) {
     if (handler->request == "long") handler->ms = 60'000;
   };
