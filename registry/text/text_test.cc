@@ -59,10 +59,10 @@ TEST(MessageTextTest, WritesTheIdAsAString) {
                      {.id = ActorMessageId((uint64_t{1} << 53) + 1),
                       .kind = ActorMessage::Kind::kTimer,
                       .interruptions = 3,
+                      .last_run = true,
                       .source = "t",
                       .method = "m",
-                      .sent = ClusterTime(2'000),
-                      .last_run = true},
+                      .sent = ClusterTime(2'000)},
                      ClusterTime(5'000), &json);
   EXPECT_EQ(json.Take(),
             R"({"key":"k","id":"9007199254740993","method":"m","request":"",)"

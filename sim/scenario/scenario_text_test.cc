@@ -55,6 +55,8 @@ void FillOne(T* value, int64_t* next) {
     *value = static_cast<T>(std::is_enum_v<T> ? 1 : *next);
   } else if constexpr (raft::IsStrongNumber<T>::value) {
     *value = T(static_cast<typename T::rep>(*next));
+  } else if constexpr (std::is_same_v<T, raft::Time>) {
+    *value = T(*next);
   } else if constexpr (std::is_same_v<T, std::string>) {
     *value = "a \"b\"=\\#\n" + std::string(1, '\0') + std::to_string(*next);
   } else if constexpr (raft::HasFields<T>) {
