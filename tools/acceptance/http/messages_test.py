@@ -203,7 +203,7 @@ class MessagesTest(HttpCase):
 
         def listed(cluster):
             all_ = cluster.get(f"/v1/messages/{name}")["messages"]
-            return [one | {"id": None} for one in all_]
+            return [one | {"id": None, "from_session": None} for one in all_]
 
         self.assertEqual(listed(other), listed(self.cluster))
         other.ask("PUT", f"{host}&ttl=1m")
