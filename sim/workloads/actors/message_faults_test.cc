@@ -240,7 +240,7 @@ TEST_F(NoIdleRoom, ASmallHostTakesOnlyWhatItCanStart) {
   Play(6'000, [this](int ms) {
     if (ms == 0) Send({"t", "sender", "", "start"});
   });
-  ExpectDoneWithin(5'000);
+  ExpectDoneWithin(4'400);
 }
 
 TEST_F(NoIdleRoom, AHostThatExpectedShortJobsReleasesThoseItCannotStart) {
