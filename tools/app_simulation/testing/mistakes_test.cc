@@ -69,12 +69,17 @@ void Charges(World& world, bool mistaken) {
   EXPECT_FALSE(charged.empty());
 }
 
-// The mistake: the caller repeats a call after kOutcomeUnknown.
+// The mistake: the caller repeats a call after kOutcomeUnknown. Faults do not
+// aim at running calls, so a call is running half of the time.
 void Deposits(World& world, bool mistaken) {
   int deposits = 0;
   StartHosts(world, "bank",
              DurableActor<string>()
-                 .Write("add", [](string& all, const string& id) { all += id; })
+                 .Write("add",
+                        [](string& all, const string& id) {
+                          sleep_for(milliseconds(100));
+                          all += id;
+                        })
                  .Read("get", [](auto& all, auto&) { return all; }));
   const Program caller = StartCaller(world, "bank", [&](const Actors& bank) {
     const string id = "<" + std::to_string(++deposits) + ">";
