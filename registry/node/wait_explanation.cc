@@ -91,7 +91,7 @@ class WaitExplanation {
         HostName(session), " holds the actor ", key,
         ", and has not taken its messages for ", WholeSeconds(waited));
     if ((host != nullptr && host->hands_over()) || waited >= kOldHostPatience) {
-      return why;
+      return why;  // NOLINT(performance-no-automatic-move)
     }
     return absl::StrCat(why, "; another host takes over in ",
                         WholeSeconds(kOldHostPatience - waited.value()));

@@ -176,15 +176,15 @@ TEST_F(MajorityKept, BesideOnePoisonMessage) {
 }
 
 TEST_F(MajorityKept, AfterTheFirstLossBesideManyPoisonMessages) {
-  constexpr size_t kMessages = 12;
+  constexpr int kMessages = 12;
   restart_ms = 3'000;
   hosts.assign(3, {.threads = 8});
   Watch(150'000, [&](int ms) {
-    for (size_t i = 0; ms == 0 && i < kMessages; ++i) {
+    for (int i = 0; ms == 0 && i < kMessages; ++i) {
       Send({"t", Key(i), "", "poison", raft::Millis(500)});
     }
   });
-  EXPECT_EQ(totals_.parked, kMessages);
+  EXPECT_EQ(totals_.parked, uint64_t{kMessages});
   EXPECT_EQ(majorities_lost_, 1);
 }
 
