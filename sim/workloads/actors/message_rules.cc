@@ -190,7 +190,10 @@ void MessageRules::OnResolve(const registry::ResolveMessages& resolve) {
     } else if (resolve.reschedule) {
       const ActorMessage* stored = context_->state().messages().Find(
           context_->state().TypeOf(kDurableType), place.key, place.id);
-      if (stored == nullptr || stored->sent != stamp_) continue;
+      if (stored == nullptr ||
+          stored->modified != context_->state().applied()) {
+        continue;
+      }
       ++counts_.rescheduled;
       message.due = message.scheduled = stored->due;
     } else if (!message.taken) {
