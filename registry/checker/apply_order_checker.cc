@@ -76,7 +76,7 @@ Violation ApplyOrderChecker::Enter(raft::Index index, const Command& command,
   const CommandName name{command.session, command.sequence};
   const auto [found, fresh] = entries_.try_emplace(name);
   Entries& entries = found->second;
-  // The leader stamps each copy of a Take anew.
+  // A retried Take may get a different allowance from the leader.
   const auto* take = std::get_if<TakeMessages>(&command.operation);
   const uint64_t digest =
       take == nullptr
