@@ -60,6 +60,7 @@ registry::ClientOptions OneMember(const std::string& endpoint) {
   options.endpoints = {endpoint};
   options.open_session = false;
   options.learn_members = false;
+  options.is_operator = true;
   return options;
 }
 

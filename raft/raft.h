@@ -198,10 +198,11 @@ class Raft {
       votes_after_, promotable_, may_campaign_, set_versions_, now_, term_,
       vote_, log_, snapshot_, hard_state_dirty_, vote_restored_,
       hard_state_token_, issued_, persisted_, disk_, outbox_, role_, leader_,
-      announced_, committable_, commit_limit_, peers_, election_deadline_,
-      early_deadline_, sticky_until_, undecided_until_, attempt_, campaigns_,
-      campaign_, closed_hint_, leadership_, last_read_, asked_, forwarded_,
-      health_, election_open_, election_resumed_);
+      announced_, committable_, commit_limit_, peers_, pre_vote_at_,
+      round_trip_, election_deadline_, early_deadline_, sticky_until_,
+      undecided_until_, attempt_, campaigns_, campaign_, closed_hint_,
+      leadership_, last_read_, asked_, forwarded_, health_, election_open_,
+      election_resumed_);
   }
 
  private:
@@ -298,6 +299,7 @@ class Raft {
   void ResetElectionTimer();
   bool Sticky(NodeId candidate) const;
   bool AwaitsOther(NodeId candidate);
+  bool YieldsTo(NodeId rival, const VoteRequest& request) const;
   void Handle(NodeId from, const VoteRequest& request);
   void HandlePreVoteRequest(NodeId from, const VoteRequest& request);
   void Handle(NodeId from, const VoteReply& reply);
@@ -449,6 +451,8 @@ class Raft {
   Time early_deadline_ = Time::Never();  // a reason to stand before that
   Time sticky_until_;       // no votes for others while before this
   Time undecided_until_;    // until then, the candidate voted for may win
+  Time pre_vote_at_;        // when the last pre-vote began
+  Duration round_trip_ = Duration(0);  // of that pre-vote; 0 under a leader
   uint32_t attempt_ = 0;    // campaigns in this term, for jitter
   uint32_t campaigns_ = 0;  // since there was a leader
   Campaign campaign_ = Campaign::kNone;  // the last one

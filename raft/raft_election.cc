@@ -12,6 +12,12 @@
 #include "raft/raft.h"
 
 namespace raregistry::raft {
+namespace {
+
+// Traces of earlier releases have elections that ignore distance.
+constexpr Version kDistanceVersion{6};
+
+}  // namespace
 
 // At the end of a turn, when all that arrived in it is read: a heartbeat of the
 // leader, or another candidate's request, puts this node's campaign off. A busy
@@ -47,6 +53,7 @@ void Raft::StartPreVote() {
   role_ = Role::kPreCandidate;
   ++attempt_;
   ++campaigns_;
+  pre_vote_at_ = now_;
   ResetElectionTimer();
   RequestVotes({.term = term_ + 1, .pre_vote = true});
 }
@@ -179,7 +186,8 @@ void Raft::TryAgainSoon() {
 }
 
 Duration Raft::Retry() const {
-  return RetryTimeout(config_.seed, config_.self, term_, attempt_, campaigns_);
+  return RetryTimeout(config_.seed, config_.self, term_, attempt_, campaigns_,
+                      round_trip_);
 }
 
 // Sooner than the election timer says.
@@ -240,6 +248,7 @@ void Raft::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = config_.self;
   campaigns_ = 0;
+  round_trip_ = Duration(0);
   election_open_ = false;
   health_.lag = {};
   leadership_ = Leadership(log_, commit_, now_, config_.heartbeat);
@@ -274,6 +283,7 @@ void Raft::HearLeader(Term term, NodeId leader) {
   }
   sticky_until_ = now_ + config_.election;
   campaigns_ = 0;
+  round_trip_ = Duration(0);
   ResetElectionTimer();
 }
 
@@ -354,6 +364,18 @@ bool Raft::AwaitsOther(NodeId candidate) {
   return favourite != nullptr && !favourite->gone;
 }
 
+// Distant followers all notice a dead leader before any of them hears from
+// another, and would split the vote. Each hears the others' requests before its
+// own responses, so all but one can withdraw. A node does so only once, because
+// the rival may be unable to win.
+bool Raft::YieldsTo(NodeId rival, const VoteRequest& request) const {
+  const bool same_log = request.last_index == log_.last_index() &&
+                        request.last_term == log_.last_term();
+  return config_.versions.understands >= kDistanceVersion &&
+         role_ == Role::kPreCandidate && campaigns_ == 1 &&
+         (!same_log || rival.slot < config_.self.slot);
+}
+
 // Changes neither term nor vote, whatever is asked; and is answered in every
 // role: pre-candidates that do not answer each other alternate for ever.
 void Raft::HandlePreVoteRequest(NodeId from, const VoteRequest& request) {
@@ -367,6 +389,7 @@ void Raft::HandlePreVoteRequest(NodeId from, const VoteRequest& request) {
   // and if it does not win, it asks again. Only what is early is put off: who
   // asks again and again, and cannot win, must not keep down those that can.
   if (granted) early_deadline_ = Time::Never();
+  if (granted && YieldsTo(from, request)) BecomeFollower(term_, kNobody);
   // It needs another's vote, and there may be no other:
   //   n3 was restarted, and has much to apply, but also an entry that n2 lacks
   //   n1, the leader, dies; n2 asks, and only n3 can win
@@ -410,6 +433,9 @@ void Raft::Handle(NodeId from, const VoteReply& reply) {
     }
   }
   if (!counts || peer == nullptr) return;
+  if (reply.pre_vote && config_.versions.understands >= kDistanceVersion) {
+    round_trip_ = now_ - pre_vote_at_;
+  }
   // A grant is not taken back by a refusal that was delayed or doubled.
   if (reply.granted) {
     peer->ballot = Ballot::kGranted;

@@ -247,6 +247,7 @@ std::string EffectiveConfig(const RegistrydConfig& config) {
       {"session_ttl_ms", absl::StrCat(config.session_ttl_ms)},
       {"snapshot_mib", absl::StrCat(config.snapshot_mib)},
       {"memory_mib", absl::StrCat(config.memory_mib)},
+      {"max_connections", absl::StrCat(config.max_connections)},
       {"requests_per_second", absl::StrCat(config.requests_per_second)},
       {"sessions_per_account", absl::StrCat(config.sessions_per_account)},
       {"founding_wait_ms", absl::StrCat(config.founding_wait_ms)},

@@ -302,6 +302,9 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags) {
                 "memory limit of this node; the cluster rejects new names once "
                 "any voting member has no memory left for them; 0 uses the "
                 "cgroup limit or the machine's memory");
+  flags->Number("max_connections", &config->max_connections, 0, 1 << 30, "N",
+                "most connections from programs on the client port, and on the "
+                "HTTP port; 0 follows the memory and file descriptor limits");
   flags->Number(
       "requests_per_second", &config->requests_per_second, 0, 1 << 30, "N",
       "limit on each account's request rate at this node; 0 means no limit");

@@ -37,6 +37,7 @@ struct RegistrydConfig {
   int64_t session_ttl_ms = 24 * 3600 * 1000;
   int64_t snapshot_mib = 64;          // see registry::kSnapshotEveryBytes
   int64_t memory_mib = 0;             // 0: see memory_limit.h
+  int64_t max_connections = 0;        // 0: see net/server/connection_limit.h
   int64_t requests_per_second = 0;    // 0: any number
   int64_t sessions_per_account = 0;   // likewise
   int64_t founding_wait_ms = 1500;    // longer than a client's back-off

@@ -37,6 +37,7 @@ constexpr size_t kPlacesForHealth = 64;
 
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
+          .descriptor_max = options.descriptor_max,
           .unacknowledged_ms_max = 30'000,
           .resets = false,
           .half_close = true,
@@ -48,6 +49,7 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options) {
   client.endpoints = options.endpoints;
   client.open_session = false;
   client.read_identities = true;
+  client.is_operator = true;  // The HTTP port has a limit of its own.
   // These limits apply to all connections together.
   client.in_flight_max = 512;
   client.waiting_max = 2 * options.connections_max;

@@ -41,6 +41,7 @@ struct HttpFrontOptions {
   const DurationHistogram* syncs = nullptr;  // of the log; outlives the front
   HttpAccessPolicy access = {};
   size_t connections_max = 10'000;
+  size_t descriptor_max = SIZE_MAX;  // see TcpOptions
 };
 
 class HttpFront {

@@ -8,6 +8,7 @@
 #include "net/caller.h"
 #include "net/library/guarded.h"
 #include "net/runtime/address.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/program_life.h"
 #include "net/tls/program_tls.h"
 
@@ -97,6 +98,12 @@ void BackgroundQueue::Close() {
 
 namespace {
 
+// The application keeps a quarter of a high limit on descriptors for itself.
+size_t CallersMax() {
+  return std::max(net::TcpOptions().accepted_clients_max,
+                  net::DescriptorLimit() / 4 * 3);
+}
+
 // Messages that wait for the end of a turn. More could fill the mailbox of a
 // server that would have kept up with them.
 constexpr size_t kBatchMax = 64;
@@ -135,7 +142,8 @@ Background::Background(const registry::ProgramOptions& options,
       policy_(tls.policy),
       programs_(
           net::GateForCalls(tls.calls_folder, policy_, net::CallRole::kDirect)),
-      transport_(&loop_, {.gates = {.clients = programs_,
+      transport_(&loop_, {.accepted_clients_max = CallersMax(),
+                          .gates = {.clients = programs_,
                                     .dialled = to_cluster_,
                                     .programs = programs_},
                           .secret = std::move(secret)}),

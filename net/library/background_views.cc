@@ -42,6 +42,7 @@ void Background::On(const registry::ViewResponse& news) {
   const auto found = views_.find(news.view);
   if (found == views_.end()) return;
   const Watching& watching = found->second;
+  if (news.listing) return watching.state->HeardWhileListing(news.advanced);
   watching.state->Heard(news.news);
   if (watching.watcher == nullptr || !news.news.has_value()) return;
   if (news.gap) {
@@ -92,13 +93,20 @@ void Background::On(const registry::RegistrationGone& gone) {
   watcher->worker->Retire();
 }
 
-// One report a minute stands for all refused watches.
+// One report a minute stands for all watches that cannot become current.
 void Background::On(const registry::ViewHindered& hindered) {
-  if (!hindered.why.detail.starts_with(registry::kTooManyWatches)) return;
+  constexpr int kRestartsTolerated = 2;
   const auto found = views_.find(hindered.view);
-  if (found == views_.end() || net::Now() < report_watch_limit_at_) return;
+  if (found == views_.end()) return;
+  ViewState& state = *found->second.state;
+  const bool refused =
+      hindered.why.detail.starts_with(registry::kTooManyWatches);
+  const bool overtaken = hindered.why.error == registry::Error::kCompacted &&
+                         state.Overtaken() > kRestartsTolerated;
+  if ((!refused && !overtaken) || net::Now() < report_watch_limit_at_) return;
   report_watch_limit_at_ = net::Now() + raft::Millis(60'000);
-  report_(TooManyWatches(found->second.state->registry(), hindered.why.detail));
+  report_(refused ? TooManyWatches(state.registry(), hindered.why.detail)
+                  : ListingOvertaken(state.registry()));
 }
 
 void Background::On(const registry::ViewOver& over) {

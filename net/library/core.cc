@@ -283,13 +283,14 @@ Answer Core::Ask(const NameText& name, registry::CallBody body,
 }
 
 bool Core::AskFor(const NameText& name, registry::CallBody body,
-                  const std::shared_ptr<Waiter>& waiter) {
+                  const std::shared_ptr<Waiter>& waiter, bool all_holders) {
   const registry::AskAboutName ask{.registry = name.registry,
                                    .kind = KindOf(name),
                                    .key = name.key,
                                    .body = std::move(body),
                                    .deadline = Deadline(),
-                                   .from_stop = HostedServer::Stopping()};
+                                   .from_stop = HostedServer::Stopping(),
+                                   .all_holders = all_holders};
   return Post([ask, waiter](Background* background) {
     background->Ask(ask, [waiter](const registry::CallResult& result) {
       waiter->Answer(result);
@@ -353,7 +354,8 @@ Answer Core::Add(const NameText& name, int64_t difference) {
 
 std::shared_ptr<ViewState> Core::Watch(const NameText& name,
                                        const registry::KeyRange& range,
-                                       bool once, uint64_t* watch, Each each) {
+                                       bool once, uint64_t* watch, Each each,
+                                       bool until_found) {
   auto state = std::make_shared<ViewState>(name.registry, name.unique,
                                            raft::Millis(settings_.lease_ms));
   Answer wrong = invalid_;
@@ -373,7 +375,8 @@ std::shared_ptr<ViewState> Core::Watch(const NameText& name,
                              .kind = KindOf(name),
                              .range = range,
                              .once = once,
-                             .from_stop = HostedServer::Stopping()};
+                             .from_stop = HostedServer::Stopping(),
+                             .until_found = until_found};
   if (!Post([names, state, watcher](Background* background) {
         background->Watch(names, state, watcher);
       })) {
@@ -421,11 +424,15 @@ Answer Core::List(const NameText& name) {
   uint64_t watch = 0;
   const auto view = Watch(name, registry::KeyRange::OfPrefix(name.key),
                           /*once=*/true, &watch);
-  const bool complete = view->WaitUntil(Deadline(), /*for_one=*/false);
+  const bool complete = view->WaitForList(TimeoutOf(settings_));
   EndWatch(watch);
   if (complete) return {.entries = view->Seen(name.key, /*exact=*/false)};
+  const raft::Time progress_due =
+      net::Now() + raft::Duration(-TimeoutOf(settings_).value());
   return view->over().value_or(
-      NoAnswerInTime(name.registry, "could not be listed", Trouble()));
+      view->overtaken(progress_due)
+          ? ListingOvertaken(name.registry)
+          : NoAnswerInTime(name.registry, "could not be listed", Trouble()));
 }
 
 Answer Core::Wait(const NameText& name, int64_t timeout_ms) {
@@ -439,8 +446,9 @@ Answer Core::Wait(const NameText& name, int64_t timeout_ms) {
           : net::Now() +
                 raft::Millis(std::clamp<int64_t>(timeout_ms, 0, kTimeoutMaxMs));
   uint64_t watch = 0;
-  const auto view = Watch(name, registry::KeyRange::OfKey(name.key),
-                          /*once=*/false, &watch);
+  const auto view =
+      Watch(name, registry::KeyRange::OfKey(name.key),
+            /*once=*/false, &watch, nullptr, /*until_found=*/true);
   // The first read needs a response, however short the caller's timeout is.
   const bool complete =
       view->WaitUntil(std::max(look_until, wait_until), /*for_one=*/false);

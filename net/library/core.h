@@ -117,7 +117,8 @@ class Core {
   // complete. `each` is called for every change.
   std::shared_ptr<ViewState> Watch(const NameText& name,
                                    const registry::KeyRange& range, bool once,
-                                   uint64_t* watch, Each each = nullptr);
+                                   uint64_t* watch, Each each = nullptr,
+                                   bool until_found = false);
   // Calls `ended` once, when the registration has ended.
   void Monitor(const NameText& name, const Answer::Entry& registration,
                Each ended);
@@ -162,7 +163,7 @@ class Core {
   };
   // False once the client has ended.
   bool AskFor(const NameText& name, registry::CallBody body,
-              const std::shared_ptr<Waiter>& waiter);
+              const std::shared_ptr<Waiter>& waiter, bool all_holders = false);
   bool StartCall(const NameText& name, std::string_view text,
                  raft::Time deadline, CallerDoes does,
                  std::optional<registry::ProcessAt> only,

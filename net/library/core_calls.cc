@@ -1,5 +1,6 @@
 // Servers that a program starts, and its calls to those of others.
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <utility>
 
@@ -8,6 +9,8 @@
 #include "net/library/core.h"
 #include "net/library/guarded.h"
 #include "net/library/waiter.h"
+#include "net/runtime/descriptors.h"
+#include "registry/actors/host_list.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -21,6 +24,20 @@ Answer OfAnyCall(const NameText& name, const Core::ActorMethod& method,
                  const MessageDone& done) {
   return method.has_value() ? OfActorCall(name, *method, done)
                             : OfCall(name, done);
+}
+
+// Without this check, the servers beyond the limit would seem unreachable.
+Answer CheckDescriptors(const NameText& name, size_t programs) {
+  constexpr size_t kOtherDescriptors = 32;
+  if (programs < kOtherDescriptors) return {};
+  const size_t limit = net::DescriptorLimit();
+  if (programs + kOtherDescriptors <= limit) return {};
+  return Problem(Code::kUnavailable,
+                 QuotedName(name) + " has servers in " +
+                     std::to_string(programs) +
+                     " programs, and each needs a connection. Raise this "
+                     "process's limit of " +
+                     std::to_string(limit) + " file descriptors (ulimit -n).");
 }
 
 }  // namespace
@@ -189,12 +206,45 @@ Answer Core::Send(const NameText& name, std::string_view text) {
 
 namespace {
 
-// Collects the replies of all holders.
-struct Replies {
-  std::mutex mutex;
-  Condition changed;
-  size_t open = 0;
-  std::vector<Answer> each;
+// The messages to all holders of a key. Each is a copy that counts toward the
+// client's limits, so a large fan-out proceeds as earlier messages finish.
+class FanOut {
+ public:
+  FanOut(size_t holders, size_t message_bytes)
+      : open_max_(
+            std::clamp<size_t>(kBytesMax / (message_bytes + 1), 1, kOpenMax)),
+        each_(holders) {}
+
+  bool MustWait() const { return each_.size() > open_max_; }
+  void Begin() {
+    std::unique_lock<std::mutex> lock(mutex_);
+    changed_.wait(lock, [this] { return open_ < open_max_; });
+    ++open_;
+  }
+  void End(size_t holder, Answer answer) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    each_[holder] = std::move(answer);
+    --open_;
+    changed_.notify_all();
+  }
+  std::vector<Answer> WaitForAll() {
+    std::unique_lock<std::mutex> lock(mutex_);
+    changed_.wait(lock, [this] { return open_ == 0; });
+    return std::move(each_);
+  }
+  // Returns true only the first time.
+  bool ShouldReport() { return !reported_.exchange(true); }
+
+ private:
+  static constexpr size_t kBytesMax = 32 << 20;
+  static constexpr size_t kOpenMax = 50'000;
+
+  const size_t open_max_;
+  std::mutex mutex_;
+  Condition changed_;
+  size_t open_ = 0;
+  std::vector<Answer> each_;
+  std::atomic<bool> reported_ = false;
 };
 
 }  // namespace
@@ -210,16 +260,12 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
   const raft::Time deadline = DeadlineOfWait(timeout_ms);
   std::vector<registry::ProcessAt> holders;
   Answer all = LookupServers(name, &holders);
-  const auto replies = std::make_shared<Replies>();
-  replies->each.resize(holders.size());
-  replies->open = holders.size();
+  const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   for (size_t i = 0; i < holders.size(); ++i) {
-    const auto told = [replies, i, name](const MessageDone& done) {
-      const std::lock_guard<std::mutex> lock(replies->mutex);
-      replies->each[i] = OfCall(name, done);
-      --replies->open;
-      replies->changed.notify_all();
+    const auto told = [fan, i, name](const MessageDone& done) {
+      fan->End(i, OfCall(name, done));
     };
+    fan->Begin();
     if (holders[i].address.empty()) {
       told({.error = registry::Error::kNotFound,
             .text = std::string(registry::kNoServer)});
@@ -228,9 +274,7 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
       return TheClientHasEnded();
     }
   }
-  std::unique_lock<std::mutex> lock(replies->mutex);
-  replies->changed.wait(lock, [&] { return replies->open == 0; });
-  all.each = std::move(replies->each);
+  all.each = fan->WaitForAll();
   return all;
 }
 
@@ -240,10 +284,22 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
   }
   std::vector<registry::ProcessAt> holders;
   Answer all = LookupServers(name, &holders);
+  const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
+  std::optional<LibraryWait> waiting;
+  if (fan->MustWait() && waiting.emplace().refused()) return TooManyWaits();
+  // Holders come and go, so only this client's own limit is reported.
+  const auto told = [this, fan, name](const MessageDone& done) {
+    if (done.error == registry::Error::kUnavailable &&
+        done.text == registry::kOverloaded && fan->ShouldReport()) {
+      Report(OfCall(name, done));
+    }
+    fan->End(0, {});
+  };
   for (registry::ProcessAt& holder : holders) {
     if (holder.address.empty()) continue;
+    fan->Begin();
     if (!StartCall(name, text, Deadline(), CallerDoes::kForget,
-                   std::move(holder), [](const MessageDone&) {})) {
+                   std::move(holder), told)) {
       return TheClientHasEnded();
     }
     ++all.number;
@@ -259,16 +315,18 @@ Answer Core::LookupServers(const NameText& name,
   if (!AskFor(
           name,
           registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-          waiter)) {
+          waiter, /*all_holders=*/true)) {
     return TheClientHasEnded();
   }
   const registry::CallResult result = waiter->Wait();
   if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
+    if (Answer wrong = CheckDescriptors(name, reply->hosts.size());
+        wrong.code != Code::kOk) {
+      return wrong;
+    }
     for (const registry::Registration& one : reply->registrations) {
-      const auto host = std::ranges::find(reply->hosts, one.pid.session,
-                                          &registry::Host::session);
       holders->push_back(
-          {one.pid, host == reply->hosts.end() ? "" : host->address});
+          {one.pid, registry::HostAddressIn(*reply, one.pid.session)});
     }
   }
   return OfLookup(name, result);

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <future>
+#include <latch>
 #include <memory>
 #include <mutex>
 #include <sstream>
@@ -60,6 +61,42 @@ class LockTest : public testing::Test {
 
   raregistry::ServerForTests server_;
 };
+
+// The copies together exceed what a client may have in flight.
+TEST_F(LockTest, ALargeMessageReachesEveryServer) {
+  Client cluster(ToServer());
+  auto topics = cluster.Duplicate("topics");
+  std::latch received(2 * 100);
+  std::vector<Held> servers(100);
+  for (Held& server : servers) {
+    server = topics.Start("news", [&](const raregistry::Message&) {
+      received.count_down();
+      return std::string();
+    });
+  }
+  const std::string large(1'000'000, 'x');
+  EXPECT_EQ(*topics.SendAll("news", large), 100U);
+  const auto replies = topics.CallAll("news", large);
+  for (const auto& one : *replies) {
+    ASSERT_TRUE(one.reply) << one.reply.error();
+  }
+  received.wait();
+}
+
+TEST_F(LockTest, SaysThatItsQueueIsFull) {
+  Client cluster(ToServer());
+  auto locks = cluster.Unique("locks");
+  const Held first = locks.Lock("busy");
+  std::vector<Held> waiting(1'000);
+  for (Held& one : waiting) {
+    one = locks.Standby(
+        "busy", [](const raregistry::Message&) { return std::string(); });
+  }
+  ASSERT_TRUE(locks.Lookup("busy"));  // It follows the earlier requests.
+  const Held refused = locks.Lock("busy");
+  EXPECT_THAT(refused.error().message,
+              testing::HasSubstr("its queue is full. At most 1000 callers"));
+}
 
 TEST_F(LockTest, GoesToTheNextInTheOrderOfAsking) {
   Client cluster(ToServer());

@@ -42,7 +42,8 @@ registry::ReadOperation NextKeysPage(const std::string& name,
                                      const Answer& so_far) {
   registry::Keys keys{.registry = name};
   registry::List list{.registry = name,
-                      .range = registry::KeyRange::OfPrefix(prefix)};
+                      .range = registry::KeyRange::OfPrefix(prefix),
+                      .limit = registry::kListPageMax};
   if (!so_far.entries.empty()) {
     keys.after = so_far.entries.back().key;
     list.after = registry::Place{*keys.after, registry::Revision(UINT64_MAX)};

@@ -27,7 +27,9 @@ std::string QuotedValue(const registry::Value& value) {
 std::string Told(const NameText& name) { return QuotedName(name); }
 
 std::string NoMember(std::string_view trouble) {
-  return ": no node of the cluster responded in time" +
+  const bool full = trouble.find(registry::kNodeIsFull) != trouble.npos;
+  return (full ? ": a node has reached its limit on connections"
+               : ": no node of the cluster responded in time") +
          (trouble.empty() ? "." : "; " + DisplayedDetail(trouble) + ".");
 }
 
@@ -86,10 +88,11 @@ Answer Common(const NameText& name, const std::string& what, Error error,
                        "for each kind of name, not one for each name.");
   }
   if (error == Error::kNoSpace && detail == "queue") {
-    return Problem(
-        code,
-        what +
-            ": too many clients are waiting for this name. Try again later.");
+    return Problem(code, what + ": its queue is full. At most " +
+                             std::to_string(registry::kQueueMax) +
+                             " callers can wait for one name, and " +
+                             std::to_string(registry::kQueuedMax) +
+                             " for all names together. Try again later.");
   }
   if (detail.find(registry::kTooManySessions) != detail.npos ||
       detail.starts_with(registry::kTooManyMessages)) {
@@ -257,6 +260,13 @@ Answer TooManyWatches(const std::string& registry, std::string_view detail) {
                      "fewer of them. Watch a common prefix instead.");
 }
 
+Answer ListingOvertaken(const std::string& registry) {
+  return Problem(Code::kUnavailable,
+                 "The registry " + Quoted(registry) +
+                     " changes faster than this program can list it. Use a "
+                     "longer prefix, or give the nodes more memory.");
+}
+
 Answer WhyNotWatched(const std::string& registry, bool unique,
                      const registry::CallResult& result) {
   return Common({.registry = registry, .unique = unique},
@@ -298,7 +308,7 @@ Answer WhyLost(const NameText& name, const registry::NameLost& lost, bool own,
                std::string_view trouble) {
   const std::string what =
       Told(name) + (lost.was_held ? " is lost" : " was not acquired");
-  if (lost.holder.has_value()) {
+  if (lost.holder.has_value() && lost.error != Error::kNoSpace) {
     Answer answer = Problem(
         Code::kAlreadyRegistered,
         (lost.was_held ? what + ": it is now" : Told(name) + " is already") +

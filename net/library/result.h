@@ -106,6 +106,7 @@ Answer TakesNoMessages(const NameText& name, const std::string& trouble);
 Answer CheckRange(const std::string& registry, std::string_view prefix);
 Answer ChangesMayBeMissing(const std::string& registry,
                            registry::ReloadCause cause);
+Answer ListingOvertaken(const std::string& registry);
 // `detail` begins with registry::kTooManyWatches.
 Answer TooManyWatches(const std::string& registry, std::string_view detail);
 Answer WhyNotWatched(const std::string& registry, bool unique,

@@ -15,12 +15,29 @@ namespace internal {
 void ViewState::Heard(const std::optional<registry::ViewUpdate>& news) {
   const std::lock_guard<std::mutex> lock(mutex_);
   heard_at_ = net::Now();
+  overtaken_ = 0;
   if (!shown_current_) changed_.notify_all();
   if (!news.has_value() || (!news->listed && news->changes.empty())) return;
   registry::Apply(*news, &registrations_);
   registry::Apply(*news, registrations_, &identities_);
   ++news_;
   changed_.notify_all();
+}
+
+void ViewState::HeardWhileListing(bool advanced) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (advanced) advanced_at_ = net::Now();
+}
+
+int ViewState::Overtaken() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  overtaken_at_ = net::Now();
+  return ++overtaken_;
+}
+
+bool ViewState::overtaken(raft::Time since) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return overtaken_ > 0 && overtaken_at_ >= since;
 }
 
 void ViewState::Over(Answer why) {
@@ -109,6 +126,16 @@ bool ViewState::WaitUntil(raft::Time deadline, bool for_one) {
     changed_.wait_for(lock, std::chrono::microseconds(left.value()));
   }
   return news_ > 0;
+}
+
+bool ViewState::WaitForList(raft::Duration timeout) {
+  raft::Time deadline = net::Now() + timeout;
+  while (!WaitUntil(deadline, /*for_one=*/false)) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (over_.has_value() || advanced_at_ + timeout <= deadline) return false;
+    deadline = advanced_at_ + timeout;
+  }
+  return true;
 }
 
 std::optional<Answer> ViewState::over() const {

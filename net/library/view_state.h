@@ -31,6 +31,12 @@ class ViewState {
 
   // The cluster has responded. `news` is nullopt if nothing has changed.
   void Heard(const std::optional<registry::ViewUpdate>& news);
+  // The cluster has responded, but the listing is not complete.
+  void HeardWhileListing(bool advanced);
+  // The listing starts over. Returns how often in a row it has done so.
+  int Overtaken();
+  // Whether it has done so since `since`.
+  bool overtaken(raft::Time since) const;
   // The view has ended permanently. Only the first reason is kept.
   void Over(Answer why);
 
@@ -42,6 +48,8 @@ class ViewState {
   // Waits until the list is complete and, if `for_one`, not empty. Returns
   // whether it is complete.
   bool WaitUntil(raft::Time deadline, bool for_one);
+  // Waits until the list is complete, or has not advanced for `timeout`.
+  bool WaitForList(raft::Duration timeout);
   std::optional<Answer> over() const;
   // The program has destroyed the view.
   void Release() { released_ = true; }
@@ -61,6 +69,9 @@ class ViewState {
   uint64_t taken_ = 0;          // those that WaitForNews has reported
   bool shown_current_ = false;  // IsCurrent when WaitForNews last returned
   raft::Time heard_at_;
+  raft::Time advanced_at_;
+  raft::Time overtaken_at_;
+  int overtaken_ = 0;
   std::optional<Answer> over_;
   std::atomic<bool> released_ = false;
 };

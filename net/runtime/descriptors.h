@@ -6,14 +6,26 @@
 #define RAREGISTRY_NET_RUNTIME_DESCRIPTORS_H_
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstddef>
 
 namespace raregistry::net {
 
 inline bool IsDescriptorShortage(int error) {
   return error == EMFILE || error == ENFILE;
+}
+
+// The process's limit on descriptors, after raising it to the hard limit if
+// `raise` is set.
+inline size_t DescriptorLimit(bool raise = false) {
+  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const rlimit highest{limit.rlim_max, limit.rlim_max};
+  return raise && setrlimit(RLIMIT_NOFILE, &highest) == 0 ? limit.rlim_max
+                                                          : limit.rlim_cur;
 }
 
 // Puts a placeholder on each closed standard descriptor. Reads and writes still

@@ -135,6 +135,12 @@ void TcpTransport::Impl::AcceptFrom(ListeningPort* door) {
           });
       return;
     }
+    if (door->listener == Listener::kClient &&
+        static_cast<size_t>(socket.descriptor()) > options_.descriptor_max) {
+      ++counters_.accept_failed;
+      ++door->refused;
+      continue;
+    }
     if (IsFull(door->listener)) {
       ++counters_.accept_refused;
       ++door->refused;

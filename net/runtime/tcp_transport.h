@@ -26,6 +26,10 @@ struct TcpOptions {
   // own bound, so that clients, however many, cannot keep the peers out.
   size_t accepted_peers_max = 256;
   size_t accepted_clients_max = 10'000;
+  // So is a client with a higher descriptor. A new descriptor is the lowest
+  // free one, so this leaves the process some, whatever its other listeners
+  // accept.
+  size_t descriptor_max = SIZE_MAX;
   // A connection delivers at most this much in one turn, so that a fast sender
   // cannot starve the others.
   size_t read_bytes_per_turn = 256 << 10;

@@ -79,7 +79,7 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time begun,
   audit_.Look(now);
   LookAtTrouble(*replica, now);
   LookAtRemoval(replica->node().raft(), now);
-  LookAtConnections(now);
+  LookAtConnections(*replica, now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
   LookAtLoad(replica->node(), begun, now);
@@ -199,17 +199,25 @@ void ClusterLogger::LookAtRemoval(const raft::Raft& raft, raft::Time now) {
   if (options_->on_removed) options_->on_removed(text);
 }
 
-// The client only sees that its connection is closed, or is never taken.
-void ClusterLogger::LookAtConnections(raft::Time now) {
-  const uint64_t turned_away =
-      connections_->accept_refused + connections_->accept_failed;
-  if (turned_away == turned_away_ || now < tell_turned_away_at_) return;
-  turned_away_ = turned_away;
+void ClusterLogger::LookAtConnections(const registry::Replica& replica,
+                                      raft::Time now) {
+  const uint64_t refused = replica.clients_refused();
+  const uint64_t failed = connections_->accept_failed;
+  const uint64_t all = refused + failed + connections_->accept_refused;
+  if (all == turned_away_ || now < tell_turned_away_at_) return;
+  turned_away_ = all;
   tell_turned_away_at_ = now + kSilence;
-  options_->log.Warn(
-      "refusing new connections because too many are open; raise the file "
-      "descriptor limit (currently ",
-      descriptors_, ") with `ulimit -n` or systemd's LimitNOFILE=");
+  std::string cause =
+      "unfinished handshakes or operators have used up the reserve";
+  if (std::exchange(accepts_failed_, failed) != failed) {
+    cause = absl::StrCat("raise the file descriptor limit (currently ",
+                         descriptors_,
+                         ") with `ulimit -n` or systemd's LimitNOFILE=");
+  } else if (std::exchange(clients_refused_, refused) != refused) {
+    cause = options_->replica.clients_max_text;
+  }
+  options_->log.Warn("refusing new connections because too many are open; ",
+                     cause);
 }
 
 void ClusterLogger::LookAtCatchUps(const registry::Node& node) {

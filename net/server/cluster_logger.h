@@ -53,7 +53,7 @@ class ClusterLogger {
 
   void LookAtTrouble(const registry::Replica& replica, raft::Time now);
   void LookAtRemoval(const raft::Raft& raft, raft::Time now);
-  void LookAtConnections(raft::Time now);
+  void LookAtConnections(const registry::Replica& replica, raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtLoad(const registry::Node& node, raft::Time begun, raft::Time now);
   std::string HostOf(registry::ConnectionId connection) const;
@@ -91,6 +91,8 @@ class ClusterLogger {
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};
   uint64_t turned_away_ = 0;        // connections, as last told
+  uint64_t accepts_failed_ = 0;
+  uint64_t clients_refused_ = 0;
   raft::Time tell_turned_away_at_;  // the earliest time for the next message
 };
 

@@ -40,6 +40,9 @@ class RivalGate : public TurnHandler {
   void OnEnded(registry::ConnectionId connection) override {
     handler()->OnEnded(connection);
   }
+  void OnRefused(registry::ConnectionId connection) override {
+    handler()->OnRefused(connection);
+  }
   void OnTurnEnd() override { handler()->OnTurnEnd(); }
   raft::Time NextDeadline() const override {
     return passed() ? replica_->NextDeadline() : check_.NextDeadline();

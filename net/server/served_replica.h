@@ -119,6 +119,9 @@ class ServedReplica : public TurnHandler {
     secrets_.Forget(connection);
     if (listening_) replica_->OnEnded(connection);
   }
+  void OnRefused(registry::ConnectionId connection) override {
+    if (listening_) replica_->OnRefused(connection);
+  }
   void OnTurnEnd() override {
     for (const auto connection : peers_.TakeRefused(replica_->node().raft())) {
       Disconnect(connection);
@@ -165,6 +168,12 @@ class ServedReplica : public TurnHandler {
     guarded_->Close(connection);
     OnClosed(connection);
   }
+  ListenerFigures ClientFigures() const {
+    ListenerFigures figures =
+        transport_->FiguresOf(registry::Listener::kClient);
+    figures.refused += replica_->clients_refused();
+    return figures;
+  }
   raft::NodeId leader() const { return replica_->node().raft().leader(); }
   raft::Version version() const { return replica_->node().state().version(); }
   // The front checks secrets against its copy of the accounts.
@@ -199,8 +208,7 @@ class ServedReplica : public TurnHandler {
         .messages = state.MessageTotalsByType(replica_->node().cluster_time()),
         .listeners = {{"peer",
                        transport_->FiguresOf(registry::Listener::kPeer)},
-                      {"client",
-                       transport_->FiguresOf(registry::Listener::kClient)}},
+                      {"client", ClientFigures()}},
         .config_current = config_current_,
         .tls = (*gates_)->figures(),
         .stopping = stopping_,

@@ -2,7 +2,6 @@
 
 #include <signal.h>
 #include <sys/random.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <cctype>
@@ -17,10 +16,13 @@
 #include "absl/strings/str_join.h"
 #include "net/http/front.h"
 #include "net/runtime/address.h"
+#include "net/runtime/descriptors.h"
 #include "net/runtime/event_loop.h"
+#include "net/runtime/program_life.h"
 #include "net/runtime/tcp_transport.h"
 #include "net/server/applicant_host.h"
 #include "net/server/cluster_logger.h"
+#include "net/server/connection_limit.h"
 #include "net/server/disk_thread.h"
 #include "net/server/flight_recorder.h"
 #include "net/server/host_vfs.h"
@@ -51,32 +53,14 @@ uint64_t RandomNumber() {
   return number;
 }
 
-// As many descriptors as the system lets us have.
-size_t RaiseDescriptorLimit() {
-  rlimit limit;
-  CHECK_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);  // not allowed: what we have must do
-  CHECK_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
-  return limit.rlim_cur;
-}
-
-size_t DescriptorLimit() {
-  rlimit limit;
-  CHECK_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
-  return limit.rlim_cur;
-}
-
-// Clients get what the log and the dialled connections do not need.
-TcpOptions MakeTcpOptions(size_t descriptors, const ServerGates& gates) {
-  constexpr size_t kReserve = 512;
-  TcpOptions options{.client_bytes_per_turn = registry::kClientBytesPerTurn,
-                     .resets = false};
-  options.accepted_clients_max = std::min(
-      options.accepted_clients_max,
-      descriptors > 2 * kReserve ? descriptors - kReserve : descriptors / 2);
-  options.gates = gates.gates();
-  return options;
+// Only an embedded node resets what it has dialed; see registry::PeerProcess.
+TcpOptions MakeTcpOptions(const ConnectionLimit& limit, bool embedded,
+                          const ServerGates& gates) {
+  return {.accepted_clients_max = limit.programs + limit.reserve,
+          .descriptor_max = limit.client_descriptor_max,
+          .client_bytes_per_turn = registry::kClientBytesPerTurn,
+          .resets = embedded,
+          .gates = gates.gates()};
 }
 
 // A request for a recording needs a permission, which the node checks.
@@ -116,11 +100,12 @@ struct Server::Impl {
   EventLoop loop;
   ServedReplica served;
   std::unique_ptr<RivalGate> rival_gate;  // only before the first service
-  const size_t descriptors =
-      options.embedded ? DescriptorLimit() : RaiseDescriptorLimit();
-  TcpTransport transport{
-      &loop,
-      MakeTcpOptions(options.embedded ? descriptors / 2 : descriptors, *gates)};
+  const size_t descriptors = DescriptorLimit(/*raise=*/!options.embedded);
+  const ConnectionLimit limit =
+      ChooseConnectionLimit({options.max_connections, descriptors,
+                             options.memory_limit, options.embedded});
+  TcpTransport transport{&loop,
+                         MakeTcpOptions(limit, options.embedded, *gates)};
   ClusterLogger narrator{&options, &transport.counters(), descriptors,
                          &transport};
   std::unique_ptr<TraceFile> trace;
@@ -224,6 +209,8 @@ absl::Status Server::Impl::OpenFront() {
                         .hosts = HttpHosts(),
                         .syncs = &syncs};
   http.access = gates->http_door();
+  http.connections_max = limit.http;
+  http.descriptor_max = limit.http_descriptor_max;
   for (const MemberStatus& member : options.replica.members) {
     const bool own = member.node == options.self;
     http.endpoints.insert(own ? http.endpoints.begin() : http.endpoints.end(),
@@ -425,6 +412,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   if (!gates.ok()) return gates.status();
   auto impl = std::make_unique<Impl>(*std::move(gates), options);
   impl->options.replica.boot = RandomNumber();
+  impl->options.replica.clients_max = impl->limit.programs;
+  impl->options.replica.clients_max_text = impl->limit.text;
+  if (options.embedded) impl->options.replica.life = OwnLife();
   for (const auto& step : {&Impl::Bind, &Impl::OpenFront, &Impl::OpenTrace,
                            &Impl::Boot, &Impl::Listen, &Impl::Enroll}) {
     const absl::Status done = (impl.get()->*step)();

@@ -72,10 +72,12 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.replica.limits.sessions_per_account =
       static_cast<uint64_t>(config.sessions_per_account);
   options.replica.founding_wait = raft::Millis(config.founding_wait_ms);
-  TakeMemoryLimit(config.memory_mib > 0
-                      ? static_cast<uint64_t>(config.memory_mib) << 20
-                      : MemoryLimit(),
-                  options.recorder_bytes, &options.replica);
+  options.max_connections = static_cast<size_t>(config.max_connections);
+  options.memory_limit = config.memory_mib > 0
+                             ? static_cast<uint64_t>(config.memory_mib) << 20
+                             : MemoryLimit();
+  TakeMemoryLimit(options.memory_limit, options.recorder_bytes,
+                  &options.replica);
   if (config.cluster_version > 0) {
     options.replica.versions.allows =
         raft::Version(static_cast<uint32_t>(config.cluster_version));

@@ -91,20 +91,23 @@ Transfer::Result TlsCipher::WhyNot(int result) {
     default:
       break;
   }
+  broken_ = true;
   const std::string why = TakeSslError();
   if (refused_ && !why.empty()) std::exchange(refused_, nullptr)(why);
   return Transfer::Result::kBroken;
 }
 
 Transfer TlsCipher::Receive(char* bytes, size_t size) {
+  if (broken_) return {.result = Transfer::Result::kBroken};
   size_t got = 0;
   while (got < size) {
     size_t more = 0;
     ERR_clear_error();
     const int result = SSL_read_ex(ssl_.get(), bytes + got, size - got, &more);
     if (result != 1) {
-      if (got > 0) break;  // an end comes again, with the next call
-      return {.result = WhyNot(result)};
+      const Transfer::Result why = WhyNot(result);
+      if (got > 0) break;  // The next call reports the end or the error.
+      return {.result = why};
     }
     refused_ = nullptr;
     got += more;
@@ -136,8 +139,9 @@ Transfer TlsCipher::Send(std::span<const iovec> buffers) {
     const int result =
         SSL_write_ex(ssl_.get(), record_.data(), record_.size(), &taken);
     if (result != 1) {
+      const Transfer::Result why = WhyNot(result);
       if (sent > 0) break;
-      return {.result = WhyNot(result)};
+      return {.result = why};
     }
     sent += taken;
     while (taken > 0) {

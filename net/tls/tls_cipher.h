@@ -54,6 +54,8 @@ class TlsCipher : public Cipher {
   const SslPtr ssl_;
   const bool identifies_;
   Refused refused_;
+  // A socket reports a reset only once, and an orderly end afterward.
+  bool broken_ = false;
   std::string record_;  // what is encrypted together
 };
 

@@ -170,6 +170,20 @@ TEST_F(TlsTest, AnEndIsNoReset) {
   }
 }
 
+// Both arrive before the next read, so the cipher meets the reset after data.
+TEST_F(TlsTest, AResetThatFollowsDataIsNoEnd) {
+  Open(Gate(With("server", authority_.Issue({"127.0.0.1"}),
+                 authority_.certificate())),
+       Gate(With("client", {}, authority_.certificate())));
+  ExpectTalk();
+  client_->Send(here_.last, "last words");
+  Until([this] { return client_->Unsent(here_.last) == 0; });
+  client_->Close(here_.last);
+  Until([this] { return there_.closed + there_.ended == 1; });
+  EXPECT_EQ(there_.received, "questionlast words");
+  EXPECT_EQ(there_.ended, 0);
+}
+
 // The connecting side checks the name, the dates, the CA and revocation.
 TEST_F(TlsTest, TheDiallerRefuses) {
   AuthorityForTests other("somebody else's");

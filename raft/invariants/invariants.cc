@@ -268,8 +268,11 @@ Invariants::Violations Invariants::CheckReceive(const RaftSummary& before,
                                                 const RaftSummary& after) {
   Rules rules(after.self);
   if (IsPreVoteRequest(receive.message)) {
-    rules.Require(before == after, "a pre-vote request changes nothing",
-                  before.term, after.term);
+    RaftSummary withdrawn = before;  // A pre-candidate may yield to its rival.
+    if (before.role == Role::kPreCandidate) withdrawn.role = Role::kFollower;
+    rules.Require(before == after || withdrawn == after,
+                  "a pre-vote request changes nothing", before.term,
+                  after.term);
   } else if (IsLate(receive.message, before.term)) {
     rules.Require(before == after,
                   "a message of an earlier term changes nothing", before.term,

@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_RAFT_PARTS_JITTER_H_
 #define RAREGISTRY_RAFT_PARTS_JITTER_H_
 
+#include <algorithm>
 #include <cstdint>
 
 #include "raft/base/digest.h"
@@ -49,11 +50,14 @@ constexpr Duration ClosedTimeout(uint64_t seed, NodeId self, Term term,
 // leader (`campaigns`, from 1), whatever the term:
 //   n2 and n3 split the vote; a vote takes 50 ms to get to the disk
 //   n2 asks again after 10 ms, while n3 writes, and unseats it; then n3 does so
-// Nor does a node that is refused for a lasting reason ask for ever.
+// Nor does a node that is refused for a lasting reason ask for ever. Distant
+// nodes need two round trips to notice each other, so they start from that.
 constexpr Duration RetryTimeout(uint64_t seed, NodeId self, Term term,
-                                uint32_t attempt, uint32_t campaigns) {
+                                uint32_t attempt, uint32_t campaigns,
+                                Duration round_trip = Duration(0)) {
   const uint32_t doublings = campaigns < 1 ? 0 : campaigns - 1;
-  return Jittered(Millis(1), Millis(14 << (doublings < 10 ? doublings : 10)),
+  const int64_t width = std::max(Millis(14).value(), 2 * round_trip.value());
+  return Jittered(Millis(1), Duration(width << std::min(doublings, 10U)),
                   JitterHash(kRetryJitter, seed, self, term, attempt));
 }
 

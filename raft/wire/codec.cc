@@ -420,6 +420,9 @@ void EncodeHello(const Hello& hello, std::string* out) {
   w.set_refusal(static_cast<uint32_t>(hello.introduction.refusal));
   w.set_for_members(hello.for_members);
   w.set_memory(hello.memory);
+  w.set_life(hello.life);
+  w.set_role(static_cast<uint32_t>(hello.role));
+  w.set_full(hello.full);
   w.set_secret(hello.secret);
   w.set_secret_sha256(hello.secret_sha256);
   for (const std::string& name : hello.certificates) w.add_certificates(name);
@@ -450,6 +453,11 @@ FrameError DecodeHello(std::string_view payload, Hello* hello) {
   hello->boot = w.boot();
   hello->for_members = w.for_members();
   hello->memory = w.memory();
+  hello->life = std::move(*w.mutable_life());
+  hello->role = w.role() > static_cast<uint32_t>(ClientRole::kOperator)
+                    ? ClientRole::kProgram
+                    : static_cast<ClientRole>(w.role());
+  hello->full = std::move(*w.mutable_full());
   hello->secret = std::move(*w.mutable_secret());
   hello->secret_sha256 = std::move(*w.mutable_secret_sha256());
   hello->certificates = {

@@ -29,6 +29,13 @@ inline constexpr uint32_t kHelloMagic = 0x47524152;
 inline constexpr uint32_t kProtocolVersionMin = 1;
 inline constexpr uint32_t kProtocolVersionMax = 3;
 
+// FORMAT: what a client connects for.
+enum class ClientRole : uint8_t {
+  kUnstated = 0,  // a release before 1.5, which cannot read Hello::full
+  kProgram = 1,
+  kOperator = 2,  // may use the connections that a node keeps in reserve
+};
+
 // The first frame of every connection, in both directions.
 struct Hello {
   static constexpr std::string_view kName = "Hello";
@@ -48,11 +55,14 @@ struct Hello {
   std::vector<std::string> certificates;  // the names in its own
   EnrollmentRequest enrollment;           // slot 0: none
   EnrollmentResponse enrollment_response;
+  std::string life;  // of a node inside a program; see registry/protocol/life.h
+  ClientRole role = ClientRole::kUnstated;
+  std::string full;  // to a refused client: the limit that the node has reached
   bool operator==(const Hello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, node, boot, address,
                     versions, introduction, for_members, memory, secret,
                     secret_sha256, certificates, enrollment,
-                    enrollment_response)
+                    enrollment_response, life, role, full)
 };
 
 // Appends the payload of a kHello frame.

@@ -10,7 +10,7 @@ namespace {
 using Phase = Activation::Phase;
 
 // More registrations or releases at once would delay the saves of active
-// actors.
+// actors. At a distance, these two grow with the client's pipeline.
 constexpr size_t kRegisteringMax = 48;
 constexpr size_t kReleasingMax = 48;
 // A drain pauses while so many actors wait for their stop hook or their
@@ -76,7 +76,8 @@ void Activations::Join(Activation* actor, const CallTicket& ticket,
 }
 
 void Activations::SendRegistrations(Env* env) {
-  while (!to_register_.empty() && registering_ < kRegisteringMax) {
+  while (!to_register_.empty() &&
+         registering_ < kRegisteringMax * env->sessions.pipeline) {
     Activation* actor = Find(to_register_.front());
     to_register_.pop_front();
     if (actor == nullptr) continue;
@@ -261,14 +262,40 @@ void Activations::Finish(Activation* actor, bool has_object) {
   }
   if (actor->session == SessionId()) return Erase(actor);
   actor->phase = Phase::kReleasing;
-  if (!actor->pinned) to_release_.push_back(actor->id);
+  if (!actor->pinned) QueueRelease(*actor);
+}
+
+void Activations::QueueRelease(const Activation& actor) {
+  to_release_.insert(actor.awaited ? to_release_.begin() : to_release_.end(),
+                     actor.id);
+}
+
+void Activations::NoteAwaited(Activation* actor) {
+  if (!std::exchange(actor->awaited, true) && !actor->pinned &&
+      actor->phase == Phase::kReleasing) {
+    QueueRelease(*actor);  // SendReleases skips its earlier place.
+  }
+}
+
+void Activations::DeferStop(Activation* actor) {
+  if (std::exchange(actor->stop_deferred, true)) return;
+  hosts_.at(actor->host).to_stop.push_back(actor->id);
+}
+
+Activation* Activations::NextDeferredStop(ActorHostId id) {
+  for (auto& queue = hosts_.at(id).to_stop; !queue.empty();) {
+    Activation* actor = Find(queue.front());
+    queue.pop_front();
+    if (actor == nullptr) continue;
+    actor->stop_deferred = false;
+    return actor;
+  }
+  return nullptr;
 }
 
 void Activations::Pin(Activation* actor, bool pinned) {
   actor->pinned = pinned;
-  if (!pinned && actor->phase == Phase::kReleasing) {
-    to_release_.push_back(actor->id);
-  }
+  if (!pinned && actor->phase == Phase::kReleasing) QueueRelease(*actor);
 }
 
 bool Activations::ReleaseEarly(Activation* actor, Env* env) {
@@ -293,9 +320,11 @@ void Activations::ReleaseOrphan(const Pid& process, Env* env) {
 
 // The names of a session that has ended need no command.
 void Activations::SendReleases(Env* env) {
-  while (!to_release_.empty() && releasing_ < kReleasingMax) {
-    Activation* actor = &actors_.at(to_release_.front());
+  while (!to_release_.empty() &&
+         releasing_ < kReleasingMax * env->sessions.pipeline) {
+    Activation* actor = Find(to_release_.front());
     to_release_.pop_front();
+    if (actor == nullptr || std::exchange(actor->release_sent, true)) continue;
     const uint32_t session = SessionOf(actor->durable);
     if (actor->session != env->sessions.ids[session]) {
       Erase(actor);

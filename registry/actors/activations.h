@@ -51,6 +51,9 @@ struct Activation {
   std::optional<ActorStopReason> stop;
   bool pinned = false;  // see Activations::Pin
   bool released_early = false;
+  bool awaited = false;  // see Activations::NoteAwaited
+  bool stop_deferred = false;
+  bool release_sent = false;
   raft::Time idle_at;
   raft::Time idle_check;  // its entry in Activations::idle_checks_
   raft::Time verify_at;
@@ -117,6 +120,11 @@ class Activations {
   // its object is destroyed. It may erase the activation.
   static void Stop(Activation* actor, ActorStopReason reason, Env* env);
   void Finish(Activation* actor, bool has_object);
+  // A caller waits for this stopping actor, so it goes before the others.
+  void NoteAwaited(Activation* actor);
+  // A queue of the actors whose stop hooks wait for those of others.
+  void DeferStop(Activation* actor);
+  Activation* NextDeferredStop(ActorHostId id);
   // The name of a pinned actor is not released.
   void Pin(Activation* actor, bool pinned);
   // Releases the name of a lost actor whose stop hook is still outstanding.
@@ -148,9 +156,11 @@ class Activations {
     Keys keys;
     std::optional<std::string> drain_cursor;  // the last key that was stopped
     std::string eviction_cursor;
+    std::list<ActivationId> to_stop;
   };
 
   void SetIdleTime(Activation* actor, raft::Duration time, const Env& env);
+  void QueueRelease(const Activation& actor);
   void Erase(Activation* actor);
 
   std::map<ActorHostId, Host> hosts_;

@@ -445,7 +445,8 @@ void ActorCalls::Settle(Env* env) {
       blocked_types_.erase(name);
     }
   }
-  while (!to_look_up_.empty() && lookups_ < kLookupsMax) {
+  while (!to_look_up_.empty() &&
+         lookups_ < kLookupsMax * env->sessions.pipeline) {
     const RouteId id = to_look_up_.front();
     to_look_up_.pop_front();
     if (const Route* route = FindRoute(id)) {

@@ -27,7 +27,7 @@
 #include "registry/actors/actor_environment.h"
 #include "registry/actors/call_slots.h"
 #include "registry/actors/host_links.h"
-#include "registry/actors/host_list.h"
+#include "registry/actors/host_list_reader.h"
 
 namespace raregistry::registry {
 
@@ -112,9 +112,10 @@ class ActorCalls {
     std::map<std::string, RouteId> routes;
     CallSlots slots;
     std::list<RouteId> blocked;  // routes that wait for a slot or the session
-    HostList hosts;
+    HostListReader list;
     raft::Time listed;
     raft::Time list_expires;
+    raft::Time reread_at;          // the earliest time, if one host fails
     std::vector<RouteId> listing;  // not empty while the list is being read
   };
   struct Attempt {
@@ -153,6 +154,7 @@ class ActorCalls {
   const ReadReply* ReplyOrRetry(RouteId id, const CallResult& result, Env* env);
   void OnLookup(RouteId id, const CallResult& result, Env* env);
   void OnHostList(uint64_t request, const CallResult& result, Env* env);
+  void ReadHostList(const std::string& name, Type* type, Env* env);
   void ChooseHost(RouteId id, Route* route, Env* env);
   // Returns whether the route may still send.
   bool RenewIfOld(RouteId id, Route* route, Env* env);

@@ -12,6 +12,9 @@ namespace raregistry::registry {
 namespace {
 
 constexpr size_t kEarlyReleasesMax = 1'000;  // per inspection
+// Threads run stop hooks in order. Further hooks wait here instead, where an
+// actor that is being called can pass them.
+constexpr size_t kStopHooksMax = 256;
 
 }  // namespace
 
@@ -55,8 +58,10 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
   const std::string& key = header.activate;
   const Activations::Keys& keys = activations_.keys(host);
   if (const auto found = keys.find(key); found != keys.end()) {
-    return activations_.Join(activations_.Find(found->second), ticket,
-                             batches_.status(found->second).has_object, env);
+    const HostedActor actor = Find(found->second);
+    activations_.Join(actor.activation, ticket,
+                      batches_.status(actor->id).has_object, env);
+    return HurryStop(actor, env);
   }
   const auto& [settings, load, condition, unused] = types_.at(host);
   if (!condition.outranked() && !condition.MayServe()) {
@@ -89,11 +94,19 @@ void ActorHosting::OnRequest(const CallTicket& ticket, const Pid& process,
   const HostedActor actor = Find(ActivationId(process.local));
   if (!actor) activations_.ReleaseOrphan(process, env);
   if (!actor || actor->session != process.session || actor->stop.has_value()) {
-    return env->Answer(ticket, CallOutcome::kNoProcess);
+    env->Answer(ticket, CallOutcome::kNoProcess);
+    if (actor) HurryStop(actor, env);
+    return;
   }
   if (calls_.Add(actor, ticket, std::move(header), std::move(text), env)) {
     Advance(actor, env);
   }
+}
+
+void ActorHosting::HurryStop(HostedActor actor, Env* env) {
+  if (!actor->stop.has_value()) return;
+  activations_.NoteAwaited(actor.activation);
+  if (actor->stop_deferred) Advance(actor, env);
 }
 
 void ActorHosting::Advance(HostedActor actor, Env* env) {
@@ -106,9 +119,14 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
     }
   }
   if (!actor->stop.has_value()) return;
+  if (calls_.HasQueued(actor->id)) activations_.NoteAwaited(actor.activation);
   deliveries_.End(actor, Parts(env));
   calls_.RefuseQueue(actor, CallOutcome::kNoProcess, "", env);
   if (!status.IsFree(*actor.activation)) return;
+  if (status.has_object && !actor->awaited && !actor.type->condition.stuck() &&
+      batches_.stopping(actor->host) >= kStopHooksMax) {
+    return activations_.DeferStop(actor.activation);
+  }
   if (status.has_object) batches_.BeginStop(actor, env);
   activations_.Finish(actor.activation, status.has_object);
 }
@@ -466,6 +484,11 @@ void ActorHosting::Settle(Env* env) {
   for (auto& [host, type] : types_) {
     confirmations_.Send(host, find_confirming, env);
     deliveries_.Settle(&type, Parts(env));
+    while (batches_.stopping(host) < kStopHooksMax) {
+      Activation* actor = activations_.NextDeferredStop(host);
+      if (actor == nullptr) break;
+      Advance({actor, &type}, env);
+    }
   }
   activations_.SendReleases(env);
   for (const auto& [host, type] : types_) {

@@ -83,6 +83,8 @@ class ActorHosting {
   }
   // Starts the actor's next batch or its stop. It may erase the activation.
   void Advance(HostedActor actor, Env* env);
+  // If the actor is stopping, a caller now waits for its name to be released.
+  void HurryStop(HostedActor actor, Env* env);
   void Follow(HostedActor actor, Deliveries::Next next, Env* env);
   void StartCalls(HostedActor actor, Env* env);
   void Save(HostedActor actor, Env* env);

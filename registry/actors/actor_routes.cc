@@ -12,6 +12,7 @@ namespace {
 constexpr raft::Duration kHostListLifetime = raft::Millis(1'000);
 // Applies instead when the list has proved to be wrong or useless.
 constexpr raft::Duration kDoubtedListLifetime = raft::Millis(50);
+constexpr raft::Duration kRereadInterval = raft::Millis(5'000);
 constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
 // A host whose session was just replaced has no address for a moment. So many
 // lookups take about half a second.
@@ -70,6 +71,7 @@ void ActorCalls::EraseRoute(RouteId id) {
 void ActorCalls::ForgetLocations(Env* env) {
   for (auto& [name, type] : types_) {
     type.listed = type.list_expires = raft::Time();
+    type.list.StartOver();
   }
   for (auto next = routes_.begin(); next != routes_.end();) {
     auto& [id, route] = *next++;
@@ -230,12 +232,21 @@ void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
   }
 }
 
+void ActorCalls::ReadHostList(const std::string& name, Type* type, Env* env) {
+  listings_.emplace(++last_number_, name);
+  env->Read({Env::Purpose::kListHosts, last_number_},
+            type->list.Next(name, raft::Duration(0)));
+}
+
 void ActorCalls::OnHostList(uint64_t request, const CallResult& result,
                             Env* env) {
   const std::string name = std::move(listings_.extract(request).mapped());
   Type& type = types_.at(name);
-  if (const ReadReply* reply = LookupReplyIn(result)) {
-    type.hosts = HostListIn(*reply);
+  const HostListReader::Outcome outcome = type.list.Take(result);
+  if (outcome == HostListReader::Outcome::kPartial) {
+    return ReadHostList(name, &type, env);
+  }
+  if (outcome != HostListReader::Outcome::kFailed) {
     type.listed = env->now;
     type.list_expires = env->now + kHostListLifetime;
   }
@@ -257,22 +268,27 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
   if (type.list_expires <= env->now) {
     route->phase = Phase::kListing;
     type.listing.push_back(id);
-    if (type.listing.size() > 1) return;
-    listings_.emplace(++last_number_, route->type);
-    return env->Read({Env::Purpose::kListHosts, last_number_},
-                     LookupOfHosts(route->type));
+    if (type.listing.size() == 1) ReadHostList(route->type, &type, env);
+    return;
   }
-  const ListedHost* host = NextHost(*route, type.hosts, env);
-  route->error = type.hosts.empty() ? Error::kNotFound : Error::kUnavailable;
+  const HostList& hosts = type.list.hosts();
+  const ListedHost* host = NextHost(*route, hosts, env);
+  route->error = hosts.empty() ? Error::kNotFound : Error::kUnavailable;
   if (host == nullptr || !route->tried.empty()) {
     type.list_expires = type.listed + kDoubtedListLifetime;
+    // Changes come from any member, which may lag. They also omit the new
+    // address of a host with library 1.4.
+    if (host == nullptr || type.reread_at <= env->now) {
+      type.reread_at = env->now + kRereadInterval;
+      type.list.StartOver();
+    }
   }
   if (host != nullptr) {
     route->phase = Phase::kActivating;
     route->at = {host->process, host->address};
     return Pump(id, env);
   }
-  OnNoHost(id, route, type.hosts, env);
+  OnNoHost(id, route, hosts, env);
 }
 
 // An unsuitable host is asked last, because its refusal names the cause.

@@ -139,15 +139,16 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
 }
 
 void ActorRuntime::Parts::OnHostList(const ClusterResponse& response) {
-  lists_changed = true;
   for (auto& [id, host] : hosts) {
     if (!host.placement.has_value() ||
         host.placement->entry().local != response.tag.id) {
       continue;
     }
-    if (!host.placement->OnResponse(response.result, &env)) {
+    const auto news = host.placement->OnResponse(response.result, &env);
+    if (news == Placement::News::kEntryMissing) {
       host.entry.OnEntryMissing();
-    } else if (!host.placement->hosts().empty()) {
+    } else if (news == Placement::News::kListChanged) {
+      lists_changed = true;
       hosting.OnHostList(id, host.placement->hosts(), host.placement->entry(),
                          &env);
     }

@@ -82,6 +82,7 @@ struct ActorSessions {
   std::array<SessionId, 3> ids = {};  // 0: not open
   std::array<raft::Time, 3> valid_until = {};
   raft::FoundingId founding;
+  uint32_t pipeline = 1;  // see Client::pipeline
   bool operator==(const ActorSessions&) const = default;
 };
 // Where this program accepts calls or, if `address` is empty, why it cannot.

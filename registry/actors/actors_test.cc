@@ -426,7 +426,8 @@ TEST_F(ActorsTest, RebalancingMakesOnePassAtItsRate) {
   Activations::Keys keys;
   for (uint64_t i = 0; i < 9'000; ++i) keys.emplace("r" + std::to_string(i), i);
   Placement placement({.durable = true}, holder_.pid, env_.now);
-  ASSERT_TRUE(placement.OnResponse(list, &env_));
+  placement.OnTick(keys, &env_);
+  ASSERT_EQ(placement.OnResponse(list, &env_), Placement::News::kListChanged);
   double moves = 0;
   while (placement.NextDeadline() != raft::Time::Never()) {
     env_.now = placement.NextDeadline();

@@ -120,6 +120,8 @@ Failure HostEntry::Apply(Step step, const CallResult& result) {
   if (step == Step::kCreate) ++registries_;
   if (step == Step::kPublish) {
     published_[publishing_.first] = publishing_.second;
+    // Other programs read the address only together with a new entry.
+    if (publishing_.first == kHostSession) listed_health_.reset();
   }
   const auto* reply = std::get_if<CommandReply>(&result);
   if (step == Step::kRegister && reply != nullptr &&

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace raregistry::registry {
 namespace {
@@ -13,35 +14,46 @@ constexpr size_t kRankingsPerStep = 10'000;
 
 }  // namespace
 
-bool Placement::OnResponse(const CallResult& result, ActorEnvironment* env) {
-  const ReadReply* reply = LookupReplyIn(result);
-  if (std::exchange(waits_for_change_, false) || reply == nullptr) {
-    read_at_ = reply == nullptr ? env->now + kHostWatchRetry : env->now;
-    return true;
+void Placement::Read(ActorEnvironment* env) {
+  ReadOperation next = reader_.Next(type_, kHostWatchWait);
+  const bool waits = std::holds_alternative<Changes>(next);
+  env->Read(
+      {RequestTag::Purpose::kWatchHosts, entry_.local}, std::move(next),
+      ActorEnvironment::kRequestTimeout + (waits ? kHostWatchWait.value() : 0));
+}
+
+Placement::News Placement::OnResponse(const CallResult& result,
+                                      ActorEnvironment* env) {
+  using Outcome = HostListReader::Outcome;
+  const Outcome outcome = reader_.Take(result);
+  // The pause keeps a refused request for changes from looping.
+  if (outcome == Outcome::kFailed ||
+      (outcome == Outcome::kPartial && ErrorOf(result) != Error::kOk)) {
+    read_at_ = env->now + kHostWatchRetry;
+    return News::kNone;
   }
-  HostList hosts = HostListIn(*reply);
-  if (std::ranges::count(hosts, entry_, &ListedHost::process) == 0) {
-    return false;
+  if (outcome == Outcome::kPartial) {
+    Read(env);
+    return News::kNone;
   }
-  if (hosts != hosts_) {
-    hosts_ = std::move(hosts);
-    cursor_.clear();
-    if (rate_ > 0) move_at_ = env->now + env->options.stable_after;
+  const auto own = std::ranges::find(hosts(), entry_, &ListedHost::process);
+  if (own == hosts().end()) return News::kEntryMissing;
+  // The account may get the permission to see addresses later.
+  if (own->address.empty() && std::exchange(lacks_addresses_, true)) {
+    lacks_addresses_ = false;
+    reader_.StartOver();
   }
-  waits_for_change_ = true;
-  env->Read({RequestTag::Purpose::kWatchHosts, entry_.local},
-            Changes{.registry = LookupOfHosts(type_).registry,
-                    .range = KeyRange::OfKey(kActorHostsKey),
-                    .after = reply->revision,
-                    .wait = kHostWatchWait},
-            kHostWatchWait + ActorEnvironment::kRequestTimeout.value());
-  return true;
+  Read(env);
+  if (outcome == Outcome::kUnchanged) return News::kNone;
+  cursor_.clear();
+  if (rate_ > 0) move_at_ = env->now + env->options.stable_after;
+  return News::kListChanged;
 }
 
 void Placement::Follow(uint64_t confinements_ended, raft::Time now) {
   if (std::exchange(confinements_ended_, confinements_ended) ==
           confinements_ended ||
-      rate_ == 0 || hosts_.empty()) {
+      rate_ == 0 || hosts().empty()) {
     return;
   }
   cursor_.clear();
@@ -52,23 +64,22 @@ std::vector<ActivationId> Placement::OnTick(
     const std::map<std::string, ActivationId>& active, ActorEnvironment* env) {
   if (read_at_ <= env->now) {
     read_at_ = raft::Time::Never();
-    env->Read({RequestTag::Purpose::kWatchHosts, entry_.local},
-              LookupOfHosts(type_));
+    Read(env);
   }
   std::vector<ActivationId> moves;
   if (env->now < move_at_) return moves;
   const uint64_t moves_max = std::max<uint64_t>(rate_ / 20, 1);
   const auto usable = [&, durable =
-                              HasDurableHost(hosts_)](const ListedHost& host) {
+                              HasDurableHost(hosts())](const ListedHost& host) {
     return host.process == entry_ ||
            (TakesActors(host, durable) && host.health == HostHealth::kHealthy);
   };
   auto next = active.upper_bound(cursor_);
   for (size_t work = 0; next != active.end() && moves.size() < moves_max &&
                         work < kRankingsPerStep;
-       ++next, work += hosts_.size()) {
+       ++next, work += hosts().size()) {
     cursor_ = next->first;
-    const ListedHost* best = BestHost(hosts_, cursor_, usable);
+    const ListedHost* best = BestHost(hosts(), cursor_, usable);
     if (best != nullptr && best->identity != env->identity) {
       moves.push_back(next->second);
     }
@@ -82,11 +93,11 @@ std::vector<ActivationId> Placement::OnTick(
 
 void Placement::AddSuccessors(const std::string& identity,
                               HostList* successors) const {
-  const size_t own =
-      std::ranges::find(hosts_, entry_, &ListedHost::process) - hosts_.begin();
+  const size_t own = std::ranges::find(hosts(), entry_, &ListedHost::process) -
+                     hosts().begin();
   const size_t limit = successors->size() + 2;
-  for (size_t i = 1; i < hosts_.size() && successors->size() < limit; ++i) {
-    const ListedHost& host = hosts_[(own + i) % hosts_.size()];
+  for (size_t i = 1; i < hosts().size() && successors->size() < limit; ++i) {
+    const ListedHost& host = hosts()[(own + i) % hosts().size()];
     if (host.identity != identity && !host.address.empty()) {
       successors->push_back(host);
     }

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "registry/actors/actor_environment.h"
-#include "registry/actors/host_list.h"
+#include "registry/actors/host_list_reader.h"
 
 namespace raregistry::registry {
 
@@ -27,8 +27,8 @@ class Placement {
                   : 0),
         read_at_(now) {}
 
-  // Returns false if the list lacks this host's entry.
-  bool OnResponse(const CallResult& result, ActorEnvironment* env);
+  enum class News : uint8_t { kNone, kListChanged, kEntryMissing };
+  News OnResponse(const CallResult& result, ActorEnvironment* env);
   // Returns the activations that should stop now.
   std::vector<ActivationId> OnTick(
       const std::map<std::string, ActivationId>& active, ActorEnvironment* env);
@@ -37,17 +37,21 @@ class Placement {
   raft::Time NextDeadline() const { return std::min(read_at_, move_at_); }
 
   const Pid& entry() const { return entry_; }
-  const HostList& hosts() const { return hosts_; }  // empty until it is read
+  const HostList& hosts() const {
+    return reader_.hosts();
+  }  // empty until it is read
   // Appends the next two other hosts in the list, which this host monitors.
   void AddSuccessors(const std::string& identity, HostList* successors) const;
 
  private:
+  void Read(ActorEnvironment* env);
+
   std::string type_;
   Pid entry_;
   uint64_t rate_;
   raft::Time read_at_;
-  bool waits_for_change_ = false;
-  HostList hosts_;
+  HostListReader reader_;
+  bool lacks_addresses_ = false;  // and has asked for changes since
   raft::Time move_at_ = raft::Time::Never();
   std::string cursor_;  // the last key that the pass has examined
   uint64_t confinements_ended_ = 0;

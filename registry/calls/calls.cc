@@ -124,7 +124,9 @@ RouteId Calls::RouteOf(const StartMessage& start) {
     if (!is_new) return found->second;
     found->second = RouteId(last_route_ + 1);
   }
-  if (routes_.size() >= options_.routes_max) ForgetIdleRoute();
+  if (!start.only.has_value() && by_name_.size() > options_.routes_max) {
+    ForgetIdleRoute();
+  }
   const RouteId id(++last_route_);
   routes_.emplace(id, Route{.registry = start.registry,
                             .key = start.key,

@@ -40,9 +40,14 @@ void HostConnections::Perform(SendMessage send) {
 
 void HostConnections::Send(const std::string& address,
                            const CallRequest& request) {
-  Connection& to = *connections_.at(by_address_.at(address));
   raft::AppendFrame(raft::FrameType::kClientRequest, EncodeCallRequest(request),
-                    &to.out);
+                    OutputOf(by_address_.at(address)));
+}
+
+std::string* HostConnections::OutputOf(ConnectionId id) {
+  std::string& out = connections_.at(id)->out;
+  if (out.empty()) with_output_.push_back(id);
+  return &out;
 }
 
 void HostConnections::OnOpened(ConnectionId id) {
@@ -52,7 +57,7 @@ void HostConnections::OnOpened(ConnectionId id) {
       raft::FrameType::kHello,
       EncodeCallsHello(
           {.cluster = cluster_, .program = program_, .connection = ++dialled_}),
-      &found->second->out);
+      OutputOf(id));
 }
 
 void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
@@ -112,10 +117,12 @@ void HostConnections::OnClosed(ConnectionId id, bool refused) {
 }
 
 void HostConnections::OnTurnEnd() {
-  for (const auto& [id, connection] : connections_) {
-    if (connection->out.empty()) continue;
-    transport_->Send(id, std::exchange(connection->out, {}));
+  for (const ConnectionId id : with_output_) {
+    const auto found = connections_.find(id);
+    if (found == connections_.end()) continue;
+    transport_->Send(id, std::exchange(found->second->out, {}));
   }
+  with_output_.clear();
 }
 
 }  // namespace raregistry::registry

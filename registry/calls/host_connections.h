@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
@@ -56,6 +57,7 @@ class HostConnections {
   };
 
   bool OnFrame(ConnectionId id, const raft::Frame& frame);
+  std::string* OutputOf(ConnectionId id);
 
   const std::string program_;
   Transport* const transport_;
@@ -64,6 +66,7 @@ class HostConnections {
   uint64_t dialled_ = 0;
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;
   absl::btree_map<std::string, ConnectionId> by_address_;
+  std::vector<ConnectionId> with_output_;  // of this turn
 };
 
 }  // namespace raregistry::registry

@@ -542,7 +542,7 @@ ReadReply Model::Answer(const List& op, raft::Index at) const {
     return RefuseRead(Error::kNotFound, "registry", at);
   }
   const size_t limit =
-      op.limit == 0 ? kPage : std::min<size_t>(op.limit, kPage);
+      op.limit == 0 ? kPage : std::min<size_t>(op.limit, 5 * kPage);
   ReadReply reply;
   size_t bytes = 0;
   for (const auto& [key, versions] : registry->keys) {

@@ -6,6 +6,7 @@
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
 #include "registry/client/in_place.h"
+#include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -29,31 +30,14 @@ raft::Duration DialTimeout(const ClientOptions& options) {
   return std::min(options.dial_timeout, raft::Duration(share));
 }
 
-std::string TroubleWith(const std::string& address, WrongAddress wrong) {
-  switch (wrong) {
-    case WrongAddress::kNone:
-      break;
-    case WrongAddress::kForMembers:
-      return address +
-             " is where members talk with each other; clients use the second "
-             "address of a member in `cluster`";
-    case WrongAddress::kOtherCluster:
-      return address + " belongs to another cluster than the other endpoints";
-    case WrongAddress::kNoMember:
-      return "what answers at " + address + " is no member of a registry";
-    case WrongAddress::kOverheard:
-      return "others could hear the secret on the way to " + address +
-             ": use TLS, or set RAREGISTRY_PLAINTEXT=1 if nobody can";
-  }
-  return "no connection to " + address;
-}
-
 ClientRoute MakeRoute(const ClientOptions& options, uint64_t lane) {
+  const raft::Duration check = options.leader_check.value_or(raft::Duration(0));
   return ClientRoute({.endpoints = options.endpoints,
                       .seed = raft::Mix(options.seed, lane),
                       .backoff_min = options.backoff_min,
                       .backoff_max = options.backoff_max,
-                      .dial_timeout = DialTimeout(options)});
+                      .dial_timeout = DialTimeout(options),
+                      .spare_after = raft::Duration(check.value() / 2)});
 }
 
 }  // namespace
@@ -124,11 +108,13 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
 }
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
+  for (LaneState& one : lanes_) one.route.PreferSpare(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return OnProbeOpened(event, effects);
-  lane->route.OnOpened();
+  lane->route.OnOpened(now_);
   if (!BelongsToCluster(lane, event.founding, effects)) {
-    trouble_ = TroubleWith(lane->route.address(), WrongAddress::kOtherCluster);
+    trouble_ = TroubleWith(lane->route.address(),
+                           {.wrong = WrongAddress::kOtherCluster});
     return DropLink(lane, {}, effects);
   }
   lane->last_answer = now_;
@@ -142,17 +128,12 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
-  if (event.link == check_.link) {
-    check_.link = LinkId();
-    // The pause grows with the leader's silence.
-    const raft::Duration silence = now_ - std::min(now_, LeaderSilentSince());
-    check_.next =
-        now_ + options_.backoff_min + raft::Duration(silence.value() / 4);
-    CloseLeaderCheck(effects);
-  }
+  if (IsOfLeaderCheck(event.link)) OnLeaderCheckClosed(event.link, effects);
+  for (LaneState& one : lanes_) one.route.OnSpareClosed(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
-  trouble_ = TroubleWith(lane->route.address(), event.wrong);
+  trouble_ = TroubleWith(lane->route.address(), event);
+  if (event.wrong == WrongAddress::kFull) full_ = trouble_;
   const std::string hint = lane->leave.has_value() ? lane->leave->hint : "";
   lane->leave.reset();
   if (hint.empty()) {
@@ -188,7 +169,7 @@ void Client::NarrowWindow(LaneState* lane) const {
 void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) {
-    if (event.link == check_.link) OnLeaderNamed(event.response, effects);
+    if (IsOfLeaderCheck(event.link)) OnLeaderNamed(event, effects);
     return;
   }
   const auto it = lane->outstanding.find(event.response.id);
@@ -226,7 +207,10 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     lane->answered |=
         !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&
         !std::holds_alternative<MembersAttempt>(attempt.asker);
-    if (lane->window < options_.in_flight_max) ++lane->window;
+    if (attempt.probes) round_trip_.Add(now_ - attempt.sent);
+    if (lane->window != UINT32_MAX) {
+      lane->window = std::min(lane->window + 1, WindowMax());
+    }
   }
   if (failure == nullptr) cluster_heard_ = now_;
   if (const auto* call = std::get_if<CallId>(&attempt.asker)) {
@@ -350,6 +334,9 @@ void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
     if (lane.route.link() == LinkId()) continue;
     effects->push_back(CloseLink{lane.route.link()});
     lane.route.OnLost(now_, /*dead=*/false);
+    for (const LinkId spare : lane.route.TakeUselessSpares()) {
+      effects->push_back(CloseLink{spare});
+    }
     lane.outstanding.clear();
     lane.awaited.clear();
     lane.patient = 0;
@@ -509,7 +496,10 @@ void Client::Dequeue(CallId id, const Call& call) {
 void Client::Finish(CallId id, CallResult&& result, ClientEffects* effects) {
   const auto it = calls_.find(id);
   CHECK(it != calls_.end());
-  if (!std::holds_alternative<Failure>(result)) refusal_.clear();
+  if (!std::holds_alternative<Failure>(result)) {
+    refusal_.clear();
+    full_.clear();
+  }
   const Call& call = it->second;
   Dequeue(id, call);
   if (const auto* command = std::get_if<Command>(&call.body)) {
@@ -557,6 +547,7 @@ std::string Client::trouble() const {
   if (!refusal_.empty() && refusal_ != trouble_) {
     text += "; before that: " + refusal_;
   }
+  if (!full_.empty() && full_ != trouble_) text += "; " + full_;
   return text;
 }
 

@@ -42,6 +42,7 @@
 #include "raft/io/raft_io.h"
 #include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
+#include "registry/client/round_trip.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
 
@@ -92,17 +93,23 @@ enum class WrongAddress : uint8_t {
   kOtherCluster,  // than the first that answered
   kNoMember,      // something else answers
   kOverheard,     // the secret would go there in clear text
+  kFull,          // the member has reached its limit on connections
 };
+// What Client::trouble says after the address of such a member.
+inline constexpr std::string_view kNodeIsFull =
+    " accepts no more connections: ";
 // The other side closed the link, it failed, or it was never opened.
 struct LinkClosed {
   static constexpr std::string_view kName = "LinkClosed";
   LinkId link;
   WrongAddress wrong = WrongAddress::kNone;
+  std::string limit = {};  // with kFull
   bool operator==(const LinkClosed&) const = default;
   template <typename F>
   void Fields(F&& f) const {
     f("link", link);
     if (wrong != WrongAddress::kNone) f("wrong", wrong);
+    if (!limit.empty()) f("limit", limit);
   }
 };
 struct ResponseReceived {
@@ -129,6 +136,14 @@ struct StartCall {
     if (session != 0) f("session", session);
   }
 };
+// Ends a read at once, as `unavailable`. If it waits for changes, its member
+// forgets it too. A call that has finished is ignored.
+struct CancelRead {
+  static constexpr std::string_view kName = "CancelRead";
+  CallId call;
+  bool operator==(const CancelRead&) const = default;
+  RAREGISTRY_FIELDS(call)
+};
 // Of a program, or of a client that has opened none so far: opens a session,
 // and another one whenever it is lost. Its commands wait until it is open. Once
 // for each number, from 0.
@@ -151,7 +166,7 @@ struct CloseClient {
 };
 struct ClientEvent
     : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
-                   StartCall, CloseClient, WantSession> {
+                   StartCall, CloseClient, WantSession, CancelRead> {
   RAREGISTRY_DECLARE_VARIANT(ClientEvent);
 };
 
@@ -194,9 +209,17 @@ struct ClusterReplaced {
   bool operator==(const ClusterReplaced&) const = default;
   RAREGISTRY_FIELDS()
 };
+// A session of a program has lost names, or may have.
+struct NamesRemoved {
+  static constexpr std::string_view kName = "NamesRemoved";
+  SessionId session;
+  Removals removals;
+  bool operator==(const NamesRemoved&) const = default;
+  RAREGISTRY_FIELDS(session, removals)
+};
 struct ClientEffect
     : std::variant<OpenLink, CloseLink, SendRequest, CallDone, SessionOpened,
-                   SessionLost, ClusterReplaced> {
+                   SessionLost, ClusterReplaced, NamesRemoved> {
   RAREGISTRY_DECLARE_VARIANT(ClientEffect);
 };
 using ClientEffects = std::vector<ClientEffect>;
@@ -229,6 +252,14 @@ class Client {
   // session, Time() without one.
   // Requires that the session was wanted.
   raft::Time session_valid_until(size_t which = 0) const;
+  // Whether the last keep-alive's leader would have reported removed names.
+  bool learns_of_removals(size_t which) const {
+    return sessions_[which].learns_of_removals;
+  }
+  // By this factor, a program at a distance keeps more requests in flight.
+  uint32_t pipeline() const {
+    return options_.is_program ? round_trip_.pipeline() : 1;
+  }
   // Every sequence below has been answered to the caller.
   Sequence low_water() const { return LowWater(sessions_[0]); }
   size_t unfinished_calls() const { return calls_.size(); }
@@ -305,6 +336,7 @@ class Client {
     Asker asker;
     raft::Time sent;
     raft::Duration waits;  // so long the member may wait for a change
+    bool probes = false;   // its response time is a sample for RoundTrip
   };
 
   // The client leaves this link for another member once every outstanding
@@ -325,7 +357,9 @@ class Client {
 
   struct LeaderCheck {  // See client_leader_check.cc.
     LinkId link;        // to another member; 0: none
-    bool idle = false;  // it is open, and has answered
+    // To members that were asked before, and have not responded yet.
+    std::vector<LinkId> earlier;
+    bool idle = false;  // `link` is open, and has answered
     raft::Time next;    // the earliest time for the next step
     raft::Time close_at = raft::Time::Never();
     size_t dials = 0;
@@ -380,6 +414,8 @@ class Client {
     raft::Time keep_alive_due;
     bool keep_alive_outstanding = false;
     raft::Time keep_alive_sent;
+    Revision removals_known;  // up to here
+    bool learns_of_removals = true;
     Sequence next_sequence{1};
     absl::btree_set<Sequence> unanswered;
     // Commands that wait to be sent: retries first, in the order of their
@@ -398,6 +434,7 @@ class Client {
   void OnEvent(StartCall&& event, ClientEffects* effects);
   void OnEvent(const CloseClient& event, ClientEffects* effects);
   void OnEvent(const WantSession& event, ClientEffects* effects);
+  void OnEvent(const CancelRead& event, ClientEffects* effects);
   // A reply of the kind that the call asks for, or a failure.
   static bool Fits(const Body& body, const CallResult& result);
   // Why the call cannot even wait; kOk if it can.
@@ -425,6 +462,8 @@ class Client {
   bool AllAreForeign(LaneState* lane);
   void CutOffAttempts(LaneState* lane, ClientEffects* effects);
   void NarrowWindow(LaneState* lane) const;
+  uint32_t WindowMax() const;
+  void Dial(LaneState* lane, ClientEffects* effects);
   // Whether the cluster, or this release of its leader, is too old for the
   // call, or the account has used up its requests for now.
   bool IsTooEarly(const LaneState& lane, const Outstanding& attempt,
@@ -476,8 +515,11 @@ class Client {
   raft::Time LeaderSilentSince() const;
   raft::Time LeaderCheckDue() const;
   void CheckLeader(ClientEffects* effects);
-  void AskWhoLeads(ClientEffects* effects);
-  void OnLeaderNamed(const ClientResponse& response, ClientEffects* effects);
+  bool IsOfLeaderCheck(LinkId link) const;
+  raft::Duration LeaderCheckPatience() const;
+  void AskWhoLeads(LinkId link, ClientEffects* effects);
+  void OnLeaderNamed(const ResponseReceived& event, ClientEffects* effects);
+  void OnLeaderCheckClosed(LinkId link, ClientEffects* effects);
   void CloseLeaderCheck(ClientEffects* effects);
 
   // client_session.cc: the session's life.
@@ -527,6 +569,7 @@ class Client {
   LinkId last_link_;
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
+  RoundTrip round_trip_;
   std::map<CallId, Call> calls_;  // a B-tree would keep moving the large values
   absl::btree_set<std::pair<raft::Time, CallId>> deadlines_;
   // Calls that are asked again then, and hold up no other until then.
@@ -541,6 +584,7 @@ class Client {
   std::vector<SessionId> sessions_had_;  // the last few that are over
   std::string trouble_;  // the last failure met, for the details of failures
   std::string refusal_;  // a member's last refusal, until a call is answered
+  std::string full_;     // likewise, of a connection
 };
 
 }  // namespace raregistry::registry

@@ -84,8 +84,8 @@ Client::LaneState* Client::TakeProbe(LinkId link) {
 }
 
 void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
-  if (event.link == check_.link) {
-    return event.founding == founding_ ? AskWhoLeads(effects)
+  if (IsOfLeaderCheck(event.link)) {
+    return event.founding == founding_ ? AskWhoLeads(event.link, effects)
                                        : CloseLeaderCheck(effects);
   }
   LaneState* lane = TakeProbe(event.link);

@@ -5,7 +5,9 @@
 
 #include "raft/base/check.h"
 #include "registry/client/client.h"
+#include "registry/client/holder_pages.h"
 #include "registry/client/in_place.h"
+#include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -14,18 +16,6 @@ namespace {
 // How often attempt_timeout may double while no response arrives.
 constexpr uint32_t kPatienceDoublingsMax = 2;
 constexpr raft::Duration kIdle = raft::Millis(10'000);
-
-// Describes the failure that a member has reported.
-std::string WordsFor(const Failure& failure) {
-  if (failure.error == Error::kNotLeader) {
-    return failure.leader_address.empty() ? " knows no leader"
-                                          : " is not the leader";
-  }
-  if (failure.detail == kNoReadIndex) return " reaches no majority";
-  std::string words = " answered " + std::string(ToString(failure.error));
-  if (!failure.detail.empty()) words += " (" + failure.detail + ")";
-  return words;
-}
 
 }  // namespace
 
@@ -134,6 +124,7 @@ void Client::ExpireLinks(ClientEffects* effects) {
     if (lane.detour.has_value()) ProbeIfDue(&lane, effects);
     if (lane.route.DialTimedOut(now_)) {
       trouble_ = "no connection to " + lane.route.address();
+      lane.route.OnDialTimeout();
       DropLink(&lane, {}, effects);
     } else if (SilenceLimit(lane) <= now_) {
       trouble_ = lane.route.address() + " does not answer";
@@ -232,23 +223,34 @@ void Client::Pump(ClientEffects* effects) {
       const std::string hint = lane.leave->hint;
       DropLink(&lane, hint, effects);
     }
-    if (Wanted(lane)) {
-      // The leader serves lookups without forwarding a request to another
-      // member.
-      if (options_.is_program && &lane == &lanes_[1] &&
-          lanes_[0].route.Ready(now_)) {
-        lane.route.Prefer(lanes_[0].route.address());
-      }
-      if (auto dial = lane.route.Dial(now_, last_link_ + 1)) {
-        ++last_link_;
-        effects->push_back(*std::move(dial));
-      }
-    }
+    if (!lane.route.Ready(now_) || lane.route.has_spares())
+      Dial(&lane, effects);
     if (!lane.route.Ready(now_) || lane.leave.has_value()) continue;
     if (&lane == &lanes_[0]) PumpSessions(effects);
     PumpCalls(&lane, effects);
   }
   AskForMembers(effects);
+}
+
+void Client::Dial(LaneState* lane, ClientEffects* effects) {
+  for (const LinkId spare : lane->route.TakeUselessSpares()) {
+    effects->push_back(CloseLink{spare});
+  }
+  if (!Wanted(*lane)) return;
+  // The leader serves lookups without forwarding a request to another member.
+  if (options_.is_program && lane == &lanes_[1] &&
+      lanes_[0].route.Ready(now_)) {
+    lane->route.Prefer(lanes_[0].route.address());
+  }
+  if (auto dial = lane->route.Dial(now_, last_link_ + 1)) {
+    ++last_link_;
+    effects->push_back(*std::move(dial));
+  }
+}
+
+uint32_t Client::WindowMax() const {
+  return std::min<uint32_t>(options_.in_flight_max * pipeline(),
+                            kReplyWindow - 1);
 }
 
 // Each link has its own limit, so that the requests on a dead link do not block
@@ -288,7 +290,8 @@ Client::Lane Client::LaneFor(const Body& body) const {
     if (std::holds_alternative<Command>(body)) return Lane::kCommand;
     if (read == nullptr) return Lane::kRead;
     const auto* changes = std::get_if<Changes>(&read->operation);
-    const bool many = std::holds_alternative<List>(read->operation) ||
+    const auto* list = std::get_if<List>(&read->operation);
+    const bool many = (list != nullptr && !HolderPages::IsShort(*list)) ||
                       (changes != nullptr && !changes->range.one());
     return many ? Lane::kWatch : Lane::kRead;
   }
@@ -375,6 +378,27 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
       call.body);
 }
 
+// The member replaces a waiting request by one with the same ID. An older
+// release would respond to both, and so gain nothing.
+void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
+  constexpr raft::Version kCancelSince{6};
+  const auto found = calls_.find(event.call);
+  if (found == calls_.end()) return;
+  const Call& call = found->second;
+  const LaneState& lane = lanes_[static_cast<size_t>(call.lane)];
+  ReadRequest read = std::get<ReadRequest>(call.body);
+  auto* changes = std::get_if<Changes>(&read.operation);
+  if (changes != nullptr && changes->wait > raft::Duration(0) &&
+      call.request != 0 && lane.version >= kCancelSince) {
+    changes->wait = raft::Duration(0);
+    effects->push_back(SendRequest{
+        lane.route.link(),
+        {call.request, std::move(read),
+         lane.detour.has_value() ? lane.detour->term : raft::Term()}});
+  }
+  GiveUp(event.call, Error::kUnavailable, "", effects);
+}
+
 void Client::Emit(LaneState* lane, Asker asker,
                   decltype(ClientRequest::body) body, ClientEffects* effects) {
   BeginRequest(lane, asker, raft::Duration(0), effects).body = std::move(body);
@@ -384,8 +408,10 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
                                     raft::Duration waits,
                                     ClientEffects* effects) {
   const uint64_t request = ++last_request_;
+  const bool probes =
+      waits == raft::Duration(0) && lane->outstanding.size() == lane->patient;
   lane->outstanding.try_emplace(lane->outstanding.end(), request,
-                                Outstanding{asker, now_, waits});
+                                Outstanding{asker, now_, waits, probes});
   if (options_.is_program) {
     lane->awaited.emplace(now_ + waits, request);
     if (waits > raft::Duration(0)) ++lane->patient;

@@ -4,6 +4,7 @@
 // only slow sees none of them twice.
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -35,17 +36,41 @@ raft::Time Client::LeaderCheckDue() const {
   if (after <= raft::Duration()) return raft::Time::Never();
   const raft::Time since = LeaderSilentSince();
   if (since == raft::Time::Never()) return check_.close_at;
-  return std::min(check_.close_at, std::max(since + after, check_.next));
+  // A distant leader is silent for a round trip after every request.
+  const raft::Duration usual(std::clamp(2 * round_trip_.estimate().value(),
+                                        after.value(), 4 * after.value()));
+  return std::min(check_.close_at, std::max(since + usual, check_.next));
+}
+
+bool Client::IsOfLeaderCheck(LinkId link) const {
+  return link == check_.link || std::ranges::count(check_.earlier, link) > 0;
+}
+
+// The member that is asked may be frozen too, so the next one is asked soon.
+// Once all have been asked, each further dial gets twice the time.
+raft::Duration Client::LeaderCheckPatience() const {
+  const raft::Duration after = options_.leader_check.value_or(raft::Duration());
+  if (check_.earlier.size() + 2 >= lanes_[0].route.addresses().size()) {
+    return std::max(after, now_ - std::min(now_, LeaderSilentSince()));
+  }
+  return raft::Duration(
+      std::max(after.value() / 4, 2 * round_trip_.estimate().value()));
 }
 
 void Client::CheckLeader(ClientEffects* effects) {
   if (check_.close_at <= now_) return CloseLeaderCheck(effects);
-  if (check_.idle) return AskWhoLeads(effects);
-  CloseLeaderCheck(effects);  // That member is silent too.
+  if (check_.idle) return AskWhoLeads(check_.link, effects);
   std::vector<std::string> others = command_lane().route.addresses();
   std::erase(others, command_lane().route.address());
-  // Each dial gets twice the time of the one before.
-  check_.next = now_ + (now_ - LeaderSilentSince());
+  std::vector<LinkId>& earlier = check_.earlier;
+  if (check_.link != LinkId()) {
+    earlier.push_back(std::exchange(check_.link, LinkId()));
+  }
+  while (!earlier.empty() && earlier.size() >= others.size()) {
+    effects->push_back(CloseLink{earlier.front()});
+    earlier.erase(earlier.begin());
+  }
+  check_.next = now_ + LeaderCheckPatience();
   if (others.empty()) return;
   check_.link = ++last_link_;
   check_.close_at = now_ + kLeaderCheckLingers;
@@ -54,19 +79,38 @@ void Client::CheckLeader(ClientEffects* effects) {
       /*probe=*/true});
 }
 
-void Client::AskWhoLeads(ClientEffects* effects) {
+void Client::AskWhoLeads(LinkId link, ClientEffects* effects) {
   check_.idle = false;
-  check_.next = now_ + options_.leader_check.value_or(raft::Duration());
+  check_.next = now_ + LeaderCheckPatience();
   check_.close_at = now_ + kLeaderCheckLingers;
-  effects->push_back(SendRequest{
-      check_.link, {.id = ++last_request_, .body = StatusRequest{}}});
+  effects->push_back(
+      SendRequest{link, {.id = ++last_request_, .body = StatusRequest{}}});
 }
 
-void Client::OnLeaderNamed(const ClientResponse& response,
+void Client::OnLeaderCheckClosed(LinkId link, ClientEffects* effects) {
+  if (std::erase(check_.earlier, link) > 0) return;
+  check_.link = LinkId();
+  if (!check_.earlier.empty()) {
+    check_.link = check_.earlier.back();
+    check_.earlier.pop_back();
+    return;
+  }
+  // The pause grows with the leader's silence.
+  const raft::Duration silence = now_ - std::min(now_, LeaderSilentSince());
+  check_.next =
+      now_ + options_.backoff_min + raft::Duration(silence.value() / 4);
+  CloseLeaderCheck(effects);
+}
+
+void Client::OnLeaderNamed(const ResponseReceived& event,
                            ClientEffects* effects) {
-  const auto* status = std::get_if<StatusReply>(&response.body);
+  const auto* status = std::get_if<StatusReply>(&event.response.body);
   const raft::Time since = LeaderSilentSince();
   if (status == nullptr) return;  // The next step tries another member.
+  check_.earlier.push_back(std::exchange(check_.link, event.link));
+  for (const LinkId slower : std::exchange(check_.earlier, {})) {
+    if (slower != event.link) effects->push_back(CloseLink{slower});
+  }
   check_.idle = true;
   if (since >= now_) return;
   check_.next =
@@ -112,6 +156,9 @@ void Client::OnLeaderNamed(const ClientResponse& response,
 
 void Client::CloseLeaderCheck(ClientEffects* effects) {
   if (check_.link != LinkId()) effects->push_back(CloseLink{check_.link});
+  for (const LinkId link : std::exchange(check_.earlier, {})) {
+    effects->push_back(CloseLink{link});
+  }
   check_.link = LinkId();
   check_.idle = false;
   check_.close_at = raft::Time::Never();

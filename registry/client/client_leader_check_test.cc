@@ -132,10 +132,12 @@ TEST_F(LeaderCheckTest, APromptLeaderCausesNoCheck) {
   EXPECT_EQ(hand.dials.size(), 1U);
 }
 
-TEST_F(LeaderCheckTest, ASilentFollowerIsReplacedByAnother) {
+TEST_F(LeaderCheckTest, ASilentFollowerIsJoinedByAnother) {
   hand.RunTo(hand.now + Millis(600));
   ASSERT_EQ(hand.dials.size(), 3U);
   EXPECT_NE(hand.dials[1].address, hand.dials[2].address);
+  EXPECT_TRUE(hand.closes.empty());
+  hand.RunTo(hand.now + Millis(100));
   EXPECT_EQ(hand.closes, std::vector{hand.dials[1].link});
 }
 

@@ -11,7 +11,7 @@ ClientLink::ClientLink(ClientOptions options, Transport* transport,
                        raft::Time now)
     : client_(std::move(options), now),
       now_(now),
-      connections_(client_.options().seed, transport,
+      connections_(client_.options(), transport,
                    [this](ClientEvent&& event) { Step(std::move(event)); }) {}
 
 ClientLink::~ClientLink() = default;

@@ -45,7 +45,7 @@ struct ClientOptions {
   // at most TTL / keep_alives, so that a dead link does not cost the session.
   raft::Duration attempt_timeout = raft::Millis(1000);
   // The client gives up a dial that takes longer than this, or than a sixth of
-  // the TTL.
+  // the TTL. It waits longer once the dials to all members have timed out.
   raft::Duration dial_timeout = raft::Millis(1000);
   // Between failed attempts: doubles from min to max, jittered down to half.
   raft::Duration backoff_min = raft::Millis(10);
@@ -53,7 +53,7 @@ struct ClientOptions {
   uint64_t seed = 0;  // disperses clients: first endpoint and jitter
   // Requests outstanding at once on a link (reads and watches may have links of
   // their own); below kReplyWindow. Further calls wait. Fewer after links that
-  // broke before a call was answered.
+  // broke before a call was answered, and more for a program at a distance.
   uint32_t in_flight_max = 64;
   // Calls that wait; one more is answered `unavailable` at once.
   uint32_t waiting_max = 4096;
@@ -71,8 +71,11 @@ struct ClientOptions {
   // Every read asks for the identities of the sessions in its reply.
   bool read_identities = false;
   // When the leader has been silent for this long, the client asks other
-  // members who leads (LeaderCheck). 0 means never. If unset, the host decides.
+  // members who leads (LeaderCheck). After half as long, a dial is joined by
+  // one to the next endpoint. 0 means never. If unset, the host decides.
   std::optional<raft::Duration> leader_check = {};
+  // May use the connections that a full node keeps in reserve. Programs do not.
+  bool is_operator = false;
 
   bool operator==(const ClientOptions&) const = default;
 };

@@ -44,31 +44,81 @@ void ClientRoute::Prefer(const std::string& address) {
 }
 
 std::optional<OpenLink> ClientRoute::Dial(raft::Time now, LinkId link) {
+  const std::vector<std::string>& endpoints = options_.endpoints;
+  if (state_ == State::kDialling && now >= spare_at_) {
+    const size_t place = (endpoint_ + spares_dialed_++) % endpoints.size();
+    spares_.push_back({link, endpoints[place], now});
+    ScheduleSpare(now);
+    return OpenLink{link, endpoints[place]};
+  }
   if (state_ != State::kIdle || now < due_) return std::nullopt;
   from_learned_ = false;
+  spares_dialed_ = 0;
+  spare_at_ = raft::Time::Never();
+  const size_t count = endpoints.size() + learned_.size();
   if (!hint_.empty()) {
     address_ = std::exchange(hint_, {});
   } else {
-    const size_t count = options_.endpoints.size() + learned_.size();
     endpoint_ %= count;
     // The member just lost comes last.
     if (EndpointAt(endpoint_) == address_) endpoint_ = (endpoint_ + 1) % count;
     address_ = EndpointAt(endpoint_);
     from_learned_ = endpoint_ >= options_.endpoints.size();
     endpoint_ = (endpoint_ + 1) % count;
+    if (!from_learned_) ScheduleSpare(now);
   }
   state_ = State::kDialling;
   link_ = link;
-  due_ = now + options_.dial_timeout;
+  dialed_at_ = now;
+  // A TLS handshake with a distant member can outlast the usual timeout.
+  const int64_t usual = options_.dial_timeout.value();
+  const int64_t stretched = std::max(
+      2 * dial_took_.value(), usual << std::min<size_t>(timeouts_ / count, 2));
+  due_ = now + raft::Duration(std::min(stretched, 4 * usual));
   return OpenLink{link_, address_};
+}
+
+// The delay grows with failures, so that spares do not add to a storm of
+// reconnecting clients.
+void ClientRoute::ScheduleSpare(raft::Time now) {
+  spare_at_ = raft::Time::Never();
+  if (options_.spare_after == raft::Duration(0) ||
+      spares_dialed_ + 1 >= options_.endpoints.size()) {
+    return;
+  }
+  spare_at_ = now + std::max({options_.spare_after, BackoffCeiling(),
+                              raft::Duration(2 * dial_took_.value())});
+}
+
+void ClientRoute::PreferSpare(LinkId link) {
+  const auto spare = std::ranges::find(spares_, link, &Spare::link);
+  if (spare == spares_.end()) return;
+  std::swap(spare->link, link_);
+  std::swap(spare->address, address_);
+  std::swap(spare->dialed_at, dialed_at_);
+}
+
+void ClientRoute::OnSpareClosed(LinkId link) {
+  std::erase_if(spares_, [link](const Spare& one) { return one.link == link; });
+}
+
+std::vector<LinkId> ClientRoute::TakeUselessSpares() {
+  std::vector<LinkId> links;
+  if (state_ == State::kDialling) return links;
+  for (const Spare& spare : std::exchange(spares_, {})) {
+    links.push_back(spare.link);
+  }
+  return links;
 }
 
 bool ClientRoute::DialTimedOut(raft::Time now) const {
   return state_ == State::kDialling && now >= due_;
 }
 
-void ClientRoute::OnOpened() {
+void ClientRoute::OnOpened(raft::Time now) {
   CHECK(state_ == State::kDialling);
+  dial_took_ = now - dialed_at_;
+  timeouts_ = 0;
   state_ = State::kOpen;
   due_ = raft::Time();
   refusals_ = 0;
@@ -149,7 +199,7 @@ raft::Time ClientRoute::NextDeadline(raft::Time now, bool wanted) const {
     case State::kIdle:
       return wanted ? due_ : raft::Time::Never();
     case State::kDialling:
-      return due_;
+      return wanted ? std::min(due_, spare_at_) : due_;
     case State::kOpen:
       return wanted && due_ > now ? due_ : raft::Time::Never();
   }
@@ -159,11 +209,15 @@ raft::Time ClientRoute::NextDeadline(raft::Time now, bool wanted) const {
 // Doubles every second time: while members elect a leader (some hundred
 // milliseconds), the wait after the one that found it ready costs a client less
 // than half of the time that has already passed.
-raft::Duration ClientRoute::NextBackoff() {
+raft::Duration ClientRoute::BackoffCeiling() const {
   const uint32_t doublings = std::min<uint32_t>(failures_ / 2, 30);
+  return std::min(options_.backoff_max,
+                  raft::Duration(options_.backoff_min.value() << doublings));
+}
+
+raft::Duration ClientRoute::NextBackoff() {
+  const int64_t ceiling = BackoffCeiling().value();
   ++failures_;
-  const int64_t ceiling = std::min(options_.backoff_max.value(),
-                                   options_.backoff_min.value() << doublings);
   const uint64_t hash = raft::Mix(options_.seed, ++backoffs_);
   const int64_t floor = (ceiling + 1) / 2;
   return raft::Duration(

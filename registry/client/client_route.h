@@ -42,6 +42,11 @@ struct CloseLink {
 // the growth: a member that accepts and closes is not hammered. Dials without
 // an answer between them are therefore bounded by backoff_min / 2 apart, hints
 // by kHintsMax in a row.
+//
+// A frozen member accepts a connection and says nothing. A slow dial is
+// therefore joined by *spare* dials to the other endpoints, and the first link
+// that opens is used. A hint gets no spares: a near follower would always win
+// against a distant leader.
 class ClientRoute {
  public:
   static constexpr uint32_t kHintsMax = 3;
@@ -58,6 +63,7 @@ class ClientRoute {
     raft::Duration backoff_min;
     raft::Duration backoff_max;
     raft::Duration dial_timeout;
+    raft::Duration spare_after = raft::Duration(0);  // 0: no spare dials
   };
 
   explicit ClientRoute(Options options);
@@ -79,12 +85,20 @@ class ClientRoute {
   bool learned() const { return from_learned_; }
   // Dials this member first, if nobody else was tried yet.
   void Prefer(const std::string& address);
-  // The next dial, if one is due; takes `link` as its id.
+  // The next dial, or spare dial, if one is due; takes `link` as its id.
   std::optional<OpenLink> Dial(raft::Time now, LinkId link);
   // Dialling has taken too long: the caller closes the link and calls OnLost.
   bool DialTimedOut(raft::Time now) const;
+  void OnDialTimeout() { ++timeouts_; }
 
-  void OnOpened();
+  // If `link` is a spare, it becomes the route's link.
+  void PreferSpare(LinkId link);
+  void OnSpareClosed(LinkId link);
+  bool has_spares() const { return !spares_.empty(); }
+  // Returns the spares once the dial has ended. The caller closes them.
+  std::vector<LinkId> TakeUselessSpares();
+
+  void OnOpened(raft::Time now);
   // An answer that got work done: the member is the right one.
   void OnAnswered();
   // The link is gone or given up; the next endpoint follows after a back-off.
@@ -119,7 +133,15 @@ class ClientRoute {
  private:
   enum class State : uint8_t { kIdle, kDialling, kOpen };
 
+  struct Spare {
+    LinkId link;
+    std::string address;
+    raft::Time dialed_at;
+  };
+
   raft::Duration NextBackoff();
+  raft::Duration BackoffCeiling() const;
+  void ScheduleSpare(raft::Time now);
 
   const std::string& EndpointAt(size_t place) const {
     return place < options_.endpoints.size()
@@ -141,6 +163,12 @@ class ClientRoute {
   std::string offered_by_;  // see OnOffer
   std::string offered_for_;
   raft::Time due_;  // kIdle: not before; kDialling: timeout; kOpen: pause's end
+  std::vector<Spare> spares_;
+  size_t spares_dialed_ = 0;  // for the current dial
+  raft::Time spare_at_ = raft::Time::Never();
+  raft::Time dialed_at_;
+  raft::Duration dial_took_ = raft::Duration(0);  // the last that succeeded
+  uint32_t timeouts_ = 0;                         // of dials, since then
   uint32_t failures_ = 0;  // since the last answer
   uint32_t refusals_ = 0;  // on this link, since its last answer
   uint32_t hints_ = 0;     // since the last answer

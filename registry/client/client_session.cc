@@ -118,7 +118,8 @@ void Client::PumpSessions(ClientEffects* effects) {
       Emit(&command_lane(), KeepAliveAttempt{session.id},
            KeepAliveRequest{.session = session.id,
                             .acknowledged = LowWater(session),
-                            .grace = session.grace},
+                            .grace = session.grace,
+                            .removed_after = session.removals_known},
            effects);
     }
   }
@@ -141,6 +142,9 @@ void Client::OnOpenResponse(const OpenAttempt& attempt,
     }
     session.phase = SessionPhase::kOpen;
     session.id = reply->session;
+    if (options_.is_program) {
+      session.removals_known = Revision(session.id.value());
+    }
     // Not from the attempt that was answered: an earlier one may have opened
     // the session.
     session.lease_start = *session.first_open_sent;
@@ -185,6 +189,15 @@ void Client::OnKeepAliveResponse(const KeepAliveAttempt& attempt,
     session->lease_start = std::max(session->lease_start, sent);
     session->keep_alive_due = sent + KeepAliveInterval(*session);
     TendGraceLink(*session, sent, effects);
+    const auto* reply = std::get_if<KeepAliveReply>(&response.body);
+    session->learns_of_removals =
+        reply != nullptr && reply->removals.has_value();
+    if (!session->learns_of_removals) return;
+    const Removals& removals = *reply->removals;
+    session->removals_known = removals.through;
+    if (removals.incomplete || !removals.processes.empty()) {
+      effects->push_back(NamesRemoved{session->id, removals});
+    }
   } else if (error != Error::kNotLeader && error != Error::kUnavailable &&
              error != Error::kOutcomeUnknown) {
     // Nothing that another attempt at once would change.

@@ -16,15 +16,19 @@ struct MemberConnections::Connection {
   LinkId link;
   bool hello_received = false;
   WrongAddress wrong = WrongAddress::kNone;
+  std::string limit;    // see LinkClosed
   std::string address;  // of the member, as it says
   raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
   std::string out;  // frames of this turn
   size_t last_batch_bytes = 0;
 };
 
-MemberConnections::MemberConnections(uint64_t boot, Transport* transport,
-                                     Happened happened)
-    : boot_(boot), transport_(transport), happened_(std::move(happened)) {}
+MemberConnections::MemberConnections(const ClientOptions& options,
+                                     Transport* transport, Happened happened)
+    : boot_(options.seed),
+      is_operator_(options.is_operator),
+      transport_(transport),
+      happened_(std::move(happened)) {}
 
 MemberConnections::~MemberConnections() {
   for (const auto& [id, connection] : connections_) transport_->Close(id);
@@ -72,6 +76,8 @@ void MemberConnections::OnOpened(ConnectionId id) {
   raft::Hello hello;
   hello.cluster = cluster_;
   hello.boot = boot_;
+  hello.role =
+      is_operator_ ? raft::ClientRole::kOperator : raft::ClientRole::kProgram;
   if (*secret == raft::kStayAnonymous) {
     hello.certificates.emplace_back(raft::kNoCertificateName);
   } else {
@@ -134,6 +140,12 @@ bool MemberConnections::OnHello(Connection* connection,
     connection->wrong = WrongAddress::kOtherCluster;
     return false;
   }
+  if (!hello.full.empty()) {
+    connection->wrong = WrongAddress::kFull;
+    connection->limit = std::move(hello.full);
+    std::erase_if(connection->limit, [](char c) { return c < ' ' || c > '~'; });
+    return false;
+  }
   connection->hello_received = true;
   connection->address = std::move(hello.address);
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
@@ -156,7 +168,8 @@ void MemberConnections::Refuse(ConnectionId id) {
 void MemberConnections::OnClosed(ConnectionId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  const LinkClosed closed{it->second->link, it->second->wrong};
+  const LinkClosed closed{it->second->link, it->second->wrong,
+                          it->second->limit};
   links_.erase(closed.link);
   connections_.erase(it);
   happened_(closed);

@@ -25,8 +25,10 @@ class MemberConnections {
   // LinkOpened, LinkClosed or ResponseReceived.
   using Happened = std::function<void(ClientEvent&&)>;
 
-  // `transport` outlives this object. `boot` must differ for every client.
-  MemberConnections(uint64_t boot, Transport* transport, Happened happened);
+  // `transport` outlives this object. `options.seed` must differ for every
+  // client.
+  MemberConnections(const ClientOptions& options, Transport* transport,
+                    Happened happened);
   MemberConnections(const MemberConnections&) = delete;
   MemberConnections& operator=(const MemberConnections&) = delete;
   ~MemberConnections();  // closes what is open
@@ -61,6 +63,7 @@ class MemberConnections {
   void Refuse(ConnectionId id);
 
   const uint64_t boot_;
+  const bool is_operator_;
   Transport* const transport_;
   const Happened happened_;
   // The cluster of the first member that sent a hello. Endpoints of other

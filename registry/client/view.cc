@@ -7,6 +7,8 @@ namespace {
 
 // The wait for changes that a list still needs, which are nearly always ready.
 constexpr raft::Duration kSoon = raft::Millis(10);
+// The revisions by which a listing's pages may be ahead of its changes.
+constexpr uint64_t kLagMax = 10'000;
 
 Place PlaceOf(const RegistrationChange& change) {
   return {change.key, change.registration.revision};
@@ -99,16 +101,25 @@ View::View(std::string registry, KeyRange range, raft::Duration wait,
       wait_(wait),
       page_(page) {}
 
+// The changes are read between the pages, because members may have forgotten
+// them by the end of a long listing.
+bool View::NeedsPage() const {
+  const uint64_t lag_max = page_ == 0 ? kLagMax : uint64_t{10} * page_;
+  return listing_ && !paged_ && part_.empty() &&
+         (!last_.has_value() || newest_page_ <= asked_.after + lag_max);
+}
+
 ReadRequest View::Next() const {
-  if (listing_ && !paged_) {
-    List list{
-        .registry = asked_.registry, .range = asked_.range, .limit = page_};
-    // The first page includes all changes from before the watch began, and the
-    // other pages continue from there.
+  if (NeedsPage()) {
+    List list{.registry = asked_.registry,
+              .range = asked_.range,
+              .limit = page_ == 0 ? kListPageMax : page_};
+    // The first page includes all changes from before the watch began. No other
+    // page may be older than the changes that have been applied.
     ReadRequest request;
     if (last_.has_value()) {
       list.after = last_;
-      request.freshness.at_least = first_page_;
+      request.freshness.at_least = asked_.after;
     }
     request.operation = std::move(list);
     return request;
@@ -119,6 +130,7 @@ ReadRequest View::Next() const {
 }
 
 std::optional<ViewUpdate> View::Take(ReadReply reply) {
+  advanced_ = false;
   if (reply.error == Error::kCompacted) {
     reload_ = reply.reload;
     BeginList();
@@ -127,12 +139,18 @@ std::optional<ViewUpdate> View::Take(ReadReply reply) {
   const bool missing =
       reply.error == Error::kNotFound && reply.detail == "registry";
   if (reply.error != Error::kOk && !missing) return std::nullopt;
-  if (!listing_ || paged_) return TakeChanges(std::move(reply));
+  if (!NeedsPage()) {
+    advanced_ = listing_ && pages_ > most_pages_ &&
+                (reply.more || reply.revision > asked_.after);
+    return TakeChanges(std::move(reply));
+  }
   TakePage(std::move(reply));
   return paged_ ? EndList(asked_.after) : std::nullopt;
 }
 
 void View::BeginList() {
+  most_pages_ = listing_ ? std::max(most_pages_, pages_) : 0;
+  pages_ = 0;
   listing_ = true;
   paged_ = false;
   last_.reset();
@@ -144,17 +162,18 @@ void View::BeginList() {
 }
 
 void View::TakePage(ReadReply reply) {
-  if (!last_.has_value()) first_page_ = reply.revision;
+  advanced_ = ++pages_ > most_pages_;
+  if (!last_.has_value()) {
+    asked_.after = reply.revision;
+    asked_.skip = 0;
+  }
   newest_page_ = std::max(newest_page_, reply.revision);
   list_identities_.Add(reply.identities);
   for (size_t i = 0; i < reply.registrations.size(); ++i) {
     last_ = Place{std::move(reply.keys[i]), reply.registrations[i].revision};
     list_[*last_] = std::move(reply.registrations[i]);
   }
-  if (reply.more) return;
-  paged_ = true;
-  asked_.after = first_page_;
-  asked_.skip = 0;
+  paged_ = !reply.more;
 }
 
 // The rest of a revision may be asked for at a member that is behind:
@@ -190,7 +209,7 @@ std::optional<ViewUpdate> View::TakeChanges(ReadReply reply) {
 }
 
 std::optional<ViewUpdate> View::EndList(Revision revision) {
-  if (revision < newest_page_) return std::nullopt;
+  if (!paged_ || revision < newest_page_) return std::nullopt;
   ViewUpdate news{.changes = Difference(registrations_, list_, revision),
                   .revision = revision,
                   .listed = true,

@@ -73,12 +73,17 @@ class View {
   // The registrations at revision().
   const Registrations& registrations() const { return registrations_; }
   Revision revision() const { return revision_; }  // 0: none yet
+  // Whether it is reading a listing, so that registrations() may be outdated.
+  bool listing() const { return listing_; }
+  // Whether the last response took a listing further than any earlier attempt.
+  bool advanced() const { return advanced_; }
   // The total size of the view, including an incomplete listing or revision.
   size_t entries() const {
     return registrations_.size() + list_.size() + part_.size();
   }
 
  private:
+  bool NeedsPage() const;
   void BeginList();
   void TakePage(ReadReply reply);
   std::optional<ViewUpdate> TakeChanges(ReadReply reply);
@@ -101,8 +106,10 @@ class View {
   bool paged_ = false;  // it has all its pages
   ReloadCause reload_ = ReloadCause::kUnknown;
   std::optional<Place> last_;
-  Revision first_page_;
   Revision newest_page_;
+  size_t pages_ = 0;
+  size_t most_pages_ = 0;  // of earlier attempts at this listing
+  bool advanced_ = false;
   Registrations list_;
   IdentityTable list_identities_;
 };

@@ -162,5 +162,28 @@ TEST(ViewOfANewClusterTest, TellsAnotherHolderUnderTheSameRevision) {
   EXPECT_EQ(changes[1].registration.pid.session, SessionId(4));
 }
 
+TEST_F(ViewTest, ChangesAreReadBetweenPagesThatAreFarApart) {
+  view_.Take(Page(10, {"a"}, {At(1)}, true));
+  view_.Take(Page(50'000, {"b"}, {At(2)}, true));
+  EXPECT_EQ(AsksForChanges().after, Revision(10));
+  EXPECT_FALSE(view_.Take(Changed(50'001, {Went(20, "a", 1), Came(30, "z")})));
+  const ReadRequest page = view_.Next();
+  EXPECT_EQ(std::get<List>(page.operation).after, (Place{"b", Revision(2)}));
+  EXPECT_EQ(page.freshness.at_least, Revision(50'001));
+  EXPECT_TRUE(view_.Take(Page(50'001, {"z"}, {At(30)})));
+  EXPECT_THAT(KeysOf(view_), ElementsAre("b", "z"));
+}
+
+TEST_F(ViewTest, StartingOverIsNoProgress) {
+  view_.Take(Page(10, {"a"}, {At(1)}, true));
+  EXPECT_TRUE(view_.advanced());
+  view_.Take({.error = Error::kCompacted});
+  EXPECT_FALSE(view_.advanced());
+  view_.Take(Page(20, {"a"}, {At(1)}, true));
+  EXPECT_FALSE(view_.advanced());
+  view_.Take(Page(20, {"b"}, {At(2)}));
+  EXPECT_TRUE(view_.advanced());
+}
+
 }  // namespace
 }  // namespace raregistry::registry

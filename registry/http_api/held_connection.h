@@ -29,6 +29,7 @@ struct SessionRequest {
   uint64_t process = 0;
   std::string secret;             // of the caller
   ProgramIdentity identity = {};  // if this request opens the session
+  Revision removed_after = {};    // see KeepAliveRequest
 };
 
 // What a request has found out about its session.

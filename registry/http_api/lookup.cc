@@ -20,8 +20,19 @@ LookupExchange::LookupExchange(ReadQuery query,
 
 std::optional<HttpResponse> LookupExchange::OnReply(const ReadReply& reply,
                                                     raft::Time now) {
-  if (!std::exchange(watching_, false)) return OnHolders(reply, now);
-  OnChanges(reply, now);
+  if (std::exchange(watching_, false)) {
+    OnChanges(reply, now);
+    return std::nullopt;
+  }
+  if (!pages_.has_value()) {
+    if (reply.hosts.empty()) return OnHolders(reply, now);
+    pages_.emplace(Lookup{query().registry, key_});
+  }
+  if (const std::optional<ReadReply> all = pages_->Take(reply)) {
+    pages_.reset();
+    return OnHolders(*all, now);
+  }
+  Read(pages_->Next());
   return std::nullopt;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "raft/base/types.h"
+#include "registry/client/holder_pages.h"
 #include "registry/http_api/read_exchange.h"
 
 namespace raregistry::registry {
@@ -30,6 +31,7 @@ class LookupExchange final : public ReadExchange {
   const bool waits_;
   const bool gone_;
   raft::Time until_;
+  std::optional<AllHolders> pages_;  // while the holders are being read
   bool watching_ = false;  // the running call waits for a change
 };
 

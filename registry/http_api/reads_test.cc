@@ -10,6 +10,7 @@
 #include "registry/http_api/accept.h"
 #include "registry/http_api/administration.h"
 #include "registry/http_api/reads_test_cluster.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::registry::reads_test {
 namespace {
@@ -64,6 +65,11 @@ class ReadsTest : public testing::Test {
   TestCluster cluster_;
   const SessionId session_ = cluster_.Open();
 };
+
+TEST(CountTest, TooManyNamesUnderAPrefixAreNamedAsTheCause) {
+  EXPECT_NE(ErrorResponse(Error::kTooLarge, "range").body.find("100,000 names"),
+            std::string::npos);
+}
 
 TEST_F(ReadsTest, CountsTheHoldersOfAKey) {
   Put("d", "k", 1);

@@ -96,6 +96,7 @@ WriteExchange::Outcome RegistrationExchange::OnKnownSessionRenewed(
     return Write();
   }
   lease_.renewed = called_;
+  removals_ = std::get<KeepAliveReply>(result).removals;
   if (!has_name_) return Respond();
   return Call(ReadRequest{.operation = Lookup{name_.registry, name_.key}},
               &RegistrationExchange::OnKnownNameRead, kFirstLookupTimeout);
@@ -252,7 +253,9 @@ WriteExchange::Outcome RegistrationExchange::Proceed() {
 }
 
 WriteExchange::Outcome RegistrationExchange::Renew(Step then) {
-  return Call(KeepAliveRequest{.session = lease_.id}, then);
+  return Call(KeepAliveRequest{.session = lease_.id,
+                               .removed_after = session_.removed_after},
+              then);
 }
 
 // Returns the response if the renewal was refused.
@@ -262,6 +265,7 @@ std::optional<HttpResponse> RegistrationExchange::TakeRenewal(
   if (error == Error::kSessionExpired) return SessionExpired();
   if (error != Error::kOk) return Fail(error, "session");
   lease_.renewed = called_;
+  removals_ = std::get<KeepAliveReply>(result).removals;
   return std::nullopt;
 }
 
@@ -297,7 +301,7 @@ HttpResponse RegistrationExchange::Respond() {
                     session_.hold, &json);
   } else {
     WriteSessionRenewed(lease_.id, ttl, session_.hold,
-                        knowledge_->cluster_version(), &json);
+                        knowledge_->cluster_version(), removals_, &json);
   }
   if (session_.hold) {
     successor_ = std::make_unique<HeldConnection>(session_, lease_,

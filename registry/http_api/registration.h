@@ -101,6 +101,7 @@ class RegistrationExchange : public WriteExchange {
   raft::Time now_;
   raft::Time called_;  // when the last call was named
   SessionLease lease_;
+  std::optional<Removals> removals_;  // of the last renewal
   bool acted_ = false;   // the state machine has told the session's number
   bool denied_ = false;  // before the log, so there is no session to end
   uint32_t creations_ = 0;

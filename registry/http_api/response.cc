@@ -149,6 +149,10 @@ constexpr TitleRule kTitleRules[] = {
      .equals = "registrations",
      .title = "the name has too many holders to fit in one response"},
     {.error = Error::kTooLarge,
+     .equals = "range",
+     .title = "a count is limited to 100,000 names under a prefix, and a "
+              "prefix to 1,024 bytes"},
+    {.error = Error::kTooLarge,
      .equals = "method",
      .title = "the method name is longer than 64 bytes"},
     {.error = Error::kTooLarge,

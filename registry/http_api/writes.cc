@@ -294,9 +294,13 @@ class WriteParser {
   }
 
   Exchange PutSession() {
-    parameters_.Know({"ttl", "hold", "grace", "machine", "program"});
+    parameters_.Know(
+        {"ttl", "hold", "grace", "machine", "program", "removed_after"});
+    SessionRequest session = ReadLease(CheckedSession(path_[2]));
+    session.removed_after = Revision(
+        static_cast<uint64_t>(parameters_.Count("removed_after").value_or(0)));
     return std::make_unique<RegistrationExchange>(
-        ReadLease(CheckedSession(path_[2])), std::nullopt, knowledge_, now_);
+        std::move(session), std::nullopt, knowledge_, now_);
   }
 
   Exchange DeleteSession() {

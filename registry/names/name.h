@@ -9,8 +9,8 @@
 //   Leaving    forget         EndProcess   EndProcess    EndProcess
 //
 // For a name that is wanted and Registered, the next request is Unregister if
-// the name was found missing, and otherwise the write of a newer value or a
-// lookup that checks the name.
+// the name was found missing, and otherwise a lookup that checks a doubted
+// name, or the write of a newer value.
 //
 // Ending a process that an update has replaced takes priority over all of
 // these. When the session ends, the cluster's state becomes Free.
@@ -156,6 +156,7 @@ struct Name {
   std::vector<Confirmation> confirmations;  // oldest first
   Processes processes;
   Delays delays;
+  bool doubted = false;  // an operator may have removed it
 };
 
 }  // namespace raregistry::registry::names_internal

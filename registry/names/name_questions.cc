@@ -73,14 +73,22 @@ void Names::OnEvent(const AskAboutName& event, NameEffects* effects) {
       return names_.at(one.first).program_is<Name::Finishing>();
     });
   }
-  const Barrier before = question.before;
   CHECK(questions_.emplace(id, std::move(question)).second);
   question_times_.emplace(event.deadline, id);
-  if (!Passed(before)) {
-    waiting_[KeyAwaited(before)].push_back(id);
-  } else {
-    StartQuestion(id, effects);
+  if (event.all_holders) {
+    gatherings_.emplace(id, Gathering{AllHolders({event.registry, event.key}),
+                                      event.deadline - now_});
   }
+  StartOrWait(id, effects);
+}
+
+// Names get their responses in about the order of the barrier, so each entry is
+// examined only once or twice.
+void Names::StartOrWait(QuestionId id, NameEffects* effects) {
+  Barrier& before = questions_.at(id).before;
+  while (!before.empty() && IsAnswered(before.back())) before.pop_back();
+  if (before.empty()) return StartQuestion(id, effects);
+  waiting_[names_.at(before.back().first).key].push_back(id);
 }
 
 // A member serves a lookup in the same way for both kinds of registry. The
@@ -127,10 +135,26 @@ void Names::OnKind(QuestionId id, const CallResult& result,
   StartQuestion(id, effects);
 }
 
+void Names::OnHolders(QuestionId id, CallResult result, NameEffects* effects) {
+  auto& [holders, timeout] = gatherings_.at(id);
+  auto* page = std::get_if<ReadReply>(&result);
+  if (page == nullptr) return Answer(id, std::move(result), effects);
+  if (std::optional<ReadReply> all = holders.Take(std::move(*page))) {
+    return Answer(id, *std::move(all), effects);
+  }
+  raft::Time& deadline = questions_.at(id).ask.deadline;
+  question_times_.erase({deadline, id});
+  deadline = std::max(deadline, now_ + timeout);
+  const CallId call(++last_call_);
+  calls_.emplace(call, id);
+  effects->push_back(StartCall{call, holders.Next(), deadline});
+}
+
 void Names::Answer(QuestionId id, CallResult result, NameEffects* effects) {
   const auto found = questions_.find(id);
   question_times_.erase({found->second.ask.deadline, id});
   questions_.erase(found);
+  gatherings_.erase(id);
   if (auto* reply = std::get_if<ReadReply>(&result)) {
     reply->registrations = WithoutReplaced(std::move(reply->registrations));
   }
@@ -154,10 +178,10 @@ Names::Barrier Names::BarrierOf(const Key& key, bool released_only) const {
 
 Names::Barrier Names::BarrierOfAll(const std::string& registry) const {
   Barrier all;
-  for (auto it = by_key_.lower_bound({registry, ""});
-       it != by_key_.end() && it->first.first == registry; ++it) {
-    const Barrier one = BarrierOf(it->first, /*released_only=*/false);
-    all.insert(all.end(), one.begin(), one.end());
+  for (const HeldId held : unsettled_) {
+    const Name& name = names_.at(held);
+    if (name.key.first != registry || !IsUnsettled(name)) continue;
+    all.emplace_back(held, name.released() ? UINT64_MAX : name.wishes.last);
   }
   return all;
 }
@@ -188,13 +212,6 @@ bool Names::IsAnswered(const std::pair<HeldId, uint64_t>& wish) const {
          (name.cluster_is<Name::Queued>() && !name.released());
 }
 
-const Names::Key& Names::KeyAwaited(const Barrier& barrier) const {
-  const auto awaited = std::ranges::find_if_not(
-      barrier, [this](const auto& one) { return IsAnswered(one); });
-  CHECK(awaited != barrier.end());
-  return names_.at(awaited->first).key;
-}
-
 void Names::PumpWaiting(const Key& key, NameEffects* effects) {
   const auto found = waiting_.find(key);
   if (found == waiting_.end()) return;
@@ -212,13 +229,7 @@ void Names::PumpWaiting(const Key& key, NameEffects* effects) {
       continue;
     }
     const QuestionId id = std::get<QuestionId>(waiter);
-    const auto question = questions_.find(id);
-    if (question == questions_.end()) continue;
-    if (!Passed(question->second.before)) {
-      waiting_[KeyAwaited(question->second.before)].push_back(waiter);
-    } else {
-      StartQuestion(id, effects);
-    }
+    if (questions_.contains(id)) StartOrWait(id, effects);
   }
 }
 

@@ -28,7 +28,7 @@ size_t Names::entries() const {
   size_t entries = names_.size() + questions_.size() + calls_.size() +
                    name_times_.size() + question_times_.size() +
                    unbelieved_.size() + standing_.size() +
-                   confirmation_times_.size();
+                   confirmation_times_.size() + gatherings_.size();
   for (const auto& [key, same_key] : by_key_) entries += 1 + same_key.size();
   for (const auto& [session, suspect] : suspects_) {
     entries += 1 + suspect.refused.size();
@@ -97,7 +97,7 @@ void Names::OnSessionOver(HeldId held, Name* name, NameEffects* effects) {
   if (name->use.lock && name->program_is<Name::Told>()) {
     Lose(held, name, {.held = held, .error = Error::kSessionExpired}, effects);
   }
-  StopWaiting(name);
+  StopWaiting(name, effects);
   if (name->open.has_value()) {
     name->open->stale = SessionOf(*name).id != SessionId();
   }
@@ -105,6 +105,8 @@ void Names::OnSessionOver(HeldId held, Name* name, NameEffects* effects) {
   name->cluster = Name::Free{};
   name->processes.other = false;
   name->wishes.answered = 0;
+  name->doubted = false;
+  unsettled_.insert(held);
 }
 
 void Names::OnEvent(const SessionSeen& event, NameEffects* effects) {
@@ -129,13 +131,30 @@ void Names::OnEvent(const SessionSeen& event, NameEffects* effects) {
     TellIfBelieved(held, &names_.at(held), effects);
   }
   for (const HeldId held : gone) Pump(held, effects);
-  if (renewed) LookAtNext(effects);
+  if (renewed && !event.learns_of_removals) LookAtNext(effects);
 }
 
-// The cluster does not notify a holder when an operator removes its name, so
-// the client checks one name with each keep-alive. The check asks for the keys
-// of one process. It is therefore cheap, however many names this client has,
-// and however many other clients hold the same name.
+void Names::OnEvent(const NamesRemoved& event, NameEffects* effects) {
+  std::vector<HeldId> doubted;
+  for (const uint64_t process : event.removals.processes) {
+    // Higher numbers belong to actors, which check their names themselves.
+    if (process < 2 * kSecondProcess) {
+      doubted.emplace_back(process % kSecondProcess);
+    }
+  }
+  if (event.removals.incomplete) {
+    for (const auto& [held, name] : names_) doubted.push_back(held);
+  }
+  for (const HeldId held : doubted) {
+    const auto found = names_.find(held);
+    if (found == names_.end() || SessionOf(found->second).id != event.session) {
+      continue;
+    }
+    found->second.doubted = true;
+    Pump(held, effects);
+  }
+}
+
 void Names::LookAtNext(NameEffects* effects) {
   if (names_.empty()) return;
   auto next = names_.upper_bound(last_look_);
@@ -146,12 +165,8 @@ void Names::LookAtNext(NameEffects* effects) {
       name.open.has_value()) {
     return;
   }
-  Start(next->first, &name, Aim::kLook,
-        ReadOperation(Keys{
-            .registry = name.key.first,
-            .process = Pid{SessionOf(name).id,
-                           ProcessOf(next->first, name.processes.second)}}),
-        effects);
+  name.doubted = true;
+  Pump(last_look_, effects);
 }
 
 void Names::OnEvent(const HoldName& event, NameEffects* effects) {
@@ -177,6 +192,7 @@ void Names::OnEvent(const HoldName& event, NameEffects* effects) {
   const bool waits = !name.delays.before.empty();
   CHECK(names_.emplace(event.held, std::move(name)).second);
   by_key_[key].insert(event.held);
+  unsettled_.insert(event.held);
   name_times_.emplace(event.deadline, event.held);
   if (waits) {
     waiting_[key].push_back(event.held);
@@ -191,6 +207,7 @@ void Names::OnEvent(const UpdateName& event, NameEffects* effects) {
   Name& name = found->second;
   name.value = event.value;
   name.wishes.of_value = ++name.wishes.last;
+  unsettled_.insert(event.held);
   Pump(event.held, effects);
 }
 
@@ -199,7 +216,7 @@ void Names::OnEvent(const ReleaseName& event, NameEffects* effects) {
   if (found == names_.end()) return;
   Name& name = found->second;
   RefuseConfirmations(&name, effects);
-  if (!name.released()) Leave(event.held, &name);
+  if (!name.released()) Leave(event.held, &name, effects);
   name.program = Name::Leaving{};
   if (event.later) name.program = Name::Finishing{};
   Pump(event.held, effects);
@@ -232,6 +249,7 @@ void Names::Pump(HeldId held, NameEffects* effects) {
   const auto found = names_.find(held);
   if (found == names_.end() || found->second.open.has_value()) return;
   Name& name = found->second;
+  if (!IsUnsettled(name)) unsettled_.erase(held);
   const uint64_t process = ProcessOf(held, name.processes.second);
   if (name.processes.other) {
     return Start(held, &name, Aim::kEndOther,
@@ -256,6 +274,12 @@ void Names::Pump(HeldId held, NameEffects* effects) {
           Operation(Unregister{.registry = name.key.first,
                                .key = name.key.second,
                                .process = process}),
+          effects);
+  } else if (std::exchange(name.doubted, false)) {
+    // The keys of one process are cheap, however many others hold the name.
+    Start(held, &name, Aim::kLook,
+          ReadOperation(Keys{.registry = name.key.first,
+                             .process = Pid{SessionOf(name).id, process}}),
           effects);
   } else if (name.wishes.written < name.wishes.of_value ||
              !name.confirmations.empty()) {
@@ -334,19 +358,20 @@ void Names::TellIfBelieved(HeldId held, Name* name, NameEffects* effects) {
 
 void Names::Lose(HeldId held, Name* name, NameLost lost, NameEffects* effects) {
   lost.was_held = name->program_is<Name::Told>();
-  Leave(held, name);
+  Leave(held, name, effects);
   effects->push_back(std::move(lost));
   RefuseConfirmations(name, effects);
 }
 
-void Names::Leave(HeldId held, Name* name) {
+void Names::Leave(HeldId held, Name* name, NameEffects* effects) {
   CHECK(!name->released());
   if (const auto* asked = std::get_if<Name::Asked>(&name->program)) {
     name_times_.erase({asked->deadline, held});
   }
   name->program = Name::Leaving{};
-  StopWaiting(name);
+  StopWaiting(name, effects);
   ++name->wishes.last;
+  unsettled_.insert(held);
   unbelieved_.erase(held);
 }
 
@@ -360,6 +385,7 @@ void Names::Forget(HeldId held) {
   const Name& name = found->second;
   name_times_.erase({name.delays.until, held});
   unbelieved_.erase(held);
+  unsettled_.erase(held);
   const auto same_key = by_key_.find(name.key);
   same_key->second.erase(held);
   if (same_key->second.empty()) by_key_.erase(same_key);

@@ -20,8 +20,8 @@
 //     session.
 //   - A server's name is registered only in a session whose address the cluster
 //     knows.
-//   - One name is looked up with each keep-alive, to detect names that an
-//     operator has removed.
+//   - A name that an operator has removed is lost after the next keep-alive.
+//     Under a leader of release 1.4, each keep-alive checks only one name.
 //   - The names of a killed program on this machine are available to the next
 //     program, even if no member has noticed the kill.
 //   - A request about a name is sent after all of this client's earlier
@@ -33,6 +33,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -41,6 +43,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "raft/base/types.h"
+#include "registry/client/holder_pages.h"
 #include "registry/names/name.h"
 #include "registry/names/names_io.h"
 
@@ -124,6 +127,11 @@ class Names {
     bool started = false;
     bool asks_kind = false;  // the open call is about the registry
   };
+  // What a question for all holders has read so far.
+  struct Gathering {
+    AllHolders holders;
+    raft::Duration timeout;  // of each page
+  };
 
   void OnEvent(const raft::Tick& event, NameEffects* effects);
   void OnEvent(const SessionSeen& event, NameEffects* effects);
@@ -135,6 +143,7 @@ class Names {
   void OnEvent(const GiveUpWaiting& event, NameEffects* effects);
   void OnEvent(const ProgramJudged& event, NameEffects* effects);
   void OnEvent(const ConfirmUpdate& event, NameEffects* effects);
+  void OnEvent(const NamesRemoved& event, NameEffects* effects);
 
   // names.cc: registering, updating and releasing a name.
   void Pump(HeldId held, NameEffects* effects);
@@ -151,7 +160,7 @@ class Names {
   }
   void TellIfBelieved(HeldId held, Name* name, NameEffects* effects);
   void Lose(HeldId held, Name* name, NameLost lost, NameEffects* effects);
-  void Leave(HeldId held, Name* name);
+  void Leave(HeldId held, Name* name, NameEffects* effects);
   void Pause(HeldId held, Name* name, raft::Duration length);
   void Forget(HeldId held);
   const Session& SessionOf(const Name& name) const {
@@ -185,7 +194,7 @@ class Names {
   void AskForGrant(HeldId held, Name* name, NameEffects* effects);
   void OnGrant(HeldId held, Name* name, const Name::Request& request,
                const CallResult& result, NameEffects* effects);
-  void StopWaiting(Name* name);
+  void StopWaiting(Name* name, NameEffects* effects);
 
   // names_kinds.cc: checking the kinds of registries.
   void AskForKinds(bool of_locks, NameEffects* effects);
@@ -206,11 +215,15 @@ class Names {
   // name_questions.cc: requests about names, and the operations they wait for.
   void StartQuestion(QuestionId id, NameEffects* effects);
   void OnKind(QuestionId id, const CallResult& result, NameEffects* effects);
+  void OnHolders(QuestionId id, CallResult result, NameEffects* effects);
   void Answer(QuestionId id, CallResult result, NameEffects* effects);
   Barrier BarrierOf(const Key& key, bool released_only) const;
   Barrier BarrierOfAll(const std::string& registry) const;
-  // The first name that the barrier still waits for. Requires !Passed.
-  const Key& KeyAwaited(const Barrier& barrier) const;
+  // Starts the question, or lets it wait for the last open name of its barrier.
+  void StartOrWait(QuestionId id, NameEffects* effects);
+  static bool IsUnsettled(const Name& name) {
+    return name.released() || name.wishes.answered < name.wishes.last;
+  }
   bool Passed(const Barrier& barrier) const;
   // Why the barrier has not been passed, as the detail of a failure.
   std::string WhyNotPassed(const Barrier& barrier) const;
@@ -223,7 +236,10 @@ class Names {
   uint64_t last_call_ = 0;
   absl::btree_map<HeldId, Name> names_;
   absl::btree_map<Key, absl::btree_set<HeldId>> by_key_;
+  // Includes all names for which IsUnsettled holds.
+  absl::btree_set<HeldId> unsettled_;
   absl::btree_map<QuestionId, Question> questions_;
+  std::map<QuestionId, Gathering> gatherings_;
   // Names and requests that wait for a name under this key.
   absl::btree_map<Key, std::vector<std::variant<HeldId, QuestionId>>> waiting_;
   // The owner of each call. With std::monostate, the name or request was

@@ -60,6 +60,7 @@ void Names::OnEvent(const CallAnswered& event, NameEffects* effects) {
   calls_.erase(found);
   if (const auto* id = std::get_if<QuestionId>(&asker)) {
     if (questions_.at(*id).asks_kind) return OnKind(*id, event.result, effects);
+    if (gatherings_.contains(*id)) return OnHolders(*id, event.result, effects);
     return Answer(*id, event.result, effects);
   }
   if (std::holds_alternative<KindsAsked>(asker)) {
@@ -162,6 +163,7 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
     // Update("b") could meet a full disk, and Lookup could find "a" before the
     // retry writes "b".
     name->wishes.answered = name->wishes.written;
+    unsettled_.insert(held);
     return Pause(held, name, kPause);
   }
   Lose(held, name, lost, effects);

@@ -48,8 +48,10 @@ struct SessionSeen {
   raft::Time valid_until;
   bool of_locks = false;
   bool has_host = false;  // the cluster knows its address
+  bool learns_of_removals = false;  // through NamesRemoved
   bool operator==(const SessionSeen&) const = default;
-  RAREGISTRY_FIELDS(session, valid_until, of_locks, has_host)
+  RAREGISTRY_FIELDS(session, valid_until, of_locks, has_host,
+                    learns_of_removals)
 };
 // The result of a StartCall that Names has produced.
 struct CallAnswered {
@@ -127,8 +129,12 @@ struct AskAboutName {
   // A server that is stopping asks. It does not wait for the names of stopping
   // servers to become free, because it would wait for itself.
   bool from_stop = false;
+  // For a Lookup: the result has all holders and all their addresses, read in
+  // pages if necessary. Each page has as much time as the first.
+  bool all_holders = false;
   bool operator==(const AskAboutName&) const = default;
-  RAREGISTRY_FIELDS(question, registry, kind, key, body, deadline, from_stop)
+  RAREGISTRY_FIELDS(question, registry, kind, key, body, deadline, from_stop,
+                    all_holders)
 };
 // Gives up the names that are waiting in a queue. With `all`, this covers every
 // lock and server. Otherwise it covers only the servers whose callers are
@@ -149,9 +155,10 @@ struct ProgramJudged {
   bool operator==(const ProgramJudged&) const = default;
   RAREGISTRY_FIELDS(session, gone)
 };
-struct NameEvent : std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName,
-                                UpdateName, ReleaseName, AskAboutName,
-                                GiveUpWaiting, ProgramJudged, ConfirmUpdate> {
+struct NameEvent
+    : std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName, UpdateName,
+                   ReleaseName, AskAboutName, GiveUpWaiting, ProgramJudged,
+                   ConfirmUpdate, NamesRemoved> {
   RAREGISTRY_DECLARE_VARIANT(NameEvent);
 };
 
@@ -214,7 +221,7 @@ struct JudgeProgram {
   RAREGISTRY_FIELDS(session, life)
 };
 struct NameEffect : std::variant<StartCall, NameHeld, NameLost, NameQueued,
-                                 RequestCompleted, JudgeProgram> {
+                                 RequestCompleted, JudgeProgram, CancelRead> {
   RAREGISTRY_DECLARE_VARIANT(NameEffect);
 };
 using NameEffects = std::vector<NameEffect>;

@@ -117,9 +117,10 @@ void Names::OnGrant(HeldId held, Name* name, const Name::Request& request,
   OnRegistered(held, name, request, last.registration, effects);
 }
 
-void Names::StopWaiting(Name* name) {
+void Names::StopWaiting(Name* name, NameEffects* effects) {
   if (!name->open.has_value() || name->open->aim != Aim::kGrant) return;
   calls_.at(name->open->call) = std::monostate();
+  effects->push_back(CancelRead{name->open->call});
   name->open.reset();
 }
 

@@ -103,6 +103,9 @@ void Node::Step(const Event& event, Effects* effects) {
           },
           [&](const RoomTried& tried) { OnRoomTried(tried, effects); },
           [&](const MemberMemory& told) { memory_.Set(told.node, told.bytes); },
+          [&](const PeerLife& peer) {
+            ended_lives_.Note(peer.life, peer.ended, now_);
+          },
           [&](const ClockReading& one) { OnClockReading(one, effects); },
           [&](const ClientKnown& known) {
             access_.SetCaller(known.connection, known.caller);
@@ -300,6 +303,7 @@ bool Node::HasWorkLeft() const {
   return ((state_.freeing() || HasUnapplied()) && !WaitsForSnapshot()) ||
          reads_put_off_ || backlog_.ready() || history_.busy() ||
          watchers_.has_woken() ||
+         (ClosesSessions() && ended_lives_.IsDue(leases_, now_)) ||
          (watchers_.has_held() && !backlog_.output_full());
 }
 

@@ -32,6 +32,7 @@
 #include "registry/node/catch_up_log.h"
 #include "registry/node/cluster_clock.h"
 #include "registry/node/due_requests.h"
+#include "registry/node/ended_lives.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/lost_sessions.h"
@@ -41,6 +42,7 @@
 #include "registry/node/pending_load.h"
 #include "registry/node/pending_reads.h"
 #include "registry/node/read_backlog.h"
+#include "registry/node/removal_log.h"
 #include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
 #include "registry/protocol/members.h"
@@ -177,7 +179,7 @@ class Node {
       change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
       memory_, early_, comparison_, states_disputed_, counters_, access_,
       mark_soon_, admission_, catch_up_log_, load_, clock_, due_, backlog_,
-      reads_put_off_);
+      reads_put_off_, ended_lives_, removals_);
   }
 
  private:
@@ -400,6 +402,8 @@ class Node {
   StateMachine state_;
   Leases leases_;
   Links links_;
+  EndedLives ended_lives_;
+  RemovalLog removals_;
   raft::Time now_;
   TurnBudget budget_{config_.limits.work_per_turn};
   // As of the last step of raft_; what pending_ and leases_ belong to.

@@ -190,6 +190,7 @@ void Node::TellLeases() {
     } else if (!change.opened) {
       leases_.Remove(change.session);
       links_.Remove(change.session);
+      removals_.OnSessionEnded(change.session);
     } else if (change.ttl > raft::Duration(0)) {
       leases_.Add(change.session, change.ttl, now_);
     }

@@ -108,6 +108,15 @@ struct MemberMemory {
   RAREGISTRY_FIELDS(node, bytes)
 };
 
+// The program that embeds a peer has been killed, or has sent a hello.
+struct PeerLife {
+  static constexpr std::string_view kName = "PeerLife";
+  std::string life;  // not empty; see registry/protocol/life.h
+  bool ended = false;
+  bool operator==(const PeerLife&) const = default;
+  RAREGISTRY_FIELDS(life, ended)
+};
+
 // All marks that another member remembers, ascending.
 struct StateMarksReceived {
   static constexpr std::string_view kName = "StateMarksReceived";
@@ -139,13 +148,14 @@ struct OutputFull {
 // raft::TransferLeadership: the host itself hands over before it stops. There
 // is no answer to it; whether it was done, Node::raft() shows.
 struct Event
-    : std::variant<
-          raft::Tick, raft::Receive, raft::PeerClosed, raft::PersistDone,
-          ClientReceived, ClientClosed, raft::Flush, raft::TransferLeadership,
-          SnapshotWritten, raft::SnapshotRead, raft::SnapshotStored,
-          StateReceived, RoomTried, StateMarksReceived, raft::Founded,
-          raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
-          raft::ChangeMembers, raft::PeerUnenrolled, ClockReading, OutputFull> {
+    : std::variant<raft::Tick, raft::Receive, raft::PeerClosed,
+                   raft::PersistDone, ClientReceived, ClientClosed, raft::Flush,
+                   raft::TransferLeadership, SnapshotWritten,
+                   raft::SnapshotRead, raft::SnapshotStored, StateReceived,
+                   RoomTried, StateMarksReceived, raft::Founded,
+                   raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
+                   raft::ChangeMembers, raft::PeerUnenrolled, ClockReading,
+                   OutputFull, PeerLife> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 

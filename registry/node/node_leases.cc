@@ -12,6 +12,9 @@
 namespace raregistry::registry {
 namespace {
 
+// A node that stands in for an older release reports no removals.
+constexpr raft::Version kRemovalsSince{6};
+
 // Calls f with parts of `all` that make entries of a bounded size.
 template <typename T, typename F>
 void InParts(const std::vector<T>& all, F&& f) {
@@ -43,6 +46,9 @@ void Node::ProposeNews() {
   LeaseNews news = leases_.Take(now_);
   if (ClosesSessions()) {
     for (const SessionId session : links_.TakeDue(now_)) {
+      if (leases_.EndNow(session)) news.closed.push_back(session);
+    }
+    for (const SessionId session : ended_lives_.Take(state_, leases_, now_)) {
       if (leases_.EndNow(session)) news.closed.push_back(session);
     }
   }
@@ -111,7 +117,8 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
     ++counters_.replies_forgotten;
     acknowledged_.push_back({body.session, body.acknowledged});
   }
-  Wait(WaitingRead{connection, request, KeepAlive{body.session, term_}},
+  Wait(WaitingRead{connection, request,
+                   KeepAlive{body.session, term_, body.removed_after}},
        effects);
 }
 
@@ -154,8 +161,13 @@ void Node::AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,
   }
   const bool open = state_.HasSession(session);
   if (!open) links_.Remove(session);
-  Answer(read.connection, read.request,
-         KeepAliveReply{open ? Error::kOk : Error::kSessionExpired}, effects);
+  KeepAliveReply reply{open ? Error::kOk : Error::kSessionExpired};
+  if (open && keep_alive.removed_after != Revision() &&
+      config_.raft.versions.understands >= kRemovalsSince) {
+    reply.removals = removals_.After(session, keep_alive.removed_after);
+    budget_.Spend(Job::kReads, kStepWork * reply.removals->processes.size());
+  }
+  Answer(read.connection, read.request, std::move(reply), effects);
 }
 
 }  // namespace raregistry::registry

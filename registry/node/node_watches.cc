@@ -40,6 +40,7 @@ void Node::FollowState() {
   if (budget_.limited()) state_.BoundCosts(budget_.share() / WorkOf(16, 0));
   watchers_.WakeAll(history_);
   history_.Begin(state_.applied());
+  removals_.Begin(state_.applied());
 }
 
 Failure Node::RefusalForWatch(ConnectionId connection,
@@ -79,6 +80,10 @@ Failure Node::RefusalForWatch(ConnectionId connection,
 void Node::OnChanges(ConnectionId connection, uint64_t request,
                      const Changes& asked, bool identities, Effects* effects) {
   ++counters_.watches;
+  // A client cancels a watch by repeating its request without a wait.
+  if (asked.wait == raft::Duration(0) && budget_.limited()) {
+    watchers_.Cancel({connection, request});
+  }
   if (CutOff()) return Answer(connection, request, NotLeader(), effects);
   if (Failure refusal = RefusalForWatch(connection, asked);
       refusal.error != Error::kOk) {
@@ -105,6 +110,10 @@ void Node::AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects) {
   const Changes& asked = watcher.asked;
   const WorkCause cause{watcher.connection, SessionId(), Changes::kName};
   budget_.Spend(Job::kWatches, WorkOf(3, 0), cause);
+  // The watch that this one cancels may have been queued ahead of it.
+  if (asked.wait == raft::Duration(0) && budget_.limited()) {
+    watchers_.Cancel({watcher.connection, watcher.request});
+  }
   // A permission may have ended since the request arrived.
   if (const Failure refusal =
           access_.Refusal(permissions(), watcher.connection, asked);
@@ -215,6 +224,7 @@ void Node::FollowChanges() {
   for (const EndedIdentity& ended : state_.ended_identities()) {
     history_.AddEnded(ended);
   }
+  removals_.Follow(state_);
   for (const SessionDeparture& departure : state_.departures()) {
     if (departure.cause == RemovalCause::kExited) continue;
     history_.AddCause(departure.revision, departure.cause);

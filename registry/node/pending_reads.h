@@ -25,6 +25,7 @@ class PendingReads {
   struct KeepAlive {
     SessionId session;
     raft::Term term;  // that the node led when the keep-alive arrived
+    Revision removed_after = {};
   };
   struct Read {
     ConnectionId connection;

@@ -55,7 +55,7 @@ Walk WalkOf(const StateMachine& state, const ReadOperation& operation) {
   const auto* list = std::get_if<List>(&operation);
   if (list == nullptr) return {};
   Walk walk{state.FindRegistry(list->registry), list->range, Revision(),
-            PageOf(list->limit), true};
+            1 + list->page(), true};
   if (list->after && list->after->key >= walk.range.from) {
     walk.range.from = list->after->key;
     walk.from = list->after->revision;

@@ -310,6 +310,12 @@ void TraceWriter::Ended(ConnectionId connection) {
   Append();
 }
 
+void TraceWriter::Refused(ConnectionId connection) {
+  if (sink_ == nullptr) return;
+  record_.set_refused(connection.value());
+  Append();
+}
+
 void TraceWriter::WalDone(uint64_t job, const absl::Status& status,
                           const WalResult& result) {
   if (sink_ == nullptr) return;

@@ -72,6 +72,7 @@ class TraceWriter {
   void Bytes(ConnectionId connection, std::string_view bytes);
   void Closed(ConnectionId connection);
   void Ended(ConnectionId connection);
+  void Refused(ConnectionId connection);
   void WalDone(uint64_t job, const absl::Status& status,
                const WalResult& result);
   void BulkDone(uint64_t job, const absl::Status& status,

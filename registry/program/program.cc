@@ -13,6 +13,7 @@ namespace {
 ClientOptions OptionsOf(ClientOptions options) {
   options.open_session = false;
   options.is_program = true;
+  options.is_operator = false;
   // Names asks for one command for each name at a time, and a program may have
   // a great many names to register again at once.
   options.waiting_max = UINT32_MAX;
@@ -122,6 +123,8 @@ void Program::ToClient(ClientEvent&& event, ProgramEffects* effects) {
       effects->push_back(*close);
     } else if (std::holds_alternative<ClusterReplaced>(effect)) {
       views_.OnOtherCluster();
+    } else if (auto* removed = std::get_if<NamesRemoved>(&effect)) {
+      for_names_.emplace_back(std::move(*removed));
     }
     // Sessions are looked at: SeeSessions.
   }
@@ -161,6 +164,7 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
   const OwnCall call = own->second;
   own_calls_.erase(own);
   if (const auto* view = std::get_if<ViewId>(&call)) {
+    view_calls_.erase(*view);
     ViewsEffects wanted;
     views_.OnAnswer(*view, std::move(done.result), &wanted);
     OnViews(std::move(wanted), effects);
@@ -192,8 +196,8 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
   }
 }
 
-void Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
-                       uint32_t session, ProgramEffects* effects) {
+CallId Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
+                         uint32_t session, ProgramEffects* effects) {
   const CallId id = names_.TakeCall();
   own_calls_.emplace(id, call);
   ToClient(StartCall{.call = id,
@@ -201,6 +205,7 @@ void Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
                      .deadline = deadline,
                      .session = session},
            effects);
+  return id;
 }
 
 // ------------------------------------------------------------------- names
@@ -218,6 +223,8 @@ void Program::OnNameEffect(NameEffect effect, ProgramEffects* effects) {
       WantSessionFor(start->session, effects);
     }
     ToClient(std::move(*start), effects);
+  } else if (const auto* cancel = std::get_if<CancelRead>(&effect)) {
+    ToClient(*cancel, effects);
   } else if (auto* lost = std::get_if<NameLost>(&effect)) {
     if (lost->open != CallId() && client_.MaybeDone(lost->open)) {
       lost->error = Error::kOutcomeUnknown;
@@ -334,8 +341,10 @@ void Program::OnEvent(TakeMore event, ProgramEffects* effects) {
   OnViews(std::move(wanted), effects);
 }
 
-void Program::OnEvent(EndView event, ProgramEffects*) {
-  views_.End(event.view);
+void Program::OnEvent(EndView event, ProgramEffects* effects) {
+  ViewsEffects wanted;
+  views_.End(event.view, &wanted);
+  OnViews(std::move(wanted), effects);
 }
 
 void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
@@ -351,7 +360,12 @@ void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
       if (ask->retry) limit = std::max(limit, options_.client.attempt_timeout);
       const raft::Time deadline =
           now_ + limit + Client::PatienceOf(&ask->request);
-      StartOwn(ask->view, std::move(ask->request), deadline, 0, effects);
+      view_calls_[ask->view] =
+          StartOwn(ask->view, std::move(ask->request), deadline, 0, effects);
+    } else if (const auto* cancel = std::get_if<CancelViewRequest>(&effect)) {
+      const auto call = view_calls_.find(cancel->view);
+      if (call != view_calls_.end())
+        ToClient(CancelRead{call->second}, effects);
     } else if (auto* news = std::get_if<ViewResponse>(&effect)) {
       effects->push_back(std::move(*news));
     } else if (auto* gone = std::get_if<RegistrationGone>(&effect)) {

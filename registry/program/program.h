@@ -158,8 +158,8 @@ class Program {
   void OnNameEffect(NameEffect effect, ProgramEffects* effects);
   void OnQuestionAnswered(RequestCompleted answer, ProgramEffects* effects);
   void AddTrouble(std::string* detail) const;
-  void StartOwn(OwnCall call, CallBody body, raft::Time deadline,
-                uint32_t session, ProgramEffects* effects);
+  CallId StartOwn(OwnCall call, CallBody body, raft::Time deadline,
+                  uint32_t session, ProgramEffects* effects);
   QuestionId NextQuestion() {
     return QuestionId(kOwnQuestions + ++last_question_);
   }
@@ -199,6 +199,7 @@ class Program {
   // tick, so that a caller which retries does not spin.
   std::vector<CallDone> refused_;
   absl::btree_map<CallId, OwnCall> own_calls_;
+  absl::btree_map<ViewId, CallId> view_calls_;  // of the same calls
   absl::btree_map<QuestionId, ViewId> kinds_;  // asked for views
 
   std::array<bool, 3> wanted_ = {};

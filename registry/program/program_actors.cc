@@ -49,7 +49,8 @@ void Program::ToActors(ActorEvent&& event, ProgramEffects* effects) {
 
 void Program::SeeActorSessions(ProgramEffects* effects) {
   if (listens_ && address_.empty()) AskToListen(effects);
-  ActorSessions sessions{.founding = client_.founding()};
+  ActorSessions sessions{.founding = client_.founding(),
+                         .pipeline = client_.pipeline()};
   for (uint32_t which = 0; which < wanted_.size(); ++which) {
     if (!wanted_[which]) continue;
     sessions.ids[which] = client_.session(which);

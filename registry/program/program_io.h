@@ -93,9 +93,10 @@ struct WatchNames {
   // not count as ended (kSecondProcess).
   bool follows_updates = false;
   bool from_stop = false;  // see AskAboutName
+  bool until_found = false;  // polling stops once the copy is not empty
   bool operator==(const WatchNames&) const = default;
   RAREGISTRY_FIELDS(view, registry, kind, range, once, paced, until_gone,
-                    follows_updates, from_stop)
+                    follows_updates, from_stop, until_found)
 };
 struct TakeMore {
   static constexpr std::string_view kName = "TakeMore";
@@ -201,6 +202,8 @@ struct ViewResponse {
   ViewId view;
   std::optional<ViewUpdate> news;
   bool gap = false;
+  bool listing = false;   // see View::listing
+  bool advanced = false;  // see View::advanced
 };
 // The last effect of a view with `until_gone`. `change` is absent if the
 // registration had already ended.
@@ -210,8 +213,9 @@ struct RegistrationGone {
   std::optional<RegistrationChange> change;
   SessionIdentities identities = {};  // of the change
 };
-// No member has responded in time, or the registry does not exist. The view
-// continues unless the host ends it.
+// No member has responded in time, the registry does not exist, or changes have
+// overtaken a listing, which starts over (kCompacted). The view continues
+// unless the host ends it.
 struct ViewHindered {
   static constexpr std::string_view kName = "ViewHindered";
   ViewId view;

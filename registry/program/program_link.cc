@@ -12,7 +12,7 @@ ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
     : told_(std::move(told)),
       transport_(transport),
       program_(options, now),
-      members_(options.client.seed, transport,
+      members_(program_.client().options(), transport,
                [this](ClientEvent&& event) {
                  std::visit(
                      [this](auto& e) {

@@ -46,11 +46,14 @@ bool Program::SeeSessions(ProgramEffects* effects) {
     if (!wanted_[which]) continue;
     const SessionId session = client_.session(which);
     if (which == 1) NameHost(effects);
-    const SessionSeen now{.session = session,
-                          .valid_until = client_.session_valid_until(which),
-                          .of_locks = which == 1,
-                          .has_host = which == 1 && session != SessionId() &&
-                                      host_known_.session == session};
+    const SessionSeen now{
+        .session = session,
+        .valid_until = client_.session_valid_until(which),
+        .of_locks = which == 1,
+        .has_host = which == 1 && session != SessionId() &&
+                    host_known_.session == session,
+        .learns_of_removals =
+            session != SessionId() && client_.learns_of_removals(which)};
     if (now == seen_[which]) continue;
     seen_[which] = now;
     changed = true;

@@ -5,33 +5,15 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <optional>
-#include <variant>
-#include <vector>
+#include <map>
 
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
 #include "registry/client/view.h"
-#include "registry/program/program_io.h"
+#include "registry/program/monitors.h"
+#include "registry/program/views_io.h"
 
 namespace raregistry::registry {
-
-// Asks whether the registry has the kind that the view expects. The request
-// follows this program's earlier operations on names. Pass the result to
-// OnKind.
-struct AskForKind {
-  ViewId view;
-  AskAboutName ask;  // without its number
-};
-// Asks for the view's next changes or page. Pass the result to OnAnswer.
-struct ViewRequest {
-  ViewId view;
-  ReadRequest request;
-  bool retry = false;  // the last request has failed
-};
-using ViewsEffect = std::variant<AskForKind, ViewRequest, ViewResponse,
-                                 RegistrationGone, ViewHindered, ViewOver>;
-using ViewsEffects = std::vector<ViewsEffect>;
 
 // A copy is independent of the original.
 class Views {
@@ -41,7 +23,7 @@ class Views {
 
   void Begin(const WatchNames& event, ViewsEffects* effects);
   void TakeMore(ViewId view, ViewsEffects* effects);
-  void End(ViewId view);
+  void End(ViewId view, ViewsEffects* effects);
   void EndAll(const CallResult& why, ViewsEffects* effects);
   void OnKind(ViewId view, const CallResult& result, ViewsEffects* effects);
   void OnAnswer(ViewId view, CallResult result, ViewsEffects* effects);
@@ -50,39 +32,33 @@ class Views {
   // The client has moved to another cluster, whose revisions may be lower.
   void OnOtherCluster();
 
-  size_t size() const { return open_.size(); }
   size_t entries() const;
 
  private:
+  // A view whose registry's kind is being checked.
+  struct Unchecked {
+    WatchNames event;
+    Revision seen;  // seen_ at its beginning
+  };
   struct Open {
     View view;
     bool once = false;
     bool paced = false;
-    std::optional<Revision> until_gone;
-    bool follows_updates = false;
-    std::optional<Pid> holder;  // of that registration, once it was seen
-    Changes since_begin;        // of that registration's name
-    bool seeks_end = false;  // not in the first listing, so search its changes
-    bool asks = false;       // a request for changes is in flight
-    bool stale = false;      // ... and was made for another cluster
+    bool until_found = false;
+    bool asks = false;   // a request for changes is in flight
+    bool stale = false;  // ... and was made for another cluster
   };
 
-  void Ask(ViewId id, Open* open, ViewsEffects* effects, bool retry = false);
-  // Moves `until_gone` to the holder's present registration, or else to its
-  // last one in `changes`. Returns whether it has a present one.
-  static bool FollowUpdates(Open* open,
-                            const std::vector<RegistrationChange>& changes);
-  // Returns false once the end of the registration has been reported, with or
-  // without its reason.
-  static bool SeeksEnd(ViewId id, Open* open, const CallResult& result,
-                       ViewsEffects* effects);
-  // Returns false, after reporting it, if the registration is gone.
-  bool Stands(ViewId id, const Open& open, const ViewUpdate& news,
-              ViewsEffects* effects) const;
+  // `current` is the revision at which the kind was checked, or 0.
+  void Start(const Unchecked& view, Revision current, ViewsEffects* effects);
+  static void Ask(ViewId id, Open* open, ViewsEffects* effects,
+                  bool retry = false);
 
   raft::Duration wait_;
   Revision seen_;
+  std::map<ViewId, Unchecked> unchecked_;
   absl::btree_map<ViewId, Open> open_;
+  Monitors monitors_;
 };
 
 }  // namespace raregistry::registry

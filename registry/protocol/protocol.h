@@ -58,6 +58,7 @@ struct KeepAliveRequest {
   SessionId session;
   Sequence acknowledged;
   std::optional<raft::Duration> grace;
+  Revision removed_after = {};  // if not 0, asks for KeepAliveReply::removals
   bool operator==(const KeepAliveRequest&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -65,6 +66,7 @@ struct KeepAliveRequest {
     // Absent from clients of release 1.0: traces hold digests of this.
     if (acknowledged != Sequence()) f("acknowledged", acknowledged);
     if (grace.has_value()) f("grace", grace);
+    if (removed_after != Revision()) f("removed_after", removed_after);
   }
 };
 // A saved recording has an ID such as 20260131-120300-killed. An ID cannot
@@ -201,11 +203,25 @@ struct Failure {
   bool operator==(const Failure&) const = default;
   RAREGISTRY_FIELDS(error, detail, leader_address)
 };
+// The processes of a session that have lost a name to an operator or to another
+// process, from the requested revision up to `through`.
+struct Removals {
+  Revision through;
+  std::vector<uint64_t> processes;
+  bool incomplete = false;  // any other process may have lost a name too
+  bool operator==(const Removals&) const = default;
+  RAREGISTRY_FIELDS(through, processes, incomplete)
+};
 struct KeepAliveReply {
   static constexpr std::string_view kName = "KeepAliveReply";
   Error error = Error::kOk;  // or kSessionExpired
+  std::optional<Removals> removals = {};  // never from a release before 1.5
   bool operator==(const KeepAliveReply&) const = default;
-  RAREGISTRY_FIELDS(error)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("error", error);
+    if (removals.has_value()) f("removals", removals);
+  }
 };
 struct MemberStatus {
   raft::NodeId node;

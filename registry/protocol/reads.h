@@ -2,6 +2,8 @@
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_READS_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_READS_H_
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -65,7 +67,7 @@ struct Place {
   RAREGISTRY_FIELDS(key, revision)
 };
 // Registrations with their keys and values: the next `limit` (0: kKeysPageMax)
-// after `after`.
+// after `after`, but at most kListPageMax.
 struct List {
   static constexpr std::string_view kName = "List";
   static constexpr raft::Version kSince{2};
@@ -73,6 +75,9 @@ struct List {
   KeyRange range;
   std::optional<Place> after;
   uint32_t limit = 0;
+  size_t page() const {
+    return limit == 0 ? kKeysPageMax : std::min(limit, kListPageMax);
+  }
   bool operator==(const List&) const = default;
   RAREGISTRY_FIELDS(registry, range, after, limit)
 };

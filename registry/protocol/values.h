@@ -30,6 +30,8 @@ inline constexpr uint64_t kReplyWindow = 1024;  // sequences above low water
 // The released processes whose numbers a session remembers individually.
 inline constexpr size_t kReleasedProcessesMax = 256;
 inline constexpr size_t kKeysPageMax = 1000;
+// What List may ask for. Releases before 1.5 return at most kKeysPageMax.
+inline constexpr uint32_t kListPageMax = 5000;
 inline constexpr raft::Duration kTtlMin = raft::Millis(100);  // or 0: permanent
 inline constexpr raft::Duration kTtlMax = raft::Millis(24 * 3600 * 1000);
 // The most eighths of its TTL for which a session can be marked as silent. A

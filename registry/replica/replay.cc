@@ -10,6 +10,7 @@
 #include "raft/storage/format/disk_record.h"
 #include "registry/ports/trace.h"
 #include "registry/replica/replica.h"
+#include "registry/replica/traced_limits.h"
 
 namespace raregistry::registry {
 namespace {
@@ -27,52 +28,6 @@ raft::Version VersionOf(uint32_t told) {
 template <typename Wire>
 raft::NodeId NodeIdOf(const Wire& node) {
   return raft::NodeId{static_cast<uint8_t>(node.slot()), node.incarnation()};
-}
-
-void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
-  options->raft_limits = {
-      .append_bytes = told.append_bytes(),
-      .append_entries = told.append_entries(),
-      .inflight_appends = told.inflight_appends(),
-      .inflight_bytes = told.inflight_bytes(),
-      .uncommitted_bytes = told.uncommitted_bytes(),
-      .apply_lag = told.apply_lag() == 0 ? UINT64_MAX : told.apply_lag()};
-  options->limits = {.waiting_reads = told.waiting_reads(),
-                     .leases_per_check = told.leases_per_check(),
-                     .freed_per_turn = told.freed_per_turn() == 0
-                                           ? UINT64_MAX
-                                           : told.freed_per_turn()};
-  if (told.watchers() > 0) {
-    options->limits.watchers = told.watchers();
-    options->limits.history_changes = told.history_changes();
-    options->limits.changes_bytes = told.changes_bytes();
-  }
-  options->limits.requests_per_second = told.requests_per_second();
-  options->limits.sessions_per_account = told.sessions_per_account();
-  options->limits.catch_up_bytes = told.catch_up_bytes();
-  options->limits.sync_spacing_us = told.sync_spacing_us();
-  options->limits.sync_stall_us = told.sync_stall_us();
-  options->limits.work_per_turn = told.work_per_turn();
-  if (told.work_per_turn() > 0) {
-    options->limits.request_bytes = told.request_bytes();
-    options->limits.snapshot_copy_bytes = told.snapshot_copy_bytes();
-  }
-  if (told.history_bytes() > 0) {
-    options->limits.history_bytes = told.history_bytes();
-  }
-  if (told.history_drops() > 0) {
-    options->limits.history_drops = told.history_drops();
-  }
-  if (told.snapshot_soonest_bytes() > 0) {
-    options->limits.snapshot_soonest_bytes = told.snapshot_soonest_bytes();
-  }
-  if (told.snapshot_bytes() > 0) {
-    options->limits.snapshot_bytes = told.snapshot_bytes();
-    options->limits.snapshot_slice_bytes = told.snapshot_slice_bytes();
-  }
-  if (told.snapshot_message_bytes() > 0) {
-    options->limits.snapshot_message_bytes = told.snapshot_message_bytes();
-  }
 }
 
 std::vector<MemberStatus> TracedMembers(
@@ -99,6 +54,9 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.peer_queue_bytes_max = header.peer_queue_bytes_max();
   options.client_queue_bytes_max = header.client_queue_bytes_max();
   options.all_client_queues_bytes_max = header.all_client_queues_bytes_max();
+  options.clients_max = header.clients_max();
+  options.clients_max_text = header.clients_max_text();
+  options.life = header.life();
   options.dial_backoff_min = raft::Duration(header.dial_backoff_min());
   options.dial_backoff_max = raft::Duration(header.dial_backoff_max());
   options.handshake = raft::Duration(header.handshake());
@@ -511,6 +469,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
                                  input.bytes().bytes());
       case Kind::kClosed:
         return replica_->OnClosed(ConnectionId(input.closed()));
+      case Kind::kRefused:
+        return replica_->OnRefused(ConnectionId(input.refused()));
       case Kind::kEnded:
         return replica_->OnEnded(ConnectionId(input.ended()));
       case Kind::kDiskDone:

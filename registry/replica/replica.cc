@@ -9,6 +9,7 @@
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/format/identity.h"
 #include "registry/node/kept_log.h"
+#include "registry/replica/traced_limits.h"
 
 namespace raregistry::registry {
 namespace {
@@ -133,36 +134,6 @@ absl::Status CheckIdentity(const ReplicaOptions& options,
   return absl::OkStatus();
 }
 
-void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
-  const raft::Limits& raft_limits = options.raft_limits;
-  told->set_append_bytes(raft_limits.append_bytes);
-  told->set_append_entries(raft_limits.append_entries);
-  told->set_inflight_appends(raft_limits.inflight_appends);
-  told->set_inflight_bytes(raft_limits.inflight_bytes);
-  told->set_uncommitted_bytes(raft_limits.uncommitted_bytes);
-  told->set_apply_lag(raft_limits.apply_lag);
-  told->set_waiting_reads(options.limits.waiting_reads);
-  told->set_leases_per_check(options.limits.leases_per_check);
-  told->set_snapshot_bytes(options.limits.snapshot_bytes);
-  told->set_snapshot_slice_bytes(options.limits.snapshot_slice_bytes);
-  told->set_snapshot_message_bytes(options.limits.snapshot_message_bytes);
-  told->set_snapshot_soonest_bytes(options.limits.snapshot_soonest_bytes);
-  told->set_freed_per_turn(options.limits.freed_per_turn);
-  told->set_watchers(options.limits.watchers);
-  told->set_history_changes(options.limits.history_changes);
-  told->set_history_bytes(options.limits.history_bytes);
-  told->set_catch_up_bytes(options.limits.catch_up_bytes);
-  told->set_sync_spacing_us(options.limits.sync_spacing_us);
-  told->set_sync_stall_us(options.limits.sync_stall_us);
-  told->set_work_per_turn(options.limits.work_per_turn);
-  told->set_request_bytes(options.limits.request_bytes);
-  told->set_snapshot_copy_bytes(options.limits.snapshot_copy_bytes);
-  told->set_changes_bytes(options.limits.changes_bytes);
-  told->set_history_drops(options.limits.history_drops);
-  told->set_requests_per_second(options.limits.requests_per_second);
-  told->set_sessions_per_account(options.limits.sessions_per_account);
-}
-
 void TellMembers(const std::vector<MemberStatus>& members,
                  google::protobuf::RepeatedPtrField<wire::Member>* told) {
   for (const MemberStatus& member : members) {
@@ -197,6 +168,9 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_short_of_room(recovered.short_of_room);
   header.set_segment_bytes(options.storage.segment_bytes);
   header.set_block_bytes(options.storage.block_bytes);
+  header.set_clients_max(options.clients_max);
+  header.set_clients_max_text(options.clients_max_text);
+  header.set_life(options.life);
   header.set_peer_queue_bytes_max(options.peer_queue_bytes_max);
   header.set_client_queue_bytes_max(options.client_queue_bytes_max);
   header.set_all_client_queues_bytes_max(options.all_client_queues_bytes_max);
@@ -378,6 +352,10 @@ void Replica::OnClosed(ConnectionId connection) {
 
 void Replica::OnEnded(ConnectionId connection) {
   if (!halted()) connections_.OnEnded(connection);
+}
+
+void Replica::OnRefused(ConnectionId connection) {
+  if (!halted()) connections_.OnRefused(connection);
 }
 
 void Replica::OnDiskDone(uint64_t job, absl::Status status) {

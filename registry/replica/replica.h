@@ -92,6 +92,8 @@ class Replica : public TransportHandler, private ReplicaCore {
   void OnBytes(ConnectionId connection, std::string_view bytes) override;
   void OnClosed(ConnectionId connection) override;
   void OnEnded(ConnectionId connection) override;
+  void OnRefused(ConnectionId connection) override;
+  uint64_t clients_refused() const { return connections_.clients_refused(); }
   void OnDiskDone(uint64_t job, absl::Status status);
   // OnDiskDone for each lane, for a replay, which does not run the jobs.
   void OnWalDone(uint64_t job, absl::Status status, WalResult result);

@@ -77,6 +77,9 @@ void ReplicaConnections::AddCounters(StatusReply* status) const {
   counters.emplace_back("peer_messages_withheld",
                         counters_.peer_messages_withheld);
   counters.emplace_back("peer_queues_full", counters_.peer_queues_full);
+  if (counters_.clients_refused > 0) {
+    counters.emplace_back("clients_refused", counters_.clients_refused);
+  }
   if (counters_.requests_forwarded > 0) {
     counters.emplace_back("requests_forwarded", counters_.requests_forwarded);
   }
@@ -193,6 +196,18 @@ void ReplicaConnections::OnEnded(ConnectionId connection) {
   Lost(connection, /*ended=*/true);
 }
 
+void ReplicaConnections::OnRefused(ConnectionId connection) {
+  trace_->Refused(connection);
+  const auto found = connections_.find(connection);
+  Peer* const peer = found == connections_.end() ? nullptr : found->second.peer;
+  if (peer != nullptr) {
+    if (auto life = peer->process.OnRefused(replica_->now())) {
+      replica_->Step(PeerLife{*std::move(life), /*ended=*/true});
+    }
+  }
+  Lost(connection);
+}
+
 // Closes a connection ourselves.
 void ReplicaConnections::Drop(ConnectionId id) {
   transport_->Close(id);
@@ -211,6 +226,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   SetDeadline(id, &found->second, raft::Time::Never());
   connections_.erase(found);
   if (door == Kind::kClient) {
+    clients_ -= greeted ? 1 : 0;
     output_.OnClosed(id);
     StopForwarding(id);
     if (greeted) replica_->Step(ClientClosed{id, ended});
@@ -234,6 +250,10 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
     if (greeted) replica_->Step(raft::PeerClosed{node});
   } else if (peer->accepted == id) {
     peer->accepted = kNoConnection;
+    if (ended && peer->process.OnEnded(replica_->now())) {
+      peer->failures = peer->short_lives = 0;
+      peer->dial_at = replica_->now();
+    }
     const raft::NodeId node = peer->node;
     founding_->Lost(node);
     // A guest is here as long as it comes.
@@ -255,17 +275,22 @@ void ReplicaConnections::QueueHello(
   }
   // The cluster that an unenrolled node has seen may have been recovered since.
   if (IsUnenrolled(self_)) introduction.cluster = raft::FoundingId(0);
-  const raft::Hello hello{.cluster = cluster_,
-                          .node = self_,
-                          .boot = options_->boot,
-                          .address = options_->peer_address,
-                          .versions = options_->versions,
-                          .introduction = introduction,
-                          .for_members = connection->kind != Kind::kClient &&
-                                         connection->refused &&
-                                         refusal == raft::Refusal::kNone,
-                          .memory = options_->memory,
-                          .enrollment_response = enrollment};
+  raft::Hello hello{.cluster = cluster_,
+                    .node = self_,
+                    .boot = options_->boot,
+                    .address = options_->peer_address,
+                    .versions = options_->versions,
+                    .introduction = introduction,
+                    .for_members = connection->kind != Kind::kClient &&
+                                   connection->refused &&
+                                   refusal == raft::Refusal::kNone,
+                    .memory = options_->memory,
+                    .enrollment_response = enrollment};
+  if (connection->kind != Kind::kClient) {
+    if (!connection->refused) hello.life = options_->life;
+  } else if (connection->refused) {
+    hello.full = options_->clients_max_text;
+  }
   const size_t begin = raft::BeginFrame(&connection->out);
   raft::EncodeHello(hello, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kHello, &connection->out);
@@ -298,6 +323,8 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
     if (refusal != raft::Refusal::kNone) {
       return RefusePeer(id, connection, hello, refusal);
     }
+  } else if (!AdmitClient(id, connection, hello.role)) {
+    return;
   }
   SetDeadline(id, connection, raft::Time::Never());
   connection->greeted = true;
@@ -310,120 +337,6 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
   }
   if (connection->kind != Kind::kDialled) QueueHello(id, connection);
   if (connection->kind != Kind::kClient) PeerGreeted(id, connection, hello);
-}
-
-// Members and clients have ports of their own, which are easily mixed up. A
-// client hears it, and hangs up.
-void ReplicaConnections::RefuseAtDoor(ConnectionId id, Connection* connection,
-                                      const raft::Hello& hello,
-                                      raft::FrameError error) {
-  if (!std::exchange(wrong_port_[hello.node.slot], true)) {
-    refused_.push_back(
-        {.node = hello.node, .address = hello.address, .wrong_port = true});
-  }
-  if (connection->kind != Kind::kAcceptedPeer) return Refuse(id, error);
-  ++counters_.frames_refused[static_cast<size_t>(error)];
-  connection->refused = true;  // until the deadline of its hello
-  QueueHello(id, connection);
-}
-
-// What an operator should hear of a node that is not the one that was meant.
-void ReplicaConnections::Misdirected(const Connection& connection,
-                                     const raft::Hello& hello,
-                                     raft::FrameError error) {
-  const raft::NodeId node = hello.node;
-  if (error == raft::FrameError::kCluster && !other_token_[node.slot]) {
-    other_token_[node.slot] = true;
-    refused_.push_back({.node = node,
-                        .address = connection.kind == Kind::kDialled
-                                       ? connection.peer->address
-                                       : hello.address,
-                        .other_token = true});
-  }
-  // n3 lost its disk, and came back as n3.2; n1, blank, knows it as n3.
-  const bool successor = error == raft::FrameError::kWrongNode &&
-                         connection.kind == Kind::kDialled &&
-                         node.slot == connection.peer->node.slot;
-  if (successor && hello.introduction.refusal != raft::Refusal::kNone) {
-    founding_->Refused(node, hello.introduction.refusal,
-                       hello.introduction.cluster);
-  } else if (successor) {
-    founding_->HearStanding();
-  }
-}
-
-raft::Refusal ReplicaConnections::Judge(const raft::Hello& hello) {
-  const Peer* peer = FindPeer(hello.node);
-  if (peer != nullptr && hello.boot != 0 && peer->refused_boot == hello.boot) {
-    return raft::Refusal::kRunsTwice;
-  }
-  if (hello.introduction.refusal == raft::Refusal::kRunsTwice) {
-    replica_->Leave(
-        options_->data_dir +
-        " is a copy of the data directory of a node that is still running at "
-        "its own address, so this node stops. To add this machine, give it its "
-        "own node number and data directory");
-    return raft::Refusal::kRunsTwice;
-  }
-  // Its own word: it knows this node for another one.
-  if (hello.introduction.refusal != raft::Refusal::kNone) {
-    founding_->Refused(hello.node, hello.introduction.refusal,
-                       hello.introduction.cluster);
-    return hello.introduction.refusal;
-  }
-  if (hello.versions.understands < replica_->version()) {
-    return raft::Refusal::kTooOld;
-  }
-  if (IsAssignedToOtherDisk(hello)) return raft::Refusal::kOtherDisk;
-  return founding_->Judge(hello.node, hello.introduction, replica_->members());
-}
-
-// The refused node hears why: in the hello that answers its own, or in a second
-// one, if this node dialled. It hangs up then. Release 1.0 would not
-// understand, and take that for a welcome.
-void ReplicaConnections::RefusePeer(ConnectionId id, Connection* connection,
-                                    const raft::Hello& hello,
-                                    raft::Refusal refusal) {
-  if (hello.introduction.refusal != raft::Refusal::kNone) {
-    return Refuse(id, raft::FrameError::kStranger);
-  }
-  // It is this node that is in the wrong place, and the other one says why.
-  const bool outside = refusal != raft::Refusal::kRunsTwice &&
-                       founding_->introduction().stage == raft::Stage::kFounder;
-  if (outside) {
-    founding_->HearStanding();
-    return Refuse(id, raft::FrameError::kStranger);
-  }
-  // A hello may be older than what its node has done since:
-  //   n5, blank, greets n2; that is late; n5 catches up, and becomes a voter
-  // The node greets again before it is said to have lost its disk.
-  if (refusal == raft::Refusal::kOtherDisk &&
-      hello.introduction.stage == raft::Stage::kJoiner &&
-      std::exchange(doubted_[hello.node.slot], hello.boot) != hello.boot) {
-    return Refuse(id, raft::FrameError::kStranger);
-  }
-  if (std::exchange(refused_why_[hello.node.slot], refusal) != refusal) {
-    refused_.push_back({hello.node, hello.address, refusal});
-  }
-  if (hello.introduction.stage == raft::Stage::kOldRelease) {
-    return Refuse(id, raft::FrameError::kStranger);
-  }
-  ++counters_.frames_refused[static_cast<size_t>(raft::FrameError::kStranger)];
-  connection->refused = true;  // until the deadline of its hello
-  QueueHello(id, connection, refusal);
-}
-
-// The node that dialled has heard who this one is, and says why it hangs up.
-void ReplicaConnections::OnFarewell(ConnectionId id, std::string_view payload) {
-  raft::Hello hello;
-  if (raft::DecodeHello(payload, &hello) != raft::FrameError::kNone ||
-      hello.introduction.refusal == raft::Refusal::kNone ||
-      hello.cluster != cluster_ ||
-      hello.node != connections_.at(id).peer->node) {
-    return Refuse(id, raft::FrameError::kBadHello);
-  }
-  Judge(hello);
-  Refuse(id, raft::FrameError::kStranger);
 }
 
 raft::FrameError ReplicaConnections::CheckHello(const Connection& connection,
@@ -490,8 +403,10 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   if (std::exchange(memory_[hello.node.slot], hello.memory) != hello.memory) {
     replica_->Step(MemberMemory{hello.node, hello.memory});
   }
+  if (!hello.life.empty()) replica_->Step(PeerLife{hello.life});
   if (connection->kind == Kind::kDialled) {
     ++counters_.peer_connects;
+    connection->peer->process.OnReached();
     OnPeerFound(connection->peer);
     // The listed address may be an alias of the recorded address.
     if (connection->peer->moved &&
@@ -523,6 +438,7 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
   connection->copy = peer->copy_boot != 0 && peer->copy_boot == hello.boot;
   if (connection->copy) return;
   peer->introduction = hello.introduction;
+  peer->process.OnHello(hello.life);
   peer->spoke_at = replica_->now();
   const ConnectionId older = std::exchange(peer->accepted, id);
   if (older != kNoConnection) Drop(older);

@@ -38,6 +38,7 @@
 #include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
 #include "registry/replica/output_meter.h"
+#include "registry/replica/peer_process.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_founding.h"
 #include "registry/replica/replica_options.h"
@@ -89,6 +90,7 @@ class ReplicaConnections {
   void OnBytes(ConnectionId connection, std::string_view bytes);
   void OnClosed(ConnectionId connection);
   void OnEnded(ConnectionId connection);
+  void OnRefused(ConnectionId connection);
 
   // --- Effects of the node. Their output is buffered until SendQueued.
   // MeetMembers sets the current members; see Raft::peers().
@@ -118,6 +120,8 @@ class ReplicaConnections {
   void Halt();
   void AddCounters(StatusReply* status) const;
   ConnectionsSizes sizes() const;
+  // Since the start, at ReplicaOptions::clients_max.
+  uint64_t clients_refused() const { return counters_.clients_refused; }
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
@@ -129,7 +133,7 @@ class ReplicaConnections {
     }
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
-      sent_to_clients_, tunnels_, remote_clients_, output_);
+      sent_to_clients_, tunnels_, remote_clients_, output_, clients_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -195,6 +199,7 @@ class ReplicaConnections {
     uint32_t failures = 0;     // dials since one that reached the peer
     uint32_t short_lives = 0;  // connections since one that lasted
     raft::Time dial_at;        // when to dial, if nothing is dialled
+    PeerProcess process;
   };
   // The clients that are forwarded over one pair of connections with a peer.
   struct Tunnel {
@@ -219,6 +224,7 @@ class ReplicaConnections {
     uint64_t peer_queues_full = 0;        // of these: over the bound
     uint64_t peer_messages_withheld = 0;  // the peer's release is too old
     uint64_t clients_accepted = 0;
+    uint64_t clients_refused = 0;
     uint64_t clients_overrun = 0;  // closed: did not read their replies
     uint64_t handshakes_timed_out = 0;
     uint64_t requests_forwarded = 0;
@@ -246,6 +252,16 @@ class ReplicaConnections {
   void PeerSpeaks(Peer* peer);
   void NoteCopy(Peer* peer);
   void PeerReached(const Peer& peer);
+  void QueueHello(ConnectionId id, Connection* connection,
+                  raft::Refusal refusal = raft::Refusal::kNone,
+                  const raft::EnrollmentResponse& enrollment = {});
+  void Drop(ConnectionId id);
+  void Lost(ConnectionId id, bool ended = false);
+  Peer* FindPeer(raft::NodeId node);
+
+  // replica_refusals.cc: clients and nodes that are not admitted.
+  bool AdmitClient(ConnectionId id, Connection* connection,
+                   raft::ClientRole role);
   void RefuseAtDoor(ConnectionId id, Connection* connection,
                     const raft::Hello& hello, raft::FrameError error);
   void Misdirected(const Connection& connection, const raft::Hello& hello,
@@ -254,12 +270,6 @@ class ReplicaConnections {
   void OnFarewell(ConnectionId id, std::string_view payload);
   void RefusePeer(ConnectionId id, Connection* connection,
                   const raft::Hello& hello, raft::Refusal refusal);
-  void QueueHello(ConnectionId id, Connection* connection,
-                  raft::Refusal refusal = raft::Refusal::kNone,
-                  const raft::EnrollmentResponse& enrollment = {});
-  void Drop(ConnectionId id);
-  void Lost(ConnectionId id, bool ended = false);
-  Peer* FindPeer(raft::NodeId node);
 
   // replica_addresses.cc: recorded and configured addresses.
   const MemberStatus* FindListed(raft::NodeId node) const;
@@ -330,6 +340,7 @@ class ReplicaConnections {
   // Connections without an accepted hello, or in the middle of a frame.
   std::set<std::pair<raft::Time, ConnectionId>> deadlines_;
   size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
+  size_t clients_ = 0;          // whose hello was accepted
   OutputMeter output_{*options_};
   Counters counters_;
   std::vector<RefusedPeer> refused_;

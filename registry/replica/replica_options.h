@@ -63,6 +63,12 @@ struct ReplicaOptions {
   // The same for all clients together: those with the most unread replies are
   // closed. 0: no limit.
   size_t all_client_queues_bytes_max = 0;
+  // Beyond so many client connections, only operators are admitted. 0: no
+  // limit. Refused clients get the text, which names the limit.
+  size_t clients_max = 0;
+  std::string clients_max_text;
+  // Of the program that embeds this node; see registry/protocol/life.h.
+  std::string life;
 
   // The first redial is immediate, and then the delay doubles, with jitter.
   // Both this delay and the wait for a dialed peer's hello are capped at two

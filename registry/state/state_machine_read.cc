@@ -190,9 +190,7 @@ ReadReply StateMachine::Answer(const ListRegistries&) const {
 ReadReply StateMachine::Answer(const List& operation) const {
   const Registry* registry = FindRegistry(operation.registry);
   if (registry == nullptr) return NotFound("registry");
-  const size_t limit = operation.limit == 0
-                           ? kKeysPageMax
-                           : std::min<size_t>(operation.limit, kKeysPageMax);
+  const size_t limit = operation.page();
   const KeyRange& range = operation.range;
   Place after{.key = range.from};  // before all revisions of it
   if (operation.after && *operation.after > after) after = *operation.after;

@@ -62,12 +62,22 @@ void WriteMetadataChanged(std::string_view registry, std::string_view key,
 }
 
 void WriteSessionRenewed(SessionId session, raft::Duration ttl, bool held,
-                         raft::Version cluster_version, JsonWriter* json) {
+                         raft::Version cluster_version,
+                         const std::optional<Removals>& removals,
+                         JsonWriter* json) {
   json->BeginObject();
   json->Key("session").Unsigned(session.value());
   json->Key("ttl_ms").Number(ttl.value() / 1000);
   json->Key("held").Bool(held);
   json->Key("cluster_version").Unsigned(cluster_version.value());
+  if (removals.has_value()) {
+    json->Key("removals").BeginObject();
+    json->Key("through").Unsigned(removals->through.value());
+    json->Key("incomplete").Bool(removals->incomplete);
+    json->Key("processes").BeginArray();
+    for (const uint64_t process : removals->processes) json->Unsigned(process);
+    json->EndArray().EndObject();
+  }
   json->EndObject();
 }
 

@@ -11,6 +11,7 @@
 #include "raft/base/types.h"
 #include "raft/base/version.h"
 #include "registry/protocol/command.h"
+#include "registry/protocol/protocol.h"
 #include "registry/text/json.h"
 
 namespace raregistry::registry {
@@ -33,9 +34,11 @@ void WriteRegistryChanged(std::string_view registry,
 // {"registry","key","revision","previous"}
 void WriteMetadataChanged(std::string_view registry, std::string_view key,
                           const CommandReply& reply, JsonWriter* json);
-// {"session","ttl_ms","held","cluster_version"}
+// {"session","ttl_ms","held","cluster_version"}, and "removals" if it is set.
 void WriteSessionRenewed(SessionId session, raft::Duration ttl, bool held,
-                         raft::Version cluster_version, JsonWriter* json);
+                         raft::Version cluster_version,
+                         const std::optional<Removals>& removals,
+                         JsonWriter* json);
 // {"session","revision","removed"}, with "process" if only that one has ended.
 void WriteSessionEnded(SessionId session, std::optional<uint64_t> process,
                        const CommandReply& reply, JsonWriter* json);

@@ -1,6 +1,7 @@
 #include "registry/watch/history.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace raregistry::registry {
 namespace {
@@ -10,6 +11,10 @@ namespace {
 constexpr size_t kSortsPerRead = 8;
 // Identities may use this part of the bytes.
 constexpr uint64_t kIdentitiesPart = 8;
+// A change is old after so many times History::changes_max_ revisions. This
+// part of a registry's changes is kept at any age.
+constexpr uint64_t kOldAfter = 2;
+constexpr uint64_t kTimelessPart = 10;
 
 }  // namespace
 
@@ -49,7 +54,9 @@ void History::Add(const std::vector<ChangeHold>& holds,
     pooled_shown_ = this->through();
     Touch(Revision());
   }
-  applied_ = std::max(applied_, through);
+  const Revision before = std::exchange(applied_, std::max(applied_, through));
+  const uint64_t step = changes_max_ / kTimelessPart + 1;
+  if (!pooled_ && before.value() / step != applied_.value() / step) ForgetOld();
   for (const ChangeHold& hold : holds) {
     RegistryHistory& history = Touch(hold.registry);
     history.OnHold(hold);
@@ -86,6 +93,17 @@ void History::Trim(RegistryHistory* history, uint64_t count_max,
   bytes_ -= history->bytes();
   history->Trim(count_max, bytes_max, applied_);
   bytes_ += history->bytes();
+}
+
+// Otherwise every registry that was ever busy would keep its full history.
+void History::ForgetOld() {
+  if (applied_.value() <= kOldAfter * changes_max_) return;
+  const Revision old(applied_.value() - kOldAfter * changes_max_);
+  for (auto& [registry, history] : registries_) {
+    if (history.held() || busy_.contains(registry)) continue;
+    const uint64_t recent = history.settled().CountAfter(old);
+    Trim(&history, std::max(recent, changes_max_ / kTimelessPart), UINT64_MAX);
+  }
 }
 
 void History::FitBytes() {

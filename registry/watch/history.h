@@ -24,7 +24,9 @@
 namespace raregistry::registry {
 
 // The most changes that are kept of one registry, and the most bytes of all
-// registries together. A node with little memory keeps fewer bytes.
+// registries together. A node with little memory keeps fewer bytes. Of the
+// changes that are over 200,000 revisions old, a registry keeps only those
+// among its newest 10,000.
 inline constexpr uint64_t kHistoryChanges = 100'000;
 inline constexpr uint64_t kHistoryBytes = 256 << 20;
 inline constexpr uint64_t kHistoryOfCheckpoint = 64 << 10;
@@ -152,6 +154,7 @@ class History {
   bool Announce(Revision registry, RegistryHistory* history, TurnBudget* budget,
                 ChangeListener* listener);
   void Trim(RegistryHistory* history, uint64_t count_max, uint64_t bytes_max);
+  void ForgetOld();
   void FitBytes();
   void ForgetIdentities();
   Beginnings GetBeginnings() const;

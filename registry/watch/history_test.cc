@@ -254,5 +254,20 @@ TEST(KeyRangeTest, OfPrefixHasAllThatBeginSo) {
   EXPECT_FALSE(range.one());
 }
 
+TEST(OldHistoryTest, AQuietRegistryKeepsATenthOfItsChanges) {
+  History history(100);
+  ChangeLog log;
+  for (uint64_t revision = 1; revision <= 100; ++revision)
+    log.Add(Told(revision, "k"));
+  history.Follow(log, Revision(100));
+  history.Add({}, ChangeLog(), Revision(200));
+  EXPECT_EQ(history.size(), 100U);
+  history.Add({}, ChangeLog(), Revision(250));
+  EXPECT_EQ(history.size(), 50U);
+  history.Add({}, ChangeLog(), Revision(1'000'000));
+  EXPECT_EQ(history.size(), 10U);
+  EXPECT_FALSE(history.WhyReload("r", kRegistry, Revision(90)).has_value());
+}
+
 }  // namespace
 }  // namespace raregistry::registry

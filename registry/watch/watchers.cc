@@ -59,7 +59,7 @@ size_t Watchers::CountOf(ConnectionId connection) const {
 
 void Watchers::Add(Watcher watcher, Revision checked) {
   const WatchId id{watcher.connection, watcher.request};
-  if (waiting_.contains(id)) Count(Remove(id), -1);
+  Cancel(id);
   Count(watcher, 1);
   times_.insert({watcher.until, id});
   GroupId group = 0;
@@ -81,6 +81,10 @@ void Watchers::AddWoken(Watcher watcher) {
 void Watchers::Enqueue(Watcher watcher) {
   const ConnectionId queue = in_order_ ? ConnectionId() : watcher.connection;
   woken_.Push(queue, std::move(watcher), 1);
+}
+
+void Watchers::Cancel(WatchId id) {
+  if (waiting_.contains(id)) Count(Remove(id), -1);
 }
 
 Watcher Watchers::Remove(WatchId id) {

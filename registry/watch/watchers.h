@@ -49,6 +49,8 @@ class Watchers final : public ChangeListener {
   // forwarded request may arrive twice.
   void Add(Watcher watcher, Revision checked);
   void AddWoken(Watcher watcher);
+  // Removes the watcher if it is waiting.
+  void Cancel(WatchId id);
 
   bool Wants(Revision registry) const override {
     return live_.contains(registry);

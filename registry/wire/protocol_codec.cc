@@ -37,6 +37,7 @@ void ToWire(const KeepAliveRequest& in, wire::ClientRequest* out) {
   wire::KeepAlive* keep_alive = out->mutable_keep_alive();
   keep_alive->set_session(in.session.value());
   keep_alive->set_acknowledged(in.acknowledged.value());
+  keep_alive->set_removed_after(in.removed_after.value());
   if (in.grace) {
     keep_alive->set_grace_us(static_cast<uint64_t>(in.grace->value()));
   }
@@ -112,7 +113,18 @@ bool FromWire(uint64_t us, raft::Duration* out) {
 bool FromWire(const wire::KeepAlive& in, KeepAliveRequest* out) {
   out->session = SessionId(in.session());
   out->acknowledged = Sequence(in.acknowledged());
+  out->removed_after = Revision(in.removed_after());
   return !in.has_grace_us() || FromWire(in.grace_us(), &out->grace.emplace());
+}
+
+bool FromWire(const wire::KeepAliveReply& in, KeepAliveReply* out) {
+  if (in.has_removals()) {
+    const wire::Removals& told = in.removals();
+    out->removals = Removals{Revision(told.through()),
+                             {told.processes().begin(), told.processes().end()},
+                             told.incomplete()};
+  }
+  return registry::FromWire(in.error(), &out->error);
 }
 
 bool FromWire(wire::Read* in, ReadRequest* out) {
@@ -203,6 +215,12 @@ void ToWire(const ReadReply& in, wire::ClientResponse* out) {
 }
 void ToWire(const KeepAliveReply& in, wire::ClientResponse* out) {
   out->mutable_keep_alive()->set_error(static_cast<uint32_t>(in.error));
+  if (!in.removals.has_value()) return;
+  wire::Removals* removals = out->mutable_keep_alive()->mutable_removals();
+  removals->set_through(in.removals->through.value());
+  removals->mutable_processes()->Add(in.removals->processes.begin(),
+                                     in.removals->processes.end());
+  removals->set_incomplete(in.removals->incomplete);
 }
 void ToWire(const StatusReply& in, wire::ClientResponse* out) {
   auto* status = out->mutable_status();
@@ -432,9 +450,8 @@ bool GeneratedDecode(std::string_view bytes, ClientResponse* response) {
     case wire::ClientResponse::kRead:
       return FromWire(in.mutable_read(), &response->body.emplace<ReadReply>());
     case wire::ClientResponse::kKeepAlive:
-      return registry::FromWire(
-          in.keep_alive().error(),
-          &response->body.emplace<KeepAliveReply>().error);
+      return FromWire(in.keep_alive(),
+                      &response->body.emplace<KeepAliveReply>());
     case wire::ClientResponse::kStatus:
       return FromWire(in.mutable_status(),
                       &response->body.emplace<StatusReply>());

@@ -32,6 +32,8 @@ class OpenWatches {
  private:
   using Question = std::pair<registry::ConnectionId, uint64_t>;
   std::vector<std::set<Question>> open_;
+  // Cancelled requests. One that had been woken already gets two responses.
+  std::vector<std::set<Question>> repeated_;
 };
 
 }  // namespace raregistry::sim

@@ -44,9 +44,19 @@ void FollowedNames::OnEffect(registry::ProgramEffect effect) {
                    "registryctl: changes may have been missed, because %s\n",
                    std::string(Explain(news->news->reload)).c_str());
     }
+    overtaken_ = overtaken_ && news->listing;
+    // A listing that only repeats itself must not keep a timeout from expiring.
+    if (overtaken_ && !news->advanced) return;
     heard_.push_back({.news = std::move(news->news)});
   } else if (auto* hindered = std::get_if<registry::ViewHindered>(&effect)) {
-    heard_.push_back({.failure = std::move(hindered->why)});
+    if (hindered->why.error != registry::Error::kCompacted) {
+      heard_.push_back({.failure = std::move(hindered->why)});
+    } else if (!std::exchange(overtaken_, true)) {
+      std::fputs(
+          "registryctl: the names change faster than they can be listed; "
+          "starting over\n",
+          stderr);
+    }
   } else if (const auto* over = std::get_if<registry::ViewOver>(&effect)) {
     const auto* reply = std::get_if<registry::ReadReply>(&over->why);
     heard_.push_back(

@@ -35,6 +35,7 @@ class FollowedNames {
   void OnEffect(registry::ProgramEffect effect);
 
   std::deque<Heard> heard_;
+  bool overtaken_ = false;  // the current listing has had to start over
   net::EventLoop loop_;
   net::TcpTransport transport_;
   registry::ProgramLink link_;

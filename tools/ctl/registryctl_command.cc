@@ -357,6 +357,7 @@ registry::ReadReply Invocation::Read(
 registry::ClientOptions Invocation::ReadOptions() const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
+  options.is_operator = true;
   options.open_session = false;
   options.read_identities = json() || holders_;
   options.deadline = timeout();
@@ -366,6 +367,7 @@ registry::ClientOptions Invocation::ReadOptions() const {
 registry::ClientOptions Invocation::WriteOptions(raft::Duration ttl) const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
+  options.is_operator = true;
   options.session_ttl = ttl;
   options.identity = net::OwnIdentity();
   options.deadline = timeout();

@@ -204,7 +204,7 @@ class Export {
   }
 
   int ExportNames(const std::string& name) {
-    registry::List list{.registry = name};
+    registry::List list{.registry = name, .limit = registry::kListPageMax};
     return ReadPages(list, [&](const std::string& key, const auto& one) {
       list.after = registry::Place{key, one.revision};
       if (IsActorEntry(kinds_, name, key, one.value)) return;

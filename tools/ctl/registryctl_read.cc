@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "net/client.h"
+#include "registry/client/holder_pages.h"
 #include "registry/text/read_results.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -93,8 +94,12 @@ void PrintRegistrations(const Invocation& ctl, registry::Revision revision,
 int RunLookup(Invocation* ctl) {
   ctl->OfferHolders();
   if (auto code = ctl->Parse(2, 2)) return *code;
-  const ReadReply reply =
-      Ask(*ctl, registry::Lookup{ctl->word(0), ctl->word(1)});
+  registry::AllHolders holders({ctl->word(0), ctl->word(1)});
+  ReadReply first = Ask(*ctl, holders.Next());
+  if (first.error != Error::kOk) return ctl->Report(first);
+  std::optional<ReadReply> all = holders.Take(std::move(first));
+  while (!all.has_value()) all = holders.Take(Ask(*ctl, holders.Next()));
+  const ReadReply& reply = *all;
   if (reply.error != Error::kOk) return ctl->Report(reply);
   PrintRegistrations(*ctl, reply.revision, reply.registrations, reply.hosts,
                      reply.identities);

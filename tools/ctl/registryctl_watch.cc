@@ -110,7 +110,8 @@ int RunList(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 1)) return *code;
   net::BlockingClient client({.client = ctl->ReadOptions()});
   registry::List list{.registry = ctl->word(0),
-                      .range = KeyRange::OfPrefix(prefix)};
+                      .range = KeyRange::OfPrefix(prefix),
+                      .limit = registry::kListPageMax};
   std::vector<std::string> keys;
   std::vector<registry::Registration> all;
   registry::SessionIdentities identities;

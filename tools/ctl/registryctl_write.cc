@@ -242,7 +242,9 @@ int RunRegister(Invocation* ctl) {
   }
 
   const Signals signals;
-  net::BlockingClient client({.client = ctl->WriteOptions(lease)});
+  registry::ClientOptions options = ctl->WriteOptions(lease);
+  options.is_operator = false;  // It may hold the name for long.
+  net::BlockingClient client({.client = options});
   signals.Hold(false);
   const CommandReply reply = client.Do(registry::Register{
       .registry = ctl->word(0), .key = ctl->word(1), .value = *value});

@@ -181,9 +181,9 @@ constexpr std::array kHelpGroups = {
               "admin_secret_sha256 plaintext"},
     HelpGroup{"Timing",
               "heartbeat_ms election_ms session_ttl_ms founding_wait_ms"},
-    HelpGroup{
-        "Limits",
-        "snapshot_mib memory_mib requests_per_second sessions_per_account"},
+    HelpGroup{"Limits",
+              "snapshot_mib memory_mib max_connections "
+              "requests_per_second sessions_per_account"},
     HelpGroup{"Diagnostics",
               "record recorder_mib recorder_saved_mib log_level log_format"},
     HelpGroup{"Commands and actions", ""},

@@ -28,6 +28,8 @@ _LOSSES = ("not_found", "not_owner", "already_registered", "conflict")  # of an 
 class Claim:
     def __init__(self, hold: Hold, session: Session, process: int) -> None:
         self.session = session
+        self.process = process
+        self.gaps = session.gaps  # when the name was last checked
         self.where: Parameters = {**hold.name, "session": session.name}
         if process:
             self.where["process"] = process
@@ -37,6 +39,11 @@ class Claim:
         self.contended = False  # others change its value too
         self.withdrawing = False
         self.withdrawn = False  # the cluster has confirmed it
+
+    @property
+    def doubted(self) -> bool:
+        """Whether a renewal has reported that the name may have been removed."""
+        return self.process in self.session.removed or self.gaps != self.session.gaps
 
 
 class Hold:
@@ -347,11 +354,13 @@ class Holds:
             while True:
                 rounds = 1 + self._granted // _CHECKS_PER_RENEWAL
                 due = clock.now + rounds * self._sessions.lease / 3
-                while clock.now < due:
+                while clock.now < due and not claim.doubted:
                     if session.ended or (hold.is_lock and not hold.valid(clock.now)):
                         return
                     until = min(due, session.lease_end) if hold.is_lock else due
                     yield Wait(until, session.changed)
+                session.removed.discard(claim.process)
+                claim.gaps = session.gaps
                 if not (yield from self._check(hold, claim)):
                     return
                 name.holder = claim.registration
@@ -361,7 +370,7 @@ class Holds:
             hold.changed.notify()
 
     def _check(self, hold: Hold, claim: Claim) -> Steps[bool]:
-        """Looks the name up, because no event reports its removal by an operator."""
+        """Looks the name up, to find its removal or a late change of its value."""
         nodes, session = self._nodes, claim.session
         # This page of a list has only the hold's own registration, if that exists.
         where: Parameters = {"registry": hold.place[0], "prefix": hold.key, "limit": 1}

@@ -23,6 +23,7 @@ from raregistry._requests import Exchange, Parameters, Reply, Request, duration
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Wait
 
 _PROCESSES_SINCE = 4  # a cluster version
+_REMOVALS_SINCE = 6
 _LEASE_TRUSTED = 0.95  # the rest allows for clocks that run at different rates
 _STREAMS_MAX = 256  # further sessions of holds rely on their lease alone
 _UNANSWERED_KEPT = 8  # stream attempts, when a later one is confirmed
@@ -51,6 +52,10 @@ class Session:
         self.orders_messages = False
         self.lease_end = -NEVER
         self.lapses = 0  # how often a renewal came after `lease_end`
+        # Renewals report the processes that have lost a name, up to a revision.
+        self.removals_known = 0
+        self.removed: set[int] = set()
+        self.gaps = 0  # how often that report was incomplete
         # The cluster ties the session to the stream request that it applied last, which
         # can be any of these. A proxy passes on even a reset as an orderly close.
         self.streams: tuple[Exchange, ...] = ()
@@ -241,18 +246,28 @@ class Sessions:
         session.changed.notify()
 
     def _renew(self, session: Session, opened: Reply) -> Steps[None]:
-        request = self._request(session.path, opens=False, stream=False)
         due = opened.exchange.started + self.lease / 3
+        version = session.cluster_version
         while not session.ended:
             yield Wait(due)
             if not (session.users or session.used or session.orders_messages):
                 return self.end(session)
             session.used = session.users > 0
+            request = self._request(session.path, opens=False, stream=False)
+            if version >= _REMOVALS_SINCE and session.purpose is not Purpose.COUNTERS:
+                known = session.removals_known or session.number
+                request.parameters["removed_after"] = known
             reply = yield from self._keep_alive(session, request)
             if reply is None:
                 due = self._clock.now + min(RETRY_PAUSE, self._patience)
                 continue
             due = reply.exchange.started + self.lease / 3
+            version = reply.fields.get("cluster_version", 0)
+            if removals := reply.fields.get("removals"):
+                session.removals_known = removals["through"]
+                session.removed.update(removals["processes"])
+                session.gaps += removals["incomplete"]
+                session.changed.notify()
 
     def _renewal_patience(self, session: Session) -> float:
         """Attempts get more frequent as the lease runs out, because a load balancer

@@ -197,6 +197,14 @@ class NodeHarness {
     }
     return *value;
   }
+  // Removes and returns the responses to the requests from `first` on.
+  std::map<uint64_t, ResponseBody> TakeAnswers(uint64_t first) {
+    std::map<uint64_t, ResponseBody> taken;
+    while (answers_.lower_bound(first) != answers_.end()) {
+      taken.insert(answers_.extract(answers_.lower_bound(first)));
+    }
+    return taken;
+  }
   // Why it was refused before the log; empty: it was not.
   std::string RefusalOf(uint64_t id) const {
     const auto* failure = std::get_if<Failure>(&answers_.at(id));

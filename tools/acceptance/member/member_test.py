@@ -133,6 +133,25 @@ class MemberTest(unittest.TestCase):
             self.ok(app, "hold mine")
             app.end()
 
+    def test_only_a_kill_of_the_leaders_program_releases_its_names(self):
+        cluster = cluster_of(3)
+        apps = {n: self.app(cluster=cluster, node=n) for n in (1, 2, 3)}
+        endpoints = "--endpoints=" + ",".join(re.findall(r"/([^,]+)", cluster))
+
+        def hold_and_lead(n):
+            self.ok(apps[n], "wait", f"hold of{n}")
+            transfer = [REGISTRYCTL, endpoints, "transfer", str(n)]
+            until(lambda: subprocess.run(transfer, check=False).returncode == 0)
+
+        hold_and_lead(1)
+        self.ok(apps[1], "leave")
+        self.ok(apps[2], "hold barrier", "lookup of1")
+        self.ok(apps[1], "member", "wait")
+        hold_and_lead(3)
+        apps[3].end()
+        until(lambda: apps[2].ask("lookup of3") == "not_found")  # The lease is an hour.
+        self.ok(apps[2], "lookup of1")
+
     def test_a_forked_child_keeps_neither_the_lock_nor_a_socket(self):
         parent = self.app(recorder_mib=1, http_listen="127.0.0.1:7280")
         self.ok(parent, "wait", "hold parent")

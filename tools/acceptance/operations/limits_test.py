@@ -1,14 +1,17 @@
-"""The bounds of a node's memory and of the log for a slow follower, on real processes.
+"""The bounds of a node's memory, its connections and the log for a slow follower.
 
 Arguments: the paths of registryd and registryctl.
 """
 
 import pathlib
 import re
+import resource
+import socket
 import sys
 import threading
 import unittest
 
+import skip
 from cluster import Cluster, free_ports, until
 from proxy import Proxy
 
@@ -114,6 +117,39 @@ class LimitsTest(unittest.TestCase):
         line = self.cluster.nodes[self.leader].await_log("cannot catch up")
         self.assertIn(f"n{slow} ", line)
         self.assertIn("the 4 MiB", line)
+
+
+class ConnectionsTest(unittest.TestCase):
+    # The hello of a client that states no role, as before release 1.5.
+    HELLO = bytes.fromhex("09000000 af96d80f 0100 0000 00000000 0d52415247 1001 1803")
+
+    def start(self, settings):
+        self.cluster = Cluster(REGISTRYD, REGISTRYCTL, settings, size=1)
+        self.addCleanup(self.cluster.close)
+
+    def is_accepted(self):
+        host, port = self.cluster.endpoints.rsplit(":", 1)
+        connection = self.enterContext(socket.create_connection((host, int(port))))
+        connection.sendall(self.HELLO)
+        return bool(connection.recv(1))
+
+    def test_a_node_accepts_12000_connections(self):
+        _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        skip.require(hard >= 13_000, "a limit of 13,000 file descriptors")
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+        self.start("memory_mib = 4096\n")
+        self.assertTrue(all(self.is_accepted() for _ in range(12_000)))
+
+    def test_a_full_node_names_its_limit_and_admits_operators(self):
+        self.start("max_connections = 5\n")
+        self.assertLessEqual(len(list(iter(self.is_accepted, False))), 5)
+        self.cluster.ctl("create", "locks", "--kind=unique")
+        self.cluster.ctl("status")
+        refusal = self.cluster.ctl("--timeout=500ms", "watch", "locks", code=3)
+        self.assertIn("max_connections is 5", refusal)
+        line = self.cluster.nodes["1"].await_log("refusing new connections")
+        self.assertIn("max_connections is 5", line)
+        self.assertNotIn("ulimit", line)
 
 
 if __name__ == "__main__":

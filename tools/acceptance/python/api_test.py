@@ -11,6 +11,7 @@ import re
 import subprocess
 import threading
 import unittest
+from unittest import mock
 
 import raregistry
 import raregistry.aio
@@ -101,6 +102,19 @@ class ApiTest(ClusterTest):
         until(lambda: not held)
         self.assertRaises(raregistry.Lost, held.update, "again")
         self.assertRaises(raregistry.NotFound, names.lookup, "taken")
+
+    def test_a_renewal_reports_a_removed_name(self):
+        if int(os.environ["CLUSTER_VERSION"]) < 6:
+            self.skipTest("only periodic checks find a removal")
+        # Periodic checks are as rare as with 100,000 names.
+        rare = mock.patch("raregistry._holds._CHECKS_PER_RENEWAL", 0.001)
+        rare.start()
+        self.addCleanup(rare.stop)
+        names = self.client(lease=3).unique("many")
+        kept, taken = names.hold("kept"), names.hold("taken")
+        self.cluster.ctl("unregister", "many", "taken", "--force")
+        until(lambda: not taken)
+        self.assertTrue(kept)
 
     def test_counts_each_once(self):
         counters = self.client().unique("counters")

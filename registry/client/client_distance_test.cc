@@ -1,0 +1,95 @@
+// How a client copes with frozen, full and distant members.
+#include <algorithm>
+#include <string>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "registry/client/client_test_hand.h"
+
+namespace raregistry::registry::client_test {
+namespace {
+
+ClientOptions OfFiveMembers() {
+  ClientOptions options = WithLeaderCheck(Options());
+  options.endpoints = {"a:1", "b:2", "c:3", "d:4", "e:5"};
+  return options;
+}
+
+TEST(SpareDialTest, TwoFrozenMembersCostAQuarterOfASecond) {
+  Hand hand(OfFiveMembers());
+  hand.TickTo(Time(0));
+  hand.RunTo(Time(0) + Millis(250));
+  ASSERT_EQ(hand.dials.size(), 3U);
+  EXPECT_NE(hand.dials[0].address, hand.dials[2].address);
+  EXPECT_NE(hand.dials[1].address, hand.dials[2].address);
+  hand.Open();
+  EXPECT_THAT(hand.closes, testing::UnorderedElementsAre(hand.dials[0].link,
+                                                         hand.dials[1].link));
+  EXPECT_EQ(hand.client.session_link(), hand.dials[2].link);
+  EXPECT_EQ(hand.requests.size(), 1U);
+}
+
+TEST(SpareDialTest, ADistantMemberKeepsItsHeadStart) {
+  Hand hand(OfFiveMembers());
+  hand.TickTo(Time(0));
+  hand.RunTo(Time(0) + Millis(160));
+  hand.Step(LinkOpened{hand.dials[0].link});
+  EXPECT_THAT(hand.closes, testing::ElementsAre(hand.dials.at(1).link));
+}
+
+TEST(SpareDialTest, AHintGetsNoSpares) {
+  Hand hand(OfFiveMembers());
+  hand.TickTo(Time(0));
+  hand.Open();
+  hand.AnswerAll(NotLeader("leader:9"));
+  hand.RunTo(Time(0) + Millis(900));
+  EXPECT_EQ(hand.dials.back().address, "leader:9");
+}
+
+TEST(DialTimeoutTest, GrowsOnceEveryMemberHasTimedOut) {
+  ClientOptions options = Options();
+  options.session_ttl = Millis(3'000);
+  Hand hand(options);
+  hand.TickTo(Time(0));
+  // A handshake takes 800 ms, and the usual timeout is 500 ms.
+  while (hand.now < hand.dial_times.back() + Millis(800) &&
+         hand.dials.size() < 9) {
+    hand.RunTo(hand.now + Millis(10));
+  }
+  EXPECT_EQ(hand.dials.size(), 4U);
+  EXPECT_EQ(hand.closes.size(), 3U);
+}
+
+TEST(FrozenFollowerTest, TheLeaderCheckAsksAnotherMemberSoon) {
+  Hand hand(OfFiveMembers());
+  hand.OpenSessionNow();
+  const std::string leader = hand.dials.back().address;
+  hand.Start(1, Put("k"));
+  hand.RunTo(Time(0) + Millis(320));
+  ASSERT_EQ(hand.dials.size(), 3U);
+  EXPECT_TRUE(hand.closes.empty());
+  hand.Open();
+  const std::string successor = hand.dials.back().address;
+  hand.Answer(
+      hand.last(),
+      StatusReply{.leader = {2, 1},
+                  .term = raft::Term(2),
+                  .members = {{.node = {1, 1}, .client_address = leader},
+                              {.node = {2, 1}, .client_address = successor}}});
+  EXPECT_EQ(hand.closes.size(), 3U);
+  EXPECT_EQ(hand.dials.back().address, successor);
+  EXPECT_FALSE(hand.dials.back().probe);
+}
+
+TEST(FullMemberTest, ItsLimitIsNamedAlthoughAnotherMemberFailsLater) {
+  Hand hand;
+  hand.TickTo(Time(0));
+  hand.Start(1, Put("k"));
+  hand.Step(LinkClosed{hand.link, WrongAddress::kFull, "the limit"});
+  hand.RunTo(Time(0) + Millis(5'000));
+  EXPECT_THAT(std::get<Failure>(hand.done.at(1)).detail,
+              testing::HasSubstr("accepts no more connections: the limit"));
+}
+
+}  // namespace
+}  // namespace raregistry::registry::client_test

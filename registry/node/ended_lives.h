@@ -1,0 +1,51 @@
+// EndedLives finds the sessions of a program that was killed together with its
+// embedded node. If that node led, no other member has seen the program's own
+// connections close (links.h). ReplicaConnections provides the evidence.
+#ifndef RAREGISTRY_REGISTRY_NODE_ENDED_LIVES_H_
+#define RAREGISTRY_REGISTRY_NODE_ENDED_LIVES_H_
+
+#include <string>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "registry/node/leases.h"
+#include "registry/state/state_machine.h"
+
+namespace raregistry::registry {
+
+// A copy is independent of the original.
+class EndedLives {
+ public:
+  // Older evidence is ignored, and the leases decide.
+  static constexpr raft::Duration kEvidenceLasts = raft::Millis(5'000);
+
+  // With `ended` false, this takes earlier evidence back.
+  void Note(const std::string& life, bool ended, raft::Time now);
+  // Whether Take has sessions left to examine. Requires leases.leading().
+  bool IsDue(const Leases& leases, raft::Time now) const;
+  // Examines a page of sessions. Returns those of an ended life, except the
+  // sessions that this leader has heard, whose own connections decide.
+  std::vector<SessionId> Take(const StateMachine& state, const Leases& leases,
+                              raft::Time now);
+
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(evidence_, leadership_, cursor_, finished_);
+  }
+
+ private:
+  struct Evidence {
+    std::string life;
+    raft::Time until;
+  };
+
+  std::vector<Evidence> evidence_;
+  // The scan: the start of its leadership, and the last session it examined.
+  raft::Time leadership_;
+  SessionId cursor_;
+  bool finished_ = false;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_NODE_ENDED_LIVES_H_

@@ -1,0 +1,295 @@
+// A Program with many names, holders or monitors, 80 ms away from a real Node.
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/node/testing/node_harness.h"
+#include "registry/program/program.h"
+
+namespace raregistry::registry {
+namespace {
+
+class LargeProgramTest : public testing::Test {
+ protected:
+  static constexpr raft::Duration kRoundTrip = raft::Millis(80);
+  static constexpr int kRoundsPerLease = 125;
+  // Keeps the program's requests apart from those of the harness.
+  static constexpr uint64_t kFirstRequest = uint64_t{1} << 40;
+
+  explicit LargeProgramTest(const Limits& limits = {},
+                            raft::Versions versions = raft::kNewestVersions)
+      : world_(1, limits, versions) {
+    world_.Leader();
+    world_.Run(raft::Millis(500));  // the cluster version rises
+    other_ = world_.Open(0, raft::Duration(0));
+    Write(CreateRegistry{"u", RegistryKind::kUnique});
+    Write(CreateRegistry{"d", RegistryKind::kDuplicate});
+    Do(raft::Tick{world_.now()});
+  }
+
+  static ProgramOptions DistantOptions() {
+    return {.client = {.endpoints = {"a:1"},
+                       .nonce = "nonce-of-one-life",
+                       .learn_members = false}};
+  }
+
+  // A command of another client, which is beside the node.
+  CommandReply Write(Operation operation, SessionId session = {}) {
+    session = session == SessionId() ? other_ : session;
+    const Sequence sequence = ++sequences_[session];
+    world_.Step(
+        0, ClientReceived{
+               ConnectionId(9),
+               {kFirstRequest - 1,
+                CommandRequest{raft::Bytes(EncodeCommand(
+                    {session, sequence, sequence, std::move(operation)}))}}});
+    world_.Settle();
+    responses_.merge(world_.TakeAnswers(kFirstRequest));
+    return std::get<CommandReply>(
+        world_.TakeAnswers(kFirstRequest - 1).begin()->second);
+  }
+  void Do(ProgramEvent event) {
+    ProgramEffects effects;
+    program_.Step(std::move(event), &effects);
+    for (ProgramEffect& effect : effects) {
+      if (const auto* open = std::get_if<OpenLink>(&effect)) {
+        dials_.push_back(open->link);
+      } else if (auto* send = std::get_if<SendRequest>(&effect)) {
+        send->request.id += kFirstRequest;
+        link_of_[send->request.id] = send->link;
+        requests_.push_back(std::move(*send));
+      } else {
+        told_.push_back(std::move(effect));
+      }
+    }
+  }
+  void RoundTrip() {
+    ++rounds_;
+    for (SendRequest& send : std::exchange(requests_, {})) {
+      ++sent_;
+      world_.Step(0, ClientReceived{ConnectionId(100 + send.link.value()),
+                                    std::move(send.request)});
+    }
+    world_.Run(kRoundTrip);
+    Do(raft::Tick{world_.now()});
+    for (const LinkId link : std::exchange(dials_, {})) Do(LinkOpened{link});
+    responses_.merge(world_.TakeAnswers(kFirstRequest));
+    for (auto& [id, body] : std::exchange(responses_, {})) {
+      Do(ResponseReceived{link_of_.at(id),
+                          {id - kFirstRequest, std::move(body)}});
+    }
+  }
+  void Run(int rounds) {
+    while (rounds-- > 0) RoundTrip();
+  }
+  // Returns the number of round trips until so many effects have occurred.
+  template <typename Effect>
+  int RoundsUntil(size_t count) {
+    const int begun = rounds_;
+    while (Told<Effect>().size() < count && rounds_ < begun + 1'000)
+      RoundTrip();
+    return rounds_ - begun;
+  }
+  template <typename Effect>
+  std::vector<const Effect*> Told() const {
+    std::vector<const Effect*> found;
+    for (const ProgramEffect& effect : told_) {
+      if (const auto* one = std::get_if<Effect>(&effect)) found.push_back(one);
+    }
+    return found;
+  }
+  const ViewUpdate* Listed() const {
+    for (const ViewResponse* response : Told<ViewResponse>()) {
+      if (response->news.has_value()) return &*response->news;
+    }
+    return nullptr;
+  }
+
+  static std::string KeyOf(uint64_t i) { return "k" + std::to_string(i); }
+  void HoldMany(uint64_t count) {
+    for (uint64_t i = 1; i <= count; ++i) {
+      Do(HoldName{.held = HeldId(i),
+                  .registry = "u",
+                  .key = KeyOf(i),
+                  .deadline = raft::Time::Never()});
+    }
+  }
+  void Monitor(uint64_t id, Revision token) {
+    Do(WatchNames{.view = ViewId(id),
+                  .registry = "d",
+                  .kind = RegistryKind::kDuplicate,
+                  .range = KeyRange::OfKey("pool"),
+                  .until_gone = token,
+                  .follows_updates = true});
+  }
+  void ExpectAllServers(size_t count, size_t address_bytes) {
+    for (size_t i = 0; i < count; ++i) {
+      const SessionId session = world_.Open(0, raft::Duration(0));
+      Write(SetHost{std::string(address_bytes, 'h')}, session);
+      Write(Register{"d", "pool", "", 1}, session);
+    }
+    Do(AskAboutName{.question = QuestionId(1),
+                    .registry = "d",
+                    .kind = RegistryKind::kDuplicate,
+                    .key = "pool",
+                    .body = ReadOperation(Lookup{"d", "pool"}),
+                    .deadline = world_.now() + raft::Millis(400),
+                    .all_holders = true});
+    EXPECT_LE(RoundsUntil<RequestCompleted>(1), 12);
+    const auto& all =
+        std::get<ReadReply>(Told<RequestCompleted>().at(0)->result);
+    EXPECT_EQ(all.registrations.size(), count);
+    EXPECT_EQ(all.hosts.size(), count);
+  }
+
+  NodeHarness world_;
+  Program program_{DistantOptions(), raft::Time(0)};
+  SessionId other_;
+  int rounds_ = 0;
+  size_t sent_ = 0;  // requests of the program
+
+ private:
+  std::map<SessionId, Sequence> sequences_;
+  std::vector<LinkId> dials_;
+  std::vector<SendRequest> requests_;
+  std::map<uint64_t, ResponseBody> responses_;
+  std::map<uint64_t, LinkId> link_of_;
+  ProgramEffects told_;
+};
+
+TEST_F(LargeProgramTest, NamesAreRegisteredAndReleasedInAPipeline) {
+  HoldMany(10'000);
+  EXPECT_LE(RoundsUntil<NameHeld>(10'000), 40);
+  for (uint64_t i = 1; i <= 10'000; ++i) Do(ReleaseName{HeldId(i)});
+  Run(15);
+  EXPECT_EQ(world_.node(0).state().registration_count(), 0U);
+}
+
+TEST_F(LargeProgramTest, RemovalsAreNoticedWithinALeaseAndCostOnlyThemselves) {
+  HoldMany(1'000);
+  RoundsUntil<NameHeld>(1'000);
+  for (uint64_t i = 500; i < 1'000; i += 50) {
+    Write(Unregister{.registry = "u", .key = KeyOf(i), .any_owner = true});
+  }
+  const size_t before = sent_;
+  EXPECT_LE(RoundsUntil<NameLost>(10), kRoundsPerLease / 2);
+  Run(kRoundsPerLease);
+  EXPECT_EQ(Told<NameLost>().size(), 10U);
+  EXPECT_LE(sent_ - before, 40U);
+}
+
+class ProgramOfAnOlderClusterTest : public LargeProgramTest {
+ protected:
+  ProgramOfAnOlderClusterTest()
+      : LargeProgramTest({}, {raft::Version(5), raft::Version(5)}) {}
+};
+
+TEST_F(ProgramOfAnOlderClusterTest, ChecksOneNameWithEachKeepAlive) {
+  HoldMany(2);
+  RoundsUntil<NameHeld>(2);
+  Write(Unregister{.registry = "u", .key = KeyOf(2), .any_owner = true});
+  EXPECT_LE(RoundsUntil<NameLost>(1), kRoundsPerLease);
+}
+
+TEST_F(LargeProgramTest, AllOf1800ServersAreFound) {
+  ExpectAllServers(1'800, 15);
+}
+
+// The six pages take longer than the timeout.
+TEST_F(LargeProgramTest, ServersWithTheLongestAddressesAreFound) {
+  ExpectAllServers(2'400, kHostBytesMax);
+}
+
+TEST_F(LargeProgramTest, HoldersBeyondTheLimitOfALookupAreFound) {
+  for (uint64_t i = 1; i <= 20; ++i) {
+    Write(Register{"d", "pool", std::string(kValueBytesMax, 'v'), i});
+  }
+  Do(AskAboutName{.question = QuestionId(1),
+                  .registry = "d",
+                  .kind = RegistryKind::kDuplicate,
+                  .key = "pool",
+                  .body = ReadOperation(Lookup{"d", "pool"}),
+                  .deadline = world_.now() + raft::Millis(5'000),
+                  .all_holders = true});
+  RoundsUntil<RequestCompleted>(1);
+  EXPECT_EQ(std::get<ReadReply>(Told<RequestCompleted>().at(0)->result)
+                .registrations.size(),
+            20U);
+}
+
+TEST_F(LargeProgramTest, AHundredThousandNamesAreListedInFewRoundTrips) {
+  for (uint64_t i = 0; i < 100'000; ++i) Write(Register{"u", KeyOf(i), "v"});
+  Do(WatchNames{.view = ViewId(1), .registry = "u", .once = true});
+  Run(22);
+  ASSERT_NE(Listed(), nullptr);
+  EXPECT_EQ(Listed()->changes.size(), 100'000U);
+}
+
+TEST_F(LargeProgramTest, MonitorsOfAKeyShareOneCopyAndOneWatch) {
+  std::vector<Revision> tokens;
+  for (uint64_t i = 1; i <= 1'000; ++i) {
+    tokens.push_back(Write(Register{"d", "pool", "", i}).revision);
+  }
+  for (uint64_t i = 1; i <= 1'000; ++i) Monitor(i, tokens[i - 1]);
+  Run(30);
+  EXPECT_LE(program_.entries(), 2'010U);
+  EXPECT_EQ(world_.node(0).watchers(), 1U);
+
+  // The holder 5 updates its value, and the holder 7 leaves.
+  Write(Register{"d", "pool", "new", 5 + kSecondProcess});
+  Write(EndProcess{5});
+  Write(EndProcess{7});
+  Run(3);
+  ASSERT_EQ(Told<RegistrationGone>().size(), 1U);
+  EXPECT_EQ(Told<RegistrationGone>()[0]->view, ViewId(7));
+
+  // These join late: an ended holder, the updated one, and a token of nobody.
+  Monitor(1'001, tokens[6]);
+  Monitor(1'002, tokens[4]);
+  Monitor(1'003, Revision(1'000'000));
+  Run(kRoundsPerLease / 2);
+  ASSERT_EQ(Told<RegistrationGone>().size(), 3U);
+  EXPECT_EQ(
+      Told<RegistrationGone>()[2]->change.value_or(RegistrationChange()).gone,
+      Reason::kProcessEnded);
+  EXPECT_EQ(Told<RegistrationGone>()[1]->view, ViewId(1'003));
+
+  Write(EndSession{});
+  Run(5);
+  std::set<ViewId> ended;
+  for (const auto* gone : Told<RegistrationGone>()) ended.insert(gone->view);
+  EXPECT_EQ(ended.size(), 1'003U);
+  EXPECT_EQ(program_.entries(), 0U);
+  EXPECT_EQ(world_.node(0).watchers(), 0U);
+}
+
+TEST_F(LargeProgramTest, FinishedWaitsLeaveNoWatchAtTheNode) {
+  Write(Register{"u", "held", "v"});
+  for (const auto& [id, key] : {std::pair(1, "held"), std::pair(2, "free")}) {
+    Do(WatchNames{.view = ViewId(id),
+                  .registry = "u",
+                  .range = KeyRange::OfKey(key),
+                  .until_found = true});
+  }
+  Do(HoldName{.held = HeldId(1),
+              .registry = "u",
+              .key = "held",
+              .deadline = world_.now() + raft::Millis(1'000),
+              .lock = true,
+              .waits = true});
+  Run(10);
+  EXPECT_EQ(world_.node(0).watchers(), 2U);  // for "free", and for the lock
+  Do(EndView{ViewId(1)});
+  Do(EndView{ViewId(2)});
+  RoundsUntil<NameLost>(1);
+  Run(2);
+  EXPECT_EQ(world_.node(0).watchers(), 0U);
+  EXPECT_EQ(program_.client().unfinished_calls(), 0U);
+}
+
+}  // namespace
+}  // namespace raregistry::registry
