@@ -12,7 +12,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
-from benchmark import bystander, holders, interference, messages, scaling, throughput
+from benchmark import bystander, fleet, holders, interference, messages, scaling
+from benchmark import throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -54,6 +55,7 @@ SECTIONS = {
     "watches": Section("Many watches", interference.watches, default=False),
     "holders": Section("Held names under failures", holders.names, default=False),
     "servers": Section("Failover of a server", holders.servers, default=False),
+    "fleet": Section("A fleet of services", fleet.services, default=False),
     "release": Section("Comparison with a release", throughput.release, default=False),
 }
 GROUPS = {"security": ["tls", "accounts"]}
@@ -88,6 +90,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--seconds", type=float, metavar="S", help="length of a sample (default: 1)")
     add("--names", type=int, metavar="N", help="names to import (default: 1000000)")
     add("--stops", type=int, metavar="N", help="servers to stop cleanly (default: 5)")
+    add("--clients", type=int, metavar="N", help="the larger fleet (default: 5000)")
     add("--smoke", action="store_true", help="use tiny sizes, to test the benchmark")
     add = parser.add_argument_group("comparisons").add_argument
     add(
@@ -107,9 +110,10 @@ def _parser() -> argparse.ArgumentParser:
 def parse(argv: list[str]) -> argparse.Namespace:
     parser = _parser()
     if parser.parse_args(argv).smoke:
-        parser.set_defaults(rounds=1, seconds=0.2, names=2_000, stops=2)
+        parser.set_defaults(rounds=1, seconds=0.2, names=2_000, stops=2, clients=20)
     else:
         parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000, stops=5)
+        parser.set_defaults(clients=5_000)
     args = parser.parse_args(argv)
     if args.rounds < 1:
         parser.error("--rounds must be at least 1")
@@ -119,6 +123,8 @@ def parse(argv: list[str]) -> argparse.Namespace:
         parser.error("--names must be at least 1000")
     if not 1 <= args.stops <= 100:
         parser.error("--stops must be between 1 and 100")
+    if args.clients < 20 or args.clients % fleet.INSTANCES:
+        parser.error("--clients must be at least 20 and divisible by 10")
     args.sections = [name for name, section in SECTIONS.items() if section.default]
     if args.only is not None:
         names = args.only.split(",")
@@ -166,6 +172,7 @@ def _settings(args: argparse.Namespace) -> Settings:
         etcd=peers.find_etcd(str(etcd)) if etcd else None,
         baseline=_find_release(args.baseline, binaries) if args.baseline else None,
         stops=args.stops,
+        clients=args.clients,
     )
 
 
@@ -175,7 +182,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
     for section in ("overload", "messages", "timers", "handlers"):
         programs[section] = "actor_app"
-    for section in ("snapshots", "watches", "holders", "servers"):
+    for section in ("snapshots", "watches", "holders", "servers", "fleet"):
         programs[section] = "benchmark_clients"
     programs["bystander"] = "cost_load"
     for section, program in programs.items():

@@ -44,11 +44,18 @@ class App(NamedTuple):
     process: subprocess.Popen[str]
 
     def command(self, *words: object) -> dict[str, float]:
-        assert self.process.stdin and self.process.stdout
+        self.send(*words)
+        return self.receive()
+
+    def send(self, *words: object) -> None:
+        assert self.process.stdin
         request = " ".join(map(str, words)) + "\n"
         # If the program has failed, `finish` reports its message.
         with contextlib.suppress(BrokenPipeError):
             os.write(self.process.stdin.fileno(), request.encode())
+
+    def receive(self) -> dict[str, float]:
+        assert self.process.stdout
         if not (line := self.process.stdout.readline()):
             processes.finish(self.process)
         return dict(json.loads(line))
@@ -152,6 +159,14 @@ class Deployment(Cluster):
             yield App(process)
             if process.returncode is None:
                 processes.finish(process)
+
+    def fleet_app(self) -> contextlib.AbstractContextManager[App]:
+        return self.app("benchmark_clients")
+
+    def start_missing(self) -> None:
+        missing = [node for node in self.initial_members if node not in self.nodes]
+        for process in [self.launch(node) for node in missing]:
+            process.await_ready()
 
     @contextlib.contextmanager
     def joiner(self, node: int) -> Iterator[tuple[int, Callable[[], None]]]:

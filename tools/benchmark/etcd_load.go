@@ -1,5 +1,6 @@
 // Registers names at an etcd leader over gRPC, and prints the result as loadgen does.
 // A registration is a transaction that creates a key with a lease if the key is absent.
+// With --fleet, it runs the fleet commands of tools/load/benchmark_clients.cc instead.
 package main
 
 import (
@@ -8,10 +9,14 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"net"
 	"os"
+	"reflect"
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +35,7 @@ var (
 	updateKeys  = flag.Int("update_keys", 0, "read and rewrite this many keys instead of registering")
 	signal      = flag.Int("signal", 0, "send this to the leader, and measure the pause at a follower")
 	pids        = flag.String("pids", "", "process IDs in the order of the endpoints")
+	fleet       = flag.Bool("fleet", false, "read fleet commands from standard input")
 	ctx         = context.Background()
 )
 
@@ -123,8 +129,215 @@ func runCaller(id int, client pb.KVClient, lease int64, begin time.Time) (latenc
 	}
 }
 
+const (
+	instances    = 10 // as in fleet.py
+	leaseSeconds = 10
+)
+
+// A client of the fleet, with its own connection, lease and watch.
+type instance struct {
+	connection *grpc.ClientConn
+	life       context.Context
+	stop       func()
+	key        string
+	lease      atomic.Int64
+	value      atomic.Int64
+	token      int64 // the first create revision of the key, or 0 once it was found lost
+	mutex      sync.Mutex
+	view       map[string]string
+}
+
+type service struct {
+	prefix    string
+	values    map[string]string // what every watch must show
+	instances [instances]*instance
+}
+
+// Repeats a request until it succeeds or the instance stops.
+func retry[Q, R any](in *instance,
+	call func(context.Context, Q, ...grpc.CallOption) (*R, error), request func() Q) *R {
+	for in.life.Err() == nil {
+		attempt, cancel := context.WithTimeout(in.life, 2*time.Second)
+		response, err := call(attempt, request())
+		cancel()
+		if err == nil {
+			return response
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return new(R)
+}
+
+func (in *instance) put() int64 {
+	return retry(in, pb.NewKVClient(in.connection).Put, func() *pb.PutRequest {
+		value := []byte(fmt.Sprint(in.value.Load()))
+		return &pb.PutRequest{Key: []byte(in.key), Value: value, Lease: in.lease.Load()}
+	}).GetHeader().GetRevision()
+}
+
+func (in *instance) grant() {
+	in.lease.Store(retry(in, pb.NewLeaseClient(in.connection).LeaseGrant,
+		func() *pb.LeaseGrantRequest { return &pb.LeaseGrantRequest{TTL: leaseSeconds} }).ID)
+}
+
+func (in *instance) list(prefix string) *pb.RangeResponse {
+	return retry(in, pb.NewKVClient(in.connection).Range, func() *pb.RangeRequest {
+		return &pb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(prefix + "~")}
+	})
+}
+
+// Renews the lease. Like RaRegistry's library, it registers a lost name again.
+func (in *instance) keepAlive() {
+	time.Sleep(leaseSeconds * time.Second / 3)
+	for ; in.life.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		stream, err := pb.NewLeaseClient(in.connection).LeaseKeepAlive(in.life)
+		for ; err == nil; time.Sleep(leaseSeconds * time.Second / 3) {
+			stream.Send(&pb.LeaseKeepAliveRequest{ID: in.lease.Load()}) // Recv reports errors.
+			if response, err := stream.Recv(); err != nil {
+				break
+			} else if response.TTL <= 0 {
+				in.grant()
+				in.put()
+			}
+		}
+	}
+}
+
+func (in *instance) watch(prefix string) {
+	listed := in.list(prefix)
+	in.mutex.Lock()
+	for _, pair := range listed.Kvs {
+		in.view[string(pair.Key)] = string(pair.Value)
+	}
+	in.mutex.Unlock()
+	from := &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(prefix + "~"),
+		StartRevision: listed.GetHeader().GetRevision() + 1}
+	for ; in.life.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		stream, err := pb.NewWatchClient(in.connection).Watch(in.life)
+		if err != nil {
+			continue
+		}
+		stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: from}})
+		for response, err := stream.Recv(); err == nil; response, err = stream.Recv() {
+			in.mutex.Lock()
+			for _, event := range response.Events {
+				in.view[string(event.Kv.Key)] = string(event.Kv.Value) // empty if deleted
+				from.StartRevision = event.Kv.ModRevision + 1
+			}
+			in.mutex.Unlock()
+		}
+	}
+}
+
+func (in *instance) shows(values map[string]string) bool {
+	in.mutex.Lock()
+	defer in.mutex.Unlock()
+	return reflect.DeepEqual(in.view, values)
+}
+
+// Stops the instance cleanly if it runs, and starts a new instance under its key.
+func (s *service) start(index int, value int64) {
+	if old := s.instances[index]; old != nil {
+		old.stop()
+		// If this fails, the new instance takes the key over from the old lease.
+		revoke := &pb.LeaseRevokeRequest{ID: old.lease.Load()}
+		pb.NewLeaseClient(old.connection).LeaseRevoke(ctx, revoke)
+		old.connection.Close()
+	}
+	addresses := strings.Split(*endpoints, ",")
+	// The clients are spread over the nodes, and use the next node if theirs is down.
+	dial := func(attempt context.Context, _ string) (socket net.Conn, err error) {
+		for n := range addresses {
+			address := addresses[(int(value)+n)%len(addresses)]
+			if socket, err = new(net.Dialer).DialContext(attempt, "tcp", address); err == nil {
+				break
+			}
+		}
+		return socket, err
+	}
+	in := &instance{key: fmt.Sprint(s.prefix, index), view: map[string]string{}}
+	in.connection = must(grpc.Dial(addresses[0], grpc.WithInsecure(), grpc.WithContextDialer(dial),
+		grpc.WithBackoffMaxDelay(time.Second), grpc.WithDefaultCallOptions(grpc.WaitForReady(true))))
+	in.life, in.stop = context.WithCancel(ctx)
+	in.value.Store(value)
+	in.grant()
+	go in.keepAlive()
+	in.token = in.put()
+	go in.watch(s.prefix)
+	s.instances[index], s.values[in.key] = in, fmt.Sprint(value)
+}
+
+// Counts the instances that have newly lost their token.
+func (s *service) lost() (count int) {
+	tokens := map[string]int64{}
+	for _, pair := range s.instances[0].list(s.prefix).Kvs {
+		tokens[string(pair.Key)] = pair.CreateRevision
+	}
+	for _, in := range s.instances {
+		// A repeated put has a later revision than the key that it created.
+		if created, held := tokens[in.key]; in.token != 0 && (!held || created > in.token) {
+			in.token = 0
+			count++
+		}
+	}
+	return count
+}
+
+func runFleet() {
+	var services []*service
+	var command string
+	var value int64
+	next := func() int64 { value++; return value }
+	argument := func() (number int) { must(fmt.Scan(&number)); return number }
+	for _, err := fmt.Scan(&command); err == nil; _, err = fmt.Scan(&command) {
+		timeout := time.AfterFunc(2*time.Minute, func() { log.Fatal("etcd does not respond") })
+		lost := 0
+		switch command {
+		case "join":
+			for first, count := argument(), argument(); count > 0; first, count = first+1, count-1 {
+				s := &service{prefix: fmt.Sprintf("fleet-%d/", first), values: map[string]string{}}
+				services = append(services, s)
+				for index := range s.instances {
+					s.start(index, next())
+				}
+			}
+		case "replace":
+			index := argument()
+			for _, s := range services {
+				s.start(index, next())
+			}
+		case "change":
+			for _, s := range services {
+				in := s.instances[0]
+				in.value.Store(next())
+				s.values[in.key] = fmt.Sprint(value)
+				go in.put()
+			}
+		case "lost":
+			for _, s := range services {
+				lost += s.lost()
+			}
+		default:
+			log.Fatal("unknown command ", command)
+		}
+		for _, s := range services {
+			for _, in := range s.instances {
+				for !in.shows(s.values) {
+					time.Sleep(2 * time.Millisecond)
+				}
+			}
+		}
+		timeout.Stop()
+		fmt.Printf("{\"lost\":%d}\n", lost)
+	}
+}
+
 func main() {
 	flag.Parse()
+	if *fleet {
+		runFleet()
+		return
+	}
 	time.AfterFunc(*warmup+*duration+time.Minute, func() { log.Fatal("etcd does not respond") })
 	leader := findLeader()
 	addresses := strings.Split(*endpoints, ",")

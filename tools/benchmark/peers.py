@@ -1,13 +1,19 @@
 """Finds, starts and loads etcd and Redis."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
 import socket
+import subprocess
 import tempfile
+import urllib.request
+from collections.abc import Iterator
+from typing import Any
 
 from benchmark import cpu, parsing, processes
+from benchmark.deployment import App
 from benchmark.processes import BenchmarkError, find_tool, run
 from benchmark.settings import SOURCES, VALUE_BYTES, Peer, Settings
 from cluster import free_ports
@@ -52,8 +58,10 @@ def find_redis(name: str) -> Peer:
     return Peer(server, find_tool(str(driver), "peers"), version)
 
 
-def _start(stack: contextlib.ExitStack, port: int, *argv: str) -> int:
-    """Starts a server in an empty directory, and returns its PID once it listens."""
+def _start(
+    stack: contextlib.ExitStack, port: int | None, *argv: str
+) -> subprocess.Popen[str]:
+    """Starts a server in an empty directory, and waits until it listens on `port`."""
     directory = stack.enter_context(tempfile.TemporaryDirectory())
     log = pathlib.Path(directory, "log")
     with log.open("w") as file:
@@ -66,8 +74,9 @@ def _start(stack: contextlib.ExitStack, port: int, *argv: str) -> int:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
-    processes.wait_for(f"{argv[0]} to listen", listens)
-    return process.pid
+    if port:
+        processes.wait_for(f"{argv[0]} to listen", listens)
+    return process
 
 
 class Etcd:
@@ -76,17 +85,19 @@ class Etcd:
     def __init__(self, stack: contextlib.ExitStack, settings: Settings) -> None:
         assert settings.etcd
         self.settings, self.driver = settings, settings.etcd.driver
+        self._stack = stack
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
         ports = free_ports(6)
         urls = [f"http://127.0.0.1:{port}" for port in ports]
         members = ",".join(f"n{n}={urls[n + 3]}" for n in range(3))
         self.endpoints = ",".join(f"127.0.0.1:{port}" for port in ports[:3])
-        self.pids = [
-            _start(
-                stack,
-                ports[n],
+        self._ports = {f"n{n}": ports[n] for n in range(3)}
+        self._commands = {
+            f"n{n}": (
                 settings.etcd.server,
                 *(f"--name=n{n}", f"--initial-cluster={members}", "--log-level=error"),
                 *("--heartbeat-interval=50", "--election-timeout=300"),  # as RaRegistry
+                f"--data-dir={directory}/n{n}",
                 f"--quota-backend-bytes={8 << 30}",
                 f"--listen-client-urls={urls[n]}",
                 f"--advertise-client-urls={urls[n]}",
@@ -94,7 +105,53 @@ class Etcd:
                 f"--initial-advertise-peer-urls={urls[n + 3]}",
             )
             for n in range(3)
-        ]
+        }
+        self.nodes = {
+            node: _start(stack, self._ports[node], *argv)
+            for node, argv in self._commands.items()
+        }
+
+    @property
+    def pids(self) -> list[int]:
+        return [process.pid for process in self.nodes.values()]
+
+    def end(self, node: str) -> None:
+        self.nodes[node].kill()
+        self.nodes.pop(node).wait()
+
+    def start_missing(self) -> None:
+        # A node accepts nothing without a majority, so clients can fill its backlog.
+        for node in self._commands.keys() - self.nodes.keys():
+            self.nodes[node] = _start(self._stack, None, *self._commands[node])
+        for node in self.nodes:
+            self._status(node)
+
+    def _status(self, node: str) -> dict[str, Any]:
+        url = f"http://127.0.0.1:{self._ports[node]}/v3/maintenance/status"
+
+        def request() -> dict[str, Any]:
+            with contextlib.suppress(OSError):
+                with urllib.request.urlopen(url, b"{}", timeout=10) as response:
+                    return dict(json.load(response))
+            return {}
+
+        return processes.wait_for(f"the status of etcd's node {node}", request)
+
+    def term(self, node: str) -> int:
+        return int(self._status(node)["raftTerm"])
+
+    def leader(self) -> str:
+        def leads(node: str) -> bool:
+            status = self._status(node)
+            return bool(status.get("leader") == status["header"]["member_id"])
+
+        return processes.wait_for("a leader", lambda: [*filter(leads, self.nodes)])[0]
+
+    @contextlib.contextmanager
+    def fleet_app(self) -> Iterator[App]:
+        argv = [self.driver, "--fleet", f"--endpoints={self.endpoints}"]
+        with processes.spawn(argv, stdin=subprocess.PIPE) as process:
+            yield App(process)
 
     def measure(
         self, callers: int, connections: int, **flags: object
@@ -130,7 +187,7 @@ class Redis:
         [self.port] = free_ports(1)
         self._last_rates: dict[tuple[int, int], float] = {}
         flags = ["--bind", "127.0.0.1", "--port", str(self.port), "--save", ""]
-        self.pid = _start(stack, self.port, settings.redis.server, *flags)
+        self.pid = _start(stack, self.port, settings.redis.server, *flags).pid
         value = b"v" * VALUE_BYTES
         # These are the keys that redis-benchmark reads, so every GET returns a value.
         with socket.create_connection(("127.0.0.1", self.port), 60) as connection:

@@ -6,7 +6,7 @@ import json
 import sys
 import unittest
 
-from benchmark import cpu, parsing, processes, stats, throughput
+from benchmark import cpu, fleet, parsing, processes, stats, throughput
 from benchmark.processes import BenchmarkError
 from benchmark.report import Comparison
 
@@ -101,6 +101,23 @@ class ParsingTest(unittest.TestCase):
         throughput.check_not_slower([Comparison("reads", [96], "release", [100])])
         with self.assertRaisesRegex(BenchmarkError, "reads runs at 0.50"):
             throughput.check_not_slower([Comparison("reads", [50], "release", [100])])
+
+    def test_a_fleet_fails_for_lost_names_elections_and_growth(self):
+        small = fleet.Phase(1, 1, 1, 1, 1, needless_elections=0, lost_names=0)
+
+        def failures(timed=True, **fields):
+            runs = [{"Idle": small}, {"Idle": small._replace(**fields)}]
+            return fleet.failures((50, 500), runs, timed)
+
+        self.assertEqual(failures(nodes_cpu=15, clients_cpu=15), [])
+        bad = {"nodes_cpu": 15.1, "needless_elections": 1, "lost_names": 2}
+        expected = [
+            "Idle, 500 clients: lost names: 2",
+            "Idle, 500 clients: needless elections: 1",
+            "Idle: the CPU time of the nodes grew 15.1-fold",
+        ]
+        self.assertEqual(failures(**bad), expected)
+        self.assertEqual(failures(timed=False, **bad), expected[:1])
 
     def test_versions_are_compared_as_numbers(self):
         output = "etcd Version: 3.10.1\nGo Version: go1.24.0"

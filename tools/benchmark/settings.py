@@ -30,6 +30,7 @@ class Settings:
     redis: Peer | None
     baseline: pathlib.Path | None = None  # the registryd of a release
     stops: int = 5
+    clients: int = 5_000  # in the larger fleet
 
     @property
     def long_rounds(self) -> int:

@@ -90,6 +90,12 @@ class SmokeTest(unittest.TestCase):
         for row in ("holder's name, ms", "after a kill, ms", "all successful"):
             self.assertRegex(output, rf"{row} \| {POSITIVE}")
 
+    def test_fleet(self) -> None:
+        output = self.finish(self.start("--only=fleet"), 0)
+        for row in ("Idle, MB of the clients", "deployment, s", "death, s", "nodes, s"):
+            self.assertRegex(output, rf"{row} \| {POSITIVE}")
+        self.assertIn("| Lost names | 0 |", output)
+
     def test_accounts_and_the_first_release(self) -> None:
         output = self.finish(self.start("--only=accounts", "--baseline=bc9533e"), 0)
         self.assertRegex(output, rf"Lookups/s.* release: {POSITIVE}")
@@ -112,6 +118,7 @@ class SmokeTest(unittest.TestCase):
         for flag, code, message in (
             ("--only=security,writs", 2, "unknown section 'writs'"),
             ("--rounds=0", 2, "--rounds must be at least 1"),
+            ("--clients=25", 2, "--clients must be at least 20 and divisible by 10"),
             ("--only=security,release", 2, "'release' needs --baseline"),
             ("--stops=0", 2, "--stops must be between 1 and 100"),
             (f"--baseline={missing}", 1, f"the baseline {missing} was not found"),
