@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdlib>
+#include <deque>
 #include <new>
 #include <utility>
 
@@ -25,6 +26,11 @@ Account* SwitchTo(Account* account) {
 }
 
 }  // namespace
+
+Account* NewAccount() {
+  static auto* const accounts = new std::deque<Account>;
+  return &accounts->emplace_back();
+}
 
 Scope::Scope(Account* account) : outer_(SwitchTo(account)) {}
 Scope::~Scope() { SwitchTo(outer_); }

@@ -7,7 +7,7 @@
 
 namespace raregistry::cost {
 
-// Of one node. It must outlive the memory that is charged to it.
+// Of one node or program. It must outlive the memory that is charged to it.
 struct Account {
   int64_t blocks = 0;
   int64_t allocated = 0;  // bytes, ever
@@ -18,6 +18,9 @@ struct Account {
   // new memory. A million of these units take one to two milliseconds.
   int64_t work() const { return blocks + allocated / 4; }
 };
+
+// Returns an account that is never freed.
+Account* NewAccount();
 
 // Charges an account, or nobody, for as long as it is the innermost scope.
 class Scope {

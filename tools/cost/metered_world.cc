@@ -99,11 +99,6 @@ raft::NodeId IdOfHost(size_t index) {
   return {static_cast<uint8_t>(index + 1), 1};
 }
 
-Account* NewAccount() {
-  static auto* const accounts = new std::deque<Account>;
-  return &accounts->emplace_back();
-}
-
 }  // namespace
 
 // One end of a connection at a node.
@@ -131,6 +126,7 @@ class MeteredWorld::Host : public registry::Transport,
     }
     options_.data_dir = "data";
     options_.peer_address = std::to_string(index);
+    options_.life = "life" + options_.peer_address;
     options_.storage.segment_bytes = 2 << 20;
     net::TakeMemoryLimit(uint64_t{1} * memory_mib << 20, 16 << 20, &options_);
     CHECK(raft::storage::Format(&vfs_, options_.data_dir,
@@ -172,9 +168,10 @@ class MeteredWorld::Host : public registry::Transport,
     }
     pipe->in.Add(std::move(bytes));
   }
-  void Lose(ConnectionId id) {
+  void Lose(ConnectionId id, void (registry::Replica::*how)(ConnectionId) =
+                                 &registry::Replica::OnEnded) {
     pipes_.erase(id);
-    Post([id](auto* replica) { replica->OnEnded(id); });
+    Post([id, how](auto* replica) { (replica->*how)(id); });
   }
 
   ConnectionId Connect(const std::string& address) override {
@@ -182,7 +179,7 @@ class MeteredWorld::Host : public registry::Transport,
     const std::shared_ptr<Pipe> pipe = NewPipe();
     Host& peer = *world_->hosts_[std::stoul(address)];
     if (peer.replica_ == nullptr) {
-      Lose(pipe->id);
+      Lose(pipe->id, &registry::Replica::OnRefused);
       return pipe->id;
     }
     const std::shared_ptr<Pipe> other = peer.Accept(registry::Listener::kPeer);
@@ -329,6 +326,8 @@ class MeteredWorld::Host : public registry::Transport,
           std::get_if<registry::ReadRequest>(&received->request.body);
       if (read) cost.operations.insert(std::visit(name, read->operation));
     }
+    const auto* peer = std::get_if<registry::PeerLife>(&event);
+    if (peer != nullptr && peer->ended) cost.operations.insert(name(*peer));
     for (const registry::Effect& effect : effects) {
       const auto* persist = std::get_if<raft::Persist>(&effect);
       for (size_t i = 0; persist != nullptr && i < persist->entries.size();
@@ -363,7 +362,7 @@ MeteredWorld::MeteredWorld(size_t nodes, int memory_mib) {
     hosts_.push_back(std::make_unique<Host>(this, i, nodes, memory_mib));
   }
   while (!leader().node().leases().leading()) {
-    Poll();
+    MeteredWorld::Poll();
     leader_ = (leader_ + 1) % nodes;
   }
   Prepare();
@@ -384,6 +383,10 @@ Cost MeteredWorld::Finish() {
     cost_.peak_bytes = std::max(cost_.peak_bytes, host->account().peak);
   }
   return cost_;
+}
+
+size_t MeteredWorld::watches() const {
+  return hosts_[leader_]->node().watchers();
 }
 
 void MeteredWorld::ConfigureSecret(const std::string& secret) {
@@ -416,6 +419,10 @@ void MeteredWorld::WriteTo(size_t link, std::string bytes) {
 }
 
 void MeteredWorld::CloseLink(size_t link) { leader().Lose(links_[link]->id); }
+
+void MeteredWorld::ResetLink(size_t link) {
+  leader().Lose(links_[link]->id, &registry::Replica::OnClosed);
+}
 
 void MeteredWorld::DeliverToClients(raft::Duration time) {
   auto& writable = leader().writable;

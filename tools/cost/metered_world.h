@@ -28,7 +28,7 @@ struct Cost {
   std::set<std::string_view> operations;  // that the leader has logged or got
 };
 
-class MeteredWorld final : public World {
+class MeteredWorld : public World {
  public:
   MeteredWorld(size_t nodes, int memory_mib);
   ~MeteredWorld() override;
@@ -36,21 +36,27 @@ class MeteredWorld final : public World {
   // Waits for the end of what was started.
   Cost Finish();
 
+  size_t watches() const;  // that wait at the leader
+
   void Measure() override;
   void ConfigureSecret(const std::string& secret) override;
   void StopFollower() override;
   void StartFollower() override;
 
- private:
-  class Host;
-  struct Pipe;
-
+ protected:
   raft::Time now() const override { return now_; }
   raft::Hello HelloWith(std::string_view secret) const override;
   void OpenLink() override;
   void WriteTo(size_t link, std::string bytes) override;
   void CloseLink(size_t link) override;
   bool Poll() override;
+  // Unlike CloseLink, it does not suggest that the client's process has died.
+  void ResetLink(size_t link);
+
+ private:
+  class Host;
+  struct Pipe;
+
   void DeliverToClients(raft::Duration time);
   Host& leader() { return *hosts_[leader_]; }
 

@@ -3,8 +3,10 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "raft/base/check.h"
 #include "registry/protocol/record_patch.h"
 #include "tools/cost/rows.h"
 
@@ -124,6 +126,77 @@ void WatchingClientCloses(World* world, int size) {
   world->Close(clients[0]);
 }
 
+// The change at the end would cause a second response to a remaining watch.
+void WatchesAreCanceled(World* world, int size) {
+  Client* const writer = world->NewSession();
+  Client* const client = world->Connect();
+  const registry::Changes watch{.registry = kUnique,
+                                .range = KeyRange::OfKey("key"),
+                                .after = world->revision()};
+  const uint64_t first = world->last_request() + 1;
+  for (int i = 0; i < size; ++i) Watch(world, client, kUnique, watch.range);
+  world->Measure();
+  for (int i = 0; i < size; ++i) world->Cancel(first + i, watch);
+  world->Wait();
+  world->Send(writer, registry::Register{kUnique, "key", "v"});
+}
+
+void ListPages(World* world, int size, int readers) {
+  AddNames(world, world->NewSession(), "name/", size);
+  std::vector<Client*> clients(readers);
+  for (Client*& client : clients) client = world->Connect();
+  world->Measure();
+  const auto check = [](const registry::ClientResponse& response) {
+    CHECK(!std::get<registry::ReadReply>(response.body).more);
+  };
+  for (Client* client : clients) {
+    world->Read(
+        client,
+        registry::List{.registry = kUnique, .limit = registry::kListPageMax},
+        {.then = check});
+  }
+}
+
+void LargestPage(World* world, int size) { ListPages(world, size, 1); }
+void LargestPages(World* world, int size) {
+  ListPages(world, registry::kListPageMax, size);
+}
+
+// An operator has removed `size` names of one session.
+void KeepAliveReportsRemovals(World* world, int size) {
+  Client* const holder = world->NewSession();
+  for (int i = 0; i < size; ++i) {
+    world->Send(holder, registry::Register{kDuplicate, "key", "",
+                                           static_cast<uint64_t>(i)});
+  }
+  world->Wait();
+  const registry::KeepAliveRequest request{.session = holder->session,
+                                           .removed_after = world->revision()};
+  world->Do(world->NewSession(),
+            registry::Unregister{
+                .registry = kDuplicate, .key = "key", .any_owner = true});
+  world->Measure();
+  const auto check = [size](const registry::ClientResponse& response) {
+    const auto& reply = std::get<registry::KeepAliveReply>(response.body);
+    CHECK(reply.removals.has_value() &&
+          std::ssize(reply.removals->processes) == size);
+  };
+  world->Send(holder, request, {.then = check});
+}
+
+// The leader searches all sessions for those of the killed program.
+void EmbeddedPeerIsKilled(World* world, int size) {
+  Client* const client = world->Connect();
+  for (int i = 0; i < size; ++i) {
+    world->Send(client,
+                registry::OpenSession{world->NewKey(), registry::kTtlMax});
+    if (i % 256 == 0) world->Wait();
+  }
+  world->Measure();
+  world->StopFollower();
+  world->LetPass(raft::Millis(100));
+}
+
 // Large records each change one byte during a backup.
 void PatchesDuringBackup(World* world, int size) {
   Client* const client = world->NewSession();
@@ -229,6 +302,7 @@ void StaleLookups(World* world, int size) {
 
 std::vector<Row> OtherRows() {
   constexpr int kMibForAllWatches = 2'048;
+  constexpr int kPage = registry::kListPageMax;
   return {
       {"end/other_prefixes", OtherPrefixes, {9'000, 45'000}},
       {"end/matching_prefixes", MatchingPrefixes, {9'000, 45'000}},
@@ -248,7 +322,17 @@ std::vector<Row> OtherRows() {
        "",
        1,
        kMibForAllWatches},
+      {"watches/cancel",
+       WatchesAreCanceled,
+       {5'000, 65'536},
+       "",
+       1,
+       kMibForAllWatches},
       {"watches/large_change", LargeChangeWakes, {500, 5'000}},
+      {"pages/largest", LargestPage, {kPage, kPage}},
+      {"pages/burst", LargestPages, {30, 500}},
+      {"keep_alive/removals", KeepAliveReportsRemovals, {20'000, 65'536}},
+      {"peer/killed", EmbeddedPeerIsKilled, {5'000, 50'000}, "PeerLife", 3},
       {"snapshot/patches", PatchesDuringBackup, {1'250, 1'250}},
       {"follower/log", CatchUpFromLog, {10'000, 60'000}, "", 3},
       {"follower/snapshot", CatchUpFromSnapshot, {5'000, 60'000}, "", 3},

@@ -27,6 +27,13 @@ Error ErrorIn(const registry::ResponseBody& body) {
       body);
 }
 
+std::string FrameOf(const registry::ClientRequest& request) {
+  std::string frame;
+  raft::AppendFrame(raft::FrameType::kClientRequest,
+                    registry::EncodeClientRequest(request), &frame);
+  return frame;
+}
+
 }  // namespace
 
 void World::Fail(const std::string& why) {
@@ -45,10 +52,15 @@ void World::Prepare() {
   Do(client, registry::ResolveMessages{kUnique});
 }
 
-Client* World::Connect(std::string_view secret) {
+Client* World::ConnectWithoutHello() {
   Client* const client = &clients_.emplace_back();
   client->link = clients_.size() - 1;
   OpenLink();
+  return client;
+}
+
+Client* World::Connect(std::string_view secret) {
+  Client* const client = ConnectWithoutHello();
   std::string hello;
   raft::EncodeHello(HelloWith(secret), &hello);
   std::string frame;
@@ -117,11 +129,17 @@ void World::Start(Client* client, registry::Sequence sequence,
   const uint64_t id = ++last_request_;
   Request& request = requests_[id];
   awaited_ += expect.awaited ? 1 : 0;
-  request = {client, sequence, "", std::move(expect)};
-  raft::AppendFrame(raft::FrameType::kClientRequest,
-                    registry::EncodeClientRequest({id, std::move(body)}),
-                    &request.frame);
+  request = {client, sequence, FrameOf({id, std::move(body)}),
+             std::move(expect)};
   WriteTo(client->link, request.frame);
+}
+
+void World::Cancel(uint64_t id, registry::Changes watch) {
+  Request& request = requests_.at(id);
+  awaited_ += std::exchange(request.expect.awaited, true) ? 0 : 1;
+  watch.wait = raft::Duration(0);
+  request.frame = FrameOf({id, registry::ReadRequest{std::move(watch)}});
+  WriteTo(request.client->link, request.frame);
 }
 
 registry::CommandReply World::Do(Client* client,
@@ -161,6 +179,7 @@ bool World::Step() {
 }
 
 void World::OnBytes(size_t link, std::string_view bytes) {
+  if (clients_[link].relay) return clients_[link].relay(bytes);
   raft::FrameDecoder& decoder = clients_[link].decoder;
   decoder.Feed(bytes);
   for (raft::Frame frame;
@@ -173,6 +192,9 @@ void World::OnBytes(size_t link, std::string_view bytes) {
 }
 
 void World::OnResponse(const registry::ClientResponse& response) {
+  if (!requests_.contains(response.id)) {
+    Fail("a second response " + raft::Describe(response));
+  }
   const Error error = ErrorIn(response.body);
   if (error == Error::kUnavailable) {
     raft::Duration& pause = requests_.at(response.id).pause;

@@ -34,6 +34,8 @@ struct Client {
   std::set<registry::Sequence> unanswered;
   bool acknowledges = true;  // its replies, so that the cluster forgets them
   raft::FrameDecoder decoder;
+  // If set, it gets the node's bytes instead of the decoder.
+  std::function<void(std::string_view)> relay;
 };
 
 // What to do about a request's response.
@@ -68,6 +70,9 @@ class World {
   void Send(Client* client, registry::Operation operation, Expect expect = {});
   void Send(Client* client, registry::RequestBody body, Expect expect = {});
   void Read(Client* client, registry::ReadOperation read, Expect expect = {});
+  // Cancels the watch that was the request with this ID.
+  void Cancel(uint64_t id, registry::Changes watch);
+  uint64_t last_request() const { return last_request_; }
   // Sends the command, and waits for all responses.
   registry::CommandReply Do(Client* client, registry::Operation operation);
   // Waits for all awaited responses, and then until the cluster has no work.
@@ -94,6 +99,7 @@ class World {
   // Lets a little time pass, and calls OnBytes with what has arrived. Returns
   // whether the cluster still has work.
   virtual bool Poll() = 0;
+  Client* ConnectWithoutHello();
   void OnBytes(size_t link, std::string_view bytes);
   // The mean number of attempts of the requests since the last call.
   double TakeAttempts();
