@@ -64,7 +64,8 @@ void World::AddWorkloads() {
       .trail = &trail_,
       .state = std::bind_front(&ClusterChecker::state, &checker_),
       .enabled = scenario_.steps,
-      .calls = observers_.calls};
+      .calls = observers_.calls,
+      .distance = scenario_.config.distance};
   programs_ = std::make_unique<WorkloadSet>(std::move(context), &scenario_,
                                             &cluster_, &checker_, &narrator_);
   if (scenario_.config.program_links) injector_.SetLinksUpTo(spare_);
@@ -109,6 +110,8 @@ SimulationResult World::Run() {
       LeadersCommit(scenario_)) {
     checker_.JudgeLeaseBound();
   }
+  const Distance& distance = scenario_.config.distance;
+  network_.SetDistance(distance.sites, distance.round_trip_us / 2);
   if (!scenario_.workloads.empty()) AddWorkloads();
   cluster_.Start();
   workload_.Start();

@@ -8,6 +8,8 @@ namespace {
 
 // In this time leases expire, disks are read again, and all responses arrive.
 constexpr int64_t kSettleUs = 12'000'000;
+// The final checks make several series of calls, one after another.
+constexpr int64_t kSettleRoundTrips = 100;
 
 }  // namespace
 
@@ -103,7 +105,8 @@ WorkloadSet::State WorkloadSet::Poll() {
   if (cluster_was_lost() && disaster_->hopeless()) return State::kStuck;
   const Finding finding = Unsettled();
   if (finding.checker.empty()) return State::kSettled;
-  int64_t end_us = host_.scenario.config.length_us + kSettleUs;
+  int64_t end_us = host_.scenario.config.length_us + kSettleUs +
+                   kSettleRoundTrips * host_.distance.round_trip_us;
   if (cluster_was_lost()) end_us += disaster_->waited_us();
   for (const auto& one : workloads_) end_us += one->extra_patience_us();
   if (host_.scheduler->now() < Instant(end_us)) return State::kBusy;
@@ -139,6 +142,8 @@ Counters WorkloadSet::Count() const {
   std::erase(counters, Counters::value_type("actors_separated", 0));
   if (embedded_.has_value()) {
     AddCounters("embedded_", embedded_->counts(), &counters);
+    AddCounter("embedded_sessions_closed", host_.checker->closed_with_nodes(),
+               &counters);
   }
   if (cluster_was_lost()) {
     AddCounter("disasters", 1, &counters);

@@ -53,6 +53,9 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
       options.old_versions = {raft::Version(4), raft::Version(4)};
     }
   }
+  if (const raft::Version old(config.old_version); old != raft::Version()) {
+    options.old_versions = {old, old};
+  }
   return options;
 }
 
@@ -74,7 +77,8 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .judge_ages =
           std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
           std::ranges::none_of(scenario.plan.lingering, BreaksNodeClock),
-      .degraded_sync_us = config.degraded_sync_us};
+      .degraded_sync_us = config.degraded_sync_us,
+      .distance = config.distance};
   for (uint32_t i = 0; i < config.nodes; ++i) {
     options.endpoints.push_back(ClientAddress(i));
   }

@@ -301,6 +301,8 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
   } else if (const auto* closed = std::get_if<registry::ClientClosed>(&event)) {
     if (closed->ended) grace_.OnEnded(node, closed->connection);
     watches_.OnClosed(node, closed->connection);
+  } else if (const auto* peer = std::get_if<registry::PeerLife>(&event)) {
+    if (peer->ended) grace_.OnPeerKilled(node, peer->life);
   }
 }
 
@@ -380,7 +382,7 @@ void ClusterChecker::OnProposed(uint32_t node, const raft::Entry& entry) {
                  std::get_if<registry::CloseSessions>(&command->operation)) {
     lease_ends_.OnProposed(node, close->sessions);
     grace_.OnProposed(node, entry.term, close->sessions, /*closed=*/true,
-                      violations_);
+                      violations_, &state());
   } else if (const auto* mark =
                  std::get_if<registry::MarkSessions>(&command->operation)) {
     if (mark->eighths > 0) return;

@@ -97,6 +97,7 @@ class ClusterChecker {
     return lease_ends_.Overdue(node, now);
   }
 
+  uint64_t closed_with_nodes() const { return grace_.closed_with_nodes(); }
   raft::Index committed() const { return committed_.last() + origin_; }
   const CommittedLog& committed_log() const { return committed_; }
   const DurableLog& disk(uint32_t node) const { return nodes_.at(node).disk; }

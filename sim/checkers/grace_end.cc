@@ -11,6 +11,21 @@
 #include "sim/checkers/session_text.h"
 
 namespace raregistry::sim {
+namespace {
+
+// A deposed leader may still have a session that has ended, of unknown life.
+bool MayHaveLife(const registry::StateMachine& committed,
+                 registry::SessionId session,
+                 const std::set<std::string>& lives) {
+  if (lives.empty()) return false;
+  if (!committed.HasSession(session)) return true;
+  const registry::Sessions one{
+      .after = registry::SessionId(session.value() - 1), .limit = 1};
+  return lives.contains(committed.Read(one).sessions.front().life);
+}
+
+}  // namespace
+
 void GraceEnd::OnRequest(uint32_t node,
                          const registry::ClientReceived& received,
                          std::optional<raft::Term> leads_in) {
@@ -60,14 +75,18 @@ void GraceEnd::OnEnded(uint32_t node, registry::ConnectionId connection) {
 // and needs no other.
 void GraceEnd::OnProposed(uint32_t node, raft::Term term,
                           const std::vector<registry::SessionId>& ends,
-                          bool closed, Violations* violations) {
+                          bool closed, Violations* violations,
+                          const registry::StateMachine* committed) {
   View& view = views_[node];
   for (const registry::SessionId session : ends) {
     const auto found = view.heard.find(session);
     const bool is_due = found != view.heard.end() &&
                         found->second.due.has_value() &&
                         *found->second.due <= view.now;
-    if (closed && !is_due) {
+    if (closed && !is_due && committed != nullptr &&
+        MayHaveLife(*committed, session, view.killed)) {
+      ++closed_with_nodes_;
+    } else if (closed && !is_due) {
       violations->Add(Violation::Kind::kSafety, "grace",
                       NodeName(node) + " ends " + Text(session) +
                           " as closed, before its grace is over");

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "raft/base/types.h"
@@ -20,7 +22,8 @@ namespace raregistry::sim {
 // The rule applies to a leader that received a session's grace period on the
 // session's newest connection, and then sees that connection end. That leader
 // must propose the end of the session when the grace period expires, neither
-// earlier nor later. No other node may propose such an end.
+// earlier nor later. No other node may propose such an end, unless it has seen
+// that the program was killed together with its embedded node.
 class GraceEnd {
  public:
   explicit GraceEnd(uint32_t nodes);
@@ -31,11 +34,15 @@ class GraceEnd {
   void OnRequest(uint32_t node, const registry::ClientReceived& received,
                  std::optional<raft::Term> leads_in);
   void OnEnded(uint32_t node, registry::ConnectionId connection);
+  void OnPeerKilled(uint32_t node, const std::string& life) {
+    views_[node].killed.insert(life);
+  }
   // The node has proposed the end of these sessions. `closed` means that a
-  // closed connection is the cause.
+  // closed connection is the cause. `committed` tells the lives of sessions.
   void OnProposed(uint32_t node, raft::Term term,
                   const std::vector<registry::SessionId>& ends, bool closed,
-                  Violations* violations);
+                  Violations* violations,
+                  const registry::StateMachine* committed = nullptr);
   // `leads_in` is the term in which the node leads and has committed an entry.
   // `refused` means that its log rejected the ends of sessions in this turn.
   void OnTurnEnd(uint32_t node, std::optional<raft::Term> leads_in,
@@ -43,6 +50,9 @@ class GraceEnd {
                  Violations* violations);
   // Its next turn begins at `wake`, if nothing arrives before.
   void OnSleep(uint32_t node, raft::Time wake, Violations* violations) const;
+
+  // How many ends were proposed only because a peer was killed.
+  uint64_t closed_with_nodes() const { return closed_with_nodes_; }
 
  private:
   struct Heard {
@@ -59,8 +69,10 @@ class GraceEnd {
     std::optional<raft::Term> leads_in;
     bool judged = false;
     std::map<registry::SessionId, Heard> heard;
+    std::set<std::string> killed;  // lives
   };
   std::vector<View> views_;
+  uint64_t closed_with_nodes_ = 0;
 };
 
 }  // namespace raregistry::sim

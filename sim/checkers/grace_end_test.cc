@@ -20,7 +20,7 @@ class GraceEndTest : public testing::Test {
         .kind = raft::EntryKind::kVersion,
         .payload = raft::Bytes(raft::EncodeVersion(raft::Version(2)))});
     state.Apply(raft::Index(2),
-                {.operation = registry::OpenSession{"12345678"}});
+                {.operation = registry::OpenSession{"12345678@life"}});
     Turn(1'000);
   }
 
@@ -57,6 +57,16 @@ TEST_F(GraceEndTest, WhichIsEndedOnce) {
   ComeAndDie();
   grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &violations);
   EXPECT_TRUE(MaySleep());
+}
+
+TEST_F(GraceEndTest, AKilledPeerExcusesOnlyTheSessionsOfItsLife) {
+  grace.OnPeerKilled(0, "another");
+  Violations wrong;
+  grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &wrong, &state);
+  EXPECT_FALSE(wrong.empty());
+  grace.OnPeerKilled(0, "life");
+  grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &violations, &state);
+  EXPECT_TRUE(violations.empty());
 }
 
 // Seed 5003136 of names with all faults: the lease had run out before the

@@ -30,6 +30,17 @@ EmbeddedMembers::EmbeddedMembers(Cluster* cluster,
     programs[i]->ObserveFate(std::bind_front(&EmbeddedMembers::OnFate, this,
                                              static_cast<uint32_t>(i)));
   }
+  cluster_->SetLives(std::bind_front(&EmbeddedMembers::LifeOfNextHost, this));
+}
+
+// Predicts the choice of FindHost, which follows the boot.
+std::string EmbeddedMembers::LifeOfNextHost(uint32_t node) const {
+  if (node >= machines_.size()) return "";
+  const Machine& machine = machines_[node];
+  const EmbeddingProgram* host = machine.host;
+  if (host == nullptr) host = FirstThatIsUp(machine.programs);
+  if (host == nullptr) host = machine.dead_host;
+  return host == nullptr ? "" : host->Life();
 }
 
 void EmbeddedMembers::FollowNodes() {

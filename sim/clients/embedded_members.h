@@ -10,10 +10,12 @@
 //   - A program of the machine that is up takes a dead node over at once.
 //     Otherwise node and host restart together, the host with a new life.
 //   - A node that stops because of its disk leaves its host running.
+//   - A node tells its peers the life of the host that boots it.
 #ifndef RAREGISTRY_SIM_CLIENTS_EMBEDDED_MEMBERS_H_
 #define RAREGISTRY_SIM_CLIENTS_EMBEDDED_MEMBERS_H_
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "raft/base/fields.h"
@@ -60,6 +62,7 @@ class EmbeddedMembers {
   void OnNodeDied(uint32_t node);
   void CrashTogether(uint32_t node, bool power, int64_t down_us);
   void FindHost(uint32_t node);
+  std::string LifeOfNextHost(uint32_t node) const;
 
   Cluster* const cluster_;
   std::vector<Machine> machines_;  // By node.

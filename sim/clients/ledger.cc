@@ -31,8 +31,9 @@ void Ledger::OnRecovery() {
 
 bool Ledger::CanJudge(std::string_view checker) const {
   constexpr std::string_view kByNumbers[] = {
-      "backup_complete", "free_when_released", "gone_is_gone", "newest_begins",
-      "holder_identity", "one_step",           "tokens_rise",  "view_goes_on"};
+      "backup_complete", "free_when_released", "gone_is_gone",
+      "newest_begins",   "holder_identity",    "one_step",
+      "tokens_rise",     "view_goes_on",       "grace"};
   return !numbers_repeat_ || std::ranges::count(kByNumbers, checker) == 0;
 }
 
@@ -76,7 +77,7 @@ void Ledger::OnApply(const raft::Entry& entry,
         operators_.contains(command->session)) {
       for (const registry::Revision token : name.tokens) {
         if (tokens.contains(token)) continue;
-        taken_.emplace(registry, key, token);
+        taken_.emplace(std::tuple(registry, key, token), scheduler_->now());
         name.taken = scheduler_->now();
       }
     }

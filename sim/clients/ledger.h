@@ -59,6 +59,13 @@ class Ledger : public ApplyWitness {
                 registry::Revision token) const {
     return taken_.contains({registry, key, token});
   }
+  std::optional<Instant> WhenTaken(const std::string& registry,
+                                   const std::string& key,
+                                   registry::Revision token) const {
+    const auto found = taken_.find({registry, key, token});
+    if (found == taken_.end()) return std::nullopt;
+    return found->second;
+  }
   // Whether an operator has removed the name from any holder since `since`.
   bool WasTakenSince(const std::string& registry, const std::string& key,
                      Instant since) const {
@@ -106,7 +113,8 @@ class Ledger : public ApplyWitness {
   std::map<std::pair<std::string, std::string>, Name> names_;
   std::set<registry::SessionId> operators_;
   std::map<registry::SessionId, registry::ProgramIdentity> identities_;
-  std::set<std::tuple<std::string, std::string, registry::Revision>> taken_;
+  std::map<std::tuple<std::string, std::string, registry::Revision>, Instant>
+      taken_;
   // Of the existing registries.
   std::map<std::string, registry::RegistryKind> kinds_;
   // When the last registry of that name and kind was dropped.

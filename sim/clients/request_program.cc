@@ -34,6 +34,7 @@ void RequestProgram::Restart() {
   options.deadline = raft::Millis(1'500);
   options.reopen = true;
   options.seed = raft::Mix(context_->seed, process_, life_);
+  context_->distance.Adapt(&options);
   turns_.NewLife();
   context_->network->StartProcess(process_);
   link_ = std::make_unique<registry::ClientLink>(

@@ -5,7 +5,7 @@ namespace raregistry::sim {
 bool ClientContext::TakeStep(Process process, StepKind kind, uint64_t number) {
   if (!IsEnabled(enabled, process, kind, number)) return false;
   ++steps_taken;
-  if (kind == StepKind::kAction) active.insert(process);
+  (kind == StepKind::kAction ? active : hit).insert(process);
   if (narrator) {
     Narrate(process,
             std::string(ToString(kind)) + " " + std::to_string(number));

@@ -15,6 +15,7 @@
 #include "registry/state/state_machine.h"
 #include "sim/checkers/log/violation.h"
 #include "sim/cluster/trail.h"
+#include "sim/scenario/distance.h"
 #include "sim/scenario/steps.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/sim_network.h"
@@ -56,7 +57,9 @@ struct ClientContext {
   EnabledSteps enabled;
   std::function<void(const std::string& line)> narrator;  // May be null.
   std::function<void(const ShownCall&)> calls;            // Likewise.
+  Distance distance = {};
   std::set<Process> active = {};  // These have taken an action.
+  std::set<Process> hit = {};     // These have had a fault.
   uint64_t steps_taken = 0;
 };
 
@@ -123,6 +126,9 @@ class EmbeddingProgram : public FaultyClient {
   virtual bool up() const = 0;
   // Begins the next life now, if the program is down.
   virtual void Restart() = 0;
+  // The present life, or the next one if the program is down. It is empty
+  // unless the program's sessions contain it (registry/protocol/life.h).
+  virtual std::string Life() const { return ""; }
   void ObserveFate(FateObserver observer) { on_fate_ = std::move(observer); }
 
  protected:

@@ -108,6 +108,7 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
       .memory = options_.bounds.memory * (node + 1)};
   options.versions = nodes_[node]->versions;
   options.founding_wait = founding_wait_;
+  if (life_of_) options.life = life_of_(node);
   // An enrolling clone claims the address of its original.
   options.peer_address =
       PeerAddress(enrollment_ == nullptr ? node : id(node).slot - 1U);
@@ -382,6 +383,7 @@ void Cluster::EndTurn(uint32_t node) {
   if (IsChecked(node)) CheckBounds(node);
   if (StopsNow(node)) {
     ++effects_.clean_stops;
+    ResetIfEmbedded(node);
     return Die(node, false, *running.stop_down_us);
   }
   raft::Time wake = replica.NextDeadline();
@@ -489,6 +491,11 @@ void Cluster::LosePower(uint32_t node, uint64_t draw) {
   } else {
     at(node).disk.Crash(draw);
   }
+}
+
+// The node is about to stop by itself, and the program around it may live on.
+void Cluster::ResetIfEmbedded(uint32_t node) {
+  if (life_of_) network_->ResetDialed(ProcessOf(node));
 }
 
 // The process ends here and now; `power`: the machine with it.

@@ -44,6 +44,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raft/base/fields.h"
@@ -226,6 +227,10 @@ class Cluster {
 
   // Formats every node's disk (some with a power cut on the way) and boots it.
   void Start();
+  // `life_of` returns ReplicaOptions::life for a node that is about to boot.
+  void SetLives(std::function<std::string(uint32_t node)> life_of) {
+    life_of_ = std::move(life_of);
+  }
 
   void OnNetworkInput(uint32_t node, NetworkInput input);
   // kTurn, kWake, kDiskJob and kRestart of a node.
@@ -406,6 +411,7 @@ class Cluster {
   bool CutWithoutPower(uint32_t node) const;
   void LosePower(uint32_t node, uint64_t draw);
   void Die(uint32_t node, bool power, int64_t down_us);
+  void ResetIfEmbedded(uint32_t node);
   void LeaveJobHalfDone(uint32_t node);
   void Observe(uint32_t node, const registry::Event& event,
                const registry::Effects& effects);
@@ -451,6 +457,7 @@ class Cluster {
   std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<EnrollmentRules> enrollment_;
   RejoinEffects rejoin_effects_;
+  std::function<std::string(uint32_t node)> life_of_;  // may be null
   uint32_t removals_ = 0;
   bool replaced_ = false;  // End has been called
   raft::Duration founding_wait_;

@@ -279,7 +279,9 @@ void Cluster::OnHalt(uint32_t node) {
                      reason + "; but its disk is well");
   }
   Draws draws(options_.seed, Stream::kCrash, node, halted.crashes, 2);
-  Die(node, /*power=*/draws.Chance(500'000), halted.halt_down_us);
+  const bool power = draws.Chance(500'000);
+  if (!power) ResetIfEmbedded(node);
+  Die(node, power, halted.halt_down_us);
 }
 
 bool Cluster::Recoverable() {

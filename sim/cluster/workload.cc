@@ -125,7 +125,6 @@ void Workload::Begin(uint32_t client) {
   const int64_t own_ttl_ms = draws.Between(600, 4'000);
   const int64_t ttl_ms = common_ttl_ms_.value_or(own_ttl_ms);
   options.session_ttl = raft::Millis(permanent ? 0 : ttl_ms);
-  born.belief = LeaseBelief(options.session_ttl);
   const int64_t grace_ms = draws.Chance(500'000) ? 0 : draws.Between(1, 800);
   if (draws.Chance(600'000) && !permanent) {
     options.grace = raft::Millis(grace_ms);
@@ -133,6 +132,8 @@ void Workload::Begin(uint32_t client) {
   options.reopen = draws.Chance(300'000);
   options.read_any = draws.Chance(400'000);
   DrawLimits(options_, &draws, &options);
+  options_.distance.Adapt(&options);
+  born.belief = LeaseBelief(options.session_ttl);
   options.seed = draws.Next();
   born.turns.NewLife();
   network_->StartProcess(process);

@@ -53,6 +53,7 @@ struct WorkloadOptions {
   // age of an answer counts.
   bool judge_ages = false;
   int64_t degraded_sync_us = 0;  // see WorldConfig
+  Distance distance;
 };
 
 struct WorkloadEffects {

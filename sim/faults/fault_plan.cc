@@ -31,6 +31,7 @@ constexpr uint32_t In(std::initializer_list<Profile> profiles) {
   uint32_t bits = uint32_t{1} << static_cast<uint32_t>(Profile::kAll) |
                   uint32_t{1} << static_cast<uint32_t>(Profile::kStorm) |
                   uint32_t{1} << static_cast<uint32_t>(Profile::kAccounts) |
+                  uint32_t{1} << static_cast<uint32_t>(Profile::kDistant) |
                   kMembership;
   for (const Profile profile : profiles) {
     bits |= uint32_t{1} << static_cast<uint32_t>(profile);
@@ -116,6 +117,9 @@ uint32_t ChanceOf(const ClassRow& row, Profile profile) {
   if (profile == Profile::kAll || profile == Profile::kMembership ||
       profile == Profile::kAccounts) {
     return row.rare ? kRareAmongAll : kOnAmongAll;
+  }
+  if (profile == Profile::kDistant) {
+    return (row.rare ? kRareAmongAll : kOnAmongAll) / 3;
   }
   return row.rare ? kRareAmongFew : kOnAmongFew;
 }
@@ -235,6 +239,8 @@ std::string_view ToString(Profile profile) {
       return "accounts";
     case Profile::kDegraded:
       return "degraded";
+    case Profile::kDistant:
+      return "distant";
   }
   return "?";
 }

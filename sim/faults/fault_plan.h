@@ -299,13 +299,15 @@ enum class Profile : uint8_t {
   kAccounts,
   // Faults last, and clients must be served meanwhile (scenario/degraded.cc).
   kDegraded,
+  // Sites are far apart (scenario/distance.h). Fewer faults than in kAll.
+  kDistant,
 };
 inline constexpr Profile kProfiles[] = {
-    Profile::kAll,     Profile::kNet,        Profile::kDisk,
-    Profile::kClock,   Profile::kProcess,    Profile::kHealthy,
-    Profile::kStorm,   Profile::kMembership, Profile::kQuiet,
-    Profile::kLeases,  Profile::kCorners,    Profile::kAccounts,
-    Profile::kDegraded};
+    Profile::kAll,      Profile::kNet,        Profile::kDisk,
+    Profile::kClock,    Profile::kProcess,    Profile::kHealthy,
+    Profile::kStorm,    Profile::kMembership, Profile::kQuiet,
+    Profile::kLeases,   Profile::kCorners,    Profile::kAccounts,
+    Profile::kDegraded, Profile::kDistant};
 std::string_view ToString(Profile profile);
 
 struct FaultPlanOptions {

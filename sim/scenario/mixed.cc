@@ -185,8 +185,10 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
               [&](Scenario* to) { AddWorkload(kind.first, &draws, to); });
     }
   }
-  const bool all =
-      options.profile == Profile::kAll || options.profile == Profile::kStorm;
+  KeepDistantActorsFast(&scenario);
+  const bool all = options.profile == Profile::kAll ||
+                   options.profile == Profile::kStorm ||
+                   options.profile == Profile::kDistant;
   for (const FaultFamily& family : FaultFamilies()) {
     if (all ? draws.Chance(family.chance)
             : family.name == ToString(options.profile)) {

@@ -107,7 +107,7 @@ void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
 WorldConfig DrawConfig(const SeedOptions& options) {
   Draws draws(options.seed, Stream::kShape);
   WorldConfig config;
-  config.length_us = options.seconds * kSecond;
+  config.length_us = options.LengthUs();
   config.nodes = options.nodes.value_or(DrawNodes(options.seed));
   config.clients = static_cast<uint32_t>(draws.Between(4, 8));
   if (options.standard) return config;
@@ -188,6 +188,7 @@ void DrawFirstVoters(uint64_t seed, Walk walk, WorldConfig* config) {
 
 Scenario DrawScenario(const SeedOptions& options) {
   Scenario scenario{.seed = options.seed, .config = DrawConfig(options)};
+  DrawDistance(options, &scenario.config);
   if (IsQuiet(options)) return DrawQuiet(options, scenario.config);
   if (IsOfLeases(options)) return DrawLeases(options, scenario.config);
   if (IsOfCorners(options)) return DrawCorner(options, scenario.config);

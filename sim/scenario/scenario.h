@@ -22,6 +22,7 @@
 #include "sim/faults/fault_plan.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/cut_point.h"
+#include "sim/scenario/distance.h"
 #include "sim/scenario/steps.h"
 #include "sim/world/sim_network.h"
 
@@ -34,6 +35,7 @@ struct WorldConfig {
   uint32_t nodes = 3;
   uint32_t first_voters = 0;  // the others join later, if asked to; 0: all
   bool old_release = false;   // the cluster begins as one of the release before
+  uint32_t old_version = 0;   // what that release understands; 0: the usual
   bool unfounded = false;     // it begins with blank disks
   uint32_t clients = 6;
   int64_t length_us = 10'000'000;
@@ -42,6 +44,7 @@ struct WorldConfig {
   uint64_t segment_bytes = 16 << 10;
   DiskProfile disk;
   LinkProfile links;
+  Distance distance;
   int64_t call_deadline_us = 1'500'000;
   // After LeaderDueUs() nothing is wrong, and every call is answered within so
   // long (quiet.cc); 0: not demanded.
@@ -82,12 +85,12 @@ struct WorldConfig {
   bool program_links = false;
 
   bool operator==(const WorldConfig&) const = default;
-  RAREGISTRY_FIELDS(nodes, first_voters, old_release, unfounded, clients,
-                    length_us, heartbeat_us, election_us, segment_bytes, disk,
-                    links, call_deadline_us, answer_us, lease_us, watch_us,
-                    still_from_us, caught_up_us, degraded_sync_us, bounds, cut,
-                    watches, accounts, lying_disks, beyond_minority, embedded,
-                    program_links)
+  RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
+                    clients, length_us, heartbeat_us, election_us,
+                    segment_bytes, disk, links, distance, call_deadline_us,
+                    answer_us, lease_us, watch_us, still_from_us, caught_up_us,
+                    degraded_sync_us, bounds, cut, watches, accounts,
+                    lying_disks, beyond_minority, embedded, program_links)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.
@@ -175,6 +178,11 @@ struct SeedOptions {
   // Likewise: the life of a disk of this seed, with what place `seed` stands
   // for (disk_life.h).
   std::optional<int64_t> disk_life;
+
+  // Less happens per second at a distance, so those runs are longer.
+  int64_t LengthUs() const {
+    return seconds * (profile == Profile::kDistant ? 2'000'000 : 1'000'000);
+  }
 };
 
 Scenario DrawScenario(const SeedOptions& options);
@@ -195,6 +203,9 @@ Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual);
 Scenario DrawDegraded(const SeedOptions& options, const WorldConfig& usual);
 inline constexpr int64_t kDegradedFromUs = 2'000'000;
 inline constexpr int64_t kSyncsPerLease = 5;
+
+// Changes `config` only in Profile::kDistant (distance.cc).
+void DrawDistance(const SeedOptions& options, WorldConfig* config);
 
 // The registries that every client creates when its life begins.
 inline constexpr char kUniqueRegistry[] = "unique";

@@ -499,6 +499,10 @@ absl::Status Validate(const Scenario& scenario) {
                              config.call_deadline_us, config.length_us}) {
     if (time <= 0) return Refuse("a timer or length is not above 0");
   }
+  if (config.distance.round_trip_us < 0 ||
+      config.old_version > raft::kNewestVersion.value()) {
+    return Refuse("round_trip_us is negative, or old_version is unknown");
+  }
   if (config.election_us <= config.heartbeat_us) {
     return Refuse("an election timeout is longer than a heartbeat");
   }

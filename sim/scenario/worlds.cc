@@ -122,6 +122,7 @@ Scenario DrawActors(const SeedOptions& options) {
   names.small_programs = draws.Chance(400'000);
   DrawSmallMembers(&draws, &scenario.config.bounds.node);
   Expand(names, &scenario);
+  KeepDistantActorsFast(&scenario);
   if (!names.operators) return scenario;
   scenario.config.accounts = draws.Chance(300'000);
   if (draws.Chance(300'000)) scenario.config.bounds.memory = 150'000;
@@ -244,11 +245,12 @@ Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
   Scenario scenario{.seed = options.seed};
   scenario.config.nodes = options.nodes.value_or(usual_nodes);
   scenario.config.clients = 1;
+  DrawDistance(options, &scenario.config);
   scenario.plan = DrawFaultPlan({.seed = options.seed,
                                  .profile = options.profile,
                                  .nodes = scenario.config.nodes,
                                  .clients = scenario.config.clients,
-                                 .heal_at_us = options.seconds * 500'000,
+                                 .heal_at_us = options.LengthUs() / 2,
                                  .linger_us = scenario.ProgressDueUs()});
   scenario.config.length_us = scenario.plan.heal_at_us + kProgramFaultsAloneUs;
   return scenario;
@@ -263,6 +265,13 @@ void DrawSmallMembers(Draws* draws, registry::Limits* limits) {
   if (draws->Chance(500'000)) {
     limits->snapshot_bytes = every[saves];
     limits->snapshot_soonest_bytes = every[saves];
+  }
+}
+
+void KeepDistantActorsFast(Scenario* scenario) {
+  if (scenario->config.distance.round_trip_us == 0) return;
+  for (WorkloadSpec& spec : scenario->workloads) {
+    if (spec.name == "actors") spec.Set("small", 0);
   }
 }
 

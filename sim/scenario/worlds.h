@@ -55,6 +55,9 @@ void Expand(const NamesLine& line, Scenario* scenario);
 Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes);
 // Members that forget their history and take snapshots all the time.
 void DrawSmallMembers(Draws* draws, registry::Limits* limits);
+// With small limits, the final calls to actors take turns. At a distance, they
+// would exceed their timeout.
+void KeepDistantActorsFast(Scenario* scenario);
 void AddFault(int64_t at_us, Fault fault, Scenario* scenario);
 void AddOperations(const std::vector<TimedOperation>& more, Scenario* scenario);
 void AddMemberChanges(Scenario* scenario);

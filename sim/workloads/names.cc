@@ -12,6 +12,9 @@
 //   stays_lost          a lock that was lost with its session stays lost
 //   comes_back          a name is registered again after a lost session,
 //                       unless it has another holder or an operator removed it
+//   learns_of_removal   without faults, a holder learns of a forced removal
+//                       within one lease
+//   grace               no session of a living program ends as closed
 //   learns_the_holder   a program that is refused a name learns its holder
 //   holder_identity     a holder is reported with the right machine and
 //                       program (identity_rules.h)
@@ -38,6 +41,11 @@ class NamesWorkload : public ProgramWorkload {
     for (const auto& [registry, key] : ContendedNames()) {
       host->ledger.Track(registry, key);
     }
+    const Scenario& scenario = host->scenario;
+    const bool healthy =
+        scenario.plan.faults.empty() && scenario.plan.lingering.empty() &&
+        !scenario.config.embedded && !scenario.config.old_release &&
+        scenario.config.bounds.node.requests_per_second == 0;
     Process process = first;
     for (uint32_t i = 0; i < spec.Get("programs"); ++i, ++process) {
       const NameClientOptions options{
@@ -45,6 +53,7 @@ class NamesWorkload : public ProgramWorkload {
           .operators = spec.Has("operators"),
           .small = spec.Has("small"),
           .least_lease = raft::Millis(i == 0 ? spec.Get("long_lease_ms") : 0),
+          .healthy_cluster = healthy,
           .updates = updates_ ? &update_rules_ : nullptr,
           .is_gone = std::bind_front(&NamesWorkload::IsGone, this, i)};
       programs_.push_back(host->Add(
@@ -61,6 +70,7 @@ class NamesWorkload : public ProgramWorkload {
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply) override {
     if (updates_) update_rules_.OnApply(entry.index, command, reply);
+    if (command.has_value()) name_rules_.CheckClosed(*command);
   }
   void OnClientTurn() override {
     std::vector<Belief> beliefs;
@@ -78,7 +88,7 @@ class NamesWorkload : public ProgramWorkload {
 
  private:
   // Whether the process `life` has exited, as seen from the machine of
-  // `program`. NameClient::Begin defines the format.
+  // `program`. NameClient::Life defines the format.
   bool IsGone(uint32_t program, std::string_view life) const {
     const size_t dot = life.find('.');
     const uint32_t other =

@@ -321,7 +321,7 @@ void SimNetwork::Launch(Flight flight, int64_t extra_us) {
   const LinkProfile& profile = link.profile;
   effects_.bytes += flight.bytes.size();
   Draws draws(seed_, Stream::kFlight, sender.process, to, ++link.flights);
-  int64_t delay = profile.delay_us +
+  int64_t delay = profile.delay_us + link.distance_us +
                   draws.Exponential(std::max<int64_t>(profile.jitter_us, 1));
   if (profile.tail > 0 && draws.Chance(profile.tail)) {
     delay += draws.Between(0, profile.tail_us);
@@ -561,9 +561,9 @@ void SimNetwork::TellClosed(uint32_t connection, int side) {
   Side& told = connections_[connection].sides[side];
   if (told.state == State::kDialling) ++effects_.dials_failed;
   told.state = State::kGone;
-  const bool ended = told.ended && side == 1 &&
-                     connections_[connection].listener == Listener::kClient;
-  effects_.ends_told += ended;
+  const bool ended = told.ended && side == 1;
+  effects_.ends_told +=
+      ended && connections_[connection].listener == Listener::kClient;
   sink_->OnNetworkInput(
       told.process,
       {.kind = ended ? NetworkInput::Kind::kEnded : NetworkInput::Kind::kClosed,

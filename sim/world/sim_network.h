@@ -149,7 +149,12 @@ class SimNetwork {
   // Its connections end as a kernel ends them, or just fall silent.
   void KillProcess(Process process);
   void PowerOff(Process process);
+  // Resets the connections that the process has dialed.
+  void ResetDialed(Process process);
 
+  // Adds to the delay between sites. Process p is at site p % sites, or, if
+  // `sites` is 0, at a site of its own.
+  void SetDistance(uint32_t sites, int64_t one_way_us);
   void SetProfile(Process from, Process to, const LinkProfile& profile);
   // Blocks of one direction add up: each needs its own Unblock.
   void AddBlock(Process from, Process to, Block block);
@@ -229,6 +234,7 @@ class SimNetwork {
   };
   struct Link {
     LinkProfile profile;
+    int64_t distance_us = 0;
     uint64_t flights = 0;
     uint64_t frames = 0;
     Instant free_at;  // bandwidth: when the wire is free again

@@ -32,6 +32,21 @@ void SimNetwork::PowerOff(Process process) {
   }
 }
 
+void SimNetwork::ResetDialed(Process process) {
+  for (uint32_t i = 0; i < connections_.size(); ++i) {
+    Close(process, IdOf(i, /*side=*/0));
+  }
+}
+
+void SimNetwork::SetDistance(uint32_t sites, int64_t one_way_us) {
+  for (Process from = 0; from < processes_.size(); ++from) {
+    for (Process to = 0; to < processes_.size(); ++to) {
+      const bool near = sites == 0 ? from == to : from % sites == to % sites;
+      LinkOf(from, to).distance_us = near ? 0 : one_way_us;
+    }
+  }
+}
+
 // ------------------------------------------------------------------ faults
 
 void SimNetwork::SetProfile(Process from, Process to,
@@ -68,8 +83,8 @@ void SimNetwork::Reflow(Process from, Process to) {
     const Flight& flight = flights_[id];
     Side& sender = connections_[flight.connection].sides[flight.from_side];
     link.free_at = link.free_at + TimeOnWire(link.profile, flight.bytes.size());
-    const Instant at =
-        std::min(flight.at, link.free_at + link.profile.delay_us);
+    const Instant at = std::min(
+        flight.at, link.free_at + link.profile.delay_us + link.distance_us);
     sender.floor = std::max(sender.floor, at);
     ScheduleFlight(id, sender.floor);
   }

@@ -315,6 +315,14 @@ TEST_F(SimNetworkTest, AResetMayCutAFrame) {
   EXPECT_EQ(network->effects().frames_cut, 1u);
 }
 
+TEST_F(SimNetworkTest, AResetHidesTheEndOfAProcess) {
+  Dial(0, "n2:1");
+  network->ResetDialed(0);
+  network->KillProcess(0);
+  Run();
+  EXPECT_EQ(Events(1), std::vector<std::string>{"closed"});
+}
+
 TEST_F(SimNetworkTest, AKilledProcessEndsItsConnections) {
   const ConnectionId id = Dial(0, "n2:1");
   SendFrame(0, id, "last words");
@@ -322,7 +330,7 @@ TEST_F(SimNetworkTest, AKilledProcessEndsItsConnections) {
   Run();
   const std::vector<std::string> events = Events(1);
   ASSERT_EQ(events.size(), 2u);
-  EXPECT_EQ(events[1], "closed");
+  EXPECT_EQ(events[1], "ended");
   // And refuses to be dialled.
   network->transport(1)->Connect("n1:1");
   Run(100'000);

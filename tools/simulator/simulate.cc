@@ -357,7 +357,7 @@ void DeclareSeeds(Flags* flags, Options* options) {
       },
       "NAME",
       "faults drawn: all, net, disk, clock, process, healthy, storm, "
-      "membership, quiet, leases, corners, accounts, degraded");
+      "membership, quiet, leases, corners, accounts, degraded, distant");
   flags->Number("nodes", &options->nodes, 3, 7, "N",
                 "nodes, instead of what is drawn");
   flags->Number("operations", &each->operations_per_second, 1, 100'000, "N",

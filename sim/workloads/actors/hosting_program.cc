@@ -107,9 +107,11 @@ void HostingProgram::RunTurn() {
   }
   if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
   if (const char* method = std::exchange(run_.probe_due, nullptr)) {
+    const raft::Duration timeout =
+        world_->distance.Timeout(raft::Millis(2'000));
     for (uint64_t key = 0; key < kActorKeys; ++key) {
-      Call(kDurableType, key, method, raft::Millis(2'000));
-      Call(kVolatileType, key, method, raft::Millis(2'000));
+      Call(kDurableType, key, method, timeout);
+      Call(kVolatileType, key, method, timeout);
     }
   }
   for (registry::StartMessage& call : std::exchange(run_.to_relay, {})) {

@@ -51,6 +51,11 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
     if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
     client = registry::WithLeaderCheck(client);
   }
+  const Distance& distance = world_->distance;
+  distance.Adapt(&client);
+  actors.lease = distance.Lease(actors.lease);
+  actors.save_timeout = distance.Timeout(actors.save_timeout);
+  options.calls.silence = distance.Timeout(options.calls.silence);
   // Simulated reads rarely finish in the same turn.
   if (client.seed % 2 == 0) actors.confirm_interval = raft::Millis(100);
   if (!context_->options.small_limits) return options;
@@ -88,7 +93,9 @@ void HostingProgram::UpdateHosts() {
         .methods = {kGet, kAppend, kClear, kFlaky, kCorrupt}};
     if (run_.threads->has_new_method()) event.methods.emplace_back(kNewMethod);
     if (draws.Chance(400'000)) {
-      event.idle = raft::Millis(draws.Between(20, 500));
+      // It must outlast the time between the activation and the first call.
+      event.idle =
+          world_->distance.Timeout(raft::Millis(draws.Between(20, 500)));
     }
     if (host.limited) event.max_active = 1 + draws.Below(2);
     if (event.move_volatile) event.batches_max = 2;
@@ -141,7 +148,8 @@ void HostingProgram::CallSeveral(Draws* draws) {
                                    ? draws->Between(1, 50)
                                    : draws->Between(200, 4'000);
     Call(durable ? kDurableType : kVolatileType, key,
-         DrawMethod(durable, draws), raft::Millis(timeout_ms));
+         DrawMethod(durable, draws),
+         world_->distance.Timeout(raft::Millis(timeout_ms)));
   }
 }
 

@@ -68,6 +68,7 @@ void RecordOperator::Connect() {
   options.backoff_max = raft::Millis(200);
   options.reopen = true;
   options.seed = world_->seed;
+  world_->distance.Adapt(&options);
   link_ = std::make_unique<registry::ClientLink>(
       options, world_->network->transport(process_), turns_.Read());
   link_->SetCompletion(

@@ -34,7 +34,8 @@ ClientSession::ClientSession(Client client, uint64_t number, raft::Time now)
       name_(absl::StrCat("session-", client_.process, "-", number)),
       now_(now) {
   Draws draws = NextDraws();
-  ttl_ = raft::Millis(draws.Between(700, 2'000));
+  ttl_ = client_.http->actors->distance.Lease(
+      raft::Millis(draws.Between(700, 2'000)));
   uses_processes_ = draws.Chance(800'000);
   valid_until_ = now + ttl_;  // To open it.
   Renew();

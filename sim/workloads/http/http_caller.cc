@@ -26,7 +26,7 @@ HttpConnection HttpCaller::Start(HttpCall call) {
                                    .target = "/v1/" + call.target,
                                    .last_event_id = call.last_event_id,
                                    .body = call.body}});
-  const raft::Time deadline = now_ + call.timeout;
+  const raft::Time deadline = now_ + context.distance.Timeout(call.timeout);
   open_.emplace(id, Open{std::move(call), deadline});
   return id;
 }

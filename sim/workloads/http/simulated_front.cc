@@ -49,6 +49,7 @@ void SimulatedFront::Boot() {
   options.dial_timeout = options.attempt_timeout;
   options.backoff_max = raft::Millis(draws.Between(50, 300));
   options.seed = draws.Next();
+  context_->distance.Adapt(&options);
   // A front that never learns the version behaves as in an older cluster.
   learns_version_ = draws.Chance(750'000);
   version_ = raft::kFirstVersion;

@@ -45,6 +45,7 @@ void Administrator::Start() {
   options.backoff_max = raft::Millis(200);
   options.reopen = true;
   options.seed = seed_;
+  context_->distance.Adapt(&options);
   turns_.NewLife();
   network_->StartProcess(process_);
   if (closes_) network_->SetSecret(process_, ConfiguredSecret(seed_, 0, 1));

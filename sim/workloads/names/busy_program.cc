@@ -28,7 +28,10 @@ BusyProgram::BusyProgram(ClientContext* context, Process process,
              NodeClock(Instant(), 0, 0)) {}
 
 void BusyProgram::Start() {
-  context_->scheduler->After(kBusySlotUs, {SimEvent::Kind::kRestart, process_});
+  const raft::Duration slot =
+      context_->distance.Lease(raft::Micros(kBusySlotUs));
+  context_->scheduler->After(slot.value(),
+                             {SimEvent::Kind::kRestart, process_});
 }
 
 void BusyProgram::OnNetworkInput(NetworkInput input) {

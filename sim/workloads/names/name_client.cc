@@ -61,14 +61,19 @@ void NameClient::Start() {
   scheduler_->After(kActionGapUs, {SimEvent::Kind::kClient, process_});
 }
 
+std::string NameClient::Life() const {
+  return std::to_string(process_) + "." +
+         std::to_string(life_ + (up() ? 0 : 1));
+}
+
 void NameClient::Begin() {
+  registry::ClientOptions options;
+  options.life = Life();
   ++life_;
   Draws draws(seed_, Stream::kClient, process_, life_);
-  registry::ClientOptions options;
   options.endpoints = context_->endpoints;
   options.nonce =
       "names-" + std::to_string(process_) + "-" + std::to_string(life_);
-  options.life = std::to_string(process_) + "." + std::to_string(life_);
   options.identity = {.machine = "m" + std::to_string(process_),
                       .program = "p" + options.life};
   options.read_identities = true;
@@ -82,6 +87,8 @@ void NameClient::Begin() {
   if (draws.Chance(500'000)) {
     options.grace = raft::Millis(draws.Between(0, 300));
   }
+  context_->distance.Adapt(&options);
+  lease_ = options.session_ttl;
   turns_.NewLife();
   network_->StartProcess(process_);
   link_ = std::make_unique<registry::ProgramLink>(
@@ -183,6 +190,23 @@ void NameClient::RunTurn() {
       continue;
     }
     Wrong("answer_in_time", "has no answer about " + holding.key);
+  }
+  CheckRemovals();
+}
+
+void NameClient::CheckRemovals() {
+  if (!options_.healthy_cluster || context_->hit.contains(process_) ||
+      ends_by_.has_value()) {
+    return;
+  }
+  for (const auto& [id, holding] : holdings_) {
+    const std::optional<Instant> taken =
+        ledger_->WhenTaken(holding.registry, holding.key, holding.token);
+    if (taken.has_value() && scheduler_->now() - *taken > lease_.value() &&
+        Believes(holding)) {
+      Wrong("learns_of_removal",
+            "still holds " + holding.key + " one lease after its removal");
+    }
   }
 }
 
@@ -347,11 +371,11 @@ void NameClient::OnAnswer(const registry::RequestCompleted& answered) {
   const auto* reply = std::get_if<registry::ReadReply>(&answered.result);
   if (reply == nullptr) return;
   ++seen_.answers;
-  // For some lookups, the client monitors the registration that it found.
-  if (!reply->registrations.empty() && answered.question.value() % 4 == 0) {
+  // For some lookups, the client monitors the registrations that it found.
+  for (const registry::Registration& one : reply->registrations) {
+    if (answered.question.value() % 4 != 0) break;
     watching_->Monitor(
-        question.registry, KindOf(question.unique), question.key,
-        reply->registrations.front(),
+        question.registry, KindOf(question.unique), question.key, one,
         /*follows_updates=*/options_.updates != nullptr && !question.unique);
   }
   const auto own = std::ranges::count_if(

@@ -84,6 +84,7 @@ struct NameClientOptions {
   bool operators = false;  // likewise
   bool small = false;      // the bounds of its calls
   raft::Duration least_lease;
+  bool healthy_cluster = false;    // it has no faults and no rate limit
   UpdateRules* updates = nullptr;  // null: it waits for no update
   // Whether this program's machine can tell that the process has exited.
   std::function<bool(std::string_view life)> is_gone;
@@ -104,6 +105,7 @@ class NameClient : public EmbeddingProgram {
   void Restart() override {
     if (!up()) Begin();
   }
+  std::string Life() const override;
   void AddBeliefs(std::vector<Belief>* beliefs) const override;
   // Finds a view that differs from the committed state.
   Finding Unsettled() override;
@@ -154,6 +156,10 @@ class NameClient : public EmbeddingProgram {
   // Returns false if the result does not belong to an update.
   bool OnUpdateAnswer(const registry::RequestCompleted& answered);
 
+  raft::Time DeadlineIn(int64_t ms) const {
+    return turns_.Read() + context_->distance.Timeout(raft::Millis(ms));
+  }
+  void CheckRemovals();
   void Begin();
   void RunTurn();
   void Act();
@@ -199,6 +205,7 @@ class NameClient : public EmbeddingProgram {
   uint64_t life_ = 0;
   uint64_t actions_ = 0;
   raft::Time last_turn_;
+  raft::Duration lease_;
   bool act_due_ = false;
   bool rests_ = false;
   bool last_calls_ = false;  // they are made

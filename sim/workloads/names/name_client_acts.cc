@@ -116,9 +116,8 @@ void NameClient::Serve(Draws* draws, const std::string& key, bool waits) {
   holding.serves = true;
   holding.waits = waits;
   holding.value = int64_t{process_} * 1'000'000 + ++last_value_;
-  holding.deadline =
-      holding.waits ? raft::Time::Never()
-                    : turns_.Read() + raft::Millis(draws->Between(30, 1'200));
+  holding.deadline = holding.waits ? raft::Time::Never()
+                                   : DeadlineIn(draws->Between(30, 1'200));
   holdings_.emplace(holding.id, holding);
   serving_->Add(holding.id, key);
   link_->Do(registry::HoldName{.held = holding.id,
@@ -133,7 +132,7 @@ void NameClient::Serve(Draws* draws, const std::string& key, bool waits) {
 void NameClient::CallServer(Draws* draws, const std::string& key) {
   // At the end there is time for each reply.
   const int64_t patience_ms = rests_ ? 1'500 : draws->Between(20, 1'500);
-  serving_->Call(key, turns_.Read() + raft::Millis(patience_ms));
+  serving_->Call(key, DeadlineIn(patience_ms));
 }
 
 void NameClient::End(Draws* draws) {
@@ -170,7 +169,7 @@ void NameClient::Hold(Draws* draws, const std::string& registry, bool unique,
   holding.lock = lock;
   holding.key = key;
   holding.value = int64_t{process_} * 1'000'000 + ++last_value_;
-  holding.deadline = turns_.Read() + raft::Millis(draws->Between(30, 1'200));
+  holding.deadline = DeadlineIn(draws->Between(30, 1'200));
   holdings_.emplace(holding.id, holding);
   link_->Do(registry::HoldName{.held = holding.id,
                                .registry = registry,
@@ -211,7 +210,11 @@ void NameClient::Ask(const Holding& holding, bool released) {
       .kind = KindOf(holding.unique),
       .key = holding.key,
       .body = registry::ReadOperation(registry::Lookup{registry, holding.key}),
-      .deadline = turns_.Read() + raft::Millis(800)});
+      .deadline = DeadlineIn(800),
+      .all_holders = question.value() % 3 == 0});
+  if (question.value() % 5 == 0 && registry != kRenewed) {
+    watching_->Await(registry, KindOf(holding.unique), holding.key);
+  }
 }
 
 }  // namespace raregistry::sim

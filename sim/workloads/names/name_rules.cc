@@ -35,6 +35,20 @@ void NameRules::CheckBeliefs(const std::vector<Belief>& beliefs) {
   }
 }
 
+void NameRules::CheckClosed(const registry::Command& command) const {
+  const auto* close = std::get_if<registry::CloseSessions>(&command.operation);
+  if (close == nullptr || !ledger_->CanJudge("grace")) return;
+  for (const registry::SessionId session : close->sessions) {
+    for (const NameClient* client : programs_) {
+      if (!client->HasSession(session)) continue;
+      context_->violations->Add(Violation::Kind::kSafety, "grace",
+                                "session " + std::to_string(session.value()) +
+                                    " ends as closed, but " + client->Name() +
+                                    " lives");
+    }
+  }
+}
+
 Finding NameRules::Unsettled() {
   Finding finding = Difference();
   if (finding.checker.empty()) finding = NotServed();

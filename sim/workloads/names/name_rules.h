@@ -22,6 +22,8 @@ class NameRules {
 
   // Checks one_believer and tokens_rise on the current beliefs of all actors.
   void CheckBeliefs(const std::vector<Belief>& beliefs);
+  // Checks the rule `grace` on a committed command.
+  void CheckClosed(const registry::Command& command) const;
   // At rest: the first rule that the programs and the cluster do not satisfy
   // yet. It makes the programs call each registered server.
   Finding Unsettled();

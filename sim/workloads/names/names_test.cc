@@ -201,8 +201,41 @@ TEST(NameWorldTest, ProgramsDieTogetherWithTheirNodes) {
   for (const char* name :
        {"embedded_killed", "embedded_lost_power", "embedded_leaders",
         "embedded_paused", "embedded_stopped", "embedded_taken_over",
-        "embedded_restarted", "names_gone_found"}) {
+        "embedded_restarted", "embedded_sessions_closed", "names_gone_found"}) {
     EXPECT_GT(sums[name], 0u) << name;
+  }
+}
+
+// The rule learns_of_removal applies only while nothing has a fault.
+TEST(NameWorldTest, HoldersLearnOfRemovalsWithinALease) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 10 && !HasFailure(); ++seed) {
+    Scenario scenario =
+        DrawWorld("names", {.seed = seed, .profile = Profile::kHealthy});
+    SetWorkloads({}, &scenario);
+    scenario.workloads.front().Set("operators", 1);
+    scenario.steps.emplace();
+    for (Process process = FirstProgram(scenario);
+         process < SpareProcess(scenario); ++process) {
+      scenario.steps->push_back({process, StepKind::kAction, 1, 1'000});
+    }
+    RunWell(scenario, &sums);
+  }
+  EXPECT_GT(sums["names_taken"], 20U);
+}
+
+TEST(NameWorldTest, EveryWorldWorksAtADistance) {
+  Sums sums;
+  for (const std::string& world : Worlds()) {
+    if (world == "race") continue;  // too large
+    for (uint64_t seed = 1; seed <= 3; ++seed) {
+      RunWell(DrawWorld(world, {.seed = seed, .profile = Profile::kDistant}),
+              &sums);
+    }
+  }
+  for (const char* name : {"names_held", "calls_replied", "http_names",
+                           "calls_durable_writes", "messages_of_actors"}) {
+    EXPECT_GT(sums[name], 10U) << name;
   }
 }
 

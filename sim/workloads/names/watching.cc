@@ -34,7 +34,28 @@ void SimulatedViews::Monitor(const std::string& registry,
                              .follows_updates = follows_updates});
 }
 
+void SimulatedViews::Await(const std::string& registry,
+                           registry::RegistryKind kind,
+                           const std::string& key) {
+  const ViewId id(++last_view_);
+  views_.emplace(id, View{.registry = registry, .awaited = key});
+  tell_(registry::WatchNames{.view = id,
+                             .registry = registry,
+                             .kind = kind,
+                             .range = registry::KeyRange::OfKey(key),
+                             .until_found = true});
+}
+
 void SimulatedViews::TakeMore() {
+  std::vector<ViewId> over;
+  for (const auto& [id, view] : views_) {
+    if (view.awaited.empty()) continue;
+    if (!view.registrations.empty() || id.value() % 2 == 0) over.push_back(id);
+  }
+  for (const ViewId id : over) {
+    tell_(registry::EndView{id});
+    views_.erase(id);
+  }
   for (const ViewId view : std::exchange(paused_, {})) {
     tell_(registry::TakeMore{view});
   }
@@ -94,6 +115,11 @@ std::string SimulatedViews::WhyUntrue(
                               .registry = view.registry};
     if (!Allows(state.accounts().at(registry::AccountId()).grants, need)) {
       return "still watches " + view.registry + ", without the right";
+    }
+    if (!view.awaited.empty()) {
+      const registry::Lookup lookup{view.registry, view.awaited};
+      if (state.Read(lookup).registrations.empty()) continue;
+      return "still waits for " + view.awaited + ", which has a holder";
     }
     registry::View::Registrations there;
     const registry::ReadReply reply =

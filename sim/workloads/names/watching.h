@@ -38,7 +38,11 @@ class SimulatedViews {
   void Monitor(const std::string& registry, registry::RegistryKind kind,
                const std::string& key, const registry::Registration& one,
                bool follows_updates);
-  // Simulates the return of the callbacks, so that paced views continue.
+  // Waits for a holder of the key, as raregistry::Wait does.
+  void Await(const std::string& registry, registry::RegistryKind kind,
+             const std::string& key);
+  // Ends the waits that have succeeded, and gives up half of the others. Also
+  // simulates the return of the callbacks, so that paced views continue.
   void TakeMore();
 
   void OnNews(const registry::ViewResponse& news);
@@ -64,6 +68,7 @@ class SimulatedViews {
     bool paced = false;
     registry::Revision revision;
     registry::View::Registrations registrations;
+    std::string awaited;  // a key, for Await
   };
   struct Monitored {
     std::string registry;

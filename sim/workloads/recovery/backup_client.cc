@@ -61,6 +61,7 @@ void BackupClient::Begin() {
   options.dial_timeout = raft::Millis(300);
   options.backoff_max = raft::Millis(200);
   options.seed = raft::Mix(context_->seed, process_, steps_);
+  context_->distance.Adapt(&options);
   turns_.NewLife();
   SimNetwork* const network = context_->network;
   network->StartProcess(process_);
@@ -103,9 +104,9 @@ void BackupClient::Request(const registry::Backup& request) {
   context_->trail->OnStep(context_->scheduler->now(), process_, request,
                           std::vector{attempt_->committed},
                           [this] { return "step " + std::to_string(steps_); });
-  attempt_->link->Call(registry::CallId(++attempt_->requests),
-                       registry::ReadOperation(request),
-                       turns_.Read() + kBackupTimeout);
+  attempt_->link->Call(
+      registry::CallId(++attempt_->requests), registry::ReadOperation(request),
+      turns_.Read() + context_->distance.Timeout(kBackupTimeout));
 }
 
 bool BackupClient::OnResponse(const registry::CallResult& response) {

@@ -93,7 +93,8 @@ void Disaster::FormatAll() {
   cluster_->Begin(
       known_, raft::Term(),
       registry::LeaseWait(known_, UnknownLease(known_, host_->state())));
-  waited_us_ = 6'000'000;  // No client has a longer lease.
+  // No client has a longer lease.
+  waited_us_ = host_->distance.Lease(raft::Millis(6'000)).value();
   host_->ledger.NumbersBeginAgain();
   on_recovery_("the operator formats all nodes");
   for (uint32_t node = 0; node < cluster_->size(); ++node) {
