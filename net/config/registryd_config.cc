@@ -201,6 +201,22 @@ void DeclareListeners(RegistrydConfig* config, Flags* flags) {
              "connections must use TLS");
 }
 
+void DeclareLimits(RegistrydConfig* config, Flags* flags) {
+  flags->Number("memory_mib", &config->memory_mib, 0, 1 << 30, "MIB",
+                "memory limit of this node; the cluster rejects new names once "
+                "any voting member has no memory left for them; 0 uses the "
+                "cgroup limit or the machine's memory");
+  flags->Number("max_connections", &config->max_connections, 0, 1 << 30, "N",
+                "most connections from programs on the client port, and on the "
+                "HTTP port; 0 follows the memory and file descriptor limits");
+  flags->Number(
+      "requests_per_second", &config->requests_per_second, 0, 1 << 30, "N",
+      "limit on each account's request rate at this node; 0 means no limit");
+  flags->Number("sessions_per_account", &config->sessions_per_account, 0,
+                1 << 30, "N",
+                "maximum number of sessions per account; 0 means no limit");
+}
+
 void DeclareMembership(RegistrydConfig* config, Flags* flags) {
   flags->Add("absent", Parsed(ParseNodes, &config->absent), "N,N",
              "start a new cluster without waiting for these initial members; "
@@ -298,19 +314,7 @@ void DeclareKeys(RegistrydConfig* config, Flags* flags) {
                 registry::kSnapshotEveryBytes >> 20, "MIB",
                 "controls how often snapshots are taken (1 to 64); between "
                 "snapshots, the Raft log grows to at most twice this size");
-  flags->Number("memory_mib", &config->memory_mib, 0, 1 << 30, "MIB",
-                "memory limit of this node; the cluster rejects new names once "
-                "any voting member has no memory left for them; 0 uses the "
-                "cgroup limit or the machine's memory");
-  flags->Number("max_connections", &config->max_connections, 0, 1 << 30, "N",
-                "most connections from programs on the client port, and on the "
-                "HTTP port; 0 follows the memory and file descriptor limits");
-  flags->Number(
-      "requests_per_second", &config->requests_per_second, 0, 1 << 30, "N",
-      "limit on each account's request rate at this node; 0 means no limit");
-  flags->Number("sessions_per_account", &config->sessions_per_account, 0,
-                1 << 30, "N",
-                "maximum number of sessions per account; 0 means no limit");
+  DeclareLimits(config, flags);
   flags->Number("founding_wait_ms", &config->founding_wait_ms, 0, 1 << 30, "MS",
                 "delay before a new cluster's first election; if the cluster "
                 "replaces an older one at the same addresses, the delay lets "

@@ -81,6 +81,43 @@ TEST(FrozenFollowerTest, TheLeaderCheckAsksAnotherMemberSoon) {
   EXPECT_FALSE(hand.dials.back().probe);
 }
 
+TEST(FrozenFollowerTest, TheLeaderCheckContinuesDuringADetour) {
+  ClientOptions options = OfFiveMembers();
+  options.attempt_timeout = Millis(300);
+  Hand hand(options);
+  hand.OpenSessionNow();
+  const std::string frozen = hand.dials.back().address;
+  hand.Start(1, Put("k"));
+  hand.RunTo(Time(0) + Millis(250));
+  const LinkId check = hand.link;
+  const auto name_leader = [&](uint8_t slot, uint64_t term) {
+    hand.Step(ResponseReceived{
+        check,
+        {hand.last().id,
+         StatusReply{
+             .leader = {slot, 1},
+             .term = raft::Term(term),
+             .members = {{.node = {1, 1}, .client_address = frozen},
+                         {.node = {2, 1}, .client_address = "next:9"}}}}});
+  };
+  hand.Open();
+  name_leader(1, 1);
+  hand.RunTo(Time(0) + Millis(270));
+  name_leader(1, 1);
+  hand.RunTo(Time(0) + Millis(310));
+  hand.requests.clear();
+  hand.Open();
+  for (const ClientRequest& request : std::exchange(hand.requests, {})) {
+    hand.Step(ResponseReceived{hand.link,
+                               {request.id, NotLeader(frozen), raft::Term(1)}});
+  }
+  hand.RunTo(Time(0) + Millis(330));
+  ASSERT_EQ(hand.last().forward_term, raft::Term(1));
+  hand.RunTo(Time(0) + Millis(390));
+  name_leader(2, 2);
+  EXPECT_EQ(hand.dials.back().address, "next:9");
+}
+
 TEST(FullMemberTest, ItsLimitIsNamedAlthoughAnotherMemberFailsLater) {
   Hand hand;
   hand.TickTo(Time(0));

@@ -3,6 +3,7 @@
 // requests stay where they are until a successor is known, so a leader that is
 // only slow sees none of them twice.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -22,7 +23,9 @@ constexpr raft::Duration kLeaderCheckLingers = raft::Millis(5'000);
 
 raft::Time Client::LeaderSilentSince() const {
   const LaneState& lane = lanes_[0];
-  if (lane.outstanding.empty() || lane.detour.has_value()) {
+  // A detour may have been taken to a frozen leader, so a check continues.
+  if (lane.outstanding.empty() ||
+      (lane.detour.has_value() && check_.link == LinkId())) {
     return raft::Time::Never();
   }
   const Outstanding& oldest = lane.outstanding.begin()->second;
@@ -37,8 +40,10 @@ raft::Time Client::LeaderCheckDue() const {
   const raft::Time since = LeaderSilentSince();
   if (since == raft::Time::Never()) return check_.close_at;
   // A distant leader is silent for a round trip after every request.
-  const raft::Duration usual(std::clamp(2 * round_trip_.estimate().value(),
-                                        after.value(), 4 * after.value()));
+  const raft::Duration usual(
+      std::clamp(2 * round_trip_.estimate().value(),
+                 after.value() / (lanes_[0].detour.has_value() ? 4 : 1),
+                 4 * after.value()));
   return std::min(check_.close_at, std::max(since + usual, check_.next));
 }
 
@@ -120,8 +125,13 @@ void Client::OnLeaderNamed(const ResponseReceived& event,
   const auto leader =
       std::ranges::find(members, status->leader, &MemberStatus::node);
   const std::string silent = command_lane().route.address();
+  const std::optional<Detour>& detour = command_lane().detour;
+  if (detour.has_value()) {
+    check_.followed = std::max(check_.followed, detour->term);
+  }
   const auto linked =
-      std::ranges::find(members, silent, &MemberStatus::client_address);
+      std::ranges::find(members, detour.has_value() ? detour->leader : silent,
+                        &MemberStatus::client_address);
   // Behind an alias, only a later term shows that the leader is another node.
   if (check_.first_named.first != since) {
     check_.first_named = {since, status->leader};

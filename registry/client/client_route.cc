@@ -78,8 +78,9 @@ std::optional<OpenLink> ClientRoute::Dial(raft::Time now, LinkId link) {
   return OpenLink{link_, address_};
 }
 
-// The delay grows with failures, so that spares do not add to a storm of
-// reconnecting clients.
+// The delay grows with failures. Otherwise spares would add to a storm of
+// reconnecting clients, and a near member without a leader would keep winning
+// against the distant leader.
 void ClientRoute::ScheduleSpare(raft::Time now) {
   spare_at_ = raft::Time::Never();
   if (options_.spare_after == raft::Duration(0) ||
@@ -211,12 +212,12 @@ raft::Time ClientRoute::NextDeadline(raft::Time now, bool wanted) const {
 // than half of the time that has already passed.
 raft::Duration ClientRoute::BackoffCeiling() const {
   const uint32_t doublings = std::min<uint32_t>(failures_ / 2, 30);
-  return std::min(options_.backoff_max,
-                  raft::Duration(options_.backoff_min.value() << doublings));
+  return raft::Duration(options_.backoff_min.value() << doublings);
 }
 
 raft::Duration ClientRoute::NextBackoff() {
-  const int64_t ceiling = BackoffCeiling().value();
+  const int64_t ceiling =
+      std::min(options_.backoff_max, BackoffCeiling()).value();
   ++failures_;
   const uint64_t hash = raft::Mix(options_.seed, ++backoffs_);
   const int64_t floor = (ceiling + 1) / 2;

@@ -28,7 +28,7 @@ size_t CountAddressed(const ReadReply& reply) {
 // Several pages may describe the same session.
 template <typename Item>
 void SortBySession(std::vector<Item>* items) {
-  std::ranges::stable_sort(*items, {}, &Item::session);
+  std::ranges::sort(*items, {}, &Item::session);
   const auto repeats = std::ranges::unique(*items, {}, &Item::session);
   items->erase(repeats.begin(), repeats.end());
 }

@@ -364,10 +364,11 @@ registry::ClientOptions Invocation::ReadOptions() const {
   return options;
 }
 
-registry::ClientOptions Invocation::WriteOptions(raft::Duration ttl) const {
+registry::ClientOptions Invocation::WriteOptions(raft::Duration ttl,
+                                                 bool is_operator) const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
-  options.is_operator = true;
+  options.is_operator = is_operator;
   options.session_ttl = ttl;
   options.identity = net::OwnIdentity();
   options.deadline = timeout();

@@ -109,7 +109,8 @@ class Invocation {
   std::vector<std::string> TakeCommand();
   // For a client that reads, and for one that writes in a session of `ttl`.
   registry::ClientOptions ReadOptions() const;
-  registry::ClientOptions WriteOptions(raft::Duration ttl) const;
+  registry::ClientOptions WriteOptions(raft::Duration ttl,
+                                       bool is_operator = true) const;
 
   // Asks, and asks again if this process stood still meanwhile.
   registry::ReadReply Read(net::BlockingClient* client,

@@ -242,9 +242,7 @@ int RunRegister(Invocation* ctl) {
   }
 
   const Signals signals;
-  registry::ClientOptions options = ctl->WriteOptions(lease);
-  options.is_operator = false;  // It may hold the name for long.
-  net::BlockingClient client({.client = options});
+  net::BlockingClient client({.client = ctl->WriteOptions(lease, !hold)});
   signals.Hold(false);
   const CommandReply reply = client.Do(registry::Register{
       .registry = ctl->word(0), .key = ctl->word(1), .value = *value});

@@ -110,9 +110,9 @@ class ApiTest(ClusterTest):
         rare = mock.patch("raregistry._holds._CHECKS_PER_RENEWAL", 0.001)
         rare.start()
         self.addCleanup(rare.stop)
-        names = self.client(lease=3).unique("many")
+        names = self.client(lease=3).unique("reported")
         kept, taken = names.hold("kept"), names.hold("taken")
-        self.cluster.ctl("unregister", "many", "taken", "--force")
+        self.cluster.ctl("unregister", "reported", "taken", "--force")
         until(lambda: not taken)
         self.assertTrue(kept)
 
