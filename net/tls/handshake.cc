@@ -217,6 +217,8 @@ void TlsHandshake::Failed() {
     return End(Handshake::kUntrusted,
                "the other side presented no certificate");
   }
+  // A client abandons its other dials once one node has responded.
+  if (terms_.accepts && error.empty()) return End(Handshake::kFailed, "");
   const bool no_server_hello =
       SSL_get_state(ssl_.get()) == TLS_ST_CW_CLNT_HELLO;
   End(Handshake::kFailed,

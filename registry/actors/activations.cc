@@ -46,7 +46,7 @@ void Activations::AddHost(const HostActors& settings) {
 }
 
 Activation* Activations::Find(ActivationId id) {
-  const auto found = actors_.find(id);
+  const auto found = actors_.find(id.value());
   return found == actors_.end() ? nullptr : &found->second;
 }
 
@@ -57,7 +57,7 @@ Activation* Activations::Add(Activation actor, Env* env) {
   actor.durable = host.durable;
   host.keys.emplace(actor.key, id);
   if (actor.phase == Phase::kWaitingToRegister) to_register_.push_back(id);
-  return &actors_.emplace(id, std::move(actor)).first->second;
+  return &actors_.emplace(id.value(), std::move(actor)).first->second;
 }
 
 void Activations::Join(Activation* actor, const CallTicket& ticket,
@@ -171,7 +171,7 @@ void Activations::SetIdleTime(Activation* actor, raft::Duration time,
 
 Activation* Activations::NextIdle(const Predicate& is_idle, const Env& env) {
   while (!idle_checks_.empty() && idle_checks_.begin()->first <= env.now) {
-    Activation* actor = &actors_.at(idle_checks_.begin()->second);
+    Activation* actor = &actors_.at(idle_checks_.begin()->second.value());
     idle_checks_.erase(idle_checks_.begin());
     if (actor->idle_at > env.now) {
       SetIdleTime(actor, actor->idle_at - env.now, env);
@@ -199,7 +199,7 @@ Activation* Activations::FindEvictable(ActorHostId id,
   for (size_t i = 0; i < kEvictionSample; ++i, ++next) {
     if (next == host.keys.end()) next = host.keys.begin();
     host.eviction_cursor = next->first;
-    Activation& actor = actors_.at(next->second);
+    Activation& actor = actors_.at(next->second.value());
     if (may_stop(actor) &&
         (oldest == nullptr || actor.idle_at < oldest->idle_at)) {
       oldest = &actor;
@@ -213,7 +213,7 @@ std::vector<Activation*> Activations::LongestUnused(const Predicate& may_stop) {
   size_t examined = 0;
   for (const auto& [time, id] : idle_checks_) {
     if (++examined > kDrainWindow) break;
-    Activation& actor = actors_.at(id);
+    Activation& actor = actors_.at(id.value());
     if (may_stop(actor)) unused.push_back(&actor);
   }
   return unused;
@@ -236,7 +236,7 @@ Activation* Activations::NextToDrain(ActorHostId id, size_t stopping,
   const auto next = host.keys.upper_bound(*host.drain_cursor);
   if (next == host.keys.end()) return nullptr;
   host.drain_cursor = next->first;
-  return &actors_.at(next->second);
+  return &actors_.at(next->second.value());
 }
 
 bool Activations::HasDrained(ActorHostId id) const {
@@ -354,7 +354,7 @@ void Activations::Erase(Activation* actor) {
   const ActivationId id = actor->id;
   idle_checks_.erase({actor->idle_check, id});
   hosts_.at(actor->host).keys.erase(actor->key);
-  actors_.erase(id);
+  actors_.erase(id.value());
   erased_.push_back(id);
 }
 
@@ -369,7 +369,7 @@ raft::Time Activations::NextDeadline(const Env& env) const {
 }
 
 bool Activations::IsSelfCall(const StartMessage& call) const {
-  const auto found = actors_.find(ActivationId(call.from.local));
+  const auto found = actors_.find(call.from.local);
   if (found == actors_.end()) return false;
   const Activation& actor = found->second;
   return actor.process() == call.from && actor.key == call.key &&
@@ -378,7 +378,7 @@ bool Activations::IsSelfCall(const StartMessage& call) const {
 
 bool Activations::IsDraining(const Pid& process) const {
   if (process == Pid()) return false;
-  const auto found = actors_.find(ActivationId(process.local));
+  const auto found = actors_.find(process.local);
   return found != actors_.end() &&
          hosts_.at(found->second.host).drain_cursor.has_value();
 }
@@ -389,7 +389,8 @@ std::optional<uint32_t> Activations::SessionHolding(const std::string& type,
   for (const auto& [id, host] : hosts_) {
     if (host.type != type) continue;
     const auto found = host.keys.find(key);
-    if (found != host.keys.end() && actors_.at(found->second).token == token) {
+    if (found != host.keys.end() &&
+        actors_.at(found->second.value()).token == token) {
       return SessionOf(host.durable);
     }
   }

@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/node_hash_map.h"
 #include "registry/actors/actor_environment.h"
 
 namespace raregistry::registry {
@@ -164,7 +165,7 @@ class Activations {
   void Erase(Activation* actor);
 
   std::map<ActorHostId, Host> hosts_;
-  std::map<ActivationId, Activation> actors_;
+  absl::node_hash_map<uint64_t, Activation> actors_;  // never iterated
   std::set<std::pair<raft::Time, ActivationId>> idle_checks_;
   std::list<ActivationId> to_register_;
   size_t registering_ = 0;

@@ -162,7 +162,7 @@ std::vector<ActivationId> Deliveries::OnDue(
       id = PrepareTaking(*type, due, make_room, context);
     }
     if (id == ActivationId() && !due.interrupted) continue;
-    if (id != ActivationId()) deliveries_.at(id).overdue = advised;
+    if (id != ActivationId()) deliveries_.at(id.value()).overdue = advised;
     intake.taking.push_back(id);
     take.actors.push_back({std::move(due.key), id.value(), due.token});
   }
@@ -206,7 +206,7 @@ ActivationId Deliveries::PrepareTaking(const HostedType& type,
                             &context.env);
   }
   activations.Pin(actor, true);
-  deliveries_[actor->id] = {};
+  deliveries_[actor->id.value()] = {};
   intakes_.at(host).open.insert(actor->id);
   return actor->id;
 }
@@ -227,7 +227,7 @@ void Deliveries::OnTaken(HostedType* type, const CallResult& result,
     const bool is_new = actor->token == Revision();
     if (decided &&
         std::ranges::count(reply->conflicts, i, &CallConflict::index) == 0) {
-      Delivery& delivery = deliveries_.at(actor->id);
+      Delivery& delivery = deliveries_.at(actor->id.value());
       delivery.stage = Stage::kReading;
       delivery.since = env->now;
       env->Read({Env::Purpose::kReadDelivery, actor->id.value()},
@@ -253,7 +253,7 @@ void Deliveries::OnTaken(HostedType* type, const CallResult& result,
 
 Deliveries::Next Deliveries::OnRead(HostedActor actor, CallResult* result,
                                     const Context& context) {
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   delivery.stage = Stage::kWaiting;
   auto* reply = std::get_if<ReadReply>(result);
   if (reply == nullptr || !reply->messages || actor->stop.has_value()) {
@@ -280,7 +280,7 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
        context.calls.HasQueued(actor->id) && !status.deferred)) {
     return false;
   }
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   std::erase_if(delivery.messages, [&](const SharedMessage& message) {
     return message->kind == ActorMessage::Kind::kTimer &&
            (delivery.changed_timers.contains(message->source) ||
@@ -336,7 +336,7 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
       intake.open.empty() ? raft::Time::Never() : now + kDeliverySweep;
   for (auto next = intake.open.begin(); next != intake.open.end();) {
     const HostedActor actor{context.activations.Find(*next++), type};
-    Delivery& delivery = deliveries_.at(actor->id);
+    Delivery& delivery = deliveries_.at(actor->id.value());
     if (delivery.stage != Stage::kWaiting) continue;
     const BatchStatus& status = context.batches.status(actor->id);
     if (status.stage == BatchStatus::Stage::kRunning) {
@@ -367,7 +367,7 @@ raft::Time Deliveries::NextDeadline(raft::Time now) const {
 
 Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
                                    const Context& context) {
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   delivery.stage = Stage::kWaiting;
   delivery.since = context.env.now;
   ThreadsOf(*actor.activation).Release(actor->id);
@@ -394,7 +394,7 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
 // ---------------------------------------------------------------- committing
 
 MessageChanges Deliveries::ChangesOf(const Activation& actor) const {
-  const Delivery& delivery = deliveries_.at(actor.id);
+  const Delivery& delivery = deliveries_.at(actor.id.value());
   const bool full = intakes_.at(actor.host).requests.cluster_full();
   MessageChanges changes{.finish =
                              !delivery.singly || delivery.messages.size() == 1};
@@ -418,7 +418,7 @@ void Deliveries::AddToSave(const Activation& actor, SaveRecord* save) const {
 }
 
 void Deliveries::NoteResults(HostedActor actor, const Context& context) {
-  const Delivery& delivery = deliveries_.at(actor->id);
+  const Delivery& delivery = deliveries_.at(actor->id.value());
   HostLoad& load = actor.type->load;
   const raft::Duration latency =
       context.env.now - context.batches.status(actor->id).last_start;
@@ -447,7 +447,7 @@ void Deliveries::NoteResults(HostedActor actor, const Context& context) {
 
 void Deliveries::OnSaved(HostedActor actor, const Context& context) {
   if (!actor->pinned) return;
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   context.calls.AddChangedTimers(actor->id, &delivery.changed_timers);
   if (delivery.stage != Stage::kSaving) return;
   NoteResults(actor, context);
@@ -481,7 +481,7 @@ void Deliveries::OnSaved(HostedActor actor, const Context& context) {
 void Deliveries::OnSaveRefused(HostedActor actor, const CallResult& result,
                                const Context& context) {
   if (!IsAt(*actor.activation, Stage::kSaving)) return;
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   delivery.stage = Stage::kWaiting;
   if (ErrorOf(result) == Error::kConflict) {
     return End(actor, context);  // An operator has discarded a message.
@@ -499,7 +499,7 @@ void Deliveries::OnSaveRefused(HostedActor actor, const CallResult& result,
 // Fails the first message of each queue.
 void Deliveries::Fail(HostedActor actor, const std::string& why,
                       const Context& context) {
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   delivery.results.clear();
   const auto first = delivery.messages.begin();
   for (auto next = first; next != delivery.messages.end(); ++next) {
@@ -520,7 +520,7 @@ void Deliveries::End(HostedActor actor, const Context& context,
                      MessageChanges changes) {
   if (!actor->pinned) return;
   Env& env = context.env;
-  Delivery& delivery = deliveries_.at(actor->id);
+  Delivery& delivery = deliveries_.at(actor->id.value());
   const bool save_abandoned =
       delivery.stage == Stage::kSaving &&
       context.batches.status(actor->id).IsFree(*actor.activation);
@@ -543,7 +543,7 @@ void Deliveries::End(HostedActor actor, const Context& context,
 Deliveries::Next Deliveries::OnEnded(HostedActor actor,
                                      const CallResult& result,
                                      const Context& context) {
-  const bool moves = deliveries_.at(actor->id).moves;
+  const bool moves = deliveries_.at(actor->id.value()).moves;
   Close(actor.activation, context);
   if (actor->phase == Activation::Phase::kReleasing) return Next::kNothing;
   if (ErrorOf(result) != Error::kOk) return Next::kStopAsLost;
@@ -553,7 +553,7 @@ Deliveries::Next Deliveries::OnEnded(HostedActor actor,
 
 void Deliveries::Close(Activation* actor, const Context& context) {
   ThreadsOf(*actor).Release(actor->id);
-  deliveries_.erase(actor->id);
+  deliveries_.erase(actor->id.value());
   intakes_.at(actor->host).open.erase(actor->id);
   intakes_.at(actor->host).committing.erase(actor->id);
   context.activations.Pin(actor, false);

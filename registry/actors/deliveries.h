@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/node_hash_map.h"
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
 #include "registry/actors/delivery_threads.h"
@@ -128,7 +129,7 @@ class Deliveries {
   };
 
   bool IsAt(const Activation& actor, Stage stage) const {
-    return actor.pinned && deliveries_.at(actor.id).stage == stage;
+    return actor.pinned && deliveries_.at(actor.id.value()).stage == stage;
   }
   // Returns 0 if the host cannot take the actor now.
   ActivationId PrepareTaking(const HostedType& type, const DueActor& due,
@@ -143,7 +144,7 @@ class Deliveries {
   void Close(Activation* actor, const Context& context);
 
   std::map<ActorHostId, Intake> intakes_;
-  std::map<ActivationId, Delivery> deliveries_;
+  absl::node_hash_map<uint64_t, Delivery> deliveries_;  // never iterated
   std::set<ActivationId> delivered_last_;  // their last batch was of messages
   raft::Time version_check_at_;            // Never while one is outstanding
 };

@@ -408,8 +408,10 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
                                     raft::Duration waits,
                                     ClientEffects* effects) {
   const uint64_t request = ++last_request_;
-  const bool probes =
-      waits == raft::Duration(0) && lane->outstanding.size() == lane->patient;
+  // A keep-alive bypasses the member's queues, so it also counts under load.
+  const bool probes = waits == raft::Duration(0) &&
+                      (lane->outstanding.size() == lane->patient ||
+                       std::holds_alternative<KeepAliveAttempt>(asker));
   lane->outstanding.try_emplace(lane->outstanding.end(), request,
                                 Outstanding{asker, now_, waits, probes});
   if (options_.is_program) {

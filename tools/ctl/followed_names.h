@@ -30,6 +30,7 @@ class FollowedNames {
 
   // The result is empty if nothing has arrived by `until`.
   Heard Next(raft::Time until);
+  std::string trouble() const { return link_.program().client().trouble(); }
 
  private:
   void OnEffect(registry::ProgramEffect effect);

@@ -267,7 +267,9 @@ int RunWait(Invocation* ctl) {
         return kDone;
       }
     } else if (!complete) {
-      return ctl->Report(hindered.error, hindered.detail);
+      return ctl->Report(hindered.error, hindered.detail.empty()
+                                             ? names.trouble()
+                                             : hindered.detail);
     } else {
       // A watch that has lost the cluster is as silent as an unchanged name.
       net::BlockingClient client({.client = options});
