@@ -35,6 +35,7 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
                          .beyond_minority = config.beyond_minority,
                          .on_file_operation = files,
                          .observer = nodes};
+  options.distant = config.distance.round_trip_us > 0;
   options.storage.segment_bytes = config.segment_bytes;
   if (!scenario.workloads.empty()) options.spare = SpareProcess(scenario) + 1;
   if (const auto* loss = FindDisaster(scenario)) options.grows = loss->grows;

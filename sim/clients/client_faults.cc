@@ -9,6 +9,8 @@ namespace raregistry::sim {
 namespace {
 
 constexpr int64_t kMeanFaultGapUs = 1'000'000;
+// A distant client needs longer to get some work done between two faults.
+constexpr int64_t kRoundTripsPerFault = 30;
 // Of 100 faults, so many cut the client off, often for longer than its lease.
 constexpr uint64_t kCutsInHundred = 45;
 // The `arg` of a kFaultStep event is 0 for the next fault, the other process
@@ -52,7 +54,10 @@ void ClientFaults::Step(Target* target) {
   Draws draws(context_->seed, Stream::kFaults, process, ++target->steps);
   const uint64_t what = draws.Below(100);
   const int64_t length_us = draws.Exponential(1'200'000) + 1;
-  const int64_t gap_us = draws.Exponential(kMeanFaultGapUs) + 1;
+  const int64_t gap_us =
+      1 +
+      draws.Exponential(kMeanFaultGapUs +
+                        kRoundTripsPerFault * context_->distance.round_trip_us);
   if (std::exchange(target->repair_is_next, false)) {
     Cut(target, false);
   } else {

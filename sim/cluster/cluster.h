@@ -116,6 +116,7 @@ struct ClusterOptions {
   bool wall_clocks = false;          // the nodes read theirs
   int64_t wall_clock_speed = 1;      // of all nodes
   raft::Versions old_versions = {};  // of `old_release`
+  bool distant = false;              // the nodes are far apart
 
   uint32_t copies() const {
     return rejoin.has_value() || grows ? kNoCopy + 1 : nodes;

@@ -128,6 +128,12 @@ Load Cluster::LoadAmongTheLiving(const registry::Node& node) const {
   for (uint32_t i = 0; i < size(); ++i) {
     if (IsLost(i) || nodes_[i]->disks_lost > 0) load.appends_in_flight = 0;
   }
+  // At a distance, some keep-alive is always waiting for a majority.
+  if (options_.distant) {
+    load.node.reads = 0;
+    load.raft.reads = 0;
+    load.raft.reads_forwarded = 0;
+  }
   return load;
 }
 

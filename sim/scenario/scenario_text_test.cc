@@ -179,6 +179,7 @@ TEST(ScenarioTextTest, AConfigurationIsReadBackEqual) {
   scenario.config.nodes = 3;
   scenario.config.clients = 2;
   scenario.config.heartbeat_us = 1;
+  scenario.config.old_version = 2;
   EXPECT_TRUE(Read(ToText(scenario)).scenario == scenario);
 }
 

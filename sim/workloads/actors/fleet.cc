@@ -156,10 +156,41 @@ void Fleet::On(size_t program, const registry::ClusterRequest& request) {
     return respond(
         1, registry::StatusReply{.version = registry::SaveRecord::kSince});
   }
-  const auto* lookup = std::get_if<registry::Lookup>(read);
-  auto reply = Find(lookup == nullptr ? "" : lookup->key);
+  auto reply = Read(*read);
   if (revoked_ && program < callers_) reply.hosts.clear();
-  respond(std::holds_alternative<registry::Changes>(*read) ? 50 : 1, reply);
+  const auto* changes = std::get_if<registry::Changes>(read);
+  respond(changes != nullptr && changes->wait.value() > 0 ? 50 : 1, reply);
+}
+
+// Only the host list is read in pages, or followed.
+registry::ReadReply Fleet::Read(const registry::ReadOperation& read) const {
+  if (const auto* lookup = std::get_if<registry::Lookup>(&read)) {
+    return Find(lookup->key);
+  }
+  if (const auto* page = std::get_if<registry::List>(&read)) {
+    return Find(page->after->key, page->after->revision);
+  }
+  registry::ReadReply reply = Find("");
+  if (const auto* changes = std::get_if<registry::Changes>(&read)) {
+    for (const registry::RegistrationChange& change : host_changes_) {
+      if (change.revision > changes->after) reply.changes.push_back(change);
+    }
+  }
+  return reply;
+}
+
+void Fleet::RemoveNames(
+    const std::function<bool(const registry::Pid&)>& ended) {
+  ++revision_;
+  std::erase_if(names_, [&](const auto& name) {
+    const auto& [key, one] = name;
+    if (!ended(one.pid)) return false;
+    if (key == registry::kActorHostsKey) {
+      host_changes_.push_back(
+          {revision_, key, one, std::nullopt, registry::Reason::kProcessEnded});
+    }
+    return true;
+  });
 }
 
 registry::CommandReply Fleet::Apply(size_t program,
@@ -170,21 +201,26 @@ registry::CommandReply Fleet::Apply(size_t program,
       return {.error = registry::Error::kAlreadyRegistered};
     }
     const registry::Registration added{
-        {session, name->process}, name->value, registry::Revision(1)};
+        {session, name->process}, name->value, ++revision_};
     names_.emplace(name->key, added);
+    if (name->key == registry::kActorHostsKey) {
+      host_changes_.push_back({revision_, name->key, added});
+    }
     return {.current = added};
   }
   if (const auto* end = std::get_if<registry::EndProcess>(&command)) {
-    std::erase_if(names_, [&](const auto& one) {
-      return one.second.pid == registry::Pid{session, end->process};
+    RemoveNames([&](const registry::Pid& pid) {
+      return pid == registry::Pid{session, end->process};
     });
   }
   return {};
 }
 
-registry::ReadReply Fleet::Find(const std::string& key) const {
-  registry::ReadReply reply;
+registry::ReadReply Fleet::Find(const std::string& key,
+                                registry::Revision after) const {
+  registry::ReadReply reply{.revision = revision_};
   for (auto [one, end] = names_.equal_range(key); one != end; ++one) {
+    if (one->second.revision <= after) continue;
     reply.registrations.push_back(one->second);
   }
   for (size_t i = callers_; i < programs_.size(); ++i) {
@@ -268,8 +304,8 @@ void Fleet::Execute(size_t program, const registry::RunBatch& batch) {
 
 void Fleet::Crash(size_t program) {
   programs_[program].dead = true;
-  std::erase_if(names_, [&](const auto& one) {
-    return one.second.pid.session == SessionOf(program);
+  RemoveNames([&](const registry::Pid& pid) {
+    return pid.session == SessionOf(program);
   });
   for (size_t i = 0; i < callers_; ++i) {
     After(1, i, OnCalls(registry::HostClosed{std::to_string(program)}));

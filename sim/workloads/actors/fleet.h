@@ -91,7 +91,10 @@ class Fleet {
   void Crash(size_t program);
   registry::CommandReply Apply(size_t program,
                                const registry::Operation& command);
-  registry::ReadReply Find(const std::string& key) const;
+  registry::ReadReply Find(const std::string& key,
+                           registry::Revision after = {}) const;
+  registry::ReadReply Read(const registry::ReadOperation& read) const;
+  void RemoveNames(const std::function<bool(const registry::Pid&)>& ended);
 
   const size_t callers_;  // the first programs
   const registry::ActorsOptions options_;
@@ -104,6 +107,8 @@ class Fleet {
   std::vector<Call> calls_;
   std::vector<registry::ActorReport> reports_;
   std::multimap<std::string, registry::Registration> names_;  // with the hosts
+  registry::Revision revision_{1};
+  std::vector<registry::RegistrationChange> host_changes_;
   std::map<std::pair<std::string, size_t>, uint64_t> last_started_;
 };
 

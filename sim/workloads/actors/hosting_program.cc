@@ -12,6 +12,8 @@ namespace raregistry::sim {
 namespace {
 
 constexpr int64_t kMeanActionGapUs = 40'000;
+// A call to an actor that is moving may wait for two activations.
+constexpr int64_t kRoundTripsPerProbe = 20;
 constexpr uint64_t kFirstRelayed = 1'000'000'000;  // above all call numbers
 
 }  // namespace
@@ -107,8 +109,8 @@ void HostingProgram::RunTurn() {
   }
   if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
   if (const char* method = std::exchange(run_.probe_due, nullptr)) {
-    const raft::Duration timeout =
-        world_->distance.Timeout(raft::Millis(2'000));
+    const raft::Duration timeout = raft::Micros(
+        2'000'000 + kRoundTripsPerProbe * world_->distance.round_trip_us);
     for (uint64_t key = 0; key < kActorKeys; ++key) {
       Call(kDurableType, key, method, timeout);
       Call(kVolatileType, key, method, timeout);

@@ -66,7 +66,9 @@ void HttpClient::OnEvent(const SimEvent& event) {
   } else if (event.arg != HttpNetwork::kMessagesArrived) {
     if (rests_) return;
     Draws draws(context_->seed, Stream::kOperation, process_, ++actions_, 1);
-    context_->scheduler->After(draws.Exponential(kMeanActionGapUs) + 1, event);
+    // A faster client would give up most names before it has them.
+    const int64_t gap_us = kMeanActionGapUs + context_->distance.round_trip_us;
+    context_->scheduler->After(draws.Exponential(gap_us) + 1, event);
     if (!up_ || !context_->TakeStep(process_, StepKind::kAction, actions_)) {
       return;
     }
@@ -124,10 +126,12 @@ void HttpClient::Act(uint64_t action) {
 void HttpClient::HoldWithoutSession(Draws* draws) {
   caller_.Close(hold_);
   const ContendedName& name = http_->names[draws->Below(http_->names.size())];
+  const raft::Duration ttl =
+      context_->distance.Lease(raft::Millis(draws->Between(300, 1'200)));
   std::string target =
       absl::StrCat("names/", name.registry, "/", name.key,
                    "?hold&integer&create=", std::string(ToString(name.kind)),
-                   "&ttl=", draws->Between(300, 1'200), "ms");
+                   "&ttl=", ttl.value() / 1'000, "ms");
   if (name.kind == registry::RegistryKind::kUnique && draws->Chance(600'000)) {
     absl::StrAppend(&target, "&wait=", draws->Between(50, 1'500), "ms");
   }
