@@ -26,18 +26,30 @@ Answer OfAnyCall(const NameText& name, const Core::ActorMethod& method,
                             : OfCall(name, done);
 }
 
-// Without this check, the servers beyond the limit would seem unreachable.
-Answer CheckDescriptors(const NameText& name, size_t programs) {
-  constexpr size_t kOtherDescriptors = 32;
-  if (programs < kOtherDescriptors) return {};
-  const size_t limit = net::DescriptorLimit();
-  if (programs + kOtherDescriptors <= limit) return {};
+// A smaller fan-out is as unlikely to run out of descriptors as a single call.
+constexpr size_t kOtherDescriptors = 32;
+
+Answer TooFewDescriptors(const NameText& name) {
   return Problem(Code::kUnavailable,
-                 QuotedName(name) + " has servers in " +
-                     std::to_string(programs) +
-                     " programs, and each needs a connection. Raise this "
-                     "process's limit of " +
-                     std::to_string(limit) + " file descriptors (ulimit -n).");
+                 "Not all servers of " + QuotedName(name) +
+                     " can be reached, because each of their programs needs a "
+                     "connection. Raise this process's limit of " +
+                     std::to_string(net::DescriptorLimit()) +
+                     " file descriptors (ulimit -n).");
+}
+
+// Whether a message to one of many holders has failed for lack of descriptors.
+// Its server would otherwise seem unreachable.
+bool LackedDescriptor(const MessageDone& done, size_t holders) {
+  if (holders < kOtherDescriptors ||
+      done.error != registry::Error::kUnavailable ||
+      !done.text.starts_with(registry::kServerUnreachable)) {
+    return false;
+  }
+  const int probe = ::open("/dev/null", O_PATH | O_CLOEXEC);
+  if (probe < 0) return net::IsDescriptorShortage(errno);
+  ::close(probe);
+  return false;
 }
 
 }  // namespace
@@ -211,11 +223,13 @@ namespace {
 class FanOut {
  public:
   FanOut(size_t holders, size_t message_bytes)
-      : open_max_(
+      : holders_(holders),
+        open_max_(
             std::clamp<size_t>(kBytesMax / (message_bytes + 1), 1, kOpenMax)),
         each_(holders) {}
 
-  bool MustWait() const { return each_.size() > open_max_; }
+  size_t holders() const { return holders_; }
+  bool MustWait() const { return holders_ > open_max_; }
   void Begin() {
     std::unique_lock<std::mutex> lock(mutex_);
     changed_.wait(lock, [this] { return open_ < open_max_; });
@@ -239,6 +253,7 @@ class FanOut {
   static constexpr size_t kBytesMax = 32 << 20;
   static constexpr size_t kOpenMax = 50'000;
 
+  const size_t holders_;
   const size_t open_max_;
   std::mutex mutex_;
   Condition changed_;
@@ -263,7 +278,9 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
   const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   for (size_t i = 0; i < holders.size(); ++i) {
     const auto told = [fan, i, name](const MessageDone& done) {
-      fan->End(i, OfCall(name, done));
+      fan->End(i, LackedDescriptor(done, fan->holders())
+                      ? TooFewDescriptors(name)
+                      : OfCall(name, done));
     };
     fan->Begin();
     if (holders[i].address.empty()) {
@@ -287,11 +304,13 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
   const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   std::optional<LibraryWait> waiting;
   if (fan->MustWait() && waiting.emplace().refused()) return TooManyWaits();
-  // Holders come and go, so only this client's own limit is reported.
+  // Holders come and go, so only this client's own limits are reported.
   const auto told = [this, fan, name](const MessageDone& done) {
     if (done.error == registry::Error::kUnavailable &&
         done.text == registry::kOverloaded && fan->ShouldReport()) {
       Report(OfCall(name, done));
+    } else if (LackedDescriptor(done, fan->holders()) && fan->ShouldReport()) {
+      Report(TooFewDescriptors(name));
     }
     fan->End(0, {});
   };
@@ -320,9 +339,9 @@ Answer Core::LookupServers(const NameText& name,
   }
   const registry::CallResult result = waiter->Wait();
   if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
-    if (Answer wrong = CheckDescriptors(name, reply->hosts.size());
-        wrong.code != Code::kOk) {
-      return wrong;
+    if (reply->hosts.size() >= kOtherDescriptors &&
+        reply->hosts.size() + kOtherDescriptors > net::DescriptorLimit()) {
+      return TooFewDescriptors(name);
     }
     for (const registry::Registration& one : reply->registrations) {
       holders->push_back(

@@ -144,6 +144,10 @@ constexpr TitleRule kTitleRules[] = {
      .title = "this node cannot connect to the server that holds this name; "
               "try again"},
     {.error = Error::kUnavailable,
+     .contains = "no room for more connections",
+     .title = "this node's HTTP port has reached its limit on connections; see "
+              "the setting max_connections"},
+    {.error = Error::kUnavailable,
      .title = "the cluster cannot serve the request right now; try again"},
     {.error = Error::kTooLarge,
      .equals = "registrations",
