@@ -129,6 +129,7 @@ void Client::ExpireLinks(ClientEffects* effects) {
     } else if (SilenceLimit(lane) <= now_) {
       trouble_ = lane.route.address() + " does not answer";
       ++lane.silences;
+      lane.route.OnDialTimeout();
       DropLink(&lane, {}, effects);
     } else if (IdleUntil(lane) <= now_) {
       lane.leave = Leave{now_, {}};

@@ -23,9 +23,11 @@ constexpr raft::Duration kLeaderCheckLingers = raft::Millis(5'000);
 
 raft::Time Client::LeaderSilentSince() const {
   const LaneState& lane = lanes_[0];
-  // A detour may have been taken to a frozen leader, so a check continues.
-  if (lane.outstanding.empty() ||
-      (lane.detour.has_value() && check_.link == LinkId())) {
+  // Only a check in progress continues on a detour, which may lead to a frozen
+  // leader. The same holds for a new link, whose member has just sent a hello
+  // and may be busy with thousands of other reconnecting clients.
+  const bool usual = lane.known && !lane.detour.has_value();
+  if (lane.outstanding.empty() || (!usual && check_.link == LinkId())) {
     return raft::Time::Never();
   }
   const Outstanding& oldest = lane.outstanding.begin()->second;

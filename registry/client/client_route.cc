@@ -78,12 +78,14 @@ std::optional<OpenLink> ClientRoute::Dial(raft::Time now, LinkId link) {
   return OpenLink{link_, address_};
 }
 
-// The delay grows with failures. Otherwise spares would add to a storm of
-// reconnecting clients, and a near member without a leader would keep winning
-// against the distant leader.
+// When a leader dies, all its clients reconnect, and all dials are slow. So a
+// route that has worked gets spares only once a member has been silent. Their
+// delay grows with failures, or a near member without a leader would keep
+// winning against the distant leader.
 void ClientRoute::ScheduleSpare(raft::Time now) {
   spare_at_ = raft::Time::Never();
   if (options_.spare_after == raft::Duration(0) ||
+      (dial_took_ > raft::Duration(0) && timeouts_ == 0) ||
       spares_dialed_ + 1 >= options_.endpoints.size()) {
     return;
   }
@@ -118,8 +120,7 @@ bool ClientRoute::DialTimedOut(raft::Time now) const {
 
 void ClientRoute::OnOpened(raft::Time now) {
   CHECK(state_ == State::kDialling);
-  dial_took_ = now - dialed_at_;
-  timeouts_ = 0;
+  dial_took_ = std::max(now - dialed_at_, raft::Duration(1));
   state_ = State::kOpen;
   due_ = raft::Time();
   refusals_ = 0;
@@ -129,6 +130,7 @@ void ClientRoute::OnOpened(raft::Time now) {
 
 void ClientRoute::OnAnswered() {
   failures_ = 0;
+  timeouts_ = 0;
   refusals_ = 0;
   hints_ = 0;
   dead_.clear();

@@ -112,7 +112,7 @@ def streams(settings: Settings) -> list[Comparison]:
                 return stack.enter_context(socket.create_connection(address, 60))
 
             for n in range(count):
-                # A node accepts at most 10,000 connections.
+                # Spread over two nodes, to stay within the descriptor limit.
                 stream = connect(leader if n < 8_900 else follower)
                 stream.sendall(request)
                 if not (status := stream.recv(12)).endswith(b"200"):
