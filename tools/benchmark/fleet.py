@@ -1,9 +1,10 @@
 """What a fleet of services costs, when it is idle and when it or the nodes change."""
 
 import contextlib
+import os
 import pathlib
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -22,6 +23,9 @@ LEASE_SECONDS = 10
 # CPU time may grow this much faster than the fleet.
 GROWTH_FACTOR = 1.5
 IDLE = "Idle"
+# Real nodes do not wait for the CPU behind thousands of their clients' threads.
+CORES = sorted(os.sched_getaffinity(0))
+NODE_CORES, CLIENT_CORES = CORES[: max(1, len(CORES) // 2)], CORES[len(CORES) // 2 :]
 CPU_FIELDS = {"nodes_cpu": "the nodes", "clients_cpu": "the clients"}
 
 
@@ -102,6 +106,17 @@ class Fleet:
         )
 
 
+@contextlib.contextmanager
+def _on_cores(cores: Sequence[int]) -> Iterator[None]:
+    """Processes that start meanwhile stay on these cores."""
+    before = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, cores)
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, before)
+
+
 def _run(cluster: Deployment | Etcd, size: int) -> Run:
     smoke, services = cluster.settings.smoke, size // INSTANCES
     idle = cluster.settings.seconds if smoke else LEASE_SECONDS
@@ -109,7 +124,8 @@ def _run(cluster: Deployment | Etcd, size: int) -> Run:
     rest = 1.2 * idle
     with contextlib.ExitStack() as stack:
         count = min(PROCESSES, services)
-        apps = [stack.enter_context(cluster.fleet_app()) for _ in range(count)]
+        with _on_cores(CLIENT_CORES):
+            apps = [stack.enter_context(cluster.fleet_app()) for _ in range(count)]
         fleet = Fleet(cluster, apps)
         fleet.measure("Start", partial(fleet.join, services))
         processes.settle(cluster.pids)
@@ -190,12 +206,12 @@ def services(settings: Settings) -> None:
     )
     systems: dict[str, list[Run]] = {"RaRegistry": []}
     for size in sizes:
-        with Deployment(settings) as cluster:
+        with _on_cores(NODE_CORES), Deployment(settings) as cluster:
             systems["RaRegistry"].append(_run(cluster, size))
     try:
         etcd_runs = []
         for size in sizes if settings.etcd else ():
-            with contextlib.ExitStack() as stack:
+            with _on_cores(NODE_CORES), contextlib.ExitStack() as stack:
                 etcd_runs.append(_run(Etcd(stack, settings), size))
         if etcd_runs:
             systems["etcd"] = etcd_runs
