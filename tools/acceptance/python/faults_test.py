@@ -23,7 +23,7 @@ import raregistry
 from cluster import TIMEOUT, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
 
-RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+ HTTP")
+RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+(?:\?removed_after=\d+)? HTTP")
 GATEWAY_PAGE = b"HTTP/1.1 504 Gateway Timeout\r\nContent-Length: 6\r\n\r\n<html>"
 
 
