@@ -207,8 +207,9 @@ void ClusterLogger::LookAtConnections(const registry::Replica& replica,
   if (all == turned_away_ || now < tell_turned_away_at_) return;
   turned_away_ = all;
   tell_turned_away_at_ = now + kSilence;
-  std::string cause =
-      "unfinished handshakes or operators have used up the reserve";
+  std::string cause = absl::StrCat(
+      "unfinished handshakes or operators have also used up the reserve; ",
+      options_->replica.clients_max_text);
   if (std::exchange(accepts_failed_, failed) != failed) {
     cause = absl::StrCat("raise the file descriptor limit (currently ",
                          descriptors_,

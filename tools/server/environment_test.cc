@@ -162,7 +162,7 @@ TEST_F(ProcessEnvironmentTest, SaysThatItHasNoDescriptorForAClient) {
   for (const int client : clients) close(client);
   node->Signal(SIGTERM);
   EXPECT_EQ(node->Wait(), 0);
-  EXPECT_THAT(ReadFile(log), HasSubstr("file descriptor limit (currently 64)"));
+  EXPECT_THAT(ReadFile(log), HasSubstr("limit of 64 file descriptors"));
 }
 
 TEST_F(ProcessEnvironmentTest, TakesNoMoreNamesThanItsMemoryHolds) {
