@@ -228,7 +228,9 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
   Sums sums;
   for (const std::string& world : Worlds()) {
     if (world == "race") continue;  // too large
-    for (uint64_t seed = 1; seed <= 3; ++seed) {
+    // An HTTP run holds only about three names at this distance.
+    const uint64_t seeds = world == "http" ? 8 : 3;
+    for (uint64_t seed = 1; seed <= seeds; ++seed) {
       RunWell(DrawWorld(world, {.seed = seed, .profile = Profile::kDistant}),
               &sums);
     }
