@@ -283,7 +283,7 @@ BUGS = [
          "backup_complete held_when_told one_believer one_restore tokens_rise"),
     _bug("names/sessions_survive_recovery", "//registry/recovery:survivor.cc", "leases_end"),
     _bug("names/silent_program_never_left", "//registry/calls:calls_routes.cc", "serves",
-         seed = 212),
+         seed = 760),
     _bug("names/slow_reader_misses_news", "//registry/program:views.cc", "view_is_true"),
     _bug("names/taken_for_arrived_when_sent", "//registry/calls:calls_end.cc", "brings_out"),
     _bug("names/times_of_answered_calls_stay", "//registry/client:client.cc", "keeps_little"),
