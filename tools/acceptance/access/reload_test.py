@@ -52,6 +52,7 @@ RESTARTED = {
     "session_ttl_ms": "100000",
     "snapshot_mib": "32",
     "memory_mib": "512",
+    "max_connections": "500",
     "requests_per_second": "1000",
     "sessions_per_account": "1000",
     "founding_wait_ms": "1",
