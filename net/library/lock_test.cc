@@ -66,7 +66,7 @@ class LockTest : public testing::Test {
 TEST_F(LockTest, ALargeMessageReachesEveryServer) {
   Client cluster(ToServer());
   auto topics = cluster.Duplicate("topics");
-  std::latch received(2 * 100);
+  std::latch received(200);
   std::vector<Held> servers(100);
   for (Held& server : servers) {
     server = topics.Start("news", [&](const raregistry::Message&) {

@@ -90,7 +90,7 @@ class ClusterLogger {
   uint64_t snapshots_abandoned_ = 0;
   uint64_t catch_ups_abandoned_ = 0;
   std::array<bool, 256> up_ = {};
-  uint64_t turned_away_ = 0;        // connections, as last told
+  uint64_t turned_away_ = 0;  // connections, as last told
   uint64_t accepts_failed_ = 0;
   uint64_t clients_refused_ = 0;
   raft::Time tell_turned_away_at_;  // the earliest time for the next message

@@ -101,8 +101,9 @@ TEST_F(LargeHostTest, ACalledActorIsReleasedFirstAndEveryActorOnce) {
   Call(kActors);
   for (size_t i = 0; i < releases.size(); ++i) {
     hosting_.OnResponse({releases[i].tag, CommandReply{}}, &env_);
-    for (const ClusterRequest& next : Take<ClusterRequest>())
+    for (const ClusterRequest& next : Take<ClusterRequest>()) {
       releases.push_back(next);
+    }
   }
   ASSERT_EQ(releases.size(), kActors);
   EXPECT_EQ(releases[720].tag.id, ProcessOf(kActors).local);

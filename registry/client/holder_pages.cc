@@ -29,8 +29,8 @@ size_t CountAddressed(const ReadReply& reply) {
 template <typename Item>
 void SortBySession(std::vector<Item>* items) {
   std::ranges::sort(*items, {}, &Item::session);
-  const auto repeats = std::ranges::unique(*items, {}, &Item::session);
-  items->erase(repeats.begin(), repeats.end());
+  const auto same = [](auto& a, auto& b) { return a.session == b.session; };
+  items->erase(std::unique(items->begin(), items->end(), same), items->end());
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ class LookupExchange final : public ReadExchange {
   const bool gone_;
   raft::Time until_;
   std::optional<AllHolders> pages_;  // while the holders are being read
-  bool watching_ = false;  // the running call waits for a change
+  bool watching_ = false;            // the running call waits for a change
 };
 
 }  // namespace raregistry::registry

@@ -47,7 +47,7 @@ struct SessionSeen {
   SessionId session;
   raft::Time valid_until;
   bool of_locks = false;
-  bool has_host = false;  // the cluster knows its address
+  bool has_host = false;            // the cluster knows its address
   bool learns_of_removals = false;  // through NamesRemoved
   bool operator==(const SessionSeen&) const = default;
   RAREGISTRY_FIELDS(session, valid_until, of_locks, has_host,

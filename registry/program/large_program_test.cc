@@ -90,8 +90,9 @@ class LargeProgramTest : public testing::Test {
   template <typename Effect>
   int RoundsUntil(size_t count) {
     const int begun = rounds_;
-    while (Told<Effect>().size() < count && rounds_ < begun + 1'000)
+    while (Told<Effect>().size() < count && rounds_ < begun + 1'000) {
       RoundTrip();
+    }
     return rounds_ - begun;
   }
   template <typename Effect>

@@ -364,8 +364,9 @@ void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
           StartOwn(ask->view, std::move(ask->request), deadline, 0, effects);
     } else if (const auto* cancel = std::get_if<CancelViewRequest>(&effect)) {
       const auto call = view_calls_.find(cancel->view);
-      if (call != view_calls_.end())
+      if (call != view_calls_.end()) {
         ToClient(CancelRead{call->second}, effects);
+      }
     } else if (auto* news = std::get_if<ViewResponse>(&effect)) {
       effects->push_back(std::move(*news));
     } else if (auto* gone = std::get_if<RegistrationGone>(&effect)) {

@@ -92,7 +92,7 @@ struct WatchNames {
   // With `until_gone`: a registration that its holder's update replaces does
   // not count as ended (kSecondProcess).
   bool follows_updates = false;
-  bool from_stop = false;  // see AskAboutName
+  bool from_stop = false;    // see AskAboutName
   bool until_found = false;  // polling stops once the copy is not empty
   bool operator==(const WatchNames&) const = default;
   RAREGISTRY_FIELDS(view, registry, kind, range, once, paced, until_gone,

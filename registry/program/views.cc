@@ -10,8 +10,8 @@ namespace raregistry::registry {
 Views::Views(raft::Duration wait) : wait_(wait), monitors_(wait) {}
 
 void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
-  if (!event.kind.has_value())
-    return Start({event, seen_}, Revision(), effects);
+  const bool checks_kind = event.kind.has_value();
+  if (!checks_kind) return Start({event, seen_}, Revision(), effects);
   CHECK(unchecked_.emplace(event.view, Unchecked{event, seen_}).second);
   effects->push_back(
       AskForKind{event.view,

@@ -257,8 +257,9 @@ TEST(KeyRangeTest, OfPrefixHasAllThatBeginSo) {
 TEST(OldHistoryTest, AQuietRegistryKeepsATenthOfItsChanges) {
   History history(100);
   ChangeLog log;
-  for (uint64_t revision = 1; revision <= 100; ++revision)
+  for (uint64_t revision = 1; revision <= 100; ++revision) {
     log.Add(Told(revision, "k"));
+  }
   history.Follow(log, Revision(100));
   history.Add({}, ChangeLog(), Revision(200));
   EXPECT_EQ(history.size(), 100U);

@@ -81,7 +81,7 @@ TEST(RemovalLogTest, OnlyASessionWhoseRemovalsAreForgottenMustCheckEverything) {
   const auto apply = [&](SessionId session, Operation operation) {
     const raft::Index index = state.applied() + 1;
     const Sequence sequence(session == SessionId() ? 0 : index.value());
-    const CommandReply reply =
+    CommandReply reply =
         state.Apply(index, {session, sequence, sequence, std::move(operation)});
     log.Follow(state);
     state.ClearChanges();
@@ -90,8 +90,9 @@ TEST(RemovalLogTest, OnlyASessionWhoseRemovalsAreForgottenMustCheckEverything) {
   const SessionId many = apply({}, OpenSession{"nonce-of-many"}).session;
   const SessionId one = apply({}, OpenSession{"nonce-of-one"}).session;
   apply(one, CreateRegistry{"d", RegistryKind::kDuplicate});
-  for (uint64_t i = 1; i <= RemovalLog::kKeptMax; ++i)
+  for (uint64_t i = 1; i <= RemovalLog::kKeptMax; ++i) {
     apply(many, Register{"d", "k", "", i});
+  }
   apply(one, Register{"d", "own", "", 7});
   const Revision before = state.applied();
   apply(one, Unregister{.registry = "d", .key = "k", .any_owner = true});
