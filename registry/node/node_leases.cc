@@ -12,7 +12,7 @@
 namespace raregistry::registry {
 namespace {
 
-// A node that stands in for an older release reports no removals.
+// A node that supports only earlier cluster versions reports no removed names.
 constexpr raft::Version kRemovalsSince{6};
 
 // Calls f with parts of `all` that make entries of a bounded size.
