@@ -122,6 +122,12 @@ class ActorCalls {
     RouteId route;
     uint64_t call = 0;  // 0: an activation
   };
+  // A lookup that shows whether a silent host has left.
+  struct LinkCheck {
+    ProcessAt at;
+    std::string type;
+    bool of_host = false;  // the actor is gone, so this reads the host list
+  };
 
   // actor_calls.cc: calls and their attempts.
   void Pump(RouteId id, Env* env);
@@ -167,6 +173,7 @@ class ActorCalls {
   void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
   void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
   void CheckLink(const std::string& address, Env* env);
+  void SendLinkCheck(LinkCheck check, const Lookup& lookup, Env* env);
   void OnLinkChecked(uint64_t request, const CallResult& result, Env* env);
 
   uint64_t last_number_ = 0;  // of calls, routes, rounds, attempts and requests
@@ -184,7 +191,7 @@ class ActorCalls {
   std::list<RouteId> to_look_up_;
   size_t lookups_ = 0;                        // outstanding
   std::map<uint64_t, std::string> listings_;  // the type of each request
-  std::map<uint64_t, ProcessAt> link_checks_;
+  std::map<uint64_t, LinkCheck> link_checks_;
   bool checks_session_ = false;
   HostLinks links_;
 };

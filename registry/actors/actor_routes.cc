@@ -392,23 +392,38 @@ void ActorCalls::OnLinkLost(const std::string& address, bool in_doubt,
 // routes that wait for the host.
 void ActorCalls::CheckLink(const std::string& address, Env* env) {
   const Route& route = routes_.at(links_.NextRouteOf(address));
-  link_checks_.emplace(++last_number_, route.at);
-  env->Read({Env::Purpose::kCheckLink, last_number_},
-            route.phase == Phase::kActivating ? LookupOfHosts(route.type)
-                                              : Lookup{route.type, route.key});
+  SendLinkCheck({route.at, route.type},
+                route.phase == Phase::kActivating
+                    ? LookupOfHosts(route.type)
+                    : Lookup{route.type, route.key},
+                env);
+}
+
+void ActorCalls::SendLinkCheck(LinkCheck check, const Lookup& lookup,
+                               Env* env) {
+  link_checks_.emplace(++last_number_, std::move(check));
+  env->Read({Env::Purpose::kCheckLink, last_number_}, lookup);
 }
 
 void ActorCalls::OnLinkChecked(uint64_t request, const CallResult& result,
                                Env* env) {
-  const ProcessAt at = std::move(link_checks_.extract(request).mapped());
-  links_.OnChecked(at.address, env->now);
+  LinkCheck check = std::move(link_checks_.extract(request).mapped());
+  const ProcessAt at = check.at;
   const ReadReply* reply = LookupReplyIn(result);
-  if (reply == nullptr || links_.Responds(at.address)) return;
-  if (std::ranges::count(reply->registrations, at.process, &Registration::pid) >
-          0 &&
-      HostAddressIn(*reply, at.process.session) == at.address) {
-    return;
+  const bool gone =
+      reply != nullptr && !links_.Responds(at.address) &&
+      std::ranges::none_of(reply->registrations, [&](const Registration& one) {
+        return (check.of_host || one.pid == at.process) &&
+               HostAddressIn(*reply, one.pid.session) == at.address;
+      });
+  // A distant host may have stopped an idle actor, and be about to respond.
+  if (gone && !check.of_host && !links_.FailedAfter(at.address, {})) {
+    check.of_host = true;
+    const Lookup hosts = LookupOfHosts(check.type);
+    return SendLinkCheck(std::move(check), hosts, env);
   }
+  links_.OnChecked(at.address, env->now);
+  if (!gone) return;
   links_.Close(at.address, env);
   OnLinkLost(at.address, /*in_doubt=*/true, env);
   for (const RouteId id : links_.RoutesOf(at.address)) {

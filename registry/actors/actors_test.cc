@@ -334,6 +334,38 @@ TEST_F(ActorsTest, ABusyRouteSendsUntilItsRenewalIsDenied) {
   EXPECT_EQ(Take<SendActorRequest>().size(), 2U);
 }
 
+// The host has not accepted the connection yet, and the actor is gone.
+class SilentHostTest : public ActorsTest {
+ protected:
+  bool ClosesLinkIfHostsAre(ReadReply hosts) {
+    calls_.Start({.message = MessageId(1),
+                  .registry = "rooms",
+                  .key = "r",
+                  .deadline = env_.now + raft::Millis(1'000),
+                  .method = "add"},
+                 &env_);
+    calls_.OnResponse(Respond(ReadReply{.registrations = {holder_},
+                                        .hosts = {{SessionId(3), "a"}}}),
+                      &env_);
+    EXPECT_EQ(Take<SetActorLink>().size(), 1U);
+    env_.now = env_.now + raft::Millis(100);
+    calls_.OnTick(&env_);
+    calls_.OnResponse(Respond(ReadReply{}), &env_);
+    calls_.OnResponse(Respond(std::move(hosts)), &env_);
+    return !Take<SetActorLink>().empty();
+  }
+};
+
+TEST_F(SilentHostTest, AStoppedActorDoesNotCountAgainstItsHost) {
+  EXPECT_FALSE(ClosesLinkIfHostsAre(
+      {.registrations = {{{SessionId(4), 1}, {}, Revision(5)}},
+       .hosts = {{SessionId(4), "a"}}}));
+}
+
+TEST_F(SilentHostTest, AHostThatHasLeftTheListIsGivenUp) {
+  EXPECT_TRUE(ClosesLinkIfHostsAre({}));
+}
+
 TEST_F(ActorsTest, KeysTakeSlotsInTurn) {
   env_.options.slots = 1;
   for (uint64_t id = 1; id <= 4; ++id) Call(id, "a");

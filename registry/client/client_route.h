@@ -168,7 +168,8 @@ class ClientRoute {
   raft::Time spare_at_ = raft::Time::Never();
   raft::Time dialed_at_;
   raft::Duration dial_took_ = raft::Duration(0);  // the last that succeeded
-  uint32_t timeouts_ = 0;                         // of dials, since then
+  // Of dials and of silent links, since the last answer.
+  uint32_t timeouts_ = 0;
   uint32_t failures_ = 0;  // since the last answer
   uint32_t refusals_ = 0;  // on this link, since its last answer
   uint32_t hints_ = 0;     // since the last answer
