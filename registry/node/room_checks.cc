@@ -49,6 +49,12 @@ Failure TooManyFrom(const Admission::View& view, ConnectionId sender,
 }
 
 // `buffer` holds the write of a ForceRelease.
+bool MaySave(const Operation& operation) {
+  return std::holds_alternative<SaveRecord>(operation) ||
+         std::holds_alternative<ActFor>(operation) ||
+         std::holds_alternative<ForceRelease>(operation);
+}
+
 const SaveRecord* SaveIn(const Command& command,
                          std::optional<SaveRecord>* buffer) {
   if (const auto* force = std::get_if<ForceRelease>(&command.operation)) {
@@ -211,7 +217,8 @@ Failure RefusalForMessages(const Admission::View& view, ConnectionId sender,
 
 uint64_t GrowthOf(const Admission::View& view, const Command& command) {
   const bool changes_messages = ChangesMessages(command.operation);
-  if (view.memory.empty() && !changes_messages) return 0;
+  const bool counts_record = !view.memory.empty() && MaySave(command.operation);
+  if (!counts_record && !changes_messages) return 0;
   int64_t growth = changes_messages ? MessageGrowthOf(view, command) : 0;
   std::optional<SaveRecord> buffer;
   if (const SaveRecord* const save = SaveIn(command, &buffer)) {
