@@ -98,12 +98,16 @@ bool HasFailed(const ActorResult& result) {
 void Deliveries::AskForVersion(Env* env) {
   if (version_check_at_ > env->now) return;
   version_check_at_ = raft::Time::Never();
-  env->Emit(ClusterRequest{{Env::Purpose::kVersion},
-                           StatusRequest{},
-                           env->now + Env::kRequestTimeout});
+  // As in HostEntry, a linearizable read precedes the request for the status.
+  env->Read({Env::Purpose::kVersion}, ListRegistries{});
 }
 
 void Deliveries::OnVersion(const CallResult& result, Env* env) {
+  if (std::holds_alternative<ReadReply>(result)) {
+    return env->Emit(ClusterRequest{{Env::Purpose::kVersion},
+                                    StatusRequest{},
+                                    env->now + Env::kRequestTimeout});
+  }
   version_check_at_ = env->now + kVersionCheckInterval;
   if (const auto* status = std::get_if<StatusReply>(&result)) {
     env->cluster_version = std::max(env->cluster_version, status->version);

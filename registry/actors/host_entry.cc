@@ -38,7 +38,14 @@ void HostEntry::Advance(ActorEnvironment* env) {
                 EndProcess{std::exchange(last_registered_, 0)}, env);
   }
   if (withdrawn_) return;
-  if (checks_version_) return Send(Step::kVersion, 0, StatusRequest{}, env);
+  if (checks_version_) {
+    // A removed node would report its old version forever. A linearizable read
+    // first moves the link to a node that is current.
+    return Send(Step::kVersion, 0,
+                old_versions_ == 0 ? CallBody(StatusRequest{})
+                                   : ReadOperation(ListRegistries{}),
+                env);
+  }
   if (registries_ < 2) {
     return Send(Step::kCreate, kHostSession,
                 registries_ == 0 ? CreateRegistry{type_, RegistryKind::kUnique}
@@ -84,6 +91,9 @@ void HostEntry::Send(Step step, uint32_t session, CallBody body,
 }
 
 void HostEntry::OnResponse(const CallResult& result, ActorEnvironment* env) {
+  if (pending_ == Step::kVersion && std::holds_alternative<ReadReply>(result)) {
+    return Send(Step::kVersion, 0, StatusRequest{}, env);
+  }
   if (const auto* status = std::get_if<StatusReply>(&result)) {
     env->cluster_version = std::max(env->cluster_version, status->version);
   }
