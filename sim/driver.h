@@ -40,6 +40,8 @@ class World : public NetworkSink, public ApplyWitness {
   void OnNetworkInput(Process process, NetworkInput input) override {
     if (IsNode(process)) {
       cluster_.OnNetworkInput(process, std::move(input));
+    } else if (clients_left_) {
+      return;
     } else if (process >= FirstProgram(scenario_)) {
       programs_->OnNetworkInput(process, std::move(input));
     } else if (ClientsRun()) {
@@ -49,6 +51,7 @@ class World : public NetworkSink, public ApplyWitness {
   void OnApply(const raft::Entry& entry,
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply) override {
+    if (clients_left_) return;
     if (ClientsRun()) workload_.OnApply(entry, command, reply);
     if (programs_) programs_->OnApply(entry, command, reply);
   }
@@ -64,7 +67,9 @@ class World : public NetworkSink, public ApplyWitness {
     kCaughtUp,
     kService,
     kRest,
-    kSettle
+    kSettle,
+    kRestEarly,
+    kAftermath
   };
 
   static constexpr int64_t kPollUs = 20'000;
@@ -86,6 +91,10 @@ class World : public NetworkSink, public ApplyWitness {
   void OnProgressDue();
   void PollEnd();
   void CheckAtEnd();
+  void RunAftermath();
+  void Rest();
+  bool MustServePrograms() const;
+  void CheckProgramsServed();
   void Demand(bool holds, std::string_view checker, const std::string& text);
   void Narrate(const SimEvent& event);
   SimulationResult Result();
@@ -114,6 +123,10 @@ class World : public NetworkSink, public ApplyWitness {
   Narrator narrator_{&observers_, &scheduler_, &injector_};
   std::unique_ptr<WorkloadSet> programs_;  // null without workloads
   bool stuck_ = false;                     // see WorkloadSet::Poll
+  bool rests_ = false;                     // the programs
+  bool settled_ = false;                   // likewise
+  bool served_while_degraded_ = false;
+  bool clients_left_ = false;
   uint64_t events_ = 0;
   bool over_ = false;
   bool unknown_ = false;

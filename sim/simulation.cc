@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "raft/base/check.h"
 #include "registry/checker/linearizability/linearizability.h"
+#include "sim/aftermath.h"
 #include "sim/driver.h"
 #include "sim/simulation_counts.h"
 #include "sim/world/durations.h"
@@ -50,7 +52,11 @@ void World::SchedulePhases() {
     at(scenario_.SilentUntilUs() - 5 * kPollUs, kSilent);
   if (config.still_from_us > 0) at(config.still_from_us, kStill);
   if (config.caught_up_us > 0) at(config.caught_up_us, kCaughtUp);
-  if (config.degraded_sync_us > 0) at(kDegradedFromUs, kService);
+  if (config.degraded_sync_us > 0 && !programs_) at(kDegradedFromUs, kService);
+  if (config.degraded_sync_us > 0 && programs_ &&
+      scenario_.plan.heal_at_us > kDegradedSettleUs) {
+    at(scenario_.plan.heal_at_us - kDegradedSettleUs, kRestEarly);
+  }
   programs_ ? at(config.length_us, kRest) : at(scenario_.EndUs(), kEnd);
 }
 
@@ -71,12 +77,49 @@ void World::AddWorkloads() {
   if (scenario_.config.program_links) injector_.SetLinksUpTo(spare_);
 }
 
+void World::Rest() {
+  if (std::exchange(rests_, true)) return;
+  programs_->Rest();
+  scheduler_.After(kSettlePollUs, {SimEvent::Kind::kPhase, 0, kSettle});
+}
+
+// The programs' leases are too short for slow disks.
+bool World::MustServePrograms() const {
+  for (Process process = FirstProgram(scenario_); process < spare_; ++process) {
+    if (!injector_.ReachesHealthyMajority(process - cluster_.size())) {
+      return false;
+    }
+  }
+  return scenario_.config.degraded_sync_us <= kMillisecond &&
+         std::ranges::none_of(scenario_.plan.faults, [this](const auto& timed) {
+           return Instant(timed.at_us) >= scheduler_.now();
+         });
+}
+
+// The workloads' own final checks must pass while the faults last.
+void World::CheckProgramsServed() {
+  if (!rests_ || scenario_.config.degraded_sync_us == 0) return;
+  served_while_degraded_ = settled_;
+  if (settled_) return;
+  const Finding finding = programs_->Unsettled();
+  // After a host's crash, messages wait for kLongCrashWait while a voter is
+  // missing, because another crash could cost the majority.
+  if (finding.checker == "never_lost" &&
+      !checker_.state().mailboxes().interruptions().empty()) {
+    return;
+  }
+  Demand(finding.checker.empty(), "programs_served",
+         "the programs reach a healthy majority, but " + finding.checker +
+             ": " + finding.text + "; " + cluster_.Describe());
+}
+
 void World::PollWorkloads() {
   const WorkloadSet::State state = programs_->Poll();
   if (state == WorkloadSet::State::kBusy) {
     return scheduler_.After(kSettlePollUs,
                             {SimEvent::Kind::kPhase, 0, kSettle});
   }
+  settled_ = true;
   over_ = stuck_ = state == WorkloadSet::State::kStuck;
   if (cluster_.enrollment()) cluster_.enrollment()->OnCalm();
   int64_t end_us = scheduler_.now().value();
@@ -139,7 +182,39 @@ SimulationResult World::Run() {
   }
   DigestState(true);
   if (violations_.empty()) CheckAtEnd();
-  return Result();
+  // The digest and the counters describe the run without its aftermath.
+  SimulationResult result = Result();
+  if (!violations_.empty() || stuck_ || !cluster_.Recoverable()) return result;
+  RunAftermath();
+  return violations_.empty() ? result : Result();
+}
+
+void World::RunAftermath() {
+  narrator_.Say("all clients leave");
+  clients_left_ = true;
+  const Process end = programs_ ? spare_ + 3 : spare_;
+  for (Process process = cluster_.size(); process < end; ++process) {
+    if (!IsNode(process)) network_.KillProcess(process);
+  }
+  // One run in four waits for the leases, except among the many short runs of
+  // an enumeration.
+  Aftermath aftermath(&cluster_, &violations_, scheduler_.now(),
+                      scenario_.seed % 4 == 0 && scenario_.config.cut.at == 0);
+  constexpr SimEvent kPoll{SimEvent::Kind::kPhase, 0, kAftermath};
+  scheduler_.After(0, kPoll);
+  while (violations_.empty()) {
+    const SimEvent event = scheduler_.Pop();
+    if (event.kind == SimEvent::Kind::kPhase) {
+      if (event.arg != kAftermath) continue;
+      if (aftermath.Poll(scheduler_.now())) break;
+      scheduler_.After(kServicePollUs, kPoll);
+    } else if (event.kind <= SimEvent::Kind::kDialTimeout ||
+               IsNode(event.who)) {
+      Dispatch(event);
+    }
+    if (narrator_.wanted()) Narrate(event);
+  }
+  if (narrator_.wanted()) Narrate(kPoll);
 }
 
 SimulationResult World::Result() {
@@ -163,6 +238,8 @@ SimulationResult World::Result() {
   result.counts.push_back({"sick_is_needed", sick_is_needed_});
   if (!programs_) return result;
   result.operations = programs_->steps_taken();
+  result.counts.emplace_back("degraded", scenario_.config.degraded_sync_us > 0);
+  result.counts.emplace_back("served_while_degraded", served_while_degraded_);
   Counters more = {{"stalled", stuck_},
                    {"enrollments", cluster_.rejoin_effects().enrollments}};
   AddCounters("", cluster_.effects(), &more);
@@ -223,15 +300,17 @@ void World::OnPhase(uint64_t phase) {
     case kHeal:
       CheckStill();
       CheckCaughtUp();
+      CheckProgramsServed();
       for (uint32_t i = 0; i < cluster_.size(); ++i) {
         points_passed_.push_back(cluster_.points_passed(i));
       }
       CountUpsetsFromNow();
       return injector_.Heal();
+    case kRestEarly:
+      if (MustServePrograms()) Rest();
+      return;
     case kRest:
-      programs_->Rest();
-      return scheduler_.After(kSettlePollUs,
-                              {SimEvent::Kind::kPhase, 0, kSettle});
+      return Rest();
     case kSettle:
       return PollWorkloads();
     case kService:

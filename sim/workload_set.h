@@ -37,6 +37,7 @@ class WorkloadSet : public ApplyWitness {
   // violation unless the faults have left too little of the cluster.
   enum class State : uint8_t { kBusy, kSettled, kStuck };
   State Poll();
+  Finding Unsettled();  // what Poll is waiting for
 
   bool cluster_was_lost() const { return disaster_ != nullptr; }
   uint64_t steps_taken() const { return host_.steps_taken; }
@@ -45,7 +46,6 @@ class WorkloadSet : public ApplyWitness {
   std::vector<std::string> Active() const;
 
  private:
-  Finding Unsettled();
   void OnRecovery(const std::string& text);
 
   WorkloadHost host_;

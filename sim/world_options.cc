@@ -78,7 +78,8 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .judge_ages =
           std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
           std::ranges::none_of(scenario.plan.lingering, BreaksNodeClock),
-      .degraded_sync_us = config.degraded_sync_us,
+      .degraded_sync_us =
+          scenario.workloads.empty() ? config.degraded_sync_us : 0,
       .distance = config.distance};
   for (uint32_t i = 0; i < config.nodes; ++i) {
     options.endpoints.push_back(ClientAddress(i));

@@ -71,7 +71,7 @@ void StateAgreement::OnApplied(uint32_t node, Index applied,
 
 void UniqueOwner::Drop(registry::SessionId session, const uint64_t* process) {
   for (auto at = owners_.begin(); at != owners_.end();) {
-    const registry::Pid& owner = at->second;
+    const registry::Pid& owner = at->second.pid;
     const bool dropped = owner.session == session &&
                          (process == nullptr || owner.local == *process);
     at = dropped ? owners_.erase(at) : std::next(at);
@@ -80,12 +80,12 @@ void UniqueOwner::Drop(registry::SessionId session, const uint64_t* process) {
 
 void UniqueOwner::Give(Index index, const Name& name, registry::Pid pid,
                        Violations* violations) {
-  const auto [at, is_new] = owners_.try_emplace(name, pid);
-  if (is_new || at->second == pid) return;
+  const auto [at, is_new] = owners_.try_emplace(name, Owner{pid, index});
+  if (is_new || at->second.pid == pid) return;
   violations->Add(Violation::Kind::kSafety, "unique_owner",
                   "index " + Text(index) + " gives " + name.first + "/" +
                       name.second + " to " + Describe(pid) + " while " +
-                      Describe(at->second) + " holds it");
+                      Describe(at->second.pid) + " holds it");
 }
 
 void UniqueOwner::OnApplied(Index index, const registry::Command& command,
@@ -111,8 +111,13 @@ void UniqueOwner::OnApplied(Index index, const registry::Command& command,
   } else if (const auto* op = std::get_if<registry::TakeMessages>(&operation)) {
     for (const auto& actor : TakenActors(*op, reply)) {
       const Name name(op->registry, actor.key);
-      if (actor.token != registry::Revision()) owners_.erase(name);
-      Give(index, name, {command.session, actor.process}, violations);
+      const registry::Pid taker{command.session, actor.process};
+      const auto held = owners_.find(name);
+      if (held != owners_.end() && held->second.token == actor.token &&
+          held->second.pid != taker) {
+        owners_.erase(held);
+      }
+      Give(index, name, taker, violations);
     }
   } else if (const auto* op = std::get_if<registry::Unregister>(&operation)) {
     owners_.erase(Name(op->registry, op->key));

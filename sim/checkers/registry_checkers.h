@@ -56,7 +56,7 @@ class StateAgreement {
 
 // A key of a unique registry has one owner at a time, and nobody gets it before
 // the last owner has given it up, was ended, or is replaced by a Take that
-// names a token. Judged by the answers.
+// names the owner's token. Judged by the answers.
 class UniqueOwner {
  public:
   void StartFrom(const registry::StateMachine& state);
@@ -65,12 +65,16 @@ class UniqueOwner {
 
  private:
   using Name = std::pair<std::string, std::string>;  // registry, key
+  struct Owner {
+    registry::Pid pid;
+    registry::Revision token;
+  };
   void Give(raft::Index index, const Name& name, registry::Pid pid,
             Violations* violations);
   void Drop(registry::SessionId session, const uint64_t* process);
 
   std::map<std::string, registry::RegistryKind> kinds_;
-  std::map<Name, registry::Pid> owners_;
+  std::map<Name, Owner> owners_;
   std::set<std::string> have_queues_;  // QueueOrder looks after them
 };
 

@@ -88,11 +88,12 @@ TEST_F(UniqueOwnerTest, NobodyTakesAKeyThatIsHeld) {
   EXPECT_EQ(Broken(violations), "unique_owner");
 }
 
-TEST_F(UniqueOwnerTest, ATakeReplacesAHolderOnlyWithAToken) {
+TEST_F(UniqueOwnerTest, ATakeReplacesAHolderOnlyWithItsToken) {
   Tell(
       In(2, 1, registry::TakeMessages{"u", {{"k", 1, registry::Revision(3)}}}));
   EXPECT_EQ(Broken(violations), "");
-  Tell(In(3, 1, registry::TakeMessages{"u", {{"k", 1}}}));
+  Tell(
+      In(3, 1, registry::TakeMessages{"u", {{"k", 1, registry::Revision(3)}}}));
   EXPECT_EQ(Broken(violations), "unique_owner");
 }
 

@@ -9,11 +9,13 @@ namespace raregistry::sim {
 
 RequestProgram::RequestProgram(ClientContext* context, Process process,
                                raft::Duration lease,
-                               std::function<void(Draws*)> act)
+                               std::function<void(Draws*)> act,
+                               bool open_session)
     : context_(context),
       process_(process),
       lease_(lease),
       act_(std::move(act)),
+      open_session_(open_session),
       turns_(context->seed, process, context->scheduler,
              NodeClock(Instant(), 0, 0)) {}
 
@@ -28,6 +30,7 @@ void RequestProgram::Restart() {
   options.endpoints = context_->endpoints;
   options.nonce =
       "requests-" + std::to_string(process_) + "-" + std::to_string(++life_);
+  options.open_session = open_session_;
   options.session_ttl = lease_;
   options.attempt_timeout = options.dial_timeout = raft::Millis(400);
   options.backoff_max = raft::Millis(200);

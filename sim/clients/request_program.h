@@ -23,7 +23,7 @@ class RequestProgram : public EmbeddingProgram {
   // `act` runs about every 60 ms, as a step that the shrinker can remove. Each
   // life has its own session, which is permanent if `lease` is 0.
   RequestProgram(ClientContext* context, Process process, raft::Duration lease,
-                 std::function<void(Draws*)> act);
+                 std::function<void(Draws*)> act, bool open_session = true);
 
   // Neither sends the request nor calls `done` after the program has died.
   void Call(registry::CallBody body, Done done);
@@ -45,6 +45,7 @@ class RequestProgram : public EmbeddingProgram {
   const Process process_;
   const raft::Duration lease_;
   const std::function<void(Draws*)> act_;
+  const bool open_session_;
   Turns turns_;
   std::unique_ptr<registry::ClientLink> link_;
   std::vector<NetworkInput> inbox_;

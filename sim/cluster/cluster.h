@@ -314,6 +314,15 @@ class Cluster {
   bool HasGivenUp(uint32_t node) const;
   uint32_t yielded() const { return yielded_; }  // to a rival
 
+  // -------------------------------------------- cluster_wall_clocks.cc
+  registry::ClusterTime WallTime() const;  // of a perfect clock
+  // All wall clocks jump ahead together, so that long delays end in a run.
+  void AdvanceWallClocks(raft::Duration by);
+  // The one wall clock that may be far off is set right.
+  void CorrectWallClocks() { wall_clocks_corrected_at_ = scheduler_->now(); }
+  // For a node that is up, some seconds after CorrectWallClocks.
+  std::string WhyClusterTimeIsWrong(uint32_t node) const;
+
   // ---------------------------------------------------------- observers
   uint32_t size() const { return options_.nodes; }
   bool up(uint32_t node) const;
@@ -386,6 +395,7 @@ class Cluster {
   absl::Status PrepareDirectory(uint32_t node);
   void StartApplicant(uint32_t node);
   bool RestartsWithLabel(uint32_t node);
+  bool HasEmptiedFounder() const;
   bool MayLoseDisk(uint32_t node);
   void SwapDisk(uint32_t node, const SimDisk& disk, raft::NodeId owner,
                 int64_t down_us);
@@ -428,7 +438,6 @@ class Cluster {
   void OnRefusal(uint32_t node, const absl::Status& status);
   absl::Status OnFileOperation(uint32_t node, const FileOperation& operation);
   // cluster_wall_clocks.cc
-  registry::ClusterTime WallTime() const;  // of a perfect clock
   void ReadWallClock(uint32_t node);
   void CheckClusterTime(uint32_t node, const registry::ClockReading& reading);
   // cluster_members.cc
@@ -465,6 +474,8 @@ class Cluster {
   std::optional<uint32_t> winner_;  // of the rival checks
   uint32_t yielded_ = 0;
   bool healed_ = false;
+  Instant wall_clocks_corrected_at_{INT64_MAX};
+  int64_t wall_clocks_advanced_us_ = 0;
   std::map<raft::Term, uint32_t> leaders_;  // ever
   raft::Term newest_term_;                  // that anybody stood for
   ClusterEffects effects_;

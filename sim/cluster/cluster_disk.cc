@@ -154,8 +154,8 @@ void Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
   // by a majority. Nobody gives it here.
   const bool founding = (options_.unfounded || enrollment_ != nullptr) &&
                         checker_->committed() == raft::Index(0);
-  if (founding || !IsChecked(node) || victim.new_directory ||
-      !budget_.Intact(copy(node), copies)) {
+  if (founding || HasEmptiedFounder() || !IsChecked(node) ||
+      victim.new_directory || !budget_.Intact(copy(node), copies)) {
     ++effects_.damage_withheld;
     return;
   }

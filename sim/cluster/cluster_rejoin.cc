@@ -84,6 +84,18 @@ bool Cluster::HasCopy(raft::NodeId member) const {
   return id(member.slot - 1U) == member && !IsLost(member.slot - 1U);
 }
 
+// A founder's new disk can have its old incarnation, which the budget then
+// counts as an intact copy.
+bool Cluster::HasEmptiedFounder() const {
+  for (uint32_t i = 0; i < size(); ++i) {
+    if (nodes_[i]->disks_lost > 0 && id(i) == IdOf(i) &&
+        checker_->disk(copy(i)).durable().empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // With `beyond_minority`, disks are lost as long as one with entries is left.
 bool Cluster::MayLoseDisk(uint32_t node) {
   // An incarnation can also be lost to a power cut, or to EmptyUselessDisks.

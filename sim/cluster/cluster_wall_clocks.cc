@@ -1,4 +1,7 @@
 // The nodes' wall clocks, and the rule that one wrong clock is harmless.
+#include <algorithm>
+#include <cstdlib>
+
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_internal.h"
 #include "sim/world/durations.h"
@@ -14,8 +17,33 @@ constexpr raft::Duration kClusterTimeLeadMax = raft::Millis(10'000);
 }  // namespace
 
 registry::ClusterTime Cluster::WallTime() const {
+  const int64_t now_us = scheduler_->now().value();
+  // Correct clocks also run at the correct speed.
+  const int64_t fast_us = std::min(now_us, wall_clocks_corrected_at_.value());
   return kWallClockStart +
-         raft::Micros(scheduler_->now().value() * options_.wall_clock_speed);
+         raft::Micros(now_us + wall_clocks_advanced_us_ +
+                      fast_us * (options_.wall_clock_speed - 1));
+}
+
+void Cluster::AdvanceWallClocks(raft::Duration by) {
+  wall_clocks_advanced_us_ += by.value();
+  for (const auto& node : nodes_) node->wall_clock_due = Instant();
+}
+
+std::string Cluster::WhyClusterTimeIsWrong(uint32_t node) const {
+  const registry::Node& seen = replica(node)->node();
+  // The last reading of a lost voter still counts.
+  const bool complete = std::ranges::all_of(
+      seen.raft().members().members, [this](const raft::Member& member) {
+        return member.node.slot <= size() && HasCopy(member.node);
+      });
+  const int64_t error_us = (seen.cluster_time() - WallTime()).value();
+  if (!options_.wall_clocks || !complete || std::abs(error_us) <= kSecond ||
+      seen.state().version() < registry::kMessagesSince ||
+      seen.raft().peers().empty()) {  // It sleeps, and reads no clock.
+    return "";
+  }
+  return "its cluster time is off by " + std::to_string(error_us) + " us";
 }
 
 void Cluster::ReadWallClock(uint32_t node) {
@@ -29,7 +57,8 @@ void Cluster::ReadWallClock(uint32_t node) {
   int64_t error_us = Draws(options_.seed, Stream::kWallClock, node, 0)
                          .Between(-kWallClockSkewUs, kWallClockSkewUs);
   Draws draws(options_.seed, Stream::kWallClock);
-  if (draws.Below(uint64_t{2} * size()) == node) {
+  if (draws.Below(uint64_t{2} * size()) == node &&
+      now < wall_clocks_corrected_at_) {
     const int64_t jumps = draws.Chance(500'000) ? now.value() / 2'500'000 : 0;
     const int64_t errors_s[] = {-86'400, -20, 0, 20, 3'600};
     error_us +=
@@ -62,10 +91,14 @@ void Cluster::CheckClusterTime(uint32_t node,
     return;
   }
   const raft::Duration lead = state.cluster_time() - WallTime();
-  if (lead <= kClusterTimeLeadMax) return;
-  violations_->Add(Violation::Kind::kSafety, "never_early",
-                   ToString(id(node)) + " has a cluster time that is " +
-                       std::to_string(lead.value()) + " us ahead");
+  // A reading can be held up in the network for the whole run.
+  const registry::ClusterTime earliest =
+      kWallClockStart + raft::Micros(-kClusterTimeLeadMax.value());
+  if (lead <= kClusterTimeLeadMax && state.cluster_time() >= earliest) return;
+  violations_->Add(Violation::Kind::kSafety,
+                   lead > kClusterTimeLeadMax ? "never_early" : "never_late",
+                   ToString(id(node)) + " has a cluster time that is off by " +
+                       std::to_string(lead.value()) + " us");
 }
 
 }  // namespace raregistry::sim

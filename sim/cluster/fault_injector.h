@@ -23,7 +23,8 @@ class FaultInjector {
                 Scheduler* scheduler, SimNetwork* network, Cluster* cluster,
                 Workload* workload);
 
-  // Call this before Start. Weather then also hits processes below `end`.
+  // Call this before Start. Weather and ClientCut then also hit the processes
+  // below `end`.
   void SetLinksUpTo(Process end) { links_end_ = end; }
   // Schedules the plan's faults (not its healing).
   void Start();

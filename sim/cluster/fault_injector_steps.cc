@@ -48,7 +48,9 @@ void FaultInjector::Do(const Topology& fault) {
 }
 
 void FaultInjector::Do(const ClientCut& fault) {
-  const Process client = cluster_->size() + fault.client % workload_->clients();
+  const uint32_t clients =
+      links_end_ > 0 ? links_end_ - cluster_->size() : workload_->clients();
+  const Process client = cluster_->size() + fault.client % clients;
   Active active;
   for (Process node = 0; node < cluster_->size(); ++node) {
     if ((fault.members >> node & 1) == 0) continue;

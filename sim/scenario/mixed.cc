@@ -6,6 +6,7 @@
 
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
+#include "sim/world/durations.h"
 
 namespace raregistry::sim {
 namespace {
@@ -118,6 +119,98 @@ void AddRestore(Scenario* scenario) {
           scenario);
 }
 
+// Nodes with small budgets queue requests, pace their syncs, and take snapshots
+// over many turns.
+void DrawSmallBudgets(Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 49);
+  registry::Limits& limits = scenario->config.bounds.node;
+  if (draws.Chance(250'000)) limits.work_per_turn = 8'000 << draws.Below(6);
+  if (draws.Chance(150'000)) limits.request_bytes = 16'000;
+  if (draws.Chance(400'000))
+    limits.snapshot_slice_bytes = 500 << draws.Below(4);
+  if (draws.Chance(150'000)) {
+    limits.sync_spacing_us = draws.Between(2'000, 10'000);
+    limits.sync_stall_us = 0;
+  }
+}
+
+// Only these two workloads can tell a full cluster or a quota from a failure.
+void DrawShortages(Scenario* scenario) {
+  if (scenario->workloads.size() != 1 || !scenario->operations.empty() ||
+      FindDisaster(*scenario) != nullptr ||
+      scenario->config.distance.round_trip_us > 0) {
+    return;
+  }
+  Draws draws(scenario->seed, Stream::kShape, 50);
+  const WorkloadSpec& only = scenario->workloads.front();
+  Bounds& bounds = scenario->config.bounds;
+  if (only.name == "actors" && only.Has("operators")) {
+    if (draws.Chance(500'000)) bounds.memory = 150'000;
+  } else if (only.name == "names") {
+    // All programs are `anonymous`. At rest they need less than this.
+    if (draws.Chance(300'000)) bounds.node.requests_per_second = 120;
+    if (draws.Chance(300'000)) {
+      bounds.node.sessions_per_account = SessionsNeeded(*scenario);
+    }
+  }
+}
+
+// The protocol clients, and then the processes of the workloads.
+uint32_t AllClients(const Scenario& scenario) {
+  return SpareProcess(scenario) - scenario.config.nodes;
+}
+
+// Half of the clients reach only some nodes, until the heal.
+void AddClientCuts(Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 48);
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  for (uint32_t client = 0; client < AllClients(*scenario); ++client) {
+    if (draws.Chance(500'000)) continue;
+    const int64_t at_us = draws.Between(0, heal_us / 2);
+    const auto members = static_cast<uint32_t>(
+        draws.Between(1, (int64_t{1} << scenario->config.nodes) - 1));
+    const auto way = static_cast<Way>(draws.Below(3));
+    AddFault(at_us,
+             ClientCut{client, members, way, heal_us, draws.Chance(400'000)},
+             scenario);
+  }
+}
+
+// Replaces the faults with those of `--profile=degraded`, which use up the
+// faulty minority.
+void MakeDegraded(Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  if (config.distance.round_trip_us > 0) return;  // Its limits assume none.
+  const Scenario degraded =
+      DrawDegraded({.seed = scenario->seed, .operations_per_second = 0},
+                   {.nodes = config.nodes, .clients = AllClients(*scenario)});
+  config = {.nodes = config.nodes,
+            .clients = config.clients,
+            .segment_bytes = degraded.config.segment_bytes,
+            .disk = degraded.config.disk,
+            .degraded_sync_us = degraded.config.degraded_sync_us,
+            .bounds = config.bounds,
+            .accounts = config.accounts,
+            .program_links = true};
+  scenario->plan = degraded.plan;
+  std::erase_if(scenario->plan.faults, [](const TimedFault& timed) {
+    return std::holds_alternative<ClientCrash>(timed.fault);
+  });
+  const std::vector<TimedFault>& faults = scenario->plan.faults;
+  const bool may_serve =
+      config.degraded_sync_us <= kMillisecond &&
+      std::ranges::count_if(faults, [](const TimedFault& timed) {
+        return std::holds_alternative<DiskFull>(timed.fault);
+      }) < config.nodes;
+  scenario->plan.heal_at_us =
+      (faults.empty() ? kDegradedFromUs : faults.back().at_us) + 4 * kSecond +
+      (may_serve ? kDegradedSettleUs : 4 * config.degraded_sync_us);
+  config.length_us = scenario->plan.heal_at_us + kSecond;
+  scenario->operations = {
+      {.at_us = kDegradedFromUs,
+       .body = registry::TransferRequest{{.slot = 1, .incarnation = 1}}}};
+}
+
 }  // namespace
 
 // Most families with a low chance are also part of every drawn plan.
@@ -145,6 +238,8 @@ const std::vector<FaultFamily>& FaultFamilies() {
       {"restore", "recoveries_from_a_file", 250'000, AddRestore},
       {"format", "recoveries_by_format", 600'000,
        [](Scenario* to) { AddLoss({RecoveryMethod::kFormat}, to); }},
+      {"client_cut", "client_links_cut", 150'000, AddClientCuts},
+      {"degraded", "degraded", 80'000, MakeDegraded},
   };
   return *kFamilies;
 }
@@ -171,6 +266,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   });
   scenario.config.program_links = true;
   DrawSmallMembers(&draws, &scenario.config.bounds.node);
+  if (only.empty()) DrawSmallBudgets(&scenario);
   if (only.empty() && draws.Chance(400'000)) {
     scenario.config.clients = 3;
     scenario.config.watches = draws.Chance(500'000);
@@ -195,6 +291,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
       TryEdit(&scenario, family.add);
     }
   }
+  if (only.empty()) DrawShortages(&scenario);
   return scenario;
 }
 

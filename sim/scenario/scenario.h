@@ -203,6 +203,8 @@ Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual);
 Scenario DrawDegraded(const SeedOptions& options, const WorldConfig& usual);
 inline constexpr int64_t kDegradedFromUs = 2'000'000;
 inline constexpr int64_t kSyncsPerLease = 5;
+// Programs rest for so long before the heal, and must settle in that time.
+inline constexpr int64_t kDegradedSettleUs = 25'000'000;
 
 // Changes `config` only in Profile::kDistant (distance.cc).
 void DrawDistance(const SeedOptions& options, WorldConfig* config);

@@ -83,12 +83,16 @@ std::string WhyInvalidDisaster(const Scenario& scenario,
 std::string WhyInvalidConfig(const Scenario& scenario) {
   const WorldConfig& config = scenario.config;
   if (config.answer_us != 0 || config.lease_us != 0 || config.watch_us != 0 ||
-      config.still_from_us != 0 || config.caught_up_us != 0 ||
-      config.degraded_sync_us != 0) {
+      config.still_from_us != 0 || config.caught_up_us != 0) {
     return "a scenario with workloads has no answer_us, lease_us, watch_us, "
-           "degraded_sync_us, still_from_us or caught_up_us";
+           "still_from_us or caught_up_us";
   }
   const LoseCluster* disaster = FindDisaster(scenario);
+  if (config.degraded_sync_us != 0 &&
+      (config.embedded || disaster != nullptr ||
+       FindWorkload(scenario, "rejoin") != nullptr)) {
+    return "degraded_sync_us excludes embedded nodes, LoseCluster and rejoin";
+  }
   // Each of these would make more than a minority faulty.
   if (!scenario.plan.lingering.empty() &&
       (config.embedded || disaster != nullptr)) {

@@ -181,6 +181,7 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
        {Profile::kQuiet, Profile::kLeases, Profile::kCorners,
         Profile::kAccounts, Profile::kDegraded}) {
     if (options.profile != profile) continue;
+    if (profile == Profile::kDegraded && world == kMixedWorld) continue;
     return "--profile=" + std::string(ToString(profile)) +
            " needs --world=cluster";
   }

@@ -15,12 +15,22 @@ class WriterWorkload : public ProgramWorkload {
  public:
   static constexpr char kRegistry[] = "written";
 
-  WriterWorkload(WorkloadHost* host, const WorkloadSpec& /*spec*/,
-                 Process first)
+  WriterWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
       : host_(host),
         program_(host->Add(first, std::make_unique<RequestProgram>(
                                       host, first, raft::Duration(0),
-                                      [this](Draws* draws) { Act(draws); }))) {}
+                                      [this](Draws* draws) { Act(draws); }))) {
+    if (!spec.Has("reader")) return;
+    reader_ = host->Add(first + 1,
+                        std::make_unique<RequestProgram>(
+                            host, first + 1, raft::Duration(0),
+                            [this](Draws*) {
+                              if (reader_->idle() && !keys_.empty()) {
+                                ReadHistory(reader_, keys_.rbegin()->first);
+                              }
+                            },
+                            /*open_session=*/false));
+  }
 
   void OnRecovery() override {
     keys_.clear();
@@ -47,11 +57,7 @@ class WriterWorkload : public ProgramWorkload {
       program_->Call(registry::Operation(registry::CreateRegistry{kRegistry}),
                      [](const auto&) {});
     }
-    if (draws->Chance(120'000)) {
-      program_->Call(registry::ReadOperation(registry::Changes{
-                         .registry = kRegistry, .newest = 20}),
-                     std::bind_front(&WriterWorkload::CheckHistory, this));
-    }
+    if (draws->Chance(120'000)) ReadHistory(program_, registry::Revision());
     const std::string key = std::to_string(++last_key_);
     program_->Call(registry::Operation(registry::Register{kRegistry, key}),
                    [this, key](const registry::CallResult& result) {
@@ -69,15 +75,25 @@ class WriterWorkload : public ProgramWorkload {
                    });
   }
 
-  void CheckHistory(const registry::CallResult& result) const {
+  void ReadHistory(RequestProgram* program, registry::Revision through) {
+    program->Call(
+        registry::ReadOperation(registry::Changes{
+            .registry = kRegistry, .newest = 20, .through = through}),
+        std::bind_front(&WriterWorkload::CheckHistory, this, through));
+  }
+
+  // Without `through`, the node chooses where the page ends.
+  void CheckHistory(registry::Revision through,
+                    const registry::CallResult& result) const {
     const auto* page = std::get_if<registry::ReadReply>(&result);
     if (page == nullptr || !page->history.has_value()) return;
     const registry::Revision after =
         page->more ? page->changes.back().revision : page->history->begin;
     bool correct = std::ranges::is_sorted(
         page->changes, std::greater(), &registry::RegistrationChange::revision);
+    if (through == registry::Revision()) through = page->revision;
     for (auto write = keys_.upper_bound(after);
-         write != keys_.end() && write->first <= page->revision; ++write) {
+         write != keys_.end() && write->first <= through; ++write) {
       correct &=
           std::ranges::count_if(page->changes, [&write](const auto& change) {
             return change.revision == write->first &&
@@ -91,17 +107,22 @@ class WriterWorkload : public ProgramWorkload {
 
   WorkloadHost* const host_;
   RequestProgram* const program_;
+  RequestProgram* reader_ = nullptr;
   uint64_t acknowledged_ = 0;
   uint64_t last_key_ = 0;
   registry::Revision recovered_at_;
   std::map<registry::Revision, std::string> keys_;  // Of acknowledged writes.
 };
 
-const bool kWriterWorkload =
-    RegisterWorkload("writer", {
-                                   .registries = {WriterWorkload::kRegistry},
-                                   .make = MakeWorkload<WriterWorkload>,
-                               });
+const bool kWriterWorkload = RegisterWorkload(
+    "writer",
+    {
+        // The reader has no session, so it stays with a node that may lag.
+        .options = {{.name = "reader", .drawn_apart = true}},
+        .registries = {WriterWorkload::kRegistry},
+        .processes = [](auto&, auto& spec) { return 1 + spec.Get("reader"); },
+        .make = MakeWorkload<WriterWorkload>,
+    });
 
 }  // namespace
 }  // namespace raregistry::sim

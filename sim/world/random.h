@@ -9,6 +9,7 @@
 #define RAREGISTRY_SIM_WORLD_RANDOM_H_
 
 #include <array>
+#include <bit>
 #include <cstdint>
 
 #include "raft/base/check.h"
@@ -63,6 +64,17 @@ class Draws {
   }
   // True in `per_million` of a million cases. Always takes one draw.
   bool Chance(uint32_t per_million) { return Below(1'000'000) < per_million; }
+
+  // The limit, one of its two neighbors, or a number from 1 to the limit whose
+  // logarithm is about uniform. Requires limit > 1.
+  int64_t Extreme(int64_t limit) {
+    const uint64_t kind = Below(8);
+    if (kind < 2) return limit;
+    if (kind < 4) return limit + 1;
+    if (kind < 5) return limit - 1;
+    const int64_t high = limit >> Below(std::bit_width(uint64_t(limit)));
+    return Between(high / 2 + 1, high);
+  }
 
   // Exponentially distributed, with about this mean: a table of 64 quantiles,
   // and for the last of them another draw further out, as the exponential has

@@ -1,19 +1,25 @@
-"""A copy of a library that counts the basic blocks that it runs."""
+"""A copy of a library that reports the basic blocks that it runs."""
 
 load("@rules_cc//cc:defs.bzl", "cc_library")
 load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
 
-def metered_library(of):
-    """Defines metered_NAME for the library //PACKAGE:NAME."""
+def metered_library(of, copts = []):
+    """Defines metered_NAME for the library //PACKAGE:NAME.
+
+    Args:
+      of: the library.
+      copts: further flags, which exclude the precompiled headers.
+    """
     name = "metered_" + of.split(":")[1]
     unit(name = name + "_unit", of = of + "_unit", tags = ["manual"])
+    header = "protocol" if "registry" in of else "standard"
     cc_library(
         name = name,
         srcs = [":%s_unit" % name],
         tags = ["manual"],
         alwayslink = True,
         **with_precompiled(
-            "protocol" if "registry" in of else "standard",
-            {"copts": ["-fsanitize-coverage=trace-pc"], "deps": [of]},
+            None if copts else header,
+            {"copts": ["-fsanitize-coverage=trace-pc"] + copts, "deps": [of]},
         )
     )

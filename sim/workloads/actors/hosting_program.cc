@@ -6,6 +6,7 @@
 
 #include "sim/clients/program_steps.h"
 #include "sim/clients/unread.h"
+#include "sim/scenario/certificates.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
@@ -54,7 +55,10 @@ void HostingProgram::Begin() {
   if (process_ + 1U ==
           context_->options.first_program + context_->options.programs &&
       context_->FindAccount(kRevocableAccount).has_value()) {
-    world_->network->SetSecret(process_, kRevocableAccount);
+    const bool certified = (world_->seed + life_) % 2 == 0;
+    world_->network->SetSecret(
+        process_, certified ? std::string(kCertificateInPlaceOfSecret)
+                            : kRevocableAccount);
     has_account_ = true;
   }
   context_->hosts.OnStarted(Name());
@@ -179,15 +183,23 @@ void HostingProgram::CountLeaderChecks(
     const registry::ProgramEvent& event,
     const registry::ProgramEffects& effects) {
   const auto* received = std::get_if<registry::ResponseReceived>(&event);
-  const bool answered = received != nullptr && received->link == run_.probe;
+  const bool answered =
+      received != nullptr && run_.probes.contains(received->link);
   leader_checks_.answered += answered;
+  if (const auto* closed = std::get_if<registry::LinkClosed>(&event)) {
+    run_.probes.erase(closed->link);
+  }
   for (const registry::ProgramEffect& effect : effects) {
     const auto* open = std::get_if<registry::OpenLink>(&effect);
-    if (open != nullptr && open->probe) run_.probe = open->link;
+    if (open != nullptr && open->probe) run_.probes.insert(open->link);
     const auto* close = std::get_if<registry::CloseLink>(&effect);
-    leader_checks_.followed +=
-        answered && close != nullptr && close->link == received->link;
+    if (close == nullptr) continue;
+    run_.probes.erase(close->link);
+    leader_checks_.followed += answered && close->link == received->link;
   }
+  if (run_.probes.size() <= world_->endpoints.size()) return;
+  world_->violations->Add(Violation::Kind::kSafety, "few_probes",
+                          Name() + " has a link too many for its leader check");
 }
 
 void HostingProgram::OnEffect(registry::ProgramEffect effect) {

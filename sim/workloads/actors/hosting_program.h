@@ -3,6 +3,7 @@
 //   answer_in_time  each call has one result by its deadline, and an exit ends
 //                   by its deadline
 //   same_founding   no handler runs a call that began before a recovery
+//   few_probes      the leader check has at most one link for each node
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -108,7 +110,7 @@ class HostingProgram : public EmbeddingProgram {
     uint64_t turns_until_fault = 0;
     const char* probe_due = nullptr;
     std::string failure;
-    registry::LinkId probe;  // the last link that only asks who leads
+    std::set<registry::LinkId> probes;  // the links that only ask who leads
   };
 
   std::string Name() const;

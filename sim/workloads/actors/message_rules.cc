@@ -15,6 +15,18 @@ using registry::OutgoingMessage;
 // Less than a stored message needs beyond its request.
 constexpr uint64_t kLeastMessageBytes = 300;
 
+bool IsOfAnotherWorkload(const registry::Operation& operation) {
+  return std::visit(
+      [](const auto& one) {
+        if constexpr (requires { one.registry; }) {
+          return one.registry != kDurableType;
+        } else {
+          return true;
+        }
+      },
+      operation);
+}
+
 }  // namespace
 
 template <typename F>
@@ -40,9 +52,10 @@ void MessageRules::OnApply(const registry::Command& command,
                            const registry::CommandReply& reply) {
   const registry::Operation& operation = command.operation;
   const auto* save = std::get_if<registry::SaveRecord>(&operation);
+  if (IsOfAnotherWorkload(operation)) return;
   if (command.stamp != registry::ClusterTime()) {
     stamp_ = command.stamp;
-  } else if (save == nullptr || save->registry != kDurableType) {
+  } else if (save == nullptr) {
     return;
   }
   if (reply.error != registry::Error::kOk) {

@@ -5,6 +5,7 @@
 
 #include "raft/base/digest.h"
 #include "sim/scenario/accounts.h"
+#include "sim/scenario/certificates.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
@@ -152,7 +153,8 @@ void RecordOperator::Plan(Draws* draws) {
     planned_.emplace_back(registry::ChangeAccount{
         kRevocableAccount,
         registry::CreateAccount{{{.right = registry::Right::kWrite}},
-                                HashOfSecret(kRevocableAccount)}});
+                                HashOfSecret(kRevocableAccount),
+                                {std::string(kCertificateName)}}});
     return;
   }
   if (draws->Chance(600'000) && PlanRepair()) return;

@@ -1,0 +1,222 @@
+#include "sim/checkers/normal_state.h"
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "raft/testing/allocation_count.h"
+#include "registry/state/snapshot_loader.h"
+
+namespace raregistry::sim {
+namespace {
+
+using registry::StateMachine;
+
+// For each member: its clock and its memory limit.
+constexpr uint64_t kBytesPerMember = 256;
+constexpr uint64_t kBytesPerLease = 256;
+constexpr uint64_t kBytesPerTypeWithMessages = 512;
+constexpr char kOtherMemory[] = "bytes counted as memory beside its names";
+
+template <typename T>
+uint64_t HeapOf(const T& value) {
+  const uint64_t before = raft::Allocations().bytes;
+  const T copy = value;
+  // Without a use, the compiler may omit the copy's allocations.
+  asm volatile("" : : "r"(&copy) : "memory");
+  return raft::Allocations().bytes - before;
+}
+
+// Finishes the work that the state does in steps, and drops what it has noted
+// for its node.
+StateMachine Settled(StateMachine state) {
+  state.AbandonSnapshot();
+  state.BoundCosts(1);
+  state.FreeEnded(UINT64_MAX);
+  state.ClearChanges();
+  state.TakeDrops();
+  state.TakeSessionChanges();
+  return state;
+}
+
+// A name keeps the memory of its first value, so only its own size is known.
+uint64_t BytesOfNames(const StateMachine& state, const std::string& registry) {
+  uint64_t bytes = 0;
+  registry::List list{.registry = registry};
+  for (bool more = true; more;) {
+    const registry::ReadReply page = state.Read(list);
+    for (size_t i = 0; i < page.keys.size(); ++i) {
+      list.after = {page.keys[i], page.registrations[i].revision};
+      bytes += state.FindRegistry(registry)
+                   ->At(list.after->key, list.after->revision)
+                   ->size();
+    }
+    more = page.more;
+  }
+  return bytes;
+}
+
+// A copy has the counters of its `original`, but no unused memory in its names.
+std::map<std::string, uint64_t> CountsOf(const StateMachine& original) {
+  const StateMachine state = Settled(original);
+  const registry::RecordStore& records = state.records();
+  const registry::MessageStore& messages = state.messages();
+  std::map<std::string, uint64_t> counts = {
+      {"bytes on the heap", HeapOf(state)},
+      {kOtherMemory, state.memory()},
+      {"registrations", state.registration_count()},
+      {"queue positions", state.queued_count()},
+      {"identities", state.has_identities() ? 1 : 0},
+      {"bytes of records", records.record_bytes()},
+      {"receipts", records.receipt_count()},
+      {"bytes of receipts", records.receipt_bytes()},
+      {"bytes of messages", messages.bytes()}};
+  // Whatever a client can have counted.
+  counts["as the digest of the sessions"] =
+      raft::DigestOf(state.Read(registry::Sessions{}));
+  counts["as the digest of the accounts"] =
+      raft::DigestOf(state.Read(registry::ListAccounts{}));
+  for (const auto& one : state.Read(registry::ListRegistries{}).registries) {
+    const registry::Revision type = state.TypeOf(one.name);
+    counts[kOtherMemory] -= BytesOfNames(original, one.name);
+    counts["names in " + one.name] =
+        state.Read(registry::Count{one.name}).count;
+    counts["bytes of messages from " + one.name] = messages.BytesFrom(type);
+    counts["as the digest of the message totals of " + one.name] =
+        raft::DigestOf(messages.TotalsOf(type, registry::kClusterTimeMax));
+    messages.ForEachAfter(
+        type, {}, [&](const std::string& key, const auto& message) {
+          const std::string actor = absl::StrCat(one.name, "/", key);
+          counts["bytes for " + actor] = messages.BytesFor(type, key);
+          counts[absl::StrCat("bytes from ", message.source, " to ", actor)] =
+              messages.BytesInQueueOf(type, key, message);
+          return true;
+        });
+  }
+  return counts;
+}
+
+// Visits the parts of a node, as a checkpoint does.
+class PartSizes {
+ public:
+  explicit PartSizes(const registry::Node* node) : node_(node) {}
+
+  template <typename... Parts>
+  void operator()(const Parts&... parts) {
+    (Add(parts), ...);
+  }
+  std::map<std::string, uint64_t> bytes;  // by the part's position
+  std::string leftover;
+
+ private:
+  // These have their own limits, which `kept_log` and `bounds` check.
+  void Add(const raft::Raft& /*part*/) { ++position_; }
+  void Add(const registry::History& /*part*/) { ++position_; }
+  void Add(const registry::CatchUpLog& /*part*/) { ++position_; }
+  // It has a few digests of each node that was ever a member.
+  void Add(const registry::StateComparison& /*part*/) { ++position_; }
+
+  // It forgets ended hosts only when it serves the next one.
+  void Add(registry::DueRequests part) {
+    if (part.size() > 0) leftover = "it counts waiting hosts";
+    constexpr raft::Time kLater(int64_t{1} << 60);
+    part.TakeAnswered(
+        {node_->state(), node_->raft(), node_->leases(), kLater, kLater});
+    Add<registry::DueRequests>(part);
+  }
+
+  template <typename Part>
+  void Add(const Part& part) {
+    bytes[absl::StrCat("part ", ++position_, " of Node::EachField")] =
+        HeapOf(part);
+    if constexpr (std::is_same_v<Part, registry::PendingLoad>) {
+      Part sums = part;
+      const auto check = [this](auto growth, auto payload, auto work, auto&) {
+        if (growth + payload + work > 0)
+          leftover = "it counts pending commands";
+      };
+      sums.EachField(check);
+    } else if constexpr (std::is_same_v<Part, registry::ReadBacklog>) {
+      if (part.output_full()) leftover = "its output counts as full";
+      if (part.bytes() > 0) leftover = "it counts bytes of waiting reads";
+    } else if constexpr (std::is_same_v<Part, registry::Watchers>) {
+      if (part.size() + part.bytes() > 0) leftover = "it counts watches";
+    }
+  }
+
+  const registry::Node* node_;
+  int position_ = 0;
+};
+
+PartSizes SizesOf(registry::Node node) {
+  node.TakeAudited();
+  PartSizes sizes(&node);
+  node.EachField(sizes);
+  return sizes;
+}
+
+}  // namespace
+
+std::string WhyMiscounted(const StateMachine& state) {
+  StateMachine source = Settled(state);
+  source.BeginSnapshot();
+  std::string bytes;
+  while (source.TakeSlice(1 << 20, &bytes)) {
+  }
+  registry::SnapshotLoader loader;
+  loader.Add(bytes).IgnoreError();  // Finish repeats it.
+  absl::StatusOr<StateMachine> rebuilt = loader.Finish();
+  if (!rebuilt.ok()) return rebuilt.status().ToString();
+  auto recount = CountsOf(*rebuilt);
+  for (const auto& [what, count] : CountsOf(state)) {
+    if (count == recount[what]) continue;
+    return absl::StrCat("it has ", count, " ", what, ", but a recount gives ",
+                        recount[what]);
+  }
+  return "";
+}
+
+std::string WhyUnhealthy(const registry::StatusReply& status,
+                         const std::function<bool(raft::NodeId)>& is_lost) {
+  if (!status.leader.valid()) return "it knows no leader";
+  if (status.room != registry::Room::kEnough && !status.short_of_memory) {
+    return "it is short of disk space";
+  }
+  std::set<std::string, std::less<>> alarms = {"clock_skew_ms", "disk_stalled",
+                                               "permissions_pending",
+                                               "states_disputed"};
+  for (const registry::MemberStatus& member : status.members) {
+    if (is_lost(member.node)) {
+      alarms.erase("clock_skew_ms");  // Its last reading still counts.
+    } else {
+      alarms.insert("stalled." + ToString(member.node));
+    }
+  }
+  for (const auto& [name, value] : status.counters) {
+    if (value > 0 && alarms.contains(name)) return "its status has " + name;
+  }
+  return "";
+}
+
+std::string WhyNotEmpty(const registry::Node& node) {
+  const PartSizes sizes = SizesOf(node);
+  if (!sizes.leftover.empty()) return sizes.leftover;
+  const PartSizes at_start = SizesOf(registry::Node(
+      {.raft = node.raft().config(), .limits = node.limits()}, {}, {}));
+  const uint64_t allowed =
+      kBytesPerMember * node.raft().members().members.size() +
+      kBytesPerLease * node.leases().size() +
+      kBytesPerTypeWithMessages * node.state().messages().type_count();
+  for (const auto& [part, bytes] : sizes.bytes) {
+    if (bytes <= at_start.bytes.at(part) + allowed) continue;
+    return absl::StrCat(part, " has ", bytes, " bytes, and had ",
+                        at_start.bytes.at(part), " at the start");
+  }
+  return "";
+}
+
+}  // namespace raregistry::sim
