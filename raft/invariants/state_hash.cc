@@ -1,5 +1,6 @@
 #include "raft/invariants/state_hash.h"
 
+#include <algorithm>
 #include <variant>
 
 namespace raregistry::raft {
@@ -22,6 +23,7 @@ void StateHash::AddLog(const Log& log, Digest* digest) {
 void StateHash::AddPeer(const Raft& raft, const Peer& peer, Digest* digest) {
   digest->Add(peer.id);
   digest->Add(peer.ballot);
+  digest->Add(raft.election_open_ && peer.voted);
   if (raft.role_ != Role::kLeader) return;
   const Follower& follower = peer.follower;
   const Progress& progress = follower.progress;
@@ -37,6 +39,9 @@ void StateHash::AddPeer(const Raft& raft, const Peer& peer, Digest* digest) {
   digest->Add(follower.confirmed_round >= follower.round_after_piece);
   digest->Add(follower.commit_told);
   digest->Add(follower.answered);
+  digest->Add(follower.stalled);
+  // A follower that has not responded yet keeps the cluster version down.
+  digest->Add(follower.versions.allows > raft.needs());
   digest->Add(follower.catch_up.done);
   digest->Add(follower.catch_up.goal);
   digest->Add(follower.heard_at + raft.config_.election > raft.now_);
@@ -65,6 +70,13 @@ uint64_t StateHash::Of(const Raft& raft, bool reads) {
   }
   digest.Add(raft.now_ < raft.sticky_until_);
   digest.Add(raft.closed_hint_);
+  digest.Add(!raft.leader_.valid() && raft.vote_.valid() &&
+             raft.now_ < raft.undecided_until_);
+  digest.Add(raft.election_open_);
+  digest.Add(raft.election_resumed_);
+  // A node yields to a rival only in its first campaign.
+  if (raft.tracks_health()) digest.AddNumber(std::min(raft.campaigns_, 2U));
+  digest.Add(raft.stall());
   digest.Add(raft.early_deadline_ < raft.election_deadline_);
   const Leadership& leadership = raft.leadership_;
   digest.Add(leadership.commit_notice_due != Time::Never());

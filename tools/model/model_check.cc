@@ -55,6 +55,7 @@ ModelCheckResult CheckModel(
     ModelWorld world = here.world;
     result.broken = world.Do(here.actions[here.next++]);
     ++result.transitions;
+    result.coverage.Add(world.coverage());
     if (!result.broken.empty()) {
       result.way = WayTo(places);
       result.way.push_back("          " + world.Describe());

@@ -22,6 +22,7 @@ struct ModelCheckResult {
   uint64_t transitions = 0;  // things that happened, into known states too
   uint64_t depth = 0;        // of the longest way that was gone
   bool exhausted = false;    // all were seen; else states_max was reached
+  ModelCoverage coverage;    // of all transitions
   // Empty, or what broke and the way there, one line a step.
   std::string broken;
   std::vector<std::string> way;

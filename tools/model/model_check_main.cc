@@ -26,6 +26,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/base/limits.h"
+#include "raft/base/version.h"
 #include "registry/text/json.h"
 #include "tools/common/args.h"
 #include "tools/model/model_check.h"
@@ -42,7 +43,7 @@ std::map<std::string, uint64_t*> FieldsOf(ModelBounds* bounds) {
       {"proposals", &bounds->proposals},   {"reads", &bounds->reads},
       {"duplicates", &bounds->duplicates}, {"messages", &bounds->messages},
       {"transfers", &bounds->transfers},   {"changes", &bounds->changes},
-      {"voters", &bounds->voters}};
+      {"voters", &bounds->voters},         {"version", &bounds->version}};
 }
 
 // "name=number,..."; what is not named stays as it is.
@@ -74,6 +75,12 @@ absl::Status ReadBounds(std::string_view text, ModelBounds* bounds) {
   if (bounds->voters > bounds->nodes) {
     return absl::InvalidArgumentError("there are more voters than nodes");
   }
+  if (bounds->version < raft::kFirstVersion.value() ||
+      bounds->version > raft::kNewestVersion.value()) {
+    return absl::InvalidArgumentError(
+        "version must be between 1 and " +
+        std::to_string(raft::kNewestVersion.value()));
+  }
   return absl::OkStatus();
 }
 
@@ -96,6 +103,9 @@ void PrintJson(const ModelCheckOptions& options, const ModelCheckResult& result,
   json.Key("states").Unsigned(result.states);
   json.Key("transitions").Unsigned(result.transitions);
   json.Key("depth").Unsigned(result.depth);
+  json.Key("vote_waits").Unsigned(result.coverage.vote_waits);
+  json.Key("elections_resumed").Unsigned(result.coverage.elections_resumed);
+  json.Key("resumed_wins").Unsigned(result.coverage.resumed_wins);
   json.Key("cpu_ms").Number(cpu_ms);
   json.Key("exhausted").Bool(result.exhausted);
   json.Key("broken").Text(result.broken);

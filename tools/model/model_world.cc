@@ -47,6 +47,20 @@ std::vector<raft::MemberChange> ChangesTo(size_t voters, size_t nodes,
   return changes;
 }
 
+// Whether `holds` is true for a majority of the voters, in both halves.
+template <typename Predicate>
+bool HoldsForMajority(const raft::Membership& members, Predicate holds) {
+  for (const raft::Half half : {raft::Half::kBefore, raft::Half::kAfter}) {
+    size_t count = 0;
+    for (const raft::Member& member : members.members) {
+      count += member.in(half) == raft::Standing::kVoter && holds(member.node);
+    }
+    const size_t voters = members.Count(half, raft::Standing::kVoter);
+    if (count < raft::MajorityOf(voters)) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 ModelWorld::ModelWorld(const ModelBounds& bounds)
@@ -68,25 +82,34 @@ raft::Config ModelWorld::ConfigOf(size_t node, uint64_t boot) const {
   }
   return {.self = IdOf(node),
           .members = raft::Membership::OfVoters(voters),
-          .boot = boot};
+          .boot = boot,
+          .versions = versions()};
 }
 
-// The first node leads and everybody knows its first entry to be committed, by
-// the shortest way; nothing is under way. A bug can prevent that: then the
-// search begins where this got.
+raft::Versions ModelWorld::versions() const {
+  const raft::Version version(static_cast<uint32_t>(left_.version));
+  return {.understands = version, .allows = version};
+}
+
+// Elects the first node by the shortest way. Afterward, every member knows that
+// the leader's first entry and the cluster version are committed, and nothing
+// is under way. If a bug prevents that, the search begins in the state reached.
 void ModelWorld::Elect() {
   constexpr uint64_t kTimersMax = 10;
   left_ = {.nodes = left_.nodes,
            .voters = left_.voters,
            .elections = kTimersMax,
            .heartbeats = kTimersMax,
-           .messages = 1'000};
+           .messages = 1'000,
+           .version = left_.version};
   for (uint64_t timer = 0; timer < kTimersMax && broken_.empty(); ++timer) {
     Do({.kind = Kind::kTimeout});
     Settle();
-    const auto knows = [](const auto& host) {
-      return host->raft.commit() >= Index(1) ||
-             host->raft.members().members.empty();
+    const auto knows = [this](const auto& host) {
+      const raft::Raft& raft = host->raft;
+      return raft.members().members.empty() ||
+             (raft.commit() >= std::max(Index(1), raft.last_index()) &&
+              raft.needs() == versions().allows);
     };
     if (std::all_of(hosts_.begin(), hosts_.end(), knows)) return;
   }
@@ -119,7 +142,8 @@ std::vector<ModelAction> ModelWorld::Actions() const {
     if (!host.queue.empty()) actions.push_back({Kind::kPersistDone, node});
     const bool leads = host.raft.role() == raft::Role::kLeader;
     const uint64_t timers = leads ? left_.heartbeats : left_.elections;
-    if (timers > 0 && host.raft.NextDeadline() != Time::Never()) {
+    if (host.HasLateVote() ||
+        (timers > 0 && host.raft.NextDeadline() != Time::Never())) {
       actions.push_back({Kind::kTimeout, node});
     }
     if (leads && left_.proposals > 0) actions.push_back({Kind::kPropose, node});
@@ -143,6 +167,7 @@ std::vector<ModelAction> ModelWorld::Actions() const {
 
 std::string ModelWorld::Do(const ModelAction& action) {
   broken_.clear();
+  coverage_ = {};
   if (action.kind == Kind::kCrash) {
     --left_.crashes;
     Crash(action.node, action.which);
@@ -158,14 +183,11 @@ std::string ModelWorld::Do(const ModelAction& action) {
       } else {
         network_.erase(network_.begin() + static_cast<ptrdiff_t>(action.which));
       }
-      Turn(host.get(), raft::Receive{packet.from, *packet.message});
+      Turn(host.get(), raft::Receive{packet.from, *packet.message, versions()});
       break;
     }
     case Kind::kTimeout:
-      --(host->raft.role() == raft::Role::kLeader ? left_.heartbeats
-                                                  : left_.elections);
-      host->now = std::max(host->now, host->raft.NextDeadline());
-      Turn(host.get(), raft::Tick{host->now});
+      FireTimer(host.get());
       break;
     case Kind::kPersistDone:
       FinishPersist(host.get());
@@ -210,6 +232,25 @@ void ModelWorld::Turn(Host* host, const raft::Input& input) {
   while (!left_.slow_disks && !host->queue.empty()) FinishPersist(host);
 }
 
+// The tick that counts a late vote uses up no bound, because no time passes and
+// each vote causes at most one such tick.
+void ModelWorld::FireTimer(Host* host) {
+  const raft::Raft& raft = host->raft;
+  const bool late_vote = host->HasLateVote();
+  if (!late_vote) {
+    --(raft.role() == raft::Role::kLeader ? left_.heartbeats : left_.elections);
+  }
+  const Term term = raft.term();
+  const bool stores_vote =
+      raft.may_campaign() && !raft.leader().valid() && raft.vote().valid() &&
+      (host->disk.term != term || host->disk.vote != raft.vote());
+  host->now = std::max(host->now, raft.NextDeadline());
+  Turn(host, raft::Tick{host->now});
+  coverage_.resumed_wins += late_vote && raft.role() == raft::Role::kLeader;
+  coverage_.vote_waits += stores_vote && raft.term() == term &&
+                          raft.role() != raft::Role::kPreCandidate;
+}
+
 void ModelWorld::FinishPersist(Host* host) {
   const raft::Persist persist = host->queue.front();
   host->queue.erase(host->queue.begin());
@@ -239,7 +280,13 @@ void ModelWorld::Step(Host* host, const raft::Input& input) {
     }
     const bool led =
         before.role == raft::Role::kLeader && before.term == after.term;
-    if (after.role == raft::Role::kLeader && !led) CheckLeader(*host);
+    if (after.role == raft::Role::kLeader && !led) {
+      CheckLeader(*host);
+      CheckVotes(*host);
+    }
+    coverage_.elections_resumed += after.role == raft::Role::kCandidate &&
+                                   before.role != after.role &&
+                                   before.term == after.term;
   }
   Perform(host, &outputs);
 }
@@ -375,6 +422,21 @@ void ModelWorld::CheckLeader(const Host& host) {
   }
 }
 
+// A majority has stored its vote for a new leader. This finds a miscounted vote
+// without the second election that two leaders would need. A disk with a later
+// term no longer shows its vote, so it counts as well.
+void ModelWorld::CheckVotes(const Host& leader) {
+  const NodeId self = leader.raft.config().self;
+  const auto voted = [&](NodeId node) {
+    const raft::Restored& disk =
+        node == self ? leader.disk : hosts_[NodeOf(node)]->disk;
+    return disk.term > leader.raft.term() ||
+           (disk.term == leader.raft.term() && disk.vote == self);
+  };
+  if (HoldsForMajority(leader.raft.members(), voted)) return;
+  Break(ToString(self) + " leads without the stored votes of a majority");
+}
+
 // State-machine safety; and that what is committed is durable at a majority.
 void ModelWorld::CheckCommitted(Host* host, Index through) {
   for (; host->applied < through; ++host->applied) {
@@ -413,16 +475,7 @@ bool ModelWorld::IsDurable(const Host& leader, Index index,
     const raft::Entry& copy = disk.log[index.value() - 1];
     return mark.SameEntry({copy.term, raft::DigestOf(copy.payload)});
   };
-  const raft::Membership& members = leader.raft.members();
-  for (const raft::Half half : {raft::Half::kBefore, raft::Half::kAfter}) {
-    size_t copies = 0;
-    for (const raft::Member& member : members.members) {
-      copies += member.in(half) == raft::Standing::kVoter && holds(member.node);
-    }
-    const size_t voters = members.Count(half, raft::Standing::kVoter);
-    if (copies < raft::MajorityOf(voters)) return false;
-  }
-  return true;
+  return HoldsForMajority(leader.raft.members(), holds);
 }
 
 // Equal terms at one index: equal logs up to there.

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "raft/base/types.h"
+#include "raft/base/version.h"
 #include "raft/io/membership.h"
 #include "raft/io/raft_io.h"
 #include "raft/raft.h"
@@ -37,6 +38,22 @@ struct ModelBounds {
   uint64_t changes = 0;     // of members
   uint64_t duplicates = 0;  // messages that arrive and stay under way
   uint64_t messages = 6;    // under way at once; more are lost
+  // The newest cluster version that the nodes understand and allow.
+  uint64_t version = raft::kNewestVersion.value();
+};
+
+// Counts the transitions that took the rare paths of an election, so that a
+// test can tell whether its bounds reach them.
+struct ModelCoverage {
+  uint64_t vote_waits = 0;         // A timer fired while a vote was not stored.
+  uint64_t elections_resumed = 0;  // A vote arrived after the timeout.
+  uint64_t resumed_wins = 0;       // The tick after such a vote made a leader.
+
+  void Add(const ModelCoverage& other) {
+    vote_waits += other.vote_waits;
+    elections_resumed += other.elections_resumed;
+    resumed_wins += other.resumed_wins;
+  }
 };
 
 struct ModelAction {
@@ -71,6 +88,8 @@ class ModelWorld {
 
   // What broke last; of a new world, on the way to its start.
   const std::string& broken() const { return broken_; }
+  // The paths that the last action took.
+  const ModelCoverage& coverage() const { return coverage_; }
 
   // One line: what it is, before it happens.
   std::string Describe(const ModelAction& action) const;
@@ -86,6 +105,11 @@ class ModelWorld {
     Host(const raft::Config& config, const raft::Restored& restored,
          raft::Time at)
         : raft(config, restored, at), disk(restored), now(at) {}
+    // Whether the node has resumed an election, and has yet to count the votes.
+    bool HasLateVote() const {
+      return raft.role() == raft::Role::kCandidate &&
+             raft.NextDeadline() <= now;
+    }
     raft::Raft raft;
     raft::Restored disk;               // durable
     std::vector<raft::Persist> queue;  // under way to it, oldest first
@@ -116,10 +140,12 @@ class ModelWorld {
   };
 
   raft::Config ConfigOf(size_t node, uint64_t boot) const;
+  raft::Versions versions() const;
   void Elect();
   void Settle();
   void Step(Host* host, const raft::Input& input);
   void Turn(Host* host, const raft::Input& input);
+  void FireTimer(Host* host);
   void FinishPersist(Host* host);
   void Perform(Host* host, raft::Outputs* outputs);
   void Add(raft::NodeId from, raft::Send send);
@@ -127,6 +153,7 @@ class ModelWorld {
   void Crash(size_t node, size_t kept);
   void Break(std::string text);
   void CheckLeader(const Host& host);
+  void CheckVotes(const Host& leader);
   void CheckCommitted(Host* host, raft::Index through);
   void CheckLogsMatch(const Host& host);
   void CheckMembers(const Host& host);
@@ -145,6 +172,7 @@ class ModelWorld {
   std::shared_ptr<const raft::Membership> members_;
   raft::Index members_at_;
   std::string broken_;
+  ModelCoverage coverage_;
 };
 
 }  // namespace raregistry::tools

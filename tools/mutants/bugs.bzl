@@ -117,6 +117,7 @@ BUGS = [
     _bug("last_batch_not_rewritten", "//raft/storage:wal_recovery.cc"),
     _bug("last_waiter_first", "//registry/state:state_machine_queues.cc"),
     _bug("late_round_confirms", "//raft:raft_replication.cc"),
+    _bug("late_vote_keeps_pre_votes", "//raft:raft_election.cc", gates = ["model"]),
     _bug("later_page_may_be_older", "//registry/client:view.cc"),
     _bug("leader_counts_before_sync", "//raft:raft_members.cc", gates = ["model"]),
     _bug("leader_forgets_what_is_lacked", "//registry/node:kept_log.cc"),

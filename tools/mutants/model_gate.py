@@ -3,6 +3,7 @@
 Usage: model_gate.py MODEL_CHECK Sound, or BINARY Planted
 """
 
+import json
 import os
 import subprocess
 import sys
@@ -22,6 +23,9 @@ OF_MEMBERS = {
     "joint_by_union": ONE_CHANGE,
     "two_changes_at_once": TWO_CHANGES,
 }
+# Five voters hold their first election, and a timer may fire before the votes arrive. With three
+# voters, a single late vote is already a majority, so it cannot be miscounted.
+LATE_VOTES = "nodes=5,elections=2,heartbeats=0,crashes=0,proposals=0,messages=2"
 
 
 def search(binary, bounds, *flags):
@@ -36,12 +40,23 @@ def search(binary, bounds, *flags):
 
 class Sound(unittest.TestCase):
     def test_the_core_that_ships_breaks_no_rule(self):
-        code, out = search(BINARY, BOUNDS)
-        self.assertEqual(code, 0, out)
-        self.assertIn("all states, nothing broken", out)
-        code, out = search(BINARY, TWO_CHANGES, "--elected")
-        self.assertEqual(code, 0, out)
-        self.assertIn("all states, nothing broken", out)
+        # The default is the newest version.
+        for bounds in [BOUNDS, BOUNDS + ",version=1", TWO_CHANGES]:
+            code, out = search(BINARY, bounds, "--elected")
+            self.assertEqual(code, 0, out)
+            self.assertIn("all states, nothing broken", out)
+
+    def test_only_the_newest_version_waits_for_votes_and_resumes_elections(self):
+        for version, reached in [("", True), (",version=1", False)]:
+            code, out = search(BINARY, LATE_VOTES + version, "--elected=false", "--json")
+            self.assertEqual(code, 0, out)
+            for counter in ["vote_waits", "elections_resumed", "resumed_wins"]:
+                self.assertEqual(json.loads(out)[counter] > 0, reached, out)
+
+    def test_an_unknown_version_is_refused(self):
+        for version in [0, 1000]:
+            code, _ = search(BINARY, f"version={version}")
+            self.assertEqual(code, 2)
 
     def test_a_bound_that_nobody_knows_is_refused(self):
         code, _ = search(BINARY, "electoins=1")
@@ -53,6 +68,8 @@ class Planted(unittest.TestCase):
         name = os.path.basename(BINARY).removeprefix("model_check_")
         flags = ["--elected"] if name in OF_MEMBERS else []
         bounds = OF_MEMBERS.get(name, WIDE)
+        if name == "late_vote_keeps_pre_votes":
+            bounds, flags = LATE_VOTES, ["--elected=false"]
         code, out = search(BINARY, bounds, f"--states_max={STATES_MAX}", *flags)
         self.assertEqual(code, 1, out)
         # The way there is told, and ends with the rule.
