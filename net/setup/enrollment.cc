@@ -1,6 +1,7 @@
 #include "net/setup/enrollment.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,7 @@
 #include "net/setup/new_directory.h"
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/relabel.h"
+#include "registry/enrollment/founding_stall.h"
 
 namespace raregistry::net {
 namespace {
@@ -36,6 +38,8 @@ std::string WithoutLeader(const RegistrydConfig& config,
       " If a majority of the disks is lost, stop all nodes, and run `registryd "
       "recover` on a surviving disk or `registryd restore` with a backup (see "
       "docs/recovery.md)";
+  const std::vector<registry::MemberStatus> initial = registry::InitialMembers(
+      config.cluster, EnrollmentSettingsOf(config).joiners);
   if (wait.cluster_exists) {
     const bool none_left =
         wait.without_data.size() + 1 == config.cluster.size();
@@ -43,13 +47,16 @@ std::string WithoutLeader(const RegistrydConfig& config,
         "this node has no data, and cannot rejoin while the cluster has no "
         "leader.",
         OtherNodes(wait), recovery,
+        registry::FoundersLackData(wait, config.node, initial)
+            ? ". A new cluster also needs these steps if a single disk was "
+              "lost during its first election, because it will not start by "
+              "itself"
+            : "",
         none_left ? ". To create an empty cluster instead, stop all nodes, and "
                     "empty all their data directories"
                   : "");
   }
-  if (registry::InitialMembers(config.cluster,
-                               EnrollmentSettingsOf(config).joiners)
-          .empty()) {
+  if (initial.empty()) {
     return "this node has no data, and has not found a cluster. No new cluster "
            "will start, because `joiners` lists every node." +
            OtherNodes(wait);

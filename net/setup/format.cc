@@ -22,6 +22,7 @@
 #include "raft/storage/format/identity.h"
 #include "raft/storage/storage.h"
 #include "registry/enrollment/applicant.h"
+#include "registry/enrollment/founding_stall.h"
 
 namespace raregistry::net {
 namespace {
@@ -185,6 +186,20 @@ std::string ExplainCorruption(const RegistrydConfig& config,
 std::string ExplainOtherDisk(const RegistrydConfig& config,
                              const registry::FoundingTrouble& trouble) {
   const std::string by = ToString(trouble.by);
+  if (config.rejoin == "auto" &&
+      registry::StartedOverTooLate(trouble.refusal, trouble.waits)) {
+    return absl::StrCat(
+        by,
+        " has a different disk on record for this node: a disk was lost during "
+        "the cluster's first election, and this node started over while a "
+        "leader was elected. If the cluster stays without a leader although "
+        "all nodes are running, stop all nodes, and run `registryd recover` "
+        "on ",
+        by,
+        " (see docs/recovery.md). If the cluster has a leader, stop only this "
+        "node, then run:",
+        LostDisk(config, /*moves=*/true));
+  }
   if (config.rejoin == "auto") {
     return absl::StrCat(
         by,
@@ -201,7 +216,10 @@ std::string ExplainOtherDisk(const RegistrydConfig& config,
         NodeNames(trouble.waits.blank),
         " lost its disk as well, so a majority of the cluster's disks is "
         "missing. Reattach one of the lost disks, or stop all nodes and "
-        "run `registryd recover` on a surviving disk");
+        "run `registryd recover` on a surviving disk. A new cluster also "
+        "reaches this state if a single disk was lost during its first "
+        "election; run `registryd recover` on ",
+        by, " then");
   }
   return absl::StrCat(
       by,

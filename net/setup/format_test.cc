@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"
+#include "net/setup/enrollment.h"
 #include "raft/storage/format/identity.h"
 
 namespace raregistry::net {
@@ -44,6 +45,38 @@ TEST(Advice, AbsentIsSuggestedOnlyWhereItIsAllowed) {
   EXPECT_TRUE(suggests(3, "manual"));
   EXPECT_FALSE(suggests(3, "auto"));
   EXPECT_FALSE(suggests(2, "manual"));
+}
+
+TEST(Advice, AFounderThatStartedOverNamesTheNodeToRecover) {
+  registry::FoundingTrouble trouble{.refusal = raft::Refusal::kOtherDisk,
+                                    .by = {2, 1}};
+  const auto says = [&](const char* rejoin, const char* text) {
+    return absl::StrContains(Explain(ConfigOfNodes(3, rejoin), trouble), text);
+  };
+  EXPECT_TRUE(says("auto", "has rejoined on another disk"));
+  trouble.waits.silent = {{2, 1}};
+  EXPECT_FALSE(says("auto", "has rejoined on another disk"));
+  EXPECT_TRUE(says("auto", "`registryd recover` on n2"));
+  EXPECT_FALSE(says("manual", "`registryd recover`"));
+  trouble.waits.blank = {{3, 1}};
+  EXPECT_TRUE(says("manual", "`registryd recover` on n2"));
+}
+
+TEST(Advice, AnApplicantSuspectsTheFirstElectionOnlyIfFoundersLackData) {
+  RegistrydConfig config = ConfigOfNodes(5, "auto");
+  registry::EnrollmentWait wait{
+      .response = {.verdict = raft::EnrollmentVerdict::kNoMajority},
+      .cluster_exists = true,
+      .unreachable = {{4, 1}},
+      .without_data = {{3, 1}}};
+  const auto suspects = [&] {
+    return absl::StrContains(Explain(config, wait), "first election");
+  };
+  EXPECT_FALSE(suspects());
+  config.joiners = {{4, 1}, {5, 1}};
+  EXPECT_TRUE(suspects());
+  wait.without_data = {{5, 1}};
+  EXPECT_FALSE(suspects());
 }
 
 }  // namespace

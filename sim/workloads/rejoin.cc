@@ -3,7 +3,9 @@
 // empties the disks that are of no use. rejoin/README.md lists the rules.
 #include <algorithm>
 #include <deque>
+#include <vector>
 
+#include "registry/enrollment/founding_stall.h"
 #include "registry/protocol/members.h"
 #include "sim/clients/program_workload.h"
 #include "sim/clients/request_program.h"
@@ -58,10 +60,11 @@ class RejoinWorkload : public ProgramWorkload {
       return true;
     }
     // After a lost disk, one founder started over while another one was
-    // elected.
+    // elected. The operator must be told to recover the cluster.
     if (committed_ == raft::Index(0) && host_->checker->leaders() > 0) {
       const RejoinEffects& effects = cluster_->rejoin_effects();
-      return effects.disk_wiped + effects.blank_image_restored > 0;
+      return effects.disk_wiped + effects.blank_image_restored > 0 &&
+             ReportsFoundingStall();
     }
     majority_lost_ = host_->scenario.config.beyond_minority &&
                      !std::ranges::all_of(
@@ -137,8 +140,32 @@ class RejoinWorkload : public ProgramWorkload {
     for (uint32_t node = 0; node < cluster_->size(); ++node) {
       if (cluster_->id(node).incarnation > kIncarnationsMax) return "";
     }
+    if (committed_ == raft::Index(0)) return "no entry is committed";
     if (!changes_.empty()) return "a membership change does not succeed";
     return AllVoteExcept(removed_slot_) ? "" : "a machine has the wrong role";
+  }
+
+  // Asks each node what net/server asks it for the diagnostic log.
+  bool ReportsFoundingStall() const {
+    std::vector<registry::MemberStatus> initial;
+    const uint32_t voters = host_->scenario.config.first_voters;
+    while (initial.size() < (voters > 0 ? voters : cluster_->size())) {
+      initial.push_back(MemberAt(initial.size()));
+    }
+    for (uint32_t node = 0; node < cluster_->size(); ++node) {
+      if (!cluster_->up(node)) continue;
+      const raft::NodeId id = cluster_->id(node);
+      const registry::Applicant* applicant = cluster_->applicant(node);
+      const auto trouble = cluster_->replica(node)->trouble();
+      const bool reports =
+          applicant != nullptr && !applicant->finished()
+              ? IsUnenrolled(id) &&
+                    registry::FoundersLackData(applicant->wait(), id, initial)
+              : trouble.has_value() && registry::StartedOverTooLate(
+                                           trouble->refusal, trouble->waits);
+      if (reports) return true;
+    }
+    return false;
   }
 
   void CheckLostMajority() const {

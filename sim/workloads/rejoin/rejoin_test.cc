@@ -61,6 +61,27 @@ TEST(RejoinWorldTest, AnInterruptedFoundingCompletesOnce) {
   }
 }
 
+// The workload accepts a stalled run only if a node reports the stall.
+TEST(RejoinWorldTest, ReportsAStallAfterADiskIsLostInTheFirstElection) {
+  uint64_t stalled = 0;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    Scenario scenario{.seed = seed,
+                      .config = {.clients = 1, .length_us = 1'000'000},
+                      .plan = {.heal_at_us = 1'000'000},
+                      .workloads = {{"rejoin"}}};
+    scenario.config.links.delay_us = 20'000;
+    AddFault(800'000, WipeDisk{.victim = {0}, .down_us = 1'000}, &scenario);
+    const SimulationResult result = Simulate(scenario);
+    for (const Violation& violation : result.violations) {
+      ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
+    for (const auto& [name, count] : result.counts) {
+      if (name == "stalled") stalled += count;
+    }
+  }
+  EXPECT_GT(stalled, 0U);
+}
+
 TEST(RejoinWorldTest, IsDeterministic) {
   EXPECT_EQ(SimulateRejoin(7).digest, SimulateRejoin(7).digest);
 }
