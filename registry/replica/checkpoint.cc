@@ -14,7 +14,7 @@
 //
 // If more than 64 KiB of changes are kept for watches, a replay knows only the
 // changes since the snapshot. It tells a watch that asks for earlier changes
-// that there were none, so the replay may diverge and end there.
+// that there were none, and does not compare that response (skipped_watches.h).
 //
 // Every class that holds a part of a replica lists its fields in EachField. The
 // simulator detects a missing field, because replays then diverge.

@@ -10,6 +10,7 @@
 #include "raft/storage/format/disk_record.h"
 #include "registry/ports/trace.h"
 #include "registry/replica/replica.h"
+#include "registry/replica/skipped_watches.h"
 #include "registry/replica/traced_limits.h"
 
 namespace raregistry::registry {
@@ -135,6 +136,10 @@ class TraceRun::Player : public Transport, public DiskQueue {
   ReplayReport Report() const {
     ReplayReport report = report_;
     report.cut_off_bytes = reader_.cut_off_bytes();
+    if (watches_.has_value()) {
+      report.watches_skipped = watches_->count();
+      report.history_after = watches_->known_after();
+    }
     report.term = replica_->node().raft().term();
     report.applied = replica_->node().state().applied();
     report.digest = replica_->node().state().digest();
@@ -143,6 +148,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   const Replica& replica() const { return *replica_; }
   const absl::Status& problem() const { return problem_; }
   bool stopping() const { return stopping_; }
+  bool diverged() const { return report_.mismatch || report_.ends_early; }
   void SetObserver(Replica::Observer observer) {
     observer_ = std::move(observer);
   }
@@ -159,7 +165,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   size_t Send(ConnectionId, std::string) override {
     if (stopped_) return 0;
     if (!recording_) return Next(Expect::kQueued) ? record_.queued() : 0;
-    PassCheckpoint();
+    if (flushed_) PassCheckpoint();  // An earlier send only polls a queue.
     ++sends_;
     if (!Look() || ahead_.kind_case() != Kind::kStillQueued ||
         ahead_.still_queued().send() != sends_) {
@@ -214,13 +220,13 @@ class TraceRun::Player : public Transport, public DiskQueue {
     replica_->SetObserver([this](const Event& event, const Effects& effects) {
       CompareStep(event, effects);
     });
-    return recording_ ? Resume() : absl::OkStatus();
+    return recording_ ? Resume(options) : absl::OkStatus();
   }
 
  private:
   enum class Expect { kInput, kConnected, kQueued, kStep, kTurn };
 
-  absl::Status Resume() {
+  absl::Status Resume(const ReplicaOptions& options) {
     absl::StatusOr<bool> read = reader_.Next(&record_);
     if (!read.ok()) return read.status();
     if (!*read || record_.kind_case() != Kind::kCheckpoint) {
@@ -228,8 +234,12 @@ class TraceRun::Player : public Transport, public DiskQueue {
     }
     const wire::TraceCheckpoint checkpoint = record_.checkpoint();
     absl::Status status = replica_->Resume(checkpoint);
-    if (status.ok()) CompareTurn();
-    return status;
+    if (!status.ok()) return status;
+    if (OmitsHistory(checkpoint, replica_->node())) {
+      watches_.emplace(&replica_->node(), options, checkpoint);
+    }
+    CompareTurn();
+    return absl::OkStatus();
   }
 
   absl::Status ReadRecovered(const wire::TraceHeader& header,
@@ -324,11 +334,30 @@ class TraceRun::Player : public Transport, public DiskQueue {
     const absl::StatusOr<bool> read = reader_.Next(&ahead_);
     if (!read.ok()) problem_ = read.status();
     looked_ = read.ok() && *read;
+    if (looked_ && watches_.has_value()) {
+      watches_->OnQueued(ahead_.still_queued().bytes());
+    }
     return looked_;
+  }
+
+  // After a skipped watch, the recorded node may have made more sends than the
+  // replay. Within a turn, only the sends before another input are left over.
+  void PassExtraSends(bool turn_ended) {
+    if (!watches_.has_value() || watches_->count() == 0) return;
+    if (!turn_ended && Look() && ahead_.has_still_queued()) {
+      TraceReader reader = reader_;
+      wire::TraceRecord record;
+      do {
+        if (!reader.Next(&record).value_or(false)) return;
+      } while (record.has_still_queued());
+      if (Kindof(record) != Expect::kInput) return;
+    }
+    while (Look() && ahead_.has_still_queued()) looked_ = false;
   }
 
   // A recording has no record of the end of a turn, but what comes of it.
   bool AtTurnEnd() {
+    PassExtraSends(/*turn_ended=*/false);
     if (!Look()) return false;
     const Expect next = Kindof(ahead_);
     return next != Expect::kInput;
@@ -341,6 +370,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
     looked_ = false;
     effects_ = 0;
     sends_ = 0;
+    if (watches_.has_value()) watches_->OnCheckpoint();
   }
 
   // Takes the next record as record_; false if the replay is over: at the end
@@ -396,6 +426,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
 
   void Mismatch(std::string what) {
     stopped_ = true;
+    report_.ends_early = watches_.has_value() && watches_->congested();
+    if (report_.ends_early) return;
     report_.mismatch =
         ReplayMismatch{report_.steps + 1, offset_, std::move(what)};
   }
@@ -405,6 +437,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
       if (stopped_) return;
       ++report_.steps;
       effects_ += CountEffects(effects);
+      flushed_ |= std::holds_alternative<raft::Flush>(event);
+      if (watches_.has_value()) watches_->OnStep(event, effects);
       if (observer_) observer_(event, effects);
       return;
     }
@@ -422,10 +456,18 @@ class TraceRun::Player : public Transport, public DiskQueue {
 
   // A recording tells how each turn ended.
   void CompareTurn() {
-    if (stopped_ || replica_->halted() || !Next(Expect::kTurn)) return;
-    const uint64_t effects = std::exchange(effects_, 0);
+    if (stopped_ || replica_->halted()) return;
+    PassExtraSends(/*turn_ended=*/true);
+    PassCheckpoint();
+    PassExtraSends(/*turn_ended=*/true);
+    if (!Next(Expect::kTurn)) return;
+    uint64_t effects = std::exchange(effects_, 0);
     sends_ = 0;
+    flushed_ = false;
     const wire::TraceTurn& turn = record_.turn();
+    if (watches_.has_value() && watches_->EndTurn(effects, turn.effects())) {
+      effects = turn.effects();
+    }
     const raft::Raft& raft = replica_->node().raft();
     const auto text = [](uint64_t role, uint64_t term, uint64_t commit,
                          uint64_t last, uint64_t count) {
@@ -505,6 +547,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   bool recording_ = false;  // of the last turns; else since the boot
   uint64_t effects_ = 0;    // of its turn
   uint64_t sends_ = 0;      // likewise
+  bool flushed_ = false;    // in this turn
   bool stopped_ = false;
   bool stopping_ = false;
   absl::Status problem_;
@@ -516,6 +559,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   std::string state_bytes_;                       // of the record that follows
   std::set<std::pair<DiskLane, uint64_t>> jobs_;  // in flight
   std::unique_ptr<Replica> replica_;
+  std::optional<SkippedWatches> watches_;  // if the checkpoint omits history
 };
 
 TraceRun::TraceRun(std::unique_ptr<Player> player)
@@ -536,6 +580,7 @@ std::optional<raft::Time> TraceRun::NextTime() { return player_->NextTime(); }
 bool TraceRun::Turn() { return player_->Turn(); }
 const Replica& TraceRun::replica() const { return player_->replica(); }
 bool TraceRun::stopping() const { return player_->stopping(); }
+bool TraceRun::diverged() const { return player_->diverged(); }
 const absl::Status& TraceRun::problem() const { return player_->problem(); }
 ReplayReport TraceRun::Report() const { return player_->Report(); }
 

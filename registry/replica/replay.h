@@ -34,6 +34,13 @@ struct ReplayReport {
   uint64_t steps = 0;  // that agreed
   std::optional<ReplayMismatch> mismatch;
   size_t cut_off_bytes = 0;  // of a last record that was not written whole
+  // The watches whose responses were not compared, because they read changes up
+  // to `history_after`, which the checkpoint omits (skipped_watches.h).
+  uint64_t watches_skipped = 0;
+  Revision history_after;
+  // After such a watch, the recorded node held back or closed a client that the
+  // replay cannot identify. The steps after `steps` were not checked.
+  bool ends_early = false;
   // Of the replica at the end.
   raft::Term term;
   raft::Index applied;
@@ -58,6 +65,8 @@ class TraceRun {
   const Replica& replica() const;
   // Whether the host was told to stop in order, as the last thing that it did.
   bool stopping() const;
+  // Whether the last turn ended the replay with a mismatch, or early.
+  bool diverged() const;
   // Damage, behind the last turn.
   const absl::Status& problem() const;
   // Of what has run so far.
