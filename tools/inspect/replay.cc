@@ -14,6 +14,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "registry/replica/replay_checks.h"
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
 #include "tools/common/output.h"
@@ -35,6 +38,7 @@ namespace fs = std::filesystem;
 constexpr char kReplayName[] = "raregistry-replay";
 constexpr int kMismatch = 1;
 constexpr int kUnusable = 2;
+constexpr int kViolation = 4;
 
 int Unusable(const std::string& path, const std::string& why) {
   std::fprintf(stderr, "%s: %s\n", path.c_str(), why.c_str());
@@ -72,6 +76,27 @@ void TellCut(const registry::ReplayReport& report) {
               report.cut_off_bytes);
 }
 
+void TellSkipped(const registry::ReplayReport& report) {
+  if (report.watches_skipped == 0) return;
+  std::printf("  skipped the responses to %" PRIu64
+              " of the watches: the recording omits their changes up to "
+              "revision %" PRIu64 "\n",
+              report.watches_skipped, report.history_after.value());
+  if (!report.ends_early) return;
+  std::printf("  not checked after step %" PRIu64
+              ": responses piled up, and the skipped responses hide for which "
+              "client\n",
+              report.steps);
+}
+
+// Returns whether there are any.
+bool TellViolations(const std::vector<std::string>& violations) {
+  for (const std::string& violation : violations) {
+    std::printf("  VIOLATION: %s\n", violation.c_str());
+  }
+  return !violations.empty();
+}
+
 // What went another way than it was recorded; the exit code for it.
 int TellMismatch(const registry::ReplayReport& report) {
   if (!report.mismatch.has_value()) return 0;
@@ -86,14 +111,17 @@ int TellMismatch(const registry::ReplayReport& report) {
   return kMismatch;
 }
 
-int Replay(const std::string& path) {
+int Replay(const std::string& path,
+           std::vector<registry::CheckedRecording>* all) {
   const std::optional<std::string> trace = ReadFile(path);
   if (!trace.has_value()) return Unusable(path, "cannot be read");
-  const absl::StatusOr<registry::ReplayReport> report =
-      registry::ReplayTrace(*trace);
-  if (!report.ok()) {
-    return Unusable(path, std::string(report.status().message()));
+  absl::StatusOr<registry::CheckedRecording> checked =
+      registry::ReplayAndCheck(path, *trace);
+  if (!checked.ok()) {
+    return Unusable(path, std::string(checked.status().message()));
   }
+  const registry::ReplayReport* report =
+      &all->emplace_back(*std::move(checked)).report;
   std::printf("%s: %s, %" PRIu64 " inputs, %" PRIu64
               " steps as recorded, term %" PRIu64 ", applied %" PRIu64
               ", digest %016" PRIx64 "%016" PRIx64 "\n",
@@ -101,7 +129,59 @@ int Replay(const std::string& path) {
               report->steps, report->term.value(), report->applied.value(),
               report->digest.high, report->digest.low);
   TellCut(*report);
+  TellSkipped(*report);
   return TellMismatch(*report);
+}
+
+template <typename Number>
+std::string RangeText(const std::string& one, const std::string& many,
+                      const std::optional<std::pair<Number, Number>>& range) {
+  if (!range.has_value()) return "no " + one;
+  const auto [low, high] = *range;
+  return low == high
+             ? absl::StrCat(one, " ", low.value())
+             : absl::StrCat(many, " ", low.value(), " to ", high.value());
+}
+
+// Returns whether the recordings contradict each other.
+bool TellComparison(const std::vector<registry::CheckedRecording>& all) {
+  const std::vector<registry::ClusterComparison> clusters =
+      registry::CompareRecordings(all);
+  if (clusters.size() > 1) {
+    std::printf(
+        "the recordings come from %zu clusters, which are checked separately; "
+        "a restore or a recovery starts a new cluster\n",
+        clusters.size());
+  }
+  bool violated = false;
+  for (const registry::ClusterComparison& cluster : clusters) {
+    if (cluster.names.size() > 1) {
+      const std::string which =
+          clusters.size() > 1
+              ? absl::StrJoin(cluster.names, ", ")
+              : absl::StrCat(cluster.names.size(), " recordings");
+      std::printf("%s overlap in %s and %s: %s\n", which.c_str(),
+                  RangeText("term", "terms", cluster.terms).c_str(),
+                  RangeText("index", "indexes", cluster.indexes).c_str(),
+                  cluster.violations.empty() ? "no contradiction"
+                                             : "they contradict each other");
+    }
+    violated |= TellViolations(cluster.violations);
+  }
+  return violated;
+}
+
+int CheckTraces(const std::vector<std::string>& paths) {
+  std::vector<registry::CheckedRecording> all;
+  int code = 0;
+  bool violated = false;
+  for (const std::string& path : paths) {
+    const int own = Replay(path, &all);
+    if (own != kUnusable) violated |= TellViolations(all.back().violations);
+    code = std::max(code, own);
+  }
+  violated |= TellComparison(all);
+  return code == 0 && violated ? kViolation : code;
 }
 
 // Files that are made of what was recorded.
@@ -203,6 +283,10 @@ int ShowTraces(const std::vector<std::string>& paths,
   code = std::max(code, *shown);
   std::fflush(stdout);
   for (const MemberTrace& life : recording.lives()) {
+    if (life.report.watches_skipped > 0 && !options.json) {
+      std::printf("%s:\n", life.path.c_str());
+      TellSkipped(life.report);
+    }
     if (!life.problem.ok()) {
       code = Unusable(life.path, std::string(life.problem.message()));
     } else if (life.report.cut_off_bytes > 0 && !options.json) {
@@ -223,7 +307,8 @@ int PrintHelp(const Flags& flags) {
   raregistry-replay [FLAGS] FILE|DIRECTORY...
 
 Recordings come from `registryctl debug fetch DIR` or `registryd --record=DIR`.
-Without flags, each recording is run again and compared step by step. With
+Without flags, each recording is run again and compared step by step, and the
+rules of Raft are checked within each recording and between recordings. With
 flags, the members of one cluster are shown together, in causal order:
 
   raregistry-replay --story incident/
@@ -235,7 +320,8 @@ Flags:
 Conditions, which all hold if joined by blanks:
 %s
 Exit codes: 0 every step went as recorded; 1 one did not; 2 wrong usage,
-or a file that cannot be used; 3 no condition ever held, or the name never changed
+or a file that cannot be used; 3 no condition ever held, or the name never changed;
+4 every step went as recorded, but a rule of Raft was violated
 )",
       flags.Help().c_str(), Condition::Help().c_str());
   return 0;
@@ -282,9 +368,7 @@ int Main(const std::vector<std::string>& args) {
   if (options.wanted() || outputs.wanted()) {
     return ShowTraces(paths, options, outputs);
   }
-  int code = 0;
-  for (const std::string& path : paths) code = std::max(code, Replay(path));
-  return code;
+  return CheckTraces(paths);
 }
 
 }  // namespace

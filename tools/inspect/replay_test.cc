@@ -65,6 +65,36 @@ TEST_F(ReplayTest, ValuesStayAtHome) {
                     Not(HasSubstr("private"))));
 }
 
+TEST_F(ReplayTest, ComparesTheMembers) {
+  EXPECT_THAT(Shell(Replay(*traces_)),
+              ContainsRegex("3 recordings overlap in terms? 1.* and "
+                            "indexes 1 to [0-9]+: no contradiction\n"));
+}
+
+// A node that runs on two copies of its disk writes two different logs.
+TEST(ReplayOfCopiesTest, ExitsWith4IfRecordingsContradictEachOther) {
+  const std::string folder = testing::TempDir() + "/copies";
+  std::filesystem::create_directories(folder + "/traces");
+  auto created =
+      LocalCluster::Create({.registryd = "tools/registryd",
+                            .folder = folder,
+                            .nodes = 1,
+                            .flags = {"--record=" + folder + "/traces"}});
+  ASSERT_TRUE(created.ok()) << created.status();
+  LocalCluster& cluster = **created;
+  const std::string data = cluster.data_dir(0);
+  Shell("cp -a " + data + " " + folder + "/copy");
+  for (const std::string name : {"one", "another"}) {
+    ASSERT_TRUE(cluster.StartAll().ok());
+    Shell(Ctl("create " + name +
+              " --kind=unique --endpoints=" + cluster.endpoints()[0]));
+    cluster.Terminate(0);
+    Shell(absl::StrCat("rm -r ", data, " && cp -a ", folder, "/copy ", data));
+  }
+  EXPECT_THAT(Shell(Replay(folder + "/traces"), 4),
+              HasSubstr("VIOLATION: two logs differ"));
+}
+
 TEST_F(ReplayTest, AStoryOfTwoDeadMembers) {
   const std::string story = Shell(Replay("--story " + *traces_));
   EXPECT_THAT(story, ContainsRegex("n1 n2 n3: [0-9.]+ s, [0-9,]+ steps, all as "
