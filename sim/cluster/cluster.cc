@@ -517,7 +517,7 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   dying.applicant.reset();
   dying.rival_check.reset();
   AddCounters(*dying.replica, &effects_);
-  dying.history_bytes_at_death = dying.replica->node().history().bytes();
+  if (dying.recorder.has_value()) dying.recorder->NoteEnd();
   dying.replica.reset();
   if (options_.observer.on_end) options_.observer.on_end(node);
   dying.queue.Clear();

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "registry/ports/ports.h"
 #include "registry/ports/recorder.h"
 #include "registry/recovery/rival_check.h"
+#include "registry/replica/replay_checks.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/secret_hider.h"
 #include "sim/cluster/addresses.h"
@@ -112,6 +114,29 @@ class Cluster::Ports : public registry::Transport, public registry::DiskQueue {
   uint64_t suppressed_ = 0;
 };
 
+// A flight recorder that remembers the state in which its recording ends.
+class NodeRecorder : public registry::Recorder {
+ public:
+  NodeRecorder(std::span<char> block,
+               const std::unique_ptr<registry::Replica>* replica)
+      : Recorder(block), replica_(replica) {}
+
+  // Call this before the replica is destroyed or the recording is saved.
+  void NoteEnd() {
+    if (kept().bytes > 0) end_ = (*replica_)->node().state().digest();
+  }
+  // An oversized record suspends the recorder until its next checkpoint.
+  void Skip() override {
+    NoteEnd();
+    Recorder::Skip();
+  }
+  registry::StateDigest end() const { return end_; }
+
+ private:
+  const std::unique_ptr<registry::Replica>* const replica_;
+  registry::StateDigest end_;
+};
+
 struct Cluster::Node {
   Node(SimDiskOptions disk_options, SimDiskQueue disk_queue, Turns node_turns)
       : disk(disk_options),
@@ -119,8 +144,8 @@ struct Cluster::Node {
         turns(std::move(node_turns)) {}
 
   std::vector<uint64_t> recorder_memory;  // outlives the process
-  std::optional<registry::Recorder> recorder;
-  uint64_t history_bytes_at_death = 0;
+  std::optional<NodeRecorder> recorder;
+  std::vector<registry::CheckedRecording> recordings;  // of its processes
   SimDisk disk;
   SimDiskQueue queue;
   Turns turns;

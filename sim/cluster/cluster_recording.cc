@@ -1,13 +1,18 @@
 // Recorders of simulated members. In some runs every member has one, and each
-// recording must run again as its member did, whatever faults there were.
+// recording must run again as its member did, whatever faults there were. The
+// checks of `replay` must also find nothing wrong with the recordings.
+#include <algorithm>
+#include <iterator>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "raft/base/digest.h"
 #include "registry/ports/trace.h"
 #include "registry/replica/recording.h"
 #include "registry/replica/replay.h"
-#include "registry/watch/history.h"
+#include "registry/replica/replay_checks.h"
 #include "sim/cluster/cluster_internal.h"
 
 namespace raregistry::sim {
@@ -25,6 +30,20 @@ class TraceInMemory : public registry::TraceSink {
   std::string file;
 };
 
+// `end` is the state in which the recording ends.
+std::string WhyWrong(const registry::CheckedRecording& checked,
+                     const registry::StateDigest& end) {
+  const registry::ReplayReport& report = checked.report;
+  if (report.mismatch.has_value()) {
+    return "step " + std::to_string(report.mismatch->step) + ": " +
+           report.mismatch->what;
+  }
+  if (!checked.violations.empty()) return checked.violations.front();
+  return report.ends_early || report.digest == end
+             ? ""
+             : "the replay ends in a different state";
+}
+
 }  // namespace
 
 registry::TraceSink* Cluster::RecorderOf(uint32_t node) {
@@ -34,7 +53,8 @@ registry::TraceSink* Cluster::RecorderOf(uint32_t node) {
                                  sizeof(uint64_t));
   booting.recorder.emplace(
       std::span(reinterpret_cast<char*>(booting.recorder_memory.data()),
-                registry::kRecorderBytesMin));
+                registry::kRecorderBytesMin),
+      &booting.replica);
   return &*booting.recorder;
 }
 
@@ -54,35 +74,31 @@ void Cluster::CheckRecording(uint32_t node) {
       registry::SaveRecording(memory, &disk, kDataDir, &trace);
   if (!saved.ok() || !saved->whole_log) return;
   ++effects_.recordings;
-  const absl::StatusOr<registry::ReplayReport> report =
-      registry::ReplayTrace(trace.file);
-  // An oversized record suspends the recorder until its next checkpoint.
-  const bool reaches_present = recorded.recorder->kept().bytes > 0;
-  std::string why;
-  if (!report.ok()) {
-    why = report.status().ToString();
-  } else if (report->mismatch.has_value()) {
-    // A checkpoint omits a long history, so a replayed watch can get another
-    // response (registry/replica/checkpoint.cc).
-    const uint64_t history_bytes =
-        recorded.replica == nullptr
-            ? recorded.history_bytes_at_death
-            : recorded.replica->node().history().bytes();
-    if (history_bytes > registry::kHistoryOfCheckpoint) return;
-    why = "step " + std::to_string(report->mismatch->step) + ": " +
-          report->mismatch->what;
-  } else if (recorded.replica != nullptr && reaches_present &&
-             report->digest != recorded.replica->node().state().digest()) {
-    why = "another state comes of it";
+  if (recorded.replica != nullptr) recorded.recorder->NoteEnd();
+  absl::StatusOr<registry::CheckedRecording> checked =
+      registry::ReplayAndCheck(ToString(IdOf(node)), trace.file);
+  const std::string why = checked.ok()
+                              ? WhyWrong(*checked, recorded.recorder->end())
+                              : checked.status().ToString();
+  if (!why.empty()) {
+    violations_->Add(Violation::Kind::kSafety, "recording",
+                     "of " + ToString(IdOf(node)) + ": " + why);
+  } else {
+    recorded.recordings.push_back(*std::move(checked));
   }
-  if (why.empty()) return;
-  violations_->Add(Violation::Kind::kSafety, "recording",
-                   "of " + ToString(IdOf(node)) + ": " + why);
 }
 
 void Cluster::CheckRecordings() {
+  std::vector<registry::CheckedRecording> all;
   for (uint32_t node = 0; node < size(); ++node) {
     if (up(node)) CheckRecording(node);
+    std::ranges::move(std::exchange(at(node).recordings, {}),
+                      std::back_inserter(all));
+  }
+  for (const auto& cluster : registry::CompareRecordings(all)) {
+    for (const std::string& text : cluster.violations) {
+      violations_->Add(Violation::Kind::kSafety, "recording", text);
+    }
   }
 }
 
