@@ -41,6 +41,10 @@ Aftermath::Abnormal Aftermath::Examine(uint32_t node) const {
   if (seen.raft().transfer_to().valid() || seen.raft().HandsOverForSpace()) {
     why = "it hands over its leadership";
   }
+  if (seen.Status().short_of_memory &&
+      seen.state().memory() < seen.least_memory() / 4) {
+    why = "it is short of memory, although its state is small";
+  }
   if (seen.state().freeing()) why = "it is still freeing ended sessions";
   if (why.empty()) why = cluster_->WhyClusterTimeIsWrong(node);
   if (!why.empty()) return {"back_to_normal", why};

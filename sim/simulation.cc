@@ -101,13 +101,10 @@ void World::CheckProgramsServed() {
   if (!rests_ || scenario_.config.degraded_sync_us == 0) return;
   served_while_degraded_ = settled_;
   if (settled_) return;
-  const Finding finding = programs_->Unsettled();
   // After a host's crash, messages wait for kLongCrashWait while a voter is
   // missing, because another crash could cost the majority.
-  if (finding.checker == "never_lost" &&
-      !checker_.state().mailboxes().interruptions().empty()) {
-    return;
-  }
+  const Finding finding = programs_->Unsettled(
+      checker_.state().mailboxes().interruptions().empty() ? "" : "never_lost");
   Demand(finding.checker.empty(), "programs_served",
          "the programs reach a healthy majority, but " + finding.checker +
              ": " + finding.text + "; " + cluster_.Describe());

@@ -87,13 +87,15 @@ void WorkloadSet::Rest() {
   for (const auto& [process, client] : host_.clients) client->Rest();
 }
 
-Finding WorkloadSet::Unsettled() {
+Finding WorkloadSet::Unsettled(std::string_view excused) {
   Finding first = cluster_was_lost() ? disaster_->Unfinished() : Finding();
   if (!first.checker.empty()) return first;
   // One workload may have to repair what another one waits for.
   for (const auto& workload : workloads_) {
     Finding finding = workload->Unsettled();
-    if (first.checker.empty()) first = std::move(finding);
+    if (first.checker.empty() && finding.checker != excused) {
+      first = std::move(finding);
+    }
   }
   for (const auto& [process, client] : host_.clients) {
     if (first.checker.empty()) first = client->Unsettled();

@@ -37,7 +37,8 @@ class WorkloadSet : public ApplyWitness {
   // violation unless the faults have left too little of the cluster.
   enum class State : uint8_t { kBusy, kSettled, kStuck };
   State Poll();
-  Finding Unsettled();  // what Poll is waiting for
+  // The first finding that Poll is waiting for, unless it is `excused`.
+  Finding Unsettled(std::string_view excused = {});
 
   bool cluster_was_lost() const { return disaster_ != nullptr; }
   uint64_t steps_taken() const { return host_.steps_taken; }

@@ -264,7 +264,8 @@ class FanOut {
 
 }  // namespace
 
-// Each holder has a route of its own: a dead one delays no other.
+// Each holder has a route of its own, so a dead holder delays others only when
+// dead holders fill the FanOut.
 Answer Core::CallAll(const NameText& name, std::string_view text,
                      int64_t timeout_ms) {
   if (Answer wrong = CheckCall(name, text); wrong.code != Code::kOk) {

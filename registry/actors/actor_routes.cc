@@ -392,11 +392,10 @@ void ActorCalls::OnLinkLost(const std::string& address, bool in_doubt,
 // routes that wait for the host.
 void ActorCalls::CheckLink(const std::string& address, Env* env) {
   const Route& route = routes_.at(links_.NextRouteOf(address));
-  SendLinkCheck({route.at, route.type},
-                route.phase == Phase::kActivating
-                    ? LookupOfHosts(route.type)
-                    : Lookup{route.type, route.key},
-                env);
+  const bool of_host = route.phase == Phase::kActivating;
+  SendLinkCheck(
+      {route.at, route.type, of_host},
+      of_host ? LookupOfHosts(route.type) : Lookup{route.type, route.key}, env);
 }
 
 void ActorCalls::SendLinkCheck(LinkCheck check, const Lookup& lookup,

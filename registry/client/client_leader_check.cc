@@ -77,9 +77,10 @@ void Client::CheckLeader(ClientEffects* effects) {
     effects->push_back(CloseLink{earlier.front()});
     earlier.erase(earlier.begin());
   }
+  // The patience depends on the silence, which on a detour needs a link.
+  if (!others.empty()) check_.link = ++last_link_;
   check_.next = now_ + LeaderCheckPatience();
   if (others.empty()) return;
-  check_.link = ++last_link_;
   check_.close_at = now_ + kLeaderCheckLingers;
   effects->push_back(OpenLink{
       check_.link, others[(options_.seed + check_.dials++) % others.size()],

@@ -48,13 +48,13 @@ Failure TooManyFrom(const Admission::View& view, ConnectionId sender,
                                       store.FullestActor(type))));
 }
 
-// `buffer` holds the write of a ForceRelease.
 bool MaySave(const Operation& operation) {
   return std::holds_alternative<SaveRecord>(operation) ||
          std::holds_alternative<ActFor>(operation) ||
          std::holds_alternative<ForceRelease>(operation);
 }
 
+// `buffer` holds the write of a ForceRelease.
 const SaveRecord* SaveIn(const Command& command,
                          std::optional<SaveRecord>* buffer) {
   if (const auto* force = std::get_if<ForceRelease>(&command.operation)) {

@@ -148,7 +148,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   const Replica& replica() const { return *replica_; }
   const absl::Status& problem() const { return problem_; }
   bool stopping() const { return stopping_; }
-  bool diverged() const { return report_.mismatch || report_.ends_early; }
+  bool diverged() const { return report_.mismatch.has_value(); }
   void SetObserver(Replica::Observer observer) {
     observer_ = std::move(observer);
   }
@@ -426,8 +426,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
 
   void Mismatch(std::string what) {
     stopped_ = true;
-    report_.ends_early = watches_.has_value() && watches_->congested();
-    if (report_.ends_early) return;
+    report_.congested = watches_.has_value() && watches_->congested();
     report_.mismatch =
         ReplayMismatch{report_.steps + 1, offset_, std::move(what)};
   }

@@ -39,8 +39,8 @@ struct ReplayReport {
   uint64_t watches_skipped = 0;
   Revision history_after;
   // After such a watch, the recorded node held back or closed a client that the
-  // replay cannot identify. The steps after `steps` were not checked.
-  bool ends_early = false;
+  // replay cannot identify. That may be the cause of the mismatch.
+  bool congested = false;
   // Of the replica at the end.
   raft::Term term;
   raft::Index applied;
@@ -65,7 +65,7 @@ class TraceRun {
   const Replica& replica() const;
   // Whether the host was told to stop in order, as the last thing that it did.
   bool stopping() const;
-  // Whether the last turn ended the replay with a mismatch, or early.
+  // Whether the last turn ended the replay with a mismatch.
   bool diverged() const;
   // Damage, behind the last turn.
   const absl::Status& problem() const;

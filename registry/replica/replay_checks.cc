@@ -303,6 +303,11 @@ std::vector<ClusterComparison> CompareRecordings(
   for (const CheckedRecording& one : recordings) {
     // A node that was given up no longer knows to which cluster it belonged.
     if (one.facts.founding == raft::kGivenUp) continue;
+    // A node that never took part may have the ID of an unfinished founding.
+    if (one.facts.leaders.empty() && one.facts.votes.empty() &&
+        one.facts.entries.empty() && one.facts.states.empty()) {
+      continue;
+    }
     clusters[{one.facts.cluster, one.facts.founding}].push_back(&one);
   }
   std::vector<ClusterComparison> results;

@@ -100,6 +100,46 @@ std::map<std::string, uint64_t> CountsOf(const StateMachine& original) {
   return counts;
 }
 
+// Ends all sessions, and then drops all registries, as an operator could.
+StateMachine Emptied(StateMachine state) {
+  registry::Command command;
+  const auto apply = [&](registry::Operation operation) {
+    command.operation = std::move(operation);
+    command.stamp = registry::ClusterTime(ChangesMessages(command.operation));
+    if (command.session != registry::SessionId()) ++command.sequence;
+    return state.Apply(state.applied() + 1, command);
+  };
+  const auto end_sessions = [&] {
+    command = {};
+    while (state.session_count() > 0) {
+      apply(registry::ExpireSessions{
+          {state.Read(registry::Sessions{.limit = 1}).sessions.at(0).session}});
+    }
+  };
+  end_sessions();
+  command.session = apply(registry::OpenSession{"the-last-operator"}).session;
+  for (const auto& one : state.Read(registry::ListRegistries{}).registries) {
+    std::vector<registry::Operation> removals;
+    state.messages().ForEachAfter(
+        state.TypeOf(one.name), {}, [&](const auto& key, const auto& message) {
+          removals.emplace_back(registry::ResolveMessages{
+              one.name, {{key, message.id}}, /*discard=*/true});
+          return true;
+        });
+    for (const auto& [place, record] : state.records().records()) {
+      if (std::get<0>(place) != state.TypeOf(one.name)) continue;
+      removals.emplace_back(registry::SaveRecord{
+          .registry = one.name, .key = std::get<1>(place), .value = ""});
+    }
+    for (registry::Operation& removal : removals) apply(std::move(removal));
+  }
+  for (const auto& one : state.Read(registry::ListRegistries{}).registries) {
+    apply(registry::DropRegistry{one.name});
+  }
+  end_sessions();
+  return Settled(std::move(state));
+}
+
 // Visits the parts of a node, as a checkpoint does.
 class PartSizes {
  public:
@@ -205,6 +245,18 @@ std::string WhyUnhealthy(const registry::StatusReply& status,
 std::string WhyNotEmpty(const registry::Node& node) {
   const PartSizes sizes = SizesOf(node);
   if (!sizes.leftover.empty()) return sizes.leftover;
+  const StateMachine& state = node.state();
+  if (state.accounts().anonymous_may_all() &&
+      state.version() == raft::kNewestVersion) {
+    const StateMachine emptied = Emptied(state);
+    const StateMachine blank;
+    if (emptied.memory() > 0 || HeapOf(emptied) - HeapOf(emptied.accounts()) >
+                                    HeapOf(blank) - HeapOf(blank.accounts())) {
+      return absl::StrCat("without sessions and registries, its state has ",
+                          HeapOf(emptied), " bytes, and counts ",
+                          emptied.memory());
+    }
+  }
   const PartSizes at_start = SizesOf(registry::Node(
       {.raft = node.raft().config(), .limits = node.limits()}, {}, {}));
   const uint64_t allowed =

@@ -22,8 +22,9 @@ std::string WhyMiscounted(const registry::StateMachine& state);
 std::string WhyUnhealthy(const registry::StatusReply& status,
                          const std::function<bool(raft::NodeId)>& is_lost);
 
-// For a node whose clients have all left. Apart from its log, its history and
-// its state, it must be about as small as a new node.
+// For a node whose clients have all left. Apart from its log and its history,
+// it must be about as small as a new node. That includes a copy of its state in
+// which all sessions are ended and all registries are dropped.
 std::string WhyNotEmpty(const registry::Node& node);
 
 }  // namespace raregistry::sim

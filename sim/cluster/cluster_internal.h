@@ -159,7 +159,8 @@ struct Cluster::Node {
   uint64_t clocks = 0;
   Instant wall_clock_due;
   raft::Time turn_time;  // on its own monotonic clock
-  std::set<raft::NodeId> clocks_heard;  // in this life
+  // The last readings in this life.
+  std::map<raft::NodeId, registry::ClusterTime> clocks_heard;
   bool clock_lost = false;  // the machine lost power: another clock follows
   uint64_t file_operations_done = 0;
   uint64_t cut_at_file_operation = 0;  // 0: nowhere

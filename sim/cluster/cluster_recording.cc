@@ -39,9 +39,7 @@ std::string WhyWrong(const registry::CheckedRecording& checked,
            report.mismatch->what;
   }
   if (!checked.violations.empty()) return checked.violations.front();
-  return report.ends_early || report.digest == end
-             ? ""
-             : "the replay ends in a different state";
+  return report.digest == end ? "" : "the replay ends in a different state";
 }
 
 }  // namespace

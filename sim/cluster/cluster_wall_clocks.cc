@@ -1,6 +1,7 @@
 // The nodes' wall clocks, and the rule that one wrong clock is harmless.
 #include <algorithm>
 #include <cstdlib>
+#include <vector>
 
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_internal.h"
@@ -74,27 +75,30 @@ void Cluster::CheckClusterTime(uint32_t node,
   Node& told = at(node);
   const registry::Node& state = told.replica->node();
   const raft::Membership& members = state.raft().members();
-  std::erase_if(told.clocks_heard, [&members](raft::NodeId one) {
-    return members.Find(one) == nullptr;
+  std::erase_if(told.clocks_heard, [&members](const auto& one) {
+    return members.Find(one.first) == nullptr;
   });
-  told.clocks_heard.insert(reading.node);
-  const auto known =
-      std::ranges::count_if(members.members, [&told](const raft::Member& one) {
-        return one.after == raft::Standing::kVoter &&
-               told.clocks_heard.contains(one.node);
-      });
+  told.clocks_heard[reading.node] = reading.time;
+  std::vector<registry::ClusterTime> known;
+  for (const raft::Member& one : members.members) {
+    const auto heard = told.clocks_heard.find(one.node);
+    if (one.after == raft::Standing::kVoter &&
+        heard != told.clocks_heard.end()) {
+      known.push_back(heard->second);
+    }
+  }
+  std::ranges::sort(known);
   // A node extrapolates with its monotonic clock.
   const TimeEffects& faults = told.turns.time_effects();
-  if (known < 3 || faults.turns_wild + faults.turns_stopped +
-                           faults.turns_coarse + faults.turns_after_jump >
-                       0) {
+  if (known.size() < 3 || faults.turns_wild + faults.turns_stopped +
+                                  faults.turns_coarse +
+                                  faults.turns_after_jump >
+                              0) {
     return;
   }
   const raft::Duration lead = state.cluster_time() - WallTime();
-  // A reading can be held up in the network for the whole run.
-  const registry::ClusterTime earliest =
-      kWallClockStart + raft::Micros(-kClusterTimeLeadMax.value());
-  if (lead <= kClusterTimeLeadMax && state.cluster_time() >= earliest) return;
+  // Readings can be held up in the network, but only the lowest can be wrong.
+  if (lead <= kClusterTimeLeadMax && state.cluster_time() >= known[1]) return;
   violations_->Add(Violation::Kind::kSafety,
                    lead > kClusterTimeLeadMax ? "never_early" : "never_late",
                    ToString(id(node)) + " has a cluster time that is off by " +

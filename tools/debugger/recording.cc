@@ -133,8 +133,7 @@ std::optional<absl::Time> Recording::WallClock(raft::Time at) const {
   for (const MemberTrace& life : lives_) {
     const std::optional<absl::Time> saved = DumpTime(life.path);
     const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
-                       !life.report.mismatch.has_value() &&
-                       !life.report.ends_early;
+                       !life.report.mismatch.has_value();
     if (!saved.has_value() || !whole) continue;
     return *saved + absl::Microseconds(
                         (at - Shared(life.report.node, life.end)).value());

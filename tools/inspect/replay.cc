@@ -82,11 +82,10 @@ void TellSkipped(const registry::ReplayReport& report) {
               " of the watches: the recording omits their changes up to "
               "revision %" PRIu64 "\n",
               report.watches_skipped, report.history_after.value());
-  if (!report.ends_early) return;
-  std::printf("  not checked after step %" PRIu64
-              ": responses piled up, and the skipped responses hide for which "
-              "client\n",
-              report.steps);
+  if (!report.congested) return;
+  std::printf(
+      "  the skipped responses may have caused the difference, because "
+      "responses piled up\n");
 }
 
 // Returns whether there are any.
@@ -152,6 +151,11 @@ bool TellComparison(const std::vector<registry::CheckedRecording>& all) {
         "the recordings come from %zu clusters, which are checked separately; "
         "a restore or a recovery starts a new cluster\n",
         clusters.size());
+  }
+  for (const registry::CheckedRecording& one : all) {
+    if (all.size() == 1 || one.facts.founding != raft::kGivenUp) continue;
+    std::printf("%s is not compared: its cluster was recovered without it\n",
+                one.name.c_str());
   }
   bool violated = false;
   for (const registry::ClusterComparison& cluster : clusters) {

@@ -485,7 +485,7 @@ BUGS = [
     _bug("mixed/pending_work_stays_counted", "//registry/node:pending_load.cc",
          "nothing_leaks"),
     _bug("mixed/queued_commands_wait_for_others", "//registry/replica:intake.cc",
-         "x"),
+         "progress"),
     _bug("mixed/full_queue_takes_one_more", "//registry/state:state_machine_queues.cc",
          "limit_is_exact"),
 

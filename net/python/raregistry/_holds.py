@@ -354,15 +354,23 @@ class Holds:
             while True:
                 rounds = 1 + self._granted // _CHECKS_PER_RENEWAL
                 due = clock.now + rounds * self._sessions.lease / 3
-                while clock.now < due and not claim.doubted:
+                while True:
                     if session.ended or (hold.is_lock and not hold.valid(clock.now)):
                         return
+                    if clock.now >= due or claim.doubted:
+                        break
                     until = min(due, session.lease_end) if hold.is_lock else due
                     yield Wait(until, session.changed)
+                doubted = claim.doubted
                 session.removed.discard(claim.process)
                 claim.gaps = session.gaps
-                if not (yield from self._check(hold, claim)):
-                    return
+                try:
+                    if not (yield from self._check(hold, claim)):
+                        return
+                except Unavailable:  # the lease decides
+                    if doubted:  # No renewal reports the removal again.
+                        session.removed.add(claim.process)
+                        yield from clock.sleep(RETRY_PAUSE)
                 name.holder = claim.registration
         finally:
             self._granted -= 1
@@ -375,10 +383,7 @@ class Holds:
         # This page of a list has only the hold's own registration, if that exists.
         where: Parameters = {"registry": hold.place[0], "prefix": hold.key, "limit": 1}
         where["from"] = f"{hold.token - 1},{hold.key}"
-        try:
-            reply = yield from nodes.send(lookup_request(where), nodes.checks)
-        except Unavailable:
-            return True  # the lease decides
+        reply = yield from nodes.send(lookup_request(where), nodes.checks)
         # After a refusal, the client could never notice a removal.
         for one in () if reply.refusal else reply.fields["registrations"]:
             found = to_registration(one["key"], one["registration"])

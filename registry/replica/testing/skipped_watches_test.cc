@@ -95,7 +95,6 @@ class SkippedWatchesTest : public testing::Test {
   void ExpectReplaysToTheEnd(uint64_t skipped) {
     const ReplayReport report = Replay();
     EXPECT_FALSE(report.mismatch.has_value()) << report.mismatch->what;
-    EXPECT_FALSE(report.ends_early);
     EXPECT_EQ(report.watches_skipped, skipped);
     EXPECT_EQ(report.digest, world.replica(0).node().state().digest());
   }
@@ -163,7 +162,7 @@ TEST_F(SkippedWatchesTest, PassesOverTheSendsOfASkippedResponse) {
   ExpectReplaysToTheEnd(/*skipped=*/1);
 }
 
-TEST_F(SkippedWatchesTest, EndsEarlyIfASkippedResponseHoldsBackAClient) {
+TEST_F(SkippedWatchesTest, ExplainsAMismatchAfterAClientWasHeldBack) {
   Start();
   ReplicaHarness::Outsider* watcher = Watch("old", before_changes);
   world.Clog(watcher->id, true);
@@ -173,8 +172,8 @@ TEST_F(SkippedWatchesTest, EndsEarlyIfASkippedResponseHoldsBackAClient) {
               ReplicaHarness::RequestFrame(2, ReadRequest{.operation = asked}));
   world.Settle();
   const ReplayReport report = Replay();
-  EXPECT_TRUE(report.ends_early);
-  EXPECT_FALSE(report.mismatch.has_value());
+  EXPECT_TRUE(report.mismatch.has_value());
+  EXPECT_TRUE(report.congested);
 }
 
 // The node polls a client's queue at the start of a turn, and the recording

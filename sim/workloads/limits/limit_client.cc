@@ -255,12 +255,11 @@ void LimitClient::List(Draws* draws) {
     return all;
   };
   const Keys now = in_state();
-  ReadPages(StrCat(what == 0   ? "records/"
-                   : what == 1 ? "names/"
-                               : "keys/",
-                   kLimitNames, "?limit=",
-                   std::max<int64_t>(limit, int64_t(now.size()) / 10)),
-            in_state, now, {});
+  // A long list would take too many small pages.
+  const std::string list =
+      StrCat(what == 0 ? "records/" : "names/", kLimitNames,
+             "?limit=", std::max(limit, static_cast<int64_t>(now.size()) / 10));
+  ReadPages(what == 2 ? StrCat("keys/", kLimitNames) : list, in_state, now, {});
 }
 
 void LimitClient::ReadPages(const std::string& target,
@@ -269,6 +268,9 @@ void LimitClient::ReadPages(const std::string& target,
   program_->Send(
       "GET", target, "",
       [=, this, recoveries = recoveries_](const HttpResponse& page) mutable {
+        if (page.status == 400 && !host_->scenario.config.old_release) {
+          Fail("limit_is_exact", target.substr(0, 100) + ": " + page.body);
+        }
         if (page.status != 200 || recoveries != recoveries_ ||
             in_state() != at_start) {
           return;
@@ -301,7 +303,7 @@ void LimitClient::ReadOther(Draws* draws) {
       "history/" + name,
       StrCat("history/", kLimitNames, "?limit=2"),
       StrCat("metadata/", kLimitNames),
-      StrCat("keys/", kLimitNames, "?prefix=t1&limit=2"),
+      StrCat("keys/", kLimitNames, "?prefix=t1"),
       StrCat("names/", kLimitNames, "?count&prefix=t1"),
       StrCat("names/", kLimitNames, "?output=value&prefix=t2"),
       StrCat("changes/", kLimitNames, "?wait=100ms&after=",
