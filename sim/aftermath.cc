@@ -1,5 +1,6 @@
 #include "sim/aftermath.h"
 
+#include <algorithm>
 #include <string>
 
 #include "sim/checkers/normal_state.h"
@@ -32,11 +33,27 @@ Aftermath::Aftermath(Cluster* cluster, Violations* violations, Instant now,
   cluster->CorrectWallClocks();
 }
 
+bool Aftermath::IsLost(raft::NodeId member) const {
+  return member.slot > cluster_->size() || !cluster_->HasCopy(member);
+}
+
+// A lost voter can make a promotion unsafe, but a lost learner cannot.
+bool Aftermath::WaitsForPromotion(const raft::Membership& members) const {
+  bool waits = false;
+  for (const raft::Member& member : members.members) {
+    if (!IsLost(member.node)) {
+      waits |= member.promote;
+    } else if (member.after == raft::Standing::kVoter) {
+      return false;
+    }
+  }
+  return waits;
+}
+
 Aftermath::Abnormal Aftermath::Examine(uint32_t node) const {
   const registry::Node& seen = cluster_->replica(node)->node();
-  std::string why = WhyUnhealthy(seen.Status(), [this](raft::NodeId member) {
-    return member.slot > cluster_->size() || !cluster_->HasCopy(member);
-  });
+  std::string why = WhyUnhealthy(
+      seen.Status(), [this](raft::NodeId member) { return IsLost(member); });
   if (seen.raft().stall() != raft::Stall::kNone) why = "it has stalled";
   if (seen.raft().transfer_to().valid() || seen.raft().HandsOverForSpace()) {
     why = "it hands over its leadership";
@@ -45,12 +62,19 @@ Aftermath::Abnormal Aftermath::Examine(uint32_t node) const {
       seen.state().memory() < seen.least_memory() / 4) {
     why = "it is short of memory, although its state is small";
   }
+  if (WaitsForPromotion(seen.raft().members())) {
+    why = "a healthy learner waits for its promotion";
+  }
   if (seen.state().freeing()) why = "it is still freeing ended sessions";
   if (why.empty()) why = cluster_->WhyClusterTimeIsWrong(node);
   if (!why.empty()) return {"back_to_normal", why};
   if (!until_empty_) return {};
+  const registry::ConnectionsSizes open =
+      cluster_->replica(node)->sizes().connections;
+  const size_t of_clients =
+      open.connections - std::min(open.connections, 2 * open.peers);
   why = HasShortLease(seen.state()) ? "a lease has not expired"
-                                    : WhyNotEmpty(seen);
+                                    : WhyNotEmpty(seen, of_clients);
   return {why.empty() ? "" : "nothing_leaks", why};
 }
 

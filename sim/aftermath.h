@@ -23,6 +23,8 @@ class Aftermath {
     std::string checker;
     std::string text;
   };
+  bool IsLost(raft::NodeId member) const;
+  bool WaitsForPromotion(const raft::Membership& members) const;
   Abnormal Examine(uint32_t node) const;
 
   Cluster* const cluster_;

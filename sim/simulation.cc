@@ -304,6 +304,7 @@ void World::OnPhase(uint64_t phase) {
       CountUpsetsFromNow();
       return injector_.Heal();
     case kRestEarly:
+      programs_->EndFaults();
       if (MustServePrograms()) Rest();
       return;
     case kRest:

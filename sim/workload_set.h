@@ -31,7 +31,8 @@ class WorkloadSet : public ApplyWitness {
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply) override;
 
-  // Ends the actions and the faults of the programs.
+  void EndFaults() { host_.faults.Rest(); }  // of the programs
+  // Also ends their actions.
   void Rest();
   // Call this regularly after Rest. kStuck ends the run; it comes with a
   // violation unless the faults have left too little of the cluster.

@@ -1,4 +1,5 @@
 // Members that were not named, and clusters that take the place of others.
+#include <algorithm>
 #include <string>
 
 #include "gmock/gmock.h"
@@ -55,6 +56,21 @@ TEST(ClientMembersTest, ContinuesWithDiscoveredMembers) {
   hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
   EXPECT_EQ(hand.client.session(), SessionId(7));
   EXPECT_TRUE(hand.client.session_link() == hand.link);
+}
+
+TEST(ClientMembersTest, AsksAgainAfterTheLinkBrokeDuringTheRequest) {
+  Hand hand(OfOneMember());
+  hand.TickTo(Time(0));
+  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
+  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
+  hand.RunTo(Time(1'500'000));
+  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  hand.Reconnect();
+  hand.TickTo(Time(302'000'000));  // The next request is due.
+  hand.Reconnect();
+  EXPECT_TRUE(std::ranges::any_of(hand.requests, [](const auto& request) {
+    return std::holds_alternative<StatusRequest>(request.body);
+  }));
 }
 
 // Its port may be mapped: the address is that of another cluster here.

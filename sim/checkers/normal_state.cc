@@ -18,7 +18,7 @@ using registry::StateMachine;
 
 // For each member: its clock and its memory limit.
 constexpr uint64_t kBytesPerMember = 256;
-constexpr uint64_t kBytesPerLease = 256;
+constexpr uint64_t kBytesPerClient = 256;
 constexpr uint64_t kBytesPerTypeWithMessages = 512;
 constexpr char kOtherMemory[] = "bytes counted as memory beside its names";
 
@@ -242,7 +242,7 @@ std::string WhyUnhealthy(const registry::StatusReply& status,
   return "";
 }
 
-std::string WhyNotEmpty(const registry::Node& node) {
+std::string WhyNotEmpty(const registry::Node& node, size_t client_connections) {
   const PartSizes sizes = SizesOf(node);
   if (!sizes.leftover.empty()) return sizes.leftover;
   const StateMachine& state = node.state();
@@ -261,7 +261,7 @@ std::string WhyNotEmpty(const registry::Node& node) {
       {.raft = node.raft().config(), .limits = node.limits()}, {}, {}));
   const uint64_t allowed =
       kBytesPerMember * node.raft().members().members.size() +
-      kBytesPerLease * node.leases().size() +
+      kBytesPerClient * (node.leases().size() + client_connections) +
       kBytesPerTypeWithMessages * node.state().messages().type_count();
   for (const auto& [part, bytes] : sizes.bytes) {
     if (bytes <= at_start.bytes.at(part) + allowed) continue;

@@ -6,6 +6,7 @@
 #ifndef RAREGISTRY_SIM_CHECKERS_NORMAL_STATE_H_
 #define RAREGISTRY_SIM_CHECKERS_NORMAL_STATE_H_
 
+#include <cstddef>
 #include <functional>
 #include <string>
 
@@ -25,7 +26,8 @@ std::string WhyUnhealthy(const registry::StatusReply& status,
 // For a node whose clients have all left. Apart from its log and its history,
 // it must be about as small as a new node. That includes a copy of its state in
 // which all sessions are ended and all registries are dropped.
-std::string WhyNotEmpty(const registry::Node& node);
+// A client that has lost power leaves a connection, which may keep its caller.
+std::string WhyNotEmpty(const registry::Node& node, size_t client_connections);
 
 }  // namespace raregistry::sim
 

@@ -479,7 +479,7 @@ BUGS = [
     _bug("mixed/history_of_a_lagging_node", "//registry/node:node_watches.cc",
          "history_is_complete"),
     _bug("mixed/leader_check_keeps_its_link", "//registry/client:client_leader_check.cc",
-         "few_probes"),
+         "probes_end"),
     _bug("mixed/pacing_in_milliseconds", "//registry/replica:sync_pacer.cc",
          "progress"),
     _bug("mixed/pending_work_stays_counted", "//registry/node:pending_load.cc",

@@ -31,6 +31,7 @@ class Session:
     kept_response: Optional[Response] = None
     released: set[int] = dataclasses.field(default_factory=set)
     floor: int = 0
+    removals: list[tuple[int, int]] = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass
@@ -111,6 +112,10 @@ class ClusterModel:
 
     def force_out(self, key: str) -> None:
         self.revision += 1
+        number, process = owner(self.names[key])
+        for session in self.sessions.values():
+            if session.number == number:
+                session.removals.append((self.revision, process))
         self._remove(key)
         self._serve_waiting()
 
@@ -149,8 +154,15 @@ class ClusterModel:
             return self._register(visit, session)
         if "hold" in given:
             visit.stream = session.stream = self.revision
-        version = {"cluster_version": 4} if self.version >= 4 else {}
-        return ok(session=session.number, ttl_ms=session.ttl * 1000, **version)
+        more: Fields = {"cluster_version": self.version} if self.version >= 4 else {}
+        if "removed_after" in given:
+            after = int(given["removed_after"])
+            more["removals"] = {
+                "through": self.revision,
+                "processes": [one for at, one in session.removals if at > after],
+                "incomplete": False,
+            }
+        return ok(session=session.number, ttl_ms=session.ttl * 1000, **more)
 
     def _renew(self, session: Session) -> None:
         session.expires = self.now + session.ttl / _CLOCK_RATE

@@ -5,14 +5,14 @@ import math
 import unittest
 from unittest import mock
 
-from cluster_model import Visit
+from cluster_model import Visit, problem
 from raregistry import _holds, _nodes, _operations, _sessions
 from raregistry._holds import Hold, Holds
 from raregistry._machine import Call
 from raregistry._requests import value_request
 from raregistry._sessions import Session, Sessions
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
-from world import LEASE, Client, World
+from world import LEASE, TIMEOUT, Client, World
 
 PLAIN_LOCKS = Profile(plain_locks=True)
 
@@ -50,6 +50,20 @@ class ScheduleTest(unittest.TestCase):
         call = Call(lambda machine: machine.holds.acquire(hold), lambda *_: None)
         client.do(lambda: client.machine.start(call))
         return hold
+
+    # The periodic lookups are as rare as with 10,000 names.
+    @mock.patch.object(_holds, "_CHECKS_PER_RENEWAL", 0.01)
+    def test_a_reported_removal_outlasts_failed_lookups(self):
+        world = World(0, 6)
+        hold = self.start(Client(world, "client"), "name")
+        world.run(LEASE)
+        self.assertIsNotNone(hold.granted)
+        world.cluster.force_out("name")
+        refusal = problem(503, "unavailable")
+        with mock.patch.object(world.cluster, "_read", lambda _: refusal):
+            world.run(LEASE + 2 * TIMEOUT)
+        world.run(LEASE)
+        self.assertIsNone(hold.granted)
 
     def test_only_a_lost_lock_is_reported(self):
         for version in (3, 4):

@@ -15,6 +15,7 @@ namespace {
 constexpr int64_t kMeanActionGapUs = 40'000;
 // A call to an actor that is moving may wait for two activations.
 constexpr int64_t kRoundTripsPerProbe = 20;
+constexpr raft::Duration kUnusedProbeMax = raft::Millis(6'000);
 constexpr uint64_t kFirstRelayed = 1'000'000'000;  // above all call numbers
 
 }  // namespace
@@ -191,15 +192,24 @@ void HostingProgram::CountLeaderChecks(
   }
   for (const registry::ProgramEffect& effect : effects) {
     const auto* open = std::get_if<registry::OpenLink>(&effect);
+    const auto* send = std::get_if<registry::SendRequest>(&effect);
     if (open != nullptr && open->probe) run_.probes.insert(open->link);
+    if ((open != nullptr && open->probe) ||
+        (send != nullptr && run_.probes.contains(send->link))) {
+      run_.probed_at = turns_.Read();
+    }
     const auto* close = std::get_if<registry::CloseLink>(&effect);
     if (close == nullptr) continue;
     run_.probes.erase(close->link);
     leader_checks_.followed += answered && close->link == received->link;
   }
-  if (run_.probes.size() <= world_->endpoints.size()) return;
-  world_->violations->Add(Violation::Kind::kSafety, "few_probes",
-                          Name() + " has a link too many for its leader check");
+  const auto* tick = std::get_if<raft::Tick>(&event);
+  if (tick == nullptr || run_.probes.empty() ||
+      tick->now - run_.probed_at <= kUnusedProbeMax) {
+    return;
+  }
+  world_->violations->Add(Violation::Kind::kSafety, "probes_end",
+                          Name() + " keeps an unused link of its leader check");
 }
 
 void HostingProgram::OnEffect(registry::ProgramEffect effect) {

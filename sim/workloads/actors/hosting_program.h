@@ -3,7 +3,7 @@
 //   answer_in_time  each call has one result by its deadline, and an exit ends
 //                   by its deadline
 //   same_founding   no handler runs a call that began before a recovery
-//   few_probes      the leader check has at most one link for each node
+//   probes_end      the leader check closes its links soon after their last use
 #ifndef RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_PROGRAM_H_
 
@@ -111,6 +111,7 @@ class HostingProgram : public EmbeddingProgram {
     const char* probe_due = nullptr;
     std::string failure;
     std::set<registry::LinkId> probes;  // the links that only ask who leads
+    raft::Time probed_at;               // the last use of any of them
   };
 
   std::string Name() const;

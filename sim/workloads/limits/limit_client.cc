@@ -56,7 +56,7 @@ void LimitClient::Act(Draws* draws) {
   if (what < 590) return WriteRecord(draws);
   if (what < 720) return Administer(draws);
   if (what < 850) return List(draws);
-  if (what < 996 || std::exchange(filled_, true)) return ReadOther(draws);
+  if (what < 994 || std::exchange(filled_, true)) return ReadOther(draws);
   Fill(draws);
 }
 
@@ -311,7 +311,7 @@ void LimitClient::ReadOther(Draws* draws) {
   Send("GET", AnyOf(targets, draws));
 }
 
-// Registers up to a thousand times at once: under different keys, under one
+// Registers just over a thousand times at once: under different keys, under one
 // key, or in the queue of one name.
 void LimitClient::Fill(Draws* draws) {
   const uint64_t what = draws->Below(3);
@@ -323,13 +323,11 @@ void LimitClient::Fill(Draws* draws) {
   };
   const auto limit = what == 1 ? registry::kRepeatsMax : registry::kQueueMax;
   const auto most = std::make_shared<uint64_t>(0);
-  // The first Claim gets the name.
-  for (int64_t n = draws->Extreme(int64_t(limit)) + (what == 2 ? 1 : 0); n > 0;
-       --n) {
+  for (uint64_t n = limit + 2; n > 0; --n) {  // The first Claim gets the name.
     const registry::Operation operations[] = {
         registry::Register{kLimitNames, StrCat(key, n)},
         registry::Register{kLimitGroups, key},
-        registry::Claim{kLimitNames, key, {}, uint64_t(n)}};
+        registry::Claim{kLimitNames, key, {}, n}};
     program_->Call(operations[what], [=, this](const auto& result) {
       *most = std::max(*most, size());
       const auto* reply = std::get_if<registry::CommandReply>(&result);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/mixed.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
 #include "sim/shrink.h"
@@ -293,6 +294,35 @@ TEST(NameWorldTest, TheSameSeedIsTheSameRun) {
           DrawWorld(world, {.seed = seed, .profile = Profile::kStorm});
       EXPECT_EQ(Simulate(scenario).digest, Simulate(scenario).digest);
     }
+  }
+}
+
+TEST(MixedWorldTest, TheWorkloadsReachTheLimits) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    for (const char* workload : {"limits", "letters"}) {
+      RunWell(DrawMixed({.seed = seed, .profile = Profile::kNet}, workload),
+              &sums);
+    }
+  }
+  for (const char* name :
+       {"limits_writes_checked", "limits_refusals", "limits_lists_checked",
+        "letters_run_after_a_month", "letters_parked"}) {
+    EXPECT_GT(sums.at(name), 0U) << name;
+  }
+}
+
+// These seeds have a full disk, a hung disk, and clients that reach no leader.
+TEST(MixedWorldTest, ProgramsAreServedWhileFaultsLast) {
+  for (const uint64_t seed : {1, 2, 6}) {
+    const SimulationResult result = Simulate(
+        DrawMixed({.seed = seed, .profile = Profile::kDegraded}, "names"));
+    EXPECT_TRUE(result.violations.empty()) << seed;
+    EXPECT_EQ(
+        std::ranges::count(result.counts, std::pair<std::string, uint64_t>(
+                                              "served_while_degraded", 1)),
+        1)
+        << seed;
   }
 }
 
