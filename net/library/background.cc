@@ -10,12 +10,14 @@
 #include "net/runtime/address.h"
 #include "net/runtime/descriptors.h"
 #include "net/runtime/program_life.h"
+#include "net/runtime/simulation_events.h"
 #include "net/tls/program_tls.h"
 
 namespace raregistry {
 inline namespace v1 {
 namespace internal {
 
+using net::SimulationEvent;
 using registry::HeldId;
 using registry::ViewId;
 
@@ -192,6 +194,11 @@ void Background::SeeTrouble() {
 
 void Background::Hold(const registry::HoldName& hold,
                       std::shared_ptr<HeldState> state) {
+  if (hold.kind == registry::RegistryKind::kUnique) {
+    net::TellSimulation(hold.lock ? SimulationEvent::kLockWanted
+                                  : SimulationEvent::kUniqueNameWanted,
+                        hold.held.value());
+  }
   held_.emplace(hold.held, std::move(state));
   link_.Do(hold);
 }
@@ -236,6 +243,7 @@ void Background::FailServer(HeldId held, const Answer& why) {
 }
 
 void Background::Release(HeldId held) {
+  net::TellSimulation(SimulationEvent::kNameEnded, held.value());
   held_.erase(held);
   link_.Do(registry::ReleaseName{held});
   EndServer(held, registry::StopCause::kReleased);
@@ -287,6 +295,7 @@ void Background::On(const registry::SessionSeen& seen) {
 }
 
 void Background::On(const registry::NameHeld& held) {
+  net::TellSimulation(SimulationEvent::kNameHeld, held.held.value());
   const auto found = held_.find(held.held);
   if (found == held_.end()) return;
   const auto& clock =
@@ -298,6 +307,7 @@ void Background::On(const registry::NameHeld& held) {
 }
 
 void Background::On(const registry::NameQueued& queued) {
+  net::TellSimulation(SimulationEvent::kNameQueued, queued.held.value());
   const auto found = held_.find(queued.held);
   if (found != held_.end()) found->second->Queued();
   const auto server = servers_.find(queued.held);
@@ -305,6 +315,7 @@ void Background::On(const registry::NameQueued& queued) {
 }
 
 void Background::On(const registry::NameLost& lost) {
+  net::TellSimulation(SimulationEvent::kNameEnded, lost.held.value());
   EndServer(lost.held, registry::StopCause::kTakenAway);
   const auto found = held_.find(lost.held);
   if (found == held_.end()) return;

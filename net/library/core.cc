@@ -16,6 +16,7 @@
 #include "net/library/protobuf_check.h"
 #include "net/library/waiter.h"
 #include "net/runtime/event_loop.h"
+#include "net/runtime/simulation_events.h"
 #include "net/tls/program_tls.h"
 
 namespace raregistry {
@@ -68,6 +69,9 @@ Core::Core(Settings settings)
   }
   invalid_ = CheckSettings(settings_, endpoints);
   if (invalid_.code != Code::kOk) return;
+  net::TellSimulation(net::SimulationEvent::kSessionLease, settings_.lease_ms);
+  net::TellSimulation(net::SimulationEvent::kActorLease,
+                      settings_.actor_lease_ms);
   const std::string folder = TlsFolderOf(settings_);
   const absl::StatusOr<net::CallPolicy> policy =
       net::ReadCallPolicy(settings_.calls, folder);

@@ -6,6 +6,7 @@
 
 #include "net/library/actor_errors.h"
 #include "net/runtime/event_loop.h"
+#include "net/runtime/simulation_events.h"
 #include "registry/actors/batch_execution.h"
 
 namespace raregistry {
@@ -138,6 +139,10 @@ std::shared_ptr<void>* HostedActors::StateOf(
 ActorTaskDone HostedActors::Run(const registry::RunBatch& batch,
                                 const SessionClock* lease,
                                 TaskProgress* progress) {
+  if (net::HasSimulation()) {
+    net::TellSimulation(net::SimulationEvent::kActorRuns, 0,
+                        (type_ + "/" + batch.key).c_str());
+  }
   RunningActor actor(&code_, StateOf(batch.activation), batch.key, batch.token,
                      lease, progress);
   registry::BatchRun run = registry::ExecuteBatch(batch, &actor);

@@ -1,5 +1,6 @@
 #include "net/server/session_log.h"
 
+#include "net/runtime/simulation_events.h"
 #include "net/tls/log_text.h"
 
 namespace raregistry::net {
@@ -19,7 +20,10 @@ void SessionLog::Write(const registry::LostSessions& lost, raft::Time now,
   unlisted_sessions_ += lost.sessions;
   unlisted_names_ += lost.names;
   for (const registry::SessionDeparture& one : lost.listed) {
-    if (lines_ == registry::LostSessions::kListedMax) return;
+    if (one.cause == registry::RemovalCause::kExpired) {
+      TellSimulation(SimulationEvent::kLeaseExpired, one.session.value());
+    }
+    if (lines_ == registry::LostSessions::kListedMax) continue;
     ++lines_;
     --unlisted_sessions_;
     unlisted_names_ -= one.names;
