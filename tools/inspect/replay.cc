@@ -22,6 +22,7 @@
 #include "tools/common/output.h"
 #include "tools/debugger/annotated_run.h"
 #include "tools/debugger/condition.h"
+#include "tools/debugger/incident.h"
 #include "tools/debugger/name_history.h"
 #include "tools/debugger/page/page.h"
 #include "tools/debugger/reconstruction.h"
@@ -192,32 +193,40 @@ int CheckTraces(const std::vector<std::string>& paths) {
 struct Outputs {
   std::string html;
   std::string scenario;
+  std::string faults;
+  std::string programs;  // no file, but the names for `faults`
   std::string against;  // no file, but the other build
   std::string history;  // no file, but a name
   std::string notes;    // an input
   bool wanted() const {
     return !html.empty() || !scenario.empty() || !against.empty() ||
-           !history.empty();
+           !history.empty() || !faults.empty();
   }
 };
 
-absl::Status WriteScenario(const Run& run, const ShowOptions& options,
-                           const std::string& file) {
-  const Reconstruction made =
-      Reconstruct(run, options,
-                  options.breaks.empty() ? "" : options.breaks.front().text());
+absl::Status WriteReconstruction(const Reconstruction& made,
+                                 const std::string& file) {
   std::ofstream out(CallerPath(file), std::ios::binary);
   out << made.scenario;
   out.close();
   if (!out) return absl::UnavailableError("cannot write " + file);
   std::printf("%s: %s", file.c_str(), made.report.c_str());
-  if (!options.breaks.empty()) {
+  return absl::OkStatus();
+}
+
+absl::Status WriteScenario(const Run& run, const ShowOptions& options,
+                           const std::string& file) {
+  absl::Status status = WriteReconstruction(
+      Reconstruct(run, options,
+                  options.breaks.empty() ? "" : options.breaks.front().text()),
+      file);
+  if (status.ok() && !options.breaks.empty()) {
     std::printf(
         "  the seeds that go like it: simulate --scenario=%s "
         "--seeds=1..200\n",
         file.c_str());
   }
-  return absl::OkStatus();
+  return status;
 }
 
 absl::Status Write(const Run& run, const ShowOptions& options,
@@ -228,6 +237,11 @@ absl::Status Write(const Run& run, const ShowOptions& options,
   }
   if (status.ok() && !outputs.scenario.empty()) {
     status = WriteScenario(run, options, outputs.scenario);
+  }
+  if (status.ok() && !outputs.faults.empty()) {
+    const auto made = ConvertIncident(run, options, outputs.programs);
+    status =
+        made.ok() ? WriteReconstruction(*made, outputs.faults) : made.status();
   }
   return status;
 }
@@ -348,6 +362,10 @@ int Main(const std::vector<std::string>& args) {
              "another build's replay: the first turn that differs");
   flags.Text("scenario_out", &outputs.scenario, "FILE",
              "a scenario for the simulator in the source tree");
+  flags.Text("faults_out", &outputs.faults, "FILE",
+             "the crashes and silences, as a scenario for your fault test");
+  flags.Text("programs", &outputs.programs, "RECORDED=TESTED,...",
+             "for --faults_out: the test's name for PROGRAM or PROGRAM@MACHINE");
   flags.Switch("redact", &redact,
                "other text of the same length in place of all values, also in "
                "FILE");
@@ -358,6 +376,9 @@ int Main(const std::vector<std::string>& args) {
     return Unusable(kReplayName, std::string(words.status().message()));
   }
   if (help) return PrintHelp(flags);
+  if (!outputs.programs.empty() && outputs.faults.empty()) {
+    return Unusable(kReplayName, "--programs needs --faults_out");
+  }
   if (redact) RedactValues();
   std::vector<std::string> paths;
   for (const std::string& word : *words) {
