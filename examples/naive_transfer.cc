@@ -58,7 +58,8 @@ void KeepsItsMoney(raregistry::simulation::World& world) {
 }  // namespace
 
 int main() {
-  const auto report = raregistry::simulation::Explore({}, KeepsItsMoney);
+  const auto report =
+      raregistry::simulation::Explore({.harsh = true}, KeepsItsMoney);
   std::cout << report;
   return report ? 0 : 1;
 }

@@ -29,6 +29,7 @@ TEST(Users, KeepTheirNames) {
     auto name = users.Call("user_123", "get");
     EXPECT_EQ(name ? *name : name.error().message, "John");
   };
-  auto report = raregistry::simulation::Explore({.embedded = true}, test);
+  auto report =
+      raregistry::simulation::Explore({.embedded = true, .harsh = true}, test);
   EXPECT_TRUE(report) << report;  // the seed, the shrunk faults and a page
 }

@@ -3,10 +3,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tools/app_simulation/stuck_threads.h"
 
 namespace raregistry::tools::app {
 namespace {
@@ -16,12 +19,19 @@ constexpr size_t kProgramNameBytesMax = 63;
 constexpr uint16_t kPeerPort = 7101;
 constexpr uint16_t kClientPort = 7201;
 constexpr int64_t kStopPatience = 60 * kSecond;
-constexpr int64_t kSendPatience = kSecond;
-// An election and a client's backoff, or the lease of an actor.
+// An election and a client's backoff.
+constexpr int64_t kElectionAllowance = 1'750'000;
 constexpr int64_t kRecoveryTime = 5 * kSecond;
-// An election, and the default lease, which the new leader extends by an
-// eighth.
-constexpr int64_t kLeaseExpiry = 13 * kSecond;
+constexpr int64_t kRecoveryTimeAfterExit = 13 * kSecond;
+// Any two clocks stay within 5 % of each other.
+constexpr int64_t kDriftMax = 24'000;
+constexpr int64_t kClockOffsetMax = 2 * kSecond;
+// Real networks rarely split less than one segment.
+constexpr size_t kSegmentBytes = 1'460;
+// By FaultKind.
+constexpr std::array<std::string_view, 7> kFaultNouns = {
+    "kills",          "stops",  "freezes",   "partitions",
+    "power failures", "resets", "slow links"};
 
 int64_t VirtualNow() { return kernel->scheduler.now(); }
 
@@ -41,13 +51,20 @@ void CheckName(const std::string& name) {
 
 constinit Deployment* deployment = nullptr;
 
-Deployment::Deployment(simulation::Options options, Scenario scenario,
-                       std::function<void(const Scenario&)> on_faults)
+Deployment::Deployment(simulation::Options options, const Scenario& scenario)
     : options_(std::move(options)),
-      scenario_(std::move(scenario)),
-      on_faults_(std::move(on_faults)),
-      random_(scenario_.seed, sim::Stream::kOperation),
+      seed_(scenario.seed),
+      clocks_differ_(scenario.conditions.clocks),
+      random_(seed_, sim::Stream::kOperation),
       time_limit_(std::min(options_.time_limit.count(), kNever / 2)) {
+  kernel->raises_sigpipe = options_.harsh;
+  kernel->wakes_spuriously = scenario.conditions.spurious_wakeups;
+  kernel->disk.loses_data =
+      options_.harsh ||
+      std::ranges::count(scenario.faults, FaultKind::kPower, &Fault::kind) > 0;
+  if (scenario.conditions.split_sends) {
+    kernel->network.split_from = options_.harsh ? 2 : kSegmentBytes + 1;
+  }
   for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (!text.starts_with("RAREGISTRY_") &&
@@ -59,7 +76,7 @@ Deployment::Deployment(simulation::Options options, Scenario scenario,
 
 void Deployment::Launch(const simulation::internal::Application& application) {
   for (int i = 0; i < options_.nodes; ++i) {
-    node_machines_.push_back(kernel->network.AddMachine(""));
+    node_machines_.push_back(AddMachine("", /*exact_clock=*/i == 0));
   }
   for (int i = 1; i <= options_.nodes && !options_.embedded; ++i) {
     const std::string name = "n" + std::to_string(i);
@@ -72,13 +89,12 @@ void Deployment::Launch(const simulation::internal::Application& application) {
     };
     Start(name, main, name);
   }
-  Machine* machine = kernel->network.AddMachine("test.simulation");
+  Machine* machine = AddMachine("test.simulation", /*exact_clock=*/true);
   Process* test =
       kernel->Spawn(kTestName, machine, EnvironmentOf(kTestName, *machine),
                     [this, body = application.test]() -> int {
                       simulation::World world;
                       body(world);
-                      CheckThatAllWasSimulated();
                       kernel->Finish("", "");
                     });
   test->on_end = [](int code) {
@@ -87,15 +103,21 @@ void Deployment::Launch(const simulation::internal::Application& application) {
   WatchTimeLimit(test);
 }
 
-void Deployment::CheckThatAllWasSimulated() const {
-  if (!scenario_.faults.empty() &&
-      scenario_.faults.back().at_us >= fault_time_) {
-    kernel->Finish(
-        kMisuse,
-        "the scenario has faults after the end of RunWithFaults; does "
-        "it belong to another test?");
-  }
-  for (const Slot& slot : slots_) {
+void Deployment::CheckPrograms(bool lacks_threads) {
+  for (Slot& slot : slots_) {
+    if (!slot.process->dead) {
+      slot.loop.OnOtherLife(VirtualNow() - slot.process->started_at, false);
+    }
+    if (slot.loop.is_looping()) {
+      kernel->Finish("a program keeps exiting",
+                     slot.name + " exits with an error without any fault");
+    }
+    if (slot.failed_exits > 0) {
+      kernel->evidence.Warn(slot.name + " has exited with an error.");
+    }
+    if (!IsNode(&slot)) {
+      CheckForStuckThreads(slot.process, lacks_threads);
+    }
     for (const uint16_t port : slot.machine->loopback_ports_dialed) {
       if (!slot.machine->ports_used.contains(port)) {
         kernel->Finish(kUnsupported, "a program on " + slot.machine->name +
@@ -136,6 +158,9 @@ std::vector<std::string> Deployment::EnvironmentOf(
     endpoints.insert(node_machines_[i] == &machine ? 0 : endpoints.size(),
                      "," + client);
   }
+  const std::string home = kernel->directory() + "/machines/" + machine.name;
+  std::error_code ignored;
+  std::filesystem::create_directories(home, ignored);
   std::vector<std::string> environment = {
       "RAREGISTRY_CLUSTER=" + cluster.substr(1),
       // Without it, a Client would follow the Member of another program.
@@ -144,10 +169,24 @@ std::vector<std::string> Deployment::EnvironmentOf(
       "RAREGISTRY_LOG_LEVEL=error", "RAREGISTRY_FOUNDING_WAIT_MS=0",
       // Always, because turning it on for a failed run would change the run.
       "RAREGISTRY_RECORD=" + kernel->directory() + "/traces",
-      "XDG_DATA_HOME=" + kernel->directory() + "/machines/" + machine.name};
+      "XDG_DATA_HOME=" + home};
   environment.insert(environment.end(), inherited_environment_.begin(),
                      inherited_environment_.end());
   return environment;
+}
+
+Machine* Deployment::AddMachine(const std::string& name, bool exact_clock) {
+  Machine* machine = kernel->network.AddMachine(name);
+  if (machine == nullptr) {
+    kernel->Finish(kMisuse, "a run has at most " +
+                                std::to_string(kMachinesMax) + " machines");
+  }
+  if (clocks_differ_ && !exact_clock) {
+    sim::Draws draws(seed_, sim::Stream::kClock, machine->address);
+    machine->clock = {draws.Between(-kClockOffsetMax, kClockOffsetMax),
+                      kSecond + draws.Between(-kDriftMax, kDriftMax)};
+  }
+  return machine;
 }
 
 Machine* Deployment::MachineFor(const std::string& name) {
@@ -156,11 +195,7 @@ Machine* Deployment::MachineFor(const std::string& name) {
     machine = kernel->network.FindMachine("");  // of an embedded node
   }
   if (machine == nullptr) {
-    machine = kernel->network.AddMachine(name);
-  }
-  if (machine == nullptr) {
-    kernel->Finish(kMisuse, "a run has at most " +
-                                std::to_string(kMachinesMax) + " machines");
+    machine = AddMachine(name, /*exact_clock=*/false);
   }
   machine->name = name;
   ++machine->programs;
@@ -190,6 +225,35 @@ size_t Deployment::Node(int number) const {
   return number - 1;
 }
 
+size_t Deployment::Find(const std::string& name) const {
+  auto slot = std::ranges::find(slots_, name, &Slot::name);
+  for (size_t i = 0; slot == slots_.end() && i < node_machines_.size(); ++i) {
+    if (name == "n" + std::to_string(i + 1)) {
+      slot = std::ranges::find(slots_, node_machines_[i], &Slot::machine);
+    }
+  }
+  if (slot == slots_.end()) {
+    kernel->Finish(kMisuse, "the scenario names the program \"" + name +
+                                "\", which has not started");
+  }
+  return slot - slots_.begin();
+}
+
+std::optional<size_t> Deployment::ProgramOf(const Process* process) const {
+  const auto slot = std::ranges::find(slots_, process, &Slot::process);
+  return slot == slots_.end() ? std::optional<size_t>() : slot - slots_.begin();
+}
+
+std::vector<std::string> Deployment::Names(bool of_nodes) const {
+  std::vector<std::string> names;
+  for (const Slot& slot : slots_) {
+    if (IsNode(&slot) == of_nodes) {
+      names.push_back(slot.name);
+    }
+  }
+  return names;
+}
+
 bool Deployment::IsNode(const Slot* slot) const {
   return !options_.embedded &&
          std::ranges::count(node_machines_, slot->machine) > 0 &&
@@ -198,7 +262,12 @@ bool Deployment::IsNode(const Slot* slot) const {
 
 void Deployment::Boot(Slot* slot) {
   slot->restart_at = kNever;
-  slot->downtime.reset();
+  if (std::exchange(slot->downtime, std::nullopt).has_value()) {
+    Disturb(VirtualNow());
+  }
+  if (slot->process != nullptr) {
+    kernel->evidence.CountEffect(kRestarts);
+  }
   slot->process =
       kernel->Spawn(slot->name, slot->machine,
                     EnvironmentOf(slot->name, *slot->machine), slot->main);
@@ -208,12 +277,18 @@ void Deployment::Boot(Slot* slot) {
     kernel->journal.End(slot, "started", true);
   }
   slot->process->on_end = [this, slot](int code) { OnEnd(slot, code); };
-  slot->process->on_send = [this, slot] {
-    ++slot->sends;
-    if (awaits_sends_) {
-      kernel->scheduler.Wake(&awaits_sends_);
-    }
+}
+
+// A program may rightly give up while the cluster or another program is away,
+// if another holds its name, or because a message makes its handler exit.
+bool Deployment::IsExitExplained(const Process* process) const {
+  const auto is_down = [](const Slot& slot) {
+    return slot.downtime.has_value();
   };
+  return process->started_at < disturbed_until_ + kRecoveryTime ||
+         std::ranges::any_of(slots_, is_down) ||
+         kernel->library.HasMissedName(process) ||
+         (self != nullptr && self->in_handler);
 }
 
 void Deployment::OnEnd(Slot* slot, int code) {
@@ -225,6 +300,12 @@ void Deployment::OnEnd(Slot* slot, int code) {
   const int64_t downtime =
       slot->downtime.value_or(code == 0 ? kNever : kSecond);
   slot->failed_exits += code != 0 && !slot->downtime.has_value();
+  const int64_t lifetime = VirtualNow() - slot->process->started_at;
+  if (code != 0 && !IsExitExplained(slot->process)) {
+    slot->loop.OnUnexplainedExit(lifetime);
+  } else {
+    slot->loop.OnOtherLife(lifetime, code == 0 && !slot->downtime.has_value());
+  }
   // Even an orderly exit leaves its names behind if the cluster is unreachable.
   names_abandoned_ = true;
   repaired_at_ = std::max(repaired_at_, VirtualNow());
@@ -244,31 +325,81 @@ bool Deployment::IsRunning(size_t program) const {
   return !slots_[program].process->dead;
 }
 
-void Deployment::Inject(size_t program, FaultKind kind, int64_t length) {
+void Deployment::Disturb(int64_t until) {
+  disturbed_until_ = std::max(disturbed_until_, until);
+  repaired_at_ = std::max(repaired_at_, until);
+}
+
+bool Deployment::Inject(size_t program, Fault fault) {
   kernel->scheduler.WaitUntilIdle();
   Slot& slot = slots_[program];
   Process* process = slot.process;
-  if (length == kNever) {
+  const FaultKind kind = fault.kind;
+  const bool lasts = fault.length_us == kNever;
+  if (lasts) {
     slot.restart_at = kNever;
   }
-  if (process->dead && kind != FaultKind::kIsolate) {
+  if (process->dead && kind != FaultKind::kIsolate &&
+      kind != FaultKind::kSlow && kind != FaultKind::kPower) {
+    return false;
+  }
+  fault.program = slot.name;
+  const std::string words = InWords(fault);
+  const int64_t length = lasts ? 0 : fault.length_us;
+  kernel->journal.Note(
+      "fault", lasts ? words.substr(0, words.find(',')) : words, length);
+  kernel->evidence.CountFault(kFaultNouns[static_cast<size_t>(kind)]);
+  Disturb(VirtualNow() + length);
+  if (kind == FaultKind::kKill || kind == FaultKind::kStop) {
+    End(&slot, kind == FaultKind::kKill, fault.length_us);
+  } else if (kind == FaultKind::kFreeze) {
+    process->frozen_until =
+        std::max(process->frozen_until, VirtualNow() + length);
+  } else if (kind == FaultKind::kPower) {
+    CutPower(slot, fault);
+  } else {
+    BreakLinks(slot, fault);
+  }
+  return true;
+}
+
+void Deployment::BreakLinks(const Slot& slot, const Fault& fault) {
+  if (fault.kind == FaultKind::kReset) {
+    for (File* file : kernel->files.OpenFilesOf(slot.process)) {
+      if (auto* socket = dynamic_cast<Socket*>(file)) {
+        socket->Reset();
+      }
+    }
     return;
   }
-  std::string words = InWords({0, kind, slot.name, length});
-  if (length == kNever) {
-    words.resize(words.find(','));
+  const Machine* peer =
+      fault.peer.empty() ? nullptr : slots_[Find(fault.peer)].machine;
+  const int64_t until = VirtualNow() + fault.length_us;
+  const bool slow = fault.kind == FaultKind::kSlow;
+  if (fault.direction != Direction::kIn) {
+    kernel->network.AddFault({slot.machine, peer, until, slow});
   }
-  kernel->journal.Note("fault", words, length == kNever ? 0 : length);
-  if (kind == FaultKind::kFreeze || kind == FaultKind::kIsolate) {
-    int64_t& until = kind == FaultKind::kFreeze ? process->frozen_until
-                                                : slot.machine->isolated_until;
-    until = std::max(until, VirtualNow() + length);
-    repaired_at_ = std::max(repaired_at_, until);
-    return;
+  if (fault.direction != Direction::kOut) {
+    kernel->network.AddFault({peer, slot.machine, until, slow});
   }
-  const bool stopping = slot.downtime.has_value();
-  slot.downtime = std::max(length, slot.downtime.value_or(0));
-  if (kind == FaultKind::kKill) {
+}
+
+// The other machines hear of the closed connections only when it is back.
+void Deployment::CutPower(const Slot& slot, const Fault& fault) {
+  BreakLinks(slot, {.kind = FaultKind::kIsolate, .length_us = fault.length_us});
+  for (Slot& other : slots_) {
+    if (other.machine == slot.machine && !other.process->dead) {
+      End(&other, /*kill=*/true, fault.length_us);
+    }
+  }
+  kernel->disk.LosePower(slot.machine, &kernel->scheduler.draws());
+}
+
+void Deployment::End(Slot* slot, bool kill, int64_t downtime) {
+  Process* process = slot->process;
+  const bool stopping = slot->downtime.has_value();
+  slot->downtime = std::max(downtime, slot->downtime.value_or(0));
+  if (kill) {
     kernel->End(process, 128 + SIGKILL);
   } else if (!stopping) {  // A second SIGTERM would kill it.
     kernel->Terminate(process);
@@ -289,49 +420,11 @@ void Deployment::AwaitExit(size_t program) {
 }
 
 void Deployment::Restart(size_t program) {
-  Inject(program, FaultKind::kKill, kNever);
+  Inject(program, {.kind = FaultKind::kKill, .length_us = kNever});
   Boot(&slots_[program]);
 }
 
-std::vector<Fault> Deployment::FaultsOfPhase(int64_t duration) {
-  if (scenario_.drawn) {
-    std::vector<std::string> programs;
-    std::vector<std::string> nodes;
-    for (const Slot& slot : slots_) {
-      (IsNode(&slot) ? nodes : programs).push_back(slot.name);
-    }
-    for (Fault& fault :
-         DrawFaults({scenario_.seed, sim::Stream::kFaults, fault_time_},
-                    options_.faults, duration, programs, nodes)) {
-      fault.at_us += fault_time_;
-      scenario_.faults.push_back(std::move(fault));
-    }
-    on_faults_(scenario_);
-  }
-  std::vector<Fault> faults;
-  for (Fault fault : scenario_.faults) {
-    fault.at_us -= fault_time_;
-    if (fault.at_us >= 0 && fault.at_us < duration) {
-      faults.push_back(std::move(fault));
-    }
-  }
-  fault_time_ += duration;
-  return faults;
-}
-
-void Deployment::StrikeDue(std::vector<Armed>* armed) {
-  for (size_t i = 0; i < armed->size();) {
-    const Armed one = (*armed)[i];
-    if (slots_[one.program].sends < one.sends && VirtualNow() < one.deadline) {
-      ++i;
-      continue;
-    }
-    armed->erase(armed->begin() + static_cast<ptrdiff_t>(i));
-    Inject(one.program, one.fault.kind, one.fault.length_us);
-  }
-}
-
-void Deployment::RunWithFaults(int64_t duration) {
+void Deployment::BeginFaults(int64_t duration) {
   if (duration <= 0 || std::exchange(injecting_, true)) {
     kernel->Finish(kMisuse,
                    "RunWithFaults needs a positive duration, and calls of it "
@@ -341,47 +434,24 @@ void Deployment::RunWithFaults(int64_t duration) {
     kernel->Finish(kMisuse, "embedded nodes need programs on " +
                                 std::to_string(options_.nodes) + " machines");
   }
-  const int64_t begin = VirtualNow();
-  const std::vector<Fault> faults = FaultsOfPhase(duration);
-  std::vector<Armed> armed;
-  for (auto next = faults.begin(); next != faults.end() || !armed.empty();) {
-    int64_t until = next == faults.end() ? kNever : begin + next->at_us;
-    for (const Armed& one : armed) {
-      until = std::min(until, one.deadline);
-    }
-    awaits_sends_ = !armed.empty();
-    kernel->scheduler.Block(&awaits_sends_, "RunWithFaults", until);
-    for (; next != faults.end() && begin + next->at_us <= VirtualNow();
-         ++next) {
-      const auto slot = std::ranges::find(slots_, next->program, &Slot::name);
-      if (slot == slots_.end()) {
-        kernel->Finish(kMisuse, "the scenario names the program \"" +
-                                    next->program +
-                                    "\", which has not started");
-      }
-      armed.push_back({*next, static_cast<size_t>(slot - slots_.begin()),
-                       slot->sends + next->after_sends,
-                       VirtualNow() + kSendPatience});
-    }
-    StrikeDue(&armed);
-  }
-  awaits_sends_ = false;
-  kernel->scheduler.Block(nullptr, "RunWithFaults", begin + duration);
-  AwaitRecovery();
-  time_limit_ += VirtualNow() - begin;
-  injecting_ = false;
 }
 
-void Deployment::AwaitRecovery() {
+void Deployment::EndFaults(int64_t begin) {
   for (size_t i = 0; i < slots_.size(); ++i) {
     if (slots_[i].downtime.has_value()) {
       AwaitExit(i);
     }
   }
-  kernel->scheduler.Block(
-      nullptr, "RunWithFaults",
-      repaired_at_ + (std::exchange(names_abandoned_, false) ? kLeaseExpiry
-                                                             : kRecoveryTime));
+  const Leases leases = kernel->library.LeasesOf("");
+  const int64_t recovery =
+      std::exchange(names_abandoned_, false)
+          ? std::max(kRecoveryTimeAfterExit,
+                     TimeToExpire(std::max(leases.session, leases.actor)) +
+                         kElectionAllowance)
+          : std::max(kRecoveryTime, leases.actor + kElectionAllowance);
+  kernel->scheduler.Block(nullptr, "RunWithFaults", repaired_at_ + recovery);
+  time_limit_ += VirtualNow() - begin;
+  injecting_ = false;
   for (const Machine* machine : node_machines_) {
     if (options_.embedded && !machine->ports_used.contains(kPeerPort) &&
         VirtualNow() > kSecond) {

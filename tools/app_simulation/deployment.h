@@ -1,5 +1,5 @@
-// Deployment is the programs of one run and their supervisor. It implements
-// simulation::World and simulation::Program, and lives as long as the kernel.
+// Deployment is the programs of one run and their supervisor. It lives as long
+// as the kernel.
 #ifndef RAREGISTRY_TOOLS_APP_SIMULATION_DEPLOYMENT_H_
 #define RAREGISTRY_TOOLS_APP_SIMULATION_DEPLOYMENT_H_
 
@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/app_simulation/crash_loop.h"
 #include "tools/app_simulation/kernel/kernel.h"
 #include "tools/app_simulation/scenario.h"
 
@@ -24,9 +25,7 @@ inline constexpr std::string_view kMisuse = "wrong use of the simulation";
 
 class Deployment {
  public:
-  // `on_faults` gets the scenario whenever faults have been drawn for it.
-  Deployment(simulation::Options options, Scenario scenario,
-             std::function<void(const Scenario&)> on_faults);
+  Deployment(simulation::Options options, const Scenario& scenario);
 
   // Starts the nodes and the test, whose end finishes the run.
   void Launch(const simulation::internal::Application& application);
@@ -35,13 +34,29 @@ class Deployment {
   size_t Start(std::string_view name, std::function<int()> main,
                std::string_view machine);
   size_t Node(int number) const;
+  // The program that a scenario means. It may name an embedded node.
+  size_t Find(const std::string& name) const;
+  // Returns nullopt for the test itself.
+  std::optional<size_t> ProgramOf(const Process* process) const;
+  const std::string& NameOf(size_t program) const {
+    return slots_[program].name;
+  }
+  std::vector<std::string> Names(bool of_nodes) const;
   bool IsRunning(size_t program) const;
-  // With a `length` of kNever, a killed or stopped program stays down.
-  void Inject(size_t program, FaultKind kind, int64_t length);
+
+  // Strikes now, and returns false if there was nothing to hit. With a length
+  // of kNever, a killed or stopped program stays down.
+  bool Inject(size_t program, Fault fault);
   void AwaitExit(size_t program);
   void Restart(size_t program);
-  void RunWithFaults(int64_t duration);
+  // These surround RunWithFaults. The second waits for the recovery.
+  void BeginFaults(int64_t duration);
+  void EndFaults(int64_t begin);
   uint64_t Random(uint64_t below);
+
+  // Fails the run if a program is stuck or keeps exiting. Call it when the test
+  // ends.
+  void CheckPrograms(bool lacks_threads);
   // A line for each program that has exited with an error of its own.
   std::string DescribeExits() const;
 
@@ -53,42 +68,36 @@ class Deployment {
     Process* process = nullptr;
     std::optional<int64_t> downtime;  // of the fault that is ending it
     int64_t restart_at = kNever;
-    uint64_t sends = 0;
     int failed_exits = 0;
-  };
-  // A fault that waits for its victim to send.
-  struct Armed {
-    Fault fault;
-    size_t program;
-    uint64_t sends;
-    int64_t deadline;
+    CrashLoop loop;
   };
 
   std::vector<std::string> EnvironmentOf(const std::string& name,
                                          const Machine& machine) const;
+  Machine* AddMachine(const std::string& name, bool exact_clock);
   Machine* MachineFor(const std::string& name);
   bool IsNode(const Slot* slot) const;
   void Boot(Slot* slot);
+  bool IsExitExplained(const Process* process) const;
   void OnEnd(Slot* slot, int code);
-  void CheckThatAllWasSimulated() const;
+  void Disturb(int64_t until);
+  void End(Slot* slot, bool kill, int64_t downtime);
+  void BreakLinks(const Slot& slot, const Fault& fault);
+  void CutPower(const Slot& slot, const Fault& fault);
   void WatchTimeLimit(const Process* test);
-  std::vector<Fault> FaultsOfPhase(int64_t duration);
-  void StrikeDue(std::vector<Armed>* armed);
-  void AwaitRecovery();
 
   const simulation::Options options_;
-  Scenario scenario_;
-  const std::function<void(const Scenario&)> on_faults_;
+  const uint64_t seed_;
+  const bool clocks_differ_;
   std::vector<std::string> inherited_environment_;
   std::vector<Machine*> node_machines_;
   std::deque<Slot> slots_;
   sim::Draws random_;
-  int64_t fault_time_ = 0;  // the sum of the durations of RunWithFaults
   int64_t time_limit_;
-  int64_t repaired_at_ = 0;  // the end of the last fault
+  int64_t disturbed_until_ = 0;  // the end of the last fault
+  int64_t repaired_at_ = 0;      // the same, or the last exit or restart
   bool names_abandoned_ = false;
   bool injecting_ = false;
-  bool awaits_sends_ = false;
 };
 
 // The deployment of the current run.

@@ -14,6 +14,8 @@
 #include <sstream>
 #include <vector>
 
+#include "tools/app_simulation/kernel/kernel.h"
+
 namespace raregistry::tools::app {
 namespace {
 
@@ -45,10 +47,16 @@ std::filesystem::path OwnExecutable() {
   return std::filesystem::read_symlink("/proc/self/exe", ignored);
 }
 
+// Other arguments of Catch2 and doctest could select more tests, or overwrite
+// a file of results.
 std::string RepeatCommand(const std::string& scenario,
-                          const std::string& test_name) {
+                          const std::string& test_name,
+                          const std::string& filter) {
   std::string command = "RAREGISTRY_SCENARIO=" + ShellWord(scenario) + " " +
                         ShellWord(OwnExecutable());
+  if (test_name.empty() && !filter.empty()) {
+    return command + " " + ShellWord(filter);
+  }
   std::istringstream arguments(ReadFileText("/proc/self/cmdline"));
   std::string argument;
   std::getline(arguments, argument, '\0');
@@ -76,6 +84,7 @@ std::string FindReplay() {
     for (const auto& repository :
          std::filesystem::directory_iterator(runfiles, error)) {
       directories.push_back(repository.path() / "tools");
+      directories.push_back(repository.path() / "bin");
     }
   }
   for (const std::filesystem::path& directory : directories) {
@@ -157,23 +166,34 @@ std::string Indented(const std::string& text) {
 
 }  // namespace
 
-void DescribeFailure(Run* run, const std::string& test_name,
-                     simulation::Report* report) {
+void DescribeFailure(Run* run, simulation::Report* report) {
+  const std::string& test_name =
+      run->settings().application->framework.test_name;
   const Outcome& outcome = run->Wait();
   const Scenario& scenario = run->scenario();
   report->seed = scenario.seed;
   report->failure =
       outcome.rule + (outcome.detail.empty() ? "" : "\n") + outcome.detail;
   report->scenario = ToText(scenario);
-  report->command = RepeatCommand(report->scenario, test_name);
-  for (const Fault& fault : scenario.faults) {
-    report->faults += "at " + SecondsText(fault.at_us) +
-                      (fault.after_sends == 0 ? ", "
-                                              : ", wait for a message from " +
-                                                    fault.program + ", then ") +
-                      InWords(fault) + "\n";
+  report->command =
+      RepeatCommand(report->scenario, test_name, run->settings().tools->filter);
+  report->faults = ReadFileText(run->directory() + "/struck");
+  // Only shrinking shows that a failure needs them.
+  if (const std::string conditions = InWords(scenario.conditions);
+      !conditions.empty() && run->settings().options->shrink &&
+      outcome.rule != kUnsupported) {
+    report->faults += conditions;
   }
-  report->remarks += outcome.exits;
+  Evidence evidence;
+  evidence.AddRun(outcome.evidence, scenario.seed);
+  report->remarks += outcome.exits + evidence.Warnings();
+  if ((outcome.rule.starts_with("crash") ||
+       outcome.rule == "uncaught exception") &&
+      evidence.CountOfEffect(kRestarts) > 0) {
+    report->remarks +=
+        "A restart does not reset global variables; see \"Other libraries\" in "
+        "docs/simulation.md.\n";
+  }
   const std::string page = PagePath(test_name);
   if (const std::string why = DrawPage(run->directory(), page); !why.empty()) {
     unlink(page.c_str());
@@ -202,15 +222,18 @@ std::ostream& operator<<(std::ostream& out, const Report& report) {
   if (report) {
     return out << report.passed << " runs passed, in "
                << tools::app::SecondsText(report.simulated.count())
-               << " of simulated time\n";
+               << " of simulated time\n"
+               << report.remarks;
   }
   if (report.command.empty()) {
-    return out << report.failure << "\n";
+    return out << report.failure << "\n" << report.remarks;
   }
   out << "\nThe simulation failed with seed " << report.seed << ":\n"
       << Indented(report.failure)
       << (report.faults.empty() ? "It needs no random fault.\n"
-                                : "It needs these faults:\n")
+          : report.failure.starts_with(tools::app::kUnsupported)
+              ? "These faults had struck before:\n"
+              : "It needs these faults:\n")
       << Indented(report.faults);
   if (!report.page.empty()) {
     out << "Open its page:\n" << Indented(report.page);

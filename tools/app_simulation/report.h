@@ -11,8 +11,7 @@
 namespace raregistry::tools::app {
 
 // Fills in everything about the failure, and draws the page.
-void DescribeFailure(Run* run, const std::string& test_name,
-                     simulation::Report* report);
+void DescribeFailure(Run* run, simulation::Report* report);
 
 }  // namespace raregistry::tools::app
 

@@ -24,6 +24,8 @@
 
 #include "sim/scenario/field_text.h"
 #include "tools/app_simulation/deployment.h"
+#include "tools/app_simulation/failure_in_output.h"
+#include "tools/app_simulation/injector.h"
 #include "tools/app_simulation/kernel/real.h"
 
 namespace raregistry::tools::app {
@@ -49,13 +51,16 @@ fs::path TemporaryDirectory() {
       directory == nullptr || directory[0] == '\0' ? "/tmp" : directory, error);
 }
 
-// It allocates nothing. A stream would also lock the locale's mutex, which
-// changes the schedule if a simulated thread calls this.
-void WriteFileText(const std::string& path, std::string_view text) {
+// It allocates nothing, and is no point for a fault. A stream would also lock
+// the locale's mutex, which changes the schedule.
+void WriteFileText(const std::string& path, std::string_view text,
+                   int mode = O_TRUNC) {
+  Thread* const caller = std::exchange(self, nullptr);
   const int file =
-      open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+      open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | mode, 0600);
   std::ignore = write(file, text.data(), text.size());
   close(file);
+  self = caller;
 }
 
 // Only one thread runs at a time, and waking a thread on another core is slow.
@@ -168,22 +173,6 @@ void RequireInterposition() {
   }
 }
 
-// GoogleTest prints "FILE:LINE: Failure".
-std::string FindFailedAssertion(const std::string& path) {
-  constexpr std::string_view kEnd = ": Failure";
-  std::ifstream output(path);
-  for (std::string line; std::getline(output, line);) {
-    if (line.size() > kEnd.size() && line.ends_with(kEnd)) {
-      line.resize(line.size() - kEnd.size());
-      const size_t colon = line.find_last_not_of("0123456789");
-      if (colon < line.size() - 1 && line[colon] == ':') {
-        return line;
-      }
-    }
-  }
-  return "";
-}
-
 std::string DescribeStatus(int status) {
   return WIFSIGNALED(status)
              ? std::string("crash: ") + strsignal(WTERMSIG(status))
@@ -264,6 +253,8 @@ void Run::Fork() {
 
 void Run::PrepareChild() const {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
+  signal(SIGINT, SIG_DFL);
+  signal(SIGTERM, SIG_DFL);
   PinToCore(settings_.core);
   mallopt(M_ARENA_MAX, 1);
   // A killed program keeps its real descriptors.
@@ -279,18 +270,30 @@ void Run::PrepareChild() const {
   CatchCrashes(directory_);
 }
 
-void Run::Execute() const {
-  char** const real_environment = environ;
-  kernel = new Kernel(settings_.scenario.seed, directory_, settings_.debugged);
+void Run::Launch() const {
+  const Scenario& scenario = settings_.scenario;
+  kernel = new Kernel(scenario.schedule == 0
+                          ? scenario.seed
+                          : raft::Mix(scenario.seed, scenario.schedule),
+                      directory_, settings_.debugged);
   kernel->framework = settings_.application->framework.instance;
   if (!settings_.debugged) {
     kernel->DisconnectRealSockets();
   }
-  deployment = new Deployment(
-      *settings_.options, settings_.scenario,
-      [path = directory_ + "/scenario"](const Scenario& scenario) {
-        WriteFileText(path, ToText(scenario));
-      });
+  if (settings_.tools->prepare_run != nullptr) {
+    settings_.tools->prepare_run();
+  }
+  deployment = new Deployment(*settings_.options, scenario);
+  injector = new Injector(
+      settings_.options, scenario,
+      {.on_drawn =
+           [this](const Scenario& drawn) {
+             WriteFileText(directory_ + "/scenario", ToText(drawn));
+           },
+       .on_strike =
+           [this](const std::string& line) {
+             WriteFileText(directory_ + "/struck", line, O_APPEND);
+           }});
   simulation::internal::Application application = *settings_.application;
   application.test = [this](simulation::World& world) {
     RequireInterposition();
@@ -298,21 +301,41 @@ void Run::Execute() const {
       ShuffleHeap();
     }
     settings_.application->test(world);
+    injector->CheckThatNoFaultIsLeft();
+    deployment->CheckPrograms(settings_.lacks_threads);
   };
   deployment->Launch(application);
+}
+
+void Run::Execute() const {
+  char** const real_environment = environ;
+  std::error_code ignored;
+  const fs::path real_directory = fs::current_path(ignored);
+  if (settings_.options->harsh) {
+    fs::create_directory(directory_ + "/work", ignored);
+    fs::current_path(directory_ + "/work", ignored);
+  }
+  Launch();
   kernel->scheduler.Start();
   const Verdict verdict = Supervise(settings_.debugged);
   environ = real_environment;
+  fs::current_path(real_directory, ignored);
   if (!verdict.rule.empty()) {
     kernel->journal.Note("violation", verdict.rule + ": " + verdict.detail);
     WriteFileText(directory_ + "/notes", kernel->journal.Finish());
   }
-  const Outcome outcome{verdict.rule, verdict.detail, kernel->scheduler.now(),
+  const Outcome outcome{verdict.rule,
+                        verdict.detail,
+                        kernel->scheduler.now(),
                         kernel->scheduler.digest().value(),
-                        deployment->DescribeExits()};
+                        deployment->DescribeExits(),
+                        kernel->evidence.ToText()};
   WriteFileText(directory_ + "/outcome", sim::JoinWords(sim::WordsOf(outcome)));
   alarm(settings_.debugged ? 0 : kFlushSeconds);
   std::fflush(nullptr);  // the traces, also those of killed nodes
+  if (!settings_.debugged && settings_.tools->write_coverage != nullptr) {
+    settings_.tools->write_coverage();
+  }
 }
 
 const Outcome& Run::Wait() {
@@ -332,10 +355,12 @@ const Outcome& Run::Wait() {
   } else {
     sim::FieldReader(*words).Read(&outcome_);
   }
-  // The test's own file need not include GoogleTest, although its helpers do.
-  if (outcome_.rule.empty() &&
-      settings_.application->framework.instance.empty()) {
-    outcome_.rule = FindFailedAssertion(directory_ + "/output");
+  if (outcome_.rule.empty()) {
+    const bool joined = !settings_.application->framework.instance.empty() ||
+                        !settings_.tools->filter.empty();
+    std::ifstream output(directory_ + "/output");
+    std::tie(outcome_.rule, outcome_.detail) =
+        FindFailureInOutput(output, /*assertions=*/!joined);
   }
   std::error_code error;
   if (fs::space(directory_, error).available < kFreeBytesMin) {

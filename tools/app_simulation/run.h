@@ -21,22 +21,26 @@ struct Outcome {
   std::string detail;
   int64_t at_us = 0;
   uint64_t digest = 0;
-  std::string exits;  // Deployment::DescribeExits
-  RAREGISTRY_FIELDS(rule, detail, at_us, digest, exits)
+  std::string exits;     // Deployment::DescribeExits
+  std::string evidence;  // Evidence::ToText
+  RAREGISTRY_FIELDS(rule, detail, at_us, digest, exits, evidence)
 };
 
 struct RunSettings {
   const simulation::Options* options;
   const simulation::internal::Application* application;
+  const simulation::internal::Tools* tools;
   Scenario scenario;
   int core = 0;                // modulo the number of allowed cores
   bool shuffles_heap = false;  // exposes code that depends on addresses
   bool debugged = false;       // runs in this process, and prints
+  bool lacks_threads = false;  // the test has threads, which a fork leaves out
 };
 
 std::string ReadFileText(const std::string& path);
 
-// The run's directory has "traces", "notes" and "output" until the destructor.
+// The run's directory has "traces", "notes", "output" and the faults that have
+// "struck", until the destructor.
 class Run {
  public:
   // Starts the run. A debugged run has ended when this returns.
@@ -50,11 +54,13 @@ class Run {
   const Outcome& Wait();
   // After Wait, this lists the faults that were drawn.
   const Scenario& scenario() const { return settings_.scenario; }
+  const RunSettings& settings() const { return settings_; }
   const std::string& directory() const { return directory_; }
 
  private:
   void Fork();
   void PrepareChild() const;
+  void Launch() const;
   void Execute() const;
 
   RunSettings settings_;

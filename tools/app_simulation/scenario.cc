@@ -6,20 +6,50 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "sim/scenario/field_text.h"
+
+namespace raregistry::sim {
+
+// An enum with its names in the order of its values.
+template <typename Enum, const auto& kNames>
+struct NamedForm {
+  static constexpr bool kShown = false;
+  static std::string Write(Enum value) {
+    return kNames[static_cast<size_t>(value)];
+  }
+  static bool Read(std::string_view text, Enum* value) {
+    const auto* name = std::ranges::find(kNames, text);
+    *value = static_cast<Enum>(name - kNames.begin());
+    return name != kNames.end();
+  }
+  static std::string Wants() { return absl::StrJoin(kNames, ", "); }
+};
+
+constexpr std::array kFaultKindWords = {"Kill",  "Stop",  "Freeze", "Isolate",
+                                        "Power", "Reset", "Slow",   "Silence"};
+constexpr std::array kAimWords = {"none", "holder", "handler"};
+constexpr std::array kLeaseWords = {"none", "session", "actor"};
+constexpr std::array kDirectionWords = {"both", "out", "in"};
+
+template <>
+struct WordForm<tools::app::Aim> : NamedForm<tools::app::Aim, kAimWords> {};
+template <>
+struct WordForm<tools::app::LeaseKind>
+    : NamedForm<tools::app::LeaseKind, kLeaseWords> {};
+template <>
+struct WordForm<tools::app::Direction>
+    : NamedForm<tools::app::Direction, kDirectionWords> {};
+
+}  // namespace raregistry::sim
 
 namespace raregistry::tools::app {
 namespace {
 
-constexpr std::array<std::string_view, 4> kFaultNames = {"Kill", "Stop",
-                                                         "Freeze", "Isolate"};
+using KindForm = sim::NamedForm<FaultKind, sim::kFaultKindWords>;
+
 // A year, far from any overflow.
 constexpr int64_t kScenarioTimeMax = int64_t{365} * 86'400'000'000;
-
-// In milliseconds: shorter than an election timeout, longer than the lease of
-// an actor, and longer than the default lease.
-constexpr std::array<std::pair<int64_t, int64_t>, 3> kFaultLengths = {
-    {{10, 600}, {3'500, 6'000}, {11'500, 14'000}}};
 
 template <typename T>
 bool ReadNumber(const sim::Word& word, T* number) {
@@ -28,24 +58,31 @@ bool ReadNumber(const sim::Word& word, T* number) {
 }
 
 absl::Status ParseLine(std::vector<sim::Word> words, Scenario* scenario) {
-  if (words.size() == 2 && words[0].text == "seed" &&
-      ReadNumber(words[1], &scenario->seed)) {
+  const std::string first = words[0].text;
+  if (words.size() == 2 && (first == "seed" || first == "schedule") &&
+      ReadNumber(words[1],
+                 first == "seed" ? &scenario->seed : &scenario->schedule)) {
+    scenario->has_seed |= first == "seed";
     return absl::OkStatus();
   }
-  Fault fault;
-  const auto* name = words.size() < 3
-                         ? kFaultNames.end()
-                         : std::ranges::find(kFaultNames, words[2].text);
-  if (name == kFaultNames.end() || words[0].text != "at" ||
-      !ReadNumber(words[1], &fault.at_us)) {
-    return absl::InvalidArgumentError(
-        "expected `seed N`, or `at MICROSECONDS` and Kill, Stop, Freeze or "
-        "Isolate");
+  if (first == "with") {
+    sim::FieldReader reader({words.begin() + 1, words.end()});
+    reader.Read(&scenario->conditions);
+    return reader.Finish();
   }
-  fault.kind = static_cast<FaultKind>(name - kFaultNames.begin());
+  Fault fault;
+  if (words.size() < 3 || first != "at" ||
+      !ReadNumber(words[1], &fault.at_us) ||
+      !KindForm::Read(words[2].text, &fault.kind)) {
+    return absl::InvalidArgumentError(
+        "expected `seed N`, `schedule N`, `with ...`, or `at MICROSECONDS` and "
+        "one of " +
+        KindForm::Wants());
+  }
   words.erase(words.begin(), words.begin() + 3);
   for (sim::Word& word : words) {  // A shell easily removes the quotes.
-    if (word.name == "program" && !word.text.starts_with('"')) {
+    if ((word.name == "program" || word.name == "peer") &&
+        !word.text.starts_with('"')) {
       word.text = sim::Quoted(word.text);
     }
   }
@@ -59,39 +96,43 @@ absl::Status ParseLine(std::vector<sim::Word> words, Scenario* scenario) {
   return reader.Finish();
 }
 
-// A random subset that is not empty, unless `all` is.
-template <typename T>
-std::vector<T> SomeOf(const std::vector<T>& all, sim::Draws* draws) {
-  std::vector<T> some;
-  while (some.empty() && !all.empty()) {
-    std::ranges::copy_if(all, std::back_inserter(some),
-                         [draws](const T&) { return draws->Chance(500'000); });
+std::string LinkInWords(const Fault& fault) {
+  const std::string other = fault.peer.empty() ? "the others" : fault.peer;
+  if (fault.direction == Direction::kBoth) {
+    return "the traffic between " + fault.program + " and " + other;
   }
-  return some;
-}
-
-template <typename T>
-const T& OneOf(const std::vector<T>& all, sim::Draws* draws) {
-  return all[draws->Below(all.size())];
+  return "the traffic from " + (fault.direction == Direction::kOut
+                                    ? fault.program + " to " + other
+                                    : other + " to " + fault.program);
 }
 
 }  // namespace
 
 std::string ToText(const Scenario& scenario) {
   std::string text = "seed " + std::to_string(scenario.seed);
+  if (scenario.schedule != 0) {
+    absl::StrAppend(&text, "; schedule ", scenario.schedule);
+  }
+  if (const auto words = sim::WordsOf(scenario.conditions); !words.empty()) {
+    absl::StrAppend(&text, "; with ", sim::JoinWords(words));
+  }
   for (const Fault& fault : scenario.faults) {
-    text += "; at " + std::to_string(fault.at_us) + " " +
-            std::string(kFaultNames[static_cast<size_t>(fault.kind)]) + " " +
-            sim::JoinWords(sim::WordsOf(fault));
+    absl::StrAppend(&text, "; at ", fault.at_us, " ",
+                    KindForm::Write(fault.kind), " ",
+                    sim::JoinWords(sim::WordsOf(fault)));
   }
   return text;
 }
 
 absl::StatusOr<Scenario> ParseScenario(std::string_view text) {
-  Scenario scenario;
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  text.remove_prefix(text.starts_with(kByteOrderMark) ? 3 : 0);
+  Scenario scenario{.has_seed = false};
   while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find_first_of(";\n"));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string_view line = text.substr(0, text.find_first_of("#;\r\n"));
+    text.remove_prefix(line.size());
+    text.remove_prefix(
+        std::min(text.starts_with('#') ? text.find('\n') : 1, text.size()));
     absl::StatusOr<std::vector<sim::Word>> words = sim::SplitWords(line);
     const absl::Status status = !words.ok() || words->empty()
                                     ? words.status()
@@ -122,49 +163,27 @@ std::string InWords(const Fault& fault) {
       return "send SIGTERM to " + who + ", and restart it after " + length;
     case FaultKind::kFreeze:
       return "freeze " + who + " for " + length;
+    case FaultKind::kPower:
+      return "cut the power of " + who + ", and restore it after " + length;
+    case FaultKind::kReset:
+      return "reset the connections of " + who;
+    case FaultKind::kSlow:
+      return "delay " + LinkInWords(fault) + " for " + length;
     case FaultKind::kIsolate:
+    case FaultKind::kSilence:
       break;
   }
-  return "cut " + who + " off from the network for " + length;
+  return fault.peer.empty() && fault.direction == Direction::kBoth
+             ? "cut " + who + " off from the network for " + length
+             : "block " + LinkInWords(fault) + " for " + length;
 }
 
-// Dense faults mask each other. Each seed therefore chooses its own kinds,
-// lengths, victims and density.
-std::vector<Fault> DrawFaults(sim::Draws draws, const simulation::Faults& kinds,
-                              int64_t duration_us,
-                              const std::vector<std::string>& programs,
-                              const std::vector<std::string>& nodes) {
-  std::vector<FaultKind> allowed;
-  const bool wanted[] = {kinds.kills, kinds.stops, kinds.freezes,
-                         kinds.partitions};
-  for (size_t i = 0; i < kFaultNames.size(); ++i) {
-    if (wanted[i]) {
-      allowed.push_back(static_cast<FaultKind>(i));
-    }
-  }
-  allowed = SomeOf(allowed, &draws);
-  const std::vector<size_t> lengths = SomeOf<size_t>({0, 1, 2}, &draws);
-  std::vector<std::string> victims = programs;
-  if (victims.empty() || draws.Chance(500'000)) {
-    victims.insert(victims.end(), nodes.begin(), nodes.end());
-  }
-  const int64_t duration_ms = duration_us / 1'000;
-  const int64_t gap_ms = 1'250 << draws.Below(4);
-  std::vector<Fault> faults;
-  for (int64_t left = duration_ms; left > 0 && !allowed.empty();
-       left -= gap_ms) {
-    const auto [shortest, longest] = kFaultLengths[OneOf(lengths, &draws)];
-    const int64_t length_ms =
-        std::min(draws.Between(shortest, longest), duration_ms * 3 / 4);
-    Fault& fault = faults.emplace_back();
-    fault.length_us = length_ms * 1'000;
-    fault.at_us = draws.Between(0, duration_ms - length_ms - 1) * 1'000;
-    fault.kind = OneOf(allowed, &draws);
-    fault.program = OneOf(victims, &draws);
-    fault.after_sends = draws.Chance(600'000) ? draws.Between(1, 8) : 0;
-  }
-  std::ranges::stable_sort(faults, {}, &Fault::at_us);
-  return faults;
+std::string InWords(const Conditions& conditions) {
+  return absl::StrCat(conditions.split_sends ? "sends arrive in pieces\n" : "",
+                      conditions.spurious_wakeups
+                          ? "condition variables wake spuriously\n"
+                          : "",
+                      conditions.clocks ? "the machines' clocks differ\n" : "");
 }
 
 }  // namespace raregistry::tools::app

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
+#include <utility>
 
 #include "tools/app_simulation/deployment.h"
+#include "tools/app_simulation/injector.h"
 
 namespace raregistry::simulation {
 namespace {
@@ -28,7 +31,7 @@ tools::app::Deployment& Current() {
 
 // The fault may hit the caller's own program, which then stays in the sleep.
 void Strike(size_t program, FaultKind kind, int64_t length) {
-  Current().Inject(program, kind, length);
+  Current().Inject(program, {.kind = kind, .length_us = length});
   kernel->scheduler.SleepUntil(kernel->scheduler.now());
 }
 
@@ -73,7 +76,19 @@ Program World::Launch(std::string_view name, std::function<int()> main,
 Program World::Node(int number) { return Program(Current().Node(number)); }
 
 void World::RunWithFaults(Duration duration) {
-  Current().RunWithFaults(Bounded(duration));
+  Current();
+  tools::app::injector->RunWithFaults(Bounded(duration));
+}
+
+void World::Pause() {
+  Current();
+  kernel->FaultPoint();
+  kernel->scheduler.Preempt();
+}
+
+void World::Sometimes(std::string_view label, bool condition) {
+  Current();
+  kernel->evidence.Sometimes(label, condition);
 }
 
 void World::Note(std::string_view text) {
@@ -93,6 +108,21 @@ void internal::FailIfSimulated(std::string_view rule, std::string_view detail) {
   if (self != nullptr) {
     kernel->Finish(rule, detail);
   }
+}
+
+// By the Itanium ABI, a pointer to a virtual function holds its offset in the
+// table, plus one on x86-64. Two entries precede the table.
+void* internal::ReplaceVirtual(void* object, const void* method,
+                               void* function) {
+  constexpr ptrdiff_t kFunctionsMax = 48;
+  uintptr_t offset = 0;
+  std::memcpy(&offset, method, sizeof offset);
+  void** const table = *static_cast<void***>(object);
+  void** const copy = new void*[2 + kFunctionsMax] + 2;
+  std::copy(table - 2, table + kFunctionsMax, copy - 2);
+  *static_cast<void***>(object) = copy;
+  CHECK_LT(offset / sizeof(void*), size_t{kFunctionsMax});
+  return std::exchange(copy[offset / sizeof(void*)], function);
 }
 
 }  // namespace raregistry::simulation

@@ -24,6 +24,7 @@ PLACES: dict[str, str] = {
     "static_library.a": "{lib}/libraregistry.a",
     "libraregistry.so": "{lib}/libraregistry.so.{version}",
     "libraregistry-simulation.so": "{lib}/libraregistry-simulation.so.{version}",
+    "libraregistry-simulation.a": "{lib}/libraregistry-simulation.a",
     "raregistry-simulation.pc.in": "{lib}/pkgconfig/raregistry-simulation.pc",
     "libraregistry-isolated.a": "{lib}/libraregistry-isolated.a",
     "raregistry-isolated.pc.in": "{lib}/pkgconfig/raregistry-isolated.pc",

@@ -6,6 +6,8 @@
 #
 # OUTPUT.txt gets the flags that a program needs in addition. They name Abseil in a
 # conda-forge build, because conda-forge has no static build of it.
+#
+# With EXPORTS_OF=LIBRARY.so, the global symbols are those of that library instead.
 set -euo pipefail
 output="$1" remaining="$2" flags="$3"
 shift 3
@@ -37,7 +39,12 @@ absent=0
 for symbol in $(nm -u "$object" | sed -n 's/.* w \(_ZTHN4absl\)/\1/p'); do
   objcopy --redefine-sym "$symbol=raregistry_absent_$((++absent))" "$object"
 done
+if [[ -n "${EXPORTS_OF:-}" ]]; then
+  nm -D --defined-only "$EXPORTS_OF" | sed 's/.* //; /^_ZNK\?St7__cxx11/d'
+else
+  printf '%s\n' '_ZN10raregistry2v1*' '_ZNK10raregistry2v1*'
+fi >"$work/globals"
 # Like a shared library, the object is initialized before the program's global variables.
-objcopy --wildcard -G '_ZN10raregistry2v1*' -G '_ZNK10raregistry2v1*' --strip-debug \
+objcopy --wildcard --keep-global-symbols="$work/globals" --strip-debug \
   --rename-section .init_array=.init_array.00200 "$object"
 ar rcsD "$output" "$object"

@@ -1,5 +1,9 @@
 #include "tools/app_simulation/kernel/files.h"
 
+#include <fcntl.h>
+#include <sys/select.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstring>
 
@@ -125,26 +129,57 @@ int EpollFile::Collect(std::span<epoll_event> events) {
   return static_cast<int>(count);
 }
 
+FileTable::FileTable() {
+  const int unusable = open("/dev/null", O_PATH | O_CLOEXEC);
+  for (int number = kFirstLow - 1; number >= 0 && number < FD_SETSIZE - 1;) {
+    number = fcntl(unusable, F_DUPFD_CLOEXEC, number + 1);
+    if (number >= 0 && number < FD_SETSIZE) {
+      low_[number] = nullptr;
+    }
+  }
+  close(unusable);
+  next_low_ = low_.begin();
+}
+
+// Low numbers are reused as late as possible.
 int FileTable::Add(std::unique_ptr<File> file) {
-  files_.push_back(std::move(file));
-  return kFirst + static_cast<int>(files_.size()) - 1;
+  File* added = files_.emplace_back(std::move(file)).get();
+  for (size_t tried = 0; !self->of_library && tried < low_.size(); ++tried) {
+    auto& [number, present] = *next_low_;
+    if (++next_low_ == low_.end()) {
+      next_low_ = low_.begin();
+    }
+    if (present == nullptr || present->closed()) {
+      present = added;
+      return number;
+    }
+  }
+  return kFirstHigh + static_cast<int>(files_.size()) - 1;
+}
+
+bool FileTable::IsSimulated(int descriptor) const {
+  return descriptor >= kFirstHigh || low_.contains(descriptor);
 }
 
 File* FileTable::Find(int descriptor) const {
-  if (descriptor < kFirst ||
-      std::cmp_greater_equal(descriptor - kFirst, files_.size())) {
-    return nullptr;
+  File* file = nullptr;
+  if (descriptor >= kFirstHigh) {
+    const size_t index = descriptor - kFirstHigh;
+    file = index < files_.size() ? files_[index].get() : nullptr;
+  } else if (const auto low = low_.find(descriptor); low != low_.end()) {
+    file = low->second;
   }
-  File* file = files_[descriptor - kFirst].get();
-  return file->closed() ? nullptr : file;
+  return file == nullptr || file->closed() ? nullptr : file;
 }
 
-void FileTable::CloseAllOf(const Process* process) {
+std::vector<File*> FileTable::OpenFilesOf(const Process* process) const {
+  std::vector<File*> files;
   for (const std::unique_ptr<File>& file : files_) {
     if (file->owner() == process && !file->closed()) {
-      file->Close();
+      files.push_back(file.get());
     }
   }
+  return files;
 }
 
 }  // namespace raregistry::tools::app

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -99,18 +100,26 @@ class EpollFile : public File {
   std::vector<Interest> interests_;
 };
 
-// Simulated descriptors have numbers above all real ones, and are never reused.
+// An application's descriptors fit into an fd_set; real placeholders reserve
+// their numbers. All others have numbers above the real ones.
 class FileTable {
  public:
-  static constexpr int kFirst = 1 << 30;
+  FileTable();
 
   int Add(std::unique_ptr<File> file);
+  // Whether the number is one of this table's, even if it is not open.
+  bool IsSimulated(int descriptor) const;
   // Returns nullptr unless the descriptor is simulated and open.
   File* Find(int descriptor) const;
-  void CloseAllOf(const Process* process);
+  std::vector<File*> OpenFilesOf(const Process* process) const;
 
  private:
-  std::vector<std::unique_ptr<File>> files_;
+  static constexpr int kFirstLow = 640;
+  static constexpr int kFirstHigh = 1 << 30;
+
+  std::vector<std::unique_ptr<File>> files_;  // by number, from kFirstHigh
+  std::map<int, File*> low_;
+  std::map<int, File*>::iterator next_low_;
 };
 
 }  // namespace raregistry::tools::app

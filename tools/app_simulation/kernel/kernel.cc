@@ -2,6 +2,7 @@
 
 #include <cxxabi.h>
 #include <fcntl.h>
+#include <link.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,6 +13,10 @@
 #include <utility>
 
 #include "tools/app_simulation/kernel/real.h"
+
+// Only jemalloc defines this.
+extern "C" [[gnu::weak]] int mallctl(const char*, void*, size_t*, void*,
+                                     size_t);
 
 namespace raregistry::tools::app {
 namespace {
@@ -34,6 +39,30 @@ std::set<int> OpenSockets() {
     }
   }
   return sockets;
+}
+
+struct CodeSegment {
+  std::pair<uintptr_t, size_t> range;
+  bool of_executable = false;
+};
+
+CodeSegment FindJemalloc() {
+  CodeSegment found;
+  const auto search = [](dl_phdr_info* object, size_t, void* result) {
+    for (const auto& part : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+      const uintptr_t start = object->dlpi_addr + part.p_vaddr;
+      if (part.p_type == PT_LOAD &&
+          reinterpret_cast<uintptr_t>(&mallctl) - start < part.p_memsz) {
+        *static_cast<CodeSegment*>(result) = {{start, part.p_memsz},
+                                              object->dlpi_name[0] == '\0'};
+      }
+    }
+    return 0;
+  };
+  if (mallctl != nullptr) {
+    dl_iterate_phdr(search, &found);
+  }
+  return found;
 }
 
 // A new process inherits nothing from the thread that has started it.
@@ -62,14 +91,19 @@ int RunMain(const std::function<int()>& main) {
 
 constinit Kernel* kernel = nullptr;
 
+bool HasStaticJemalloc() { return FindJemalloc().of_executable; }
+
 Kernel::Kernel(uint64_t seed, std::string directory, bool debugged)
     : scheduler(seed),
       locks(&scheduler,
             [this](const std::string& text) { Finish("deadlock", text); }),
+      disk(&scheduler, directory),
       journal(&scheduler),
+      library(&evidence),
       directory_(std::move(directory)),
       debugged_(debugged),
-      real_sockets_(OpenSockets()) {}
+      real_sockets_(OpenSockets()),
+      allocator_(FindJemalloc().range) {}
 
 void Kernel::DisconnectRealSockets() const {
   const int unusable = open("/dev/null", O_PATH | O_CLOEXEC);
@@ -85,6 +119,7 @@ Process* Kernel::Spawn(std::string name, Machine* machine,
   Process* process = &processes_.emplace_back();
   process->name = std::move(name);
   process->machine = machine;
+  process->started_at = scheduler.now();
   process->pid = kFirstPid + static_cast<pid_t>(processes_.size());
   for (const std::string& entry : environment) {
     process->environment.push_back(strdup(entry.c_str()));
@@ -104,7 +139,21 @@ void Kernel::End(Process* process, int code) {
   if (std::exchange(process->dead, true)) {
     return;
   }
-  files.CloseAllOf(process);
+  for (File* file : files.OpenFilesOf(process)) {
+    file->Close();
+  }
+  for (const auto& [file, descriptor] : process->record_locks) {
+    REAL(close)(descriptor);
+  }
+  for (const Thread* thread : scheduler.threads()) {
+    if (thread->process == process && thread->shared && !thread->done) {
+      evidence.Warn(
+          "a thread of a global object, such as a logger's pool, ended with " +
+          process->name +
+          ". Programs that share the object may hang; create it in the test's "
+          "function, or once for each program.");
+    }
+  }
   // Replacing the descriptors releases their locks, and keeps their numbers.
   const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
   for (const int descriptor : process->locked_files) {
@@ -158,6 +207,21 @@ void Kernel::Terminate(Process* process) {
       });
   CHECK(handler != nullptr);
   handler->blocks_term = true;
+}
+
+// The injector waits until all threads do, which this sleep includes.
+void Kernel::FaultPoint(bool after_file_call) {
+  if (!on_trigger || self->of_library || self->initializers > 0) {
+    return;
+  }
+  const bool locked = self->locks > 0;
+  if ((locked && (!after_file_call || locks.HoldsGlobalLock())) ||
+      !on_trigger(locked ? Trigger::kLockedPoint : Trigger::kPoint)) {
+    return;
+  }
+  self->abandons_locks = locked;
+  scheduler.SleepUntil(scheduler.now() + 1);
+  self->abandons_locks = false;
 }
 
 std::string Kernel::DescribeThreads(const Process* process) const {

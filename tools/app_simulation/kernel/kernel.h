@@ -11,10 +11,14 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "tools/app_simulation/kernel/disk.h"
+#include "tools/app_simulation/kernel/evidence.h"
 #include "tools/app_simulation/kernel/files.h"
 #include "tools/app_simulation/kernel/journal.h"
+#include "tools/app_simulation/kernel/library_state.h"
 #include "tools/app_simulation/kernel/locks.h"
 #include "tools/app_simulation/kernel/network.h"
 #include "tools/app_simulation/kernel/scheduler.h"
@@ -29,6 +33,13 @@ struct Verdict {
   std::string detail;
 };
 
+// A moment for which a fault can wait.
+enum class Trigger {
+  kSend,
+  kPoint,        // between two calls into the library or to a file
+  kLockedPoint,  // after a call to a file, inside a mutex
+};
+
 class Kernel {
  public:
   // The run's files are in `directory`, an absolute path without links.
@@ -38,7 +49,14 @@ class Kernel {
   Locks locks;
   FileTable files;
   Network network;
+  Disk disk;
   Journal journal;
+  Evidence evidence;
+  LibraryState library;
+  bool raises_sigpipe = false;
+  bool wakes_spuriously = false;
+  // Set while a fault waits. It returns true if that fault is now due.
+  std::function<bool(Trigger)> on_trigger;
   std::span<const char> framework;  // the object with GoogleTest's mutex
 
   // `main` returns the exit code. `environment` has entries "NAME=VALUE".
@@ -51,6 +69,9 @@ class Kernel {
   [[noreturn]] void Exit(int code);
   // Sends SIGTERM. Call Scheduler::WaitUntilIdle first.
   void Terminate(Process* process);
+  // Lets a waiting fault strike the calling thread before it continues. Only a
+  // call to a file is such a point inside a mutex.
+  void FaultPoint(bool after_file_call = false);
   // One line for each thread of the process, with what it waits for.
   std::string DescribeThreads(const Process* process) const;
 
@@ -63,6 +84,12 @@ class Kernel {
   const Verdict& verdict() const { return verdict_; }
 
   const std::string& directory() const { return directory_; }
+  // Whether the code at this address is jemalloc's. Its locks and clocks stay
+  // real, because the simulation itself allocates.
+  bool IsAllocator(const void* code) const {
+    return reinterpret_cast<uintptr_t>(code) - allocator_.first <
+           allocator_.second;
+  }
   // For uses that are not interposed, such as stdio. They then fail.
   void DisconnectRealSockets() const;
   // Whether this is a real socket that was open before the run.
@@ -74,10 +101,14 @@ class Kernel {
   const std::string directory_;
   const bool debugged_;
   const std::set<int> real_sockets_;
+  const std::pair<uintptr_t, size_t> allocator_;  // its start and size
   std::deque<Process> processes_;
   Verdict verdict_;
   std::atomic<int> ended_ = 0;
 };
+
+// Whether jemalloc is in the executable, where its calls cannot be told apart.
+bool HasStaticJemalloc();
 
 // The kernel of the current run.
 extern constinit Kernel* kernel;

@@ -1,13 +1,15 @@
 #include "tools/app_simulation/kernel/locks.h"
 
+#include <dlfcn.h>
+
 #include <algorithm>
 
 namespace raregistry::tools::app {
-namespace {
 
-constexpr char kMutexWait[] = "a mutex";
-
-}  // namespace
+bool IsStatic(const void* address) {
+  Dl_info library;
+  return dladdr(address, &library) != 0;
+}
 
 const Thread* Locks::Blocker(const void* lock, LockMode mode) const {
   for (const Hold& hold : holds_) {
@@ -25,6 +27,17 @@ bool Locks::IsOwn(const void* lock) const {
   return std::ranges::any_of(holds_, [lock](const Hold& hold) {
     return hold.lock == lock && hold.owner == self;
   });
+}
+
+bool Locks::HoldsGlobalLock() const {
+  return std::ranges::any_of(holds_, [](const Hold& hold) {
+    return hold.owner == self && IsStatic(hold.lock);
+  });
+}
+
+const Thread* Locks::OwnerOf(const void* lock) const {
+  const auto hold = std::ranges::find(holds_, lock, &Hold::lock);
+  return hold == holds_.end() ? nullptr : hold->owner;
 }
 
 bool Locks::Acquire(const void* lock, LockMode mode, int64_t until) {
@@ -61,11 +74,16 @@ bool Locks::Release(const void* lock) {
 }
 
 void Locks::WakeWaitersOf(const Process* process) {
+  bool abandons = false;
   for (const Hold& hold : holds_) {
     if (hold.owner->process == process) {
       scheduler_->Wake(hold.lock);
+      abandons |= hold.owner->abandons_locks;
     }
   }
+  std::erase_if(holds_, [=](const Hold& hold) {
+    return abandons && hold.owner->process == process;
+  });
 }
 
 // Follows the chain of owners that wait without a timeout.
@@ -77,11 +95,10 @@ void Locks::CheckForDeadlock(const Thread* owner) const {
       return;
     }
     chain.push_back(owner);
-    const auto hold = std::ranges::find(holds_, owner->key, &Hold::lock);
-    if (hold == holds_.end()) {
+    owner = OwnerOf(owner->key);
+    if (owner == nullptr) {
       return;
     }
-    owner = hold->owner;
   }
   std::string text;
   for (size_t i = 0; i < chain.size(); ++i) {

@@ -15,6 +15,9 @@ namespace raregistry::tools::app {
 
 enum class LockMode { kExclusive, kRecursive, kShared };
 
+// Whether the address belongs to a global or static variable.
+bool IsStatic(const void* address);
+
 class Locks {
  public:
   // `on_deadlock` gets a description, and does not return.
@@ -26,6 +29,10 @@ class Locks {
   // Returns false if nobody holds the lock.
   bool Release(const void* lock);
   bool IsOwn(const void* lock) const;
+  // Whether the calling thread holds a lock that is a global variable.
+  bool HoldsGlobalLock() const;
+  // Returns nullptr if nobody holds the lock.
+  const Thread* OwnerOf(const void* lock) const;
   // Wakes the threads that wait for a lock of `process`, which has died.
   void WakeWaitersOf(const Process* process);
 

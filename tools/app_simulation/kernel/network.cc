@@ -12,6 +12,8 @@ constexpr uint16_t kFirstFreePort = 32'768;
 constexpr uint16_t kFreePorts = 28'000;
 constexpr int64_t kLatencyMin = 100;
 constexpr int64_t kLatencyMax = 1'000;
+constexpr int64_t kSlowLatencyMin = 20'000;
+constexpr int64_t kSlowLatencyMax = 400'000;
 
 }  // namespace
 
@@ -54,6 +56,19 @@ Socket* Network::FindBound(const Machine* machine, Endpoint endpoint) const {
     }
   }
   return nullptr;
+}
+
+int64_t Network::FaultEnd(const Machine* from, const Machine* to,
+                          bool slow) const {
+  int64_t end = 0;
+  for (const LinkFault& fault : faults_) {
+    if (from != to && fault.slow == slow &&
+        (fault.from == nullptr || fault.from == from) &&
+        (fault.to == nullptr || fault.to == to)) {
+      end = std::max(end, fault.until);
+    }
+  }
+  return end;
 }
 
 void Socket::Pair(Socket* first, Socket* second) {
@@ -105,17 +120,28 @@ ssize_t Socket::Write(std::string_view bytes) {
   }
   has_sent_ = true;
   scheduler_->digest().AddText(bytes);
-  Transmit([this, bytes = std::string(bytes)] {
-    if (peer_->closed()) {
-      return peer_->Transmit([this] { Break(EPIPE); });
-    }
-    peer_->input_ += bytes;
-    peer_->Notify();
-  });
-  if (!instant_ && owner()->on_send) {
-    owner()->on_send();
+  int64_t delay = 0;
+  for (std::string_view rest = bytes; !rest.empty(); delay += kLatencyMax) {
+    std::string piece(rest.substr(0, PieceOf(rest.size())));
+    rest.remove_prefix(piece.size());
+    const auto arrive = [this, piece = std::move(piece)] {
+      if (peer_->closed()) {
+        peer_->Transmit([this] { Break(EPIPE); });
+      } else if (!peer_->broken_) {
+        peer_->input_ += piece;
+        peer_->Notify();
+      }
+    };
+    Transmit(arrive, delay);
   }
   return static_cast<ssize_t>(bytes.size());
+}
+
+size_t Socket::PieceOf(size_t size) {
+  sim::Draws& draws = scheduler_->draws();
+  return !instant_ && size >= network_->split_from && draws.Chance(250'000)
+             ? 1 + draws.Below(size)
+             : size;
 }
 
 // As in Linux, unread input turns the close into a reset.
@@ -141,6 +167,13 @@ void Socket::ShutDown(bool reading, bool writing) {
   }
   if (writing && connected() && !std::exchange(output_ended_, true)) {
     Transmit([this] { peer_->ShutDown(true, false); });
+  }
+}
+
+void Socket::Reset() {
+  if (connected() && !instant_ && remote_machine_ != owner()->machine) {
+    Break(ECONNRESET);
+    peer_->Break(ECONNRESET);
   }
 }
 
@@ -208,6 +241,7 @@ void Socket::Establish() {
   accepted->local_ = remote_;
   accepted->remote_ = local_;
   accepted->remote_machine_ = owner()->machine;
+  accepted->options = listener->options;
   accepted->peer_ = this;
   peer_ = accepted.get();
   listener->backlog_.push_back(std::move(accepted));
@@ -224,12 +258,17 @@ std::unique_ptr<Socket> Socket::Accept() {
   return accepted;
 }
 
-void Socket::Transmit(std::function<void()> arrive) {
+void Socket::Transmit(std::function<void()> arrive, int64_t delay) {
   if (instant_) {
     return arrive();
   }
+  const int64_t now = scheduler_->now();
+  const bool slow =
+      network_->FaultEnd(owner()->machine, remote_machine_, true) > now;
   const int64_t due =
-      scheduler_->now() + scheduler_->draws().Between(kLatencyMin, kLatencyMax);
+      now + delay +
+      (slow ? scheduler_->draws().Between(kSlowLatencyMin, kSlowLatencyMax)
+            : scheduler_->draws().Between(kLatencyMin, kLatencyMax));
   in_flight_.push_back({due, std::move(arrive)});
   if (in_flight_.size() == 1) {
     scheduler_->At(due, [this] { Deliver(); });
@@ -239,10 +278,10 @@ void Socket::Transmit(std::function<void()> arrive) {
 void Socket::Deliver() {
   while (!in_flight_.empty()) {
     const Machine* own = owner()->machine;
-    int64_t due = in_flight_.front().due;
-    if (remote_machine_ != own) {
-      due =
-          std::max({due, own->isolated_until, remote_machine_->isolated_until});
+    int64_t due = std::max(in_flight_.front().due,
+                           network_->FaultEnd(own, remote_machine_, false));
+    if (connecting()) {  // A handshake needs both directions.
+      due = std::max(due, network_->FaultEnd(remote_machine_, own, false));
     }
     if (due > scheduler_->now()) {
       return scheduler_->At(due, [this] { Deliver(); });

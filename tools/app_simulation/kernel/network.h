@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tools/app_simulation/kernel/files.h"
@@ -29,8 +31,20 @@ inline bool IsLoopback(uint32_t address) { return address >> 24 == 127; }
 
 class Socket;
 
+// A fault of the path from one machine to another. Null means every machine.
+struct LinkFault {
+  const Machine* from = nullptr;
+  const Machine* to = nullptr;
+  int64_t until = 0;
+  bool slow = false;  // otherwise nothing passes
+};
+
 class Network {
  public:
+  // Sends of at least this many bytes may arrive in pieces.
+  size_t split_from = SIZE_MAX;
+
+  void AddFault(const LinkFault& fault) { faults_.push_back(fault); }
   // Returns nullptr beyond kMachinesMax.
   Machine* AddMachine(std::string name);
   Machine* FindMachine(std::string_view name);
@@ -41,7 +55,10 @@ class Network {
   friend class Socket;
   // The socket that is bound to the endpoint; address 0 matches any address.
   Socket* FindBound(const Machine* machine, Endpoint endpoint) const;
+  // The end of the latest such fault, or 0.
+  int64_t FaultEnd(const Machine* from, const Machine* to, bool slow) const;
 
+  std::vector<LinkFault> faults_;
   std::deque<Machine> machines_;
   std::vector<Socket*> bound_;
   uint16_t ports_assigned_ = 0;
@@ -68,6 +85,8 @@ class Socket : public File {
   // Returns nullptr if no connection is waiting.
   std::unique_ptr<Socket> Accept();
   void ShutDown(bool reading, bool writing);
+  // Breaks both ends of a connection between two machines at once.
+  void Reset();
   int TakeError() { return std::exchange(error_, 0); }
 
   bool listens() const { return listens_; }
@@ -79,7 +98,8 @@ class Socket : public File {
   Endpoint remote() const { return remote_; }
 
   bool resets_on_close = false;
-  int64_t read_timeout = 0;  // 0: none
+  int64_t read_timeout = 0;                            // 0: none
+  std::map<std::pair<int, int>, std::string> options;  // by level and name
 
  private:
   struct Packet {
@@ -88,7 +108,8 @@ class Socket : public File {
   };
 
   uint16_t FreePort();
-  void Transmit(std::function<void()> arrive);
+  size_t PieceOf(size_t size);
+  void Transmit(std::function<void()> arrive, int64_t delay = 0);
   void Deliver();
   void Establish();
   void Break(int error);

@@ -190,6 +190,8 @@ void Scheduler::Switch() {
 bool Scheduler::Block(const void* key, const char* waits_for, int64_t until) {
   self->key = key;
   self->waits_for = waits_for;
+  self->waits_since = now_;
+  self->stack_in_use = __builtin_frame_address(0);
   self->wake_at = until;
   self->woken = false;
   Switch();
@@ -239,12 +241,12 @@ void Scheduler::Step() {
   }
 }
 
-void Scheduler::Preempt() {
+void Scheduler::Preempt(bool may_delay) {
   Step();
   if (self->initializers > 0 || draws_.Below(preemption_period_) != 0) {
     return;
   }
-  const bool delays = self->locks == 0 && draws_.Chance(250'000);
+  const bool delays = may_delay && self->locks == 0 && draws_.Chance(250'000);
   SleepUntil(now_ + (delays ? draws_.Between(1, kPreemptionDelayMax) : 0));
 }
 

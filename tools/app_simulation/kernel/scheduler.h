@@ -69,8 +69,9 @@ class Scheduler {
   void WaitUntilIdle();
   // Counts a step of the calling thread, and lets time pass if it is polling.
   void Step();
-  // Like Step, and sometimes lets other threads run.
-  void Preempt();
+  // Like Step, and sometimes lets other threads run. Time passes meanwhile only
+  // with `may_delay`, and never inside a lock.
+  void Preempt(bool may_delay = true);
 
  private:
   static void* RunThread(void* thread);

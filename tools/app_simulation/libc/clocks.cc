@@ -1,4 +1,5 @@
-// Clocks, sleeps and random numbers. All clocks show the same virtual time.
+// Clocks, sleeps and random numbers. All clocks of a machine show the same
+// virtual time.
 #include <sys/random.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -12,7 +13,7 @@ namespace {
 
 int64_t ReadClock() {
   kernel->scheduler.Step();
-  return kEpoch + Now();
+  return OwnClock().ReadAt(Now());
 }
 
 // Returns the time that a signal has left over.
@@ -25,15 +26,10 @@ int64_t Sleep(int64_t until, timespec* rest = nullptr) {
   return left;
 }
 
-void FillRandomly(void* buffer, size_t size) {
-  std::generate_n(static_cast<unsigned char*>(buffer), size,
-                  [] { return kernel->scheduler.draws().Next(); });
-}
-
 }  // namespace
 
 INTERPOSE(int, clock_gettime, clockid_t clock, timespec* time) {
-  UNLESS_SIMULATED(clock_gettime, clock, time);
+  UNLESS_SIMULATED_CALLER(clock_gettime, clock, time);
   const int64_t now = ReadClock();
   *time = {now / kSecond, now % kSecond * 1'000};
   return 0;
@@ -60,7 +56,7 @@ INTERPOSE(time_t, time, time_t* result) {
 
 INTERPOSE(clock_t, clock) {
   UNLESS_SIMULATED(clock);
-  return ReadClock() - kEpoch;
+  return ReadClock() - OwnClock().ReadAt(0);
 }
 
 INTERPOSE(int, nanosleep, const timespec* duration, timespec* rest) {

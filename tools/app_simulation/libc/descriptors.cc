@@ -1,12 +1,11 @@
-// Calls that take any descriptor. Files are real, except for syncs, allocation
-// and the release of locks by a kill.
+// Calls that take any descriptor, and the locks of real files.
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio_ext.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -16,21 +15,14 @@
 #include <string>
 
 #include "tools/app_simulation/libc/interpose.h"
+#include "tools/app_simulation/libc/real_files.h"
 
 namespace raregistry::tools::app {
 namespace {
 
-using FileSystemFacts = struct statvfs;
+using RecordLock = struct flock;
 
-constexpr int64_t kSyncMin = 200;
-constexpr int64_t kSyncMax = 2'000;
 constexpr int64_t kFileLockPoll = 10'000;
-
-int SimulateSync() {
-  kernel->scheduler.SleepUntil(
-      After(kernel->scheduler.draws().Between(kSyncMin, kSyncMax)));
-  return 0;
-}
 
 void RefuseForeignDirectory(const std::string& path) {
   if (!path.starts_with(kernel->directory() + "/")) {
@@ -47,16 +39,74 @@ void RefuseDuplicate(int descriptor) {
   }
 }
 
+int AwaitRecordLock(int descriptor, RecordLock* lock) {
+  while (REAL(fcntl)(descriptor, F_OFD_SETLK, lock) != 0) {
+    if (errno != EAGAIN) {
+      return -1;
+    }
+    kernel->scheduler.Block(nullptr, "a file lock", After(kFileLockPoll));
+  }
+  return 0;
+}
+
+// All programs are one real process. Each therefore locks through an open file
+// description of its own.
+int LockRecord(int descriptor, int command, RecordLock* lock) {
+  struct stat about;
+  if (!StatRegularFile(descriptor, &about)) {
+    return REAL(fcntl)(descriptor, command, lock);
+  }
+  const auto [entry, added] =
+      self->process->record_locks.try_emplace({about.st_dev, about.st_ino});
+  if (added) {
+    entry->second = Reopen(descriptor, O_RDWR);
+    entry->second =
+        entry->second >= 0 ? entry->second : Reopen(descriptor, O_RDONLY);
+  }
+  RecordLock own = *lock;
+  own.l_pid = 0;
+  if (own.l_whence == SEEK_CUR) {
+    own.l_whence = SEEK_SET;
+    own.l_start += lseek(descriptor, 0, SEEK_CUR);
+  }
+  if (command == F_GETLK) {
+    *lock = own;
+    return REAL(fcntl)(entry->second, F_OFD_GETLK, lock);
+  }
+  return command == F_SETLKW ? AwaitRecordLock(entry->second, &own)
+                             : REAL(fcntl)(entry->second, F_OFD_SETLK, &own);
+}
+
+// As in POSIX, closing any descriptor of a file releases its record locks.
+void ReleaseLocksOf(int descriptor) {
+  Process* process = self->process;
+  process->locked_files.erase(descriptor);
+  struct stat about;
+  if (!process->record_locks.empty() && StatRegularFile(descriptor, &about)) {
+    const auto locks =
+        process->record_locks.extract({about.st_dev, about.st_ino});
+    if (!locks.empty()) {
+      REAL(close)(locks.mapped());
+    }
+  }
+}
+
+int ControlRealFile(int descriptor, int command, void* argument) {
+  auto* lock = static_cast<RecordLock*>(argument);
+  if (command == F_GETLK || command == F_SETLK || command == F_SETLKW) {
+    return LockRecord(descriptor, command, lock);
+  }
+  if (command == F_OFD_SETLK || command == F_OFD_SETLKW) {
+    self->process->locked_files.insert(descriptor);
+  }
+  return command == F_OFD_SETLKW ? AwaitRecordLock(descriptor, lock)
+                                 : REAL(fcntl)(descriptor, command, argument);
+}
+
 int ControlFile(int descriptor, int command, void* argument) {
+  UNLESS_SIMULATED(fcntl, descriptor, command, argument);
   if (!IsSimulated(descriptor)) {
-    if (self != nullptr && (command == F_SETLK || command == F_SETLKW ||
-                            command == F_OFD_SETLKW)) {
-      kernel->Refuse("took a POSIX record lock; only flock is simulated");
-    }
-    if (self != nullptr && command == F_OFD_SETLK) {
-      self->process->locked_files.insert(descriptor);
-    }
-    return REAL(fcntl)(descriptor, command, argument);
+    return ControlRealFile(descriptor, command, argument);
   }
   File* file = FindFile(descriptor);
   if (file == nullptr) {
@@ -78,8 +128,12 @@ int ControlFile(int descriptor, int command, void* argument) {
 
 INTERPOSE(ssize_t, read, int descriptor, void* buffer, size_t size) {
   RefuseRealSocket(descriptor);
-  return IsSimulated(descriptor) ? recv(descriptor, buffer, size, 0)
-                                 : REAL(read)(descriptor, buffer, size);
+  if (IsSimulated(descriptor)) {
+    return recv(descriptor, buffer, size, 0);
+  }
+  return ReadRandomDevice(descriptor, buffer, size)
+             ? static_cast<ssize_t>(size)
+             : REAL(read)(descriptor, buffer, size);
 }
 
 // The variant of _FORTIFY_SOURCE.
@@ -91,8 +145,11 @@ INTERPOSE(ssize_t, __read_chk, int descriptor, void* buffer, size_t size,
 
 INTERPOSE(ssize_t, write, int descriptor, const void* bytes, size_t size) {
   RefuseRealSocket(descriptor);
-  return IsSimulated(descriptor) ? send(descriptor, bytes, size, 0)
-                                 : REAL(write)(descriptor, bytes, size);
+  if (IsSimulated(descriptor)) {
+    return send(descriptor, bytes, size, 0);
+  }
+  const FileChange change(descriptor, FileChange::kCurrent, size);
+  return REAL(write)(descriptor, bytes, size);
 }
 
 INTERPOSE(ssize_t, readv, int descriptor, const iovec* parts, int count) {
@@ -107,14 +164,18 @@ INTERPOSE(ssize_t, writev, int descriptor, const iovec* parts, int count) {
   RefuseRealSocket(descriptor);
   const msghdr message{.msg_iov = const_cast<iovec*>(parts),
                        .msg_iovlen = static_cast<size_t>(count)};
-  return IsSimulated(descriptor) ? sendmsg(descriptor, &message, 0)
-                                 : REAL(writev)(descriptor, parts, count);
+  if (IsSimulated(descriptor)) {
+    return sendmsg(descriptor, &message, 0);
+  }
+  const FileChange change(descriptor, FileChange::kCurrent,
+                          SizeOfParts(parts, count));
+  return REAL(writev)(descriptor, parts, count);
 }
 
 INTERPOSE(int, close, int descriptor) {
   UNLESS_SIMULATED(close, descriptor);
   if (!IsSimulated(descriptor)) {
-    self->process->locked_files.erase(descriptor);
+    ReleaseLocksOf(descriptor);
     return REAL(close)(descriptor);
   }
   File* file = FindFile(descriptor);
@@ -127,9 +188,10 @@ INTERPOSE(int, close, int descriptor) {
 
 // libc closes these descriptors without calling `close`.
 INTERPOSE(int, fclose, FILE* file) {
-  if (self != nullptr) {
-    self->process->locked_files.erase(fileno(file));
-  }
+  UNLESS_SIMULATED(fclose, file);
+  const int descriptor = fileno(file);
+  ReleaseLocksOf(descriptor);
+  const FileChange change(__fwritable(file) != 0 ? descriptor : -1, 0, 0);
   return REAL(fclose)(file);
 }
 
@@ -198,8 +260,8 @@ INTERPOSE(int, flock, int descriptor, int operation) {
   UNLESS_SIMULATED(flock, descriptor, operation);
   // A node locks its data directory before it changes anything in it.
   std::error_code error;
-  const std::filesystem::path path = std::filesystem::read_symlink(
-      "/proc/self/fd/" + std::to_string(descriptor), error);
+  const std::filesystem::path path =
+      std::filesystem::read_symlink(PathOfDescriptor(descriptor), error);
   if (std::filesystem::is_directory(path, error)) {
     RefuseForeignDirectory(path);
   }
@@ -211,48 +273,6 @@ INTERPOSE(int, flock, int descriptor, int operation) {
     kernel->scheduler.Block(nullptr, "a file lock", After(kFileLockPoll));
   }
   return 0;
-}
-
-INTERPOSE(int, fsync, int descriptor) {
-  UNLESS_SIMULATED(fsync, descriptor);
-  return SimulateSync();
-}
-
-INTERPOSE(int, fdatasync, int descriptor) {
-  UNLESS_SIMULATED(fdatasync, descriptor);
-  return SimulateSync();
-}
-
-INTERPOSE(int, syncfs, int descriptor) {
-  UNLESS_SIMULATED(syncfs, descriptor);
-  return SimulateSync();
-}
-
-INTERPOSE(int, sync_file_range, int descriptor, off_t offset, off_t size,
-          unsigned flags) {
-  UNLESS_SIMULATED(sync_file_range, descriptor, offset, size, flags);
-  return 0;
-}
-
-// Allocates no blocks, so that thousands of runs cost little.
-INTERPOSE(int, posix_fallocate, int descriptor, off_t offset, off_t size) {
-  UNLESS_SIMULATED(posix_fallocate, descriptor, offset, size);
-  struct stat about;
-  const bool done = fstat(descriptor, &about) == 0 &&
-                    (about.st_size >= offset + size ||
-                     ftruncate(descriptor, offset + size) == 0);
-  return done ? 0 : errno;
-}
-
-// A node's decisions must not depend on the real disk's free space.
-INTERPOSE(int, statvfs, const char* path, FileSystemFacts* facts) {
-  const int result = REAL(statvfs)(path, facts);
-  if (self != nullptr && result == 0) {
-    facts->f_bsize = facts->f_frsize = 4'096;
-    facts->f_blocks = 1 << 25;
-    facts->f_bfree = facts->f_bavail = 1 << 24;
-  }
-  return result;
 }
 
 }  // namespace raregistry::tools::app

@@ -25,6 +25,12 @@
     return REAL(name)(__VA_ARGS__); \
   }
 
+// The same, and also for a call from jemalloc.
+#define UNLESS_SIMULATED_CALLER(name, ...)                                   \
+  if (self == nullptr || kernel->IsAllocator(__builtin_return_address(0))) { \
+    return REAL(name)(__VA_ARGS__);                                          \
+  }
+
 namespace raregistry::tools::app {
 
 // Converts a negated error number into -1 and errno.
@@ -43,16 +49,20 @@ inline int64_t Microseconds(const timespec& time) {
          (time.tv_nsec + 999) / 1'000;
 }
 inline int64_t Now() { return kernel->scheduler.now(); }
+inline const Clock& OwnClock() { return self->process->machine->clock; }
 // A wait takes at least a microsecond, so that a loop of waits makes progress.
 inline int64_t After(int64_t microseconds) {
-  return Now() + std::max<int64_t>(microseconds, 1);
+  return std::max(Now() + 1,
+                  OwnClock().TimeOf(OwnClock().ReadAt(Now()) + microseconds));
 }
 // For a relative timeout, and for a reading of any clock. Null means forever.
 inline int64_t After(const timespec* timeout) {
   return timeout == nullptr ? kNever : After(Microseconds(*timeout));
 }
 inline int64_t Until(const timespec* time) {
-  return time == nullptr ? kNever : After(Microseconds(*time) - kEpoch - Now());
+  return time == nullptr
+             ? kNever
+             : After(Microseconds(*time) - OwnClock().ReadAt(Now()));
 }
 
 // Like Scheduler::Block. Returns true if a signal handler has ended the wait.
@@ -66,11 +76,15 @@ inline bool IsInterrupted(const void* key, const char* waits_for, int64_t until,
 
 // Whether the descriptor is one of the simulation's, even if it is closed.
 inline bool IsSimulated(int descriptor) {
-  return self != nullptr && descriptor >= FileTable::kFirst;
+  return self != nullptr && kernel->files.IsSimulated(descriptor);
 }
 template <typename T = File>
 T* FindFile(int descriptor) {
   return dynamic_cast<T*>(kernel->files.Find(descriptor));
+}
+inline void FillRandomly(void* buffer, size_t size) {
+  std::generate_n(static_cast<unsigned char*>(buffer), size,
+                  [] { return kernel->scheduler.draws().Next(); });
 }
 // Refuses the use of a connection that the test had opened before the run.
 inline void RefuseRealSocket(int descriptor) {

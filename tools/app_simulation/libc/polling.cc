@@ -6,8 +6,10 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include <array>
 #include <memory>
 #include <span>
+#include <vector>
 
 #include "tools/app_simulation/libc/interpose.h"
 
@@ -18,7 +20,10 @@ static_assert(EPOLLIN == POLLIN && EPOLLOUT == POLLOUT && EPOLLERR == POLLERR &&
               EPOLLHUP == POLLHUP && EPOLLRDHUP == POLLRDHUP);
 
 int64_t AfterMilliseconds(int timeout) {
-  return timeout < 0 ? kNever : Now() + int64_t{timeout} * 1'000;
+  if (timeout == 0) {
+    return Now();
+  }
+  return timeout < 0 ? kNever : After(int64_t{timeout} * 1'000);
 }
 
 void RefuseMask(const sigset_t* mask) {
@@ -55,6 +60,43 @@ int Poll(std::span<pollfd> files, int64_t until) {
       return Failure(EINTR);
     }
   }
+}
+
+// `sets` are those for reading, writing and exceptions, and may be null.
+int Select(int count, const std::array<fd_set*, 3>& sets, int64_t until) {
+  constexpr std::array<int, 3> kAsked = {POLLIN, POLLOUT, POLLPRI};
+  constexpr std::array<int, 3> kReady = {POLLIN | POLLHUP | POLLERR,
+                                         POLLOUT | POLLERR, POLLPRI};
+  if (count > FD_SETSIZE) {
+    kernel->Refuse("called select with too high a descriptor; use poll");
+  }
+  std::vector<pollfd> files;
+  for (int descriptor = 0; descriptor < count; ++descriptor) {
+    int events = 0;
+    for (size_t i = 0; i < sets.size(); ++i) {
+      events |= sets[i] && FD_ISSET(descriptor, sets[i]) ? kAsked[i] : 0;
+    }
+    if (events != 0) {
+      files.push_back({descriptor, static_cast<int16_t>(events)});
+    }
+  }
+  if (Poll(files, until) < 0) {
+    return -1;
+  }
+  int ready = 0;
+  for (const pollfd& file : files) {
+    if ((file.revents & POLLNVAL) != 0) {
+      return Failure(EBADF);
+    }
+    for (size_t i = 0; i < sets.size(); ++i) {
+      if ((file.events & kAsked[i]) != 0 && (file.revents & kReady[i]) != 0) {
+        ++ready;
+      } else if (sets[i] != nullptr) {
+        FD_CLR(file.fd, sets[i]);
+      }
+    }
+  }
+  return ready;
 }
 
 }  // namespace
@@ -139,16 +181,27 @@ INTERPOSE(int, __ppoll_chk, pollfd* files, nfds_t count,
   return Interposed_ppoll(files, count, timeout, mask);
 }
 
-// Simulated descriptors do not fit into an fd_set.
+// As in Linux, `timeout` gets the time that is left.
 INTERPOSE(int, select, int count, fd_set* reads, fd_set* writes, fd_set* errors,
           timeval* timeout) {
   UNLESS_SIMULATED(select, count, reads, writes, errors, timeout);
-  if (count > 0) {
-    kernel->Refuse("called select; use poll or epoll");
+  const int64_t until =
+      timeout == nullptr
+          ? kNever
+          : After(Microseconds({timeout->tv_sec, timeout->tv_usec * 1'000}));
+  const int ready = Select(count, {reads, writes, errors}, until);
+  if (timeout != nullptr) {
+    const int64_t left = std::max<int64_t>(until - Now(), 0);
+    *timeout = {left / kSecond, left % kSecond};
   }
-  return Poll({}, timeout == nullptr
-                      ? kNever
-                      : After(timeout->tv_sec * kSecond + timeout->tv_usec));
+  return ready;
+}
+
+INTERPOSE(int, pselect, int count, fd_set* reads, fd_set* writes,
+          fd_set* errors, const timespec* timeout, const sigset_t* mask) {
+  UNLESS_SIMULATED(pselect, count, reads, writes, errors, timeout, mask);
+  RefuseMask(mask);
+  return Select(count, {reads, writes, errors}, After(timeout));
 }
 
 INTERPOSE(int, eventfd, unsigned count, int flags) {
@@ -182,10 +235,11 @@ INTERPOSE(int, timerfd_settime, int descriptor, int flags,
     return Failure(EBADF);
   }
   const int64_t value = Microseconds(setting->it_value);
-  const int64_t due =
-      (flags & TFD_TIMER_ABSTIME) != 0 ? value - kEpoch : Now() + value;
+  const int64_t due = (flags & TFD_TIMER_ABSTIME) != 0
+                          ? OwnClock().TimeOf(value)
+                          : After(value);
   timer->Set(value == 0 ? kNever : std::max(due, Now()),
-             Microseconds(setting->it_interval));
+             OwnClock().TimeFor(Microseconds(setting->it_interval)));
   if (old != nullptr) {
     *old = {};
   }

@@ -1,11 +1,12 @@
-// The identity, environment, signals and exit of a simulated process. The only
-// simulated signal is SIGTERM.
+// The identity, environment, signals and exit of a simulated process. Only
+// SIGTERM and SIGKILL can be sent.
 #include <signal.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -60,6 +61,11 @@ int AwaitSignal(const sigset_t* set, siginfo_t* info, int64_t until) {
 INTERPOSE(pid_t, getpid) {
   UNLESS_SIMULATED(getpid);
   return self->process->pid;
+}
+
+INTERPOSE(pid_t, getppid) {
+  UNLESS_SIMULATED(getppid);
+  return 1;
 }
 
 INTERPOSE(pid_t, gettid) {
@@ -138,8 +144,14 @@ INTERPOSE(int, sigprocmask, int how, const sigset_t* set, sigset_t* old) {
 INTERPOSE(int, sigaction, int number, const SignalAction* action,
           SignalAction* old) {
   UNLESS_SIMULATED(sigaction, number, action, old);
-  SignalAction& own = self->process->handlers[number];
-  const SignalAction before = action ? std::exchange(own, *action) : own;
+  std::map<int, SignalAction>& handlers = self->process->handlers;
+  const SignalAction before =
+      handlers.contains(number) ? handlers[number] : SignalAction{};
+  if (action != nullptr) {
+    handlers[number] = *action;
+    // An initializer runs once for all programs and restarts.
+    kernel->raises_sigpipe &= number != SIGPIPE || self->initializers == 0;
+  }
   if (old != nullptr) {
     *old = before;
   }
@@ -151,7 +163,9 @@ INTERPOSE(sighandler_t, signal, int number, sighandler_t handler) {
   SignalAction action = {};
   action.sa_handler = handler;
   action.sa_flags = SA_RESTART;
-  return std::exchange(self->process->handlers[number], action).sa_handler;
+  SignalAction old;
+  Interposed_sigaction(number, &action, &old);
+  return old.sa_handler;
 }
 
 INTERPOSE(int, sigtimedwait, const sigset_t* set, siginfo_t* info,
@@ -198,26 +212,5 @@ INTERPOSE(int, kill, pid_t pid, int number) {
 
 // AddressSanitizer may start a real symbolizer for its report.
 [[gnu::weak]] INTERPOSE(void, __asan_on_error) { self = nullptr; }
-
-INTERPOSE(void, raregistry_opens_memory_cluster) {
-  if (self != nullptr) {
-    kernel->Refuse(
-        "used a `memory:` cluster, which no fault reaches; leave the Client's "
-        "endpoints empty");
-  }
-}
-
-// The library calls these around each handler of an actor.
-INTERPOSE(void, raregistry_handler_begins, const char* description) {
-  if (self != nullptr) {
-    kernel->journal.Begin(self, self->process, description);
-  }
-}
-
-INTERPOSE(void, raregistry_handler_ends, const char* error) {
-  if (self != nullptr) {
-    kernel->journal.End(self, error ? error : "returned", error == nullptr);
-  }
-}
 
 }  // namespace raregistry::tools::app

@@ -71,8 +71,8 @@ REFUSE_LOOKUP(getaddrinfo_a)
 REFUSE_LOOKUP(gethostbyaddr_r)
 REFUSE_LOOKUP(gethostbyname2_r)
 
-REFUSE(lockf, "only flock is simulated")
-REFUSE(lockf64, "only flock is simulated")
+REFUSE(lockf, "use flock or fcntl")
+REFUSE(lockf64, "use flock or fcntl")
 
 #define REFUSE_SIGNALS(name) REFUSE(name, "use StopSignals, or a timed wait")
 REFUSE_SIGNALS(alarm)
@@ -88,7 +88,6 @@ REFUSE_THREADS(pthread_timedjoin_np)
 REFUSE_THREADS(thrd_create)
 
 #define REFUSE_IO(name) REFUSE(name, "use send, recv, poll or epoll")
-REFUSE_IO(pselect)
 REFUSE_IO(recvmmsg)
 REFUSE_IO(sendmmsg)
 

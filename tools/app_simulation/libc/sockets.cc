@@ -1,11 +1,14 @@
 // TCP sockets and pipes. No simulated thread ever gets a real socket.
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -82,6 +85,70 @@ Machine* MachineAt(Endpoint endpoint) {
   return machine;
 }
 
+// gRPC's threads and pollers are global, so all programs would share them.
+void RefuseGrpc(const void* caller) {
+  Dl_info library;
+  if (!self->of_library && dladdr(caller, &library) != 0 &&
+      std::strstr(library.dli_fname, "libgrpc") != nullptr) {
+    kernel->Refuse(
+        "used gRPC over TCP. Its threads are global, so one program would run "
+        "the connections of all; see \"Other libraries\" in "
+        "docs/simulation.md");
+  }
+}
+
+// The value of an option that was never set, or nullopt if it is not simulated.
+// The options that return 0 only tune a real network.
+std::optional<int> DefaultOption(const Socket& socket, int level, int option) {
+  constexpr int kBufferBytes = 128 << 10;
+  const auto is = [=](int own_level, std::initializer_list<int> options) {
+    return level == own_level && std::ranges::count(options, option) > 0;
+  };
+  if (is(SOL_SOCKET, {SO_TYPE, SO_DOMAIN})) {
+    return option == SO_TYPE ? int{SOCK_STREAM} : AF_INET;
+  }
+  if (is(SOL_SOCKET, {SO_ACCEPTCONN})) {
+    return socket.listens();
+  }
+  if (is(SOL_SOCKET, {SO_RCVBUF, SO_SNDBUF})) {
+    return kBufferBytes;
+  }
+  if (is(SOL_SOCKET, {SO_KEEPALIVE, SO_LINGER, SO_OOBINLINE, SO_PRIORITY,
+                      SO_RCVTIMEO, SO_REUSEADDR, SO_REUSEPORT, SO_SNDTIMEO}) ||
+      is(IPPROTO_IP, {IP_BIND_ADDRESS_NO_PORT, IP_TOS, IP_TTL}) ||
+      is(IPPROTO_TCP,
+         {TCP_CORK, TCP_DEFER_ACCEPT, TCP_FASTOPEN, TCP_KEEPCNT, TCP_KEEPIDLE,
+          TCP_KEEPINTVL, TCP_MAXSEG, TCP_NODELAY, TCP_NOTSENT_LOWAT,
+          TCP_QUICKACK, TCP_SYNCNT, TCP_USER_TIMEOUT})) {
+    return 0;
+  }
+  return std::nullopt;
+}
+
+// A disposition that was set before Explore applies to all programs.
+void RaiseSigpipe() {
+  struct sigaction action;
+  REAL(sigaction)(SIGPIPE, nullptr, &action);
+  if (self->process->handlers.contains(SIGPIPE)) {
+    action = self->process->handlers[SIGPIPE];
+  }
+  sigset_t blocked;
+  REAL(pthread_sigmask)(SIG_BLOCK, nullptr, &blocked);
+  if (action.sa_handler == SIG_IGN || sigismember(&blocked, SIGPIPE) == 1) {
+    return;
+  }
+  if (action.sa_handler == SIG_DFL) {
+    kernel->Finish("crash: SIGPIPE",
+                   Describe(*self) +
+                       " wrote to a closed connection; pass MSG_NOSIGNAL, or "
+                       "ignore the signal");
+  }
+  siginfo_t info = {.si_signo = SIGPIPE};
+  (action.sa_flags & SA_SIGINFO) != 0
+      ? action.sa_sigaction(SIGPIPE, &info, nullptr)
+      : action.sa_handler(SIGPIPE);
+}
+
 ssize_t Receive(File* file, std::span<char> buffer, int flags) {
   auto* socket = dynamic_cast<Socket*>(file);
   const bool timed = socket != nullptr && socket->read_timeout != 0;
@@ -111,6 +178,7 @@ INTERPOSE(int, socket, int domain, int type, int protocol) {
   }
   if (domain != AF_INET ||
       (type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC)) != SOCK_STREAM) {
+    RefuseGrpc(__builtin_return_address(0));
     kernel->Refuse("opened a socket that is not TCP");
   }
   return AddSocket(NewSocket(), type);
@@ -141,6 +209,7 @@ INTERPOSE(int, bind, int descriptor, const sockaddr* address, socklen_t size) {
 
 INTERPOSE(int, listen, int descriptor, int backlog) {
   FIND_SOCKET(listen, descriptor, backlog);
+  RefuseGrpc(__builtin_return_address(0));
   return socket->Listen();
 }
 
@@ -150,6 +219,7 @@ INTERPOSE(int, connect, int descriptor, const sockaddr* address,
   if (socket->connected() || socket->connecting()) {
     return Failure(socket->connected() ? EISCONN : EALREADY);
   }
+  RefuseGrpc(__builtin_return_address(0));
   const Endpoint endpoint = ToEndpoint(address);
   socket->Connect(MachineAt(endpoint), endpoint);
   while (socket->blocks && socket->connecting() && !socket->closed()) {
@@ -199,9 +269,18 @@ INTERPOSE(int, getpeername, int descriptor, sockaddr* address,
 INTERPOSE(int, getsockopt, int descriptor, int level, int option, void* value,
           socklen_t* size) {
   FIND_SOCKET(getsockopt, descriptor, level, option, value, size);
+  const std::optional<int> number = level == SOL_SOCKET && option == SO_ERROR
+                                        ? socket->TakeError()
+                                        : DefaultOption(*socket, level, option);
+  if (!number.has_value()) {
+    return Failure(ENOPROTOOPT);
+  }
   std::memset(value, 0, *size);
-  if (level == SOL_SOCKET && option == SO_ERROR) {
-    *static_cast<int*>(value) = socket->TakeError();
+  const auto set = socket->options.find({level, option});
+  if (set != socket->options.end()) {
+    *size = set->second.copy(static_cast<char*>(value), *size);
+  } else {
+    std::memcpy(value, &*number, std::min<size_t>(*size, sizeof(int)));
   }
   return 0;
 }
@@ -209,6 +288,11 @@ INTERPOSE(int, getsockopt, int descriptor, int level, int option, void* value,
 INTERPOSE(int, setsockopt, int descriptor, int level, int option,
           const void* value, socklen_t size) {
   FIND_SOCKET(setsockopt, descriptor, level, option, value, size);
+  if (!DefaultOption(*socket, level, option).has_value()) {
+    return Failure(ENOPROTOOPT);
+  }
+  socket->options[{level, option}].assign(static_cast<const char*>(value),
+                                          size);
   if (level == SOL_SOCKET && option == SO_LINGER) {
     const auto* setting = static_cast<const linger*>(value);
     socket->resets_on_close = setting->l_onoff != 0 && setting->l_linger == 0;
@@ -300,7 +384,15 @@ INTERPOSE(ssize_t, send, int descriptor, const void* data, size_t size,
       bytes.starts_with(kTlsHandshake)) {
     kernel->Refuse("began a TLS handshake; turn TLS off in the test");
   }
-  return WithErrno(file == nullptr ? -EBADF : file->Write(bytes));
+  const ssize_t result = file == nullptr ? -EBADF : file->Write(bytes);
+  if (result == -EPIPE && (flags & MSG_NOSIGNAL) == 0 &&
+      kernel->raises_sigpipe) {
+    RaiseSigpipe();
+  } else if (result >= 0 && kernel->on_trigger && socket != nullptr &&
+             socket->remote().port != 0) {
+    kernel->on_trigger(Trigger::kSend);
+  }
+  return WithErrno(result);
 }
 
 INTERPOSE(ssize_t, sendto, int descriptor, const void* data, size_t size,

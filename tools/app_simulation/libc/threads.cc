@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "tools/app_simulation/libc/interpose.h"
 
@@ -27,6 +28,12 @@ using __cxxabiv1::__guard;
 // NOLINTEND(bugprone-reserved-identifier)
 
 constexpr int64_t kAtomicPoll = 2'000;
+constexpr int64_t kSpuriousWakeDelayMax = 10'000;
+constexpr std::string_view kLibraryThreadPrefix = "rareg-";
+// The library's other threads run handlers and callbacks.
+constexpr std::array<std::string_view, 6> kInternalThreads = {
+    "rareg-client", "rareg-disk", "rareg-exit",
+    "rareg-http",   "rareg-node", "rareg-tls"};
 
 // One thread at a time runs the initializer of a static variable or of
 // call_once.
@@ -39,11 +46,6 @@ void EndInitializer(const void* key) {
   if (self != nullptr && kernel->locks.Release(key)) {
     --self->initializers;
   }
-}
-
-bool IsStatic(const void* address) {
-  Dl_info library;
-  return dladdr(address, &library) != 0;
 }
 
 // GoogleTest reports a failure under this mutex. A switch there could let the
@@ -69,7 +71,9 @@ int Unlock(const void* lock) {
     EndInitializer(lock);
     return 0;
   }
+  // The client library's calls end with an unlock, and so do most others.
   kernel->locks.Release(lock);
+  kernel->FaultPoint();
   kernel->scheduler.Preempt();
   return 0;
 }
@@ -82,11 +86,19 @@ LockMode ModeOf(const pthread_mutex_t* mutex) {
 
 int AwaitCondition(const void* condition, pthread_mutex_t* mutex,
                    int64_t until) {
+  // A notification without the mutex can come before the wait, and be lost.
+  kernel->scheduler.Preempt();
+  sim::Draws& draws = kernel->scheduler.draws();
+  const int64_t spurious = kernel->wakes_spuriously &&
+                                   self->initializers == 0 &&
+                                   draws.Chance(60'000)
+                               ? Now() + draws.Between(0, kSpuriousWakeDelayMax)
+                               : kNever;
   kernel->locks.Release(mutex);
-  const bool woken =
-      kernel->scheduler.Block(condition, "a condition variable", until);
+  const bool woken = kernel->scheduler.Block(condition, kConditionWait,
+                                             std::min(until, spurious));
   kernel->locks.Acquire(mutex, ModeOf(mutex));
-  return woken ? 0 : ETIMEDOUT;
+  return woken || spurious < until ? 0 : ETIMEDOUT;
 }
 
 int AwaitSemaphore(sem_t* semaphore, int64_t until) {
@@ -116,8 +128,7 @@ int Futex(const int* word, int operation, int value, const timespec* timeout) {
   }
   const int64_t until = command == FUTEX_WAIT ? After(timeout) : Until(timeout);
   const bool woken = kernel->scheduler.Block(
-      word, "a future, latch or atomic",
-      hashed ? std::min(until, After(kAtomicPoll)) : until);
+      word, kFutexWait, hashed ? std::min(until, After(kAtomicPoll)) : until);
   return woken || Now() < until ? 0 : Failure(ETIMEDOUT);
 }
 
@@ -133,9 +144,20 @@ INTERPOSE(int, pthread_create, pthread_t* handle,
     kernel->Refuse("could not start another thread (ulimit -u)");
   }
   thread->blocks_term = self->blocks_term;
+  thread->shared = self->initializers > 0 || kernel->locks.HoldsGlobalLock();
   *handle = thread->handle;
   kernel->scheduler.Preempt();
   return 0;
+}
+
+INTERPOSE(int, pthread_setname_np, pthread_t handle, const char* name) {
+  Thread* thread = self == nullptr ? nullptr : kernel->scheduler.Find(handle);
+  if (thread != nullptr &&
+      std::string_view(name).starts_with(kLibraryThreadPrefix)) {
+    thread->of_library = std::ranges::count(kInternalThreads, name) > 0;
+    thread->shared = false;
+  }
+  return REAL(pthread_setname_np)(handle, name);
 }
 
 INTERPOSE(int, pthread_join, pthread_t handle, void** result) {
@@ -148,7 +170,7 @@ INTERPOSE(int, pthread_join, pthread_t handle, void** result) {
     return EDEADLK;
   }
   while (!thread->done) {
-    kernel->scheduler.Block(thread, "the end of another thread");
+    kernel->scheduler.Block(thread, kJoinWait);
   }
   return REAL(pthread_join)(handle, result);
 }
@@ -161,11 +183,11 @@ INTERPOSE(int, sched_yield) {
 
 #define INTERPOSE_LOCKS(type, mode, wait, attempt, timed, clocked)            \
   INTERPOSE(int, wait, type lock) {                                           \
-    UNLESS_SIMULATED(wait, lock);                                             \
+    UNLESS_SIMULATED_CALLER(wait, lock);                                      \
     return Lock(lock, mode, kNever, 0);                                       \
   }                                                                           \
   INTERPOSE(int, attempt, type lock) {                                        \
-    UNLESS_SIMULATED(attempt, lock);                                          \
+    UNLESS_SIMULATED_CALLER(attempt, lock);                                   \
     return Lock(lock, mode, 0, EBUSY);                                        \
   }                                                                           \
   INTERPOSE(int, timed, type lock, const timespec* time) {                    \
@@ -187,9 +209,11 @@ INTERPOSE_LOCKS(pthread_rwlock_t*, LockMode::kExclusive, pthread_rwlock_wrlock,
                 pthread_rwlock_trywrlock, pthread_rwlock_timedwrlock,
                 pthread_rwlock_clockwrlock)
 
+// After a tail call, only the mutex itself shows that jemalloc has locked it.
 INTERPOSE(int, pthread_mutex_unlock, pthread_mutex_t* mutex) {
-  UNLESS_SIMULATED(pthread_mutex_unlock, mutex);
-  return Unlock(mutex);
+  return self == nullptr || mutex->__data.__lock != 0
+             ? REAL(pthread_mutex_unlock)(mutex)
+             : Unlock(mutex);
 }
 
 INTERPOSE(int, pthread_rwlock_unlock, pthread_rwlock_t* lock) {

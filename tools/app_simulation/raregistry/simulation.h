@@ -3,7 +3,7 @@
 // manual. This API is experimental, and may change in the next release.
 //
 //   TEST(Bank, KeepsItsMoney) {
-//     auto report = raregistry::simulation::Explore({}, [](auto& world) {
+//     auto report = Explore({.harsh = true}, [](World& world) {
 //       for (auto name : {"a", "b", "c"}) world.Start(name, BankMain);
 //       world.RunWithFaults(20s);
 //       EXPECT_EQ(TotalBalance(), 1000);
@@ -18,35 +18,29 @@
 #define RAREGISTRY_TOOLS_APP_SIMULATION_RAREGISTRY_SIMULATION_H_
 
 #include <raregistry/client.h>
+#include <raregistry/simulation_frameworks.h>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
-#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
-
-// These stay incomplete in a test that does not use GoogleTest.
-namespace testing {
-class EmptyTestEventListener;
-class TestPartResult;
-class UnitTest;
-}  // namespace testing
 
 namespace raregistry::simulation {
 
 using Duration = std::chrono::microseconds;
 
 // The kinds of fault that RunWithFaults may inject into programs and nodes.
+// Unless all are off, some seeds also split sends and cause spurious wake-ups.
 struct Faults {
   bool kills = true;       // SIGKILL, and a restart
   bool stops = true;       // SIGTERM, and a restart after the exit
   bool freezes = true;     // no thread of the program runs
-  bool partitions = true;  // the machine reaches no other machine
+  bool partitions = true;  // cut or slow links, and reset connections
 };
 
 struct Options {
@@ -54,8 +48,9 @@ struct Options {
   // The number of runs. RAREGISTRY_SEEDS=A..B overrides this and `first_seed`.
   int seeds = 100;
   Faults faults = {};
-  // Runs only this scenario, as in Report::scenario. RAREGISTRY_SCENARIO
-  // overrides it; under a debugger, its first run then does not fork.
+  // Runs only these faults, as in Report::scenario, under `seeds` schedules.
+  // RAREGISTRY_SCENARIO overrides it. If that has a seed, it runs once; under a
+  // debugger, it then does not fork.
   std::string scenario = {};
   uint64_t first_seed = 1;
   // If true, the cluster has no programs of its own. The first `nodes` machines
@@ -65,6 +60,9 @@ struct Options {
   Duration time_limit = std::chrono::minutes(5);
   int jobs = 0;        // concurrent runs; 0 means one for each core
   bool shrink = true;  // removes the faults that a failure does not need
+  // Adds power failures that lose unsynced file data, clocks that differ,
+  // splits of small sends, SIGPIPE, and an empty working directory in each run.
+  bool harsh = false;
 };
 
 class World;
@@ -116,10 +114,17 @@ class World {
   }
   // The program of a node, from 1 to Options::nodes, unless nodes are embedded.
   Program Node(int number);
-  // Injects random faults for `duration`, and restarts the programs that they
-  // have ended. It returns 5 s after the last repair, for an election, or 13 s
-  // if a program has ended, so that a default lease has expired.
+  // Starts random faults during `duration`, and restarts the programs that they
+  // have ended. Some faults outlast a lease. It returns 5 s after the last
+  // repair, for an election. If a program has ended, it waits until the leases
+  // have expired: 13 s by default.
   void RunWithFaults(Duration duration);
+  // Lets a fault strike the calling program here. Call it in a fake, before and
+  // after the effect, and without holding a mutex.
+  void Pause();
+  // Fails the test if `condition` is true in no run, unless the test runs one
+  // seed or a scenario. Some run must reach this call.
+  void Sometimes(std::string_view label, bool condition);
   // Shows `text` in the row of the calling program on the page.
   void Note(std::string_view text);
   // Ends the run as failed. Shrinking keeps `rule`, so put values that vary
@@ -141,9 +146,9 @@ struct Report {
   std::string failure = {};   // what broke
   std::string scenario = {};  // the seed and the remaining faults
   std::string page = {};      // the path of an HTML file, if one was drawn
-  std::string faults = {};    // the remaining faults in words, one a line
+  std::string faults = {};    // the faults that struck, in words, one a line
   std::string command = {};   // repeats the run
-  std::string remarks = {};   // the end of the run's output, and warnings
+  std::string remarks = {};   // what passed runs did, or output; warnings
   int passed = 0;             // the runs before the first failure
   Duration simulated = {};    // the virtual time of those runs
   // A hash of all thread switches and sent bytes, up to the first failure. It
@@ -155,12 +160,6 @@ std::ostream& operator<<(std::ostream& out, const Report& report);
 
 namespace internal {
 
-// Both are empty without GoogleTest.
-struct Framework {
-  std::string test_name;
-  std::span<const char> instance;
-};
-
 // The parts that need the application's own libraries.
 struct Application {
   std::function<void(World&)> test;
@@ -168,9 +167,10 @@ struct Application {
   Framework framework;
 };
 
+Report Explore(const Options& options, const Application& application,
+               const Tools& tools);
+// For tests that were compiled with release 1.4.
 Report Explore(const Options& options, const Application& application);
-// Like World::Fail, but returns at once outside a simulation.
-void FailIfSimulated(std::string_view rule, std::string_view detail);
 
 // Returns the reason if the node fails.
 inline std::string RunNode() {
@@ -185,55 +185,19 @@ inline std::string RunNode() {
   return "";
 }
 
-template <typename Listener, typename Part>
-struct FailureListener : Listener {
-  void OnTestPartResult(const Part& part) override {
-    if (part.failed()) {
-      const char* file = part.file_name();
-      FailIfSimulated(std::string(file == nullptr ? "GoogleTest" : file) + ":" +
-                          std::to_string(part.line_number()),
-                      part.summary());
-    }
-  }
-};
-
-template <typename UnitTest, typename Listener>
-void AppendOnce() {
-  static const bool appended =
-      (UnitTest::GetInstance()->listeners().Append(new Listener), true);
-  static_cast<void>(appended);
-}
-
-// Makes GoogleTest's failures end a run. It depends on `Test`, so that the
-// order of includes does not matter.
-template <typename Test, typename UnitTest = ::testing::UnitTest>
-Framework JoinGoogleTest() {
-  Framework framework;
-  if constexpr (requires { sizeof(UnitTest); }) {
-    AppendOnce<UnitTest, FailureListener<::testing::EmptyTestEventListener,
-                                         ::testing::TestPartResult>>();
-    const UnitTest* instance = UnitTest::GetInstance();
-    framework.instance = {reinterpret_cast<const char*>(instance),
-                          sizeof *instance};
-    if (const auto* info = instance->current_test_info()) {
-      framework.test_name =
-          std::string(info->test_suite_name()) + "." + info->name();
-    }
-  }
-  return framework;
-}
-
 }  // namespace internal
 
 // Runs `test(World&)` once for each seed, and reports the first failure. A run
-// fails through World::Fail, a GoogleTest assertion, an uncaught exception, a
-// crash, a deadlock, or a call that cannot be simulated.
+// fails through World::Fail, an assertion of GoogleTest, Catch2 or doctest, an
+// uncaught exception, a crash, a sanitizer's report, a deadlock, a program that
+// keeps exiting, or a call that cannot be simulated.
 template <typename Test>
 [[nodiscard]] Report Explore(const Options& options, Test test) {
   return internal::Explore(options,
                            {.test = [&test](World& world) { test(world); },
                             .run_node = &internal::RunNode,
-                            .framework = internal::JoinGoogleTest<Test>()});
+                            .framework = internal::JoinGoogleTest<Test>()},
+                           internal::JoinOtherTools<Test>());
 }
 
 }  // namespace raregistry::simulation

@@ -52,7 +52,10 @@ class SymbolsTest(unittest.TestCase):
 
     def test_only_the_api_and_functions_of_the_system_are_exported(self):
         # The linker also exports the members of std::string that libstdc++ defines.
-        system = r"\w+|std::(random_device::|__cxx11::basic_string<).*"
+        system = (
+            r"\w+|std::(random_device::|__cxx11::basic_string<).*"
+            r"|absl::\w+::(Now|GetCurrentTimeNanos|Mutex::[Ll]ock)\(\)"
+        )
         allowed = f"{system}|raregistry::simulation::.*"
         for name in symbols(SIMULATION, "--defined-only"):
             self.assertRegex(name, f"^({allowed})$")

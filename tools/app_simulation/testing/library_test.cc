@@ -106,7 +106,7 @@ void RunShop(World& world, int* orders) {
 
 TEST(LibraryTest, CallbacksAndHooksFinishBeforeTheClientEnds) {
   const Report report =
-      Explore({.seeds = 10, .embedded = true}, [](World& world) {
+      Explore({.seeds = 10, .embedded = true, .harsh = true}, [](World& world) {
         int orders = 0;
         std::vector<Program> shops;
         for (const char* name : {"a", "b", "c", "d"}) {
@@ -240,7 +240,7 @@ TEST(LibraryTest, TheEndOfAClientWaitsForItsServersAndCallbacks) {
 }
 
 TEST(MemberTest, AnotherProgramOnTheMachineTakesOverTheNode) {
-  const Options options{.seeds = 8, .embedded = true};
+  const Options options{.seeds = 8, .embedded = true, .harsh = true};
   const Report report = Explore(options, [](World& world) {
     std::map<string, int> owners;  // by machine
     int acknowledged = 0;

@@ -1,10 +1,16 @@
-// Mistakes that applications make. The default options find each, and the
-// corrected program passes. RAREGISTRY_SEEDS=1..1000 runs more seeds.
+// Mistakes that applications make. 100 seeds with `harsh` find each, and the
+// corrected program passes. RAREGISTRY_SEEDS=1..1000 runs more seeds, and
+// MISTAKE_NODES=3 sets the size of every cluster.
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <raregistry/actors.h>
 #include <raregistry/simulation.h>
 
 #include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <filesystem>
+#include <fstream>
 #include <future>
 #include <latch>
 #include <mutex>
@@ -12,6 +18,10 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
+
+#include "tools/app_simulation/testing/sockets.h"
 
 namespace raregistry::simulation {
 namespace {
@@ -69,8 +79,7 @@ void Charges(World& world, bool mistaken) {
   EXPECT_FALSE(charged.empty());
 }
 
-// The mistake: the caller repeats a call after kOutcomeUnknown. Faults do not
-// aim at running calls, so a call is running half of the time.
+// The mistake: the caller repeats a call after kOutcomeUnknown.
 void Deposits(World& world, bool mistaken) {
   int deposits = 0;
   StartHosts(world, "bank",
@@ -171,17 +180,259 @@ void Books(World& world, bool mistaken) {
   world.RunWithFaults(seconds(20));
 }
 
+// The mistake: a client keeps an address after connecting to it has failed.
+void Addresses(World& world, bool mistaken) {
+  int lives = 0;
+  int connections = 0;
+  world.Start("server", [&] {
+    const int port = 9'000 + ++lives;
+    ListenOn(port);
+    Client cluster;
+    for (Held name;; sleep_for(milliseconds(500))) {
+      if (!name) {
+        name = {};
+        name = cluster.Unique("services").Hold("web", std::to_string(port));
+      }
+    }
+  });
+  world.Start("client", [&] {
+    Client cluster;
+    for (int port = 0;; sleep_for(milliseconds(500))) {
+      if (port == 0) {
+        const auto found = cluster.Unique("services").Lookup("web");
+        port = found ? std::stoi(found->value.text()) : 0;
+      } else if (close(Dial("server", port)) == 0) {
+        ++connections;
+      } else if (!mistaken) {
+        port = 0;
+      }
+    }
+  });
+  world.RunWithFaults(seconds(20));
+  connections = 0;
+  sleep_for(seconds(5));
+  if (connections == 0) {
+    world.Fail("the client never reaches the server");
+  }
+}
+
+// The mistake: during an upgrade, version 1 misreads the state of version 2.
+void Upgrades(World& world, bool mistaken) {
+  const auto start = [&](const char* name, int version) {
+    world.Start(name, [=] {
+      StopSignals stop;
+      Client cluster;
+      const auto add = [=](string& state, const string&) {
+        const bool skips = state.starts_with("#") && (version > 1 || !mistaken);
+        const int count = std::atoi(&state[skips ? 1 : 0]) + 1;
+        state = (version > 1 ? "#" : "") + std::to_string(count);
+        return std::to_string(count);
+      };
+      const auto host = Actors(cluster, "counters")
+                            .Host(DurableActor<string>().Write("add", add));
+      stop.Wait();
+    });
+  };
+  int highest = 0;
+  start("upgraded", 2);
+  StartCaller(world, "counters", [&](const Actors& counters) {
+    const auto count = counters.Call("one", "add");
+    if (count &&
+        std::stoi(*count) <= std::exchange(highest, std::stoi(*count))) {
+      world.Fail("the count went back");
+    }
+  });
+  sleep_for(seconds(2));
+  start("old", 1);
+  world.RunWithFaults(seconds(20));
+}
+
+// The mistake: a worker checks whether a job is done before it has the lock.
+void Jobs(World& world, bool mistaken) {
+  std::set<time_t> done;
+  uint64_t fence = 0;
+  const auto work = [&] {
+    for (Client cluster;; sleep_for(seconds(1))) {
+      const time_t job = time(nullptr) / 5;
+      if (done.contains(job)) {
+        continue;
+      }
+      const Held lock = cluster.Unique("locks").Lock("jobs");
+      const uint64_t token = lock.token();
+      fence = std::max(fence, token);
+      const bool skips = !lock || (!mistaken && done.contains(job));
+      world.Pause();
+      if (!skips && token == fence && !done.insert(job).second) {
+        world.Fail("a job ran twice");
+      }
+    }
+  };
+  world.Start("worker1", work);
+  sleep_for(milliseconds(1'500));
+  world.Start("worker2", work);
+  world.RunWithFaults(seconds(20));
+}
+
+// The mistake: a confirmation ignores that a timer has ended the reservation.
+void Reserves(World& world, bool mistaken) {
+  DurableActor<string> seat;
+  seat.Write("reserve",
+             [](string& state, const string&, WriteContext& context) {
+               state = "reserved";
+               context.SetTimer("expiry", "expire", "", seconds(3));
+             });
+  seat.Write("expire", [](string& state, const string&) {
+    state = state == "reserved" ? "free" : state;
+  });
+  seat.Write("confirm", [=](string& state, const string&) -> string {
+    return mistaken || state == "reserved" ? std::exchange(state, "sold") : "";
+  });
+  StartHosts(world, "seats", seat);
+  int buyers = 0;
+  StartCaller(world, "seats", [&](const Actors& seats) {
+    const string key = std::to_string(++buyers);
+    if (seats.Call(key, "reserve")) {
+      sleep_for(milliseconds(500));
+      const auto before = seats.Call(key, "confirm");
+      if (before && *before == "free") {
+        world.Fail("an expired reservation was sold");
+      }
+    }
+  });
+  world.RunWithFaults(seconds(20));
+}
+
+// The mistake: a store that takes no time ignores the leader's fencing token.
+void Leads(World& world, bool mistaken) {
+  std::vector<uint64_t> writes = {0};
+  for (const char* name : {"a", "b"}) {
+    world.Start(name, [&] {
+      for (Client cluster;;) {
+        for (const Held lock = cluster.Unique("locks").Lock("leader"); lock;
+             sleep_for(milliseconds(100))) {
+          const uint64_t token = lock.token();
+          if (mistaken || token >= writes.back()) {
+            writes.push_back(token);
+          }
+        }
+      }
+    });
+  }
+  world.RunWithFaults(seconds(20));
+  if (!std::ranges::is_sorted(writes)) {
+    world.Fail("a deposed leader wrote");
+  }
+}
+
+// The mistake: a thread sets a flag and notifies without the mutex.
+void Notifies(World& world, bool mistaken) {
+  int rounds = 0;
+  world.Start("service", [&] {
+    for (;; ++rounds, sleep_for(milliseconds(500))) {
+      std::mutex mutex;
+      std::condition_variable changed;
+      std::atomic<bool> ready = false;
+      const std::jthread other([&] {
+        std::unique_lock lock(mutex, std::defer_lock);
+        if (!mistaken) {
+          lock.lock();
+        }
+        ready = true;
+        changed.notify_one();
+      });
+      std::unique_lock lock(mutex);
+      changed.wait(lock, [&] { return ready.load(); });
+    }
+  });
+  world.RunWithFaults(seconds(20));
+  rounds = 0;
+  sleep_for(seconds(2));
+  if (rounds == 0) {
+    world.Fail("a wake-up was lost");
+  }
+}
+
+// A service counts in a file, and acknowledges each number after `save`.
+template <typename Save>
+void CountInFile(World& world, Save save) {
+  int acknowledged = 0;
+  world.Start("service", [&] {
+    const string path = getenv("XDG_DATA_HOME") + string("/count");
+    int count = 0;
+    std::ifstream(path) >> count;
+    if (count < acknowledged) {
+      world.Fail("an acknowledged write is lost");
+    }
+    for (;; acknowledged = count, sleep_for(milliseconds(100))) {
+      save(path, std::to_string(++count));
+    }
+  });
+  world.RunWithFaults(seconds(20));
+}
+
+void WriteFile(const string& path, const string& text, bool syncs) {
+  const int file = creat(path.c_str(), 0600);
+  ASSERT_EQ(write(file, text.data(), text.size()), std::ssize(text));
+  ASSERT_TRUE(!syncs || fsync(file) == 0);
+  close(file);
+}
+
+// The mistake: a file is rewritten in place.
+void Rewrites(World& world, bool mistaken) {
+  CountInFile(world, [=](const string& path, const string& text) {
+    const string written = mistaken ? path : path + ".new";
+    WriteFile(written, text, /*syncs=*/true);
+    std::filesystem::rename(written, path);
+  });
+}
+
+// The mistake: a write is acknowledged without a sync.
+void Syncs(World& world, bool mistaken) {
+  CountInFile(world, [=](const string& path, const string& text) {
+    WriteFile(path + ".new", text, /*syncs=*/!mistaken);
+    std::filesystem::rename(path + ".new", path);
+  });
+}
+
+// The mistake: a store orders writes by each writer's steady_clock.
+void Orders(World& world, bool mistaken) {
+  int64_t latest = 0;
+  for (const char* name : {"a", "b"}) {
+    world.Start(name, [&] {
+      for (;; sleep_for(milliseconds(300))) {
+        const int64_t stamp =
+            mistaken
+                ? std::chrono::steady_clock::now().time_since_epoch().count()
+                : latest + 1;
+        if (stamp < std::exchange(latest, stamp)) {
+          world.Fail("a later write has lost");
+        }
+      }
+    });
+  }
+  world.RunWithFaults(seconds(20));
+}
+
 struct Mistake {
   const char* name;
   void (*test)(World&, bool mistaken);
   const char* rule;
+  int nodes = 1;  // One node runs several times faster.
+
+  Options OptionsWith(int seeds) const {
+    const char* forced = getenv("MISTAKE_NODES");
+    return {.nodes = forced == nullptr ? nodes : std::atoi(forced),
+            .seeds = seeds,
+            .harsh = true};
+  }
 };
 
 class MistakeTest : public testing::TestWithParam<Mistake> {};
 
 TEST_P(MistakeTest, IsFoundAndShrunk) {
-  const Report report =
-      Explore({}, [](World& world) { GetParam().test(world, true); });
+  const Report report = Explore(GetParam().OptionsWith(100), [](World& world) {
+    GetParam().test(world, true);
+  });
   std::cout << report;
   EXPECT_TRUE(report.failure.starts_with(GetParam().rule));
   EXPECT_LE(std::ranges::count(report.faults, '\n'), 4);
@@ -189,18 +440,29 @@ TEST_P(MistakeTest, IsFoundAndShrunk) {
 }
 
 TEST_P(MistakeTest, IsAbsentFromTheCorrectedProgram) {
-  const Report report = Explore(
-      {.seeds = 6}, [](World& world) { GetParam().test(world, false); });
+  const Report report = Explore(GetParam().OptionsWith(6), [](World& world) {
+    GetParam().test(world, false);
+  });
   std::cout << report << "digest " << report.digest << "\n";
   EXPECT_TRUE(report);
 }
 
 INSTANTIATE_TEST_SUITE_P(
     All, MistakeTest,
-    testing::Values(Mistake{"Charges", Charges, "an order was charged twice"},
-                    Mistake{"Deposits", Deposits, "a deposit was made twice"},
-                    Mistake{"Fences", Fences, "an update was lost"},
-                    Mistake{"Books", Books, "a seat was booked twice"}),
+    testing::Values(
+        Mistake{"Charges", Charges, "an order was charged twice", 3},
+        Mistake{"Deposits", Deposits, "a deposit was made twice", 3},
+        Mistake{"Fences", Fences, "an update was lost"},
+        Mistake{"Books", Books, "a seat was booked twice"},
+        Mistake{"Addresses", Addresses, "the client never reaches"},
+        Mistake{"Upgrades", Upgrades, "the count went back"},
+        Mistake{"Jobs", Jobs, "a job ran twice"},
+        Mistake{"Reserves", Reserves, "an expired reservation"},
+        Mistake{"Leads", Leads, "a deposed leader wrote"},
+        Mistake{"Notifies", Notifies, "a wake-up was lost"},
+        Mistake{"Rewrites", Rewrites, "an acknowledged write"},
+        Mistake{"Syncs", Syncs, "an acknowledged write"},
+        Mistake{"Orders", Orders, "a later write has lost"}),
     [](const auto& test) { return string(test.param.name); });
 
 // Three wrong ways to move one coin from a to b.

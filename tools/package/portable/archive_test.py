@@ -33,11 +33,23 @@ int main() {
   return held ? 0 : 1;
 }
 """
+FAULT_TEST = """#include <raregistry/simulation.h>
+int main() {
+  using namespace raregistry;
+  auto report = simulation::Explore({.seeds = 2, .harsh = true}, [](auto& world) {
+    world.Start("a", [] { Held lock = Client().Unique("locks").Lock("job"); });
+    world.RunWithFaults(std::chrono::seconds(1));
+  });
+  return report && report.remarks.find("locks taken 0") == std::string::npos ? 0 : 1;
+}
+"""
 CMAKE = """cmake_minimum_required(VERSION 3.18)
 project(program CXX)
 find_package(raregistry 1.0 REQUIRED)
 add_executable(program program.cc)
 target_link_libraries(program raregistry::raregistry)
+add_executable(faults faults.cc)
+target_link_libraries(faults raregistry::simulation raregistry::raregistry)
 """
 
 
@@ -140,14 +152,19 @@ class ArchiveTest(unittest.TestCase):
 
     def test_the_library_needs_only_the_c_and_cxx_runtimes(self):
         (self.work / "program.cc").write_text(PROGRAM)
+        (self.work / "faults.cc").write_text(FAULT_TEST)
         (self.work / "CMakeLists.txt").write_text(CMAKE)
         script = f"""cmake -B . -DCMAKE_PREFIX_PATH={self.top} && cmake --build .
             export PKG_CONFIG_PATH={self.top}/lib/pkgconfig
             g++ CMakeFiles/program.dir/*.o $(pkg-config --libs raregistry)
             ./program
+            ./a.out
+            g++ CMakeFiles/faults.dir/*.o \\
+                $(pkg-config --libs raregistry-simulation raregistry)
+            ./faults
             ./a.out"""
         run("sh", "-ec", script, cwd=self.work)
-        headers = run("objdump", "-p", self.work / "program")
+        headers = run("objdump", "-p", self.work / "program", self.work / "faults")
         for name in re.findall(r"NEEDED\s+(\S+)", headers):
             self.assertRegex(name, f"{C_LIBRARY.pattern}|libstdc|libgcc_s")
         self.assertRegex(self.files["MODULE.bazel"], rb'version = "1\.\d+\.\d+"')
