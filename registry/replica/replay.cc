@@ -135,7 +135,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   }
   ReplayReport Report() const {
     ReplayReport report = report_;
-    report.cut_off_bytes = reader_.cut_off_bytes();
+    report.cut_off_bytes = diverged() ? 0 : reader_.cut_off_bytes();
     if (watches_.has_value()) {
       report.watches_skipped = watches_->count();
       report.history_after = watches_->known_after();
@@ -234,6 +234,11 @@ class TraceRun::Player : public Transport, public DiskQueue {
     }
     const wire::TraceCheckpoint checkpoint = record_.checkpoint();
     absl::Status status = replica_->Resume(checkpoint);
+    if (absl::IsFailedPrecondition(status)) {
+      return absl::FailedPreconditionError(std::string(status.message()) +
+                                           " (release " + report_.release +
+                                           ")");
+    }
     if (!status.ok()) return status;
     if (OmitsHistory(checkpoint, replica_->node())) {
       watches_.emplace(&replica_->node(), options, checkpoint);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <set>
 #include <tuple>
 #include <variant>
 
@@ -121,12 +122,6 @@ std::string NumberText(Number number) {
   return std::to_string(number.value());
 }
 
-template <typename Number>
-void Widen(std::optional<std::pair<Number, Number>>* range, Number number) {
-  const auto [low, high] = range->value_or(std::pair(number, number));
-  *range = {std::min(low, number), std::max(high, number)};
-}
-
 // Compares the recordings of one cluster.
 class Comparer {
  public:
@@ -157,6 +152,16 @@ class Comparer {
       return "the states differ after index " + NumberText(index);
     });
     CheckLeaderCompleteness();
+    for (const Index index : shared_) {
+      if (result_.indexes.empty() ||
+          result_.indexes.back().second + 1 < index) {
+        result_.indexes.emplace_back(index, index);
+      }
+      result_.indexes.back().second = index;
+    }
+    for (const CheckedRecording* one : recordings_) {
+      if (!sharing_.contains(one->name)) result_.alone.push_back(one->name);
+    }
     return std::move(result_);
   }
 
@@ -193,7 +198,9 @@ class Comparer {
       const auto& [key, before] = *rows[i - 1].fact;
       const auto& [next_key, value] = *rows[i].fact;
       if (key != next_key) continue;
-      if (rows[i - 1].from != rows[i].from) NoteOverlap(key);
+      if (rows[i - 1].from != rows[i].from && NoteOverlap(key)) {
+        sharing_.insert({rows[i - 1].from->name, rows[i].from->name});
+      }
       if (before != value && !std::exchange(reported, true)) {
         Report(describe(key, before, value), *rows[i - 1].from, *rows[i].from);
       }
@@ -227,11 +234,19 @@ class Comparer {
     }
   }
 
-  void NoteOverlap(Term term) { Widen(&result_.terms, term); }
-  void NoteOverlap(Index index) { Widen(&result_.indexes, index); }
+  // These return whether the key is an index.
+  bool NoteOverlap(Term term) {
+    const auto [low, high] = result_.terms.value_or(std::pair(term, term));
+    result_.terms = {std::min(low, term), std::max(high, term)};
+    return false;
+  }
+  bool NoteOverlap(Index index) {
+    shared_.insert(index);
+    return true;
+  }
   template <typename First, typename Second>
-  void NoteOverlap(const std::pair<First, Second>& key) {
-    NoteOverlap(key.first);
+  bool NoteOverlap(const std::pair<First, Second>& key) {
+    return NoteOverlap(key.first);
   }
 
   void Report(const std::string& text, const CheckedRecording& a,
@@ -240,6 +255,8 @@ class Comparer {
   }
 
   const std::vector<const CheckedRecording*> recordings_;
+  std::set<Index> shared_;
+  std::set<std::string_view> sharing_;
   ClusterComparison result_;
 };
 

@@ -73,7 +73,9 @@ struct ClusterComparison {
   std::vector<std::string> names;
   // The lowest and the highest that at least two recordings have in common.
   std::optional<std::pair<raft::Term, raft::Term>> terms;
-  std::optional<std::pair<raft::Index, raft::Index>> indexes;
+  // All indexes that at least two have in common, as ranges in order.
+  std::vector<std::pair<raft::Index, raft::Index>> indexes;
+  std::vector<std::string> alone;  // the names of those that share no index
   std::vector<std::string> violations;  // the first of each rule
 };
 

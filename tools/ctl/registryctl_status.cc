@@ -232,6 +232,9 @@ void PrintNobodyLeads(const std::vector<Answer>& answers) {
       "the cluster has no leader: names cannot be read or changed until %td of "
       "the %td voters are running and can reach each other\n",
       voters / 2 + 1, voters);
+  if (std::ranges::count_if(answers, &Answer::status) > voters / 2) {
+    std::printf("if this lasts, the nodes' diagnostic logs say why\n");
+  }
 }
 
 // In the middle of an upgrade, or where an operator holds it.

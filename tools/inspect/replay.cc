@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -112,7 +113,8 @@ int TellMismatch(const registry::ReplayReport& report) {
 }
 
 int Replay(const std::string& path,
-           std::vector<registry::CheckedRecording>* all) {
+           std::vector<registry::CheckedRecording>* all,
+           std::set<size_t>* hashes) {
   const std::optional<std::string> trace = ReadFile(path);
   if (!trace.has_value()) return Unusable(path, "cannot be read");
   absl::StatusOr<registry::CheckedRecording> checked =
@@ -120,8 +122,7 @@ int Replay(const std::string& path,
   if (!checked.ok()) {
     return Unusable(path, std::string(checked.status().message()));
   }
-  const registry::ReplayReport* report =
-      &all->emplace_back(*std::move(checked)).report;
+  const registry::ReplayReport* report = &checked->report;
   std::printf("%s: %s, %" PRIu64 " inputs, %" PRIu64
               " steps as recorded, term %" PRIu64 ", applied %" PRIu64
               ", digest %016" PRIx64 "%016" PRIx64 "\n",
@@ -130,17 +131,43 @@ int Replay(const std::string& path,
               report->digest.high, report->digest.low);
   TellCut(*report);
   TellSkipped(*report);
-  return TellMismatch(*report);
+  const int code = TellMismatch(*report);
+  if (hashes->insert(std::hash<std::string>()(*trace)).second) {
+    TellViolations(checked->violations);
+    all->push_back(*std::move(checked));
+  } else {
+    std::printf("  it is a copy of an earlier file, and is not compared\n");
+  }
+  return code;
 }
 
+// "no index", "index 3" or "indexes 1 to 5, 9"
 template <typename Number>
-std::string RangeText(const std::string& one, const std::string& many,
-                      const std::optional<std::pair<Number, Number>>& range) {
-  if (!range.has_value()) return "no " + one;
-  const auto [low, high] = *range;
-  return low == high
-             ? absl::StrCat(one, " ", low.value())
-             : absl::StrCat(many, " ", low.value(), " to ", high.value());
+std::string RangesText(const std::string& one, const std::string& many,
+                       const std::vector<std::pair<Number, Number>>& ranges) {
+  if (ranges.empty()) return "no " + one;
+  std::string text;
+  for (const auto& [low, high] : ranges) {
+    absl::StrAppend(&text, text.empty() ? " " : ", ", low.value());
+    if (low != high) absl::StrAppend(&text, " to ", high.value());
+  }
+  return (ranges[0].first == ranges.back().second ? one : many) + text;
+}
+
+void TellOverlap(const registry::ClusterComparison& cluster,
+                 const std::string& which) {
+  std::vector<std::pair<raft::Term, raft::Term>> terms;
+  if (cluster.terms.has_value()) terms.push_back(*cluster.terms);
+  std::printf("%s overlap in %s and %s: %s\n", which.c_str(),
+              RangesText("term", "terms", terms).c_str(),
+              RangesText("index", "indexes", cluster.indexes).c_str(),
+              !cluster.violations.empty() ? "they contradict each other"
+              : cluster.indexes.empty()   ? "no entries were compared"
+                                          : "no contradiction");
+  if (cluster.indexes.empty()) return;
+  for (const std::string& name : cluster.alone) {
+    std::printf("  %s shares no index with the others\n", name.c_str());
+  }
 }
 
 // Returns whether the recordings contradict each other.
@@ -161,32 +188,48 @@ bool TellComparison(const std::vector<registry::CheckedRecording>& all) {
   bool violated = false;
   for (const registry::ClusterComparison& cluster : clusters) {
     if (cluster.names.size() > 1) {
-      const std::string which =
-          clusters.size() > 1
-              ? absl::StrJoin(cluster.names, ", ")
-              : absl::StrCat(cluster.names.size(), " recordings");
-      std::printf("%s overlap in %s and %s: %s\n", which.c_str(),
-                  RangeText("term", "terms", cluster.terms).c_str(),
-                  RangeText("index", "indexes", cluster.indexes).c_str(),
-                  cluster.violations.empty() ? "no contradiction"
-                                             : "they contradict each other");
+      TellOverlap(cluster,
+                  clusters.size() > 1
+                      ? absl::StrJoin(cluster.names, ", ")
+                      : absl::StrCat(cluster.names.size(), " recordings"));
     }
     violated |= TellViolations(cluster.violations);
   }
   return violated;
 }
 
+// A violation is proven even if another file is unusable.
 int CheckTraces(const std::vector<std::string>& paths) {
   std::vector<registry::CheckedRecording> all;
-  int code = 0;
-  bool violated = false;
+  std::set<size_t> hashes;
+  std::set<int> codes;
   for (const std::string& path : paths) {
-    const int own = Replay(path, &all);
-    if (own != kUnusable) violated |= TellViolations(all.back().violations);
-    code = std::max(code, own);
+    codes.insert(Replay(path, &all, &hashes));
   }
-  violated |= TellComparison(all);
-  return code == 0 && violated ? kViolation : code;
+  bool violated = TellComparison(all);
+  for (const auto& one : all) violated |= !one.violations.empty();
+  return violated && !codes.contains(kMismatch) ? kViolation : *codes.rbegin();
+}
+
+// For the flags that show recordings, whose standard output may be JSON.
+bool WarnOfViolations(const Recording& recording) {
+  std::vector<registry::CheckedRecording> all;
+  std::vector<std::string> violations;
+  for (const MemberTrace& life : recording.lives()) {
+    auto checked = registry::ReplayAndCheck(life.path, life.bytes);
+    if (!checked.ok()) continue;
+    for (const std::string& text : checked->violations) {
+      violations.push_back(life.path + ": " + text);
+    }
+    all.push_back(*std::move(checked));
+  }
+  for (const auto& cluster : registry::CompareRecordings(all)) {
+    std::ranges::copy(cluster.violations, std::back_inserter(violations));
+  }
+  for (const std::string& text : violations) {
+    std::fprintf(stderr, "VIOLATION: %s\n", text.c_str());
+  }
+  return !violations.empty();
 }
 
 // Files that are made of what was recorded.
@@ -312,10 +355,15 @@ int ShowTraces(const std::vector<std::string>& paths,
       TellCut(life.report);
     } else if (life.report.mismatch.has_value() && !options.json) {
       std::printf("%s: not as recorded\n", life.path.c_str());
-      code = std::max(code, TellMismatch(life.report));
+      TellMismatch(life.report);
     }
   }
-  return code;
+  if (std::ranges::any_of(recording.lives(), [](const MemberTrace& life) {
+        return life.report.mismatch.has_value();
+      })) {
+    return std::max(code, kMismatch);
+  }
+  return WarnOfViolations(recording) ? kViolation : code;
 }
 
 int PrintHelp(const Flags& flags) {
@@ -325,9 +373,9 @@ int PrintHelp(const Flags& flags) {
   raregistry-replay [FLAGS] FILE|DIRECTORY...
 
 Recordings come from `registryctl debug fetch DIR` or `registryd --record=DIR`.
-Without flags, each recording is run again and compared step by step, and the
-rules of Raft are checked within each recording and between recordings. With
-flags, the members of one cluster are shown together, in causal order:
+Each recording is run again and compared step by step, and the rules of Raft
+are checked within each recording and between recordings. With flags, the
+members of one cluster are shown together, in causal order:
 
   raregistry-replay --story incident/
   raregistry-replay --history=services/db incident/

@@ -69,6 +69,8 @@ TEST_F(ReplayTest, ComparesTheMembers) {
   EXPECT_THAT(Shell(Replay(*traces_)),
               ContainsRegex("3 recordings overlap in terms? 1.* and "
                             "indexes 1 to [0-9]+: no contradiction\n"));
+  EXPECT_THAT(Shell(Replay(*traces_ + " " + *traces_)),
+              AllOf(HasSubstr("is a copy"), HasSubstr("\n3 recordings")));
 }
 
 // A node that runs on two copies of its disk writes two different logs.
@@ -93,6 +95,8 @@ TEST(ReplayOfCopiesTest, ExitsWith4IfRecordingsContradictEachOther) {
   }
   EXPECT_THAT(Shell(Replay(folder + "/traces"), 4),
               HasSubstr("VIOLATION: two logs differ"));
+  Shell(Replay("--story " + folder + "/traces"), 4);
+  Shell(Replay(folder + "/traces " + folder + "/missing.trace"), 4);
 }
 
 TEST_F(ReplayTest, AStoryOfTwoDeadMembers) {

@@ -88,9 +88,27 @@ TEST(ReplayChecksTest, ReportsTheOverlapOfAHealthyCluster) {
   const ClusterComparison result = CompareRecordings(all).at(0);
   EXPECT_THAT(result.violations, IsEmpty());
   EXPECT_EQ(result.terms, std::pair(Term(1), Term(2)));
-  EXPECT_EQ(result.indexes, std::pair(Index(1), shared));
+  EXPECT_EQ(result.indexes, std::vector{std::pair(Index(1), shared)});
+  EXPECT_THAT(result.alone, IsEmpty());
   all.pop_back();
-  EXPECT_FALSE(CompareRecordings(all).at(0).indexes.has_value());
+  EXPECT_THAT(CompareRecordings(all).at(0).indexes, IsEmpty());
+}
+
+TEST(ReplayChecksTest, ReportsOnlyWhatItHasCompared) {
+  const auto recording = [](const char* name, uint64_t first, uint64_t last) {
+    CheckedRecording one{.name = name};
+    for (Index i(first); i <= Index(last); ++i) {
+      one.facts.entries.push_back({{i, Term(1)}, 0});
+    }
+    return one;
+  };
+  const std::vector all = {recording("a", 1, 3), recording("b", 2, 4),
+                           recording("c", 6, 7), recording("d", 9, 9),
+                           recording("e", 9, 12)};
+  const ClusterComparison result = CompareRecordings(all).at(0);
+  EXPECT_EQ(result.indexes, (std::vector{std::pair(Index(2), Index(3)),
+                                         std::pair(Index(9), Index(9))}));
+  EXPECT_EQ(result.alone, std::vector<std::string>{"c"});
 }
 
 TEST(ReplayChecksTest, AllowsUncommittedEntriesToBeReplaced) {
@@ -185,7 +203,7 @@ TEST(ReplayChecksTest, TracesOfAnEarlierReleaseAgree) {
   }
   const ClusterComparison result = CompareRecordings(all).at(0);
   EXPECT_THAT(result.violations, IsEmpty());
-  EXPECT_EQ(result.indexes, std::pair(Index(1), Index(12)));
+  EXPECT_EQ(result.indexes, std::vector{std::pair(Index(1), Index(12))});
 }
 
 // Changes the vote in the checkpoint, as a flipped bit in memory would.
