@@ -35,6 +35,13 @@ constexpr std::array<std::string_view, 7> kFaultNouns = {
 
 int64_t VirtualNow() { return kernel->scheduler.now(); }
 
+// A new leader restarts all leases.
+int64_t TimeToFreeNames() {
+  const Leases leases = kernel->library.LeasesOf("");
+  return TimeToExpire(std::max(leases.session, leases.actor)) +
+         kElectionAllowance;
+}
+
 void CheckName(const std::string& name) {
   const auto is_allowed = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
@@ -57,7 +64,7 @@ Deployment::Deployment(simulation::Options options, const Scenario& scenario)
       clocks_differ_(scenario.conditions.clocks),
       random_(seed_, sim::Stream::kOperation),
       time_limit_(std::min(options_.time_limit.count(), kNever / 2)) {
-  kernel->raises_sigpipe = options_.harsh;
+  kernel->raises_sigpipe = kernel->strikes_inside_locks = options_.harsh;
   kernel->wakes_spuriously = scenario.conditions.spurious_wakeups;
   kernel->disk.loses_data =
       options_.harsh ||
@@ -212,8 +219,8 @@ size_t Deployment::Start(std::string_view name, std::function<int()> main,
                    "a program or node is already called " + std::string(name));
   }
   // Each life gets a fresh copy of the function's own variables.
-  Boot(&slots_.emplace_back(
-      Slot{std::string(name), MachineFor(host), std::move(main)}));
+  Boot(&slots_.emplace_back(Slot{std::string(name), MachineFor(host),
+                                 std::move(main), VirtualNow()}));
   return slots_.size() - 1;
 }
 
@@ -281,13 +288,16 @@ void Deployment::Boot(Slot* slot) {
 
 // A program may rightly give up while the cluster or another program is away,
 // if another holds its name, or because a message makes its handler exit.
-bool Deployment::IsExitExplained(const Process* process) const {
-  const auto is_down = [](const Slot& slot) {
-    return slot.downtime.has_value();
+bool Deployment::IsExitExplained(const Slot& own) const {
+  const auto is_missed = [&](const Slot& slot) {
+    return slot.downtime.has_value() &&
+           (slot.downtime != kNever || &slot == &own || IsNode(&slot) ||
+            options_.embedded || slot.ended_at > own.first_start);
   };
-  return process->started_at < disturbed_until_ + kRecoveryTime ||
-         std::ranges::any_of(slots_, is_down) ||
-         kernel->library.HasMissedName(process) ||
+  return own.process->started_at <
+             std::max(disturbed_until_ + kRecoveryTime, leases_end_at_) ||
+         std::ranges::any_of(slots_, is_missed) ||
+         kernel->library.HasMissedName(own.process) ||
          (self != nullptr && self->in_handler);
 }
 
@@ -301,7 +311,7 @@ void Deployment::OnEnd(Slot* slot, int code) {
       slot->downtime.value_or(code == 0 ? kNever : kSecond);
   slot->failed_exits += code != 0 && !slot->downtime.has_value();
   const int64_t lifetime = VirtualNow() - slot->process->started_at;
-  if (code != 0 && !IsExitExplained(slot->process)) {
+  if (code != 0 && !IsExitExplained(*slot)) {
     slot->loop.OnUnexplainedExit(lifetime);
   } else {
     slot->loop.OnOtherLife(lifetime, code == 0 && !slot->downtime.has_value());
@@ -399,18 +409,29 @@ void Deployment::End(Slot* slot, bool kill, int64_t downtime) {
   Process* process = slot->process;
   const bool stopping = slot->downtime.has_value();
   slot->downtime = std::max(downtime, slot->downtime.value_or(0));
+  slot->ended_at = VirtualNow();
+  leases_end_at_ = std::max(VirtualNow(), disturbed_until_) + TimeToFreeNames();
   if (kill) {
     kernel->End(process, 128 + SIGKILL);
   } else if (!stopping) {  // A second SIGTERM would kill it.
     kernel->Terminate(process);
-    kernel->scheduler.At(VirtualNow() + kStopPatience, [process] {
-      if (!process->dead) {
-        kernel->Finish("deadlock or hang after SIGTERM",
-                       process->name + " has not exited within 60 s" +
-                           kernel->DescribeThreads(process));
-      }
-    });
+    WatchExit(process);
   }
+}
+
+// A fault may delay the exit, so the patience begins after the last one.
+void Deployment::WatchExit(const Process* process) {
+  const int64_t disturbed = disturbed_until_;
+  const int64_t due = std::max(disturbed, VirtualNow()) + kStopPatience;
+  kernel->scheduler.At(due, [=, this] {
+    if (!process->dead && disturbed_until_ > disturbed) {
+      WatchExit(process);
+    } else if (!process->dead) {
+      kernel->Finish("deadlock or hang after SIGTERM",
+                     process->name + " has not exited within 60 s" +
+                         kernel->DescribeThreads(process));
+    }
+  });
 }
 
 void Deployment::AwaitExit(size_t program) {
@@ -445,9 +466,7 @@ void Deployment::EndFaults(int64_t begin) {
   const Leases leases = kernel->library.LeasesOf("");
   const int64_t recovery =
       std::exchange(names_abandoned_, false)
-          ? std::max(kRecoveryTimeAfterExit,
-                     TimeToExpire(std::max(leases.session, leases.actor)) +
-                         kElectionAllowance)
+          ? std::max(kRecoveryTimeAfterExit, TimeToFreeNames())
           : std::max(kRecoveryTime, leases.actor + kElectionAllowance);
   kernel->scheduler.Block(nullptr, "RunWithFaults", repaired_at_ + recovery);
   time_limit_ += VirtualNow() - begin;

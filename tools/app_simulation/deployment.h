@@ -65,6 +65,8 @@ class Deployment {
     std::string name;
     Machine* machine;
     std::function<int()> main;
+    int64_t first_start;
+    int64_t ended_at = 0;  // by the last fault
     Process* process = nullptr;
     std::optional<int64_t> downtime;  // of the fault that is ending it
     int64_t restart_at = kNever;
@@ -78,10 +80,11 @@ class Deployment {
   Machine* MachineFor(const std::string& name);
   bool IsNode(const Slot* slot) const;
   void Boot(Slot* slot);
-  bool IsExitExplained(const Process* process) const;
+  bool IsExitExplained(const Slot& own) const;
   void OnEnd(Slot* slot, int code);
   void Disturb(int64_t until);
   void End(Slot* slot, bool kill, int64_t downtime);
+  void WatchExit(const Process* process);
   void BreakLinks(const Slot& slot, const Fault& fault);
   void CutPower(const Slot& slot, const Fault& fault);
   void WatchTimeLimit(const Process* test);
@@ -96,6 +99,7 @@ class Deployment {
   int64_t time_limit_;
   int64_t disturbed_until_ = 0;  // the end of the last fault
   int64_t repaired_at_ = 0;      // the same, or the last exit or restart
+  int64_t leases_end_at_ = 0;    // of the programs that faults have ended
   bool names_abandoned_ = false;
   bool injecting_ = false;
 };

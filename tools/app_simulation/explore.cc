@@ -181,10 +181,10 @@ void Explorer::Show(const std::string& progress) const {
 RunSettings Explorer::SettingsOfJob(int64_t job) const {
   const bool again = job >= options_->seeds;
   const uint64_t index = again ? (job - options_->seeds) * kRepeatPeriod : job;
-  RunSettings settings =
-      SettingsFor(kept_.has_value()
-                      ? VariantOf(*kept_, index)
-                      : DrawScenario(options_->first_seed + index, *options_));
+  RunSettings settings = SettingsFor(
+      kept_.has_value()
+          ? VariantOf(*kept_, index == 0 ? 0 : options_->first_seed - 1 + index)
+          : DrawScenario(options_->first_seed + index, *options_));
   settings.shuffles_heap = again;
   return settings;
 }
@@ -275,8 +275,8 @@ std::unique_ptr<Run> Explorer::RunSeeds() {
 }
 
 void Explorer::DescribeSuccess() {
-  report_.remarks =
-      evidence_.Summary() + evidence_.Warnings() + repetition_warning_;
+  report_.remarks = evidence_.Summary() + evidence_.Warnings() +
+                    repetition_warning_ + settings_.tools->warning;
   if (kept_.has_value() || options_->seeds == 1) {
     return;
   }

@@ -38,11 +38,25 @@ size_t PlaceBefore(const Marker& marker, std::string_view line) {
   return size;
 }
 
+// A framework keeps the colors that it chose for the test's terminal.
+void RemoveColors(std::string* line) {
+  size_t kept = 0;
+  bool in_escape = false;
+  for (const char c : *line) {
+    in_escape |= c == '\x1b';
+    (*line)[kept] = c;
+    kept += in_escape ? 0 : 1;
+    in_escape &= c != 'm';
+  }
+  line->resize(kept);
+}
+
 }  // namespace
 
 std::pair<std::string, std::string> FindFailureInOutput(std::istream& output,
                                                         bool assertions) {
   for (std::string line; std::getline(output, line);) {
+    RemoveColors(&line);
     if (line.find("==ERROR: AddressSanitizer") != line.npos) {
       return {"crash: AddressSanitizer", line};
     }

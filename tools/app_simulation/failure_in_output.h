@@ -9,8 +9,8 @@
 namespace raregistry::tools::app {
 
 // Returns the place and text of a sanitizer's first report, or two empty
-// strings. `assertions` adds the messages of test frameworks, for a test whose
-// own file includes none, although its helpers may.
+// strings. `assertions` adds the messages of test frameworks, which the test's
+// helpers may use without its own file showing it.
 std::pair<std::string, std::string> FindFailureInOutput(std::istream& output,
                                                         bool assertions);
 

@@ -356,11 +356,10 @@ const Outcome& Run::Wait() {
     sim::FieldReader(*words).Read(&outcome_);
   }
   if (outcome_.rule.empty()) {
-    const bool joined = !settings_.application->framework.instance.empty() ||
-                        !settings_.tools->filter.empty();
     std::ifstream output(directory_ + "/output");
-    std::tie(outcome_.rule, outcome_.detail) =
-        FindFailureInOutput(output, /*assertions=*/!joined);
+    std::tie(outcome_.rule, outcome_.detail) = FindFailureInOutput(
+        output,
+        /*assertions=*/settings_.application->framework.instance.empty());
   }
   std::error_code error;
   if (fs::space(directory_, error).available < kFreeBytesMin) {

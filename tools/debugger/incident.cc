@@ -57,7 +57,8 @@ class OutageFinder {
   std::map<registry::SessionId, Session> sessions_;
   std::set<std::string> programs_;
   std::vector<Outage> outages_;
-  std::map<std::string, size_t> open_;  // the outage of each absent program
+  std::map<std::string, size_t> last_;  // the latest outage of each program
+  std::map<std::string, size_t> open_;  // the same, while it is absent
 };
 
 std::string ProgramName(const Stop& stop, registry::SessionId session) {
@@ -112,15 +113,17 @@ void OutageFinder::EndSession(const SessionEnd& end, const Stop& stop,
   const bool closed = end.reason == registry::Reason::kConnectionClosed;
   const std::string program =
       session.program.empty() ? "unnamed@" : session.program;
-  const auto [open, added] = open_.try_emplace(program, outages_.size());
-  if (added || session.heard > outages_[open->second].noticed) {
-    open->second = outages_.size();
+  const auto [last, added] = last_.try_emplace(program, outages_.size());
+  if (added || session.heard > outages_[last->second].noticed) {
+    open_[program] = last->second = outages_.size();
     outages_.push_back({program, "Silence", session.heard});
   }
-  Outage& outage = outages_[open->second];
-  outage.kind = closed ? "Kill" : outage.kind;
-  outage.begin = std::max(outage.begin, session.heard);
-  outage.noticed = at;
+  Outage& outage = outages_[last->second];
+  if (outage.kind == "Silence" && !outage.end.has_value()) {
+    outage.kind = closed ? "Kill" : outage.kind;
+    outage.begin = closed ? at : std::max(outage.begin, session.heard);
+    outage.noticed = at;
+  }
 }
 
 void OutageFinder::Add(const Stop& stop, bool collects) {

@@ -73,8 +73,10 @@ bool Disk::Change(int descriptor, int64_t begin, int64_t end) {
     return false;
   }
   const Machine* machine = self->process->machine;
-  modified_[{about.st_dev, about.st_ino}] =
-      machine->clock.ReadAt(scheduler_->now());
+  if (begin < end || about.st_size == 0) {
+    modified_[{about.st_dev, about.st_ino}] =
+        machine->clock.ReadAt(scheduler_->now());
+  }
   Unsynced* file = loses_data ? Track(descriptor, about) : nullptr;
   if (file == nullptr) {
     return true;
@@ -93,6 +95,13 @@ bool Disk::Change(int descriptor, int64_t begin, int64_t end) {
     }
   }
   return true;
+}
+
+void Disk::Touch(int descriptor) {
+  if (struct stat about; StatRegularFile(descriptor, &about)) {
+    modified_[{about.st_dev, about.st_ino}] =
+        self->process->machine->clock.ReadAt(scheduler_->now());
+  }
 }
 
 void Disk::MakeDurable(Unsynced* file) {
@@ -146,7 +155,10 @@ void Disk::LosePower(const Machine* machine, sim::Draws* draws) {
 
 void Disk::HideRealTimes(struct stat* about) const {
   const auto known = modified_.find({about->st_dev, about->st_ino});
-  const int64_t time = known == modified_.end() ? kEpoch : known->second;
+  if (known == modified_.end() || !S_ISREG(about->st_mode)) {
+    return;
+  }
+  const int64_t time = known->second;
   for (timespec* real : {&about->st_atim, &about->st_mtim, &about->st_ctim}) {
     if (real->tv_sec >= real_start_) {
       *real = {time / kSecond, time % kSecond * 1'000};

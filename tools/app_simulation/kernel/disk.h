@@ -34,9 +34,10 @@ class Disk {
 
   // Call this before a write or a truncation of the bytes from `begin` to
   // `end`, and with an empty range after an open for writing. Writes that
-  // bypass it, as those of stdio do, are lost only if they extend the file.
-  // Returns whether the descriptor is a regular file.
+  // bypass it, as those of a full stdio buffer do, are lost only if they extend
+  // the file. Returns whether the descriptor is a regular file.
   bool Change(int descriptor, int64_t begin, int64_t end);
+  void Touch(int descriptor);
   void Sync(int descriptor);
   void SyncAllOf(const Machine* machine);
   // For a file with O_SYNC or O_DSYNC.

@@ -215,7 +215,8 @@ void Kernel::FaultPoint(bool after_file_call) {
     return;
   }
   const bool locked = self->locks > 0;
-  if ((locked && (!after_file_call || locks.HoldsGlobalLock())) ||
+  if ((locked && (!after_file_call || !strikes_inside_locks ||
+                  locks.HoldsGlobalLock())) ||
       !on_trigger(locked ? Trigger::kLockedPoint : Trigger::kPoint)) {
     return;
   }

@@ -54,6 +54,7 @@ class Kernel {
   Evidence evidence;
   LibraryState library;
   bool raises_sigpipe = false;
+  bool strikes_inside_locks = false;  // which may be those of a shared fake
   bool wakes_spuriously = false;
   // Set while a fault waits. It returns true if that fault is now due.
   std::function<bool(Trigger)> on_trigger;

@@ -62,6 +62,7 @@ struct Process {
   bool dead = false;
   int64_t frozen_until = 0;
   std::vector<char*> environment;  // ends with nullptr
+  std::set<int> written_files;     // real descriptors that it has opened
   std::set<int> locked_files;      // real descriptors
   // For each file, the real descriptor that holds the POSIX record locks.
   std::map<FileId, int> record_locks;

@@ -1,7 +1,6 @@
 // Calls that take any descriptor, and the locks of real files.
 #include <dirent.h>
 #include <fcntl.h>
-#include <stdio_ext.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -81,6 +80,7 @@ int LockRecord(int descriptor, int command, RecordLock* lock) {
 void ReleaseLocksOf(int descriptor) {
   Process* process = self->process;
   process->locked_files.erase(descriptor);
+  process->written_files.erase(descriptor);
   struct stat about;
   if (!process->record_locks.empty() && StatRegularFile(descriptor, &about)) {
     const auto locks =
@@ -189,9 +189,8 @@ INTERPOSE(int, close, int descriptor) {
 // libc closes these descriptors without calling `close`.
 INTERPOSE(int, fclose, FILE* file) {
   UNLESS_SIMULATED(fclose, file);
-  const int descriptor = fileno(file);
-  ReleaseLocksOf(descriptor);
-  const FileChange change(__fwritable(file) != 0 ? descriptor : -1, 0, 0);
+  const FileChange change(file);
+  ReleaseLocksOf(fileno(file));
   return REAL(fclose)(file);
 }
 

@@ -39,9 +39,15 @@ struct AbseilTime {
     (mutex);                                                            \
   }
 
-// The inline namespaces of Debian 12, Debian 13 and conda-forge.
+// The inline namespaces of Debian 12, Debian 13 and Abseil's own releases.
 INTERPOSE_ABSEIL(7debian3, Lock)
 INTERPOSE_ABSEIL(7debian7, Lock)
+INTERPOSE_ABSEIL(12lts_20230802, Lock)
+INTERPOSE_ABSEIL(12lts_20240116, Lock)
+INTERPOSE_ABSEIL(12lts_20240722, Lock)
+INTERPOSE_ABSEIL(12lts_20250127, Lock)
+INTERPOSE_ABSEIL(12lts_20250512, Lock)
+INTERPOSE_ABSEIL(12lts_20250814, lock)
 INTERPOSE_ABSEIL(12lts_20260107, lock)
 
 // The linker drops libcrypto if the test needs nothing else of it.

@@ -6,7 +6,6 @@
 
 #include <cstdlib>
 #include <cstring>
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -18,6 +17,25 @@ namespace {
 using SignalAction = struct sigaction;
 
 constexpr int kSimulatedCores = 4;
+
+// A launcher such as systemd may leave SIGPIPE ignored. That is not the test's
+// choice, and must not change its result.
+bool inherits_sigpipe_action = [] {
+  SignalAction action;
+  return REAL(sigaction)(SIGPIPE, nullptr, &action) == 0 &&
+         action.sa_handler == SIG_IGN;
+}();
+
+// An action for SIGPIPE from before Explore applies to all programs.
+SignalAction ActionOf(int number) {
+  SignalAction action = {};
+  if (self->process->handlers.contains(number)) {
+    action = self->process->handlers[number];
+  } else if (number == SIGPIPE && !inherits_sigpipe_action) {
+    REAL(sigaction)(number, nullptr, &action);
+  }
+  return action;
+}
 
 void ChangeVariable(std::string_view name, const char* value) {
   std::vector<char*>& entries = self->process->environment;
@@ -143,12 +161,13 @@ INTERPOSE(int, sigprocmask, int how, const sigset_t* set, sigset_t* old) {
 
 INTERPOSE(int, sigaction, int number, const SignalAction* action,
           SignalAction* old) {
+  if (self == nullptr && number == SIGPIPE && action != nullptr) {
+    inherits_sigpipe_action = false;
+  }
   UNLESS_SIMULATED(sigaction, number, action, old);
-  std::map<int, SignalAction>& handlers = self->process->handlers;
-  const SignalAction before =
-      handlers.contains(number) ? handlers[number] : SignalAction{};
+  const SignalAction before = ActionOf(number);
   if (action != nullptr) {
-    handlers[number] = *action;
+    self->process->handlers[number] = *action;
     // An initializer runs once for all programs and restarts.
     kernel->raises_sigpipe &= number != SIGPIPE || self->initializers == 0;
   }
@@ -159,6 +178,9 @@ INTERPOSE(int, sigaction, int number, const SignalAction* action,
 }
 
 INTERPOSE(sighandler_t, signal, int number, sighandler_t handler) {
+  if (self == nullptr && number == SIGPIPE) {
+    inherits_sigpipe_action = false;
+  }
   UNLESS_SIMULATED(signal, number, handler);
   SignalAction action = {};
   action.sa_handler = handler;

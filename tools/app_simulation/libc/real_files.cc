@@ -3,12 +3,15 @@
 #include "tools/app_simulation/libc/real_files.h"
 
 #include <fcntl.h>
+#include <stdio_ext.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/time.h>
 #include <unistd.h>
+#include <utime.h>
 
 #include <cstdarg>
 #include <cstdio>
@@ -64,6 +67,23 @@ void BeforeTruncation(int directory, const char* path, int64_t size) {
   }
 }
 
+void AfterOpenForWriting(int descriptor) {
+  if (descriptor >= 0 && WatchesFiles()) {
+    self->process->written_files.insert(descriptor);
+    const FileChange change(descriptor, 0, 0);
+  }
+}
+
+// Linux sets the time of the real clock if the caller gives none.
+int AfterTouch(int result, int directory, const char* path) {
+  if (result == 0 && WatchesFiles()) {
+    const int file = REAL(openat)(directory, path, O_PATH | O_CLOEXEC);
+    kernel->disk.Touch(file);
+    REAL(close)(file);
+  }
+  return result;
+}
+
 int OpenFile(int directory, const char* path, int flags, mode_t mode) {
   if ((flags & O_ACCMODE) == O_RDONLY || !WatchesFiles()) {
     return REAL(openat)(directory, path, flags, mode);
@@ -72,7 +92,7 @@ int OpenFile(int directory, const char* path, int flags, mode_t mode) {
     BeforeTruncation(directory, path, 0);
   }
   const int descriptor = REAL(openat)(directory, path, flags, mode);
-  const FileChange change(descriptor, 0, 0);
+  AfterOpenForWriting(descriptor);
   if (descriptor >= 0 && (flags & O_DSYNC) != 0) {
     kernel->disk.NeverLose(descriptor);
   }
@@ -86,7 +106,7 @@ FILE* OpenStream(const char* path, const char* mode) {
   FILE* file = REAL(fopen)(path, mode);
   const bool writes =
       std::string_view(mode).find_first_of("wa+") != std::string_view::npos;
-  const FileChange change(file != nullptr && writes ? fileno(file) : -1, 0, 0);
+  AfterOpenForWriting(file != nullptr && writes ? fileno(file) : -1);
   return file;
 }
 
@@ -118,15 +138,23 @@ FileChange::FileChange(int descriptor, int64_t offset, size_t size) {
     offset = kernel->disk.loses_data ? lseek(descriptor, 0, SEEK_CUR) : 0;
   }
   const uint64_t room = Disk::kToEnd - std::max<int64_t>(offset, 0);
-  is_file_ = offset >= 0 &&
-             kernel->disk.Change(
-                 descriptor, offset,
-                 offset + static_cast<int64_t>(std::min<uint64_t>(size, room)));
+  is_point_ =
+      offset >= 0 &&
+      kernel->disk.Change(
+          descriptor, offset,
+          offset + static_cast<int64_t>(std::min<uint64_t>(size, room))) &&
+      self->process->written_files.contains(descriptor);
   errno = error;
 }
 
+FileChange::FileChange(FILE* stream)
+    : FileChange(stream != nullptr && WatchesFiles() && __fpending(stream) > 0
+                     ? fileno(stream)
+                     : -1,
+                 kCurrent, stream == nullptr ? 0 : __fpending(stream)) {}
+
 FileChange::~FileChange() {
-  if (is_file_) {
+  if (is_point_) {
     AfterFileCall(0);
   }
 }
@@ -226,6 +254,29 @@ INTERPOSE(size_t, __fread_chk, void* buffer, size_t room, size_t size,
 
 INTERPOSE_FILE_CALLS()
 INTERPOSE_FILE_CALLS(64)
+
+INTERPOSE(int, fflush, FILE* stream) {
+  const FileChange change(stream);
+  return REAL(fflush)(stream);
+}
+
+INTERPOSE(int, utime, const char* path, const utimbuf* times) {
+  return AfterTouch(REAL(utime)(path, times), AT_FDCWD, path);
+}
+
+INTERPOSE(int, utimes, const char* path, const timeval* times) {
+  return AfterTouch(REAL(utimes)(path, times), AT_FDCWD, path);
+}
+
+INTERPOSE(int, utimensat, int at, const char* path, const timespec* times,
+          int flags) {
+  return AfterTouch(REAL(utimensat)(at, path, times, flags), at, path);
+}
+
+INTERPOSE(int, futimens, int descriptor, const timespec* times) {
+  const std::string path = PathOfDescriptor(descriptor);
+  return AfterTouch(REAL(futimens)(descriptor, times), AT_FDCWD, path.c_str());
+}
 
 INTERPOSE(int, rename, const char* from, const char* to) {
   return AfterFileCall(REAL(rename)(from, to));

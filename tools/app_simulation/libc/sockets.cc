@@ -6,9 +6,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstring>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -97,41 +97,40 @@ void RefuseGrpc(const void* caller) {
   }
 }
 
-// The value of an option that was never set, or nullopt if it is not simulated.
-// The options that return 0 only tune a real network.
-std::optional<int> DefaultOption(const Socket& socket, int level, int option) {
-  constexpr int kBufferBytes = 128 << 10;
-  const auto is = [=](int own_level, std::initializer_list<int> options) {
-    return level == own_level && std::ranges::count(options, option) > 0;
-  };
-  if (is(SOL_SOCKET, {SO_TYPE, SO_DOMAIN})) {
-    return option == SO_TYPE ? int{SOCK_STREAM} : AF_INET;
-  }
-  if (is(SOL_SOCKET, {SO_ACCEPTCONN})) {
-    return socket.listens();
-  }
-  if (is(SOL_SOCKET, {SO_RCVBUF, SO_SNDBUF})) {
-    return kBufferBytes;
-  }
-  if (is(SOL_SOCKET, {SO_KEEPALIVE, SO_LINGER, SO_OOBINLINE, SO_PRIORITY,
-                      SO_RCVTIMEO, SO_REUSEADDR, SO_REUSEPORT, SO_SNDTIMEO}) ||
-      is(IPPROTO_IP, {IP_BIND_ADDRESS_NO_PORT, IP_TOS, IP_TTL}) ||
-      is(IPPROTO_TCP,
-         {TCP_CORK, TCP_DEFER_ACCEPT, TCP_FASTOPEN, TCP_KEEPCNT, TCP_KEEPIDLE,
-          TCP_KEEPINTVL, TCP_MAXSEG, TCP_NODELAY, TCP_NOTSENT_LOWAT,
-          TCP_QUICKACK, TCP_SYNCNT, TCP_USER_TIMEOUT})) {
-    return 0;
-  }
-  return std::nullopt;
+// These options would change what a socket does. All others only tune it.
+bool IsUnsupportedOption(int level, int option) {
+  constexpr std::array kOfSocket = {SO_ATTACH_FILTER, SO_PEEK_OFF, SO_TIMESTAMP,
+                                    SO_TIMESTAMPING, SO_ZEROCOPY};
+  constexpr std::array kOfTcp = {TCP_INQ, TCP_MD5SIG, TCP_REPAIR, TCP_ULP};
+  return (level == SOL_SOCKET && std::ranges::count(kOfSocket, option) > 0) ||
+         (level == IPPROTO_TCP && std::ranges::count(kOfTcp, option) > 0);
 }
 
-// A disposition that was set before Explore applies to all programs.
+// The first word of an option that was never set.
+int DefaultOption(Socket* socket, int level, int option) {
+  if (level == IPPROTO_TCP && option == TCP_INFO) {
+    return socket->connected() ? TCP_ESTABLISHED : TCP_CLOSE;
+  }
+  switch (level == SOL_SOCKET ? option : 0) {
+    case SO_ERROR:
+      return socket->TakeError();
+    case SO_TYPE:
+      return SOCK_STREAM;
+    case SO_DOMAIN:
+      return AF_INET;
+    case SO_ACCEPTCONN:
+      return socket->listens();
+    case SO_RCVBUF:
+    case SO_SNDBUF:
+      return 128 << 10;
+    default:
+      return 0;
+  }
+}
+
 void RaiseSigpipe() {
   struct sigaction action;
-  REAL(sigaction)(SIGPIPE, nullptr, &action);
-  if (self->process->handlers.contains(SIGPIPE)) {
-    action = self->process->handlers[SIGPIPE];
-  }
+  sigaction(SIGPIPE, nullptr, &action);
   sigset_t blocked;
   REAL(pthread_sigmask)(SIG_BLOCK, nullptr, &blocked);
   if (action.sa_handler == SIG_IGN || sigismember(&blocked, SIGPIPE) == 1) {
@@ -269,10 +268,7 @@ INTERPOSE(int, getpeername, int descriptor, sockaddr* address,
 INTERPOSE(int, getsockopt, int descriptor, int level, int option, void* value,
           socklen_t* size) {
   FIND_SOCKET(getsockopt, descriptor, level, option, value, size);
-  const std::optional<int> number = level == SOL_SOCKET && option == SO_ERROR
-                                        ? socket->TakeError()
-                                        : DefaultOption(*socket, level, option);
-  if (!number.has_value()) {
+  if (IsUnsupportedOption(level, option)) {
     return Failure(ENOPROTOOPT);
   }
   std::memset(value, 0, *size);
@@ -280,7 +276,8 @@ INTERPOSE(int, getsockopt, int descriptor, int level, int option, void* value,
   if (set != socket->options.end()) {
     *size = set->second.copy(static_cast<char*>(value), *size);
   } else {
-    std::memcpy(value, &*number, std::min<size_t>(*size, sizeof(int)));
+    const int number = DefaultOption(socket, level, option);
+    std::memcpy(value, &number, std::min<size_t>(*size, sizeof(int)));
   }
   return 0;
 }
@@ -288,7 +285,7 @@ INTERPOSE(int, getsockopt, int descriptor, int level, int option, void* value,
 INTERPOSE(int, setsockopt, int descriptor, int level, int option,
           const void* value, socklen_t size) {
   FIND_SOCKET(setsockopt, descriptor, level, option, value, size);
-  if (!DefaultOption(*socket, level, option).has_value()) {
+  if (IsUnsupportedOption(level, option)) {
     return Failure(ENOPROTOOPT);
   }
   socket->options[{level, option}].assign(static_cast<const char*>(value),

@@ -10,6 +10,14 @@
 #include <string_view>
 #include <utility>
 
+// The usual header of Catch2 3 does not declare its listeners.
+#if defined(CATCH_TEST_MACROS_HPP_INCLUDED) && \
+    __has_include(<catch2/reporters/catch_reporter_event_listener.hpp>)
+#include <catch2/catch_test_case_info.hpp>
+#include <catch2/reporters/catch_reporter_event_listener.hpp>
+#include <catch2/reporters/catch_reporter_registrars.hpp>
+#endif
+
 // These stay incomplete in a test that does not use their framework.
 namespace testing {
 class EmptyTestEventListener;
@@ -17,10 +25,18 @@ class TestPartResult;
 class UnitTest;
 }  // namespace testing
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmismatched-tags"
 namespace Catch {
+class AssertionHandler;
+struct AssertionStats;
+class EventListenerBase;
 struct IResultCapture;
-IResultCapture& getResultCapture();
+template <typename T>
+class ListenerRegistrar;
+struct TestCaseInfo;
 }  // namespace Catch
+#pragma GCC diagnostic pop
 
 namespace doctest {
 struct AssertData;
@@ -46,6 +62,7 @@ struct Framework {
 
 struct Tools {
   std::string filter;  // the argument that selects the current test
+  const char* warning = "";
   void (*prepare_run)() = nullptr;
   void (*write_coverage)() = nullptr;
 };
@@ -140,8 +157,34 @@ struct DoctestListener : Reporter {
   void test_run_end(const ::doctest::TestRunStats&) override {}
 };
 
-// Catch2 accepts listeners only from a file that has opted in, and some of its
-// reporters print nothing until the end. This wraps one of its handlers.
+inline constexpr std::string_view kCatchFilterSyntax = "\\,[]~\"";
+
+// For Catch2 3.
+template <typename Base, typename Stats = ::Catch::AssertionStats,
+          typename Case = ::Catch::TestCaseInfo>
+struct CatchListener : Base {
+  static inline const Case* running = nullptr;
+  static const ::Catch::ListenerRegistrar<CatchListener> registrar;
+
+  using Base::Base;
+  void testCaseStarting(const Case& test) override { running = &test; }
+  void assertionEnded(const Stats& stats) override {
+    const auto& result = stats.assertionResult;
+    if (!result.isOk()) {
+      FailAt(result.getSourceInfo().file, result.getSourceInfo().line,
+             result.getExpressionInMacro() + "\n" +
+                 result.getExpandedExpression() +
+                 std::string(result.getMessage()));
+    }
+  }
+};
+
+template <typename Base, typename Stats, typename Case>
+const ::Catch::ListenerRegistrar<CatchListener<Base, Stats, Case>>
+    CatchListener<Base, Stats, Case>::registrar("raregistry");
+
+// Catch2 2 accepts listeners only from a file that has opted in, and some of
+// its reporters print nothing until the end. This wraps one of its handlers.
 template <auto kMethod, typename Method = decltype(kMethod)>
 struct CatchHandler;
 
@@ -176,19 +219,26 @@ struct CatchHandler<kMethod, void (Capture::*)(const Info&, Rest...)> {
   }
 };
 
+// Catch2 3 defines this function inline, so only its symbol is declared here.
+[[gnu::weak]] ::Catch::IResultCapture& CatchCapture() __asm__(
+    "_ZN5Catch16getResultCaptureEv");
+
 template <typename Capture>
-void JoinCatch(Tools* tools) {
+void JoinOldCatch(Tools* tools) {
   static Capture* capture = nullptr;
 #if __cpp_exceptions
   try {
-    capture = &::Catch::getResultCapture();
+    capture = CatchCapture == nullptr ? nullptr : &CatchCapture();
   } catch (...) {
-    return;  // No test case is running.
+    capture = nullptr;  // No test case is running.
   }
 #else
-  capture = &::Catch::getResultCapture();
+  capture = CatchCapture == nullptr ? nullptr : &CatchCapture();
 #endif
-  tools->filter = FilterFor(capture->getCurrentTestName(), "\\,[]~\"");
+  if (capture == nullptr) {
+    return;
+  }
+  tools->filter = FilterFor(capture->getCurrentTestName(), kCatchFilterSyntax);
   tools->prepare_run = [] {
     CatchHandler<&Capture::handleExpr>::Install(capture);
     CatchHandler<&Capture::handleMessage>::Install(capture);
@@ -224,7 +274,10 @@ inline void WriteCoverage() {
   }
 }
 
-template <typename Test, typename Capture = ::Catch::IResultCapture,
+template <typename Test, typename Handler = ::Catch::AssertionHandler,
+          typename Capture = ::Catch::IResultCapture,
+          typename CatchBase = ::Catch::EventListenerBase,
+          typename Case = ::Catch::TestCaseInfo,
           typename Reporter = ::doctest::IReporter>
 Tools JoinOtherTools() {
   Tools tools{.filter = {}, .write_coverage = &WriteCoverage};
@@ -233,8 +286,22 @@ Tools JoinOtherTools() {
     static_cast<void>(Listener::registered);
     tools.filter = "--test-case=" + FilterFor(Listener::test_name, "\\,");
   }
-  if constexpr (requires { sizeof(Capture); }) {
-    JoinCatch<Capture>(&tools);
+  if constexpr (requires {
+                  sizeof(CatchBase);
+                  sizeof(Case);
+                  sizeof(::Catch::ListenerRegistrar<CatchBase>);
+                }) {
+    using Listener = CatchListener<CatchBase>;
+    static_cast<void>(&Listener::registrar);
+    if (Listener::running != nullptr) {
+      tools.filter = FilterFor(Listener::running->name, kCatchFilterSyntax);
+    }
+  } else if constexpr (requires { &Capture::assertionPassed; }) {
+    JoinOldCatch<Capture>(&tools);
+  } else if constexpr (requires { sizeof(Handler); }) {
+    tools.warning =
+        "Warning: only Catch2's console reporter can fail a run, unless you "
+        "include Catch2 before <raregistry/simulation.h>.\n";
   }
   return tools;
 }

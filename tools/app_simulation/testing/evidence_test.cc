@@ -43,6 +43,15 @@ TEST(CrashLoopTest, AProgramThatKeepsExitingFailsWithItsMessage) {
   EXPECT_PRED_FORMAT2(IsSubstring, "service.conf", report.remarks);
 }
 
+TEST(CrashLoopTest, AProgramThatEndedEarlierIsNoExcuse) {
+  const Report report = Explore({.nodes = 1, .seeds = 1}, [](World& world) {
+    world.Start("setup", pause).Kill();
+    world.Start("service", [] { return 1; });
+    sleep_for(seconds(20));
+  });
+  EXPECT_PRED_FORMAT2(IsSubstring, "keeps exiting", report.failure);
+}
+
 TEST(CrashLoopTest, AProgramThatRecoversOnlyGetsAWarning) {
   static int starts = 0;
   const Report report = RunService([] { return ++starts < 12 ? 1 : pause(); });
@@ -63,6 +72,16 @@ TEST(CrashLoopTest, AnOutageOrATakenNameExplainsAnExit) {
     world.Node(1).Kill();
     world.Start("c", [] { return Client().Members() ? 0 : 1; });
     sleep_for(seconds(40));
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(StuckTest, AFreezeDoesNotUseUpTheTimeToExit) {
+  const Report report = Explore({.nodes = 1, .seeds = 1}, [](World& world) {
+    const Program program = world.Start("a", [] { StopSignals().Wait(); });
+    sleep_for(seconds(1));
+    program.Freeze(seconds(70));
+    program.Stop();
   });
   EXPECT_TRUE(report) << report;
 }

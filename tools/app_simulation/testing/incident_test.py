@@ -82,9 +82,9 @@ class IncidentTest(unittest.TestCase):
         self.cluster.end("2")
         self.cluster.start("2")
         self.assertEqual(self.convert().returncode, 0)
-        self.assertRegex(
-            self.faults.read_text(), "(?s)Kill program=leader .*Kill program=n2 "
-        )
+        faults = self.faults.read_text()
+        self.assertRegex(faults, "(?s)Kill program=leader .*Kill program=n2 ")
+        self.assertEqual(faults.count("program=leader"), 1, faults)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,9 @@ namespace {
 
 template <typename Write>
 void Lead(Write write) {
-  for (raregistry::Client cluster({.lease = std::chrono::seconds(2)});;) {
+  raregistry::Client cluster({.lease = std::chrono::seconds(2)});
+  const auto listed = cluster.Duplicate("candidates").Hold("all");
+  while (true) {
     for (const auto lock = cluster.Unique("locks").Lock("leader"); lock;) {
       const uint64_t token = lock.token();
       std::cout << "writing" << std::endl;

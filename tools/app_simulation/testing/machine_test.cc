@@ -192,6 +192,23 @@ TEST(DiskTest, AKillStrikesBetweenFileCallsEvenInsideAMutex) {
             "torn");
 }
 
+TEST(DiskTest, NoKillStrikesInsideAFakeThatWritesToItsOwnFile) {
+  const auto test = [](World& world) {
+    std::ofstream log("log");
+    bool inside = false;
+    world.Start("a", [&] {
+      for (;; sleep_for(milliseconds(100))) {
+        ASSERT_FALSE(std::exchange(inside, true));
+        ASSERT_EQ(log.rdbuf()->sputc('x') + log.rdbuf()->pubsync(), 'x');
+        inside = false;
+      }
+    });
+    world.RunWithFaults(seconds(2));
+  };
+  const Report report = Under("at 1050000 Kill program=a after_calls=1", test);
+  EXPECT_TRUE(report) << report;
+}
+
 TEST(DiskTest, RecordLocksBelongToAProgramAndEndWithIt) {
   const Report report = Under("seed 1", [](World& world) {
     const auto lock = [](int command) {
@@ -214,12 +231,16 @@ TEST(DiskTest, EachRunHasItsDirectoriesAndVirtualTimes) {
   const auto test = [](World&) {
     EXPECT_TRUE(std::filesystem::is_empty(getenv("XDG_DATA_HOME")));
     EXPECT_TRUE(std::filesystem::is_empty("."));
+    FILE* state = fopen("state", "w");
     sleep_for(seconds(3));
-    std::ofstream("state") << 1;
+    ASSERT_TRUE(fputs("text", state) >= 0 && fflush(state) == 0);
     sleep_for(seconds(2));
+    close(open("state", O_RDWR));
     struct stat about;
     ASSERT_EQ(stat("state", &about), 0);
     EXPECT_EQ(about.st_mtime, time(nullptr) - 2);
+    ASSERT_EQ(futimens(fileno(state), nullptr) + stat("state", &about), 0);
+    EXPECT_EQ(about.st_mtime, time(nullptr));
   };
   const Report report = Under("seed 1", test, 2);
   EXPECT_TRUE(report) << report;
