@@ -98,7 +98,9 @@ Finding WorkloadSet::Unsettled(std::string_view excused) {
     }
   }
   for (const auto& [process, client] : host_.clients) {
-    if (first.checker.empty()) first = client->Unsettled();
+    if (!first.checker.empty()) break;
+    Finding finding = client->Unsettled();
+    if (finding.checker != excused) first = std::move(finding);
   }
   return first;
 }

@@ -100,6 +100,16 @@ std::map<std::string, uint64_t> CountsOf(const StateMachine& original) {
   return counts;
 }
 
+// A copy keeps counting these bytes after it has removed the names.
+uint64_t UnusedBytesOfNames(const StateMachine& original) {
+  const StateMachine copy = Settled(original);
+  uint64_t bytes = 0;
+  for (const auto& one : copy.Read(registry::ListRegistries{}).registries) {
+    bytes += BytesOfNames(original, one.name) - BytesOfNames(copy, one.name);
+  }
+  return bytes;
+}
+
 // Ends all sessions, and then drops all registries, as an operator could.
 StateMachine Emptied(StateMachine state) {
   registry::Command command;
@@ -157,6 +167,8 @@ class PartSizes {
   void Add(const raft::Raft& /*part*/) { ++position_; }
   void Add(const registry::History& /*part*/) { ++position_; }
   void Add(const registry::CatchUpLog& /*part*/) { ++position_; }
+  // It forgets ended sessions only at its limit.
+  void Add(const registry::RemovalLog& /*part*/) { ++position_; }
   // It has a few digests of each node that was ever a member.
   void Add(const registry::StateComparison& /*part*/) { ++position_; }
 
@@ -250,8 +262,9 @@ std::string WhyNotEmpty(const registry::Node& node, size_t client_connections) {
       state.version() == raft::kNewestVersion) {
     const StateMachine emptied = Emptied(state);
     const StateMachine blank;
-    if (emptied.memory() > 0 || HeapOf(emptied) - HeapOf(emptied.accounts()) >
-                                    HeapOf(blank) - HeapOf(blank.accounts())) {
+    if (emptied.memory() != UnusedBytesOfNames(state) ||
+        HeapOf(emptied) - HeapOf(emptied.accounts()) >
+            HeapOf(blank) - HeapOf(blank.accounts())) {
       return absl::StrCat("without sessions and registries, its state has ",
                           HeapOf(emptied), " bytes, and counts ",
                           emptied.memory());
