@@ -249,9 +249,11 @@ absl::StatusOr<Reconstruction> ConvertIncident(const Run& run,
   }
   if (made.scenario.empty()) {
     return absl::NotFoundError(
-        victims.empty() ? "the recordings have no crash and no silence"
-                        : "--programs names none of the recorded victims: " +
-                              absl::StrJoin(victims, ", "));
+        victims.empty()
+            ? "the recordings have no crash and no silence; `registryctl debug "
+              "fetch --saved` gets those of killed nodes"
+            : "--programs names none of the recorded victims: " +
+                  absl::StrJoin(victims, ", "));
   }
   made.report = absl::StrCat("RunWithFaults must last longer than ",
                              Seconds(raft::Duration(at)), "\n", made.report);

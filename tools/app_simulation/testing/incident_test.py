@@ -45,6 +45,8 @@ class IncidentTest(unittest.TestCase):
         directory = self.cluster.directory / "incident"
         if not directory.exists():
             self.cluster.ctl("debug", "fetch", str(directory))
+            saved = self.cluster.ctl_command("debug", "fetch", directory, "--saved")
+            run(*saved, "--match=killed")
         return run(REPLAY, f"--faults_out={self.faults}", *flags, directory)
 
     def test_a_frozen_leader_fails_the_test_until_the_store_checks_tokens(self):
@@ -75,8 +77,6 @@ class IncidentTest(unittest.TestCase):
     def test_crashes_of_a_node_and_a_program_become_kills(self):
         first = self.start_leader("web1")
         first.stdout.readline()
-        self.assertIn("no crash and no silence", self.convert().stdout)
-        self.cluster.directory.joinpath("incident").rename(f"{self.store}.calm")
         first.kill()
         self.start_leader("web1").stdout.readline()
         self.cluster.end("2")

@@ -20,11 +20,12 @@ LIBRARIES = [pathlib.Path(path).absolute() for path in sys.argv[1:3]]
 INCLUDES = [f"-I{os.path.abspath(d)}" for d in ("net/library", "tools/app_simulation")]
 PRELUDE = """#include <raregistry/simulation.h>
 #include <unistd.h>
-#include <iostream>
+#include <sstream>
 using namespace raregistry::simulation;
 template <typename Test> bool Passes(Test test, int seeds = 1) {
   auto report = Explore({.nodes = 1, .seeds = seeds, .harsh = true}, test);
-  return (std::cerr << report), static_cast<bool>(report);
+  fputs((std::ostringstream() << report).str().c_str(), stderr);
+  return static_cast<bool>(report);
 }
 """
 ASSERTIONS = """
@@ -142,7 +143,7 @@ class LibraryTest(unittest.TestCase):
 
     def test_a_sanitizers_report_fails_the_run_and_gcov_counts_it(self):
         self.assertIn("signed integer overflow", run("./user", "overflow").stdout)
-        coverage = run("gcov", "--stdout", "user.gcda").stdout
+        coverage = run("gcov", "--stdout", *pathlib.Path().glob("*.gcda")).stdout
         self.assertRegex(coverage, r"\d+: +\d+:void OnlyInRuns")
 
     def test_sqlite_survives_faults_also_with_jemalloc(self):
