@@ -1,5 +1,6 @@
 #include "tools/app_simulation/deployment.h"
 
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -117,7 +118,9 @@ void Deployment::CheckPrograms(bool lacks_threads) {
     }
     if (slot.loop.is_looping()) {
       kernel->Finish("a program keeps exiting",
-                     slot.name + " exits with an error without any fault");
+                     slot.name +
+                         " exits with an error without any fault; if that is "
+                         "intended, exit with 75 (EX_TEMPFAIL)");
     }
     if (slot.failed_exits > 0) {
       kernel->evidence.Warn(slot.name + " has exited with an error.");
@@ -232,11 +235,15 @@ size_t Deployment::Node(int number) const {
   return number - 1;
 }
 
+// A recording does not say which program had which embedded node, so each seed
+// tries another assignment.
 size_t Deployment::Find(const std::string& name) const {
   auto slot = std::ranges::find(slots_, name, &Slot::name);
   for (size_t i = 0; slot == slots_.end() && i < node_machines_.size(); ++i) {
     if (name == "n" + std::to_string(i + 1)) {
-      slot = std::ranges::find(slots_, node_machines_[i], &Slot::machine);
+      slot = std::ranges::find(
+          slots_, node_machines_[(i + seed_) % node_machines_.size()],
+          &Slot::machine);
     }
   }
   if (slot == slots_.end()) {
@@ -292,7 +299,9 @@ bool Deployment::IsExitExplained(const Slot& own) const {
   const auto is_missed = [&](const Slot& slot) {
     return slot.downtime.has_value() &&
            (slot.downtime != kNever || &slot == &own || IsNode(&slot) ||
-            options_.embedded || slot.ended_at > own.first_start);
+            options_.embedded ||
+            (slot.ended_at > own.first_start &&
+             slot.ended_at <= own.failing_since));
   };
   return own.process->started_at <
              std::max(disturbed_until_ + kRecoveryTime, leases_end_at_) ||
@@ -311,7 +320,10 @@ void Deployment::OnEnd(Slot* slot, int code) {
       slot->downtime.value_or(code == 0 ? kNever : kSecond);
   slot->failed_exits += code != 0 && !slot->downtime.has_value();
   const int64_t lifetime = VirtualNow() - slot->process->started_at;
-  if (code != 0 && !IsExitExplained(*slot)) {
+  if (lifetime > kRecoveryTime || slot->failing_since == kNever) {
+    slot->failing_since = VirtualNow();
+  }
+  if (code != 0 && code != EX_TEMPFAIL && !IsExitExplained(*slot)) {
     slot->loop.OnUnexplainedExit(lifetime);
   } else {
     slot->loop.OnOtherLife(lifetime, code == 0 && !slot->downtime.has_value());

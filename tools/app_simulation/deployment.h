@@ -66,7 +66,8 @@ class Deployment {
     Machine* machine;
     std::function<int()> main;
     int64_t first_start;
-    int64_t ended_at = 0;  // by the last fault
+    int64_t ended_at = 0;            // by the last fault
+    int64_t failing_since = kNever;  // the first end without a long life since
     Process* process = nullptr;
     std::optional<int64_t> downtime;  // of the fault that is ending it
     int64_t restart_at = kNever;

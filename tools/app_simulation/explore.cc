@@ -13,6 +13,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,6 +77,19 @@ bool HasOtherThreads() {
   std::error_code error;
   const std::filesystem::directory_iterator threads("/proc/self/task", error);
   return std::distance(begin(threads), end(threads)) > 1;
+}
+
+// Whether an argument keeps Catch2 from printing failures as they occur.
+bool HasCatchReporter() {
+  std::istringstream arguments(ReadFileText("/proc/self/cmdline"));
+  for (std::string word; std::getline(arguments, word, '\0');) {
+    if (word.starts_with("-r") || word.starts_with("--reporter") ||
+        word.starts_with("-o") || word == "--out" ||
+        word.starts_with("--out=")) {
+      return true;
+    }
+  }
+  return false;
 }
 
 // Applies the environment. Returns an empty string, or what is wrong.
@@ -275,16 +289,20 @@ std::unique_ptr<Run> Explorer::RunSeeds() {
 }
 
 void Explorer::DescribeSuccess() {
-  report_.remarks = evidence_.Summary() + evidence_.Warnings() +
-                    repetition_warning_ + settings_.tools->warning;
-  if (kept_.has_value() || options_->seeds == 1) {
+  report_.remarks =
+      evidence_.Summary() + evidence_.Warnings() + repetition_warning_;
+  if (kept_.has_value() && !kept_->faults.empty() && !evidence_.has_faults()) {
+    report_.remarks += "Warning: no fault of the scenario had an effect.\n";
+  }
+  if (report_.passed == 1) {
     return;
   }
   if (evidence_.has_faults() && evidence_.CountOfEffect(kLocksTaken) > 0 &&
       evidence_.CountOfEffect(kExpiredLeases) == 0) {
     report_.remarks += "Warning: no lease has expired, so no lock was lost.\n";
   }
-  if (const auto labels = evidence_.LabelsThatNeverHeld(); !labels.empty()) {
+  if (const auto labels = evidence_.LabelsThatNeverHeld();
+      !labels.empty() && !kept_.has_value()) {
     report_.failure =
         absl::StrCat("World::Sometimes was true in none of ", report_.passed,
                      " runs: ", absl::StrJoin(labels, ", "));
@@ -418,6 +436,11 @@ Report internal::Explore(const Options& given, const Application& application,
   Options options = given;
   if (std::string problem = app::Complete(&options); !problem.empty()) {
     return {.failure = std::move(problem)};
+  }
+  if (tools.needs_console && app::HasCatchReporter()) {
+    return {.failure =
+                "with this reporter, include Catch2 before "
+                "<raregistry/simulation.h>"};
   }
   app::RemoveAbandonedRuns();
   if (options.scenario.empty()) {

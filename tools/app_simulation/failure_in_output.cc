@@ -1,6 +1,7 @@
 #include "tools/app_simulation/failure_in_output.h"
 
 #include <array>
+#include <cctype>
 #include <string_view>
 
 namespace raregistry::tools::app {
@@ -35,7 +36,10 @@ size_t PlaceBefore(const Marker& marker, std::string_view line) {
     }
     rest = rest.substr(0, colon);
   }
-  return size;
+  // Otherwise the numbers are the time of a log line.
+  return !rest.empty() && std::isalpha(static_cast<unsigned char>(rest.back()))
+             ? size
+             : 0;
 }
 
 // A framework keeps the colors that it chose for the test's terminal.

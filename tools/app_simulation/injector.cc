@@ -135,7 +135,12 @@ void Injector::Strike(Armed armed, int64_t phase_offset) {
                      ? FaultKind::kFreeze
                      : FaultKind::kIsolate;
   }
-  if (deployment->Inject(armed.program, fault)) {
+  const bool lasts = fault.kind == FaultKind::kFreeze ||
+                     fault.kind == FaultKind::kIsolate ||
+                     fault.kind == FaultKind::kSlow;
+  const bool is_empty =
+      (lasts && fault.length_us == 0) || fault.peer == fault.program;
+  if (!is_empty && deployment->Inject(armed.program, fault)) {
     observer_.on_strike(absl::StrCat(
         "at ", SecondsText(kernel->scheduler.now() - phase_offset), ", ",
         !aimed                      ? ""

@@ -96,6 +96,17 @@ absl::Status ParseLine(std::vector<sim::Word> words, Scenario* scenario) {
   return reader.Finish();
 }
 
+// Line breaks mean nothing, because test frameworks wrap what they print.
+bool BeginsStatement(const sim::Word& word) {
+  return word.name.empty() && (word.text == "at" || word.text == "seed" ||
+                               word.text == "schedule" || word.text == "with");
+}
+
+absl::Status Invalid(const std::string& text, const absl::Status& cause) {
+  return absl::InvalidArgumentError(
+      absl::StrCat("`", text, "`: ", cause.message()));
+}
+
 std::string LinkInWords(const Fault& fault) {
   const std::string other = fault.peer.empty() ? "the others" : fault.peer;
   if (fault.direction == Direction::kBoth) {
@@ -127,19 +138,27 @@ std::string ToText(const Scenario& scenario) {
 absl::StatusOr<Scenario> ParseScenario(std::string_view text) {
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   text.remove_prefix(text.starts_with(kByteOrderMark) ? 3 : 0);
-  Scenario scenario{.has_seed = false};
+  std::vector<std::vector<sim::Word>> statements;
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find_first_of("#;\r\n"));
     text.remove_prefix(line.size());
     text.remove_prefix(
         std::min(text.starts_with('#') ? text.find('\n') : 1, text.size()));
-    absl::StatusOr<std::vector<sim::Word>> words = sim::SplitWords(line);
-    const absl::Status status = !words.ok() || words->empty()
-                                    ? words.status()
-                                    : ParseLine(*std::move(words), &scenario);
-    if (!status.ok()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("`", std::string(line), "`: ", status.message()));
+    const absl::StatusOr<std::vector<sim::Word>> words = sim::SplitWords(line);
+    if (!words.ok()) {
+      return Invalid(std::string(line), words.status());
+    }
+    for (const sim::Word& word : *words) {
+      if (statements.empty() || BeginsStatement(word)) {
+        statements.emplace_back();
+      }
+      statements.back().push_back(word);
+    }
+  }
+  Scenario scenario{.has_seed = false};
+  for (const std::vector<sim::Word>& words : statements) {
+    if (const absl::Status status = ParseLine(words, &scenario); !status.ok()) {
+      return Invalid(sim::JoinWords(words), status);
     }
   }
   std::ranges::stable_sort(scenario.faults, {}, &Fault::at_us);

@@ -67,7 +67,7 @@ struct Scenario {
 
 // "seed 7; at 1600000 Kill program="a" length_us=300000"
 std::string ToText(const Scenario& scenario);
-// Line breaks may take the place of semicolons, and `#` begins a comment.
+// Semicolons and line breaks are optional, and `#` begins a comment.
 absl::StatusOr<Scenario> ParseScenario(std::string_view text);
 
 // "1.600 s"

@@ -96,7 +96,14 @@ bool LibraryState::IsHolder(const Process* process) const {
 
 bool LibraryState::HasMissedName(const Process* process) const {
   const auto names = names_.find(process->pid);
-  return names != names_.end() && names->second.missed > 0;
+  const auto is_rival = [process](const auto& other) {
+    return other.first != process->pid &&
+           std::ranges::any_of(other.second.by_id, [](const auto& entry) {
+             return entry.second.won;
+           });
+  };
+  return names != names_.end() && names->second.missed > 0 &&
+         std::ranges::any_of(names_, is_rival);
 }
 
 }  // namespace raregistry::tools::app

@@ -40,7 +40,7 @@ class LibraryState {
   Leases LeasesOf(const std::string& program) const;
   // Whether it holds a lock or, in a run without locks, a unique name.
   bool IsHolder(const Process* process) const;
-  // Whether it has asked for a unique name that it has not got.
+  // Whether it has asked for a unique name in vain, and may have a rival.
   bool HasMissedName(const Process* process) const;
   bool has_had_holders() const { return has_had_holders_; }
   bool has_had_handlers() const { return !handlers_.empty(); }

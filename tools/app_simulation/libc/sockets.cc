@@ -89,7 +89,9 @@ Machine* MachineAt(Endpoint endpoint) {
 void RefuseGrpc(const void* caller) {
   Dl_info library;
   if (!self->of_library && dladdr(caller, &library) != 0 &&
-      std::strstr(library.dli_fname, "libgrpc") != nullptr) {
+      (std::strstr(library.dli_fname, "libgrpc") != nullptr ||
+       (std::strstr(library.dli_fname, "libcares") != nullptr &&
+        dlsym(RTLD_DEFAULT, "grpc_init") != nullptr))) {
     kernel->Refuse(
         "used gRPC over TCP. Its threads are global, so one program would run "
         "the connections of all; see \"Other libraries\" in "

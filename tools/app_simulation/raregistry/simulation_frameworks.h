@@ -61,8 +61,8 @@ struct Framework {
 };
 
 struct Tools {
-  std::string filter;  // the argument that selects the current test
-  const char* warning = "";
+  std::string filter;          // the argument that selects the current test
+  bool needs_console = false;  // Catch2's failures show only in its output
   void (*prepare_run)() = nullptr;
   void (*write_coverage)() = nullptr;
 };
@@ -118,7 +118,7 @@ inline std::string FilterFor(std::string_view name, std::string_view special) {
   for (const char c : name) {
     filter.append(special.find(c) == special.npos ? 0 : 1, '\\') += c;
   }
-  return filter;
+  return filter.starts_with('-') ? "*" + filter : filter;
 }
 
 template <typename Reporter, typename Assert = ::doctest::AssertData,
@@ -299,9 +299,7 @@ Tools JoinOtherTools() {
   } else if constexpr (requires { &Capture::assertionPassed; }) {
     JoinOldCatch<Capture>(&tools);
   } else if constexpr (requires { sizeof(Handler); }) {
-    tools.warning =
-        "Warning: only Catch2's console reporter can fail a run, unless you "
-        "include Catch2 before <raregistry/simulation.h>.\n";
+    tools.needs_console = true;
   }
   return tools;
 }

@@ -46,10 +46,27 @@ TEST(CrashLoopTest, AProgramThatKeepsExitingFailsWithItsMessage) {
 TEST(CrashLoopTest, AProgramThatEndedEarlierIsNoExcuse) {
   const Report report = Explore({.nodes = 1, .seeds = 1}, [](World& world) {
     world.Start("setup", pause).Kill();
+    const Program other = world.Start("other", pause);
     world.Start("service", [] { return 1; });
+    sleep_for(seconds(2));
+    other.Kill();
     sleep_for(seconds(20));
   });
   EXPECT_PRED_FORMAT2(IsSubstring, "keeps exiting", report.failure);
+}
+
+TEST(CrashLoopTest, ANameWithoutARivalIsNoExcuseButCode75Is) {
+  EXPECT_FALSE(RunService([] {
+    Client cluster;
+    const Held server = cluster.Unique("names").Standby(
+        "only",
+        {.server = [](const Message& message) { return message.text; }});
+    return 1;
+  }));
+  EXPECT_TRUE(RunService([] {
+    std::cerr << "2023-11-14 22:13:20: runtime error: not from a sanitizer\n";
+    return 75;
+  }));
 }
 
 TEST(CrashLoopTest, AProgramThatRecoversOnlyGetsAWarning) {
@@ -171,7 +188,7 @@ TEST(EvidenceTest, APassedReportCountsFaultsAndEffects) {
        .seeds = 1,
        .scenario = "at 3000000 Freeze program=shop aim=handler after_calls=2 "
                    "lease=actor length_us=2000000  # past the lease; once\r\n"
-                   "at 9000000 Kill program=shop"},
+                   "at 9000000\nKill program=shop"},
       [](World& world) { Charges(world, false, false); });
   EXPECT_TRUE(report) << report;
   EXPECT_PRED_FORMAT2(IsSubstring,
