@@ -56,6 +56,13 @@ uint64_t Letters::Draw(size_t type, Draws* draws) {
                 .type = type,
                 .key = absl::StrCat("k", draws->Below(4)),
                 .drawn_at = host_->cluster->WallTime()};
+  // After a jump, cluster time follows only once the readings have arrived.
+  for (uint32_t node = 0; node < host_->cluster->size(); ++node) {
+    if (const registry::Replica* replica = host_->cluster->replica(node)) {
+      letter.drawn_at =
+          std::min(letter.drawn_at, replica->node().cluster_time());
+    }
+  }
   if (draws->Chance(kRareChance)) {
     letter.key.resize(ExtremeSize(registry::kKeyBytesMax, draws), 'x');
   }

@@ -39,7 +39,7 @@ class Letters {
     raft::Duration delay = {};
     bool is_timer = false;
     bool may_send = true;
-    registry::ClusterTime drawn_at = {};  // by a perfect wall clock
+    registry::ClusterTime drawn_at = {};  // by the slowest node
     // What its handler sends in every execution; absent until the first one.
     std::optional<std::vector<uint64_t>> replies = {};
     bool acknowledged = false;
