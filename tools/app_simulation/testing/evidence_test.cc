@@ -59,8 +59,7 @@ TEST(CrashLoopTest, ANameWithoutARivalIsNoExcuseButCode75Is) {
   EXPECT_FALSE(RunService([] {
     Client cluster;
     const Held server = cluster.Unique("names").Standby(
-        "only",
-        {.server = [](const Message& message) { return message.text; }});
+        "only", [](const Message& message) { return message.text; });
     return 1;
   }));
   EXPECT_TRUE(RunService([] {
