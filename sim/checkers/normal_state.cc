@@ -188,8 +188,9 @@ class PartSizes {
     if constexpr (std::is_same_v<Part, registry::PendingLoad>) {
       Part sums = part;
       const auto check = [this](auto growth, auto payload, auto work, auto&) {
-        if (growth + payload + work > 0)
+        if (growth + payload + work > 0) {
           leftover = "it counts pending commands";
+        }
       };
       sums.EachField(check);
     } else if constexpr (std::is_same_v<Part, registry::ReadBacklog>) {

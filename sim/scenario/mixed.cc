@@ -126,8 +126,9 @@ void DrawSmallBudgets(Scenario* scenario) {
   registry::Limits& limits = scenario->config.bounds.node;
   if (draws.Chance(250'000)) limits.work_per_turn = 8'000 << draws.Below(6);
   if (draws.Chance(150'000)) limits.request_bytes = 16'000;
-  if (draws.Chance(400'000))
+  if (draws.Chance(400'000)) {
     limits.snapshot_slice_bytes = 500 << draws.Below(4);
+  }
   if (draws.Chance(150'000)) {
     limits.sync_spacing_us = draws.Between(2'000, 10'000);
     limits.sync_stall_us = 0;

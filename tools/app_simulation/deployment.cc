@@ -100,7 +100,7 @@ void Deployment::Launch(const simulation::internal::Application& application) {
   Machine* machine = AddMachine("test.simulation", /*exact_clock=*/true);
   Process* test =
       kernel->Spawn(kTestName, machine, EnvironmentOf(kTestName, *machine),
-                    [this, body = application.test]() -> int {
+                    [body = application.test]() -> int {
                       simulation::World world;
                       body(world);
                       kernel->Finish("", "");

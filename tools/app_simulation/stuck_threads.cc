@@ -74,7 +74,7 @@ bool HasPromise(const Thread* owner, uintptr_t state) {
   return false;
 }
 
-bool WaitsForever(const Thread* thread, std::set<const char*> kinds) {
+bool WaitsForever(const Thread* thread, const std::set<const char*>& kinds) {
   return thread->key != nullptr && thread->wake_at == kNever &&
          kinds.contains(thread->waits_for);
 }

@@ -118,8 +118,9 @@ void* internal::ReplaceVirtual(void* object, const void* method,
   uintptr_t offset = 0;
   std::memcpy(&offset, method, sizeof offset);
   void** const table = *static_cast<void***>(object);
-  void** const copy = new void*[2 + kFunctionsMax] + 2;
-  std::copy(table - 2, table + kFunctionsMax, copy - 2);
+  void** const whole = new void*[2 + kFunctionsMax];
+  std::copy(table - 2, table + kFunctionsMax, whole);
+  void** const copy = whole + 2;
   *static_cast<void***>(object) = copy;
   CHECK_LT(offset / sizeof(void*), size_t{kFunctionsMax});
   return std::exchange(copy[offset / sizeof(void*)], function);

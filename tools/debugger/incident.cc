@@ -173,8 +173,9 @@ absl::StatusOr<NameMap> ParseNames(const std::string& text) {
           "--programs: `", item,
           "` is not RECORDED=TESTED, with the name of a program in the test"));
     }
-    names[std::string(absl::StripAsciiWhitespace(item.substr(0, equals)))] =
-        tested;
+    const std::string recorded(
+        absl::StripAsciiWhitespace(item.substr(0, equals)));
+    names[recorded] = tested;
   }
   return names;
 }

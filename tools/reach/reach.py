@@ -78,7 +78,8 @@ def read_blocks(program: str, marks: bytes) -> list[Block]:
         # The last place is in the function itself, outside what it has inlined.
         place = SOURCE.search(chain.strip().rpartition("\n")[2])
         if place:
-            blocks.append(Block(f"{place[1]}:{name}", int(place[2]), marks[address] != 0))
+            ran = marks[address] != 0
+            blocks.append(Block(f"{place[1]}:{name}", int(place[2]), ran))
     return blocks
 
 

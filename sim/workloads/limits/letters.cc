@@ -87,6 +87,7 @@ uint64_t Letters::DrawFirst(Draws* draws) {
 }
 
 // A handler sends less than one letter on average, so that chains end.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): letters_ grows here.
 std::vector<uint64_t> Letters::DrawReplies(Letter cause) {
   if (rests_ || !cause.may_send) return {};
   Draws draws(host_->seed, Stream::kOperation, cause.number, 0, 0, 1);
@@ -147,8 +148,9 @@ std::vector<OutgoingMessage> Letters::OnHandler(
 
 // A recovery can undo any letter or cancellation, but only with its effects.
 void Letters::OnRecovery() {
-  for (Letter& letter : letters_)
+  for (Letter& letter : letters_) {
     letter.acknowledged = letter.cancelled = false;
+  }
 }
 
 std::vector<std::pair<uint64_t, registry::ActorMessage>> Letters::Stored()
@@ -176,7 +178,7 @@ void Letters::CheckEffects() const {
     }
     for (const auto item :
          absl::StrSplit(record.value, ',', absl::SkipEmpty())) {
-      done.insert(std::stoull(std::string(item)));
+      done.insert(std::stoull(std::string(item.data(), item.size())));
     }
   }
   std::set<uint64_t> expected;

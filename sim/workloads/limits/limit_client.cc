@@ -63,7 +63,8 @@ void LimitClient::Act(Draws* draws) {
 std::string LimitClient::Text(size_t limit, Draws* draws) {
   std::string text = StrCat("t", ++last_number_, "-");
   if (draws->Chance(kExtremeChance)) {
-    const auto size = static_cast<size_t>(draws->Extreme(int64_t(limit)));
+    const auto size =
+        static_cast<size_t>(draws->Extreme(static_cast<int64_t>(limit)));
     text.resize(std::max(size, text.size()), 'x');
   }
   beyond_ |= text.size() > limit;
@@ -228,8 +229,9 @@ void LimitClient::Administer(Draws* draws) {
   if (what < 7) return Send("DELETE", "members/99");
   // Whether the client may manage accounts depends on the other workloads.
   const std::string account = StrCat("accounts/limit-", draws->Below(2));
-  if (what < 8)
+  if (what < 8) {
     return Send("PUT", StrCat(account, "?allow=read:", kLimitNames));
+  }
   Send(what < 9 ? "POST" : "DELETE", account);
 }
 
@@ -263,8 +265,8 @@ void LimitClient::List(Draws* draws) {
 }
 
 void LimitClient::ReadPages(const std::string& target,
-                            std::function<Keys()> in_state, Keys at_start,
-                            Keys seen) {
+                            const std::function<Keys()>& in_state,
+                            Keys at_start, Keys seen) {
   program_->Send(
       "GET", target, "",
       [=, this, recoveries = recoveries_](const HttpResponse& page) mutable {

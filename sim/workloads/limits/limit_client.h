@@ -40,8 +40,9 @@ class LimitClient {
   void WriteRecord(Draws* draws);
   void Administer(Draws* draws);
   void List(Draws* draws);
-  void ReadPages(const std::string& target, std::function<Keys()> in_state,
-                 Keys at_start, Keys seen);
+  void ReadPages(const std::string& target,
+                 const std::function<Keys()>& in_state, Keys at_start,
+                 Keys seen);
   void ReadOther(Draws* draws);
   void Fill(Draws* draws);
 
