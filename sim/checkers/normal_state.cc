@@ -19,7 +19,8 @@ using registry::StateMachine;
 // For each member: its clock and its memory limit.
 constexpr uint64_t kBytesPerMember = 256;
 constexpr uint64_t kBytesPerClient = 256;
-constexpr uint64_t kBytesPerTypeWithMessages = 512;
+// This includes the key of the actor whose last run is next.
+constexpr uint64_t kBytesPerTypeWithMessages = 512 + registry::kKeyBytesMax;
 constexpr char kOtherMemory[] = "bytes counted as memory beside its names";
 
 template <typename T>

@@ -6,7 +6,6 @@
 
 #include "sim/clients/program_steps.h"
 #include "sim/clients/unread.h"
-#include "sim/scenario/certificates.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
@@ -56,10 +55,7 @@ void HostingProgram::Begin() {
   if (process_ + 1U ==
           context_->options.first_program + context_->options.programs &&
       context_->FindAccount(kRevocableAccount).has_value()) {
-    const bool certified = (world_->seed + life_) % 2 == 0;
-    world_->network->SetSecret(
-        process_, certified ? std::string(kCertificateInPlaceOfSecret)
-                            : kRevocableAccount);
+    world_->network->SetSecret(process_, kRevocableAccount);
     has_account_ = true;
   }
   context_->hosts.OnStarted(Name());

@@ -5,7 +5,6 @@
 
 #include "raft/base/digest.h"
 #include "sim/scenario/accounts.h"
-#include "sim/scenario/certificates.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
@@ -153,8 +152,7 @@ void RecordOperator::Plan(Draws* draws) {
     planned_.emplace_back(registry::ChangeAccount{
         kRevocableAccount,
         registry::CreateAccount{{{.right = registry::Right::kWrite}},
-                                HashOfSecret(kRevocableAccount),
-                                {std::string(kCertificateName)}}});
+                                HashOfSecret(kRevocableAccount)}});
     return;
   }
   if (draws->Chance(600'000) && PlanRepair()) return;
