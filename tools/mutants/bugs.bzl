@@ -390,7 +390,7 @@ BUGS = [
     _bug("actors/retry_in_new_session", "//registry/actors:actor_calls.cc", "effect_once",
          seed = 119),
     _bug("actors/runs_call_of_lost_cluster", "//registry/actors:actor_runtime.cc", "same_founding",
-         seed = 567, world = "mixed"),
+         seed = 17, world = "mixed"),
     _bug("actors/runs_calls_after_refusal", "//registry/actors:call_queues.cc", "in_order",
          seed = 261),
     _bug("actors/runs_expired_calls", "//registry/actors:batch_execution.cc", "starts_in_time"),
