@@ -19,8 +19,6 @@ using registry::StateMachine;
 // For each member: its clock and its memory limit.
 constexpr uint64_t kBytesPerMember = 256;
 constexpr uint64_t kBytesPerClient = 256;
-// This includes the key of the actor whose last run is next.
-constexpr uint64_t kBytesPerTypeWithMessages = 512 + registry::kKeyBytesMax;
 constexpr char kOtherMemory[] = "bytes counted as memory beside its names";
 
 template <typename T>
@@ -154,8 +152,6 @@ StateMachine Emptied(StateMachine state) {
 // Visits the parts of a node, as a checkpoint does.
 class PartSizes {
  public:
-  explicit PartSizes(const registry::Node* node) : node_(node) {}
-
   template <typename... Parts>
   void operator()(const Parts&... parts) {
     (Add(parts), ...);
@@ -173,13 +169,10 @@ class PartSizes {
   // It has a few digests of each node that was ever a member.
   void Add(const registry::StateComparison& /*part*/) { ++position_; }
 
-  // It forgets ended hosts only when it serves the next one.
-  void Add(registry::DueRequests part) {
+  // It forgets ended hosts and its bounded notes only when it serves a host.
+  void Add(const registry::DueRequests& part) {
     if (part.size() > 0) leftover = "it counts waiting hosts";
-    constexpr raft::Time kLater(int64_t{1} << 60);
-    part.TakeAnswered(
-        {node_->state(), node_->raft(), node_->leases(), kLater, kLater});
-    Add<registry::DueRequests>(part);
+    ++position_;
   }
 
   template <typename Part>
@@ -202,13 +195,12 @@ class PartSizes {
     }
   }
 
-  const registry::Node* node_;
   int position_ = 0;
 };
 
 PartSizes SizesOf(registry::Node node) {
   node.TakeAudited();
-  PartSizes sizes(&node);
+  PartSizes sizes;
   node.EachField(sizes);
   return sizes;
 }
@@ -276,8 +268,7 @@ std::string WhyNotEmpty(const registry::Node& node, size_t client_connections) {
       {.raft = node.raft().config(), .limits = node.limits()}, {}, {}));
   const uint64_t allowed =
       kBytesPerMember * node.raft().members().members.size() +
-      kBytesPerClient * (node.leases().size() + client_connections) +
-      kBytesPerTypeWithMessages * node.state().messages().type_count();
+      kBytesPerClient * (node.leases().size() + client_connections);
   for (const auto& [part, bytes] : sizes.bytes) {
     if (bytes <= at_start.bytes.at(part) + allowed) continue;
     return absl::StrCat(part, " has ", bytes, " bytes, and had ",

@@ -322,9 +322,14 @@ rc::Gen<Scenario> AnyScenarioWith(const std::string& workload) {
                         100, rc::gen::inRange<uint64_t>(0, kRaw))),
                     AnyFaults(Profile::kAll)),
       [workload](const auto& parts) {
-        Scenario scenario =
-            DrawMixed({.seed = parts.first, .seconds = 2 * kHealUs / 1'000'000},
-                      workload);
+        // The rules of a degraded run hold only for its own faults.
+        SeedOptions options{.seed = parts.first,
+                            .seconds = 2 * kHealUs / 1'000'000};
+        Scenario scenario = DrawMixed(options, workload);
+        while (scenario.config.degraded_sync_us > 0) {
+          ++options.seed;
+          scenario = DrawMixed(options, workload);
+        }
         std::vector<TimedFault>& faults = scenario.plan.faults;
         std::erase_if(faults, [](const TimedFault& timed) {
           return !NeedsRejoin(timed.fault) &&

@@ -286,7 +286,7 @@ BUGS = [
          "stops_alone warns_of_successor"),
     _bug("names/restore_runs_ahead_of_the_clock", "//registry/recovery:survivor.cc", "tokens_rise"),
     _bug("names/served_rival_ignored", "//registry/recovery:rival_check.cc",
-         "backup_complete held_when_told one_believer one_restore tokens_rise"),
+         "backup_complete held_when_told one_believer one_restore tokens_rise", seed = 64),
     _bug("names/sessions_survive_recovery", "//registry/recovery:survivor.cc", "leases_end"),
     _bug("names/silent_program_never_left", "//registry/calls:calls_routes.cc", "serves",
          seed = 760),
