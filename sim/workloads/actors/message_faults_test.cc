@@ -70,14 +70,15 @@ TEST_F(NoLostWakeup, ADrainReturnsMessagesWithoutPenalty) {
   ExpectDoneWithin(1'000);
 }
 
-// The drained hosts still wait for offers, but ignore them.
+// The drained hosts still wait for offers, but ignore them. The working host may
+// be first in line for one message, but not for the next.
 TEST_F(NoLostWakeup, AnIgnoredOfferGoesToTheNextHost) {
   hosts.resize(4);
-  Play(4'000, [this](int ms) {
+  Play(6'000, [this](int ms) {
     for (size_t host = 0; host < 3 && ms == 0; ++host) {
       Do(host, registry::DrainActors{registry::ActorHostId(1)});
     }
-    if (ms == 2'000) SendAt(ms, "k");
+    if (ms == 2'000 || ms == 4'000) SendAt(ms, Key(ms));
   });
   ExpectDoneWithin(1'000);
 }
