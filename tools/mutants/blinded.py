@@ -7,12 +7,23 @@ found, or is found as often blindly.
 """
 
 import argparse
+import json
+import subprocess
 import sys
 
 import mutants
 
 # Failing seeds that are tried without the checker.
 SEEDS_TRIED = 20
+# With its bug, a run may spin through the long wait for the return to normal.
+CPU_SECONDS_OF_RUN = 8
+
+
+def is_let_through(binary: str, seed: int) -> bool:
+    limit = f'ulimit -t {CPU_SECONDS_OF_RUN} && exec "$@"'
+    command = ["sh", "-c", limit, "sh", binary, f"--seeds={seed}..{seed}", "--json"]
+    result = subprocess.run(command, capture_output=True, check=False)
+    return result.returncode == 0 and not json.loads(result.stdout)["failures"]
 
 
 def compare(seeing, blind, args):
@@ -26,7 +37,7 @@ def compare(seeing, blind, args):
     text = f"{name}: seed {found['seed']} by {', '.join(found['checkers'])}"
     # One is enough: a run with a bug can take long.
     for seed in found["seeds"][:SEEDS_TRIED]:
-        if not mutants.sweep(blind, seed, seed, 1)[0]:
+        if is_let_through(blind, seed):
             return f"{text}; without {checker} seed {seed} is let through", True
     return f"{text}; without {checker} it is found all the same", False
 
