@@ -70,8 +70,8 @@ TEST_F(NoLostWakeup, ADrainReturnsMessagesWithoutPenalty) {
   ExpectDoneWithin(1'000);
 }
 
-// The drained hosts still wait for offers, but ignore them. The working host may
-// be first in line for one message, but not for the next.
+// The drained hosts still wait for offers, but ignore them. The working host
+// may be first in line for one message, but not for the next.
 TEST_F(NoLostWakeup, AnIgnoredOfferGoesToTheNextHost) {
   hosts.resize(4);
   Play(6'000, [this](int ms) {
