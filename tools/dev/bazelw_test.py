@@ -24,7 +24,9 @@ FAKES = {
     "dpkg-query": 'shift 2; printf "%s\\n" "$@" >"$RECORDS/packages"\n'
     'printf "installed %s\\n" "$@"',
     "bazel": 'printf "%s\\n" "$@" >"$RECORDS/arguments"',
-    "micromamba": 'echo creating >&2; while [ "$1" != --prefix ]; do shift; done\n'
+    "micromamba": 'case "$1" in --version) echo 2.3.3; exit;;\n'
+    "config) echo channel_alias: file:///mirror/; exit;; esac\n"
+    'echo creating >&2; while [ "$1" != --prefix ]; do shift; done\n'
     'mkdir -p "$2/bin"; cp "$RECORDS/bazel" "$2/bin/bazel-real"',
     "getconf": "echo glibc 2.34",
     "uname": "echo Linux x86_64",
@@ -135,7 +137,8 @@ class BazelwTest(unittest.TestCase):
         home = self.enterContext(tempfile.TemporaryDirectory())
         failing = {"micromamba": FAKES["micromamba"] + "; exit 1"}
         self.assert_refused(Run(UBUNTU, fakes=failing, HOME=home), "could not create")
-        undone = Run(UBUNTU, fakes={"micromamba": "exit 0"}, HOME=home)
+        undoing = FAKES["micromamba"].replace("echo creating", "exit 0; echo")
+        undone = Run(UBUNTU, fakes={"micromamba": undoing}, HOME=home)
         self.assert_refused(undone, "interrupted")
         self.assertIn("creating", Run(UBUNTU, HOME=home).message)
         again = Run(UBUNTU, fakes=failing, HOME=home)
@@ -143,6 +146,23 @@ class BazelwTest(unittest.TestCase):
         self.assertEqual(again.message, "")
         moved = shutil.move(f"{home}/.cache", f"{home}/moved")
         self.assertIn("creating", Run(UBUNTU, XDG_CACHE_HOME=moved).message)
+
+    def test_the_locked_files_come_from_the_users_channel(self):
+        for variables, channel in (
+            ({}, "file:///mirror/conda-forge"),
+            ({"RAREGISTRY_CONDA_CHANNEL": "file:///a&b/"}, "file:///a&b"),
+        ):
+            home = self.enterContext(tempfile.TemporaryDirectory())
+            self.assert_conda(Run(UBUNTU, HOME=home, **variables))
+            urls = Path(home, ".cache/raregistry/urls.txt").read_text().splitlines()
+            self.assertEqual(urls[0], "@EXPLICIT")
+            self.assertGreater(len(urls), 100)
+            for url in urls[1:]:
+                self.assertRegex(url, f"^{channel}/[^/]+/[^/]+#sha256:[0-9a-f]{{64}}$")
+
+    def test_micromamba_1_is_not_used(self):
+        old = FAKES["micromamba"].replace("2.3.3", "1.5.12")
+        self.assert_refused(Run(UBUNTU, fakes={"micromamba": old}), "micromamba 2")
 
     def test_a_failed_download_explains_how_to_install_micromamba(self):
         wrong = 'while [ "$1" != --output ]; do shift; done; echo echo ran >"$2"'
