@@ -104,7 +104,9 @@ spec:
       containers:
         - name: registryd
           image: registry.example.org/raregistry:1.5.0
-          args: [--config=/etc/raregistry/registryd.conf]
+          # Unlike `args`, a variable also reaches commands under `kubectl exec`.
+          env:
+            - {name: RAREGISTRY_CONFIG, value: /etc/raregistry/registryd.conf}
           ports:
             - {name: peer, containerPort: 7101}
             - {name: client, containerPort: 7200}

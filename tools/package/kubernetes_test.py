@@ -36,7 +36,7 @@ POD = SET["spec"]["template"]["spec"]
 PORTS = {port["name"]: port["containerPort"] for port in CONTAINER["ports"]}
 DOMAIN = f"{SET['metadata']['namespace']}.svc.cluster.local"
 SERVICE = f"raregistry.{DOMAIN}"
-IMAGE = pathlib.Path(CONTAINERFILE).read_text()
+IMAGE = re.sub(r"(?m)^\s*#.*\n", "", pathlib.Path(CONTAINERFILE).read_text())
 HOST_NUMBERS = itertools.count(2)
 CONFIG = OBJECTS["ConfigMap", "raregistry"]["data"]
 # This kubectl sends its arguments to the test, and runs the command that it gets back.
@@ -132,7 +132,7 @@ class Pod:
             f"mount -o remount,bind,ro {root}",
             f'exec unshare --root={root} "$@"',
         ]
-        command = self.container.get("command") or ["registryd", *CONTAINER["args"]]
+        command = self.container.get("command") or ["registryd"]
         self.env = (
             dict(re.findall(r"(RAREGISTRY_\w+)=(\S+)", IMAGE))
             | {item["name"]: item["value"] for item in self.container.get("env", [])}
