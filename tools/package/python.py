@@ -29,10 +29,33 @@ def build_wheel(
     config_settings: object = None,
     metadata_directory: object = None,
 ) -> str:
+    return wheel_in(wheel_directory, modules(sources()))
+
+
+def build_editable(
+    wheel_directory: str,
+    config_settings: object = None,
+    metadata_directory: object = None,
+) -> str:
+    """PEP 660. A .pth file would also make the package's siblings importable."""
+    link = (
+        f"__path__ = [{str(PACKAGE.resolve())!r}]\n"
+        "__file__ = __path__[0] + '/__init__.py'\n"
+        "with open(__file__, 'rb') as _file:\n"
+        "    exec(compile(_file.read(), __file__, 'exec'))\n"
+    )
+    return wheel_in(wheel_directory, {"raregistry/__init__.py": link.encode()})
+
+
+def wheel_in(directory: str, content: dict[str, bytes]) -> str:
     version = runpy.run_path(VERSION_FILE)["VERSION"]
     name = f"raregistry-{version}-py3-none-any.whl"
-    wheel(pathlib.Path(wheel_directory, name), version, sources())
+    wheel(pathlib.Path(directory, name), version, content)
     return name
+
+
+def modules(files: list[pathlib.Path]) -> dict[str, bytes]:
+    return {f"raregistry/{file.name}": file.read_bytes() for file in files}
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
@@ -58,9 +81,8 @@ def metadata(version: str) -> bytes:
     ).encode()
 
 
-def wheel(target: pathlib.Path, version: str, files: list[pathlib.Path]) -> None:
+def wheel(target: pathlib.Path, version: str, content: dict[str, bytes]) -> None:
     info = f"raregistry-{version}.dist-info"
-    content = {f"raregistry/{file.name}": file.read_bytes() for file in files}
     content[f"{info}/LICENSE"] = pathlib.Path("LICENSE").read_bytes()
     content[f"{info}/METADATA"] = metadata(version)
     content[f"{info}/WHEEL"] = (
@@ -107,8 +129,10 @@ def main() -> None:
     parser.add_argument("files", nargs="+", type=pathlib.Path)
     args = parser.parse_args()
     files: list[pathlib.Path] = sorted(args.files)
-    make = wheel if args.output.suffix == ".whl" else deb
-    make(args.output, args.version, files)
+    if args.output.suffix == ".whl":
+        wheel(args.output, args.version, modules(files))
+    else:
+        deb(args.output, args.version, files)
 
 
 if __name__ == "__main__":

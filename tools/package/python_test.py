@@ -53,6 +53,13 @@ class BackendTest(unittest.TestCase):
         self.pip("wheel", "--no-index", ".")
         self.check_install(BAZEL_WHEEL.name)
 
+    def test_an_editable_installation_follows_the_sources(self):
+        self.pip("install", "--no-index", "--target=site", "--editable", ".")
+        (self.tree / "net/python/raregistry/added.py").write_text("print('added')")
+        self.check_import("site")
+        source = "import sys; sys.path.insert(0, 'site'); import raregistry.added"
+        self.assertEqual(self.output(sys.executable, "-ISc", source), "added\n")
+
     def test_pip_installs_from_a_git_url(self):
         skip.program("git")
         git = ("git", "-c", "user.name=test", "-c", "user.email=test@example.org")
