@@ -3,6 +3,11 @@
 #include <array>
 #include <cstring>
 
+#if defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#endif
+
 namespace raregistry::raft {
 namespace {
 
@@ -37,6 +42,20 @@ __attribute__((target("sse4.2"))) uint32_t Crc32cHardware(std::string_view data,
   }
   return ~small;
 }
+#elif defined(__aarch64__)
+__attribute__((target("+crc"))) uint32_t Crc32cHardware(std::string_view data,
+                                                        uint32_t crc) {
+  uint32_t state = ~crc;
+  for (; data.size() >= 8; data.remove_prefix(8)) {
+    uint64_t word = 0;
+    std::memcpy(&word, data.data(), 8);
+    state = __crc32cd(state, word);
+  }
+  for (const char c : data) {
+    state = __crc32cb(state, static_cast<uint8_t>(c));
+  }
+  return ~state;
+}
 #endif
 
 }  // namespace
@@ -53,6 +72,11 @@ uint32_t Crc32c(std::string_view data, uint32_t crc) {
 #if defined(__x86_64__)
   static const bool kHasInstruction = __builtin_cpu_supports("sse4.2");
   if (kHasInstruction) return Crc32cHardware(data, crc);
+#elif defined(__aarch64__)
+  static const bool kHasInstruction = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  if (kHasInstruction) {
+    return Crc32cHardware(data, crc);
+  }
 #endif
   return Crc32cPortable(data, crc);
 }
