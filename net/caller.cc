@@ -77,6 +77,18 @@ void Caller::Call(CallTarget target, std::string message,
   transport_.Wake();
 }
 
+void Caller::Subscribe(registry::Subscribe subscribe) {
+  subscriptions_.insert(subscribe.subscription);
+  queued_.emplace_back(std::move(subscribe));
+  transport_.Wake();
+}
+
+void Caller::Unsubscribe(registry::SubscriptionId id) {
+  if (subscriptions_.erase(id) == 0) return;
+  queued_.emplace_back(registry::Unsubscribe{id});
+  transport_.Wake();
+}
+
 void Caller::Close(raft::Duration timeout) {
   queued_.emplace_back(registry::EndProgram{Now() + timeout});
   transport_.Wake();
@@ -90,6 +102,14 @@ void Caller::Turns::OnTime(raft::Time now) {
 }
 
 void Caller::OnEffect(registry::ProgramEffect effect) {
+  if (auto* changed = std::get_if<registry::SubscriptionChanged>(&effect)) {
+    if (changed->kind == registry::SubscriptionChanged::Kind::kEnded) {
+      for (const auto id : changed->subscriptions) subscriptions_.erase(id);
+    }
+    AddTlsFailure(dynamic_cast<const TlsGate*>(programs_.get()),
+                  &changed->result);
+    return each_(*changed);
+  }
   auto* done = std::get_if<registry::MessageDone>(&effect);
   if (done == nullptr) return;
   const auto call = calls_.extract(done->message);

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,11 +59,17 @@ class Caller {
   // `done` is called once, inside a later turn, unless this is destroyed first.
   void Call(CallTarget target, std::string message, raft::Duration timeout,
             Done done);
+  // `each` gets the results of all subscriptions, inside later turns. It may
+  // name subscriptions that have just been canceled.
+  using Each = std::function<void(const registry::SubscriptionChanged&)>;
+  void SetSubscriber(Each each) { each_ = std::move(each); }
+  void Subscribe(registry::Subscribe subscribe);
+  void Unsubscribe(registry::SubscriptionId id);
   void SetGates(const Gates& gates) {
     programs_ = gates.programs;
     transport_.SetGates(gates);
   }
-  size_t unfinished() const { return calls_.size(); }
+  size_t unfinished() const { return calls_.size() + subscriptions_.size(); }
 
   // Ends the session. closed() becomes true within `timeout`.
   void Close(raft::Duration timeout);
@@ -94,6 +101,8 @@ class Caller {
   // These start in the next turn, when the machine knows the time.
   std::vector<registry::ProgramEvent> queued_;
   std::map<registry::MessageId, OpenCall> calls_;
+  Each each_;
+  std::set<registry::SubscriptionId> subscriptions_;
 };
 
 }  // namespace raregistry::net

@@ -1,65 +1,64 @@
-// A chat. A screen starts a server under a fresh name in the registry
-// "screens", and joins with that name. It gets only committed lines, in order.
-// A crash can repeat a push, so the screen draws each line at the row `number`.
+// A chat with a history. A screen shows each committed line once and in order.
+// Lines that have left the history appear as a gap in the numbers.
 #ifndef RAREGISTRY_EXAMPLES_MESSAGES_CHAT_H_
 #define RAREGISTRY_EXAMPLES_MESSAGES_CHAT_H_
 
 #include <raregistry/actors.h>
 
-#include <chrono>
+#include <cstdint>
+#include <functional>
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 #include "messages.pb.h"
 
 namespace examples {
 
-inline constexpr raregistry::Method<std::string, Empty> kJoin{"join"};
-inline constexpr raregistry::Method<std::string, Empty> kLeave{"leave"};
 inline constexpr raregistry::Method<Line, Empty> kPost{"post"};
-inline constexpr raregistry::Method<Line, Empty> kPush{"push"};
+// Returns the lines after the given number.
+inline constexpr raregistry::Method<uint64_t, Room> kSince{"since"};
 
-inline void Post(Room& room, Line line, raregistry::WriteContext& context) {
-  room.set_lines(room.lines() + 1);
-  line.set_number(room.lines());
-  line.set_room(std::string(context.key));
-  for (const auto& screen : room.screens()) {
-    context.Send("feeds", screen.first, kPush, line);
+inline void Post(Room& room, Line line) {
+  if (line.text().size() > 4'000) {
+    throw std::runtime_error("a line can have 4,000 bytes");
   }
+  room.set_last(room.last() + 1);
+  line.set_number(room.last());
+  *room.add_lines() = std::move(line);
+  while (room.ByteSizeLong() > 60'000) {  // A state can have 64 KiB.
+    room.mutable_lines()->DeleteSubrange(0, 1);
+  }
+}
+
+inline Room Since(const Room& room, uint64_t seen) {
+  Room news;
+  for (const Line& line : room.lines()) {
+    if (line.number() > seen) {
+      *news.add_lines() = line;
+    }
+  }
+  return news;
 }
 
 inline raregistry::ActorHost HostRooms(raregistry::Client& cluster) {
   raregistry::DurableActor<Room> type;
-  type.Write(kPost, Post);
-  type.Write(kJoin, [](Room& room, const std::string& screen) {
-    if (room.screens_size() >= 100) {
-      throw std::runtime_error("the room is full");
-    }
-    room.mutable_screens()->insert({screen, {}});
-  });
-  type.Write(kLeave, [](Room& room, const std::string& screen) {
-    room.mutable_screens()->erase(screen);
-  });
+  type.Write(kPost, Post).Read(kSince, Since);
   return raregistry::Actors(cluster, "rooms").Host(type);
 }
 
-// Each screen has its own feed, so a slow screen does not hold up the room. A
-// screen that fails six times in a row misses the line and is removed.
-inline raregistry::ActorHost HostFeeds(raregistry::Client& cluster) {
-  raregistry::DurableActor<Empty> type;
-  type.Write(
-      kPush, [screens = cluster.Unique("screens")](
-                 Empty&, const Line& line, raregistry::WriteContext& context) {
-        const auto shown = screens.Call(context.key, line.SerializeAsString(),
-                                        std::chrono::seconds(1));
-        if (!shown && context.failures < 5) {
-          throw std::runtime_error(shown.error().message);
-        }
-        if (!shown) {
-          context.Send("rooms", line.room(), kLeave, std::string(context.key));
-        }
-      });
-  return raregistry::Actors(cluster, "feeds").Host(type);
+// Shows the history and then each new line, while the result exists.
+inline raregistry::Subscription<Room> Join(
+    const raregistry::Actors& rooms, const std::string& room,
+    std::function<void(const Line&)> show) {
+  const auto each = [show = std::move(show)](
+                        const raregistry::Result<Room>& news, uint64_t& seen) {
+    for (int i = 0; news && i < news->lines_size(); ++i) {
+      seen = news->lines(i).number();  // This changes the request.
+      show(news->lines(i));
+    }
+  };
+  return rooms.Watch(room, kSince, 0, each);
 }
 
 }  // namespace examples

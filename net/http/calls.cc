@@ -37,19 +37,62 @@ raft::Duration TimeLeftUntil(raft::Time deadline) {
   return std::max<raft::Duration>(deadline - Now(), raft::Millis(1));
 }
 
+// A subscription activates an actor, so another site's page must not be able to
+// start one. Older browsers do not mark such a GET as cross-site.
+std::optional<registry::HttpResponse> RefuseMethodOfStream(
+    const registry::HttpRequest& request, bool has_account) {
+  if (request.method == "POST") return std::nullopt;
+  if (request.method != "GET") return registry::MethodRefusal("GET, POST");
+  if (has_account || request.fetch_site == "same-origin") return std::nullopt;
+  return registry::Refusal(
+      403,
+      "a subscription with GET needs an account's secret, or a page of the "
+      "same origin; otherwise use POST (curl -X POST)");
+}
+
+void ParseStream(const registry::HttpRequest& request,
+                 registry::Parameters* parameters, HttpCall* call) {
+  parameters->Know({"registry", "key", "method", "output", "request"});
+  if (!call->target.method.has_value()) {
+    parameters->Refuse(
+        "output=stream needs `method`, a Read method of an actor");
+  }
+  if (const std::string* text = parameters->Text("request")) {
+    if (!request.body.empty()) {
+      parameters->Refuse("use either the `request` parameter or a body");
+    }
+    call->message = *text;
+  }
+}
+
 }  // namespace
 
 std::variant<HttpCall, registry::HttpResponse> ParseCall(
-    const registry::HttpRequest& request, const registry::HttpTarget& target) {
+    const registry::HttpRequest& request, const registry::HttpTarget& target,
+    bool has_account) {
   registry::Parameters parameters(&target);
+  const std::string* output = parameters.Text("output");
+  const bool subscribes = output != nullptr && *output == "stream";
   parameters.Know({"registry", "key", "method", "timeout", "session",
-                   "session_number", "sequence", "slot", "first"});
+                   "session_number", "sequence", "slot", "first", "output",
+                   "request"});
+  if (!subscribes && (output != nullptr || parameters.Has("request"))) {
+    parameters.Refuse(
+        "`output` and `request` are only for a subscription, with "
+        "output=stream");
+  }
   const std::vector<std::string>& path = target.path;
   const std::string* name = parameters.Text("registry");
   const std::string* key = parameters.Text("key");
   if (name == nullptr && path.size() > 2) name = &path[2];
   if (key == nullptr && path.size() > 3) key = &path[3];
-  if (request.method != "POST") return registry::MethodRefusal("POST");
+  if (subscribes) {
+    if (auto refusal = RefuseMethodOfStream(request, has_account)) {
+      return *refusal;
+    }
+  } else if (request.method != "POST") {
+    return registry::MethodRefusal("POST");
+  }
   if (name == nullptr || key == nullptr) {
     return registry::Refusal(
         400,
@@ -61,7 +104,8 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
                 .message = request.body,
                 .timeout = std::min(
                     parameters.Time("timeout").value_or(registry::kCallTimeout),
-                    kRelayedCallTimeoutMax)};
+                    kRelayedCallTimeoutMax),
+                .subscribes = subscribes};
   if (call.timeout == raft::Duration(0)) {
     parameters.Refuse("the `timeout` parameter must be greater than zero");
   }
@@ -69,6 +113,7 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
     if (method->empty()) parameters.Refuse("the `method` parameter is empty");
     call.target.method = *method;
   }
+  if (subscribes) ParseStream(request, &parameters, &call);
   call.identity = registry::ReadCallIdentity(request.secret, &parameters);
   if (parameters.refusal().has_value()) return *parameters.refusal();
   return call;
@@ -102,39 +147,48 @@ void HttpCalls::Call(HttpCall call, Respond respond) {
                              .text = std::string(registry::kNotRelayed) +
                                      "it is shutting down"});
   }
-  const CallTarget& target = running->target;
+  Authorize(*running, [this, running](const registry::MessageDone& verdict) {
+    if (verdict.error != registry::Error::kOk) return Finish(*running, verdict);
+    const auto& identity = running->identity;
+    if (!identity.has_value()) return Send(running);
+    CheckSession(running, *identity, sessions_.Begin(*identity, Now()));
+  });
+}
+
+void HttpCalls::Authorize(const HttpCall& call, Verdict then) {
+  const CallTarget& target = call.target;
   std::vector<registry::Lookup> names;
   if (target.method.has_value()) {
     names.push_back({target.registry + std::string(registry::kActorHostsSuffix),
                      std::string(registry::kActorHostsKey)});
   }
   names.push_back({target.registry, target.key});
-  Authorize(running, std::move(names));
+  AuthorizeNames(call.secret, target.method.has_value(), std::move(names),
+                 std::move(then));
 }
 
 // A Caller remembers the address of a server, even after its account has lost
 // the permission. So a call that looks forbidden begins with a new lookup.
-void HttpCalls::Authorize(const CallPtr& call,
-                          std::vector<registry::Lookup> names) {
-  while (!names.empty() && WhyDenied(call->secret, names.back()).empty()) {
+void HttpCalls::AuthorizeNames(const std::string& secret, bool to_actor,
+                               std::vector<registry::Lookup> names,
+                               Verdict then) {
+  while (!names.empty() && WhyDenied(secret, names.back()).empty()) {
     names.pop_back();
   }
-  if (names.empty()) {
-    const auto& identity = call->identity;
-    if (!identity.has_value()) return Send(call);
-    return CheckSession(call, *identity, sessions_.Begin(*identity, Now()));
-  }
+  if (names.empty()) return then({});
   const registry::Lookup name = std::move(names.back());
   names.pop_back();
   clients_->Start(
-      call->secret, /*in_session=*/false, registry::ReadOperation(name),
-      [this, name, names, call](const registry::CallResult& lookup) {
+      secret, /*in_session=*/false, registry::ReadOperation(name),
+      [this, secret, to_actor, name, names,
+       then = std::move(then)](const registry::CallResult& lookup) {
         // The copy may have caught up during the lookup.
-        const std::string why = WhyDenied(call->secret, name);
-        const auto refusal =
-            ConfirmDenial(lookup, why, call->target.method.has_value());
-        if (why.empty() || !refusal.has_value()) return Authorize(call, names);
-        Finish(*call, {.error = refusal->error, .text = refusal->detail});
+        const std::string why = WhyDenied(secret, name);
+        const auto refusal = ConfirmDenial(lookup, why, to_actor);
+        if (why.empty() || !refusal.has_value()) {
+          return AuthorizeNames(secret, to_actor, names, then);
+        }
+        then({.error = refusal->error, .text = refusal->detail});
       },
       registry::kCallTimeout);
 }

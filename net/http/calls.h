@@ -24,10 +24,13 @@ struct HttpCall {
   std::string message;
   raft::Duration timeout;
   std::optional<registry::CallIdentity> identity = std::nullopt;
+  bool subscribes = false;
 };
-// Returns the call, or the response that rejects the request.
+// Returns the call, or the response that rejects the request. `has_account`
+// says that the request's secret is valid.
 std::variant<HttpCall, registry::HttpResponse> ParseCall(
-    const registry::HttpRequest& request, const registry::HttpTarget& target);
+    const registry::HttpRequest& request, const registry::HttpTarget& target,
+    bool has_account);
 
 class HttpCalls {
  public:
@@ -43,6 +46,10 @@ class HttpCalls {
   using Respond = std::function<void(const registry::HttpResponse&)>;
   void Call(HttpCall call, Respond respond);
 
+  // `then` is called once, with kOk if the call's account may make the call.
+  using Verdict = std::function<void(const registry::MessageDone&)>;
+  void Authorize(const HttpCall& call, Verdict then);
+
   // The node is stopping. The calls that have begun continue.
   void RefuseNewCalls() { stopping_ = true; }
   bool stopping() const { return stopping_; }
@@ -57,8 +64,8 @@ class HttpCalls {
 
   std::string WhyDenied(const std::string& secret,
                         const registry::Lookup& name) const;
-  // Sends the call if its account may call all of `names`.
-  void Authorize(const CallPtr& call, std::vector<registry::Lookup> names);
+  void AuthorizeNames(const std::string& secret, bool to_actor,
+                      std::vector<registry::Lookup> names, Verdict then);
   void CheckSession(const CallPtr& call, const registry::CallIdentity& identity,
                     registry::CallSessions::Step step);
   void Send(const CallPtr& call);

@@ -15,8 +15,6 @@ constexpr raft::Duration kEvictEvery = raft::Millis(1'000);
 // The leader recognizes a relay session by this life, and opens it even if the
 // account is at its quota (registry/node/quotas.cc).
 constexpr char kRelaySessionLife[] = "http-relay";
-constexpr std::string_view kNoRoomForSecret =
-    "too many secrets that this node cannot verify are in use";
 constexpr std::string_view kNotConnectedYet =
     "this node is still connecting to the cluster for other accounts";
 
@@ -72,14 +70,9 @@ void HttpClients::Ask(Entry* entry, Waiting call) {
                        call.timeout);
 }
 
-void HttpClients::SendNow(Message message) {
-  Entry* entry = FindOrAdd(message.secret);
-  if (entry == nullptr) {
-    return loop_->Post([done = std::move(message.done)] {
-      done({.error = registry::Error::kUnavailable,
-            .text = std::string(kNoRoomForSecret)});
-    });
-  }
+Caller* HttpClients::CallerOf(const std::string& secret) {
+  Entry* entry = FindOrAdd(secret);
+  if (entry == nullptr) return nullptr;
   if (entry->caller == nullptr) {
     registry::ClientOptions options = options_;
     options.identity.program = "http-actor-calls";
@@ -88,11 +81,49 @@ void HttpClients::SendNow(Message message) {
     entry->caller = std::make_unique<Caller>(
         loop_, std::move(options),
         Gates{.dialled = gate_, .programs = to_programs_},
-        SecretToSend(message.secret));
+        SecretToSend(secret));
+    entry->caller->SetSubscriber(each_);
   }
   entry->last_used = Now();
-  entry->caller->Call(std::move(message.target), std::move(message.text),
-                      message.timeout, std::move(message.done));
+  return entry->caller.get();
+}
+
+void HttpClients::SendNow(Message message) {
+  if (Caller* caller = CallerOf(message.secret)) {
+    return caller->Call(std::move(message.target), std::move(message.text),
+                        message.timeout, std::move(message.done));
+  }
+  loop_->Post([done = std::move(message.done)] {
+    done({.error = registry::Error::kUnavailable,
+          .text = std::string(kNoRoomForSecret)});
+  });
+}
+
+void HttpClients::Subscribe(std::string secret, registry::Subscribe subscribe) {
+  const registry::SubscriptionId id = subscribe.subscription;
+  subscriptions_[id] = {std::move(secret), std::move(subscribe)};
+}
+
+void HttpClients::SubscribeNow(const std::string& secret,
+                               registry::Subscribe subscribe) {
+  if (Caller* caller = CallerOf(secret)) {
+    return caller->Subscribe(std::move(subscribe));
+  }
+  loop_->Post([this, id = subscribe.subscription] {
+    each_({{id},
+           registry::SubscriptionChanged::Kind::kEnded,
+           {.error = registry::Error::kUnavailable,
+            .text = std::string(kNoRoomForSecret)}});
+  });
+}
+
+void HttpClients::Unsubscribe(const std::string& secret,
+                              registry::SubscriptionId id) {
+  const auto entry = entries_.find(secret);
+  if (subscriptions_.erase(id) == 0 && entry != entries_.end() &&
+      entry->second.caller != nullptr) {
+    entry->second.caller->Unsubscribe(id);
+  }
 }
 
 void HttpClients::SetTls(std::shared_ptr<Gate> gate,
@@ -202,6 +233,9 @@ void HttpClients::Sweep() {
   if (!waiting_.empty() && MayDial()) StartWaitingCalls();
   for (Message& message : std::exchange(messages_, {})) {
     SendNow(std::move(message));
+  }
+  for (auto& [id, begun] : std::exchange(subscriptions_, {})) {
+    SubscribeNow(begun.first, std::move(begun.second));
   }
   if (Now() >= evict_at_) Evict(/*adds_unverified=*/false);
 }

@@ -24,6 +24,9 @@
 
 namespace raregistry::net {
 
+inline constexpr std::string_view kNoRoomForSecret =
+    "too many secrets that this node cannot verify are in use";
+
 class HttpClients {
  public:
   // `loop` and `secrets` outlive this.
@@ -45,6 +48,10 @@ class HttpClients {
     Caller::Done done;
   };
   void Send(Message message) { messages_.push_back(std::move(message)); }
+  // See Caller::Subscribe.
+  void SetSubscriber(Caller::Each each) { each_ = std::move(each); }
+  void Subscribe(std::string secret, registry::Subscribe subscribe);
+  void Unsubscribe(const std::string& secret, registry::SubscriptionId id);
 
   // `gate` is for members. The certificates in `directory` are for servers.
   void SetTls(std::shared_ptr<Gate> gate, const std::string& directory);
@@ -85,7 +92,10 @@ class HttpClients {
   bool MayDial() const;
   void StartWaitingCalls();
   void Refuse(AsyncClient::Done done, std::string_view why);
+  // Returns null if there is no room.
+  Caller* CallerOf(const std::string& secret);
   void SendNow(Message message);
+  void SubscribeNow(const std::string& secret, registry::Subscribe subscribe);
 
   EventLoop* const loop_;
   const registry::ClientOptions options_;
@@ -98,6 +108,11 @@ class HttpClients {
   std::map<std::string, Entry> entries_;  // by secret
   std::vector<Waiting> waiting_;          // for a client or a link
   std::vector<Message> messages_;         // for the end of the turn
+  // Also for the end of the turn, with their secrets.
+  std::map<registry::SubscriptionId,
+           std::pair<std::string, registry::Subscribe>>
+      subscriptions_;
+  Caller::Each each_;
   raft::Time evict_at_;
 };
 

@@ -19,6 +19,7 @@
 #include "net/http/header_checks.h"
 #include "net/http/local_routes.h"
 #include "net/http/member_survey.h"
+#include "net/http/subscriptions.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 
@@ -80,7 +81,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
         survey_(&loop_, &self_, options.access.to_members),
         connections_(&transport_, this, options.node, options.connections_max),
         dispatcher_(&connections_, &clients_, &self_,
-                    [this] { transport_.Wake(); }) {}
+                    [this] { transport_.Wake(); }),
+        subscriptions_(&connections_, &clients_, &calls_, &self_,
+                       [this] { transport_.Wake(); }) {}
 
   absl::Status Listen() {
     absl::StatusOr<std::string> taken =
@@ -148,6 +151,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     connections_.OnTime(now);
     admission_.OnTime();
     dispatcher_.OnTime();
+    subscriptions_.OnTime();
   }
   void OnAccepted(ConnectionId id, registry::Listener) override {
     connections_.OnAccepted(id);
@@ -162,7 +166,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   raft::Time NextDeadline() const override {
     return std::min({connections_.NextDeadline(), admission_.NextDeadline(),
                      dispatcher_.NextDeadline(), clients_.NextDeadline(),
-                     survey_.NextDeadline(), finish_calls_by_});
+                     survey_.NextDeadline(), subscriptions_.NextDeadline(),
+                     finish_calls_by_});
   }
 
  private:
@@ -219,9 +224,11 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void OnConnectionLost(HttpRequestId id) override {
     admission_.OnConnectionLost(id);
     dispatcher_.OnConnectionLost(id);
+    subscriptions_.OnConnectionLost(id);
   }
   void OnReaderCaughtUp(HttpRequestId id) override {
     dispatcher_.OnReaderCaughtUp(id);
+    subscriptions_.OnReaderCaughtUp(id);
   }
 
   // Whether an outdated copy of the accounts could cause a wrong refusal.
@@ -243,7 +250,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (secret == SecretStatus::kWrong) return RefuseSecret(id, target);
     const std::vector<std::string>& path = target.path;
     if (path.size() > 1 && path[0] == "v1" && path[1] == "calls") {
-      return CallServer(id, request, target);
+      return CallServer(id, request, target, secret);
     }
     if (path.size() == 2 && path[0] == "v1" && path[1] == "cluster") {
       return SurveyMembers(id, request);
@@ -287,12 +294,13 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   }
 
   void CallServer(HttpRequestId id, const HttpRequest& request,
-                  const HttpTarget& target) {
-    auto called = ParseCall(request, target);
+                  const HttpTarget& target, SecretStatus secret) {
+    auto called = ParseCall(request, target, secret == SecretStatus::kAccount);
     if (const auto* refusal = std::get_if<HttpResponse>(&called)) {
       return connections_.Respond(id, *refusal);
     }
     HttpCall& call = std::get<HttpCall>(called);
+    if (call.subscribes) return subscriptions_.OnRequest(id, std::move(call));
     const bool to_actor = call.target.method.has_value();
     calls_.Call(std::move(call),
                 [this, id, to_actor](const HttpResponse& response) {
@@ -315,6 +323,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   MemberSurvey survey_;
   HttpConnections connections_;
   DispatcherHost dispatcher_;
+  HttpSubscriptions subscriptions_;
   std::string address_;
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;

@@ -53,24 +53,6 @@ std::string SecondsText(uint64_t micros) {
                       absl::Dec(micros % 1'000'000, absl::kZeroPad6));
 }
 
-// A label whose value a client has chosen. One byte of invalid UTF-8 would make
-// Prometheus reject the whole page.
-std::string EscapedLabel(const char* name, std::string_view value) {
-  const bool is_text = registry::IsValidUtf8(value);
-  std::string label = absl::StrCat(name, "=\"");
-  for (const char c : value) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '\\' || c == '"' || c == '\n') {
-      label += {'\\', c == '\n' ? 'n' : c};
-    } else if (byte < 0x20 || byte == 0x7f || (byte > 0x7f && !is_text)) {
-      absl::StrAppend(&label, "\\\\x", absl::Hex(byte, absl::kZeroPad2));
-    } else {
-      label += c;
-    }
-  }
-  return label + '"';
-}
-
 // The text format of Prometheus, 0.0.4. The caller escapes the labels.
 class Exposition {
  public:
@@ -231,13 +213,14 @@ void AddMessages(const NodeMetrics& figures, Exposition* out) {
                   &MessageTotals::sent_in_future},
         std::pair{"raregistry_message_bytes", &MessageTotals::bytes}}) {
     for (const auto& [type, totals] : figures.messages) {
-      out->Add(name, "gauge", totals.*field, EscapedLabel("type", type));
+      out->Add(name, "gauge", totals.*field,
+               registry::EscapedLabel("type", type));
     }
   }
   for (const auto& [type, totals] : figures.messages) {
     out->Add("raregistry_message_longest_wait_seconds", "gauge",
              SecondsText(static_cast<uint64_t>(totals.longest_wait.value())),
-             EscapedLabel("type", type));
+             registry::EscapedLabel("type", type));
   }
   out->Add("raregistry_clock_skew_seconds", "gauge",
            SecondsText(CounterOf(figures.status, "clock_skew_ms") * 1'000));

@@ -85,6 +85,29 @@ Answer OfActorCall(const NameText& name, std::string_view method,
   }
 }
 
+Answer OfSubscription(const NameText& name, std::string_view method,
+                      const registry::SubscriptionChanged& changed) {
+  using Kind = registry::SubscriptionChanged::Kind;
+  const registry::MessageDone& result = changed.result;
+  if (changed.kind == Kind::kResponse) return OfActorCall(name, method, result);
+  const std::string subject =
+      "The subscription to " + Quoted(method) + " of " + ActorText(name);
+  if (changed.kind == Kind::kWaiting) {
+    return Problem(Code::kWaiting,
+                   subject + " is not current: " + ActorCauseText(result) +
+                       " The library keeps trying.");
+  }
+  if (result.error == registry::Error::kPermissionDenied) {
+    return WhyFailed(name, subject + " has ended",
+                     registry::Failure{result.error, result.text});
+  }
+  if (result.text == registry::kProgramEnds) return TheClientHasEnded();
+  return Problem(result.error == registry::Error::kUnavailable
+                     ? Code::kUnavailable
+                     : Code::kInvalid,
+                 subject + " has ended: " + ActorCauseText(result));
+}
+
 Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler) {
   Answer wrong = CheckName({send.registry, send.key, /*unique=*/true});
   if (wrong.code != Code::kOk) return wrong;

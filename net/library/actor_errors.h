@@ -21,6 +21,8 @@ std::string NotHostedText(const std::string& type);
 // The actor's response becomes Answer::message.
 Answer OfActorCall(const NameText& name, std::string_view method,
                    const registry::MessageDone& done);
+Answer OfSubscription(const NameText& name, std::string_view method,
+                      const registry::SubscriptionChanged& changed);
 
 // Returns kOk, or why Actors::Send must not store this message.
 Answer CheckSend(const registry::SendToActor& send, bool in_durable_handler);

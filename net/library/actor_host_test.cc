@@ -173,7 +173,7 @@ TEST_F(ActorHostTest, AHandlersRefusalIsReturnedReportedAndCounted) {
   EXPECT_EQ(std::tuple(add.method, add.succeeded, add.failed, add.queued),
             std::tuple("add", 1U, 1U, 0U));
   EXPECT_NE(host.Metrics().find(
-                R"(_bucket{type="notes",method="pay%22",le="+Inf"} 1)"),
+                R"(_bucket{type="notes",method="pay\"",le="+Inf"} 1)"),
             std::string::npos);
   EXPECT_TRUE(Has(host.Drain(), Code::kOk));
   EXPECT_EQ(host.Metrics(), "");

@@ -3,25 +3,12 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "registry/text/utf8.h"
 
 namespace raregistry {
 inline namespace v1 {
 namespace internal {
 namespace {
-
-// Names are arbitrary bytes, and one invalid label would fail a whole scrape.
-std::string LabelValue(const std::string& name) {
-  std::string value;
-  for (const char c : name) {
-    if (c >= ' ' && c <= '~' && c != '"' && c != '\\' && c != '%') {
-      value += c;
-    } else {
-      absl::StrAppend(&value, "%",
-                      absl::Hex(static_cast<uint8_t>(c), absl::kZeroPad2));
-    }
-  }
-  return value;
-}
 
 std::string AsSeconds(int64_t us) {
   return absl::StrCat(us / 1'000'000, ".",
@@ -48,17 +35,20 @@ std::string ActorMetrics(const CountsByType& counts) {
   if (counts.empty()) return "";
   Family calls("calls_total", "counter", "Answered calls to actors.");
   Family queued("queued_calls", "gauge", "Calls that wait, run or commit.");
+  Family polls("subscriptions", "gauge",
+               "Subscriptions; the equal ones of a program count once.");
   Family handlers("handler_seconds_total", "counter", "Time in handlers.");
   Family latency("call_seconds", "histogram", "Time from arrival to response.");
   for (const auto& [type, methods] : counts) {
     for (const registry::MethodCounts& one : methods) {
       const std::string labels =
-          absl::StrCat("type=\"", LabelValue(type), "\",method=\"",
-                       LabelValue(one.method), "\"");
+          absl::StrCat(registry::EscapedLabel("type", type), ",",
+                       registry::EscapedLabel("method", one.method));
       calls.Add(labels + ",result=\"succeeded\"", one.succeeded);
       calls.Add(labels + ",result=\"failed\"", one.failed);
       calls.Add(labels + ",result=\"refused\"", one.refused);
       queued.Add(labels, one.queued);
+      polls.Add(labels, one.polls);
       handlers.Add(labels, AsSeconds(one.handler_us));
       const auto& bounds = registry::kActorLatencyBoundsUs;
       uint64_t total = 0;
@@ -75,7 +65,7 @@ std::string ActorMetrics(const CountsByType& counts) {
       latency.Add(labels, total, "_count");
     }
   }
-  return calls.text + queued.text + handlers.text + latency.text;
+  return calls.text + queued.text + polls.text + handlers.text + latency.text;
 }
 
 }  // namespace internal

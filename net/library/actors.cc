@@ -30,12 +30,6 @@ bool IsUsableHost(const ActorHost* host) {
          !host->core->InForkedChild();
 }
 
-// A delay above the limit stays above it, and is refused later.
-raft::Duration DelayOf(int64_t milliseconds) {
-  return raft::Millis(std::clamp<int64_t>(
-      milliseconds, 0, registry::kDelayMax.value() / 1000 + 1));
-}
-
 // The program converts the result to nanoseconds, which must not overflow.
 int64_t ProgramTimeOf(registry::ClusterTime time) {
   return std::clamp<int64_t>(time.micros(), 0, INT64_MAX / 1000);
@@ -191,18 +185,22 @@ size_t ActiveActorsOf(const ActorHost* host) noexcept {
   return IsUsableHost(host) ? host->actors->active() : 0;
 }
 
-void VisitStats(const ActorHost* host,
-                const std::function<void(std::string_view, const uint64_t*)>&
-                    visit) noexcept {
+void VisitStats(const ActorHost* host, const StatsVisitor& visit) noexcept {
+  VisitStatsWithSubscriptions(host, visit);
+}
+
+void VisitStatsWithSubscriptions(const ActorHost* host,
+                                 const StatsVisitor& visit) noexcept {
   if (!IsUsableHost(host)) return;
   for (const auto& one : host->core->CountsOf(*host->actors)) {
-    const std::array<uint64_t, 6> numbers = {
+    const std::array<uint64_t, 7> numbers = {
         one.succeeded,
         one.failed,
         one.refused,
         one.queued,
         static_cast<uint64_t>(one.handler_us),
-        static_cast<uint64_t>(one.latency_us)};
+        static_cast<uint64_t>(one.latency_us),
+        one.polls};
     visit(one.method, numbers.data());
   }
 }

@@ -292,6 +292,12 @@ void Background::On(const registry::SessionSeen& seen) {
   }
   session.clock->store(seen.valid_until.micros());
   if (seen.of_locks) TellServers(seen.session, seen.valid_until);
+  std::erase_if(awaiting_lease_,
+                [](auto& state) { return !state->EndWaits(); });
+}
+
+void Background::AwaitLease(std::shared_ptr<HeldState> state) {
+  if (state->EndWaits()) awaiting_lease_.push_back(std::move(state));
 }
 
 void Background::On(const registry::NameHeld& held) {

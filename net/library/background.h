@@ -23,6 +23,7 @@
 #include "net/library/hosted_server.h"
 #include "net/library/result.h"
 #include "net/library/server_threads.h"
+#include "net/library/subscription_state.h"
 #include "net/library/view_state.h"
 #include "net/library/worker.h"
 #include "net/runtime/event_loop.h"
@@ -132,6 +133,8 @@ class Background {
   void Start(const registry::HoldName& hold, std::shared_ptr<HeldState> state,
              ServerFunction function, std::shared_ptr<ServerThreads> threads);
   void Release(registry::HeldId held);
+  // A renewed lease makes a name held again without any event about the name.
+  void AwaitLease(std::shared_ptr<HeldState> state);
   void Do(registry::ProgramEvent event) { link_.Do(std::move(event)); }
   void Ask(registry::AskAboutName ask, Answered answered);
   void Ask(registry::ConfirmUpdate update, Answered answered);
@@ -140,6 +143,9 @@ class Background {
   void Host(registry::HostActors event, std::shared_ptr<HostedActors> host);
   std::vector<registry::MethodCounts> CountsOf(
       registry::ActorHostId host) const;
+  void Subscribe(registry::Subscribe event,
+                 std::shared_ptr<SubscriptionState> state);
+  void Unsubscribe(registry::SubscriptionId id);
   void Call(registry::StartMessage start, Told told);
   void Watch(registry::WatchNames watch, std::shared_ptr<ViewState> state,
              std::shared_ptr<Watcher> watcher);
@@ -190,6 +196,7 @@ class Background {
   void On(const registry::RecallBatch& recall);
   void On(const registry::InspectHandlers& inspect);
   void On(const registry::ActorReport& report);
+  void On(registry::SubscriptionChanged changed);
 
   // Reports who holds the name, in the error for a server that cannot start.
   void ReportRunningElsewhere(const std::shared_ptr<HeldState>& state,
@@ -229,6 +236,9 @@ class Background {
   absl::btree_map<registry::HeldId, std::shared_ptr<HostedServer>> servers_;
   absl::btree_map<registry::ActorHostId, std::shared_ptr<HostedActors>>
       actor_hosts_;  // until they have drained
+  absl::btree_map<registry::SubscriptionId, std::shared_ptr<SubscriptionState>>
+      subscriptions_;
+  std::vector<std::shared_ptr<HeldState>> awaiting_lease_;
   // A cache, because reading a certificate costs more than a call.
   absl::btree_map<registry::ConnectionId, Admission> admissions_;
   uint64_t last_question_ = 0;

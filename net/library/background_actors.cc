@@ -1,7 +1,8 @@
-// The part of Background that handles actor hosts and records.
+// The part of Background that handles actor hosts, subscriptions and records.
 #include <memory>
 #include <utility>
 
+#include "net/caller.h"
 #include "net/library/actor_errors.h"
 #include "net/library/background.h"
 
@@ -50,6 +51,34 @@ void Background::On(const registry::InspectHandlers& inspect) {
 
 void Background::On(const registry::ActorReport& report) {
   report_(OfActorReport(actor_hosts_.at(report.host)->type(), report));
+}
+
+void Background::Subscribe(registry::Subscribe event,
+                           std::shared_ptr<SubscriptionState> state) {
+  subscriptions_.emplace(event.subscription, std::move(state));
+  link_.Do(std::move(event));
+}
+
+void Background::Unsubscribe(registry::SubscriptionId id) {
+  if (subscriptions_.erase(id) > 0) link_.Do(registry::Unsubscribe{id});
+}
+
+// All subscribers share one result.
+void Background::On(registry::SubscriptionChanged changed) {
+  net::AddTlsFailure(programs_.get(), &changed.result);
+  const bool last = changed.kind == registry::SubscriptionChanged::Kind::kEnded;
+  std::shared_ptr<const Answer> result;
+  for (const registry::SubscriptionId id : changed.subscriptions) {
+    const auto found = subscriptions_.find(id);
+    if (found == subscriptions_.end()) continue;
+    SubscriptionState& state = *found->second;
+    if (result == nullptr) {
+      result = std::make_shared<const Answer>(
+          OfSubscription(state.name(), state.method(), changed));
+    }
+    state.Put(id, result, last);
+    if (last) subscriptions_.erase(found);
+  }
 }
 
 std::vector<registry::MethodCounts> Background::CountsOf(

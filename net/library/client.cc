@@ -204,6 +204,7 @@ void GiveBack(Held* held) noexcept {
   if (held->core != nullptr) {
     if (held->core->InForkedChild()) return;
     held->core->held_objects().Remove(held->state.get());
+    held->state->CancelWaits();
     if (held->id != registry::HeldId()) held->core->GiveBack(held->id);
   }
   delete held;

@@ -67,6 +67,16 @@ TEST_F(CodecTest, NumbersAreDecimalText) {
   EXPECT_EQ(records_.Load("k")->value, "");
 }
 
+TEST_F(CodecTest, CharIsSignedOnEveryMachine) {
+  std::string bytes;
+  ASSERT_TRUE(Codec<char>::Encode('\xfe', &bytes));
+  EXPECT_EQ(bytes, "-2");
+  char value = 0;
+  EXPECT_FALSE(Codec<char>::Decode("254", &value));
+  ASSERT_TRUE(Codec<char>::Decode("-2", &value));
+  EXPECT_EQ(value, '\xfe');
+}
+
 TEST_F(CodecTest, AnEmptiedStateThatComesBackIsReported) {
   const ActorHost host = actors_.Host(DurableActor<Seats>().Write(
       "sell", [](auto& seats, auto&) { seats.free.clear(); }));

@@ -156,6 +156,7 @@ void Core::Close() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     late.swap(late_);
+    closed_ = true;
   }
   for (const auto& then : late) then();
 }
@@ -207,9 +208,31 @@ void Core::Report(const Answer& what) {
   if (!worker_.Run(work)) DoLater(std::move(work));
 }
 
-void Core::DoLater(std::function<void()> work) {
+bool Core::DoLater(std::function<void()> work) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  late_.push_back(std::move(work));
+  if (!closed_) late_.push_back(std::move(work));
+  return !closed_;
+}
+
+void Core::RunCallback(std::function<void()> work) {
+  if (!threads_.RunShort(work) && !DoLater(work)) work();
+}
+
+void Core::RunCallback(const char* what, NameText about, Each then,
+                       std::shared_ptr<const Answer> result) {
+  RunCallback([this, what, about = std::move(about), result = std::move(result),
+               then = std::make_shared<Each>(std::move(then))] {
+    // What the function has captured ends here. On the background thread, a
+    // destructor that asks the cluster would wait for itself.
+    const Each function = std::exchange(*then, nullptr);
+    Guard(what, about, [&] { function(*result); });
+  });
+}
+
+void Core::Guard(const char* what, const NameText& about,
+                 const std::function<void()>& function) {
+  CallGuarded(
+      what, about, [this](const Answer& thrown) { Report(thrown); }, function);
 }
 
 std::shared_ptr<HeldState> Core::Hold(const NameText& name,
@@ -234,14 +257,39 @@ std::shared_ptr<HeldState> Core::Lock(const NameText& name,
   return Hold(std::make_shared<HeldState>(name, HeldFor::kLocking), hold, held);
 }
 
+std::shared_ptr<HeldState> Core::BeginHold(const NameText& name,
+                                           const registry::Value& value,
+                                           bool lock, HeldId* held) {
+  return Hold(std::make_shared<HeldState>(
+                  name, lock ? HeldFor::kLocking : HeldFor::kFinding),
+              {.value = value,
+               .deadline = raft::Time::Never(),
+               .lock = lock,
+               .waits = lock},
+              held, /*blocks=*/false);
+}
+
+void Core::WaitThen(const std::shared_ptr<HeldState>& state, Each then) {
+  const bool waits =
+      state->WaitThen([this, name = state->name(),
+                       then = std::move(then)](const Answer& result) mutable {
+        RunCallback("WaitThen", name, std::exchange(then, nullptr), result);
+      });
+  if (!waits || state->token() == 0) return;
+  Post([state](Background* background) { background->AwaitLease(state); });
+}
+
 std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
-                                      registry::HoldName hold, HeldId* held) {
+                                      registry::HoldName hold, HeldId* held,
+                                      bool blocks) {
   const NameText& name = state->name();
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, hold.value);
-  const LibraryWait waiting;
-  if (wrong.code == Code::kOk && waiting.refused()) wrong = TooManyWaits();
+  std::optional<LibraryWait> waiting;
+  if (wrong.code == Code::kOk && blocks && waiting.emplace().refused()) {
+    wrong = TooManyWaits();
+  }
   if (wrong.code != Code::kOk) {
     state->Over(std::move(wrong));
     return state;
@@ -251,12 +299,12 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
   hold.registry = name.registry;
   hold.kind = KindOf(name);
   hold.key = name.key;
-  if (Post([hold, state](Background* background) {
+  if (!Post([hold, state](Background* background) {
         background->Hold(hold, state);
       })) {
-    state->WaitUntilDecided();
-  } else {
     state->Over(TheClientHasEnded());
+  } else if (blocks) {
+    state->WaitUntilDecided();
   }
   return state;
 }
@@ -282,12 +330,15 @@ Answer Core::Ask(const NameText& name, registry::CallBody body,
   const LibraryWait waiting;
   if (waiting.refused()) return TooManyWaits();
   const auto waiter = std::make_shared<Waiter>();
-  if (!AskFor(name, std::move(body), waiter)) return TheClientHasEnded();
+  const auto answered = [waiter](const auto& result) {
+    waiter->Answer(result);
+  };
+  if (!AskFor(name, std::move(body), answered)) return TheClientHasEnded();
   return to_answer(name, waiter->Wait());
 }
 
 bool Core::AskFor(const NameText& name, registry::CallBody body,
-                  const std::shared_ptr<Waiter>& waiter, bool all_holders) {
+                  Background::Answered answered, bool all_holders) {
   const registry::AskAboutName ask{.registry = name.registry,
                                    .kind = KindOf(name),
                                    .key = name.key,
@@ -295,10 +346,8 @@ bool Core::AskFor(const NameText& name, registry::CallBody body,
                                    .deadline = Deadline(),
                                    .from_stop = HostedServer::Stopping(),
                                    .all_holders = all_holders};
-  return Post([ask, waiter](Background* background) {
-    background->Ask(ask, [waiter](const registry::CallResult& result) {
-      waiter->Answer(result);
-    });
+  return Post([ask, answered = std::move(answered)](Background* background) {
+    background->Ask(ask, answered);
   });
 }
 
@@ -342,6 +391,23 @@ Answer Core::Lookup(const NameText& name) {
   return Ask(name,
              registry::ReadOperation(registry::Lookup{name.registry, name.key}),
              &OfLookup);
+}
+
+void Core::LookupThen(const NameText& name, Each then) {
+  const auto finish =
+      [this, name,
+       then = std::make_shared<Each>(std::move(then))](Answer result) {
+        RunCallback("LookupThen", name, std::exchange(*then, nullptr),
+                    std::move(result));
+      };
+  Answer wrong = invalid_.code != Code::kOk ? invalid_ : CheckName(name);
+  if (wrong.code != Code::kOk) return finish(std::move(wrong));
+  const registry::ReadOperation read(registry::Lookup{name.registry, name.key});
+  if (!AskFor(name, read, [finish, name](const registry::CallResult& result) {
+        finish(OfLookup(name, result));
+      })) {
+    finish(TheClientHasEnded());
+  }
 }
 
 Answer Core::Add(const NameText& name, int64_t difference) {

@@ -60,6 +60,11 @@ class Core {
   std::shared_ptr<HeldState> Lock(const NameText& name,
                                   const registry::Value& value,
                                   int64_t timeout_ms, registry::HeldId* held);
+  // Like Hold, or Lock without a timeout, but returns before it has a result.
+  std::shared_ptr<HeldState> BeginHold(const NameText& name,
+                                       const registry::Value& value, bool lock,
+                                       registry::HeldId* held);
+  void WaitThen(const std::shared_ptr<HeldState>& state, Each then);
   // With `waits`, the server waits in the background until the name is free.
   std::shared_ptr<HeldState> Start(const NameText& name, bool waits,
                                    ServerPlan plan, registry::HeldId* held);
@@ -68,6 +73,7 @@ class Core {
   void GiveBack(registry::HeldId held);
   HeldObjects& held_objects() { return held_objects_; }
   Answer Lookup(const NameText& name);
+  void LookupThen(const NameText& name, Each then);
   Answer Add(const NameText& name, int64_t difference);
 
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings. With 0 or
@@ -94,6 +100,11 @@ class Core {
                      int64_t timeout_ms, const std::string& method);
   std::vector<registry::MethodCounts> CountsOf(const HostedActors& host);
   Answer StoreMessage(const registry::SendToActor& send);
+  // Without `then`, a failure is reported.
+  void StoreMessageThen(registry::SendToActor send, Each then);
+  registry::SubscriptionId NewSubscriptionId() {
+    return registry::SubscriptionId(++last_watch_);
+  }
   // Requires that invalid() is kOk.
   Answer CancelMessage(const NameText& name, registry::ActorMessageId id);
   std::shared_ptr<HostedActors> Host(HostSettings settings);
@@ -128,24 +139,37 @@ class Core {
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings.
   Answer Wait(const NameText& name, int64_t timeout_ms);
 
+  // Runs `work` on the background thread; false once the client has ended.
+  bool Post(std::function<void(Background*)> work);
+  // These run a callback of the program on the pool. Once the pool has ended,
+  // Close runs it, and after that the calling thread does.
+  void RunCallback(std::function<void()> work);
+  void RunCallback(const char* what, NameText about, Each then,
+                   std::shared_ptr<const Answer> result);
+  void RunCallback(const char* what, NameText about, Each then, Answer result) {
+    RunCallback(what, std::move(about), std::move(then),
+                std::make_shared<const Answer>(std::move(result)));
+  }
+  // See CallGuarded.
+  void Guard(const char* what, const NameText& about,
+             const std::function<void()>& function);
+
   // Cancels all waits for names and changes, lets running callbacks finish,
   // releases all names and stops the threads. Blocked and later calls fail.
   void Close();
 
  private:
-  // Runs `work` on the background thread; false once the client has ended.
-  bool Post(std::function<void(Background*)> work);
   Answer Ask(const NameText& name, registry::CallBody body,
              Answer (*to_answer)(const NameText&, const registry::CallResult&));
   template <typename Request>
   registry::CallResult Await(Request request);
   registry::CallResult Store(registry::StoreMessage store);
   void Report(const Answer& what);
-  // At the end of Close.
-  void DoLater(std::function<void()> work);
+  // At the end of Close. Returns false after that.
+  bool DoLater(std::function<void()> work);
   std::shared_ptr<HeldState> Hold(std::shared_ptr<HeldState> state,
                                   registry::HoldName hold,
-                                  registry::HeldId* held);
+                                  registry::HeldId* held, bool blocks = true);
   raft::Time Deadline() const;
   // In an actor's handler, the default is limited by its caller's deadline.
   raft::Time DeadlineOfWait(int64_t timeout_ms) const;
@@ -163,7 +187,7 @@ class Core {
   };
   // False once the client has ended.
   bool AskFor(const NameText& name, registry::CallBody body,
-              const std::shared_ptr<Waiter>& waiter, bool all_holders = false);
+              Background::Answered answered, bool all_holders = false);
   bool StartCall(const NameText& name, std::string_view text,
                  raft::Time deadline, CallerDoes does,
                  std::optional<registry::ProcessAt> only,
@@ -197,6 +221,7 @@ class Core {
   std::vector<std::shared_ptr<HostedActors>> hosts_;  // guarded by mutex_
   // Guarded by mutex_; runs after threads_ ends.
   std::vector<std::function<void()>> late_;
+  bool closed_ = false;  // guarded by mutex_
   std::atomic<bool> closing_ = false;
   std::atomic<bool> functions_run_ = true;  // until Close has waited for them
   std::unique_ptr<Background> background_;

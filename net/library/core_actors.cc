@@ -96,6 +96,33 @@ Answer Core::StoreMessage(const registry::SendToActor& send) {
                 Store({.send = send, .deadline = DeadlineOfWait(INT64_MAX)}));
 }
 
+void Core::StoreMessageThen(registry::SendToActor send, Each then) {
+  const auto finish =
+      [this, name = NameText{send.registry, send.key},
+       then = std::make_shared<Each>(std::move(then))](Answer result) {
+        if (*then != nullptr) {
+          RunCallback("SendThen", name, std::exchange(*then, nullptr),
+                      std::move(result));
+        } else if (result.code != Code::kOk) {
+          Report(result);
+        }
+      };
+  Answer wrong = invalid_.code != Code::kOk
+                     ? invalid_
+                     : CheckSend(send, RunningActor::InDurableHandler());
+  if (wrong.code != Code::kOk) return finish(std::move(wrong));
+  const registry::SendToActor about{send.registry, send.key, send.method};
+  const auto answered = [finish, about](const registry::CallResult& result) {
+    finish(OfSend(about, result));
+  };
+  if (!Post(
+          [answered, store = registry::StoreMessage{.send = std::move(send),
+                                                    .deadline = Deadline()}](
+              Background* background) { background->Ask(store, answered); })) {
+    finish(TheClientHasEnded());
+  }
+}
+
 Answer Core::CancelMessage(const NameText& name, registry::ActorMessageId id) {
   if (RunningActor::InDurableHandler()) return CancelInDurableHandler(name, id);
   const registry::Operation discard = registry::ResolveMessages{

@@ -7,7 +7,6 @@
 #include "net/library/actor_errors.h"
 #include "net/library/condition.h"
 #include "net/library/core.h"
-#include "net/library/guarded.h"
 #include "net/library/waiter.h"
 #include "net/runtime/descriptors.h"
 #include "registry/actors/host_list.h"
@@ -57,7 +56,7 @@ bool LackedDescriptor(const MessageDone& done, size_t holders) {
 std::shared_ptr<HeldState> Core::Start(const NameText& name, bool waits,
                                        ServerPlan plan,
                                        registry::HeldId* held) {
-  auto state = std::make_shared<HeldState>(name, HeldFor::kServing, waits);
+  auto state = std::make_shared<HeldState>(name, HeldFor::kServing);
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, plan.value);
@@ -161,7 +160,6 @@ Answer Core::Call(const NameText& name, std::string_view text,
   return OfAnyCall(name, method, waiter->Wait());
 }
 
-// Once the client ends, no thread takes new work: then Close does it.
 void Core::CallThen(const NameText& name, std::string_view text,
                     int64_t timeout_ms, Each then, const ActorMethod& method) {
   struct Following {
@@ -173,15 +171,11 @@ void Core::CallThen(const NameText& name, std::string_view text,
   const auto following = std::make_shared<Following>(
       Following{name, method, std::move(then), CheckCall(name, text)});
   const auto finish = [this](const std::shared_ptr<Following>& call) {
-    const auto work = [this, call] {
-      // What the function has captured ends here. On the background thread, a
-      // destructor that asks the cluster would wait for itself.
+    RunCallback([this, call] {
+      // As in RunCallback, what the function has captured ends here.
       const Each function = std::move(call->then);
-      CallGuarded(
-          "CallThen", call->name, [this](const Answer& what) { Report(what); },
-          [&] { function(call->answer); });
-    };
-    if (!threads_.RunShort(work)) DoLater(work);
+      Guard("CallThen", call->name, [&] { function(call->answer); });
+    });
   };
   if (following->answer.code != Code::kOk) return finish(following);
   if (!StartCall(
@@ -335,7 +329,8 @@ Answer Core::LookupServers(const NameText& name,
   if (!AskFor(
           name,
           registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-          waiter, /*all_holders=*/true)) {
+          [waiter](const auto& result) { waiter->Answer(result); },
+          /*all_holders=*/true)) {
     return TheClientHasEnded();
   }
   const registry::CallResult result = waiter->Wait();

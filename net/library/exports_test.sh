@@ -11,7 +11,7 @@ if ! grep -q 'raregistry::v1::internal::Open(' <<<"$defined"; then
 fi
 classes='Member|MemberOptions|Options|Message|Change|Registration|Error|Value|Result<[^(]*>|MemberInfo|StopSignals|Held|View|Client|[A-Za-z]*Registry'
 classes+='|AnyServer|ServerFactory|ServerSpec|ServerStart|ServerStop'
-classes+='|Actors|ActorHost|ActorContext|ActorType<[^(]*>|HostOptions|Outgoing|WriteContext|Record|Records'
+classes+='|Actors|ActorHost|ActorContext|ActorType<[^(]*>|HostOptions|Outgoing|WriteContext|Record|Records|Subscription<[^(]*>'
 if grep -E " raregistry::v1::($classes)::" <<<"$defined"; then
   echo "the library defines what belongs to programs (see above)"
   exit 1

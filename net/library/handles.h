@@ -5,6 +5,7 @@
 
 #include <raregistry/client.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -57,6 +58,12 @@ inline Core::Each EachOf(void (*each)(void*, const Answer*),
 
 inline NameText NameOf(const Registry* registry, std::string_view key) {
   return {registry->name, std::string(key), registry->unique};
+}
+
+// A delay above the limit stays above it, and is refused later.
+inline raft::Duration DelayOf(int64_t milliseconds) {
+  return raft::Millis(std::clamp<int64_t>(
+      milliseconds, 0, registry::kDelayMax.value() / 1000 + 1));
 }
 
 inline Answer MovedFrom() {

@@ -10,11 +10,13 @@ namespace internal {
 
 void HeldState::Won(std::shared_ptr<const SessionClock> session,
                     uint64_t token) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   session_ = std::move(session);
   token_ = token;
   queued_ = false;
   decided_.notify_all();
+  lock.unlock();
+  EndWaits();
 }
 
 void HeldState::Queued() {
@@ -23,9 +25,40 @@ void HeldState::Queued() {
 }
 
 void HeldState::Over(Answer why) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   if (!over_.has_value()) over_ = std::move(why);
   decided_.notify_all();
+  lock.unlock();
+  EndWaits();
+}
+
+bool HeldState::WaitThen(Then then) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  waits_.push_back(std::move(then));
+  lock.unlock();
+  return EndWaits();
+}
+
+bool HeldState::EndWaits() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (waits_.empty()) return false;
+  if (!over_.has_value() && !IsHeldUnderLock()) return true;
+  const Answer result = over_.value_or(Answer());
+  const std::vector<Then> waits = std::exchange(waits_, {});
+  lock.unlock();
+  for (const Then& then : waits) then(result);
+  return false;
+}
+
+void HeldState::CancelWaits() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  const std::vector<Then> waits = std::exchange(waits_, {});
+  lock.unlock();
+  for (const Then& then : waits) {
+    then(Problem(
+        Code::kUnavailable,
+        "The Held object for " + QuotedName(name_) + " has been destroyed."));
+  }
 }
 
 void HeldState::WaitUntilDecided() {
@@ -42,6 +75,10 @@ bool HeldState::IsDecided() const {
 // a pause of the whole program.
 bool HeldState::IsHeld() const {
   const std::lock_guard<std::mutex> lock(mutex_);
+  return IsHeldUnderLock();
+}
+
+bool HeldState::IsHeldUnderLock() const {
   return !over_.has_value() && session_ != nullptr &&
          net::Now() < raft::Time(session_->load());
 }

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -12,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "net/library/condition.h"
 #include "net/library/result.h"
@@ -25,14 +27,13 @@ using SessionClock = std::atomic<int64_t>;  // microseconds of net::Now()
 
 class HeldState {
  public:
-  // `waits` means that it waits for the name in the background.
-  explicit HeldState(NameText name, HeldFor use = HeldFor::kFinding,
-                     bool waits = false)
-      : name_(std::move(name)), use_(use), waits_(waits) {}
+  using Then = std::function<void(const Answer&)>;
+
+  explicit HeldState(NameText name, HeldFor use = HeldFor::kFinding)
+      : name_(std::move(name)), use_(use) {}
 
   const NameText& name() const { return name_; }
   HeldFor use() const { return use_; }
-  bool waits() const { return waits_; }
   void Won(std::shared_ptr<const SessionClock> session, uint64_t token);
   // Another program holds the name now, and this program waits in the queue.
   void Queued();
@@ -40,6 +41,11 @@ class HeldState {
   void Over(Answer why);
   void WaitUntilDecided();
   bool IsDecided() const;
+  // Calls `then` once the name is held or lost. Returns whether it must wait.
+  bool WaitThen(Then then);
+  // Ends those waits if they are over. Returns whether one remains.
+  bool EndWaits();
+  void CancelWaits();
 
   bool IsHeld() const;
   // `trouble` says why no member is reachable, or is empty.
@@ -47,15 +53,17 @@ class HeldState {
   uint64_t token() const;
 
  private:
+  bool IsHeldUnderLock() const;
+
   const NameText name_;
   const HeldFor use_;
-  const bool waits_;
   mutable std::mutex mutex_;
   Condition decided_;
   std::shared_ptr<const SessionClock> session_;  // of the registration
   uint64_t token_ = 0;
   bool queued_ = false;  // queued again since it held the name
   std::optional<Answer> over_;
+  std::vector<Then> waits_;
 };
 
 // The states of a client's existing Held objects in unique registries.

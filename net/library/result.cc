@@ -375,6 +375,13 @@ Answer WhyWaiting(const NameText& name, HeldFor use, bool was_held,
                                        NoMember(trouble) +
                                        " The library keeps trying.");
   }
+  if (!was_held && use != HeldFor::kServing) {
+    return Problem(
+        Code::kWaiting,
+        Told(name) +
+            (use == HeldFor::kLocking ? " has another holder, or is" : " is") +
+            " still being registered.");
+  }
   if (!was_held) {
     return Problem(
         Code::kWaiting,

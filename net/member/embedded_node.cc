@@ -460,7 +460,7 @@ absl::Status EmbeddedNode::Serve(Server* server,
   WarnOfVersion(config, log_);
   WarnOfFolder(config, log_);
   WarnOfStrangers(config, log_);
-  WarnOfTlsSettings(config, log_);
+  WarnOfSettings(config, log_);
   const std::string http = server->http_address();
   log_.Info("started node=", ToString(config.node),
             " peer=", server->peer_address(),

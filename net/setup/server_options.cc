@@ -143,10 +143,20 @@ void WarnOfStrangers(const RegistrydConfig& config, const Log& log) {
   }
 }
 
-void WarnOfTlsSettings(const RegistrydConfig& config, const Log& log) {
+std::string WarningOfToken(const RegistrydConfig& config) {
+  return config.cluster_token.find("\u00a0") == std::string::npos
+             ? ""
+             : "cluster_token contains a no-break space (U+00A0), so it "
+               "differs from the same token with an ordinary space";
+}
+
+void WarnOfSettings(const RegistrydConfig& config, const Log& log) {
   for (const std::string& warning :
        ServerGates::Warnings(TlsSettingsOf(config))) {
     log.Warn("TLS: ", warning);
+  }
+  if (const std::string warning = WarningOfToken(config); !warning.empty()) {
+    log.Warn(warning);
   }
 }
 

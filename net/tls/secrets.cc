@@ -84,7 +84,16 @@ absl::StatusOr<std::string> ReadSecretOfEnvironment() {
         "name; use RAREGISTRY_SECRET for the secret itself");
   }
   std::string line;
-  if (!std::getline(file, line) || Trimmed(line).empty()) {
+  std::getline(file, line);
+  // Windows PowerShell writes a byte order mark, by default that of UTF-16.
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "RAREGISTRY_SECRET_FILE: ", path, " is UTF-16; save it as UTF-8"));
+  }
+  if (line.starts_with("\xef\xbb\xbf")) {
+    line.erase(0, 3);
+  }
+  if (Trimmed(line).empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("RAREGISTRY_SECRET_FILE: ", path,
                      file.is_open() ? " has no secret in its first line"

@@ -53,6 +53,34 @@ bool ActorCalls::HasRoomFor(const StartMessage& start, const Env& env) const {
 }
 
 void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
+  const uint64_t number = Add(std::move(start), env);
+  if (number == 0) return;
+  Call& call = calls_.rbegin()->second;
+  call.delays_exit = delays_exit;
+  Pump(call.route, env);
+}
+
+uint64_t ActorCalls::StartPoll(StartMessage&& start, uint64_t digest,
+                               uint32_t crashes, Env* env) {
+  const uint64_t number = Add(std::move(start), env);
+  if (number == 0) return 0;
+  Call& call = calls_.at(number);
+  call.digest = digest;
+  call.crashes = crashes;
+  Pump(call.route, env);
+  return number;
+}
+
+void ActorCalls::AbandonPoll(uint64_t number, Env* env) {
+  const auto found = calls_.find(number);
+  if (found == calls_.end()) return;
+  const RouteId route = found->second.route;
+  Fail(number, Error::kUnavailable, "", env);
+  poll_results_.pop_back();
+  Pump(route, env);
+}
+
+uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
   std::string method = std::move(start.method).value_or("");
   std::optional<Failure> problem = CheckActorCall(start, method);
   if (!problem && start.deadline <= env->now) {
@@ -61,8 +89,10 @@ void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
   if (!problem && !HasRoomFor(start, *env)) {
     problem =
         Failure{.detail = absl::StrCat(
-                    "this program has too many unanswered calls (at most ",
-                    env->calls.messages_max, " calls and ",
+                    "this program has too many ",
+                    polls() ? "different subscriptions" : "unanswered calls",
+                    " (at most ", env->calls.messages_max,
+                    polls() ? " and " : " calls and ",
                     env->calls.bytes_max >> 20, " MiB)")};
   }
   if (problem) {
@@ -70,8 +100,8 @@ void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
         problem->error == Error::kUnavailable) {
       problem->error = Error::kOutcomeUnknown;
     }
-    return env->Emit(
-        MessageDone{start.message, problem->error, problem->detail});
+    Report({start.message, problem->error, problem->detail}, 0, env);
+    return 0;
   }
   const RouteId id = RouteOf(start, env);
   const uint64_t number = ++last_number_;
@@ -81,7 +111,7 @@ void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
   const auto added = calls_.emplace_hint(
       calls_.end(), number,
       Call{start.message, id, std::move(method), std::move(start.text),
-           env->now, start.deadline, nested, start.promised, delays_exit});
+           env->now, start.deadline, nested, start.promised});
   if (start.relayed.has_value()) {
     Call& call = added->second;
     call.relayed_for = start.relayed->session;
@@ -91,13 +121,27 @@ void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
   }
   deadlines_.emplace_hint(deadlines_.end(), start.deadline, number);
   routes_.at(id).waiting.insert(number);
-  Pump(id, env);
+  return number;
+}
+
+void ActorCalls::Report(MessageDone done, uint32_t crashes, Env* env) {
+  if (!polls()) return env->Emit(std::move(done));
+  poll_results_.push_back({.done = std::move(done), .crashes = crashes});
+}
+
+void ActorCalls::SetDeadline(uint64_t number, raft::Time deadline) {
+  deadlines_.erase(
+      {std::exchange(calls_.at(number).deadline, deadline), number});
+  deadlines_.emplace(deadline, number);
 }
 
 // Takes the route's next step after a change of its calls or its connection.
 void ActorCalls::Pump(RouteId id, Env* env) {
   Route* route = FindRoute(id);
   if (route == nullptr) return;
+  while (polls() && route->phase == Phase::kDraining && !route->sent.empty()) {
+    EndAttempt(*route->sent.begin(), /*in_doubt=*/false, *env);
+  }
   if (route->sent.empty()) ShedWaiting(route, env);
   if (route->waiting.empty() && route->sent.empty()) {
     if (route->phase != Phase::kLocated) return EraseRoute(id);
@@ -110,6 +154,10 @@ void ActorCalls::Pump(RouteId id, Env* env) {
              links_.Attach(route->at.address, id, env)) {
     route->activation = ++last_number_;
     attempts_.emplace(route->activation, Attempt{id});
+    // A full host makes room for a repeated request, which a poll must not
+    // cause: two watched actors would displace each other forever.
+    const bool full = route->full.contains(route->at.process);
+    const bool insists = polls() ? !full : full || route->full.empty();
     env->Emit(SendActorRequest{
         route->at.address,
         {.id = route->activation,
@@ -117,10 +165,9 @@ void ActorCalls::Pump(RouteId id, Env* env) {
          .actor =
              ActorHeader{.activate = route->key,
                          .method = calls_.at(*route->waiting.begin()).method,
-                         .retry = route->all_hosts_refused &&
-                                  (route->full.empty() ||
-                                   route->full.contains(route->at.process)),
-                         .founding = env->sessions.founding}}});
+                         .retry = route->all_hosts_refused && insists,
+                         .founding = env->sessions.founding}},
+        links_.channel()});
   }
 }
 
@@ -134,10 +181,10 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
   Type& type = types_.at(route->type);
   // A nested call ignores the window, whose calls may wait for its handler to
   // end.
-  while (
-      !route->waiting.empty() &&
-      (route->nested > 0 || (route->sent.size() < env->calls.window_messages &&
-                             route->sent_bytes < env->calls.window_bytes))) {
+  while (!route->waiting.empty() &&
+         (route->nested > 0 || polls() ||
+          (route->sent.size() < env->calls.window_messages &&
+           route->sent_bytes < env->calls.window_bytes))) {
     const uint64_t number = *route->waiting.begin();
     Call& call = calls_.at(number);
     if (call.sequence == Sequence()) {
@@ -153,29 +200,42 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
       call.founding = env->sessions.founding;
       call.sequence = ++last_sequence_;
     }
-    const bool relayed = call.relayed_for != SessionId();
-    if (relayed && call.founding == raft::FoundingId()) {
-      call.founding = env->sessions.founding;
-    }
-    call.attempt = ++last_number_;
-    call.cut_off = SessionId();
-    attempts_.emplace_hint(attempts_.end(), call.attempt, Attempt{id, number});
-    route->sent.insert(route->waiting.extract(number));
-    route->sent_bytes += call.text.size();
-    ActorHeader header{.method = call.method,
-                       .retry = call.in_doubt,
-                       .timeout = call.deadline - env->now,
-                       .founding = call.founding,
-                       .session = relayed ? call.relayed_for
-                                          : env->sessions.ids[kCallerSession],
-                       .slot = call.slot,
-                       .sequence = call.sequence,
-                       .round = route->round,
-                       .nested = route->nested > 0};
-    env->Emit(SendActorRequest{
-        route->at.address,
-        {call.attempt, route->at.process, call.text, std::move(header)}});
+    Send(number, route, env);
   }
+}
+
+void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
+  Call& call = calls_.at(number);
+  const bool relayed = call.relayed_for != SessionId();
+  if (polls() || (relayed && call.founding == raft::FoundingId())) {
+    call.founding = env->sessions.founding;
+  }
+  call.attempt = ++last_number_;
+  call.cut_off = SessionId();
+  attempts_.emplace_hint(attempts_.end(), call.attempt,
+                         Attempt{call.route, number});
+  route->sent.insert(route->waiting.extract(number));
+  route->sent_bytes += call.text.size();
+  ActorHeader header{
+      .method = call.method,
+      .retry = call.in_doubt || polls(),
+      .timeout = call.deadline - env->now,
+      .founding = call.founding,
+      .session = relayed ? call.relayed_for : env->sessions.ids[kCallerSession],
+      .slot = call.slot,
+      .sequence = call.sequence,
+      .round = route->round,
+      .nested = route->nested > 0};
+  if (polls()) header.poll = {.digest = call.digest};
+  if (call.digest != 0) {
+    // The next lookup checks the holder and the caller's permission again.
+    header.poll->wait = ExpiryOf(call.route, *route, *env) - env->now;
+    SetDeadline(number, call.deadline + header.poll->wait);
+  }
+  env->Emit(SendActorRequest{
+      route->at.address,
+      {call.attempt, route->at.process, call.text, std::move(header)},
+      links_.channel()});
 }
 
 void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
@@ -185,6 +245,9 @@ void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
       routes_.at(found->second.route).at.address == event.address) {
     if (found->second.call == 0) {
       OnActivation(found->second.route, event, env);
+    } else if (polls() && event.outcome != CallOutcome::kNoProcess &&
+               event.outcome != CallOutcome::kRetry) {
+      OnPollOutcome(found->second, event.outcome, std::move(event.text), env);
     } else {
       OnOutcome(found->second, event.outcome, std::move(event.text), env);
     }
@@ -196,7 +259,7 @@ void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
 void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
                            std::string text, Env* env) {
   Route& route = routes_.at(attempt.route);
-  EndAttempt(attempt.call, outcome == CallOutcome::kRetry);
+  EndAttempt(attempt.call, outcome == CallOutcome::kRetry, *env);
   if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     route.phase = Phase::kDraining;
     if (route.trouble.empty()) {
@@ -234,11 +297,37 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   Pump(attempt.route, env);
 }
 
-void ActorCalls::EndAttempt(uint64_t number, bool in_doubt) {
+// A host with library 1.4 answers kFailed instead of committing a write.
+void ActorCalls::OnPollOutcome(Attempt attempt, CallOutcome outcome,
+                               std::string text, Env* env) {
+  const bool had_digest = calls_.at(attempt.call).digest != 0;
+  EndAttempt(attempt.call, /*in_doubt=*/false, *env);
+  routes_.at(attempt.route).failures = 0;
+  if (outcome == CallOutcome::kFailed) text = kNotWatchable;
+  const bool threw = outcome == CallOutcome::kRejected &&
+                     text != kNotWatchable && IsHandlersOwnFailure(text);
+  Error error =
+      outcome == CallOutcome::kFull ? Error::kUnavailable : Error::kOk;
+  if (outcome == CallOutcome::kFailed || outcome == CallOutcome::kRejected) {
+    error = Error::kInvalid;
+  }
+  Finish(attempt.call, error, std::move(text), env, threw);
+  poll_results_.back().unchanged = outcome == CallOutcome::kUnchanged;
+  poll_results_.back().had_digest = had_digest;
+  Pump(attempt.route, env);
+}
+
+// A poll's next attempt has no digest, so that the next host responds at once.
+// Otherwise a few unrelated kills would count as consecutive crashes.
+void ActorCalls::EndAttempt(uint64_t number, bool in_doubt, const Env& env) {
   Call& call = calls_.at(number);
   if (call.attempt == 0) return;
   attempts_.erase(std::exchange(call.attempt, 0));
-  call.in_doubt |= in_doubt;
+  call.in_doubt |= in_doubt && !polls();
+  if (std::exchange(call.digest, 0) != 0) {
+    SetDeadline(number,
+                std::min(call.deadline, env.now + env.options.poll_timeout));
+  }
   Route& route = routes_.at(call.route);
   route.waiting.insert(route.sent.extract(number));
   route.sent_bytes -= call.text.size();
@@ -256,12 +345,13 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   }
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.text.size();
-  env->Emit(MessageDone{call.message, error, std::move(text), from_handler});
+  Report({call.message, error, std::move(text), from_handler}, call.crashes,
+         env);
 }
 
 void ActorCalls::Fail(uint64_t number, Error error, std::string text,
                       Env* env) {
-  EndAttempt(number, /*in_doubt=*/true);
+  EndAttempt(number, /*in_doubt=*/true, *env);
   if (calls_.at(number).in_doubt) error = Error::kOutcomeUnknown;
   Finish(number, error, std::move(text), env);
 }
@@ -314,7 +404,7 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
     cause = "the actor was not activated before the timeout";
   } else if ((route.phase == Phase::kLocated ||
               (route.phase == Phase::kDraining && cause.empty())) &&
-             env->HasLease(kCallerSession)) {
+             (polls() || env->HasLease(kCallerSession))) {
     cause = "the call waited behind earlier calls until the timeout";
   }
   // An operator may have removed the name of an actor whose handler hangs.
@@ -322,7 +412,10 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
     route.phase = Phase::kDraining;
     route.trouble = cause;
   }
-  Fail(number, route.error, std::move(cause), env);
+  // A denial that is only suspected must not end a subscription.
+  const bool suspected = polls() && route.error == Error::kPermissionDenied;
+  Fail(number, suspected ? Error::kUnavailable : route.error, std::move(cause),
+       env);
 }
 
 void ActorCalls::OnTick(Env* env) {

@@ -3,14 +3,16 @@
 //
 // Guarantees:
 //   - A call keeps its session, slot and sequence in every attempt that may
-//   have
-//     an effect, so that the cluster can recognize a duplicate.
+//     have an effect, so that the cluster can recognize a duplicate.
 //   - After an attempt with an unknown result, no refusal is reported as such.
 //   - After a refusal or a lost connection, nothing is sent for the key until
-//   all
-//     attempts have ended. The calls are then sent again in order. Otherwise:
+//     all attempts have ended. The calls are then resent in order. Otherwise:
 //       A is fenced while it runs W1, and refuses W2. W2 commits on B. The
 //       retry of W1 overwrites it.
+//
+// Subscriptions has a second instance for its polls. These have no effect and
+// no order, so they ignore the window, and are abandoned when their route
+// moves.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_ACTOR_CALLS_H_
 #define RAREGISTRY_REGISTRY_ACTORS_ACTOR_CALLS_H_
 
@@ -35,8 +37,30 @@ class ActorCalls {
  public:
   using Env = ActorEnvironment;
 
+  // The instance for polls numbers its requests from here.
+  static constexpr uint64_t kFirstOfPolls = uint64_t{1} << 62;
+  struct PollResult {
+    MessageDone done;
+    bool unchanged = false;
+    bool had_digest = false;  // in the attempt that got the response
+    uint32_t crashes = 0;
+  };
+
+  explicit ActorCalls(ActorChannel channel = ActorChannel::kCalls)
+      : last_number_(channel == ActorChannel::kPolls ? kFirstOfPolls : 0),
+        links_(channel) {}
+
   // A call that `delays_exit` does not wait for a host to appear.
   void Start(StartMessage&& start, Env* env, bool delays_exit = false);
+  // `start` is relayed. The time for which a host holds the poll extends its
+  // deadline. Returns the number for AbandonPoll.
+  uint64_t StartPoll(StartMessage&& start, uint64_t digest, uint32_t crashes,
+                     Env* env);
+  // Ignores a poll that has finished.
+  void AbandonPoll(uint64_t number, Env* env);
+  std::vector<PollResult> TakePollResults() {
+    return std::exchange(poll_results_, {});
+  }
   // Fails the calls, because the program exits.
   void FailAll(bool promised_too, Env* env);
   void OnTick(Env* env);
@@ -75,6 +99,7 @@ class ActorCalls {
     SessionId relayed_for;  // if set, that session owns the slot and sequence
     SessionId cut_off;  // the host whose connection closed during its attempt
     uint32_t crashes = 0;
+    uint64_t digest = 0;  // of a poll, until an attempt ends
   };
   enum class Phase : uint8_t {
     kLookingUp,   // or pausing before the lookup
@@ -129,12 +154,21 @@ class ActorCalls {
     bool of_host = false;  // the actor is gone, so this reads the host list
   };
 
+  bool polls() const { return links_.channel() == ActorChannel::kPolls; }
+
   // actor_calls.cc: calls and their attempts.
+  // Returns the call's number, or 0 if the call has failed.
+  uint64_t Add(StartMessage&& start, Env* env);
+  void Send(uint64_t number, Route* route, Env* env);
+  void SetDeadline(uint64_t number, raft::Time deadline);
+  void OnPollOutcome(Attempt attempt, CallOutcome outcome, std::string text,
+                     Env* env);
+  void Report(MessageDone done, uint32_t crashes, Env* env);
   void Pump(RouteId id, Env* env);
   void SendWaiting(RouteId id, Route* route, bool has_turn, Env* env);
   void OnOutcome(Attempt attempt, CallOutcome outcome, std::string text,
                  Env* env);
-  void EndAttempt(uint64_t number, bool in_doubt);
+  void EndAttempt(uint64_t number, bool in_doubt, const Env& env);
   void Finish(uint64_t number, Error error, std::string text, Env* env,
               bool from_handler = false);
   // Reports `error` only if no attempt can have an effect.
@@ -162,6 +196,7 @@ class ActorCalls {
   void OnHostList(uint64_t request, const CallResult& result, Env* env);
   void ReadHostList(const std::string& name, Type* type, Env* env);
   void ChooseHost(RouteId id, Route* route, Env* env);
+  static raft::Time ExpiryOf(RouteId id, const Route& route, const Env& env);
   // Returns whether the route may still send.
   bool RenewIfOld(RouteId id, Route* route, Env* env);
   void OnRenewed(RouteId id, const CallResult& result, Env* env);
@@ -176,7 +211,7 @@ class ActorCalls {
   void SendLinkCheck(LinkCheck check, const Lookup& lookup, Env* env);
   void OnLinkChecked(uint64_t request, const CallResult& result, Env* env);
 
-  uint64_t last_number_ = 0;  // of calls, routes, rounds, attempts and requests
+  uint64_t last_number_;  // of calls, routes, rounds, attempts and requests
   raft::Time last_tick_;
   Sequence last_sequence_;
   size_t bytes_ = 0;
@@ -194,6 +229,7 @@ class ActorCalls {
   std::map<uint64_t, LinkCheck> link_checks_;
   bool checks_session_ = false;
   HostLinks links_;
+  std::vector<PollResult> poll_results_;
 };
 
 // Returns why the text cannot be an actor's type, key or method, if it cannot.

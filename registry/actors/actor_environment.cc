@@ -18,6 +18,9 @@ void ActorEnvironment::Write(RequestTag tag, uint32_t session,
 
 void ActorEnvironment::Answer(const CallTicket& ticket, CallOutcome outcome,
                               std::string text) {
+  if (ticket.connection == kOwnConnection) {
+    return own_answers.push_back({ticket, outcome, std::move(text)});
+  }
   Emit(AnswerMessage{ticket, outcome, std::move(text)});
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "registry/actors/actor_runtime.h"
 
@@ -17,6 +18,9 @@ struct ActorEnvironment {
   using Purpose = RequestTag::Purpose;
   // Bounds a request whose machine retries it or can do without it.
   static constexpr raft::Duration kRequestTimeout = raft::Millis(3'000);
+
+  // The tickets of the reads that ParkedPolls queues have this connection.
+  static constexpr ConnectionId kOwnConnection{UINT64_MAX};
 
   bool HasLease(uint32_t session) const {
     return sessions.ids[session] != SessionId() &&
@@ -39,7 +43,8 @@ struct ActorEnvironment {
   raft::Version cluster_version;  // at least; 0 until a durable host has asked
   raft::Duration clock_offset;    // as in ActorRequest
   uint64_t last_process = kFirstActorProcess;
-  ActorEffects effects;  // empty between steps
+  ActorEffects effects;                    // empty between steps
+  std::vector<AnswerMessage> own_answers;  // to kOwnConnection
 };
 
 // The pause after a number of consecutive failures: none after the first, and
@@ -72,6 +77,11 @@ struct Shedding {
 
 // The error of a failed request, with its cause in plain words.
 Failure CauseOf(const CallResult& result);
+
+inline constexpr std::string_view kCallerCongested =
+    "the responses are too large for the connection to the caller";
+inline constexpr std::string_view kNotWatchable =
+    "only a Read method of the type can be watched";
 
 // FORMAT: the text of the kFailed that tells a caller to check its session.
 inline constexpr std::string_view kCallerSessionEnded =

@@ -98,6 +98,10 @@ void ActorHosting::OnRequest(const CallTicket& ticket, const Pid& process,
     if (actor) HurryStop(actor, env);
     return;
   }
+  if (env->options.library < kSchedulingSince) header.poll.reset();
+  if (header.poll.has_value()) {
+    return polls_.Add(actor, ticket, std::move(header), std::move(text), env);
+  }
   if (calls_.Add(actor, ticket, std::move(header), std::move(text), env)) {
     Advance(actor, env);
   }
@@ -122,6 +126,7 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
   if (calls_.HasQueued(actor->id)) activations_.NoteAwaited(actor.activation);
   deliveries_.End(actor, Parts(env));
   calls_.RefuseQueue(actor, CallOutcome::kNoProcess, "", env);
+  polls_.Remove(actor->id, env);
   if (!status.IsFree(*actor.activation)) return;
   if (status.has_object && !actor->awaited && !actor.type->condition.stuck() &&
       batches_.stopping(actor->host) >= kStopHooksMax) {
@@ -147,6 +152,15 @@ void ActorHosting::StartCalls(HostedActor actor, Env* env) {
   env->Emit(std::move(run));
 }
 
+void ActorHosting::ServePolls(Env* env) {
+  if (!env->own_answers.empty()) polls_.OnReads(env);
+  for (ActivationId id; (id = polls_.NextDue(env->now)) != ActivationId();) {
+    const HostedActor actor = Find(id);
+    polls_.Serve(actor, &calls_, env);
+    Advance(actor, env);
+  }
+}
+
 void ActorHosting::OnBatchRun(BatchRun&& run, Env* env) {
   const HostedActor actor = Find(run.activation);
   if (deliveries_.IsRunning(*actor.activation)) {
@@ -162,6 +176,9 @@ void ActorHosting::OnBatchRun(BatchRun&& run, Env* env) {
   const auto commit = calls_.OnRun(actor, std::move(run.results), env);
   if (!commit.has_value()) return Advance(actor, env);  // The name was lost.
   switch (*commit) {
+    case CallQueues::Commit::kInMemory:
+      polls_.OnChange(actor->id);
+      [[fallthrough]];
     case CallQueues::Commit::kNothing:
       return Complete(actor, env);
     case CallQueues::Commit::kConfirm:
@@ -194,6 +211,7 @@ void ActorHosting::OnSaved(HostedActor actor, const CallResult& result,
                            Env* env) {
   switch (batches_.OnSaved(actor->id, result)) {
     case Batches::Saved::kCommitted:
+      polls_.OnChange(actor->id);
       deliveries_.OnSaved(actor, Parts(env));
       return Complete(actor, env);
     case Batches::Saved::kConflict:
@@ -385,6 +403,7 @@ bool ActorHosting::EvictIdleActor(ActorHostId host, Env* env) {
 }
 
 void ActorHosting::OnCongestion(CallerCongested change, Env* env) {
+  polls_.OnCongestion(change);
   for (const ActivationId id : calls_.OnCongestion(change)) {
     if (const HostedActor actor = Find(id)) Advance(actor, env);
   }
@@ -462,13 +481,16 @@ void ActorHosting::OnTick(Env* env) {
     type.condition.OnTick(batches_.busy(host), env);
     deliveries_.OnTick(&type, Parts(env));
   }
-  const auto is_idle = [this](const Activation& one) { return IsIdle(one); };
+  const auto is_idle = [this](const Activation& one) {
+    return IsIdle(one) && !polls_.IsWatched(one.id);
+  };
   while (const Activation* idle = activations_.NextIdle(is_idle, *env)) {
     Stop(idle->id, ActorStopReason::kIdle, env);
   }
 }
 
 void ActorHosting::Settle(Env* env) {
+  ServePolls(env);
   for (const auto& [host, type] : types_) {
     for (ActivationId id;
          (id = batches_.NextDeferred(type)) != ActivationId();) {
@@ -510,13 +532,21 @@ void ActorHosting::Settle(Env* env) {
 }
 
 raft::Time ActorHosting::NextDeadline(const Env& env) const {
+  if (!env.own_answers.empty()) return env.now;
   raft::Time next = std::min(
       {activations_.NextDeadline(env), calls_.NextDeadline(),
-       confirmations_.NextDeadline(), deliveries_.NextDeadline(env.now)});
+       std::max(env.now, polls_.NextDeadline()), confirmations_.NextDeadline(),
+       deliveries_.NextDeadline(env.now)});
   for (const auto& [host, type] : types_) {
     next = std::min(next, type.condition.NextDeadline());
   }
   return next;
+}
+
+std::vector<MethodCounts> ActorHosting::CountsOf(ActorHostId host) const {
+  std::vector<MethodCounts> counts = types_.at(host).load.Counts();
+  polls_.Count(host, &counts);
+  return counts;
 }
 
 size_t ActorHosting::objects_in(uint32_t session) const {
@@ -530,7 +560,8 @@ size_t ActorHosting::objects_in(uint32_t session) const {
 
 size_t ActorHosting::entries() const {
   return types_.size() + activations_.entries() + calls_.entries() +
-         batches_.entries() + confirmations_.entries() + deliveries_.entries();
+         polls_.entries() + batches_.entries() + confirmations_.entries() +
+         deliveries_.entries();
 }
 
 }  // namespace raregistry::registry

@@ -4,6 +4,7 @@
 //
 //   Activations     the life of an actor and of its name
 //   CallQueues      calls, from arrival to response
+//   ParkedPolls     the polls of subscribers
 //   Batches         turns, objects and saves
 //   Confirmations   the check that follows a batch of reads
 //   Deliveries      durable messages
@@ -23,12 +24,14 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "registry/actors/activations.h"
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
 #include "registry/actors/confirmations.h"
 #include "registry/actors/deliveries.h"
+#include "registry/actors/parked_polls.h"
 
 namespace raregistry::registry {
 
@@ -70,6 +73,7 @@ class ActorHosting {
   bool HasStopped(ActorHostId host) const {
     return batches_.objects(host) == 0 && activations_.HasDrained(host);
   }
+  std::vector<MethodCounts> CountsOf(ActorHostId host) const;
   size_t objects_in(uint32_t session) const;
   size_t entries() const;
 
@@ -87,6 +91,7 @@ class ActorHosting {
   void HurryStop(HostedActor actor, Env* env);
   void Follow(HostedActor actor, Deliveries::Next next, Env* env);
   void StartCalls(HostedActor actor, Env* env);
+  void ServePolls(Env* env);
   void Save(HostedActor actor, Env* env);
   void OnSaved(HostedActor actor, const CallResult& result, Env* env);
   void OnSaveRefused(HostedActor actor, const CallResult& result, Env* env);
@@ -103,6 +108,7 @@ class ActorHosting {
   std::map<ActorHostId, HostedType> types_;
   Activations activations_;
   CallQueues calls_;
+  ParkedPolls polls_;
   Batches batches_;
   Confirmations confirmations_;
   Deliveries deliveries_;

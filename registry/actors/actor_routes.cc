@@ -110,17 +110,23 @@ void ActorCalls::Locate(RouteId id, Route* route, ProcessAt at, Env* env) {
   Pump(id, env);
 }
 
+// Lifetimes differ, so that the routes of a burst do not expire together.
+raft::Time ActorCalls::ExpiryOf(RouteId id, const Route& route,
+                                const Env& env) {
+  return route.located +
+         raft::Duration(env.options.route_lifetime.value() / 256 *
+                        static_cast<int64_t>(240 - id.value() % 61));
+}
+
 // A busy route keeps sending during the lookup, because its calls in flight may
-// wait for a handler that needs the route.
+// wait for a handler that needs the route. All polls end with the route.
 bool ActorCalls::RenewIfOld(RouteId id, Route* route, Env* env) {
-  // Lifetimes differ, so that the routes of a burst do not expire together.
-  const int64_t lifetime = env->options.route_lifetime.value() / 256 *
-                           static_cast<int64_t>(240 - id.value() % 61);
-  if ((env->now - route->located).value() <= lifetime) return true;
+  if (env->now <= ExpiryOf(id, *route, *env)) return true;
   if (route->sent.empty()) {
     Relocate(id, route, env);
     return false;
   }
+  if (polls()) return false;
   if (!std::exchange(route->renewing, true)) {
     env->Read({Env::Purpose::kRenewRoute, id.value()},
               Lookup{route->type, route->key});
@@ -378,7 +384,9 @@ void ActorCalls::OnLinkLost(const std::string& address, bool in_doubt,
                             Env* env) {
   for (const RouteId id : links_.RoutesOf(address)) {
     Route& route = routes_.at(id);
-    while (!route.sent.empty()) EndAttempt(*route.sent.begin(), in_doubt);
+    while (!route.sent.empty()) {
+      EndAttempt(*route.sent.begin(), in_doubt, *env);
+    }
     if (route.phase == Phase::kActivating) {
       route.trouble = std::string(kHostUnreachable) + address;
       ChooseHost(id, &route, env);

@@ -11,6 +11,7 @@
 #include "registry/actors/eviction.h"
 #include "registry/actors/host_entry.h"
 #include "registry/actors/placement.h"
+#include "registry/actors/subscriptions.h"
 
 namespace raregistry::registry {
 namespace {
@@ -43,6 +44,8 @@ struct ActorRuntime::Parts {
   void On(StartMessage&& start);
   void On(FlushMessages) { calls.FailAll(/*promised_too=*/false, &env); }
   void On(AbandonActorCalls) { calls.FailAll(/*promised_too=*/true, &env); }
+  void On(Subscribe&& event) { subscriptions.Add(std::move(event), &env); }
+  void On(Unsubscribe event) { subscriptions.Remove(event.subscription, &env); }
   void On(const HostActors& settings);
   void On(DrainActors drain);
   void On(DrainAllActors);
@@ -59,6 +62,7 @@ struct ActorRuntime::Parts {
 
   ActorEnvironment env;
   ActorCalls calls;
+  Subscriptions subscriptions;
   ActorHosting hosting;
   Eviction eviction;
   std::map<ActorHostId, Hosted> hosts;
@@ -68,6 +72,7 @@ struct ActorRuntime::Parts {
 void ActorRuntime::Parts::On(raft::Tick tick) {
   env.now = std::max(env.now, tick.now);
   calls.OnTick(&env);
+  subscriptions.OnTick(&env);
   hosting.OnTick(&env);
   AdvanceHosts();
   for (auto& [id, host] : hosts) {
@@ -86,6 +91,7 @@ void ActorRuntime::Parts::On(const ActorSessions& sessions) {
   calls.OnSession(before.ids[kCallerSession], &env);
   if (Differ(before.founding, sessions.founding)) {
     calls.ForgetLocations(&env);
+    subscriptions.polls().ForgetLocations(&env);
     env.cluster_version = raft::Version();
     env.clock_offset = raft::Duration(0);
   }
@@ -106,7 +112,10 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
     case kListHosts:
     case kCheckLink:
     case kCheckSession:
-      return calls.OnResponse(response, &env);
+      return (response.tag.id < ActorCalls::kFirstOfPolls
+                  ? calls
+                  : subscriptions.polls())
+          .OnResponse(response, &env);
     case kEvict:
       return eviction.OnResponse(response, &env);
     case kLoad:
@@ -185,6 +194,7 @@ void ActorRuntime::Parts::On(DrainActors drain) {
 }
 
 void ActorRuntime::Parts::On(DrainAllActors) {
+  subscriptions.EndAll(&env);
   for (const auto& [id, host] : hosts) On(DrainActors{id});
 }
 
@@ -209,8 +219,10 @@ void ActorRuntime::Parts::On(ActorRequestReceived&& received) {
 }
 
 void ActorRuntime::Parts::On(ActorLinkEvent&& event) {
-  if (event.channel == ActorChannel::kCalls) {
-    std::visit([this](auto& what) { calls.OnLink(std::move(what), &env); },
+  if (event.channel != ActorChannel::kMonitor) {
+    ActorCalls& owner =
+        event.channel == ActorChannel::kCalls ? calls : subscriptions.polls();
+    std::visit([&](auto& what) { owner.OnLink(std::move(what), &env); },
                event.what);
   } else if (const auto* opened = std::get_if<HostOpened>(&event.what)) {
     eviction.OnLink(*opened, &env);
@@ -290,6 +302,7 @@ ActorRuntime::~ActorRuntime() = default;
 void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
   std::visit([this](auto& one) { parts_->On(std::move(one)); }, event);
   parts_->calls.Settle(&parts_->env);
+  parts_->subscriptions.Settle(&parts_->env);
   parts_->hosting.Settle(&parts_->env);
   const auto changes = [this](const auto& host) {
     return host.second.entry.withdrawn() ||
@@ -303,6 +316,7 @@ void ActorRuntime::Step(ActorEvent&& event, ActorEffects* effects) {
 
 raft::Time ActorRuntime::NextDeadline() const {
   raft::Time next = std::min({parts_->calls.NextDeadline(),
+                              parts_->subscriptions.NextDeadline(),
                               parts_->hosting.NextDeadline(parts_->env),
                               parts_->eviction.NextDeadline()});
   for (const auto& [id, host] : parts_->hosts) {
@@ -329,9 +343,13 @@ bool ActorRuntime::hosting() const {
 
 bool ActorRuntime::calling() const { return parts_->calls.size() > 0; }
 
+bool ActorRuntime::subscribed() const {
+  return parts_->subscriptions.size() > 0;
+}
+
 std::vector<MethodCounts> ActorRuntime::CountsOf(ActorHostId host) const {
   if (!parts_->hosts.contains(host)) return {};
-  return parts_->hosting.type(host).load.Counts();
+  return parts_->hosting.CountsOf(host);
 }
 
 size_t ActorRuntime::objects(uint32_t session) const {
@@ -339,8 +357,9 @@ size_t ActorRuntime::objects(uint32_t session) const {
 }
 
 size_t ActorRuntime::entries() const {
-  return parts_->calls.entries() + parts_->hosting.entries() +
-         parts_->eviction.size() + parts_->hosts.size();
+  return parts_->calls.entries() + parts_->subscriptions.entries() +
+         parts_->hosting.entries() + parts_->eviction.size() +
+         parts_->hosts.size();
 }
 
 RAREGISTRY_DEFINE_VARIANT(ActorEvent);

@@ -69,7 +69,8 @@ struct ClusterRequest {
 struct ActorEffect
     : std::variant<ClusterRequest, MessageDone, AnswerMessage, ActorHostChanged,
                    RunBatch, RunStop, SetActorLink, SendActorRequest,
-                   RecallBatch, InspectHandlers, ActorReport> {
+                   RecallBatch, InspectHandlers, ActorReport,
+                   SubscriptionChanged> {
   RAREGISTRY_DECLARE_VARIANT(ActorEffect);
 };
 using ActorEffects = std::vector<ActorEffect>;
@@ -90,6 +91,7 @@ struct OwnAddress {
   std::string address;
   std::string why;
 };
+// Also ends all subscriptions.
 struct DrainAllActors {};
 // Ends the promised calls, which FlushMessages has left open.
 struct AbandonActorCalls {};
@@ -98,7 +100,7 @@ struct ActorEvent
                    StartMessage, FlushMessages, HostActors, DrainActors,
                    DrainAllActors, BatchRun, StopRun, ActorRequestReceived,
                    ActorLinkEvent, HandlersSeen, CallerCongested,
-                   AbandonActorCalls> {
+                   AbandonActorCalls, Subscribe, Unsubscribe> {
   RAREGISTRY_DECLARE_VARIANT(ActorEvent);
 };
 
@@ -120,6 +122,7 @@ class ActorRuntime {
   // Whether a host has not drained yet, and still has its lease.
   bool hosting() const;
   bool calling() const;
+  bool subscribed() const;
   // Is empty once the host has drained.
   std::vector<MethodCounts> CountsOf(ActorHostId host) const;
   // The session of the activation with this token, if it is in this program.

@@ -45,6 +45,10 @@ inline constexpr std::string_view kVolatileBesideDurable =
 using ActorHostId = raft::StrongNumber<struct ActorHostIdTag>;
 // Identifies an activation within its program. It is also its process number.
 using ActivationId = raft::StrongNumber<struct ActivationIdTag>;
+// Identifies a subscription. The application chooses it, and never reuses it.
+using SubscriptionId = raft::StrongNumber<struct SubscriptionIdTag>;
+// The number of different requests under which one actor can be watched.
+inline constexpr size_t kWatchedRequestsMax = 256;
 
 struct ActorsOptions {
   // The lease of the session that holds host entries and durable activations.
@@ -62,6 +66,8 @@ struct ActorsOptions {
   raft::Duration route_lifetime = raft::Millis(10'000);
   // A call ends when so many hosts have died with it. 0 means no limit.
   uint64_t host_crashes_max = 3;
+  // Subscribers are told of an outage that has lasted this long.
+  raft::Duration poll_timeout = raft::Millis(5'000);
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
   // For simulations: the library of this cluster version is emulated.
   raft::Version library = raft::kNewestVersion;
@@ -110,6 +116,25 @@ struct DrainActors {
   ActorHostId host;
   bool operator==(const DrainActors&) const = default;
   RAREGISTRY_FIELDS(host)
+};
+
+// Watches the response of a Read method. SubscriptionChanged reports it.
+struct Subscribe {
+  static constexpr std::string_view kName = "Subscribe";
+  SubscriptionId subscription;
+  std::string type;
+  std::string key;
+  std::string method;
+  std::string request;
+  bool operator==(const Subscribe&) const = default;
+  RAREGISTRY_FIELDS(subscription, type, key, method, request)
+};
+// Is ignored if the subscription has ended.
+struct Unsubscribe {
+  static constexpr std::string_view kName = "Unsubscribe";
+  SubscriptionId subscription;
+  bool operator==(const Unsubscribe&) const = default;
+  RAREGISTRY_FIELDS(subscription)
 };
 
 // The result of one piece of application code.
@@ -189,6 +214,19 @@ struct ActorHostChanged {
   Failure why = {Error::kOk};
   bool operator==(const ActorHostChanged&) const = default;
   RAREGISTRY_FIELDS(host, state, why)
+};
+
+struct SubscriptionChanged {
+  static constexpr std::string_view kName = "SubscriptionChanged";
+  enum class Kind : uint8_t {
+    kResponse,  // possibly a handler's exception
+    kWaiting,   // the current response follows after the outage or overload
+    kEnded,
+  };
+  std::vector<SubscriptionId> subscriptions;
+  Kind kind = Kind::kResponse;
+  MessageDone result;  // as of a call, but without an ID
+  RAREGISTRY_FIELDS(subscriptions, kind, result)
 };
 
 // Immutable bytes that the threads of handlers share with the Program.
@@ -281,6 +319,7 @@ struct MethodCounts {
   uint64_t failed = 0;
   uint64_t refused = 0;
   uint64_t queued = 0;  // waiting, running or committing now
+  uint64_t polls = 0;   // held now, for subscriptions
   int64_t handler_us = 0;
   // From arrival to response, of the calls that succeeded or failed.
   int64_t latency_us = 0;
@@ -307,8 +346,8 @@ struct RunStop {
 // ------------------------------------- events and effects that ProgramLink
 // handles
 
-// Actor calls and the monitoring of hosts each have their own connections.
-enum class ActorChannel : uint8_t { kCalls, kMonitor };
+// Calls, the monitoring of hosts and subscriptions have separate connections.
+enum class ActorChannel : uint8_t { kCalls, kMonitor, kPolls };
 
 struct ActorRequestReceived {
   static constexpr std::string_view kName = "ActorRequestReceived";
@@ -332,11 +371,12 @@ struct SetActorLink {
   bool operator==(const SetActorLink&) const = default;
   RAREGISTRY_FIELDS(channel, address, open)
 };
-// Uses ActorChannel::kCalls. A default `request` is a ping.
+// A default `request` is a ping.
 struct SendActorRequest {
   static constexpr std::string_view kName = "SendActorRequest";
   std::string address;
   CallRequest request;
+  ActorChannel channel = ActorChannel::kCalls;
   bool operator==(const SendActorRequest&) const = default;
   RAREGISTRY_FIELDS(address, request)
 };

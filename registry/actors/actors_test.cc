@@ -449,6 +449,20 @@ TEST_F(ActorsTest, EvictionNeedsAnEarlierAnswerAndProofOfAbsence) {
   }
 }
 
+TEST_F(ActorsTest, AnEvictionIsRepeatedAfterEveryTransientFailure) {
+  for (const Error error : {Error::kUnavailable, Error::kOutcomeUnknown,
+                            Error::kPermissionDenied, Error::kOk}) {
+    Eviction eviction;
+    eviction.Monitor({{"peer", {SessionId(8), 1}, "a"}}, &env_);
+    eviction.OnLink(HostOpened{"a", "peer"}, &env_);
+    eviction.OnLink(HostClosed{.address = "a", .refused = true}, &env_);
+    eviction.OnResponse(Respond(Failure{error}), &env_);
+    EXPECT_EQ(eviction.NextDeadline() != raft::Time::Never(),
+              error == Error::kUnavailable || error == Error::kOutcomeUnknown)
+        << ToString(error);
+  }
+}
+
 TEST_F(ActorsTest, RebalancingMakesOnePassAtItsRate) {
   env_.identity = "a";
   ReadReply list{.registrations = {{holder_.pid, "a"},

@@ -28,7 +28,7 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
   }
   HostLoad& load = actor.type->load;
   const size_t method = load.FindMethod(header.method);
-  const bool read_only = load.read_only(method);
+  const bool read_only = load.read_only(method) || header.poll.has_value();
   if (!actor->durable && header.retry && !read_only) {
     env->Answer(ticket, CallOutcome::kFailed,
                 "the connection was lost, and a write to a volatile "
@@ -202,6 +202,7 @@ std::optional<CallQueues::Commit> CallQueues::OnRun(
     (request++)->result = std::move(result);
   }
   RequeueFrom(actor->id, request, env);
+  if (!actor->durable && writes) return Commit::kInMemory;
   if (!actor->durable || batch.empty()) return Commit::kNothing;
   // A write is saved even if it changed nothing. Otherwise the retry of a
   // withdrawal could report insufficient funds after its first attempt
@@ -390,9 +391,7 @@ std::string_view CallQueues::WhyLate(HostedActor actor,
                                      const BatchStatus& status,
                                      const Request& request, raft::Time now) {
   if (actor.type->condition.stuck()) return kHostStuck;
-  if (congested_.contains(request.ticket.connection)) {
-    return "the responses are too large for the connection to the caller";
-  }
+  if (congested_.contains(request.ticket.connection)) return kCallerCongested;
   if (status.IsFree(*actor.activation)) return kActorOverloaded;
   const int64_t half = (now - request.arrived).value() / 2;
   if (status.stage != BatchStatus::Stage::kRunning) {

@@ -24,7 +24,7 @@ class CallQueues {
  public:
   using Env = ActorEnvironment;
   // What must happen before the responses of a batch are sent.
-  enum class Commit : uint8_t { kNothing, kConfirm, kSave };
+  enum class Commit : uint8_t { kNothing, kInMemory, kConfirm, kSave };
   struct Waiting {
     size_t method = 0;    // of the first call
     bool nested = false;  // a handler may be waiting for one of the calls

@@ -119,12 +119,17 @@ Failure HostEntry::Apply(Step step, const CallResult& result) {
   if (const auto* status = std::get_if<StatusReply>(&result)) {
     checks_version_ = status->version < SaveRecord::kSince;
     if (checks_version_) {
-      // After about three seconds, the application is told that someone must
-      // act.
-      return {++old_versions_ <= 6 ? Error::kUnavailable : Error::kInvalid,
+      // A new cluster also starts at version 1, and only its leader knows which
+      // members hold the version back. After about three seconds, the
+      // application is told that someone must act.
+      const bool lasts = ++old_versions_ > 6;
+      return {lasts ? Error::kInvalid : Error::kUnavailable,
               absl::StrCat("durable actors need cluster version 4, and the "
                            "cluster has version ",
-                           status->version.value(), "; upgrade all nodes")};
+                           status->version.value(),
+                           lasts ? "; `registryctl status` names the members "
+                                   "to start or upgrade"
+                                 : " so far")};
     }
   }
   if (step == Step::kCreate) ++registries_;

@@ -49,11 +49,11 @@ void HostLinks::DialOrPing(const std::string& address, Link* link,
       elapsed >= RetryDelay(link->failures, kRedialDelayMax)) {
     link->state = State::kDialing;
     link->since = env->now;
-    env->Emit(SetActorLink{ActorChannel::kCalls, address, /*open=*/true});
+    env->Emit(SetActorLink{channel_, address, /*open=*/true});
   } else if (link->state == State::kOpen && elapsed >= env->calls.silence) {
     link->state = State::kPinged;
     link->since = env->now;
-    env->Emit(SendActorRequest{.address = address});
+    env->Emit(SendActorRequest{.address = address, .channel = channel_});
   }
 }
 
@@ -90,7 +90,7 @@ void HostLinks::OnChecked(const std::string& address, raft::Time now) {
 void HostLinks::Close(const std::string& address, ActorEnvironment* env) {
   const auto found = links_.find(address);
   if (found == links_.end() || found->second.state == State::kClosed) return;
-  env->Emit(SetActorLink{ActorChannel::kCalls, address, /*open=*/false});
+  env->Emit(SetActorLink{channel_, address, /*open=*/false});
   OnClosed(address, env->now);
 }
 

@@ -24,6 +24,9 @@ class HostLinks {
     std::vector<std::string> to_check;
   };
 
+  explicit HostLinks(ActorChannel channel) : channel_(channel) {}
+  ActorChannel channel() const { return channel_; }
+
   // Notes that the route needs the host, and returns whether it may send now.
   bool Attach(const std::string& address, RouteId route, ActorEnvironment* env);
   void Detach(const std::string& address, RouteId route);
@@ -64,6 +67,7 @@ class HostLinks {
   void DialOrPing(const std::string& address, Link* link,
                   ActorEnvironment* env);
 
+  ActorChannel channel_;
   std::map<std::string, Link> links_;
   raft::Time due_ = raft::Time::Never();
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "raft/base/digest.h"
 #include "raregistry/registry/calls/calls.pb.h"
 
 namespace raregistry::registry {
@@ -14,6 +15,12 @@ bool Parse(std::string_view bytes, Wire* in) {
 }
 
 }  // namespace
+
+uint64_t DigestOfResponse(bool rejected, std::string_view text) {
+  raft::Digest digest;
+  digest.AddText(text);
+  return (digest.value() << 2) + (rejected ? 2 : 1);
+}
 
 std::string EncodeCallsHello(const CallsHello& hello) {
   wire::CallsHello out;
@@ -46,6 +53,11 @@ std::string EncodeCallRequest(const CallRequest& request) {
     actor->set_sequence(header.sequence.value());
     actor->set_round(header.round);
     actor->set_nested(header.nested);
+    if (header.poll.has_value()) {
+      actor->set_poll(true);
+      actor->set_digest(header.poll->digest);
+      actor->set_wait_us(header.poll->wait.value());
+    }
   }
   return out.SerializeAsString();
 }
@@ -93,6 +105,9 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
                                  .sequence = Sequence(actor.sequence()),
                                  .round = actor.round(),
                                  .nested = actor.nested()};
+    if (actor.poll()) {
+      request->actor->poll = {actor.digest(), raft::Micros(actor.wait_us())};
+    }
   }
   return true;
 }
@@ -101,7 +116,7 @@ bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
   wire::CallResponse in;
   if (!Parse(bytes, &in) ||
       in.outcome() < static_cast<uint32_t>(CallOutcome::kReplied) ||
-      in.outcome() > static_cast<uint32_t>(CallOutcome::kRetry)) {
+      in.outcome() > static_cast<uint32_t>(CallOutcome::kUnchanged)) {
     return false;
   }
   response->id = in.id();

@@ -36,6 +36,15 @@ struct CallsHello {
   RAREGISTRY_FIELDS(version_min, version_max, cluster, program, connection)
 };
 
+// Marks a read of a subscription. While the response has `digest`, the host
+// holds the request for up to `wait`. Library 1.4 ignores these fields.
+struct PollHeader {
+  uint64_t digest = 0;  // see DigestOfResponse; 0 matches no response
+  raft::Duration wait;
+  bool operator==(const PollHeader&) const = default;
+  RAREGISTRY_FIELDS(digest, wait)
+};
+
 // The additional fields of a request to an actor or to a host of actors.
 struct ActorHeader {
   // If not empty, the request asks the addressed host to activate this key.
@@ -54,9 +63,16 @@ struct ActorHeader {
   // earlier attempts. After one refusal, a host refuses the rest of the round.
   uint64_t round = 0;
   bool nested = false;  // a handler waits for this call or a later one
+  std::optional<PollHeader> poll = std::nullopt;
   bool operator==(const ActorHeader&) const = default;
-  RAREGISTRY_FIELDS(activate, method, retry, timeout, founding, session, slot,
-                    sequence, round, nested)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("activate", activate), f("method", method), f("retry", retry),
+        f("timeout", timeout), f("founding", founding), f("session", session),
+        f("slot", slot), f("sequence", sequence), f("round", round),
+        f("nested", nested);
+    if (poll.has_value()) f("poll", poll);
+  }
 };
 
 struct CallRequest {
@@ -86,7 +102,11 @@ enum class CallOutcome : uint8_t {
   // Only a request with an ActorHeader gets the following outcomes.
   kRejected = 6,  // the call failed, and none of its attempts has an effect
   kRetry = 7,  // the activation has ended, and this attempt may have committed
+  kUnchanged = 8,  // only for a poll, whose wait has ended
 };
+
+// FORMAT: the digest of a kReplied or kRejected response. It is never 0.
+uint64_t DigestOfResponse(bool rejected, std::string_view text);
 
 struct CallResponse {
   static constexpr std::string_view kName = "CallResponse";

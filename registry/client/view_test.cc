@@ -174,6 +174,26 @@ TEST_F(ViewTest, ChangesAreReadBetweenPagesThatAreFarApart) {
   EXPECT_THAT(KeysOf(view_), ElementsAre("b", "z"));
 }
 
+// Each name exists only during one listing.
+TEST(ViewRestartTest, NothingOfAnAbandonedListingRemains) {
+  for (uint64_t pages = 0; pages < 4; ++pages) {
+    for (const bool was_current : {false, true}) {
+      View view("services", KeyRange(), raft::Millis(500));
+      if (was_current) {
+        view.Take(Page(5, {"old"}, {At(1)}));
+        view.Take({.error = Error::kCompacted});
+      }
+      for (uint64_t i = 0; i < pages; ++i) {
+        view.Take(Page(10, {std::to_string(i)}, {At(2 + i)}, /*more=*/true));
+      }
+      view.Take({.error = Error::kCompacted});
+      ASSERT_TRUE(view.Take(Page(20, {"new"}, {At(15)})).has_value());
+      EXPECT_THAT(KeysOf(view), ElementsAre("new")) << pages;
+      EXPECT_EQ(view.entries(), 1U);
+    }
+  }
+}
+
 TEST_F(ViewTest, StartingOverIsNoProgress) {
   view_.Take(Page(10, {"a"}, {At(1)}, true));
   EXPECT_TRUE(view_.advanced());

@@ -25,6 +25,15 @@ raft::Duration TimeoutOf(const CallBody& body, raft::Duration usual,
 
 }  // namespace
 
+// The readers of a node that dies must not all reconnect at the same moment.
+BeginStream BeginEventStream(HttpRequestId id) {
+  const uint64_t retry_ms = 500 + raft::Mix(id.value()) % 2'500;
+  return {id,
+          StreamKind::kEvents,
+          {.type = std::string(kEventStreamType),
+           .body = absl::StrCat("retry: ", retry_ms, "\n\n")}};
+}
+
 void RequestDispatcher::OnRequest(HttpRequestId id, const HttpRequest& request,
                                   const HttpTarget& target, raft::Time now) {
   HttpRoute route = RouteOf(request, target, entropy_, &knowledge_, now);
@@ -105,7 +114,8 @@ void RequestDispatcher::OnExchangeResult(HttpRequestId id,
                (!response.has_value() || response->status >= 500)) {
       // A browser gives up after any status but 200. That is right for a
       // refusal, and wrong for an outage.
-      BeginEvents(id, &request);
+      request.streaming = true;
+      effects_.emplace_back(BeginEventStream(id));
     }
   }
   if (request.streaming) {
@@ -129,17 +139,6 @@ void RequestDispatcher::OnExchangeResult(HttpRequestId id,
     effects_.emplace_back(std::move(send));
   }
   Finish(id, ExchangeEnd::kResponded, now);
-}
-
-void RequestDispatcher::BeginEvents(HttpRequestId id, Request* request) {
-  request->streaming = true;
-  // The readers of a node that dies must not all reconnect at the same moment.
-  const uint64_t retry_ms = 500 + raft::Mix(id.value()) % 2'500;
-  effects_.emplace_back(
-      BeginStream{id,
-                  StreamKind::kEvents,
-                  {.type = std::string(kEventStreamType),
-                   .body = absl::StrCat("retry: ", retry_ms, "\n\n")}});
 }
 
 void RequestDispatcher::Finish(HttpRequestId id, ExchangeEnd end,

@@ -59,6 +59,7 @@ struct BeginStream {
   StreamKind kind = StreamKind::kEvents;
   HttpResponse first;
 };
+BeginStream BeginEventStream(HttpRequestId id);
 struct SendStreamPart {
   HttpRequestId request;
   std::string bytes;  // never empty
@@ -134,7 +135,6 @@ class RequestDispatcher {
   void SetWake(HttpRequestId id, Request* request, raft::Time at);
   void OnExchangeResult(HttpRequestId id, const CallResult& result,
                         raft::Time now);
-  void BeginEvents(HttpRequestId id, Request* request);
   void Finish(HttpRequestId id, ExchangeEnd end, raft::Time now);
   ClusterCallId StartCall(const std::string& secret, CallBody body,
                           raft::Duration timeout);

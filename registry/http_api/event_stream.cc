@@ -8,9 +8,6 @@
 namespace raregistry::registry {
 namespace {
 
-// A stream sends something this often, or proxies take it for dead.
-constexpr raft::Duration kStreamKeepAlive = raft::Millis(10'000);
-constexpr std::string_view kKeepAliveComment = ": nothing new\n";
 // Bounds of the pause before a node that lags behind a page is asked again.
 constexpr raft::Duration kCatchUpWaitMin = raft::Millis(10);
 constexpr raft::Duration kCatchUpWaitMax = raft::Millis(1'000);

@@ -15,6 +15,10 @@
 
 namespace raregistry::registry {
 
+// A stream sends something this often, or proxies take it for dead.
+inline constexpr raft::Duration kStreamKeepAlive = raft::Millis(10'000);
+inline constexpr std::string_view kKeepAliveComment = ": nothing new\n";
+
 // The `id` of every event from the start of a list until its `complete`.
 inline constexpr std::string_view kListEventId = "list";
 

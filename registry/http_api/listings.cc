@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/http_api/request.h"
+#include "registry/text/address.h"
 #include "registry/text/read_results.h"
 
 namespace raregistry::registry {
@@ -13,6 +14,7 @@ namespace {
 
 // How much output=value collects before it refuses the request.
 constexpr size_t kValueLinesBytesMax = 64 << 20;
+constexpr size_t kTargetsMax = 100'000;
 
 // An error on any page is the response.
 class Listing : public ReadExchange {
@@ -66,6 +68,67 @@ class SessionsRead final : public Listing {
 
   std::vector<SessionInfo> sessions_;
   SessionIdentities identities_;
+};
+
+// A registry that does not exist yet has no targets. After any other error,
+// Prometheus keeps the targets that it has.
+class TargetsRead final : public ReadExchange {
+ public:
+  explicit TargetsRead(ReadQuery asked) : ReadExchange(std::move(asked)) {
+    json_.BeginArray();
+    Read(List{.registry = query().registry, .range = query().range()});
+  }
+
+ private:
+  std::optional<HttpResponse> OnReply(const ReadReply& page,
+                                      raft::Time) override {
+    if (page.error != Error::kOk && !IsMissingRegistry(page)) {
+      return RespondWithError(page);
+    }
+    for (size_t i = 0; i < page.registrations.size(); ++i) {
+      Add(page.keys[i], page.registrations[i].value);
+    }
+    if (targets_ > kTargetsMax) {
+      return Refusal(413,
+                     "the list has more than 100,000 targets; narrow it with "
+                     "prefix=PREFIX");
+    }
+    if (page.more) {
+      Read(List{.registry = query().registry,
+                .range = query().range(),
+                .after = LastPlaceOf(page)});
+      return std::nullopt;
+    }
+    HttpResponse response = JsonResponse(&json_.EndArray());
+    if (left_out_ > 0) {
+      response.headers.emplace_back("Raregistry-Left-Out",
+                                    std::to_string(left_out_));
+    }
+    return response;
+  }
+
+  void Add(const std::string& key, const Value& value) {
+    const auto* address = std::get_if<std::string>(&value);
+    if (address == nullptr || !IsPlainAddress(*address)) {
+      ++left_out_;
+      return;
+    }
+    ++targets_;
+    json_.BeginObject().Key("targets").BeginArray().Text(*address).EndArray();
+    json_.Key("labels").BeginObject();
+    json_.Key("__meta_raregistry_registry").Text(LabelOf(query().registry));
+    json_.Key("__meta_raregistry_key").Text(LabelOf(key));
+    json_.EndObject().EndObject();
+  }
+
+  // One label that is not UTF-8 would make Prometheus refuse the whole list.
+  static std::string LabelOf(const std::string& text) {
+    return IsValidUtf8(text) ? text : PercentEncoded(text);
+  }
+
+  JsonWriter json_;
+  size_t targets_ = 0;
+  size_t left_out_ = 0;
 };
 
 class NamesRead final : public Listing {
@@ -242,6 +305,10 @@ std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query,
                                            std::optional<Place> from,
                                            uint32_t limit) {
   return std::make_unique<NamesRead>(std::move(query), std::move(from), limit);
+}
+
+std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query) {
+  return std::make_unique<TargetsRead>(std::move(query));
 }
 
 std::unique_ptr<HttpExchange> NewCountRead(ReadQuery query) {

@@ -20,6 +20,9 @@ std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query);
 std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query,
                                            std::optional<Place> from,
                                            uint32_t limit);
+// GET /v1/names/REGISTRY?output=prometheus, also with a key: the format of
+// Prometheus's HTTP service discovery.
+std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query);
 // GET /v1/names/REGISTRY?count and GET /v1/names/REGISTRY/KEY?count
 std::unique_ptr<HttpExchange> NewCountRead(ReadQuery query);
 // GET /v1/keys/REGISTRY

@@ -62,6 +62,14 @@ class ReadRouter {
       return NewQueueRead(query_);
     }
     if (query_.registry.empty()) return nullptr;
+    if (resource == "names" && TextOr("output", "") == "prometheus") {
+      Allow({"registry", "key", "output", "prefix"});
+      if (has_key && !query_.prefix.empty()) {
+        parameters_.Refuse(
+            "a key cannot be combined with the `prefix` parameter");
+      }
+      return NewTargetsRead(query_);
+    }
     if (resource == "names") return has_key ? RouteName(now) : RouteNames();
     if (resource == "keys" && !has_key) return RouteKeys();
     if (resource == "records") return has_key ? RouteRecord() : RouteRecords();

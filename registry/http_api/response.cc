@@ -337,7 +337,8 @@ HttpResponse Problem(int status, std::string_view error,
   WriteErrorFields(error, is_text ? std::string(detail) : AsciiOnly(detail),
                    holder, identities, &json);
   if (!is_text) json.Key("detail_bytes").Text(detail);
-  json.Key("title").Text(title);
+  json.Key("title").Text(IsValidUtf8(title) ? std::string(title)
+                                            : AsciiOnly(title));
   json.Key("status").Number(status);
   json.Key("type").Text(absl::StrCat("/errors/", std::string(error)));
   if (from_handler) json.Key("from_handler").Bool(true);

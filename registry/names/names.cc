@@ -314,7 +314,7 @@ void Names::StartRegistration(HeldId held, Name* name, NameEffects* effects) {
                  effects);
   }
   const uint64_t process = ProcessOf(held, name->processes.second);
-  if (name->use.waits &&
+  if (name->use.waits && name->kind == RegistryKind::kUnique &&
       (name->program_is<Name::Asked>() || name->use.serves)) {
     Start(held, name, Aim::kClaim,
           Claim{registry, key, name->next_value(), process}, effects);

@@ -70,8 +70,8 @@ struct HoldName {
   std::string key;
   Value value;
   raft::Time deadline;
-  // For unique registries only. With `waits`, the first attempt waits until the
-  // deadline if another program holds the name.
+  // `lock` needs a unique registry. With `waits`, the first attempt waits until
+  // the deadline if another program holds the name, or no session can be had.
   bool lock = false;
   bool waits = false;
   // A server receives messages under this name, in a registry of either kind.

@@ -28,6 +28,7 @@ bool IsOfHost(const ProgramEvent& event) {
          std::holds_alternative<HostActors>(event) ||
          std::holds_alternative<SaveOwnRecord>(event) ||
          std::holds_alternative<StoreMessage>(event) ||
+         std::holds_alternative<Subscribe>(event) ||
          std::holds_alternative<StartMessage>(event);
 }
 

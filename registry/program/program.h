@@ -134,6 +134,8 @@ class Program {
   // program_actors.cc: actors and records.
   void OnEvent(HostActors event, ProgramEffects* effects);
   void OnEvent(DrainActors event, ProgramEffects* effects);
+  void OnEvent(Subscribe event, ProgramEffects* effects);
+  void OnEvent(Unsubscribe event, ProgramEffects* effects);
   void OnEvent(BatchRun event, ProgramEffects* effects);
   void OnEvent(StopRun event, ProgramEffects* effects);
   void OnEvent(HandlersSeen event, ProgramEffects* effects);

@@ -36,6 +36,9 @@ void Program::ToActors(ActorEvent&& event, ProgramEffects* effects) {
   };
   for (ActorEffect& effect : actor_effects_) {
     auto* done = std::get_if<MessageDone>(&effect);
+    if (auto* changed = std::get_if<SubscriptionChanged>(&effect)) {
+      done = &changed->result;
+    }
     if (done != nullptr && done->text.empty() &&
         (done->error == Error::kUnavailable ||
          done->error == Error::kOutcomeUnknown)) {
@@ -79,6 +82,21 @@ void Program::OnEvent(HostActors event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 
+void Program::OnEvent(Subscribe event, ProgramEffects* effects) {
+  if (stage_ != Stage::kRuns) {
+    effects->push_back(SubscriptionChanged{
+        {event.subscription},
+        SubscriptionChanged::Kind::kEnded,
+        {.error = Error::kUnavailable, .text = std::string(kProgramEnds)}});
+    return;
+  }
+  UseActors(effects);
+  ToActors(std::move(event), effects);
+}
+
+void Program::OnEvent(Unsubscribe event, ProgramEffects* effects) {
+  ToActors(event, effects);
+}
 void Program::OnEvent(DrainActors event, ProgramEffects* effects) {
   ToActors(event, effects);
 }

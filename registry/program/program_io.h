@@ -161,7 +161,8 @@ struct ProgramEvent
                    ServerStopped, Listening, ProgramJudged, EndWaits,
                    EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
                    StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
-                   HandlersSeen, CallerCongested, StoreMessage> {
+                   HandlersSeen, CallerCongested, StoreMessage, Subscribe,
+                   Unsubscribe> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 
@@ -239,13 +240,14 @@ struct ProgramEnded {
 
 // A SessionSeen precedes the effects that result from it.
 struct ProgramEffect
-    : std::variant<
-          OpenLink, CloseLink, SendRequest, OpenHost, CloseHost, SendMessage,
-          AnswerMessage, SessionSeen, NameHeld, NameLost, RequestCompleted,
-          MessageDone, NameQueued, RunMessage, TakeBack, Listen, JudgeProgram,
-          ViewResponse, RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
-          ProgramEnded, ActorHostChanged, RunBatch, RunStop, SetActorLink,
-          SendActorRequest, RecallBatch, InspectHandlers, ActorReport> {
+    : std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
+                   SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
+                   RequestCompleted, MessageDone, NameQueued, RunMessage,
+                   TakeBack, Listen, JudgeProgram, ViewResponse,
+                   RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
+                   ProgramEnded, ActorHostChanged, RunBatch, RunStop,
+                   SetActorLink, SendActorRequest, RecallBatch, InspectHandlers,
+                   ActorReport, SubscriptionChanged> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEffect);
 };
 using ProgramEffects = std::vector<ProgramEffect>;

@@ -64,7 +64,7 @@ void ProgramLink::OnRequest(const CallTicket& ticket, CallRequest&& request) {
 // Each channel has its own program name, because a receiver keeps only the
 // newest connection of a name.
 HostConnections& ProgramLink::ConnectionsOf(ActorChannel channel) {
-  while (actor_hosts_.size() <= static_cast<size_t>(ActorChannel::kMonitor)) {
+  while (actor_hosts_.size() <= static_cast<size_t>(channel)) {
     const auto added = static_cast<ActorChannel>(actor_hosts_.size());
     const auto forward = [this, added](CallsEvent event) {
       if (auto* response = std::get_if<MessageAnswered>(&event)) {
@@ -128,7 +128,7 @@ void ProgramLink::Perform(ProgramEffect* effect) {
   } else if (const auto* hang = std::get_if<CloseHost>(effect)) {
     hosts_.Perform(*hang);
   } else if (const auto* call = std::get_if<SendActorRequest>(effect)) {
-    ConnectionsOf(ActorChannel::kCalls).Send(call->address, call->request);
+    ConnectionsOf(call->channel).Send(call->address, call->request);
   } else if (const auto* link = std::get_if<SetActorLink>(effect)) {
     HostConnections& connections = ConnectionsOf(link->channel);
     if (!link->open) return connections.Perform(CloseHost{link->address});

@@ -141,7 +141,7 @@ void Program::OnEvent(EndProgram event, ProgramEffects* effects) {
 
 void Program::ContinueExit(ProgramEffects* effects) {
   if (stage_ == Stage::kSends &&
-      (now_ >= send_until_ || (calls_.unanswered() == 0 &&
+      (now_ >= send_until_ || (calls_.unanswered() + sends_.size() == 0 &&
                                !(actors_.has_value() && actors_->calling()))) &&
       (now_ >= run_until_ || servers_.size() + ActorObjects() == 0)) {
     Leave(effects);

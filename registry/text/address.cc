@@ -1,8 +1,13 @@
 #include "registry/text/address.h"
 
+#include <arpa/inet.h>
+
+#include <algorithm>
 #include <charconv>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace raregistry::registry {
@@ -39,6 +44,25 @@ absl::StatusOr<HostAndPort> ParseHostAndPort(std::string_view text) {
     return InvalidAddress(text, "the port is not a number from 0 to 65535");
   }
   return address;
+}
+
+bool IsPlainAddress(std::string_view text) {
+  constexpr size_t kHostBytesMax = 254;
+  const absl::StatusOr<HostAndPort> address = ParseHostAndPort(text);
+  if (!address.ok() || address->port == 0) return false;
+  const std::string& host = address->host;
+  if (text.starts_with('[')) {
+    in6_addr unused{};
+    return host.find('\0') == std::string::npos &&
+           inet_pton(AF_INET6, host.c_str(), &unused) == 1;
+  }
+  // To nginx and HAProxy, "unix:80" is the path of a socket.
+  return host.size() <= kHostBytesMax && absl::ascii_isalnum(host.front()) &&
+         !absl::EqualsIgnoreCase(host, "unix") &&
+         host.find("..") == std::string::npos &&
+         std::ranges::all_of(host, [](char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
+         });
 }
 
 }  // namespace raregistry::registry

@@ -18,6 +18,10 @@ struct HostAndPort {
 // The error names the text and what is wrong with it.
 absl::StatusOr<HostAndPort> ParseHostAndPort(std::string_view text);
 
+// Whether the text is HOST:PORT with nothing but the characters of host names
+// and IP addresses, so that it is safe in any configuration file.
+bool IsPlainAddress(std::string_view text);
+
 }  // namespace raregistry::registry
 
 #endif  // RAREGISTRY_REGISTRY_TEXT_ADDRESS_H_

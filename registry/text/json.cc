@@ -132,33 +132,4 @@ void JsonWriter::Quoted(std::string_view text) {
   out_ += '"';
 }
 
-// As RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF.
-bool IsValidUtf8(std::string_view text) {
-  size_t i = 0;
-  while (i < text.size()) {
-    const auto byte = [&](size_t at) {
-      return static_cast<unsigned char>(text[at]);
-    };
-    const unsigned char lead = byte(i);
-    if (lead < 0x80) {
-      ++i;
-      continue;
-    }
-    const size_t more = lead >= 0xc2 && lead <= 0xdf   ? 1
-                        : lead >= 0xe0 && lead <= 0xef ? 2
-                        : lead >= 0xf0 && lead <= 0xf4 ? 3
-                                                       : 0;
-    if (more == 0 || text.size() - i <= more) return false;
-    const unsigned char second = byte(i + 1);
-    const unsigned char low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
-    const unsigned char high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
-    if (second < low || second > high) return false;
-    for (size_t k = 2; k <= more; ++k) {
-      if ((byte(i + k) & 0xc0) != 0x80) return false;
-    }
-    i += more + 1;
-  }
-  return true;
-}
-
 }  // namespace raregistry::registry

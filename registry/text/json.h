@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "registry/protocol/command.h"
+#include "registry/text/utf8.h"
 
 namespace raregistry::registry {
 
@@ -56,8 +57,6 @@ class JsonWriter {
 // The largest integer that is safe for JSON readers that use doubles. 2^53 is
 // not, because 2^53 + 1 rounds to it.
 inline constexpr int64_t kJsonIntegerMax = (int64_t{1} << 53) - 1;
-
-bool IsValidUtf8(std::string_view text);
 
 }  // namespace raregistry::registry
 

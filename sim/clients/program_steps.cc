@@ -93,13 +93,14 @@ void RecordProgramStep(const ClientContext& context, Process process,
             registry::AskAboutName, registry::StartMessage,
             registry::ConfirmUpdate, registry::EndProgram, registry::HostActors,
             registry::DrainActors, registry::BatchRun, registry::StopRun,
-            registry::ActorLinkEvent, registry::SaveOwnRecord>(context, process,
-                                                               event);
+            registry::ActorLinkEvent, registry::SaveOwnRecord,
+            registry::Subscribe, registry::Unsubscribe>(context, process,
+                                                        event);
   for (const registry::ProgramEffect& effect : effects) {
     NarrateIf<registry::NameHeld, registry::NameLost, registry::MessageDone,
               registry::ActorHostChanged, registry::RunBatch, registry::RunStop,
-              registry::SendActorRequest, registry::ActorReport>(
-        context, process, effect);
+              registry::SendActorRequest, registry::ActorReport,
+              registry::SubscriptionChanged>(context, process, effect);
   }
 }
 

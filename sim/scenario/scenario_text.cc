@@ -541,20 +541,26 @@ absl::StatusOr<ScenarioFile> ParseScenario(std::string_view text) {
   std::optional<NamesLine> names;
   ScenarioFile file;
   size_t number = 0;
+  bool empty = true;
+  const char line_end = text.find('\n') == std::string_view::npos ? '\r' : '\n';
   while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
+    const size_t end = std::min(text.find(line_end), text.size());
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
     ++number;
     absl::StatusOr<std::vector<Word>> words = SplitWords(line);
     absl::Status status = words.status();
     if (status.ok() && !words->empty()) {
+      empty = false;
       status = ReadLine(Line(*std::move(words)), &file, &names);
     }
     if (!status.ok()) {
       return absl::InvalidArgumentError("line " + std::to_string(number) +
                                         ": " + std::string(status.message()));
     }
+  }
+  if (empty) {
+    return Refuse("the scenario is empty, or contains only comments");
   }
   if (names &&
       (names->actors ? names->race || names->updates : names->broken_leases)) {

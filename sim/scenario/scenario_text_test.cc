@@ -278,6 +278,10 @@ TEST(ScenarioTextTest, ErrorsNameTheLineAndTheField) {
 }
 
 TEST(ScenarioTextTest, RefusesWhatCannotBeRun) {
+  EXPECT_EQ(ErrorOf("# seed 1\n"),
+            "the scenario is empty, or contains only comments");
+  EXPECT_EQ(ErrorOf("# CR ends lines\rconfig nodes=0\r"),
+            "there are 1 to 9 nodes");
   EXPECT_EQ(ErrorOf("config nodes=0"), "there are 1 to 9 nodes");
   EXPECT_EQ(ErrorOf("config clients=0"), "there are 1 to 1000 clients");
   EXPECT_EQ(ErrorOf("config election_us=5"),

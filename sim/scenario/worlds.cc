@@ -130,12 +130,14 @@ Scenario DrawActors(const SeedOptions& options) {
 }
 
 // Half of the runs have the fault families of `mixed`.
-Scenario DrawMessages(const SeedOptions& options) {
+Scenario DrawMessages(const SeedOptions& options, bool subscriptions) {
   Draws draws(options.seed, Stream::kShape, 46);
   Scenario scenario = draws.Chance(500'000) ? DrawMixed(options, "actors")
                                             : DrawActors(options);
   for (WorkloadSpec& spec : scenario.workloads) {
-    if (spec.name == "actors") spec.Set("messages", 1);
+    if (spec.name != "actors") continue;
+    spec.Set("messages", 1);
+    spec.Set("subscriptions", subscriptions ? 1 : 0);
   }
   if (options.profile == Profile::kHealthy) scenario.plan.faults.clear();
   return scenario;
@@ -162,8 +164,9 @@ Scenario DrawRejoin(SeedOptions options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",  "http",    "updates",  "race",
-          "rejoin",      "actors", "records", "messages", kMixedWorld};
+  return {kClusterWorld, "names",         "http",     "updates",
+          "race",        "rejoin",        "actors",   "records",
+          "messages",    "subscriptions", kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
@@ -192,7 +195,9 @@ Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
   CHECK_EQ(std::ranges::count(Worlds(), world), 1);
   if (world == kClusterWorld) return DrawScenario(options);
   if (world == "actors") return DrawActors(options);
-  if (world == "messages") return DrawMessages(options);
+  if (world == "messages" || world == "subscriptions") {
+    return DrawMessages(options, world == "subscriptions");
+  }
   if (world == "rejoin" || world == kMixedWorld) {
     Scenario drawn =
         world == "rejoin" ? DrawRejoin(options) : DrawMixed(options);

@@ -22,6 +22,7 @@ class ActorsWorkload : public ProgramWorkload {
                   .broken_leases = spec.Has("broken_leases"),
                   .nested = spec.Has("nested"),
                   .messages = spec.Has("messages"),
+                  .subscriptions = spec.Has("subscriptions"),
                   .accounts = host->scenario.config.accounts,
                   .memory = host->scenario.config.bounds.memory,
                   .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
@@ -47,6 +48,8 @@ class ActorsWorkload : public ProgramWorkload {
   void OnRecovery() override {
     hosting_.history.OnRecovery(hosting_.world->state());
     hosting_.messages.OnRecovery();
+    hosting_.versions.clear();
+    hosting_.recovered = true;
     for (HostingProgram* program : programs_) program->OnRecovery();
   }
   Finding Unsettled() override {
@@ -101,6 +104,7 @@ const bool kActorsWorkload = RegisterWorkload(
                 {"http"},    // See relayed_caller.h.
                 // Messages and timers, record patches and the leader check.
                 {.name = "messages", .drawn_apart = true},
+                {.name = "subscriptions", .drawn_apart = true},
             },
         .registries = {kDurableType, kDurableHosts, kVolatileType,
                        kVolatileHosts, kJobs},

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
 from benchmark import bystander, fleet, holders, interference, messages, scaling
-from benchmark import throughput
+from benchmark import subscriptions, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -35,6 +35,7 @@ SECTIONS = {
     "messages": Section("Messages and timers", messages.transfers),
     "timers": Section("Many timers", messages.many_timers, default=False),
     "handlers": Section("Slow handlers", messages.slow_handlers, default=False),
+    "subscribers": Section("Subscriptions", subscriptions.subscribers, default=False),
     "bulk": Section("Import, backup and memory", bulk.import_and_backup),
     "backup": Section("Writes during a backup", bulk.backup_latency),
     "latency": Section("A single client", latency.single_client, short_samples=True),
@@ -180,7 +181,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
     programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
-    for section in ("overload", "messages", "timers", "handlers"):
+    for section in ("overload", "messages", "timers", "handlers", "subscribers"):
         programs[section] = "actor_app"
     for section in ("snapshots", "watches", "holders", "servers", "fleet"):
         programs[section] = "benchmark_clients"

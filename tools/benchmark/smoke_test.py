@@ -90,6 +90,11 @@ class SmokeTest(unittest.TestCase):
         for row in ("holder's name, ms", "after a kill, ms", "all successful"):
             self.assertRegex(output, rf"{row} \| {POSITIVE}")
 
+    def test_subscribers(self) -> None:
+        output = self.finish(self.start("--only=subscribers"), 0)
+        self.assertRegex(output, rf"write rate, 1 in flight \| {POSITIVE}")
+        self.assertRegex(output, r"idle actors \| 0[ .]")
+
     def test_fleet(self) -> None:
         output = self.finish(self.start("--only=fleet"), 0)
         for row in ("Idle, MB of the clients", "deployment, s", "death, s", "nodes, s"):

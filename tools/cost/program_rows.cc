@@ -43,6 +43,14 @@ void CallMany(Scene* scene, App* app, const std::string& type, int size) {
   for (const uint64_t id : ids) AwaitReply(app, id);
 }
 
+void SubscribeMany(Scene* scene, App* app, const std::string& type, int size) {
+  const Ids ids = ForKeys(size, [&](const auto& key) {
+    return StartSubscription(scene, app, type, key);
+  });
+  for (const uint64_t id : ids) AwaitChange(app, id);
+  scene->world.Wait();
+}
+
 void AwaitWatches(Scene* scene, size_t count) {
   scene->world.Until(std::to_string(count) + " watches",
                      [&] { return scene->world.watches() >= count; });
@@ -333,6 +341,15 @@ std::vector<Load> Loads() {
        [](Scene* s, int n) {
          steps::HostType(s, s->world.NewApp(), "other");
          steps::CallMany(s, s->own, "other", n);
+       }},
+      {"subscriptions",
+       [](Scene* s, int n) {
+         steps::HostType(s, s->world.NewApp(), "watched");
+         steps::SubscribeMany(s, s->own, "watched", n);
+       }},
+      {"polls",
+       [](Scene* s, int n) {
+         steps::SubscribeMany(s, s->peer, steps::kOwn, n);
        }},
       {"actors",
        [](Scene* s, int n) { steps::CallMany(s, s->peer, steps::kOwn, n); }},

@@ -82,7 +82,8 @@ uint64_t HostType(Scene* scene, App* app, const std::string& type) {
   app->Do(registry::HostActors{.host = registry::ActorHostId(id),
                                .type = type,
                                .durable = true,
-                               .methods = {"m"},
+                               .reads = {"r"},
+                               .methods = {"m", "r"},
                                .delivery_threads = 1});
   while (app->Await<registry::ActorHostChanged>(id).state !=
          registry::ActorHostState::kAccepting) {
@@ -94,6 +95,20 @@ void Drain(App* app, uint64_t host) {
   app->Do(registry::DrainActors{registry::ActorHostId(host)});
   while (app->Await<registry::ActorHostChanged>(host).state !=
          registry::ActorHostState::kDrained) {
+  }
+}
+
+uint64_t StartSubscription(Scene* scene, App* app, const std::string& type,
+                           const std::string& key) {
+  const uint64_t id = scene->world.NewId();
+  app->Do(registry::Subscribe{registry::SubscriptionId(id), type, key, "r"});
+  return id;
+}
+
+void AwaitChange(App* app, uint64_t subscription) {
+  const auto changed = app->Await<registry::SubscriptionChanged>(subscription);
+  if (changed.kind != registry::SubscriptionChanged::Kind::kResponse) {
+    ProgramWorld::Fail("a subscription has failed: " + raft::Describe(changed));
   }
 }
 

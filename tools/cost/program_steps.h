@@ -26,6 +26,8 @@ uint64_t StartMonitor(Scene* scene, const std::string& key,
 // Calls an actor, or a server if `type` is empty.
 uint64_t StartCall(Scene* scene, App* app, const std::string& type,
                    const std::string& key, const std::string& text = "");
+uint64_t StartSubscription(Scene* scene, App* app, const std::string& type,
+                           const std::string& key);
 
 // These wait for success.
 registry::NameHeld Hold(Scene* scene, App* app, const std::string& key,
@@ -34,6 +36,7 @@ void Call(Scene* scene, App* app, const std::string& type,
           const std::string& key);
 uint64_t HostType(Scene* scene, App* app, const std::string& type);
 void Drain(App* app, uint64_t host);
+void AwaitChange(App* app, uint64_t subscription);
 void AwaitReply(App* app, uint64_t message);
 void AwaitResult(Scene* scene, uint64_t question);
 void List(Scene* scene, const std::string& prefix);

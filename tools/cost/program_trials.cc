@@ -236,6 +236,26 @@ ProgramCost StoreOne(Scene* scene) {
   });
 }
 
+ProgramCost FollowActor(Scene* scene, App* app, const char* type) {
+  const std::string key = scene->world.NewKey();
+  Call(scene, app, type, key);
+  return scene->Measure([&] {
+    const uint64_t id = StartSubscription(scene, app, type, key);
+    AwaitChange(app, id);
+    Call(scene, app, type, key);
+    AwaitChange(app, id);
+    app->Do(registry::Unsubscribe{registry::SubscriptionId(id)});
+  });
+}
+
+ProgramCost WatchActor(Scene* scene) {
+  return FollowActor(scene, scene->own, kPeer);
+}
+
+ProgramCost ServeSubscriber(Scene* scene) {
+  return FollowActor(scene, scene->peer, kOwn);
+}
+
 ProgramCost EndAllWaits(Scene* scene) {
   return Only(scene, registry::EndWaits{});
 }
@@ -282,6 +302,8 @@ auto RunOf(const registry::SaveOwnRecord&) { return SaveOne; }
 auto RunOf(const registry::HandlersSeen&) { return InspectOnce; }
 auto RunOf(const registry::CallerCongested&) { return Congest; }
 auto RunOf(const registry::StoreMessage&) { return StoreOne; }
+auto RunOf(const registry::Subscribe&) { return WatchActor; }
+auto RunOf(const registry::Unsubscribe&) { return WatchActor; }
 
 template <typename... Kinds>
 std::vector<ProgramTrial> TrialsOf(const std::variant<Kinds...>& /*any*/) {
@@ -293,6 +315,8 @@ std::vector<ProgramTrial> AllTrials() {
   trials.push_back({"Lock", WaitForLock, registry::HoldName::kName});
   trials.push_back({"Wait", WaitForName, registry::WatchNames::kName});
   trials.push_back({"Monitor", MonitorOne, registry::WatchNames::kName});
+  trials.push_back(
+      {"Poll", ServeSubscriber, registry::ActorRequestReceived::kName});
   for (ProgramTrial& trial : trials) {
     trial.exits = trial.run == EndAllWaits || trial.run == Exit;
   }

@@ -15,6 +15,10 @@ uint64_t IdOf(const Effect& effect) {
   if constexpr (requires { effect.view; }) return effect.view.value();
   if constexpr (requires { effect.message; }) return effect.message.value();
   if constexpr (requires { effect.host; }) return effect.host.value();
+  if constexpr (requires { effect.subscriptions; }) {
+    return effect.subscriptions.empty() ? 0
+                                        : effect.subscriptions.back().value();
+  }
   return 0;
 }
 
@@ -182,7 +186,14 @@ void App::RunHandlers(const registry::RunBatch& batch) {
   }
   registry::BatchRun run{.activation = batch.activation};
   run.results.resize(batch.requests.size());
-  if (batch.durable) run.state = std::to_string(world_->NewId());
+  for (size_t i = 0; i < run.results.size(); ++i) {
+    const registry::ActorRequest& request = batch.requests[i];
+    if (!request.read_only) {
+      if (batch.durable) run.state = std::to_string(world_->NewId());
+    } else if (batch.state != nullptr) {
+      run.results[i].text = run.state.value_or(*batch.state);
+    }
+  }
   link_->Do(std::move(run));
 }
 

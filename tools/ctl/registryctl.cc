@@ -169,10 +169,18 @@ A line with the word `complete` marks the end of the initial list. The line
 appears again if the watch has to reload the list after an outage.
 
 With --run, the watch prints no changes. Instead, it runs COMMAND in a shell
-at startup and after each change. Runs of COMMAND never overlap.)",
+at startup and after each change. Runs of COMMAND never overlap.
+
+With --write, the watch keeps FILE up to date instead. FILE gets one --line for
+each different value of the form HOST:PORT; other values are skipped with a
+warning. The file is replaced atomically, and is kept during an outage. COMMAND
+then runs at startup and after each change of the file:
+
+  registryctl watch services --prefix=web/ --write=/etc/nginx/web.conf \
+      --line='server {};' --run='nginx -s reload')",
      .run = RunWatch},
     {.name = "call",
-     .words = "REGISTRY KEY MESSAGE [--method=NAME]",
+     .words = "REGISTRY KEY MESSAGE [--method=NAME] [--watch]",
      .summary = "send a message to a server or an actor and print its response",
      .example = "registryctl call users ann deposit",
      .notes = R"(
@@ -181,7 +189,7 @@ C++ library.
 
 With --method, the command calls the actor KEY of the type REGISTRY, and
 activates the actor if necessary. MESSAGE is then optional. Running the command
-again is a new call.)",
+again is a new call. With --watch, it keeps running, also through outages.)",
      .run = RunCall,
      .prints_values = true},
     {.name = "send",

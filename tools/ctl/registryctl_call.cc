@@ -1,14 +1,17 @@
 // registryctl: call.
 #include <cstdio>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "net/caller.h"
 #include "net/tls/program_tls.h"
 #include "net/tls/secrets.h"
 #include "net/tls/tls_gate.h"
+#include "tools/common/output.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -16,15 +19,79 @@ namespace {
 
 // The lease of the session that an actor call opens.
 constexpr raft::Duration kCallerLease = raft::Millis(10'000);
+constexpr raft::Duration kReaderCheckInterval = raft::Millis(250);
+
+net::Caller CallerOf(const Invocation& ctl, net::CallPolicy policy,
+                     net::EventLoop* loop) {
+  const std::shared_ptr<net::TlsGate> gate = net::GateForCalls(
+      net::TlsDirectoryOfEnvironment(), policy, net::CallRole::kDirect);
+  return {loop,
+          ctl.WriteOptions(kCallerLease),
+          {.dialled = net::TlsOfEnvironment(), .programs = gate},
+          net::SecretOfEnvironment};
+}
+
+void PrintReply(const Invocation& ctl, const std::string& text) {
+  if (ctl.json()) {
+    JsonWriter json;
+    json.BeginObject();
+    json.Key("registry").Text(ctl.word(0));
+    json.Key("key").Text(ctl.word(1));
+    json.Key("reply").Text(text);
+    json.EndObject();
+    PrintJson(&json);
+  } else if (ctl.bare()) {
+    PrintBare(registry::Value(text));
+  } else {
+    std::printf("%s\n", ShownLines(text).c_str());
+  }
+}
+
+// Like `watch`, it outlasts outages once it has had a response.
+int WatchActor(const Invocation& ctl, net::CallPolicy policy,
+               const std::string& method) {
+  using Kind = registry::SubscriptionChanged::Kind;
+  net::EventLoop loop;
+  net::Caller caller = CallerOf(ctl, policy, &loop);
+  std::deque<registry::SubscriptionChanged> results;
+  caller.SetSubscriber(
+      [&](const auto& changed) { results.push_back(changed); });
+  caller.Subscribe({registry::SubscriptionId(1), ctl.word(0), ctl.word(1),
+                    method, ctl.words() > 2 ? ctl.word(2) : ""});
+  // A subscription names the cause of a wait just after the default timeout.
+  raft::Time give_up = net::Now() + ctl.timeout() + kReaderCheckInterval;
+  registry::MessageDone trouble{.error = registry::Error::kUnavailable,
+                                .text = "the actor did not respond in time"};
+  while (!ReaderHasGone() && OutputStillWorks()) {
+    if (results.empty()) {
+      if (net::Now() >= give_up) {
+        return ctl.Report(trouble.error, trouble.text);
+      }
+      loop.Turn(net::Now() + kReaderCheckInterval);
+      continue;
+    }
+    const registry::SubscriptionChanged next = std::move(results.front());
+    results.pop_front();
+    const registry::MessageDone& result = next.result;
+    if (next.kind == Kind::kEnded) return ctl.Report(result.error, result.text);
+    if (next.kind == Kind::kResponse) give_up = raft::Time::Never();
+    if (result.error == registry::Error::kOk) {
+      PrintReply(ctl, result.text);
+    } else if (give_up != raft::Time::Never()) {
+      trouble = result;
+    } else {
+      std::fprintf(stderr, "registryctl call: %s: %s\n",
+                   result.from_handler ? "the actor refused" : "waiting",
+                   Shown(result.text).c_str());
+    }
+  }
+  return kNotPrinted;
+}
 
 registry::MessageDone CallServer(const Invocation& ctl, net::CallPolicy policy,
                                  const std::optional<std::string>& method) {
-  const std::shared_ptr<net::TlsGate> gate = net::GateForCalls(
-      net::TlsDirectoryOfEnvironment(), policy, net::CallRole::kDirect);
   net::EventLoop loop;
-  net::Caller caller(&loop, ctl.WriteOptions(kCallerLease),
-                     {.dialled = net::TlsOfEnvironment(), .programs = gate},
-                     net::SecretOfEnvironment);
+  net::Caller caller = CallerOf(ctl, policy, &loop);
   registry::MessageDone result;
   caller.Call({ctl.word(0), ctl.word(1), method},
               ctl.words() > 2 ? ctl.word(2) : "", ctl.timeout(),
@@ -41,14 +108,22 @@ int RunCall(Invocation* ctl) {
   std::optional<std::string> method;
   ctl->flags().Text("method", &method, "NAME",
                     "call this method of an actor; REGISTRY is its type");
+  bool watch = false;
+  ctl->flags().Switch(
+      "watch", &watch,
+      "print a Read method's response now and after each change");
   if (auto code = ctl->Parse(2, 3)) return *code;
   if (method == "") return ctl->Usage("--method must not be empty");
+  if (watch && !method.has_value()) {
+    return ctl->Usage("--watch needs --method, a Read method of an actor");
+  }
   if (!method.has_value() && ctl->words() < 3) {
     return ctl->Usage("MESSAGE is missing");
   }
   const absl::StatusOr<net::CallPolicy> policy =
       net::ReadCallPolicy({}, net::TlsDirectoryOfEnvironment());
   if (!policy.ok()) return ctl->Refuse(absl::StrCat(policy.status().message()));
+  if (watch) return WatchActor(*ctl, *policy, *method);
   const registry::MessageDone reply = CallServer(*ctl, *policy, method);
   if (reply.error != registry::Error::kOk) {
     const int code = ctl->Report(reply.error, reply.text);
@@ -59,19 +134,7 @@ int RunCall(Invocation* ctl) {
     }
     return code;
   }
-  if (ctl->json()) {
-    JsonWriter json;
-    json.BeginObject();
-    json.Key("registry").Text(ctl->word(0));
-    json.Key("key").Text(ctl->word(1));
-    json.Key("reply").Text(reply.text);
-    json.EndObject();
-    PrintJson(&json);
-  } else if (ctl->bare()) {
-    PrintBare(registry::Value(reply.text));
-  } else {
-    std::printf("%s\n", ShownLines(reply.text).c_str());
-  }
+  PrintReply(*ctl, reply.text);
   return kDone;
 }
 

@@ -304,6 +304,17 @@ void Invocation::SayIfNew(const std::string& registry) const {
   std::fprintf(stderr, "registryctl %s: creating the registry %s%s\n",
                std::string(command_.name).c_str(), Shown(registry).c_str(),
                HintOfRegistry(registry, all).c_str());
+  WarnOfSpaces(registry);
+}
+
+void Invocation::WarnOfSpaces(const std::string& registry) const {
+  if (!registry.starts_with(' ') && !registry.ends_with(' ')) {
+    return;
+  }
+  std::fprintf(stderr,
+               "registryctl %s: warning: the registry name \"%s\" begins or "
+               "ends with a space, which is part of the name\n",
+               std::string(command_.name).c_str(), Shown(registry).c_str());
 }
 
 std::vector<std::string> Invocation::TakeCommand() {

@@ -137,6 +137,7 @@ class Invocation {
   void SayWhatHelps(const registry::Failure& failure) const;
   // Before a registry is made that may be misspelt: tells so if it is new.
   void SayIfNew(const std::string& registry) const;
+  void WarnOfSpaces(const std::string& registry) const;
 
  private:
   std::optional<int> CheckEndpoints();

@@ -153,6 +153,7 @@ int Import::RefuseTwoValues(size_t line, size_t again) {
 
 std::optional<int> Import::CreateMissing() {
   for (const std::string& name : missing_) {
+    ctl_.WarnOfSpaces(name);
     const CallResult created = Call(
         registry::Operation(registry::CreateRegistry{name, kinds_.at(name)}));
     if (registry::ErrorOf(created) != Error::kOk) {

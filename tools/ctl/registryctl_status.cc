@@ -75,6 +75,26 @@ std::vector<std::string> Disagreements(const std::vector<Answer>& answers) {
   return found;
 }
 
+// The voters that have stalled by their own report, or that the leader cannot
+// reach. Stopping another voter could then cost the majority.
+std::set<std::string> StalledVoters(const std::vector<Answer>& answers) {
+  std::set<std::string> stalled;
+  for (const Answer& answer : answers) {
+    if (answer.status() == nullptr) {
+      continue;
+    }
+    for (const registry::MemberStatus& member : answer.status()->members) {
+      const std::string node = raft::ToString(member.node);
+      const bool votes = member.before == raft::Standing::kVoter ||
+                         member.after == raft::Standing::kVoter;
+      if (votes && StatusCounter(*answer.status(), "stalled." + node) > 0) {
+        stalled.insert(node);
+      }
+    }
+  }
+  return stalled;
+}
+
 void PrintAsJson(const std::vector<Answer>& answers,
                  const std::vector<std::string>& disagreements) {
   JsonWriter json;
@@ -95,6 +115,11 @@ void PrintAsJson(const std::vector<Answer>& answers,
   json.EndArray();
   json.Key("disagreements").BeginArray();
   for (const std::string& text : disagreements) json.Text(text);
+  json.EndArray();
+  json.Key("stalled_voters").BeginArray();
+  for (const std::string& node : StalledVoters(answers)) {
+    json.Text(node);
+  }
   json.EndArray();
   json.Key("different_clusters").Bool(SpansClusters(answers));
   json.EndObject();
@@ -150,17 +175,28 @@ void PrintWithoutRoom(const std::vector<Answer>& answers) {
 }
 
 void PrintStalled(const std::vector<Answer>& answers) {
+  std::set<std::string> stalled = StalledVoters(answers);
   for (const Answer& answer : answers) {
-    const StatusReply* status = answer.status();
-    if (status == nullptr || status->room == registry::Room::kNone) continue;
-    const std::string node = raft::ToString(status->node);
-    for (const auto& [name, count] : status->counters) {
-      if (name != "stalled." + node) continue;
+    if (answer.status() == nullptr) {
+      continue;
+    }
+    const std::string node = raft::ToString(answer.status()->node);
+    if (StatusCounter(*answer.status(), "stalled." + node) == 0) {
+      continue;
+    }
+    stalled.erase(node);
+    if (answer.status()->room != registry::Room::kNone) {
       std::printf(
           "%s: this node does not keep up with the cluster, so do not stop "
           "another voter; see its diagnostic log\n",
           node.c_str());
     }
+  }
+  for (const std::string& node : stalled) {
+    std::printf(
+        "%s: the leader cannot reach this voter, or it has stalled, so do not "
+        "stop another voter\n",
+        node.c_str());
   }
 }
 
@@ -327,7 +363,9 @@ int RunStatus(Invocation* ctl) {
   if (!disagreements.empty()) return kRefused;
   const auto silent = std::ranges::find_if(
       answers, [](const Answer& answer) { return answer.status() == nullptr; });
-  if (silent == answers.end()) return kDone;
+  if (silent == answers.end()) {
+    return StalledVoters(answers).empty() ? kDone : kRefused;
+  }
   ctl->SayWhatHelps(std::get<registry::Failure>(silent->result));
   return kNoAnswer;
 }

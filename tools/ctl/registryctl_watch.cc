@@ -11,6 +11,7 @@
 #include "registry/http_api/change_cursor.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
+#include "tools/ctl/address_file.h"
 #include "tools/ctl/change_runner.h"
 #include "tools/ctl/followed_names.h"
 #include "tools/ctl/registryctl_command.h"
@@ -55,6 +56,63 @@ void PrintComplete(registry::Revision revision, bool json) {
   registry::WriteListComplete(revision, &out);
   PrintJson(&out);
 }
+
+void PrintUpdate(const Invocation& ctl, const registry::ViewUpdate& news) {
+  for (const RegistrationChange& change : news.changes) {
+    Print(change, news.identities, ctl.json());
+  }
+  if (!news.listed) return;
+  PrintComplete(news.revision, ctl.json());
+  if (news.changes.empty() && ctl.words() == 2 &&
+      (ctl.word(1).ends_with('/') || ctl.word(1).ends_with('*'))) {
+    std::fprintf(stderr,
+                 "registryctl watch: no program holds the exact name %s; to "
+                 "watch all keys that start with a prefix, use --prefix\n",
+                 Shown(ctl.word(1)).c_str());
+  }
+}
+
+struct WatchFlags {
+  void Declare(Flags* flags) {
+    flags->Text("prefix", &prefix, "PREFIX",
+                "include only keys that start with PREFIX");
+    flags->Text("run", &command, "COMMAND",
+                "run this shell command at startup and after each change");
+    flags->Time("spread", &spread, "TIME",
+                "wait a random time, at most TIME, before each --run command");
+    flags->Text("write", &file, "FILE", "keep the addresses in this file");
+    flags->Text("line", &line, "TEXT",
+                "the line for an address {}, or its {host} and {port}");
+    flags->Text("if_empty", &if_empty, "TEXT",
+                "the line of a file without any address");
+    flags->Number("after", &after, 0, INT64_MAX, "REVISION",
+                  "start with the changes after REVISION instead of a list");
+  }
+
+  // Returns null if the flags fit together.
+  const char* Mistake(bool has_key) const {
+    if (after && command) return "use either --after or --run";
+    if (after && file) return "use either --after or --write";
+    if (command == "") return "--run must not be empty; pass a shell command";
+    if (file == "") return "--write must not be empty; pass the name of a file";
+    if ((line || if_empty) && !file) {
+      return "--line and --if_empty need --write";
+    }
+    if (line && !AddressLines::HasPlaceholder(*line)) {
+      return "--line must contain {}, {host} or {port}";
+    }
+    return has_key && prefix ? "KEY and --prefix cannot be used together"
+                             : nullptr;
+  }
+
+  std::optional<std::string> prefix;
+  std::optional<std::string> command;
+  raft::Duration spread;
+  std::optional<std::string> file;
+  std::optional<std::string> line;
+  std::optional<std::string> if_empty;
+  std::optional<int64_t> after;
+};
 
 // Prints every change after a revision, and fails if the node no longer has
 // them all.
@@ -156,39 +214,39 @@ int RunList(Invocation* ctl) {
 }
 
 int RunWatch(Invocation* ctl) {
-  std::optional<std::string> prefix;
-  ctl->flags().Text("prefix", &prefix, "PREFIX",
-                    "include only keys that start with PREFIX");
-  std::optional<std::string> command;
-  ctl->flags().Text("run", &command, "COMMAND",
-                    "run this shell command at startup and after each change");
-  raft::Duration spread;
-  ctl->flags().Time(
-      "spread", &spread, "TIME",
-      "wait a random time, at most TIME, before each --run command");
-  std::optional<int64_t> after;
-  ctl->flags().Number(
-      "after", &after, 0, INT64_MAX, "REVISION",
-      "start with the changes after REVISION instead of a list");
+  WatchFlags flags;
+  flags.Declare(&ctl->flags());
   if (auto code = ctl->Parse(1, 2)) return *code;
-  if (after && command) return ctl->Usage("use either --after or --run");
-  if (command.has_value() && command->empty()) {
-    return ctl->Usage("--run must not be empty; pass a shell command");
-  }
-  if (ctl->words() == 2 && prefix.has_value()) {
-    return ctl->Usage("KEY and --prefix cannot be used together");
+  if (const char* mistake = flags.Mistake(/*has_key=*/ctl->words() == 2)) {
+    return ctl->Usage(mistake);
   }
   const KeyRange range = ctl->words() == 2
                              ? KeyRange::OfKey(ctl->word(1))
-                             : KeyRange::OfPrefix(prefix.value_or(""));
-  if (after) return WatchAfter(*ctl, range, registry::Revision(*after));
+                             : KeyRange::OfPrefix(flags.prefix.value_or(""));
+  if (flags.after.has_value()) {
+    return WatchAfter(*ctl, range, registry::Revision(*flags.after));
+  }
   FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<ChangeRunner> runner;
-  if (command.has_value()) runner.emplace(*command, spread);
+  if (flags.command.has_value()) runner.emplace(*flags.command, flags.spread);
+  std::optional<AddressFile> file;
+  if (flags.file.has_value()) {
+    file.emplace(*flags.file, AddressLines(flags.line.value_or("{}"),
+                                           flags.if_empty.value_or("")));
+  }
   bool listed = false;
   raft::Time begun = net::Now();
-  while (runner.has_value() || !ReaderHasGone()) {
-    const auto [news, failure] = names.Next(net::Now() + kWatchWait);
+  while (runner.has_value() || file.has_value() || !ReaderHasGone()) {
+    raft::Time until = net::Now() + kWatchWait;
+    if (file.has_value()) {
+      const absl::StatusOr<bool> changed = file->Flush(net::Now());
+      if (!changed.ok()) {
+        return ctl->Refuse(std::string(changed.status().message()));
+      }
+      if (*changed && runner.has_value()) runner->Changed();
+      until = std::min(until, file->due());
+    }
+    const auto [news, failure] = names.Next(until);
     // After the first list, the watch outlasts outages: the cluster may come
     // back, and no caller waits for this command to exit.
     if (failure.has_value() &&
@@ -198,22 +256,14 @@ int RunWatch(Invocation* ctl) {
     }
     if (!news.has_value()) continue;
     listed = true;
-    if (runner.has_value()) {
+    if (file.has_value()) {
+      file->OnUpdate(*news, net::Now());
+    } else if (runner.has_value()) {
       if (news->listed || !news->changes.empty()) runner->Changed();
-      continue;
+    } else {
+      PrintUpdate(*ctl, *news);
+      if (!OutputStillWorks()) break;
     }
-    for (const RegistrationChange& change : news->changes) {
-      Print(change, news->identities, ctl->json());
-    }
-    if (news->listed) PrintComplete(news->revision, ctl->json());
-    if (news->listed && news->changes.empty() && ctl->words() == 2 &&
-        (ctl->word(1).ends_with('/') || ctl->word(1).ends_with('*'))) {
-      std::fprintf(stderr,
-                   "registryctl watch: no program holds the exact name %s; to "
-                   "watch all keys that start with a prefix, use --prefix\n",
-                   Shown(ctl->word(1)).c_str());
-    }
-    if (!OutputStillWorks()) break;
   }
   return kNotPrinted;
 }

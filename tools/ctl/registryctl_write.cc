@@ -187,6 +187,7 @@ int RunCreate(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 1)) return *code;
   if (kind.empty())
     return ctl->Usage("missing --kind: pass --kind=unique or --kind=duplicate");
+  ctl->WarnOfSpaces(ctl->word(0));
   const registry::CreateRegistry create{
       ctl->word(0), kind == "unique" ? registry::RegistryKind::kUnique
                                      : registry::RegistryKind::kDuplicate};

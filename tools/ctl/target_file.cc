@@ -18,6 +18,7 @@
 #include <filesystem>
 #include <optional>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -157,8 +158,9 @@ bool SyncIfSupported(int file) {
 
 }  // namespace
 
-TargetFile::TargetFile(const std::string& path) : path_(path) {
-  HandleInterrupts();
+TargetFile::TargetFile(const std::string& path, bool handles_signals)
+    : handles_signals_(handles_signals), path_(path) {
+  if (handles_signals) HandleInterrupts();
   if (path == "-") {
     standard_output_ = true;
     OpenInPlace();
@@ -277,7 +279,7 @@ absl::Status TargetFile::Finish() {
   if (temporary_.empty()) IgnoreInterrupts();
   if (!SyncIfSupported(file_)) return WriteError();
   if (temporary_.empty()) return absl::OkStatus();
-  IgnoreInterrupts();
+  if (handles_signals_) IgnoreInterrupts();
   // The file stays open, and so locked, until it has its final name.
   if (rename(temporary_.c_str(), path_.c_str()) != 0) return WriteError();
   temporary_.clear();
@@ -296,6 +298,34 @@ absl::Status TargetFile::SyncDirectory() const {
   return absl::UnknownError(
       absl::StrCat(path_, " was written, but may not survive a power failure: ",
                    "cannot sync its directory: ", std::strerror(error)));
+}
+
+absl::Status ReplaceFile(const std::string& path, std::string_view bytes) {
+  // Reading the umask changes it for a moment, so it is read before the first
+  // command can start.
+  static const mode_t kMask = [] {
+    const mode_t mask = umask(0);
+    umask(mask);
+    return mask;
+  }();
+  struct stat old {};
+  const bool exists = stat(path.c_str(), &old) == 0;
+  if (path == "-" || (exists && !S_ISREG(old.st_mode))) {
+    return absl::UnknownError(
+        absl::StrCat("cannot replace ", path, ": it is not a regular file"));
+  }
+  TargetFile file(path, /*handles_signals=*/false);
+  if (!file.trouble_.ok()) return file.trouble_;
+  if (file.temporary_.empty()) {
+    return absl::UnknownError(
+        absl::StrCat("cannot replace ", path, ": it is an open descriptor"));
+  }
+  if (exists) std::ignore = fchown(file.file_, old.st_uid, old.st_gid);
+  if (fchmod(file.file_, exists ? old.st_mode & 0777 : 0666 & ~kMask) != 0) {
+    return file.WriteError();
+  }
+  const absl::Status written = file.Write(bytes);
+  return written.ok() ? file.Finish() : written;
 }
 
 bool TargetFile::is_terminal() const { return isatty(file_) != 0; }

@@ -1,4 +1,4 @@
-// A file that registryctl writes: a backup or a secret.
+// A file that registryctl writes: a backup, a secret or a list of addresses.
 #ifndef RAREGISTRY_TOOLS_CTL_TARGET_FILE_H_
 #define RAREGISTRY_TOOLS_CTL_TARGET_FILE_H_
 
@@ -25,7 +25,8 @@ namespace raregistry::tools::registryctl {
 // TargetFile, and creates it before it starts a thread.
 class TargetFile {
  public:
-  explicit TargetFile(const std::string& path);  // "-" is standard output.
+  // "-" is standard output.
+  explicit TargetFile(const std::string& path) : TargetFile(path, true) {}
   TargetFile(const TargetFile&) = delete;
   TargetFile& operator=(const TargetFile&) = delete;
   ~TargetFile();  // Without Finish, the target stays as it was.
@@ -51,11 +52,15 @@ class TargetFile {
   std::FILE* SummaryStream() const;
 
  private:
+  friend absl::Status ReplaceFile(const std::string& path,
+                                  std::string_view bytes);
+  TargetFile(const std::string& path, bool handles_signals);
   void OpenInPlace();
   void CreateTemporary();
   absl::Status SyncDirectory() const;
   absl::Status WriteError() const;
 
+  const bool handles_signals_;
   std::string path_;
   std::string temporary_;  // Empty if the target is written in place.
   int file_ = -1;
@@ -65,6 +70,11 @@ class TargetFile {
   uint64_t bytes_written_ = 0;
   absl::Status trouble_;
 };
+
+// Replaces a regular file in the same way, but leaves signals alone, so that a
+// process can do so repeatedly. The file keeps its access, or follows the
+// umask.
+absl::Status ReplaceFile(const std::string& path, std::string_view bytes);
 
 }  // namespace raregistry::tools::registryctl
 

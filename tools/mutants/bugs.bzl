@@ -11,6 +11,7 @@ _PACKAGES = {
     "mixed": "tools/mutants/names",
     "names": "tools/mutants/names",
     "rejoin": "tools/mutants/names",
+    "subscriptions": "tools/mutants/actors",
     "updates": "tools/mutants/names",
 }
 
@@ -319,6 +320,14 @@ BUGS = [
     _bug("http/refused_hold_ends_the_session", "//registry/http_api:held_connection.cc",
          "held_when_told"),
     _bug("http/reset_counts_as_death", "//registry/http_api:dispatcher.cc", "held_when_told"),
+
+    # Subscriptions.
+    _bug("subscriptions/change_during_read_forgotten", "//registry/actors:parked_polls.cc",
+         "parked_is_current"),
+    _bug("subscriptions/message_reruns_no_read", "//registry/actors:actor_hosting.cc",
+         "parked_is_current"),
+    _bug("subscriptions/poll_not_confirmed", "//registry/actors:call_queues.cc",
+         "watch_linearizable"),
 
     # Atomic and confirmed updates.
     _bug("updates/replaced_value_confirmed", "//registry/names:names_confirmations.cc",

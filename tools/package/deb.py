@@ -17,7 +17,7 @@ import man_page
 DESCRIPTION = """process registry for service discovery and distributed locks
  This package contains registryd (a node of the cluster), registryctl (the
  command-line client), the diagnostic programs raregistry-replay and
- raregistry-wal-dump, the C++ client library and the manual."""
+ raregistry-wal-dump, raregistry-demo, the C++ client library and the manual."""
 
 
 def output(*command: str) -> str:

@@ -8,6 +8,7 @@ import subprocess
 PAGES = {
     "registryd": (8, "node"),
     "registryctl": (1, "client"),
+    "raregistry-demo": (1, "demonstration"),
     "raregistry-replay": (1, "debugger for the recordings"),
     "raregistry-wal-dump": (1, "inspector for the data directories"),
 }

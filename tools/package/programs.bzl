@@ -3,6 +3,7 @@
 # Each name is a cc_binary in //tools that has `deps` but no `srcs`, and that accepts --help.
 # //:install, the Debian package and the release archive all contain exactly these programs.
 PROGRAMS = [
+    "raregistry-demo",
     "raregistry-replay",
     "raregistry-wal-dump",
     "registryctl",

@@ -48,6 +48,8 @@
 #include "net/setup/new_directory.h"
 #include "net/setup/server_options.h"
 #include "raft/base/check.h"
+#include "raft/storage/format/disk_record.h"
+#include "raft/storage/format/identity.h"
 #include "registry/text/secret_text.h"
 #include "spdlog/spdlog.h"
 #include "tools/common/output.h"
@@ -228,6 +230,19 @@ int RunCheck(const net::RegistrydConfig& config, bool print_config) {
   for (const std::string& warning : net::ServerGates::Warnings(tls)) {
     std::fprintf(stderr, "warning: %s\n", warning.c_str());
   }
+  if (const std::string warning = net::WarningOfToken(config);
+      !warning.empty()) {
+    std::fprintf(stderr, "warning: %s\n", warning.c_str());
+  }
+  // A missing, unreadable or locked directory passes, because reloads use this.
+  net::PosixVfs vfs;
+  const absl::Status marked =
+      raft::storage::CheckNoRollback(&vfs, config.data_dir);
+  if (absl::IsDataLoss(marked) && !print_config) {
+    return Fail(kDataRefused, absl::StrCat(marked.message(), ". ",
+                                           raft::storage::HowToComeBack(
+                                               config.data_dir, config.node)));
+  }
   const std::string node = ToString(config.node);
   if (print_config) {
     std::fputs(net::EffectiveConfig(config).c_str(), stdout);
@@ -322,7 +337,7 @@ void Reload(const std::vector<std::string>& args,
           ? ""
           : "; restart required to apply: " + absl::StrJoin(rest, ", "));
   SetLogLevel(now.log_level);
-  net::WarnOfTlsSettings(now, NodeLog());
+  net::WarnOfSettings(now, NodeLog());
 }
 
 int StartFailed(const net::RegistrydConfig& config,
@@ -450,7 +465,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
     net::WarnOfVersion(config, NodeLog());
     net::WarnOfFolder(config, NodeLog());
     net::WarnOfStrangers(config, NodeLog());
-    net::WarnOfTlsSettings(config, NodeLog());
+    net::WarnOfSettings(config, NodeLog());
   }
   net::ServerOptions options = net::ServerOptionsOf(config);
   options.log = NodeLog();

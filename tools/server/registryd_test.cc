@@ -323,6 +323,18 @@ TEST_F(RegistrydTest, AForeignDirectoryIsRefused) {
   EXPECT_EQ(Run(format).code, 3);
 }
 
+TEST_F(RegistrydTest, CheckFailsOnlyForTheRollbackMark) {
+  MakeCluster(1);
+  EXPECT_EQ(RunNode(0, {"--check", "--data_dir=/nowhere"}).code, 0);
+  const Ran spaced = RunNode(0, {"--check", "--cluster_token=a\u00a0b"});
+  EXPECT_EQ(spaced.code, 0);
+  EXPECT_THAT(spaced.err, HasSubstr("no-break space"));
+  std::ofstream(cluster_->data_dir(0) + "/rolled_back").close();
+  const Ran marked = RunNode(0, {"--check"});
+  EXPECT_EQ(marked.code, 3);
+  EXPECT_THAT(marked.err, HasSubstr("was rolled back"));
+}
+
 TEST_F(RegistrydTest, ADirectoryInUseIsRefused) {
   StartCluster(1);
   const Ran ran =

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <optional>
@@ -473,8 +474,11 @@ void Story::Keep() {
   for (const std::string& endpoint : cluster_->endpoints()) {
     absl::StrAppend(&endpoints, endpoints.empty() ? "" : ",", endpoint);
   }
-  const std::string ctl = absl::StrCat(
-      "./bazelw run //tools:registryctl -- --endpoints=", endpoints);
+  const std::string program =
+      std::getenv("BUILD_WORKSPACE_DIRECTORY") != nullptr
+          ? "./bazelw run //tools:registryctl --"
+          : SiblingProgram(options_.registryd, "registryctl");
+  const std::string ctl = absl::StrCat(program, " --endpoints=", endpoints);
   std::printf("\n  The cluster runs on. To play with it:\n\n");
   for (const char* command :
        {"status", "lookup services ssh/tcp", "keys services",

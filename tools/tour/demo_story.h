@@ -10,7 +10,7 @@ namespace raregistry::tools {
 
 struct DemoOptions {
   std::string registryd;    // path of the program
-  std::string application;  // path of examples/users
+  std::string application;  // this program, which contains examples/users.cc
   bool keep = false;        // leave the cluster running, and say how to use it
   bool plant_mismatch = false;
   std::string record_dir;  // node traces go there (//tools:replay); or nowhere

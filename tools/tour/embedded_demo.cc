@@ -53,7 +53,7 @@ class EmbeddedDemo {
   absl::Status Launch(size_t i) {
     const std::string prefix = absl::StrCat(folder_, "/app", i + 1);
     auto process = ChildProcess::Start(
-        {application_},
+        {application_, "--application"},
         {.stderr_path = prefix + ".log",
          .environment = {{"RAREGISTRY_CLUSTER=" + cluster_,
                           absl::StrCat("RAREGISTRY_NODE=", i + 1),

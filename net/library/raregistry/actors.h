@@ -40,6 +40,8 @@ inline namespace v1 {
 namespace internal {
 struct ActorHost;
 struct Invocation;
+struct Subscription;
+struct NextCanceler;
 struct Handler {
   std::string method;
   bool read_only;
@@ -306,6 +308,8 @@ struct MethodStats {
   std::chrono::microseconds handler_time = {};  // the sum of all runs
   // The sum of the times from arrival to response, without refused calls.
   std::chrono::microseconds latency = {};
+  // Equal subscriptions of one program count once. Their reads count as calls.
+  uint64_t subscriptions = 0;
 };
 
 // Hosts one actor type for as long as it exists. If the Client is destroyed
@@ -339,6 +343,28 @@ class [[nodiscard]] ActorHost {
  private:
   friend class Actors;
   std::shared_ptr<internal::ActorHost> host_;
+};
+
+// Watches an actor for as long as it exists (Actors::Watch).
+template <typename Response>
+class [[nodiscard]] Subscription {
+ public:
+  Subscription() noexcept = default;
+  Subscription(Subscription&&) noexcept = default;
+  Subscription& operator=(Subscription&&) noexcept = default;
+  // Cancels the subscription without waiting. A running callback finishes, and
+  // a pending `then` gets kUnavailable.
+  ~Subscription() = default;
+
+  // Calls `then` once, with the latest result that no earlier `then` has got,
+  // as soon as there is one. After the end, every `then` gets its reason. Only
+  // one `then` can wait at a time, and only if Watch got no callback.
+  void NextThen(std::function<void(Result<Response>)> then) &;
+
+ private:
+  friend class Actors;
+  friend struct internal::NextCanceler;
+  std::shared_ptr<internal::Subscription> subscription_;
 };
 
 // The actors of one type. Active actors are names in the unique registry
@@ -396,6 +422,33 @@ class Actors {
       std::string_view method,
       const std::vector<std::pair<std::string, std::string>>& calls,
       Timeout timeout = {}) const;
+  // Watches the response of a Read method, without waiting. The results are the
+  // current response, and then each different one, also through failovers. They
+  // show committed state and never go backward; a slow subscriber skips some.
+  // The actor stays active meanwhile. Two errors are results too:
+  // - kWaiting: There is an outage or overload. The current response follows.
+  // - kInvalid with Error::refusal: The handler threw.
+  // Any other error is the last result: a missing permission, a method that is
+  // no Read, a response that cannot be decoded, or Options::max_host_crashes.
+  //
+  // `each` gets the results, one at a time. It takes a Result<Response>, and
+  // optionally a Request&. If it changes that request, the next result is the
+  // response to the new request.
+  template <typename Request, typename Response, typename F>
+  Subscription<Response> Watch(std::string_view key,
+                               Method<Request, Response> method,
+                               const std::type_identity_t<Request>& request,
+                               F each) const;
+  // Without a callback, Subscription::NextThen gets the results.
+  template <typename Request, typename Response>
+  Subscription<Response> Watch(
+      std::string_view key, Method<Request, Response> method,
+      const std::type_identity_t<Request>& request) const;
+  template <typename F>
+  Subscription<std::string> Watch(std::string_view key, std::string_view method,
+                                  std::string_view request, F each) const;
+  Subscription<std::string> Watch(std::string_view key, std::string_view method,
+                                  std::string_view request = {}) const;
   // Stores a message (see WriteContext), and waits for that commit but not for
   // the handler. After kOutcomeUnknown it may have been stored; after other
   // errors it was not:
@@ -412,6 +465,17 @@ class Actors {
   [[nodiscard]] Error Send(std::string_view key, std::string_view method,
                            std::string_view request = {},
                            std::chrono::milliseconds delay = {}) const;
+  // Like Send, but these return immediately and pass the result to `then`,
+  // exactly once. Without `then`, a failure goes to Options::report. Messages
+  // that are sent concurrently can be stored in any order.
+  template <typename Request, typename Response>
+  void SendThen(std::string_view key, Method<Request, Response> method,
+                const std::type_identity_t<Request>& request,
+                std::function<void(Error)> then,
+                std::chrono::milliseconds delay = {}) const;
+  void SendThen(std::string_view key, std::string_view method,
+                std::string_view request, std::function<void(Error)> then,
+                std::chrono::milliseconds delay = {}) const;
   // Like Send, and returns the message's ID.
   template <typename Request, typename Response>
   [[nodiscard]] Result<uint64_t> SendWithId(
@@ -477,5 +541,6 @@ class Records {
 }  // namespace raregistry
 
 #include <raregistry/actors_inline.h>
+#include <raregistry/subscriptions_inline.h>
 
 #endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_ACTORS_H_

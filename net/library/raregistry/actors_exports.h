@@ -22,6 +22,8 @@ namespace internal {
 struct ActorHost;
 struct Invocation;
 struct HostSettings;
+struct Subscription;
+struct Delivery;
 
 #pragma GCC visibility push(default)
 
@@ -74,10 +76,12 @@ void Close(ActorHost* host) noexcept;
 const Answer* ErrorOfHost(const ActorHost* host) noexcept;
 size_t ActiveActorsOf(const ActorHost* host) noexcept;
 const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept;
-// Passes each method's name, and its numbers in the order of MethodStats.
-void VisitStats(const ActorHost* host,
-                const std::function<void(std::string_view, const uint64_t*)>&
-                    visit) noexcept;
+// These pass each method's name, and its numbers in the order of MethodStats.
+// The first promises six numbers, and the second seven.
+using StatsVisitor = std::function<void(std::string_view, const uint64_t*)>;
+void VisitStats(const ActorHost* host, const StatsVisitor& visit) noexcept;
+void VisitStatsWithSubscriptions(const ActorHost* host,
+                                 const StatsVisitor& visit) noexcept;
 // The Answer's message is the text.
 const Answer* MetricsOf(const ActorHost* const* hosts, size_t count) noexcept;
 
@@ -102,8 +106,35 @@ const Answer* SendToActorWithId(Registry* registry, std::string_view key,
                                 std::string_view method,
                                 std::string_view request,
                                 int64_t delay) noexcept;
+// `then` may be null.
+void SendToActorThen(Registry* registry, std::string_view key,
+                     std::string_view method, std::string_view request,
+                     int64_t delay, void (*then)(void*, const Answer*),
+                     std::shared_ptr<void> context) noexcept;
 const Answer* CancelMessage(Registry* registry, std::string_view key,
                             uint64_t id) noexcept;
+
+// One result of a subscription, while its callback runs. Each `failure`, unless
+// it is empty, ends the subscription and continues the sentence "... has
+// ended:".
+const Answer* AnswerOf(const Delivery* delivery) noexcept;
+// Returns the error that replaces this result. The delivery owns it.
+const Answer* EndSubscription(Delivery* delivery,
+                              std::string_view failure) noexcept;
+void SetRequest(Delivery* delivery, std::string_view request,
+                std::string_view failure) noexcept;
+// `each` may be null.
+Subscription* Subscribe(Registry* registry, std::string_view key,
+                        std::string_view method, std::string_view request,
+                        std::string_view failure,
+                        void (*each)(void*, Delivery*),
+                        std::shared_ptr<void> context) noexcept;
+// Accepts nullptr for a Subscription that watches nothing.
+void NextThen(Subscription* subscription, void (*then)(void*, Delivery*),
+              std::shared_ptr<void> context) noexcept;
+// Gives a waiting `then` an error. No result is lost.
+void CancelNext(Subscription* subscription) noexcept;
+void Close(Subscription* subscription) noexcept;
 
 // The Answer lists records as registrations with a key, a value and a revision.
 const Answer* LoadRecord(Registry* registry, std::string_view key) noexcept;

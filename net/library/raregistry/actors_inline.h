@@ -423,6 +423,28 @@ inline Error Actors::Send(std::string_view key, std::string_view method,
 }
 
 template <typename Request, typename Response>
+void Actors::SendThen(std::string_view key, Method<Request, Response> method,
+                      const std::type_identity_t<Request>& request,
+                      std::function<void(Error)> then,
+                      std::chrono::milliseconds delay) const {
+  if (std::string bytes; internal::Encode<true>(request, &bytes)) {
+    SendThen(key, method.name, bytes, std::move(then), delay);
+  } else if (then) {
+    then(internal::CannotEncode<Request>("message"));
+  }
+}
+
+inline void Actors::SendThen(std::string_view key, std::string_view method,
+                             std::string_view request,
+                             std::function<void(Error)> then,
+                             std::chrono::milliseconds delay) const {
+  const auto tell = then ? &internal::TellError : nullptr;
+  internal::SendToActorThen(
+      registry_.get(), key, method, request, delay.count(), tell,
+      std::make_shared<internal::ErrorThen>(std::move(then)));
+}
+
+template <typename Request, typename Response>
 Result<uint64_t> Actors::SendWithId(
     std::string_view key, Method<Request, Response> method,
     const std::type_identity_t<Request>& request,
@@ -482,7 +504,7 @@ inline size_t ActorHost::active() const {
 
 inline std::vector<MethodStats> ActorHost::Stats() const {
   std::vector<MethodStats> all;
-  internal::VisitStats(
+  internal::VisitStatsWithSubscriptions(
       host_.get(), [&](std::string_view method, const uint64_t* numbers) {
         all.push_back({.method = std::string(method),
                        .succeeded = numbers[0],
@@ -490,7 +512,8 @@ inline std::vector<MethodStats> ActorHost::Stats() const {
                        .refused = numbers[2],
                        .queued = numbers[3],
                        .handler_time = std::chrono::microseconds(numbers[4]),
-                       .latency = std::chrono::microseconds(numbers[5])});
+                       .latency = std::chrono::microseconds(numbers[5]),
+                       .subscriptions = numbers[6]});
       });
   return all;
 }
@@ -516,8 +539,9 @@ inline Records::Records(Client& client, std::string_view registry)
 inline Result<Record> Records::Load(std::string_view key) const {
   const auto answer = internal::Own(internal::LoadRecord(registry_.get(), key));
   if (!internal::IsOk(answer)) return internal::ToError(answer.get());
-  if (internal::SizeOf(answer.get()) == 0)
+  if (internal::SizeOf(answer.get()) == 0) {
     return Record{.key = std::string(key)};
+  }
   return internal::RecordAt(answer.get(), 0);
 }
 

@@ -116,6 +116,11 @@ class [[nodiscard]] Held {
   Error error() const&;
   // Deleted, because a temporary Held would release the name immediately.
   Error error() const&& = delete;
+  // Calls `then` once, with kOk as soon as the name is held, or with the reason
+  // when it is lost permanently. If this object is destroyed first, `then` gets
+  // kUnavailable.
+  void WaitThen(std::function<void(Error)> then) const&;
+  void WaitThen(std::function<void(Error)> then) const&& = delete;
   // Returns the fencing token of the latest registration, or 0 before the first
   // registration.
   uint64_t token() const;
@@ -198,9 +203,17 @@ class UniqueRegistry {
   Held Lock(std::string_view key, Value value = {}, Timeout timeout = {}) const;
   // Deleted, because 5000 would be the value, not the timeout.
   Held Lock(std::string_view key, internal::Number auto) = delete;
+  // Like Hold and Lock, but these return immediately, and keep trying through
+  // outages. Until then, Held::error() is kWaiting; see Held::WaitThen.
+  // BeginHold fails if another program holds the name.
+  Held BeginHold(std::string_view key, Value value = {}) const;
+  Held BeginLock(std::string_view key, Value value = {}) const;
   // Returns the holder of the name. The lookup is linearizable: the result was
   // true at some moment during the call.
   Result<Registration> Lookup(std::string_view key) const;
+  // Like Lookup, but returns immediately and calls `then` exactly once.
+  void LookupThen(std::string_view key,
+                  std::function<void(Result<Registration>)> then) const;
   // Like Lookup, but the response may be as old as `max_staleness`, and may
   // lack this client's own writes. A node that is cut off or has no leader can
   // still respond if it has served a read within `max_staleness`. The read is
@@ -339,6 +352,10 @@ class DuplicateRegistry {
   // Returns each key once, however many holders it has.
   Result<std::vector<std::string>> Keys(std::string_view prefix = {}) const;
   // These functions behave like those of UniqueRegistry.
+  Held BeginHold(std::string_view key, Value value = {}) const;
+  void LookupThen(
+      std::string_view key,
+      std::function<void(Result<std::vector<Registration>>)> then) const;
   Result<std::vector<Registration>> LookupStale(
       std::string_view key, std::chrono::milliseconds max_staleness) const;
   [[nodiscard]] Error SetMetadata(std::string_view key, Value value) const;
@@ -352,6 +369,8 @@ class DuplicateRegistry {
              std::function<void(const Change&)> each) const;
   // Like UniqueRegistry::Start, but any number of servers can share the key.
   Held Start(std::string_view key, AnyServer server) const;
+  // Like Start, but returns immediately, and keeps trying through outages.
+  Held Standby(std::string_view key, AnyServer server) const;
   // CallAll calls all servers under this key concurrently, so a server that
   // does not respond delays no other server. It returns one Answer for each
   // server, whose `reply` is what UniqueRegistry::Call would return.
@@ -362,8 +381,8 @@ class DuplicateRegistry {
   Result<std::vector<Answer>> CallAll(std::string_view key,
                                       std::string_view message,
                                       Timeout timeout = {}) const;
-  // Sends the message to all servers under this key without waiting for them,
-  // and returns the number of recipients.
+  // Sends the message to all servers under this key, and returns their number.
+  // It waits for the cluster to list the servers, but not for the servers.
   Result<size_t> SendAll(std::string_view key, std::string_view message) const;
 
  private:

@@ -82,13 +82,20 @@ void GiveBack(Held* held) noexcept;
 // succeeds only if the name is available.
 Held* Lock(Registry* registry, std::string_view key, Data value,
            int64_t timeout) noexcept;
+Held* BeginHold(Registry* registry, std::string_view key, Data value,
+                bool lock) noexcept;
 // These functions accept nullptr for a Held that holds no name.
+void WaitThen(const Held* held, void (*then)(void*, const Answer*),
+              std::shared_ptr<void> context) noexcept;
 bool IsHeld(const Held* held) noexcept;
 const Answer* ErrorOf(const Held* held) noexcept;
 uint64_t TokenOf(const Held* held) noexcept;
 void Update(Held* held, Data value) noexcept;
 
 const Answer* Lookup(Registry* registry, std::string_view key) noexcept;
+void LookupThen(Registry* registry, std::string_view key,
+                void (*then)(void*, const Answer*),
+                std::shared_ptr<void> context) noexcept;
 const Answer* Add(Registry* registry, std::string_view key,
                   int64_t difference) noexcept;
 

@@ -24,6 +24,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -40,6 +41,11 @@ inline auto WatchEach(Registry* registry, std::string_view prefix, Each each) {
                    std::make_shared<Each>(std::move(each)));
 }
 
+using ErrorThen = std::function<void(Error)>;
+inline void TellError(void* then, const Answer* answer) {
+  (*static_cast<ErrorThen*>(then))(ToError(answer));
+}
+
 inline Result<std::string> ToReply(const Answer* answer) {
   if (CodeOf(answer) != static_cast<int>(Code::kOk)) return ToError(answer);
   return std::string(MessageOf(answer));
@@ -51,6 +57,11 @@ inline Result<std::string> ToReply(const Answer* answer) {
 inline Held::operator bool() const& { return internal::IsHeld(held_.get()); }
 inline Error Held::error() const& {
   return internal::ToError(internal::Own(internal::ErrorOf(held_.get())).get());
+}
+inline void Held::WaitThen(std::function<void(Error)> then) const& {
+  if (!then) return;
+  internal::WaitThen(held_.get(), &internal::TellError,
+                     std::make_shared<internal::ErrorThen>(std::move(then)));
 }
 inline uint64_t Held::token() const { return internal::TokenOf(held_.get()); }
 inline void Held::Update(Value value) {
@@ -67,6 +78,35 @@ inline std::shared_ptr<Held> HoldShared(Registry* registry,
   const std::string text = value.text();
   return {Hold(registry, key, ToData(value, text)), &GiveBack};
 }
+inline std::shared_ptr<Held> BeginShared(Registry* registry,
+                                         std::string_view key,
+                                         const Value& value, bool lock) {
+  const std::string text = value.text();
+  return {BeginHold(registry, key, ToData(value, text), lock), &GiveBack};
+}
+
+// `T` is a Registration, or a list of them.
+template <typename T>
+void LookupThen(Registry* registry, std::string_view key,
+                std::function<void(Result<T>)> then) {
+  using Function = decltype(then);
+  if (!then) return;
+  const auto tell = [](void* erased, const Answer* answer) {
+    const Function& function = *static_cast<Function*>(erased);
+    if (CodeOf(answer) != static_cast<int>(Code::kOk)) {
+      function(ToError(answer));
+    } else if constexpr (std::is_same_v<T, Registration>) {
+      function(RegistrationAt(answer, 0));
+    } else {
+      T all;
+      for (size_t i = 0; i < SizeOf(answer); ++i) {
+        all.push_back(RegistrationAt(answer, i));
+      }
+      function(std::move(all));
+    }
+  };
+  LookupThen(registry, key, +tell, std::make_shared<Function>(std::move(then)));
+}
 }  // namespace internal
 
 inline Held UniqueRegistry::Hold(std::string_view key, Value value) const {
@@ -79,6 +119,30 @@ inline Held UniqueRegistry::Lock(std::string_view key, Value value,
       {internal::Lock(registry_.get(), key, internal::ToData(value, text),
                       internal::Milliseconds(timeout)),
        &internal::GiveBack});
+}
+inline Held UniqueRegistry::BeginHold(std::string_view key, Value value) const {
+  return Held(internal::BeginShared(registry_.get(), key, value, false));
+}
+inline Held UniqueRegistry::BeginLock(std::string_view key, Value value) const {
+  return Held(internal::BeginShared(registry_.get(), key, value, true));
+}
+inline Held DuplicateRegistry::BeginHold(std::string_view key,
+                                         Value value) const {
+  return Held(internal::BeginShared(registry_.get(), key, value, false));
+}
+inline void UniqueRegistry::LookupThen(
+    std::string_view key,
+    std::function<void(Result<Registration>)> then) const {
+  internal::LookupThen(registry_.get(), key, std::move(then));
+}
+inline void DuplicateRegistry::LookupThen(
+    std::string_view key,
+    std::function<void(Result<std::vector<Registration>>)> then) const {
+  internal::LookupThen(registry_.get(), key, std::move(then));
+}
+inline Held DuplicateRegistry::Standby(std::string_view key,
+                                       AnyServer server) const {
+  return Held(std::move(server).Start(registry_.get(), key, /*waits=*/true));
 }
 inline Held UniqueRegistry::Start(std::string_view key,
                                   AnyServer server) const {

@@ -69,14 +69,18 @@ struct MissingCodec {};
 
 template <typename T>
 struct NumberCodec : BuiltInCodec<T> {
+  // Plain char is signed on x86-64 and unsigned on AArch64.
+  using Number = std::conditional_t<std::same_as<T, char>, signed char, T>;
+
   static bool IsDefault(const T& value) {
     return std::equal_to<>()(value, T());
   }
   static bool Encode(const T& value, std::string* bytes) {
     std::array<char, 64> text{};
-    bytes->assign(
-        text.data(),
-        std::to_chars(text.data(), text.data() + text.size(), +value).ptr);
+    bytes->assign(text.data(),
+                  std::to_chars(text.data(), text.data() + text.size(),
+                                +static_cast<Number>(value))
+                      .ptr);
     return true;
   }
   static bool Decode(std::string_view bytes, T* value) {
@@ -84,14 +88,17 @@ struct NumberCodec : BuiltInCodec<T> {
     bytes = bytes.substr(0, bytes.find_last_not_of(kSpace) + 1);
     bytes.remove_prefix(
         std::min(bytes.find_first_not_of(kSpace), bytes.size()));
-    if (bytes.starts_with('+') && !bytes.starts_with("+-"))
+    if (bytes.starts_with('+') && !bytes.starts_with("+-")) {
       bytes.remove_prefix(1);
+    }
     if constexpr (std::same_as<T, bool>) {
       *value = bytes == "1" || bytes == "true";
       return *value || bytes == "0" || bytes == "false";
     } else {
       const char* const end = bytes.data() + bytes.size();
-      const auto parsed = std::from_chars(bytes.data(), end, *value);
+      Number number{};
+      const auto parsed = std::from_chars(bytes.data(), end, number);
+      *value = static_cast<T>(number);
       return parsed.ec == std::errc() && parsed.ptr == end;
     }
   }

@@ -78,8 +78,9 @@ enum class Code {
   // The request may or may not have taken effect. It may also still take effect
   // when the network recovers.
   kOutcomeUnknown,
-  // For a Held, a Standby is waiting for the name, or the name was lost in an
-  // outage and is being registered again. For a View, the copy is not current.
+  // For a Held, the library is waiting for the name, or the name was lost in an
+  // outage and is being registered again. For a View or a Subscription, the
+  // copy is not current.
   kWaiting,
 };
 

@@ -28,7 +28,7 @@ from raregistry._answers import (
     Unavailable,
     Value,
 )
-from raregistry._client import Client, Held, Locked, Registry
+from raregistry._client import Client, Held, Locked, Registry, Subscription
 
 __version__ = "1.5.0"  # a test compares it with tools/package/version.bzl
 
@@ -52,6 +52,7 @@ __all__ = [
     "Refused",
     "Registration",
     "Registry",
+    "Subscription",
     "Unavailable",
     "Value",
 ]

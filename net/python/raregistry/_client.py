@@ -6,13 +6,14 @@ import contextlib
 import threading
 import weakref
 from collections.abc import Iterator, Sequence
-from typing import Any, Optional, TypeVar, Union, overload
+from typing import Any, AnyStr, Optional, TypeVar, Union, cast, overload
 
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
-from raregistry._answers import Record, Value, decode
+from raregistry._answers import Error, Record, Value, decode
 from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
+from raregistry._core import SubscriptionCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
 from raregistry._requests import Parameters
@@ -210,6 +211,43 @@ class Locked:
             self._held.release()
 
 
+class Subscription(Iterator[AnyStr]):
+    """Iterates over an actor's responses, until it or its client is closed.
+
+    `next` raises Refused if the handler threw, and Unavailable or NotFound if the first
+    response is late; the subscription then continues. Other errors end it.
+    """
+
+    def __init__(self, core: SubscriptionCore) -> None:
+        self._core = core
+
+    def __next__(self) -> AnyStr:
+        if self._core.closed:
+            raise StopIteration
+        try:
+            _run(self._core.runner, self._core.fill)
+        except Unavailable as error:
+            if error.name == CLOSED:
+                raise StopIteration from None
+            raise
+        return cast(AnyStr, self._core.take())
+
+    def __enter__(self) -> Subscription[AnyStr]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def waiting(self) -> Optional[Error]:
+        """The outage that keeps the subscription from being current, or None."""
+        return self._core.waiting
+
+    def close(self) -> None:
+        """Ends the subscription. Any thread may call this."""
+        self._core.close()
+
+
 class Registry:
     """A set of names. The cluster creates it when its first name is registered."""
 
@@ -350,6 +388,26 @@ class Registry:
         """
         reply = _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
+
+    @overload
+    def subscribe(self, key: Key, message: str, *, method: str) -> Subscription[str]:
+        ...
+
+    @overload
+    def subscribe(
+        self, key: Key, message: bytes = b"", *, method: str
+    ) -> Subscription[bytes]:
+        ...
+
+    def subscribe(
+        self, key: Key, message: Union[str, bytes] = b"", *, method: str
+    ) -> Subscription[Any]:
+        """Watches the response of a Read method of the actor `key`.
+
+        The subscription yields the current response, and then each different one, also
+        through outages. A slow reader skips responses.
+        """
+        return Subscription(self._core.subscribe(key, message, method))
 
     def send(
         self,

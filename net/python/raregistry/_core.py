@@ -11,13 +11,14 @@ import weakref
 from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
-from raregistry import _arguments, _operations, _records
+from raregistry import _arguments, _operations, _records, _subscriptions
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
-from raregistry._answers import Record, to_member, to_registration
+from raregistry._answers import Error, Record, decode
+from raregistry._answers import to_member, to_registration
 from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._endpoints import Credentials, environment, parse_endpoints
 from raregistry._holds import Hold
-from raregistry._machine import Call, Machine
+from raregistry._machine import CLOSED, Call, Machine
 from raregistry._requests import Parameters, Reply, Request
 from raregistry._requests import lookup_request, value_request
 from raregistry._runner import Runner, now
@@ -133,6 +134,14 @@ def _perform(request: Request, convert: Callable[[Reply], T]) -> Operation[T]:
     return Operation(steps, request.writes)
 
 
+def _check_relaying() -> None:
+    if environment("RAREGISTRY_MUTUAL_TLS").lower() not in _SWITCHED_OFF:
+        raise Invalid(
+            "RAREGISTRY_MUTUAL_TLS is set, but calls from Python are relayed by a"
+            " node and cannot use mutual TLS: unset the variable"
+        )
+
+
 class RegistryCore:
     """Checks the arguments on the caller's thread, and builds the operations."""
 
@@ -221,11 +230,7 @@ class RegistryCore:
     def call(
         self, key: Key, message: Union[str, bytes], method: Optional[str]
     ) -> Operation[bytes]:
-        if environment("RAREGISTRY_MUTUAL_TLS").lower() not in _SWITCHED_OFF:
-            raise Invalid(
-                "RAREGISTRY_MUTUAL_TLS is set, but calls from Python are relayed by a"
-                " node and cannot use mutual TLS: unset the variable"
-            )
+        _check_relaying()
         where, body = self._where(key=key), _arguments.body(message)
         request = Request("POST", "/v1/calls", where, body, None, repeatable=False)
         if method is None:
@@ -236,6 +241,22 @@ class RegistryCore:
         where = self._where(key=key, method=method)
         request = dataclasses.replace(request, parameters=where)
         return Operation(lambda machine: machine.actors.call(request), writes=True)
+
+    def subscribe(
+        self, key: Key, message: Union[str, bytes], method: str
+    ) -> SubscriptionCore:
+        _check_relaying()
+        request = Request(
+            "POST",
+            "/v1/calls",
+            self._where(key=key, method=method, output="stream"),
+            _arguments.body(message),
+            expects=None,
+            wait=_subscriptions.FIRST_EVENT_WAIT,
+            stream=True,
+            events=True,
+        )
+        return SubscriptionCore(self._client, request, isinstance(message, str))
 
     def send(
         self, key: Key, message: Union[str, bytes], method: str, delay: Delay
@@ -290,6 +311,44 @@ class WatchCore:
     @property
     def closed(self) -> bool:
         return self.runner.closings != self._closings
+
+
+class SubscriptionCore:
+    """The application's side of a `Subscription`, which ends with this object."""
+
+    def __init__(self, client: ClientCore, request: Request, as_text: bool) -> None:
+        self._client = client  # keeps it alive
+        self.runner = runner = client.runner
+        self._as_text = as_text
+        self._closings = runner.closings
+        self._state = state = _subscriptions.Subscription(request)
+        self.fill = Operation(lambda _: state.fill())
+        call = Call(lambda machine: state.follow(machine.nodes), state.on_end)
+
+        def cancel(machine: Machine) -> None:
+            machine.cancel(call)
+            call.interrupt("the subscription was closed", CLOSED)
+
+        self.close = weakref.finalize(self, runner.post, cancel)
+        self.close.atexit = False
+        runner.start(call)
+
+    @property
+    def closed(self) -> bool:
+        return not self.close.alive or self.runner.closings != self._closings
+
+    @property
+    def waiting(self) -> Optional[Error]:
+        return self._state.waiting
+
+    def take(self) -> Union[str, bytes]:
+        """Follows `fill`."""
+        result, self._state.taken = self._state.taken, None
+        if result is None:
+            raise RuntimeError("another thread or task reads this subscription")
+        if isinstance(result, Error):
+            raise copy.copy(result)
+        return decode(result) if self._as_text else result
 
 
 class HeldCore:

@@ -119,7 +119,10 @@ def _secret_of_environment() -> str:
         return environment("RAREGISTRY_SECRET")
     # `... > FILE` empties the file first, so a later attempt may find a secret.
     try:
-        lines = pathlib.Path(file).read_text(encoding="utf-8").splitlines()
+        data = pathlib.Path(file).read_bytes()
+        if data.startswith((b"\xff\xfe", b"\xfe\xff")):
+            raise Denied(f"RAREGISTRY_SECRET_FILE: {file} is UTF-16; save it as UTF-8")
+        lines = data.decode("utf-8-sig").splitlines()
     except (OSError, UnicodeDecodeError) as error:
         # A traceback would print the cause, with the name that may be a secret.
         raise Unavailable(f"cannot read RAREGISTRY_SECRET_FILE: {error}") from None

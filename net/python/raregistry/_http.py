@@ -32,7 +32,7 @@ def encode_request(request: Request, host: str, prefix: str, secret: str) -> byt
     lines = [f"{request.method} {target} HTTP/1.1", f"Host: {host}"]
     if secret:
         lines.append(f"Authorization: Bearer {secret}")
-    if request.writes or request.body:
+    if request.writes or request.events or request.body:
         lines.append(f"Content-Length: {len(request.body)}")
     return encode("\r\n".join(lines)) + b"\r\n\r\n" + request.body
 
@@ -57,7 +57,10 @@ class ResponseReader:
         self.reusable = False  # the connection can carry another request
 
     def feed(self, data: bytes) -> Optional[Response]:
-        """Takes received bytes, or b"" at the end. Returns the response once."""
+        """Takes received bytes, or b"" at the end. Returns the response once.
+
+        A stream of events returns a response for each part of its body.
+        """
         self._buffer += data
         self._closed = not data
         try:
@@ -65,6 +68,9 @@ class ResponseReader:
         except StopIteration:
             self.finished = True
         streaming = self._request.stream and self._status == 200
+        if streaming and self._request.events:
+            part, self._body = bytes(self._body), bytearray()
+            return Response(self._status, part, self._proxied) if part else None
         if self._delivered:
             self._body.clear()
         elif self.finished or (streaming and b"\n" in self._body):

@@ -26,10 +26,11 @@ class Request:
     repeatable: bool = True
     has_receipt: bool = False  # so it can be repeated after the loss of its node
     stream: bool = False  # the connection stays open after the first line of the body
+    events: bool = False  # a stream that only reads, and whose whole body matters
 
     @property
     def writes(self) -> bool:
-        return self.method not in ("GET", "HEAD")
+        return self.method not in ("GET", "HEAD") and not self.events
 
 
 # Every response to this request shows that the node is not frozen.
@@ -55,6 +56,7 @@ class Exchange:
         self.result: Union[None, Response, Error] = None
         self.open = True  # false once the network has finished with it
         self.overdue = False
+        self.unread = bytearray()  # of a stream of events
 
     def on_sending(self) -> None:
         """From now on the request may reach the node."""
@@ -62,6 +64,8 @@ class Exchange:
 
     def on_response(self, response: Response) -> None:
         self.result = response
+        if self.request.events:
+            self.unread += response.body
         self.open = self.request.stream and response.status == 200
         self.signal.notify()
 

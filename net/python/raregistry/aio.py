@@ -13,14 +13,14 @@ import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncIterator, Coroutine, Generator, Sequence
-from typing import Any, Callable, Optional, TypeVar, Union, overload
+from typing import Any, AnyStr, Callable, Optional, TypeVar, Union, cast, overload
 
 from raregistry import _core
 from raregistry._answers import Change, LockTimeout, Member, Registration, Unavailable
-from raregistry._answers import Record, Value, decode
+from raregistry._answers import Error, Record, Value, decode
 from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryCore
-from raregistry._core import WatchCore
+from raregistry._core import SubscriptionCore, WatchCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
 from raregistry._requests import Parameters
@@ -276,6 +276,37 @@ class Changes(AsyncIterator[Change]):
         self._closed = True
 
 
+class Subscription(AsyncIterator[AnyStr]):
+    """See `raregistry.Subscription`. A canceled `__anext__` loses no response."""
+
+    def __init__(self, core: SubscriptionCore) -> None:
+        self._core = core
+
+    async def __anext__(self) -> AnyStr:
+        if self._core.closed:
+            raise StopAsyncIteration
+        try:
+            await _run(self._core.runner, self._core.fill)
+        except Unavailable as error:
+            if error.name == CLOSED:
+                raise StopAsyncIteration from None
+            raise
+        return cast(AnyStr, self._core.take())
+
+    async def __aenter__(self) -> Subscription[AnyStr]:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    @property
+    def waiting(self) -> Optional[Error]:
+        return self._core.waiting
+
+    async def aclose(self) -> None:
+        self._core.close()
+
+
 class Registry:
     """A set of names. See `raregistry.Registry` for the methods."""
 
@@ -381,6 +412,21 @@ class Registry:
     ) -> Union[str, bytes]:
         reply = await _run(self._runner, self._core.call(key, message, method))
         return decode(reply) if isinstance(message, str) else reply
+
+    @overload
+    def subscribe(self, key: Key, message: str, *, method: str) -> Subscription[str]:
+        ...
+
+    @overload
+    def subscribe(
+        self, key: Key, message: bytes = b"", *, method: str
+    ) -> Subscription[bytes]:
+        ...
+
+    def subscribe(
+        self, key: Key, message: Union[str, bytes] = b"", *, method: str
+    ) -> Subscription[Any]:
+        return Subscription(self._core.subscribe(key, message, method))
 
     async def send(
         self,

@@ -6,6 +6,7 @@ from raregistry import Denied, OutcomeUnknown, Unavailable
 from raregistry._endpoints import Credentials, Endpoint, parse_endpoints
 from raregistry._http import ProtocolError, ResponseReader, encode_request
 from raregistry._requests import Exchange, Request, Response, classify
+from raregistry._subscriptions import EventReader
 from raregistry._tasks import Signal
 
 GET = Request("GET", "/v1/names", expects="registrations")
@@ -42,6 +43,17 @@ class ReaderTest(unittest.TestCase):
         message = CHUNKED + b"3\r\n{}\n\r\n" + b"1\r\n\n\r\n" * 3
         responses, _ = read(message, 1, Request("PUT", "/", stream=True))
         self.assertEqual(responses, [Response(200, b"{}\n")])
+
+    def test_events_in_pieces_of_every_size(self):
+        request = Request("POST", "/", stream=True, events=True)
+        body = b"retry: 5\n\ndata:  a\ndata: \n\n: none\nevent: end\ndata: \n\ndata: x"
+        chunk = b"%x\r\n%s\r\n" % (len(body), body)
+        for message in (OK + b"\r\n" + body, CHUNKED + chunk):
+            for size in range(1, len(message) + 1):
+                reader = EventReader()
+                parts, _ = read(message, size, request)
+                events = [one for part in parts for one in reader.feed(part.body)]
+                self.assertEqual(events, [(b"", b" a\n"), (b"end", b"")], size)
 
     def test_incomplete_or_foreign_responses(self):
         whole = CHUNKED + b"3\r\nabc\r\n0\r\n\r\n"

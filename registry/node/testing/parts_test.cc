@@ -28,6 +28,22 @@ TEST(PendingReads, AgeCountsFromTheRequestOfAnAppliedIndex) {
   EXPECT_EQ(reads.size(), 0U);
 }
 
+TEST(PendingReads, CountsEqualARecountForRoundsOfEverySize) {
+  PendingReads reads;
+  for (size_t power = 2; power <= 8'192; power *= 2) {
+    for (size_t size = power - 1; size <= power + 1; ++size) {
+      for (size_t i = 0; i < size; ++i) reads.Add({.bytes = 3});
+      const raft::ReadId id = reads.BeginRound(raft::Time(0)).value();
+      reads.AwaitIndex(raft::Index(1), reads.TakeRound(id));
+      for (size_t left = size; left > 0; left -= reads.TakeDue().size()) {
+        ASSERT_EQ(reads.size(), left);
+        ASSERT_EQ(reads.bytes(), 3 * left);
+      }
+      ASSERT_EQ(reads.bytes() + reads.size() + reads.sizes().counted, 0U);
+    }
+  }
+}
+
 TEST(PendingReads, TakingKeepAlivesLeavesOtherReads) {
   PendingReads reads;
   reads.Defer(raft::Index(1),

@@ -101,6 +101,27 @@ TEST_F(ForwardingTest, TheLeaderChecksTheClientsOwnCredentials) {
             Error::kPermissionDenied);
 }
 
+TEST_F(ForwardingTest, KeepAlivesHaveRoomAfterWritesAreRefused) {
+  Start();
+  const SessionId session = Open();
+  for (uint64_t connection = 1; connection < 100; ++connection) {
+    cluster.Clog(ConnectionId(connection),
+                 ConnectionId(connection) != client->id);
+  }
+  std::vector<ClientResponse> refusals;
+  while (refusals.empty() && id < 10'000) {
+    Send(ReplicaHarness::Encoded(
+        {.session = session,
+         .sequence = Sequence(id),
+         .operation = Register{"r", "k", std::string(60'000, 'v')}}));
+    refusals = ReplicaHarness::TakeResponses(client);
+  }
+  ASSERT_EQ(ErrorOf(refusals.at(0).body), Error::kUnavailable);
+  const uint64_t before = cluster.Counter(follower, "requests_forwarded");
+  Send(KeepAliveRequest{session});
+  EXPECT_EQ(cluster.Counter(follower, "requests_forwarded"), before + 1);
+}
+
 TEST_F(ForwardingTest, AClientCannotActAsAForwarder) {
   Start();
   std::string payload;

@@ -27,10 +27,26 @@ uint64_t CallHistory::Begin(const std::string& caller, const std::string& type,
   return number;
 }
 
+uint64_t CallHistory::RequestOfWatch(const std::string& type,
+                                     const std::string& key,
+                                     const std::string& method,
+                                     uint64_t variant) {
+  uint64_t& number =
+      watch_requests_[type + key + method + std::to_string(variant)];
+  if (number == 0) number = Begin("a subscriber", type, key, method);
+  calls_.at(number).result = registry::Error::kInvalid;
+  return number;
+}
+
+CallHistory::Target CallHistory::TargetOf(uint64_t number) const {
+  const Call& call = calls_.at(number);
+  return {call.type, call.key, call.method, call.object->summaries};
+}
+
 void CallHistory::OnAttempt(const registry::CallRequest& request) {
   if (!request.actor.has_value() || !request.actor->activate.empty()) return;
   const uint64_t number = std::stoull(request.text);
-  counts_.retried += request.actor->retry;
+  counts_.retried += request.actor->retry && !request.actor->poll.has_value();
   if (calls_.at(number).type != kDurableType) return;
   numbers_[{request.actor->session, request.actor->sequence}] = number;
 }

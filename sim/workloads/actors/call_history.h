@@ -45,11 +45,25 @@ struct ActorCallCounts {
 
 class CallHistory {
  public:
+  struct Target {
+    const std::string& type;
+    const std::string& key;
+    const std::string& method;
+    const std::vector<std::string>& summaries;  // of each version of the state
+  };
+
   explicit CallHistory(Violations* violations) : violations_(violations) {}
 
   // Returns the call's number, which is also the text of its request.
   uint64_t Begin(const std::string& caller, const std::string& type,
                  const std::string& key, const std::string& method);
+  // Returns the same number for equal subscriptions. It must have no effect.
+  uint64_t RequestOfWatch(const std::string& type, const std::string& key,
+                          const std::string& method, uint64_t variant);
+  Target TargetOf(uint64_t number) const;
+  size_t VersionOf(const std::string& type, const std::string& key) {
+    return ObjectOf(type, key)->summaries.size() - 1;
+  }
   void OnAttempt(const registry::CallRequest& request);
   // A handler has run, and has left this state.
   void OnHandled(uint64_t number, const std::string& state);
@@ -101,6 +115,7 @@ class CallHistory {
   // The numbers of the calls to durable actors.
   std::map<std::pair<registry::SessionId, registry::Sequence>, uint64_t>
       numbers_;
+  std::map<std::string, uint64_t> watch_requests_;
   ActorCallCounts counts_;
 };
 

@@ -20,10 +20,26 @@ Finding FinalChecks::Poll() {
       Restart({"calls_succeed", program->failure()});
     }
   }
+  if (Finding late = busy.empty() ? AwaitSubscriptions() : Finding();
+      !late.checker.empty()) {
+    return late;
+  }
   if (busy.empty() && context_->world->scheduler->now() >= next_at_) RunStage();
   if (!failure_.checker.empty()) return failure_;
   return {"calls_succeed",
           busy.empty() ? "the final calls began too late" : busy};
+}
+
+Finding FinalChecks::AwaitSubscriptions() const {
+  for (const HostingProgram* program : programs_) {
+    if (next_ == Stage::kReturn && !program->WhyBehind().empty()) {
+      return {"watch_catches_up", program->WhyBehind()};
+    }
+    if (next_ == Stage::kCheckMoves && program->HasSubscriptionState()) {
+      return {"watch_leaves_nothing", "a canceled subscription remains"};
+    }
+  }
+  return {};
 }
 
 void FinalChecks::RunStage() {
@@ -41,6 +57,7 @@ void FinalChecks::RunStage() {
     case Stage::kReactivate:
       return programs_.front()->Probe(kGet);
     case Stage::kReturn:
+      for (HostingProgram* program : programs_) program->UnsubscribeAll();
       return programs_.back()->SetDrained(false);
     case Stage::kRebalance:
       next_at_ = after_a_pass;

@@ -3,7 +3,10 @@
 // it returns. A connection that an earlier fault broke can spoil such a round,
 // so a failed round is repeated until the world's timeout.
 //   calls_succeed         all programs host, and all their calls succeed
-//   balanced              each durable actor ends up on the host that ranks
+//   watch_catches_up      after the drain, subscribers have the current
+//   response watch_leaves_nothing  canceled subscriptions leave no state on
+//   either side balanced              each durable actor ends up on the host
+//   that ranks
 //                         first for it, unless a host can be full or has
 //                         taken the actor for its messages
 //   no_moves_when_stable  after that, no actor is moved or lost
@@ -43,6 +46,7 @@ class FinalChecks {
     kPassed
   };
 
+  Finding AwaitSubscriptions() const;
   void RunStage();
   void Restart(Finding finding);
   std::string WhyUnbalanced() const;

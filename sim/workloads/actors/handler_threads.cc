@@ -30,7 +30,8 @@ class HandlerThreads::Object : public registry::ActorObject {
   Result Handle(const registry::ActorRequest& request) override {
     if (request.method == kUnknownMethod ||
         (request.method == kNewMethod && !threads_->has_new_method_)) {
-      return {Result::Status::kNotRun, "no such method"};
+      return {Result::Status::kNotRun,
+              "there is no method \"" + request.method + "\""};
     }
     if (Now() >= request.deadline) {
       threads_->context_->world->violations->Add(

@@ -4,11 +4,15 @@
 #define RAREGISTRY_SIM_WORKLOADS_ACTORS_HOSTING_CONTEXT_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "registry/protocol/command.h"
 #include "sim/clients/simulated_client.h"
+#include "sim/workloads/actors/application.h"
 #include "sim/workloads/actors/call_history.h"
 #include "sim/workloads/actors/host_rules.h"
 #include "sim/workloads/actors/message_plans.h"
@@ -26,11 +30,20 @@ struct HostingOptions {
   bool broken_leases = false;
   bool nested = false;
   bool messages = false;
+  bool subscriptions = false;
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
   std::vector<registry::Grant> other_grants;  // that other workloads need
 
   uint32_t slots() const { return small_limits ? 4 : registry::kCallSlots; }
+};
+
+struct WatchCounts {
+  uint64_t responses = 0;
+  uint64_t waits = 0;
+  uint64_t ends = 0;
+  uint64_t parked_to_the_end = 0;
+  RAREGISTRY_FIELDS(responses, waits, ends, parked_to_the_end)
 };
 
 struct HostingContext {
@@ -52,6 +65,12 @@ struct HostingContext {
     if (options.messages) messages.OnApply(command, reply);
     records.OnApply(command, reply);
     hosts.OnApply(command, reply);
+    const auto* save = std::get_if<registry::SaveRecord>(&command.operation);
+    if (options.subscriptions && !recovered && save != nullptr &&
+        save->registry == kDurableType && reply.error == registry::Error::kOk) {
+      versions[reply.revision] = {save->key,
+                                  history.VersionOf(kDurableType, save->key)};
+    }
   }
   std::optional<registry::AccountInfo> FindAccount(
       std::string_view name) const {
@@ -66,6 +85,7 @@ struct HostingContext {
     AddCounters("saves_", records.counts(), counters);
     AddCounters("hosts_", hosts.counts(), counters);
     if (options.messages) AddCounters("messages_", messages.counts(), counters);
+    if (options.subscriptions) AddCounters("watches_", watches, counters);
   }
 
   ClientContext* const world;
@@ -75,6 +95,10 @@ struct HostingContext {
   MessagePlans plans;
   MessageRules messages;
   HostRules hosts;
+  WatchCounts watches;
+  // The key and version of each save. A recovered cluster reuses revisions.
+  std::map<registry::Revision, std::pair<std::string, size_t>> versions;
+  bool recovered = false;
   // Programs read this durable actor while the operator overwrites its record.
   uint64_t overwritten_key = 0;
   Instant overwritten_until;

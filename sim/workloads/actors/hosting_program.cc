@@ -61,9 +61,16 @@ void HostingProgram::Begin() {
   context_->hosts.OnStarted(Name());
   run_.unreachable = draws.Chance(50'000) && !rests_;
   counts_.unreachable += run_.unreachable;
+  registry::ProgramOptions options = DrawOptions(&draws);
+  options.actors.poll_timeout =
+      raft::Duration(2 * options.actors.save_timeout.value());
   run_.link = std::make_unique<registry::ProgramLink>(
-      DrawOptions(&draws), world_->network->transport(process_), turns_.Read(),
+      options, world_->network->transport(process_), turns_.Read(),
       [this](registry::ProgramEffect effect) { OnEffect(std::move(effect)); });
+  if (context_->options.subscriptions) {
+    run_.subscribers =
+        std::make_unique<Subscribers>(context_, run_.link.get(), options);
+  }
   run_.link->SetObserver([this](const auto& event, const auto& effects) {
     Observe(event, effects);
   });
@@ -109,6 +116,9 @@ void HostingProgram::RunTurn() {
     Dispatch(input, link);
   }
   if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
+  if (std::exchange(run_.unsubscribe_due, false)) {
+    run_.subscribers->UnsubscribeAll();
+  }
   if (const char* method = std::exchange(run_.probe_due, nullptr)) {
     const raft::Duration timeout = raft::Micros(
         2'000'000 + kRoundTripsPerProbe * world_->distance.round_trip_us);
@@ -156,6 +166,7 @@ void HostingProgram::Observe(const registry::ProgramEvent& event,
                              const registry::ProgramEffects& effects) {
   RecordProgramStep(*world_, process_, life_, event, effects);
   if (context_->options.messages) CountLeaderChecks(event, effects);
+  if (run_.subscribers != nullptr) run_.subscribers->Observe(event, effects);
   if (const auto* received = std::get_if<registry::ResponseReceived>(&event)) {
     if (const auto* failure =
             std::get_if<registry::Failure>(&received->response.body)) {
@@ -362,6 +373,28 @@ void HostingProgram::Probe(const char* method) {
 void HostingProgram::SetDrained(bool drained) {
   run_.hosts[0].wanted = !drained;
   turns_.Request();
+}
+
+std::string HostingProgram::WhyBehind() const {
+  return run_.subscribers == nullptr ? "" : run_.subscribers->WhyBehind();
+}
+
+void HostingProgram::UnsubscribeAll() {
+  if (run_.subscribers == nullptr) return;
+  run_.unsubscribe_due = true;
+  turns_.Request();
+}
+
+bool HostingProgram::HasSubscriptionState() const {
+  if (run_.subscribers == nullptr) return false;
+  const auto& actors = run_.link->program().actors();
+  if (!actors.has_value()) return false;
+  for (const Host& host : run_.hosts) {
+    for (const registry::MethodCounts& counts : actors->CountsOf(host.id)) {
+      if (counts.polls > 0) return true;
+    }
+  }
+  return actors->subscribed();
 }
 
 std::string HostingProgram::WhyBusy() const {

@@ -22,6 +22,7 @@
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/actors/handler_threads.h"
 #include "sim/workloads/actors/hosting_context.h"
+#include "sim/workloads/actors/subscribers.h"
 #include "sim/world/random.h"
 #include "sim/world/turns.h"
 
@@ -79,6 +80,11 @@ class HostingProgram : public EmbeddingProgram {
   const std::string& failure() const { return run_.failure; }
   // Drains the durable type, and hosts it again when `drained` is false.
   void SetDrained(bool drained);
+  // Returns why a subscriber lacks the current response, or "".
+  std::string WhyBehind() const;
+  void UnsubscribeAll();
+  // Whether the program has a subscription, or holds a poll of one.
+  bool HasSubscriptionState() const;
   bool can_be_full() const { return run_.hosts[0].limited; }
 
  private:
@@ -92,6 +98,8 @@ class HostingProgram : public EmbeddingProgram {
   struct Run {
     std::unique_ptr<registry::ProgramLink> link;
     std::unique_ptr<HandlerThreads> threads;
+    std::unique_ptr<Subscribers> subscribers;  // may be null
+    bool unsubscribe_due = false;
     std::vector<NetworkInput> inbox;
     std::array<Host, 2> hosts;  // of the durable and the volatile type
     std::map<uint64_t, raft::Time> deadlines;  // of the open calls

@@ -128,6 +128,8 @@ void HostingProgram::Act() {
     UseLock(&draws);
   } else if (what < 210) {
     WriteSettings();
+  } else if (what < 290 && run_.subscribers != nullptr) {
+    run_.subscribers->Act(&draws);
   } else if (what < 800 &&
              world_->scheduler->now() < context_->overwritten_until) {
     Call(kDurableType, context_->overwritten_key, kGet, raft::Millis(1'000));

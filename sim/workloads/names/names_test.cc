@@ -176,6 +176,17 @@ TEST(ActorsTest, MessagesKeepTheirPromisesThroughFaults) {
   }
 }
 
+TEST(ActorsTest, SubscriptionsKeepTheirPromisesThroughFaults) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 8 && !HasFailure(); ++seed) {
+    RunWell(DrawWorld("subscriptions", {.seed = seed}), &sums);
+  }
+  for (const char* name : {"watches_responses", "watches_waits", "watches_ends",
+                           "watches_parked_to_the_end"}) {
+    EXPECT_GT(sums[name], 0U) << name;
+  }
+}
+
 TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
   Scenario scenario = DrawWorld("actors", {.seed = 1});
   const auto file = ParseScenario(ToText(scenario));

@@ -47,8 +47,10 @@ int main(int argc, char** argv) {
     raregistry::tools::RunCheckingCaller();
   } else if (mode == "load") {
     raregistry::tools::RunRoomLoad();
+  } else if (mode == "watch") {
+    raregistry::tools::RunSubscribers();
   } else {
-    std::cerr << "usage: actor_app host|check|load\n";
+    std::cerr << "usage: actor_app host|check|load|watch\n";
     return 2;
   }
 }

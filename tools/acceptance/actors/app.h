@@ -56,6 +56,7 @@ Figures BankRuns();
 void RunRoomHost();
 void RunCheckingCaller();
 void RunRoomLoad();
+void RunSubscribers();
 
 }  // namespace raregistry::tools
 

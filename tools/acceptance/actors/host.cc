@@ -32,6 +32,9 @@ DurableActor<std::string> RoomType() {
     ++state.at(0);  // An unchanged state would not be written to the Raft log.
     return "ok";
   });
+  type.Write("stamp", [](auto& state, auto&) {
+    state = std::to_string(MonotonicSeconds());
+  });
   type.Write("sleep", [](auto& state, auto& ms) {
     std::this_thread::sleep_for(std::chrono::milliseconds(std::stoi(ms)));
     state = state == "a" ? "b" : "a";

@@ -148,28 +148,6 @@ class HttpTest(unittest.TestCase):
         _, headers, body = self.ask("/v1/names/s?prefix=text/&output=value")
         self.assertEqual((body, headers["Raregistry-Left-Out"]), ("\xa3\u2026\n", "3"))
 
-    def test_the_loop_for_nginx_writes_addresses_alone(self):
-        page = pathlib.Path(sys.argv[3]).read_text()
-        blocks = re.findall(r"(?:^    .*\n)+", page, re.M)
-        loop = next(block for block in blocks if "servers.conf" in block)
-        loop = loop.replace("localhost:7280", f"localhost:{self.http['1']}")
-        for number, value in enumerate(["a:1 weight=9; server b:2", "}", ""]):
-            line = {"registry": "services", "key": f"web/{number}", "value": value}
-            self.ctl("import", "-", "--create=unique", text=json.dumps(line))
-        with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
-            ["sh", "-c", loop], cwd=directory, stdout=subprocess.PIPE, process_group=0
-        ) as run:
-            try:
-                file = pathlib.Path(directory, "servers.conf")
-                run.stdout.readline()
-                never_empty = "server 127.0.0.1:1 down;\n"
-                self.assertEqual(file.read_text(), never_empty)
-                self.ctl("register", "services", "web/4", "[::1]:80", "--ttl=60s")
-                run.stdout.readline()
-                self.assertEqual(file.read_text(), never_empty + "server [::1]:80;\n")
-            finally:
-                os.killpg(run.pid, signal.SIGKILL)
-
     def start_lock_script(self):
         """Its `report` prints the token. A child ignores SIGTERM and reads input."""
         page = pathlib.Path(sys.argv[3]).read_text()

@@ -185,6 +185,8 @@ class OpenApiTest(HttpCase):
             self.check("GET", f"/v1/{path}?at_least={since + 1}")
         for path in ("registries?", "names/r?prefix=k&", "names/r/k?"):
             self.check("GET", f"/v1/{path}output=value")
+        self.check("PUT", "/v1/names/r/web?session=my-session", "web:80")
+        self.assertTrue(self.check("GET", "/v1/names/r?output=prometheus"))
         for path in ("names/r?count", "names/r/k?count", "names/r?limit=1"):
             self.check("GET", f"/v1/{path}")
         for path in ("changes/r", "changes/r/k"):

@@ -140,6 +140,9 @@ class HealthTest(unittest.TestCase):
         leader, follower, hung = cluster.roles()
         cluster.nodes[hung].process.send_signal(signal.SIGSTOP)
         until(lambda: margins([leader, follower], leader_only=True) == [(0, 1)])
+        cluster.endpoints = cluster.endpoints_of([leader, follower])
+        status = cluster.run_ctl("status", code=1).stdout.decode()
+        self.assertIn(f"n{hung}: the leader cannot reach this voter", status)
         cluster.nodes[leader].process.send_signal(signal.SIGSTOP)
         until(lambda: margins([follower]) == [(-1, 2)])
         self.assertEqual(cluster.metrics(follower)["stuck"], 0)
@@ -148,6 +151,7 @@ class HealthTest(unittest.TestCase):
             cluster.nodes[node].process.send_signal(signal.SIGCONT)
         until(lambda: margins("123") == [(1, 0)] * 3)
         until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
+        cluster.run_ctl("status")
 
 
 class PortsTest(unittest.TestCase):

@@ -95,7 +95,7 @@ void RefuseGrpc(const void* caller) {
     kernel->Refuse(
         "used gRPC over TCP. Its threads are global, so one program would run "
         "the connections of all; see \"Other libraries\" in "
-        "docs/simulation.md");
+        "docs/reference/simulation-details.md");
   }
 }
 

@@ -110,6 +110,12 @@ class ArchiveTest(unittest.TestCase):
             (page,) = self.top.glob(f"man/man?/{name}.?.gz")
             self.assertIn(f".TH {name.upper()} ", run("zcat", page))
 
+    def test_the_demo_runs_from_the_path(self):
+        environment = {"PATH": str(self.bin), "TMPDIR": str(self.work)}
+        output = run("raregistry-demo", cwd="/", env=environment)
+        self.assertIn("user_123 moved to app", output)
+        self.assertIn("every acknowledged name was kept", output)
+
     def test_the_manual_has_no_dead_link(self):
         self.assertIn(b"](docs/operating.md)", self.files["README.md"])
         for page in self.top.rglob("*.md"):

@@ -1,0 +1,114 @@
+#include "net/http/subscriptions.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+
+namespace raregistry::net {
+
+HttpSubscriptions::HttpSubscriptions(HttpConnections* connections,
+                                     HttpClients* clients, HttpCalls* calls,
+                                     NodeHealth* metrics,
+                                     std::function<void()> wake)
+    : connections_(connections),
+      clients_(clients),
+      calls_(calls),
+      metrics_(metrics),
+      wake_(std::move(wake)) {
+  clients->SetSubscriber([this](const auto& changed) { OnChanged(changed); });
+}
+
+// Makes the client come back later. A browser does that only after a stream has
+// begun.
+void HttpSubscriptions::Postpone(registry::HttpRequestId id,
+                                 const registry::MessageDone& why) {
+  if (!streams_.contains(id)) return;
+  OnChanged({{registry::SubscriptionId(id.value())},
+             registry::SubscriptionChanged::Kind::kWaiting,
+             why});
+  OnConnectionLost(id);
+  connections_->EndStream(id);
+}
+
+void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
+  streams_.Add(id);
+  secrets_[id] = call.secret;
+  const registry::Subscribe subscribe{registry::SubscriptionId(id.value()),
+                                      call.target.registry, call.target.key,
+                                      call.target.method.value_or(""),
+                                      std::move(call.message)};
+  calls_->Authorize(
+      call, [this, id, subscribe](const registry::MessageDone& verdict) {
+        using Kind = registry::SubscriptionChanged::Kind;
+        if (!streams_.contains(id)) return;
+        if (verdict.error == registry::Error::kOk) {
+          return clients_->Subscribe(secrets_.at(id), subscribe);
+        }
+        if (verdict.error == registry::Error::kUnavailable) {
+          return Postpone(id, verdict);
+        }
+        OnChanged({{subscribe.subscription}, Kind::kEnded, verdict});
+      });
+}
+
+void HttpSubscriptions::OnChanged(
+    const registry::SubscriptionChanged& changed) {
+  const bool of_this_node = changed.result.text == kNoRoomForSecret ||
+                            changed.result.text == registry::kProgramEnds;
+  if (of_this_node &&
+      changed.kind == registry::SubscriptionChanged::Kind::kEnded) {
+    for (const registry::SubscriptionId subscription : changed.subscriptions) {
+      Postpone(registry::HttpRequestId(subscription.value()), changed.result);
+    }
+    return;
+  }
+  const raft::Time now = Now();
+  const auto event = std::make_shared<registry::SubscriptionEvent>(changed);
+  for (const registry::SubscriptionId subscription : changed.subscriptions) {
+    const registry::HttpRequestId id(subscription.value());
+    streams_.OnEvent(id, event, now);
+    if (event->last) secrets_.erase(id);
+    PerformEffects();
+  }
+  wake_();  // Streams and connections may have new deadlines.
+}
+
+void HttpSubscriptions::OnConnectionLost(registry::HttpRequestId id) {
+  const auto secret = secrets_.extract(id);
+  if (secret.empty()) return;
+  streams_.Remove(id);
+  clients_->Unsubscribe(secret.mapped(), registry::SubscriptionId(id.value()));
+}
+
+void HttpSubscriptions::OnReaderCaughtUp(registry::HttpRequestId id) {
+  streams_.SetPaused(id, false, Now());
+  PerformEffects();
+}
+
+void HttpSubscriptions::OnTime() {
+  streams_.OnTime(Now());
+  PerformEffects();
+}
+
+void HttpSubscriptions::PerformEffects() {
+  for (registry::DispatcherEffect& effect : streams_.TakeEffects()) {
+    if (auto* part = std::get_if<registry::SendStreamPart>(&effect)) {
+      if (!connections_->SendStreamPart(part->request,
+                                        std::move(part->bytes))) {
+        streams_.SetPaused(part->request, true, Now());
+      }
+    } else if (const auto* head = std::get_if<registry::BeginStream>(&effect)) {
+      metrics_->Count(head->first.status, std::nullopt);
+      connections_->BeginStream(head->request, head->kind, head->first);
+    } else if (const auto* end = std::get_if<registry::EndStream>(&effect)) {
+      connections_->EndStream(end->request);
+    } else {
+      const auto& refusal = std::get<registry::SendResponse>(effect);
+      metrics_->Count(refusal.response.status, std::nullopt);
+      connections_->Respond(refusal.request, refusal.response);
+    }
+  }
+}
+
+}  // namespace raregistry::net

@@ -1,0 +1,127 @@
+// Optional: awaiting the library's operations in a coroutine or an event loop.
+//
+//   auto reply = co_await AsyncCall(lots, "lot7", kBid, bid);
+//
+// Without a last argument, the result can be awaited in any C++20 coroutine.
+// That coroutine continues on a thread of the library, and must not be
+// destroyed while it is suspended.
+//
+// With RAREGISTRY_ASIO or RAREGISTRY_BOOST_ASIO defined, the last argument can
+// be a completion token of Asio 1.20 (Boost 1.77) or later:
+//
+//   co_await AsyncCall(lots, "lot7", kBid, bid, asio::use_awaitable);
+//
+// The handler then runs on its own executor, and takes the operation's Result
+// or Error. The operations have no executor, so wrap a lambda in bind_executor,
+// and pass a timer to cancel_after. ~Client completes all operations, so
+// declare the io_context first.
+//
+// A terminal cancellation ends only the wait. A call or message then reports
+// kOutcomeUnknown, and may still take effect. A lock stays queued. AsyncNext
+// reports kWaiting, and the next one gets the result.
+//
+// Some tokens start an operation only when it is awaited, so the arguments are
+// copied. A Subscription or Held must exist until the operation has started.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_H_
+
+#include <raregistry/actors.h>
+#include <raregistry/async_inline.h>
+
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+namespace raregistry {
+inline namespace v1 {
+
+// Actors::Call.
+template <typename Request, typename Response, typename Token = Await>
+auto AsyncCall(Actors actors, std::string_view key,
+               Method<Request, Response> method,
+               std::type_identity_t<Request> request, Token&& token = {}) {
+  return internal::Async<Result<Response>>(
+      [actors = std::move(actors), key = std::string(key),
+       name = std::string(method.name),
+       request = std::move(request)](auto then) {
+        actors.CallThen(key, Method<Request, Response>{name}, request,
+                        std::move(then));
+      },
+      Code::kOutcomeUnknown, std::forward<Token>(token));
+}
+template <typename Token = Await>
+auto AsyncCall(Actors actors, std::string_view key, std::string_view method,
+               std::string_view request, Token&& token = {}) {
+  return AsyncCall(std::move(actors), key,
+                   Method<std::string, std::string>{method},
+                   std::string(request), std::forward<Token>(token));
+}
+
+// UniqueRegistry::Call.
+template <typename Token = Await>
+auto AsyncCall(UniqueRegistry servers, std::string_view key,
+               std::string_view message, Token&& token = {}) {
+  return internal::Async<Result<std::string>>(
+      [servers = std::move(servers), key = std::string(key),
+       message = std::string(message)](auto then) {
+        servers.CallThen(key, message, std::move(then));
+      },
+      Code::kOutcomeUnknown, std::forward<Token>(token));
+}
+
+// Actors::Send.
+template <typename Request, typename Response, typename Token = Await>
+auto AsyncSend(Actors actors, std::string_view key,
+               Method<Request, Response> method,
+               std::type_identity_t<Request> request, Token&& token = {}) {
+  return internal::Async<Error>(
+      [actors = std::move(actors), key = std::string(key),
+       name = std::string(method.name),
+       request = std::move(request)](auto then) {
+        actors.SendThen(key, Method<Request, Response>{name}, request,
+                        std::move(then));
+      },
+      Code::kOutcomeUnknown, std::forward<Token>(token));
+}
+template <typename Token = Await>
+auto AsyncSend(Actors actors, std::string_view key, std::string_view method,
+               std::string_view request, Token&& token = {}) {
+  return AsyncSend(std::move(actors), key,
+                   Method<std::string, std::string>{method},
+                   std::string(request), std::forward<Token>(token));
+}
+
+// Lookup, in a unique or a duplicate registry.
+template <typename Registry, typename Token = Await>
+auto AsyncLookup(Registry registry, std::string_view key, Token&& token = {}) {
+  return internal::Async<decltype(registry.Lookup(key))>(
+      [registry = std::move(registry), key = std::string(key)](auto then) {
+        registry.LookupThen(key, std::move(then));
+      },
+      Code::kUnavailable, std::forward<Token>(token));
+}
+
+// Subscription::NextThen.
+template <typename Response, typename Token = Await>
+auto AsyncNext(Subscription<Response>& subscription, Token&& token = {}) {
+  return internal::Async<Result<Response>>(
+      [&subscription](auto then) { subscription.NextThen(std::move(then)); },
+      internal::NextCanceler(subscription), std::forward<Token>(token));
+}
+
+// Held::WaitThen.
+template <typename Token = Await>
+auto AsyncWait(const Held& held, Token&& token = {}) {
+  return internal::Async<Error>(
+      [&held](auto then) { held.WaitThen(std::move(then)); }, Code::kWaiting,
+      std::forward<Token>(token));
+}
+// Deleted, because a temporary Held would release the name immediately.
+template <typename Token = Await>
+void AsyncWait(const Held&& held, Token&& token = {}) = delete;
+
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_H_

@@ -1,0 +1,147 @@
+#include "net/library/subscription_state.h"
+
+#include <utility>
+
+#include "net/library/actor_errors.h"
+#include "net/library/core.h"
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+SubscriptionState::SubscriptionState(Core* core, Watched watched, Callback each)
+    : core_(core),
+      name_(std::move(watched.name)),
+      method_(std::move(watched.method)),
+      has_each_(each != nullptr),
+      request_(std::move(watched.request)),
+      each_(std::move(each)) {}
+
+void SubscriptionState::Begin() { Subscribe(std::unique_lock(mutex_)); }
+
+// The new subscription precedes the end of the old one, which keeps the route.
+// The lock keeps Cancel from overtaking it.
+void SubscriptionState::Subscribe(std::unique_lock<std::mutex> lock) {
+  const registry::SubscriptionId before =
+      std::exchange(id_, core_->NewSubscriptionId());
+  latest_ = nullptr;
+  const bool posted = core_->Post(
+      [before, self = shared_from_this(),
+       event = registry::Subscribe{id_, name_.registry, name_.key, method_,
+                                   request_}](Background* background) {
+        background->Subscribe(event, self);
+        background->Unsubscribe(before);
+      });
+  if (!posted) end_ = std::make_shared<const Answer>(TheClientHasEnded());
+  Dispatch(std::move(lock));
+}
+
+void SubscriptionState::Put(registry::SubscriptionId id,
+                            std::shared_ptr<const Answer> result, bool last) {
+  std::unique_lock lock(mutex_);
+  if (id != id_ || end_ != nullptr) return;
+  (last ? end_ : latest_) = std::move(result);
+  Dispatch(std::move(lock));
+}
+
+void SubscriptionState::NextThen(Callback then) {
+  std::unique_lock lock(mutex_);
+  if (!has_each_ && then_ == nullptr) {
+    then_ = std::move(then);
+    return Dispatch(std::move(lock));
+  }
+  lock.unlock();
+  const char* why =
+      has_each_ ? "NextThen cannot be used on a subscription with a callback."
+                : "An earlier NextThen of this subscription is still waiting.";
+  RunThen(std::move(then),
+          {std::make_shared<const Answer>(Problem(Code::kInvalid, why))});
+}
+
+void SubscriptionState::CancelNext() {
+  std::unique_lock lock(mutex_);
+  Callback then = std::exchange(then_, nullptr);
+  lock.unlock();
+  if (then == nullptr) return;
+  RunThen(std::move(then), {std::make_shared<const Answer>(Problem(
+                               Code::kWaiting, "The wait was canceled."))});
+}
+
+void SubscriptionState::End(std::shared_ptr<const Answer> why) {
+  latest_ = nullptr;
+  if (std::exchange(end_, std::move(why)) != nullptr) return;
+  core_->Post([id = id_](Background* thread) { thread->Unsubscribe(id); });
+}
+
+std::shared_ptr<const Answer> SubscriptionState::Fail(
+    std::string_view failure) {
+  auto why = std::make_shared<const Answer>(
+      OfSubscription(name_, method_,
+                     {.kind = registry::SubscriptionChanged::Kind::kEnded,
+                      .result = {.error = registry::Error::kInvalid,
+                                 .text = std::string(failure)}}));
+  std::unique_lock lock(mutex_);
+  End(why);
+  Dispatch(std::move(lock));
+  return why;
+}
+
+void SubscriptionState::Cancel() {
+  Callback unused;  // Its destructor may call the library.
+  std::unique_lock lock(mutex_);
+  canceled_ = true;
+  if (!running_) unused = std::exchange(each_, nullptr);
+  End(std::make_shared<const Answer>(
+      Problem(Code::kUnavailable, "The subscription has been canceled.")));
+  Dispatch(std::move(lock));
+}
+
+void SubscriptionState::Dispatch(std::unique_lock<std::mutex> lock) {
+  if (running_ || (latest_ == nullptr && end_ == nullptr)) return;
+  if (then_ != nullptr) {
+    auto result = latest_ != nullptr ? std::exchange(latest_, nullptr) : end_;
+    Callback then = std::exchange(then_, nullptr);
+    lock.unlock();
+    RunThen(std::move(then), {std::move(result), this});
+  } else if (each_ != nullptr) {
+    running_ = true;
+    lock.unlock();
+    core_->RunCallback([self = shared_from_this()] { self->RunEach(); });
+  }
+}
+
+void SubscriptionState::RunThen(Callback then, Delivery delivery) {
+  core_->RunCallback([self = shared_from_this(), delivery = std::move(delivery),
+                      then = std::make_shared<Callback>(
+                          std::move(then))]() mutable {
+    // As in Core::RunCallback, what the function has captured ends here.
+    const Callback function = std::exchange(*then, nullptr);
+    self->core_->Guard("NextThen", self->name_, [&] { function(&delivery); });
+  });
+}
+
+// Runs one call, so that a busy subscriber lets the others take their turns.
+void SubscriptionState::RunEach() {
+  Callback unused;
+  std::unique_lock lock(mutex_);
+  Delivery delivery{.of = this, .last = latest_ == nullptr};
+  delivery.result = delivery.last ? end_ : std::exchange(latest_, nullptr);
+  if (!canceled_) {
+    lock.unlock();
+    core_->Guard("Watch", name_, [&] { each_(&delivery); });
+    lock.lock();
+  }
+  running_ = false;
+  if (delivery.last || canceled_) {
+    unused = std::exchange(each_, nullptr);
+  } else if (delivery.request.has_value() && *delivery.request != request_) {
+    request_ = *std::move(delivery.request);
+    latest_ = nullptr;  // It could repeat what the callback has just seen.
+    if (end_ == nullptr) return Subscribe(std::move(lock));
+  }
+  Dispatch(std::move(lock));
+}
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry

@@ -1,0 +1,126 @@
+"""Subscriptions to actors, over Server-Sent Events. This module does no I/O."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Iterator
+from typing import Optional, Union
+
+from raregistry._answers import Error, Unavailable, to_error
+from raregistry._nodes import Nodes
+from raregistry._requests import Exchange, Request
+from raregistry._tasks import NEVER, Signal, Steps, Wait
+
+FIRST_EVENT_WAIT = 6.0  # a node reports an outage after 5 s
+_SILENCE_MAX = 25.0  # a node sends a comment every 10 s
+_PAUSE = 0.1  # before reconnecting
+
+
+class EventReader:
+    """Splits a node's stream, whose lines end with a newline, into events."""
+
+    def __init__(self) -> None:
+        self._partial = bytearray()
+        self._name = b""
+        self._data: list[bytes] = []
+
+    def feed(self, received: bytes) -> Iterator[tuple[bytes, bytes]]:
+        """Yields the name and the data of each complete event."""
+        *lines, rest = received.split(b"\n")
+        if lines:
+            lines[0] = bytes(self._partial) + lines[0]
+            self._partial.clear()
+        self._partial += rest
+        for line in lines:
+            field, _, value = line.partition(b":")
+            if field == b"event":
+                self._name = value.strip()
+            elif field == b"data":
+                self._data.append(value.removeprefix(b" "))
+            elif not line:
+                name, data, self._name, self._data = self._name, self._data, b"", []
+                if data:
+                    yield name, b"\n".join(data)
+
+
+class Subscription:
+    """Keeps only the latest result, so a slow reader skips results."""
+
+    def __init__(self, request: Request) -> None:
+        self._request = request
+        self._changed = Signal()
+        self._last: Optional[tuple[bytes, bytes]] = None  # the last response's event
+        self._end: Optional[Exception] = None
+        self._unread: Union[None, bytes, Error] = None
+        self.taken: Union[None, bytes, Error] = None  # the reader resets it
+        self.waiting: Optional[Error] = None
+
+    def follow(self, nodes: Nodes) -> Steps[None]:
+        """Reconnects forever, and raises the error that ends the subscription."""
+        while True:
+            try:
+                reply = yield from nodes.send(self._request, nodes.calls)
+            except Unavailable as error:
+                self._wait(error)
+            else:
+                try:
+                    reply.accepted()
+                    yield from self._read(nodes, reply.exchange)
+                finally:
+                    nodes.abort(reply.exchange)
+                nodes.leave(reply.exchange.node)
+            yield from nodes.scheduler.sleep(_PAUSE)
+
+    def on_end(self, _: object, error: Optional[Exception]) -> None:
+        self._end = error
+        self._changed.notify()
+
+    def fill(self) -> Steps[None]:
+        """Waits until `taken` has a result, or raises the cause of the end."""
+        while self._unread is None and self.taken is None:
+            if self._end is not None:
+                raise self._end
+            yield Wait(NEVER, self._changed)
+        if self._unread is not None:
+            self.taken, self._unread = self._unread, None
+
+    def _read(self, nodes: Nodes, exchange: Exchange) -> Steps[None]:
+        clock, reader = nodes.scheduler, EventReader()
+        exchange.overdue = False  # from now on, it means that the node is frozen
+        heard = clock.now
+        while True:
+            if exchange.unread:
+                heard = clock.now
+                received = bytes(exchange.unread)
+                exchange.unread.clear()
+                for name, data in reader.feed(received):
+                    self._on_event(name, data)
+            silent = clock.now >= heard + _SILENCE_MAX
+            if silent or exchange.overdue or not exchange.open:
+                return
+            yield Wait(heard + _SILENCE_MAX, exchange.signal)
+
+    def _on_event(self, name: bytes, data: bytes) -> None:
+        result: Union[bytes, Error] = data
+        if name == b"base64":
+            result = base64.b64decode(data)
+        elif name in (b"refusal", b"waiting", b"end"):
+            result = to_error(json.loads(data), str(self._request.parameters["key"]))
+            if name == b"end":
+                raise result
+            if name == b"waiting":
+                return self._wait(result)
+        elif name:
+            return  # of a later release
+        self.waiting = None
+        if self._last != (name, data):
+            self._last, self._unread = (name, data), result
+            self._changed.notify()
+
+    def _wait(self, error: Error) -> None:
+        """Only a wait for the first response is a result: the type may be misspelled."""
+        if self._last is None and self.waiting is None:
+            self._unread = error
+            self._changed.notify()
+        self.waiting = error

@@ -1,0 +1,258 @@
+#include "registry/actors/parked_polls.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace raregistry::registry {
+namespace {
+
+// Subscribers of a busy actor skip values, so that its writes keep their rate.
+constexpr raft::Duration kRerunInterval = raft::Millis(20);
+// Ending waits visits all polls of an actor, so it must not be frequent.
+constexpr raft::Duration kWaitScanInterval = raft::Millis(100);
+// The poll of a caller that has gone stays until its wait ends.
+constexpr raft::Duration kPollWaitMax = raft::Millis(60'000);
+constexpr raft::Duration kRenewalInterval = raft::Millis(1'000);
+constexpr raft::Duration kWatchedAfterLastPoll = raft::Millis(2'000);
+
+}  // namespace
+
+std::string ParkedPolls::WhyRefused(ActivationId id, const Reads::key_type& key,
+                                    const CallTicket& ticket,
+                                    const Env& env) const {
+  if (congested_.contains(ticket.connection)) {
+    return std::string(kCallerCongested);
+  }
+  const auto actor = actors_.find(id);
+  if (actor != actors_.end() &&
+      actor->second.reads.size() >= kWatchedRequestsMax &&
+      !actor->second.reads.contains(key)) {
+    return absl::StrCat("the actor is already watched with ",
+                        kWatchedRequestsMax,
+                        " different requests, which is the limit");
+  }
+  return bytes_ + key.second.size() > env.options.queued_bytes_max
+             ? "the actor's host has no memory left for subscriptions"
+             : "";
+}
+
+void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
+                      ActorHeader header, std::string text, Env* env) {
+  HostLoad& load = actor.type->load;
+  const size_t method = load.FindMethod(header.method);
+  // An unknown method may move the actor to a host that has the method.
+  if (header.method.size() > kMethodBytesMax ||
+      (method != HostLoad::kUnknownMethod && !load.read_only(method))) {
+    return env->Answer(ticket, CallOutcome::kRejected,
+                       std::string(kNotWatchable));
+  }
+  Reads::key_type key(std::move(header.method), std::move(text));
+  if (std::string why = WhyRefused(actor->id, key, ticket, *env);
+      !why.empty()) {
+    load.NoteRefused(method);
+    RenewIfFull(actor->id, env->now);
+    return env->Answer(ticket, CallOutcome::kFull, std::move(why));
+  }
+  Actor& watched = actors_[actor->id];
+  watched.host = actor->host;
+  const auto [entry, is_new] = watched.reads.try_emplace(std::move(key));
+  if (is_new) bytes_ += kActorOverheadBytes + entry->first.second.size();
+  Read& read = entry->second;
+  read.method = method;
+  read.stale = true;
+  read.urgent |= header.poll->digest == 0;
+  const Poll poll{ticket, header.poll->digest,
+                  env->now + std::clamp(header.poll->wait, raft::Duration(0),
+                                        kPollWaitMax)};
+  if (read.polls.insert_or_assign(header.session, poll).second) {
+    bytes_ += kActorOverheadBytes;
+  }
+  Schedule(actor->id, &watched);
+}
+
+// A host never learns that a poll was abandoned. Ending all waits frees the
+// places of such polls, and the other subscribers poll again at once.
+void ParkedPolls::RenewIfFull(ActivationId id, raft::Time now) {
+  const auto found = actors_.find(id);
+  if (found == actors_.end()) return;
+  Actor& actor = found->second;
+  if (actor.reads.size() < kWatchedRequestsMax || now < actor.next_renewal) {
+    return;
+  }
+  actor.next_renewal = now + kRenewalInterval;
+  actor.next_expiry = now;
+  for (auto& [key, read] : actor.reads) {
+    for (auto& [session, poll] : read.polls) poll.wait_ends = now;
+  }
+  Schedule(id, &actor);
+}
+
+// A read that is queued or running now may precede the write in its batch, so
+// it runs again too.
+void ParkedPolls::OnChange(ActivationId id) {
+  const auto found = actors_.find(id);
+  if (found == actors_.end()) return;
+  for (auto& [key, read] : found->second.reads) read.stale = true;
+  Schedule(id, &found->second);
+}
+
+void ParkedPolls::OnCongestion(CallerCongested change) {
+  congested_.insert(change.connection);
+  if (!change.congested) congested_.erase(change.connection);
+}
+
+void ParkedPolls::OnReads(Env* env) {
+  for (const AnswerMessage& answer : std::exchange(env->own_answers, {})) {
+    OnRead(answer, env);
+  }
+}
+
+void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
+  const auto owner = actor_of_read_.extract(answer.ticket.id);
+  if (owner.empty()) return;
+  Actor& actor = actors_.at(owner.mapped());
+  const auto entry = std::ranges::find(
+      actor.reads, answer.ticket.id,
+      [](const Reads::value_type& one) { return one.second.number; });
+  Read& read = entry->second;
+  read.number = 0;
+  const bool rejected = answer.outcome == CallOutcome::kRejected;
+  const bool ran = rejected || answer.outcome == CallOutcome::kReplied;
+  const uint64_t digest = DigestOfResponse(rejected, answer.text);
+  for (auto next = read.polls.begin(); next != read.polls.end();) {
+    const auto current = next++;
+    const Poll& poll = current->second;
+    if (!poll.covered) continue;
+    const bool differs = !ran || poll.digest != digest;
+    if (differs && congested_.contains(poll.ticket.connection)) {
+      env->Answer(poll.ticket, CallOutcome::kFull,
+                  std::string(kCallerCongested));
+    } else if (differs) {
+      env->Answer(poll.ticket, answer.outcome, answer.text);
+    } else if (poll.wait_ends <= env->now) {
+      env->Answer(poll.ticket, CallOutcome::kUnchanged);
+    } else {
+      actor.next_expiry = std::min(actor.next_expiry, poll.wait_ends);
+      continue;
+    }
+    read.polls.erase(current);
+    bytes_ -= kActorOverheadBytes;
+  }
+  EraseIfUnused(&actor, entry, env->now);
+  Schedule(owner.mapped(), &actor);
+}
+
+void ParkedPolls::Remove(ActivationId id, Env* env) {
+  if (!actors_.contains(id)) return;
+  OnReads(env);  // A refused read names the cause.
+  const auto node = actors_.extract(id);
+  due_.erase({node.mapped().due, id});
+  for (const auto& [key, read] : node.mapped().reads) {
+    actor_of_read_.erase(read.number);
+    bytes_ -= key.second.size() + kActorOverheadBytes * (1 + read.polls.size());
+    for (const auto& [session, poll] : read.polls) {
+      env->Answer(poll.ticket, CallOutcome::kNoProcess);
+    }
+  }
+}
+
+ActivationId ParkedPolls::NextDue(raft::Time now) const {
+  return NextDeadline() <= now ? due_.begin()->second : ActivationId();
+}
+
+void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
+  Actor& watched = actors_.at(actor->id);
+  if (watched.next_expiry <= env->now) EndWaits(&watched, env);
+  if (watched.reads.empty()) {
+    watched.next_expiry = watched.last_poll + kWatchedAfterLastPoll;
+    if (watched.next_expiry <= env->now) return Remove(actor->id, env);
+  }
+  const bool may_rerun = watched.next_rerun <= env->now;
+  for (auto entry = watched.reads.begin(); entry != watched.reads.end();
+       ++entry) {
+    const Read& read = entry->second;
+    if (!read.stale || read.number != 0 || !(read.urgent || may_rerun)) {
+      continue;
+    }
+    if (!read.urgent) watched.next_rerun = env->now + kRerunInterval;
+    Queue(actor, entry, calls, env);
+  }
+  Schedule(actor->id, &watched);
+}
+
+// Each read is a caller and a round of its own, so that the queue's rules for
+// the order of calls do not connect it to other reads.
+void ParkedPolls::Queue(HostedActor actor, Reads::iterator entry,
+                        CallQueues* calls, Env* env) {
+  Read& read = entry->second;
+  read.number = ++last_read_;
+  read.stale = read.urgent = false;
+  for (auto& [session, poll] : read.polls) poll.covered = true;
+  actor_of_read_.emplace(read.number, actor->id);
+  calls->Add(actor, {Env::kOwnConnection, read.number},
+             {.method = entry->first.first,
+              .timeout = env->options.poll_timeout,
+              .founding = env->sessions.founding,
+              .session = SessionId(UINT64_MAX - read.number),
+              .sequence = Sequence(read.number),
+              .round = read.number,
+              .poll = PollHeader()},
+             entry->first.second, env);
+}
+
+// If a read is due or running, its result ends the waits instead.
+void ParkedPolls::EndWaits(Actor* actor, Env* env) {
+  actor->next_expiry = raft::Time::Never();
+  for (auto next = actor->reads.begin(); next != actor->reads.end();) {
+    const auto entry = next++;
+    Read& read = entry->second;
+    if (read.stale || read.number != 0) continue;
+    const size_t ended = std::erase_if(read.polls, [&](const auto& one) {
+      const Poll& poll = one.second;
+      if (poll.wait_ends <= env->now) {
+        env->Answer(poll.ticket, CallOutcome::kUnchanged);
+        return true;
+      }
+      actor->next_expiry =
+          std::min(actor->next_expiry,
+                   std::max(poll.wait_ends, env->now + kWaitScanInterval));
+      return false;
+    });
+    bytes_ -= ended * kActorOverheadBytes;
+    EraseIfUnused(actor, entry, env->now);
+  }
+}
+
+void ParkedPolls::EraseIfUnused(Actor* actor, Reads::iterator entry,
+                                raft::Time now) {
+  if (!entry->second.polls.empty()) return;
+  bytes_ -= kActorOverheadBytes + entry->first.second.size();
+  actor->reads.erase(entry);
+  actor->last_poll = now;
+  actor->next_expiry =
+      std::min(actor->next_expiry, now + kWatchedAfterLastPoll);
+}
+
+void ParkedPolls::Schedule(ActivationId id, Actor* actor) {
+  raft::Time due = actor->next_expiry;
+  for (const auto& [key, read] : actor->reads) {
+    if (!read.stale || read.number != 0) continue;
+    due = std::min(due, read.urgent ? raft::Time() : actor->next_rerun);
+  }
+  if (due == actor->due) return;
+  due_.erase({std::exchange(actor->due, due), id});
+  if (due != raft::Time::Never()) due_.emplace(due, id);
+}
+
+void ParkedPolls::Count(ActorHostId host,
+                        std::vector<MethodCounts>* counts) const {
+  for (const auto& [id, actor] : actors_) {
+    if (actor.host != host) continue;
+    for (const auto& [key, read] : actor.reads) {
+      (*counts)[read.method].polls += read.polls.size();
+    }
+  }
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,279 @@
+// Tests single decisions on both sides of subscriptions.
+#include "registry/actors/subscriptions.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/actors/actor_hosting.h"
+
+namespace raregistry::registry {
+namespace {
+
+class PollTest : public testing::Test {
+ protected:
+  using Kind = SubscriptionChanged::Kind;
+
+  PollTest() {
+    env_.sessions.ids = {SessionId(1), SessionId(3), SessionId(3)};
+    env_.sessions.valid_until.fill(raft::Time::Never());
+    hosting_.OnTick(&env_);
+  }
+
+  template <typename Effect>
+  std::vector<Effect> Take() {
+    subscriptions_.Settle(&env_);
+    hosting_.Settle(&env_);
+    std::vector<Effect> taken;
+    std::erase_if(env_.effects, [&](const ActorEffect& effect) {
+      const auto* one = std::get_if<Effect>(&effect);
+      if (one != nullptr) taken.push_back(*one);
+      return one != nullptr;
+    });
+    return taken;
+  }
+  ClusterResponse Respond(CallResult result) {
+    return {Take<ClusterRequest>().at(0).tag, std::move(result)};
+  }
+  void Pass(int64_t ms) {
+    env_.now = env_.now + raft::Millis(ms);
+    subscriptions_.OnTick(&env_);
+    hosting_.OnTick(&env_);
+  }
+
+  // The hosting side.
+  void Activate(bool durable) {
+    hosting_.AddHost({.host = ActorHostId(1),
+                      .type = "rooms",
+                      .durable = durable,
+                      .reads = {"get"},
+                      .idle = raft::Millis(1),
+                      .methods = {"add"}});
+    hosting_.OnHostList(ActorHostId(1), {}, {}, &env_);
+    hosting_.Activate(ActorHostId(1), {"r"}, {}, &env_);
+    hosting_.OnResponse(Respond(CommandReply{.current = holder_}), &env_);
+    if (durable) hosting_.OnResponse(Respond(ReadReply{}), &env_);
+    Take<AnswerMessage>();
+  }
+  void Receive(uint64_t id, const char* method, std::optional<PollHeader> poll,
+               std::string request = "") {
+    hosting_.OnRequest({ConnectionId(1), id}, holder_.pid,
+                       {.method = method,
+                        .timeout = raft::Millis(1'000),
+                        .session = SessionId(id),
+                        .sequence = Sequence(id),
+                        .poll = poll},
+                       std::move(request), &env_);
+  }
+  static PollHeader Having(const char* response) {
+    return {DigestOfResponse(false, response), raft::Millis(9'000)};
+  }
+  // Runs the next batch, and returns its size.
+  size_t Run(const char* response) {
+    const RunBatch batch = Take<RunBatch>().at(0);
+    const size_t size = batch.requests.size();
+    hosting_.OnBatchRun({batch.activation, {size, {.text = response}}}, &env_);
+    return size;
+  }
+
+  // The calling side.
+  void Watch(uint64_t id) {
+    subscriptions_.Add({SubscriptionId(id), "rooms", "r", "get"}, &env_);
+  }
+  void FindHolder(const char* address = "a") {
+    const ReadReply found{.registrations = {holder_},
+                          .hosts = {{SessionId(3), address}}};
+    subscriptions_.polls().OnResponse(Respond(found), &env_);
+    Take<SetActorLink>();
+    subscriptions_.polls().OnLink(HostOpened{address}, &env_);
+  }
+  SendActorRequest Sent() {
+    std::vector<SendActorRequest> sent = Take<SendActorRequest>();
+    std::erase_if(sent, [](const auto& one) { return !one.request.actor; });
+    EXPECT_EQ(sent.size(), 1U);
+    return sent.at(0);
+  }
+  void Reply(const SendActorRequest& sent, const char* text,
+             CallOutcome outcome = CallOutcome::kReplied) {
+    subscriptions_.polls().OnLink(
+        MessageAnswered{sent.address, MessageId(sent.request.id), outcome,
+                        text},
+        &env_);
+  }
+  std::vector<uint64_t> Told(Kind kind) {
+    std::vector<uint64_t> told;
+    for (const SubscriptionChanged& changed : Take<SubscriptionChanged>()) {
+      EXPECT_EQ(changed.kind, kind) << changed.result.text;
+      for (const auto id : changed.subscriptions) told.push_back(id.value());
+    }
+    return told;
+  }
+
+  const Registration holder_{{SessionId(3), kFirstActorProcess + 1},
+                             std::string(kActorValue),
+                             Revision(7)};
+  ActorEnvironment env_;
+  ActorHosting hosting_;
+  Subscriptions subscriptions_;
+};
+
+using Subscribers = std::vector<uint64_t>;
+
+TEST_F(PollTest, ANewcomerWaitsForAPollThatBeginsAfterIt) {
+  Watch(1);
+  FindHolder();
+  const SendActorRequest first = Sent();
+  Watch(2);
+  Reply(first, "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+  const SendActorRequest second = Sent();
+  EXPECT_EQ(second.request.actor->poll, PollHeader());
+  Reply(second, "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{2});
+  Pass(10);
+  Reply(Sent(), "y");
+  EXPECT_EQ(Told(Kind::kResponse), (Subscribers{1, 2}));
+}
+
+TEST_F(PollTest, AnOldHostIsPolledOncePerSecond) {
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  Pass(10);
+  Reply(Sent(), "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{});
+  Pass(999);
+  for (const auto& sent : Take<SendActorRequest>()) {
+    EXPECT_FALSE(sent.request.actor.has_value());
+  }
+  Pass(1);
+  subscriptions_.polls().OnLink(MessageAnswered{"a"}, &env_);  // to a ping
+  Reply(Sent(), "", CallOutcome::kFailed);
+  EXPECT_EQ(Told(Kind::kEnded), Subscribers{1});
+  EXPECT_EQ(subscriptions_.size(), 0U);
+}
+
+TEST_F(PollTest, TheCurrentResponseFollowsARefusal) {
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  for (const Subscribers& told : {Subscribers{1}, Subscribers{}}) {
+    Pass(100);
+    Reply(Sent(), "overloaded", CallOutcome::kFull);
+    EXPECT_EQ(Told(Kind::kWaiting), told);
+  }
+  Pass(100);
+  Reply(Sent(), "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+}
+
+TEST_F(PollTest, OnlyConsecutiveCrashesEndASubscription) {
+  Watch(1);
+  FindHolder();
+  Registration next = holder_;
+  for (int crash = 1; crash <= 5; ++crash) {
+    SCOPED_TRACE(crash);
+    SendActorRequest sent = Sent();
+    if (crash == 3) {
+      Reply(sent, "x");
+      EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+      Pass(10);
+      sent = Sent();
+    }
+    subscriptions_.polls().OnLink(HostClosed{sent.address}, &env_);
+    next.pid.session = SessionId(10 + crash);
+    const std::string address = std::to_string(crash);
+    const ReadReply moved{.registrations = {next},
+                          .hosts = {{next.pid.session, address}}};
+    for (int round = 0; round < 4; ++round) {
+      Pass(100);
+      for (const ClusterRequest& request : Take<ClusterRequest>()) {
+        subscriptions_.polls().OnResponse({request.tag, moved}, &env_);
+      }
+    }
+    EXPECT_EQ(Told(Kind::kEnded), crash == 5 ? Subscribers{1} : Subscribers{});
+    subscriptions_.polls().OnLink(HostOpened{address}, &env_);
+  }
+}
+
+TEST_F(PollTest, EqualPollsShareARead) {
+  Activate(/*durable=*/true);
+  Receive(1, "get", PollHeader());
+  Receive(2, "get", Having("x"));
+  Receive(3, "get", Having("old"));
+  EXPECT_EQ(Run("x"), 1U);
+  EXPECT_TRUE(Take<AnswerMessage>().empty()) << "before the confirmation";
+  hosting_.OnResponse(Respond(ReadReply{.registrations = {holder_}}), &env_);
+  EXPECT_EQ(Take<AnswerMessage>().size(), 2U);
+  EXPECT_EQ(hosting_.CountsOf(ActorHostId(1)).back().polls, 1U);
+  Pass(8'999);
+  EXPECT_TRUE(Take<AnswerMessage>().empty());
+  Pass(100);
+  EXPECT_EQ(Take<AnswerMessage>().at(0).outcome, CallOutcome::kUnchanged);
+  EXPECT_TRUE(Take<RunStop>().empty());
+  for (int i = 0; i < 2; ++i) {
+    Pass(2'000);
+    Take<AnswerMessage>();
+  }
+  EXPECT_EQ(Take<RunStop>().size(), 1U) << "it is idle";
+}
+
+TEST_F(PollTest, AVolatileWriteRunsTheReadAgain) {
+  Activate(/*durable=*/false);
+  Receive(1, "get", Having("x"));
+  Run("x");
+  Receive(2, "add", std::nullopt);
+  Run("");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).ticket.id, 2U);
+  Pass(20);
+  Run("y");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, "y");
+}
+
+TEST_F(PollTest, ACongestedCallerGetsNoResponse) {
+  Activate(/*durable=*/false);
+  Receive(1, "get", Having("old"));
+  hosting_.OnCongestion({ConnectionId(1), true}, &env_);
+  Run("x");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, kCallerCongested);
+}
+
+TEST_F(PollTest, AbandonedPollsMakeRoom) {
+  Activate(/*durable=*/false);
+  for (uint64_t i = 1; i <= kWatchedRequestsMax; ++i) {
+    Receive(i, "get", Having("x"), std::to_string(i));
+    Pass(20);
+    Run("x");
+  }
+  EXPECT_TRUE(Take<AnswerMessage>().empty());
+  Receive(1'000, "get", PollHeader());
+  EXPECT_EQ(Take<AnswerMessage>().size(), 1 + kWatchedRequestsMax);
+  Receive(1'001, "get", PollHeader());
+  Run("x");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, "x");
+}
+
+TEST_F(PollTest, AHostRefusesWritesExcessAndCongestion) {
+  Activate(/*durable=*/true);
+  Receive(1, "add", PollHeader());
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, kNotWatchable);
+  for (uint64_t i = 0; i <= kWatchedRequestsMax; ++i) {
+    Receive(2 + i, "get", PollHeader(), std::to_string(i));
+  }
+  Receive(1'000, "get", PollHeader(), "0");
+  const std::vector<AnswerMessage> refused = Take<AnswerMessage>();
+  ASSERT_EQ(refused.size(), 1U);
+  EXPECT_EQ(refused[0].ticket.id, 2 + kWatchedRequestsMax);
+  hosting_.OnCongestion({ConnectionId(1), true}, &env_);
+  Receive(1'001, "get", PollHeader(), "0");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, kCallerCongested);
+  hosting_.Drain(ActorHostId(1));
+  EXPECT_EQ(Take<AnswerMessage>().size(), kWatchedRequestsMax + 1);
+}
+
+}  // namespace
+}  // namespace raregistry::registry

@@ -1,0 +1,89 @@
+"""Watches actors through HTTP, Python and registryctl.
+
+Arguments: registryd, registryctl and examples/users.
+"""
+
+import asyncio
+import subprocess
+import sys
+
+import raregistry
+import raregistry.aio
+from cluster import TIMEOUT
+from http_case import HttpCase, main
+
+STREAM = "calls/users/%s?method=get&output=stream"
+
+
+class SubscriptionsTest(HttpCase):
+    def setUp(self):
+        self.await_version()
+        self.host = self.start_host()
+        self.addresses = [f"localhost:{port}" for port in self.cluster.http.values()]
+        client = self.enterContext(raregistry.Client(self.addresses, timeout=TIMEOUT))
+        self.users = client.unique("users")
+        self.ok("GET", "names/users.hosts/host?wait=50s")
+
+    def start_host(self):
+        """The host drains when its input is closed at the end of the test."""
+        environment = {"RAREGISTRY_ENDPOINTS": self.cluster.endpoints}
+        return self.enterContext(
+            subprocess.Popen([sys.argv[3]], env=environment, stdin=subprocess.PIPE)
+        )
+
+    def test_all_interfaces_follow_an_actor_to_its_next_host(self):
+        self.users.call("ann", "Ann", method="set")
+        response = self.start("POST", STREAM % "ann", node="2").getresponse()
+        self.assertEqual(response.getheader("Content-Type"), "text/event-stream")
+        data = (line for line in response if line.startswith(b"data:"))
+        names = self.enterContext(self.users.subscribe("ann", "", method="get"))
+        words = ["call", "users", "ann", "--method=get", "--watch"]
+        ctl = self.enterContext(
+            subprocess.Popen(
+                [sys.argv[2], f"--endpoints={self.cluster.endpoints}", *words],
+                stdout=subprocess.PIPE,
+            )
+        )
+        self.addCleanup(ctl.kill)
+        for name in ("Ann", "Anna"):
+            self.assertEqual(next(data), f"data: {name}\n".encode())
+            self.assertEqual(next(names), name)
+            self.assertEqual(ctl.stdout.readline().decode(), f"{name}\n")
+            self.host.kill()
+            self.host = self.start_host()
+            self.users.call("ann", "Anna", method="set")
+
+    def test_python_keeps_every_byte_and_outlasts_its_node(self):
+        async def run():
+            async with raregistry.aio.Client(self.addresses) as client:
+                values = client.unique("users").subscribe("bytes", method="get")
+                self.assertEqual(await anext(values), b"")
+                with self.assertRaises(asyncio.TimeoutError):
+                    await asyncio.wait_for(anext(values), 0.01)
+                self.cluster.end("1")
+                self.cluster.start("1")
+                for value in (b"\xff\0", b"a\r\n", b" b\n\n", b"c" * 60_000):
+                    self.users.call("bytes", value, method="set")
+                    self.assertEqual(await anext(values), value)
+            self.assertEqual([value async for value in values], [])
+
+        asyncio.run(run())
+
+    def test_a_write_method_cannot_be_watched(self):
+        with self.assertRaisesRegex(raregistry.Invalid, "only a Read method"):
+            next(self.users.subscribe("bob", "Bob", method="set"))
+        self.assertEqual(self.users.call("bob", method="get"), b"")
+
+    def test_get_needs_a_page_of_the_same_origin(self):
+        self.refused(403, "permission_denied", "GET", STREAM % "eve")
+        self.refused(405, "invalid", "GET", "calls/users/eve?method=get")
+        self.refused(400, "invalid", "POST", "calls/users/eve?output=stream")
+        for site, status in (("cross-site", 403), ("none", 403), ("same-origin", 200)):
+            link = self.connect()
+            head = f"GET /v1/{STREAM % 'eve'}&request=x HTTP/1.1\r\nHost: localhost\r\n"
+            link.sendall(f"{head}Sec-Fetch-Site: {site}\r\n\r\n".encode())
+            self.assertEqual(int(link.recv(100).split()[1]), status)
+
+
+if __name__ == "__main__":
+    main()
