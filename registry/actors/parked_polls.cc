@@ -24,8 +24,8 @@ std::string ParkedPolls::WhyRefused(ActivationId id, const Reads::key_type& key,
   if (congested_.contains(ticket.connection)) {
     return std::string(kCallerCongested);
   }
-  const auto actor = actors_.find(id);
-  if (actor != actors_.end() &&
+  const auto actor = watched_.find(id);
+  if (actor != watched_.end() &&
       actor->second.reads.size() >= kWatchedRequestsMax &&
       !actor->second.reads.contains(key)) {
     return absl::StrCat("the actor is already watched with ",
@@ -54,7 +54,7 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
     RenewIfFull(actor->id, env->now);
     return env->Answer(ticket, CallOutcome::kFull, std::move(why));
   }
-  Actor& watched = actors_[actor->id];
+  Actor& watched = watched_[actor->id];
   watched.host = actor->host;
   const auto [entry, is_new] = watched.reads.try_emplace(std::move(key));
   if (is_new) bytes_ += kActorOverheadBytes + entry->first.second.size();
@@ -74,8 +74,8 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
 // A host never learns that a poll was abandoned. Ending all waits frees the
 // places of such polls, and the other subscribers poll again at once.
 void ParkedPolls::RenewIfFull(ActivationId id, raft::Time now) {
-  const auto found = actors_.find(id);
-  if (found == actors_.end()) return;
+  const auto found = watched_.find(id);
+  if (found == watched_.end()) return;
   Actor& actor = found->second;
   if (actor.reads.size() < kWatchedRequestsMax || now < actor.next_renewal) {
     return;
@@ -91,8 +91,8 @@ void ParkedPolls::RenewIfFull(ActivationId id, raft::Time now) {
 // A read that is queued or running now may precede the write in its batch, so
 // it runs again too.
 void ParkedPolls::OnChange(ActivationId id) {
-  const auto found = actors_.find(id);
-  if (found == actors_.end()) return;
+  const auto found = watched_.find(id);
+  if (found == watched_.end()) return;
   for (auto& [key, read] : found->second.reads) read.stale = true;
   Schedule(id, &found->second);
 }
@@ -111,7 +111,7 @@ void ParkedPolls::OnReads(Env* env) {
 void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
   const auto owner = actor_of_read_.extract(answer.ticket.id);
   if (owner.empty()) return;
-  Actor& actor = actors_.at(owner.mapped());
+  Actor& actor = watched_.at(owner.mapped());
   const auto entry = std::ranges::find(
       actor.reads, answer.ticket.id,
       [](const Reads::value_type& one) { return one.second.number; });
@@ -144,9 +144,9 @@ void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
 }
 
 void ParkedPolls::Remove(ActivationId id, Env* env) {
-  if (!actors_.contains(id)) return;
+  if (!watched_.contains(id)) return;
   OnReads(env);  // A refused read names the cause.
-  const auto node = actors_.extract(id);
+  const auto node = watched_.extract(id);
   due_.erase({node.mapped().due, id});
   for (const auto& [key, read] : node.mapped().reads) {
     actor_of_read_.erase(read.number);
@@ -162,7 +162,7 @@ ActivationId ParkedPolls::NextDue(raft::Time now) const {
 }
 
 void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
-  Actor& watched = actors_.at(actor->id);
+  Actor& watched = watched_.at(actor->id);
   if (watched.next_expiry <= env->now) EndWaits(&watched, env);
   if (watched.reads.empty()) {
     watched.next_expiry = watched.last_poll + kWatchedAfterLastPoll;
@@ -247,7 +247,7 @@ void ParkedPolls::Schedule(ActivationId id, Actor* actor) {
 
 void ParkedPolls::Count(ActorHostId host,
                         std::vector<MethodCounts>* counts) const {
-  for (const auto& [id, actor] : actors_) {
+  for (const auto& [id, actor] : watched_) {
     if (actor.host != host) continue;
     for (const auto& [key, read] : actor.reads) {
       (*counts)[read.method].polls += read.polls.size();

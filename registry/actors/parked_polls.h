@@ -45,10 +45,10 @@ class ParkedPolls {
   }
 
   // Stays true for a moment after the last poll, whose caller polls again.
-  bool IsWatched(ActivationId id) const { return actors_.contains(id); }
+  bool IsWatched(ActivationId id) const { return watched_.contains(id); }
   // `counts` is indexed by HostLoad's numbers.
   void Count(ActorHostId host, std::vector<MethodCounts>* counts) const;
-  size_t entries() const { return actors_.size() + actor_of_read_.size(); }
+  size_t entries() const { return watched_.size() + actor_of_read_.size(); }
 
  private:
   struct Poll {
@@ -85,7 +85,7 @@ class ParkedPolls {
   void EraseIfUnused(Actor* actor, Reads::iterator entry, raft::Time now);
   void Schedule(ActivationId id, Actor* actor);
 
-  std::map<ActivationId, Actor> actors_;
+  std::map<ActivationId, Actor> watched_;
   std::map<uint64_t, ActivationId> actor_of_read_;
   std::set<std::pair<raft::Time, ActivationId>> due_;
   std::set<ConnectionId> congested_;
