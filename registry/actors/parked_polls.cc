@@ -9,6 +9,8 @@ namespace {
 
 // Subscribers of a busy actor skip values, so that its writes keep their rate.
 constexpr raft::Duration kRerunInterval = raft::Millis(20);
+// Slow reads take turns, so that a write waits for about this much of them.
+constexpr raft::Duration kQueuedReadTime = raft::Millis(20);
 // Ending waits visits all polls of an actor, so it must not be frequent.
 constexpr raft::Duration kWaitScanInterval = raft::Millis(100);
 // The poll of a caller that has gone stays until its wait ends.
@@ -57,8 +59,11 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
   Actor& watched = watched_[actor->id];
   watched.host = actor->host;
   const auto [entry, is_new] = watched.reads.try_emplace(std::move(key));
-  if (is_new) bytes_ += kActorOverheadBytes + entry->first.second.size();
   Read& read = entry->second;
+  if (is_new) {
+    read.turn = ++last_read_;
+    bytes_ += kActorOverheadBytes + entry->first.second.size();
+  }
   read.method = method;
   read.stale = true;
   read.urgent |= header.poll->digest == 0;
@@ -117,6 +122,7 @@ void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
       [](const Reads::value_type& one) { return one.second.number; });
   Read& read = entry->second;
   read.number = 0;
+  actor.queued_time = actor.queued_time - read.time.value();
   const bool rejected = answer.outcome == CallOutcome::kRejected;
   const bool ran = rejected || answer.outcome == CallOutcome::kReplied;
   const uint64_t digest = DigestOfResponse(rejected, answer.text);
@@ -169,13 +175,21 @@ void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
     if (watched.next_expiry <= env->now) return Remove(actor->id, env);
   }
   const bool may_rerun = watched.next_rerun <= env->now;
+  std::vector<Reads::iterator> due;
   for (auto entry = watched.reads.begin(); entry != watched.reads.end();
        ++entry) {
     const Read& read = entry->second;
-    if (!read.stale || read.number != 0 || !(read.urgent || may_rerun)) {
-      continue;
+    if (read.stale && read.number == 0 && (read.urgent || may_rerun)) {
+      due.push_back(entry);
     }
+  }
+  std::ranges::sort(due, {}, [](auto entry) { return entry->second.turn; });
+  for (const auto entry : due) {
+    if (watched.queued_time >= kQueuedReadTime) break;
+    Read& read = entry->second;
     if (!read.urgent) watched.next_rerun = env->now + kRerunInterval;
+    read.time = actor.type->load.times(read.method).usual();
+    watched.queued_time = watched.queued_time + read.time.value();
     Queue(actor, entry, calls, env);
   }
   Schedule(actor->id, &watched);
@@ -186,7 +200,7 @@ void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
 void ParkedPolls::Queue(HostedActor actor, Reads::iterator entry,
                         CallQueues* calls, Env* env) {
   Read& read = entry->second;
-  read.number = ++last_read_;
+  read.number = read.turn = ++last_read_;
   read.stale = read.urgent = false;
   for (auto& [session, poll] : read.polls) poll.covered = true;
   actor_of_read_.emplace(read.number, actor->id);
@@ -237,6 +251,7 @@ void ParkedPolls::EraseIfUnused(Actor* actor, Reads::iterator entry,
 void ParkedPolls::Schedule(ActivationId id, Actor* actor) {
   raft::Time due = actor->next_expiry;
   for (const auto& [key, read] : actor->reads) {
+    if (actor->queued_time >= kQueuedReadTime) break;
     if (!read.stale || read.number != 0) continue;
     due = std::min(due, read.urgent ? raft::Time() : actor->next_rerun);
   }

@@ -60,6 +60,8 @@ class ParkedPolls {
   struct Read {
     size_t method = 0;    // see HostLoad::FindMethod
     uint64_t number = 0;  // 0: it is neither queued nor running
+    uint64_t turn = 0;    // the lowest is queued first
+    raft::Duration time;  // its share of Actor::queued_time
     bool stale = false;   // a poll or a change has come since it was queued
     bool urgent = false;  // one of those polls has no digest
     std::map<SessionId, Poll> polls;
@@ -72,6 +74,7 @@ class ParkedPolls {
     raft::Time next_expiry = raft::Time::Never();  // of a wait or of this entry
     raft::Time last_poll;                          // when it still had one
     raft::Time next_renewal;
+    raft::Duration queued_time;  // expected, of its queued and running reads
     raft::Time due = raft::Time::Never();  // its entry in due_
   };
 

@@ -71,10 +71,12 @@ class PollTest : public testing::Test {
     return {DigestOfResponse(false, response), raft::Millis(9'000)};
   }
   // Runs the next batch, and returns its size.
-  size_t Run(const char* response) {
+  size_t Run(const char* response, int64_t ms = 0) {
     const RunBatch batch = Take<RunBatch>().at(0);
     const size_t size = batch.requests.size();
-    hosting_.OnBatchRun({batch.activation, {size, {.text = response}}}, &env_);
+    hosting_.OnBatchRun({batch.activation,
+                         {size, {.text = response, .took = raft::Millis(ms)}}},
+                        &env_);
     return size;
   }
 
@@ -161,14 +163,16 @@ TEST_F(PollTest, TheCurrentResponseFollowsARefusal) {
   FindHolder();
   Reply(Sent(), "x");
   Told(Kind::kResponse);
-  for (const Subscribers& told : {Subscribers{1}, Subscribers{}}) {
+  for (int outage = 0; outage < 3; ++outage) {
+    for (const Subscribers& told : {Subscribers{1}, Subscribers{}}) {
+      Pass(100);
+      Reply(Sent(), "overloaded", CallOutcome::kFull);
+      EXPECT_EQ(Told(Kind::kWaiting), told);
+    }
     Pass(100);
-    Reply(Sent(), "overloaded", CallOutcome::kFull);
-    EXPECT_EQ(Told(Kind::kWaiting), told);
+    Reply(Sent(), "x");
+    EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
   }
-  Pass(100);
-  Reply(Sent(), "x");
-  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
 }
 
 TEST_F(PollTest, OnlyConsecutiveCrashesEndASubscription) {
@@ -232,6 +236,24 @@ TEST_F(PollTest, AVolatileWriteRunsTheReadAgain) {
   Pass(20);
   Run("y");
   EXPECT_EQ(Take<AnswerMessage>().at(0).text, "y");
+}
+
+TEST_F(PollTest, SlowReadsTakeTurnsWithWrites) {
+  Activate(/*durable=*/false);
+  for (uint64_t i = 1; i <= 3; ++i) {
+    Receive(i, "get", Having("x"), std::to_string(i));
+    Pass(20);
+    Run("x", 30);
+  }
+  for (uint64_t i = 1; i <= 3; ++i) {
+    Receive(10 + i, "add", std::nullopt);
+    Run("");
+    Take<AnswerMessage>();
+    Pass(20);
+    EXPECT_EQ(Run("y", 30), 1U);
+    EXPECT_TRUE(Take<RunBatch>().empty());
+    EXPECT_EQ(Take<AnswerMessage>().at(0).ticket.id, i);
+  }
 }
 
 TEST_F(PollTest, ACongestedCallerGetsNoResponse) {

@@ -183,6 +183,19 @@ TEST(CallsTest, ALostConnectionLeavesTheOutcomeUnknown) {
   EXPECT_EQ(hand.sent[0].text, "3");
 }
 
+TEST(CallsTest, TheWindowIsWholeAfterALostConnection) {
+  for (const bool nothing_begun : {false, true}) {
+    Hand hand({.window_bytes = 3});
+    hand.ServeAt(kHere, 3);
+    hand.Start(4);
+    hand.Step(HostClosed{kHere, nothing_begun});
+    for (int i = 5; i <= 9; ++i) hand.Start(i);
+    hand.Found(8, kThere);
+    hand.Step(HostOpened{kThere});
+    EXPECT_EQ(hand.Sent(), 3);
+  }
+}
+
 TEST(CallsTest, AProgramThatEndsInOrderLosesNothing) {
   Hand hand;
   hand.ServeAt(kHere, 2);

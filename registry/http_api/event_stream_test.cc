@@ -271,6 +271,7 @@ void RunLongPolls(uint64_t seed, Coverage* coverage) {
     std::optional<HttpResponse> response;
     int calls = 0;
     for (; !response.has_value(); ++calls) {
+      ASSERT_LT(calls, 200) << "the poll makes no progress";
       response =
           exchange->Take(writers.ReadInTurmoil(exchange->next()), raft::Time());
     }

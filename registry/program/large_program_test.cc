@@ -268,6 +268,25 @@ TEST_F(LargeProgramTest, MonitorsOfAKeyShareOneCopyAndOneWatch) {
   EXPECT_EQ(world_.node(0).watchers(), 0U);
 }
 
+class ProgramWithShortHistoryTest : public LargeProgramTest {
+ protected:
+  ProgramWithShortHistoryTest() : LargeProgramTest({.history_changes = 4}) {}
+};
+
+TEST_F(ProgramWithShortHistoryTest, AReloadTellsAnUpdateFromAnEnd) {
+  Monitor(1, Write(Register{"d", "pool", "", 1}).revision);
+  Monitor(2, Write(Register{"d", "pool", "", 2}).revision);
+  Run(10);
+  Write(Register{"d", "pool", "", 3});  // ends the waiting request
+  Write(Register{"d", "pool", "new", 1 + kSecondProcess});
+  Write(EndProcess{1});
+  Write(EndProcess{2});
+  for (uint64_t i = 10; i < 30; ++i) Write(Register{"d", "pool", "", i});
+  Run(10);
+  ASSERT_EQ(Told<RegistrationGone>().size(), 1U);
+  EXPECT_EQ(Told<RegistrationGone>()[0]->view, ViewId(2));
+}
+
 TEST_F(LargeProgramTest, FinishedWaitsLeaveNoWatchAtTheNode) {
   Write(Register{"u", "held", "v"});
   for (const auto& [id, key] : {std::pair(1, "held"), std::pair(2, "free")}) {

@@ -56,6 +56,14 @@ bool IsPlainAddress(std::string_view text) {
     return host.find('\0') == std::string::npos &&
            inet_pton(AF_INET6, host.c_str(), &unused) == 1;
   }
+  // No resolver knows a name that ends with a number, such as 999.1.1.1.
+  if (std::ranges::all_of(host.substr(host.rfind('.') + 1),
+                          absl::ascii_isdigit) &&
+      !host.ends_with('.')) {
+    in_addr unused{};
+    return host.find('\0') == std::string::npos &&
+           inet_pton(AF_INET, host.c_str(), &unused) == 1;
+  }
   // To nginx and HAProxy, "unix:80" is the path of a socket.
   return host.size() <= kHostBytesMax && absl::ascii_isalnum(host.front()) &&
          !absl::EqualsIgnoreCase(host, "unix") &&

@@ -101,6 +101,22 @@ TEST_F(HistoryTest, TellsWhatIsAskedFor) {
               IsEmpty());
 }
 
+// A block's index must not hide the keys at its edges.
+TEST(ChangeBlocksTest, EveryKeyIsFoundInAnyBlock) {
+  constexpr uint64_t kKeys = 2'000;
+  const auto key = [](uint64_t i) { return std::to_string(10'000 + i); };
+  History history(kKeys);
+  history.Begin(Revision(10));
+  ChangeLog log;
+  for (uint64_t i = 0; i < kKeys; ++i) log.Add(Told(11 + i, key(i)));
+  history.Follow(log, Revision(10 + kKeys), {});
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    const Changes asked{.range = KeyRange::OfKey(key(i)),
+                        .after = Revision(10)};
+    ASSERT_EQ(history.Read(asked, kRegistry, 1 << 20).changes.size(), 1U) << i;
+  }
+}
+
 // A client that has heard more elsewhere is not sent back.
 TEST_F(HistoryTest, NeverGoesBack) {
   EXPECT_EQ(Ask({.after = Revision(99)}).revision, Revision(99));

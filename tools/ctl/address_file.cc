@@ -1,5 +1,7 @@
 #include "tools/ctl/address_file.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <vector>
@@ -36,6 +38,11 @@ void AddressFile::OnUpdate(const registry::ViewUpdate& update, raft::Time now) {
 }
 
 absl::StatusOr<bool> AddressFile::Flush(raft::Time now) {
+  if (written_.has_value() && due_ == raft::Time::Never() &&
+      access(path_.c_str(), F_OK) != 0) {
+    due_ = now;
+    last_failure_ = "deleted";
+  }
   if (now < due_) return false;
   due_ = raft::Time::Never();
   std::string text = lines_.Text();

@@ -32,28 +32,15 @@ TEST(AddressLines, HasEachAddressOnceUntilItsLastHolderHasGone) {
 
 TEST(AddressLines, SkipsWhatIsNotAPlainAddress) {
   AddressLines lines("{}", "");
-  for (const std::string value : {"",
-                                  "web",
-                                  ":80",
-                                  "web:",
-                                  "web:0",
-                                  "web:65536",
-                                  "web:80;",
-                                  "web:+80",
-                                  "a;}include:80",
-                                  "a b:80",
-                                  "web:80\n",
-                                  "a\nb:80",
-                                  "$(id):80",
-                                  "-x:80",
-                                  "unix:80",
-                                  "a..b:80",
-                                  "::1:80",
-                                  "[::1;]:80",
-                                  "[web]:80",
-                                  "{}:80",
-                                  "http://web:80",
-                                  "w\xc3\xa9:80"}) {
+  for (const std::string value :
+       {"",         "web",           ":80",
+        "web:",     "web:0",         "web:65536",
+        "web:80;",  "web:+80",       "a;}include:80",
+        "a b:80",   "web:80\n",      "a\nb:80",
+        "$(id):80", "-x:80",         "unix:80",
+        "a..b:80",  "999.1.1.1:80",  "7:80",
+        "::1:80",   "[::1;]:80",     "[web]:80",
+        "{}:80",    "http://web:80", "w\xc3\xa9:80"}) {
     EXPECT_EQ(lines.Apply(UpdateOf("k", value)).size(), 1U) << value;
   }
   EXPECT_EQ(lines.Apply(UpdateOf("k", std::string("[::1\0;]:80", 10))).size(),

@@ -12,9 +12,13 @@
 
 namespace raregistry::tools::registryctl {
 
-ChangeRunner::ChangeRunner(std::string command, raft::Duration spread)
+constexpr std::chrono::seconds kRetryPause(5);
+
+ChangeRunner::ChangeRunner(std::string command, raft::Duration spread,
+                           bool retries)
     : command_(std::move(command)),
       spread_(spread),
+      retries_(retries),
       thread_([this] { Work(); }) {}
 
 ChangeRunner::~ChangeRunner() {
@@ -45,12 +49,16 @@ void ChangeRunner::Work() {
     if (told_.wait_for(lock, pause, [this] { return over_; })) return;
     changed_ = false;
     lock.unlock();
-    RunOnce();
+    const bool succeeded = RunOnce();
     lock.lock();
+    if (!succeeded && retries_) {
+      told_.wait_for(lock, kRetryPause, [this] { return changed_ || over_; });
+      changed_ = true;
+    }
   }
 }
 
-void ChangeRunner::RunOnce() const {
+bool ChangeRunner::RunOnce() const {
   std::string shell = "/bin/sh";
   std::string option = "-c";
   std::string command = command_;
@@ -63,12 +71,12 @@ void ChangeRunner::RunOnce() const {
     std::fprintf(stderr, "registryctl watch: --run: cannot start /bin/sh: %s\n",
                  std::strerror(failed));
   } else if (waitpid(process, &status, 0) == process && status != 0) {
-    // The next change may mend it.
     std::fprintf(
         stderr, "registryctl watch: --run: the command %s %d\n",
         WIFEXITED(status) ? "exited with code" : "was killed by signal",
         WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
   }
+  return failed == 0 && status == 0;
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -17,7 +17,7 @@ class ChangeRunner {
  public:
   // Each run first waits a random time of up to `spread`, so that a thousand
   // machines do not reload at once.
-  ChangeRunner(std::string command, raft::Duration spread);
+  ChangeRunner(std::string command, raft::Duration spread, bool retries);
   ChangeRunner(const ChangeRunner&) = delete;
   ChangeRunner& operator=(const ChangeRunner&) = delete;
   ~ChangeRunner();  // waits for the current run
@@ -26,10 +26,11 @@ class ChangeRunner {
 
  private:
   void Work();
-  void RunOnce() const;
+  bool RunOnce() const;
 
   const std::string command_;
   const raft::Duration spread_;
+  const bool retries_;  // a failed command, without a further change
   std::mutex mutex_;
   std::condition_variable told_;
   bool changed_ = false;

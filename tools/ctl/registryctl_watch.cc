@@ -228,13 +228,16 @@ int RunWatch(Invocation* ctl) {
   }
   FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<ChangeRunner> runner;
-  if (flags.command.has_value()) runner.emplace(*flags.command, flags.spread);
+  if (flags.command.has_value()) {
+    runner.emplace(*flags.command, flags.spread, flags.file.has_value());
+  }
   std::optional<AddressFile> file;
   if (flags.file.has_value()) {
     file.emplace(*flags.file, AddressLines(flags.line.value_or("{}"),
                                            flags.if_empty.value_or("")));
   }
   bool listed = false;
+  bool warned = false;
   raft::Time begun = net::Now();
   while (runner.has_value() || file.has_value() || !ReaderHasGone()) {
     raft::Time until = net::Now() + kWatchWait;
@@ -247,12 +250,18 @@ int RunWatch(Invocation* ctl) {
       until = std::min(until, file->due());
     }
     const auto [news, failure] = names.Next(until);
-    // After the first list, the watch outlasts outages: the cluster may come
-    // back, and no caller waits for this command to exit.
+    // After the first list, or with a file, the watch outlasts outages: no
+    // caller waits for this command to exit.
     if (failure.has_value() &&
         (ExitCodeOf(failure->error) == kRefused ||
-         (!listed && !ctl->StoodStill(std::exchange(begun, net::Now()))))) {
+         (!listed && !file.has_value() &&
+          !ctl->StoodStill(std::exchange(begun, net::Now()))))) {
       return ctl->Report(failure->error, failure->detail);
+    }
+    if (failure.has_value() && !listed && file.has_value() &&
+        !std::exchange(warned, true)) {
+      std::fputs("registryctl watch: the cluster does not respond; retrying\n",
+                 stderr);
     }
     if (!news.has_value()) continue;
     listed = true;

@@ -79,7 +79,8 @@ class DiscoveryTest(HttpCase):
         self.register("web/evil", "a:1; include /etc/passwd; server b:2")
         empty = "server 127.0.0.1:1 down;\n"
         nginx = self.directory / "nginx"
-        nginx.write_text("#!/bin/sh\ncat servers.conf >>runs\n")
+        fails_once = "[ -e tried ] || { : >tried; exit 1; }"
+        nginx.write_text(f"#!/bin/sh\n{fails_once}\ncat servers.conf >>runs\n")
         nginx.chmod(0o755)
         programs = f"{self.directory}:{pathlib.Path(sys.argv[2]).absolute().parent}"
         watch = self.run_in_background(
@@ -96,8 +97,10 @@ class DiscoveryTest(HttpCase):
         self.assertLess(runs.read_text().count("web:10;"), 10)
         for node in "123":
             self.cluster.end(node)
+        file.unlink()
         with self.assertRaises(subprocess.TimeoutExpired):
             watch.wait(9)  # Its request fails meanwhile.
+        until(file.exists)
         self.assertEqual(file.read_text(), expected)
         for node in "123":
             self.cluster.start(node)
