@@ -12,6 +12,10 @@ namespace {
 // make their subscribers spin either.
 constexpr raft::Duration kOldHostPollInterval = raft::Millis(1'000);
 constexpr raft::Duration kPollIntervalMin = raft::Millis(10);
+// Many subscribers of a busy actor skip more values, or their callbacks would
+// take the whole processor.
+constexpr int64_t kPauseUsPerSubscriber = 150;
+constexpr raft::Duration kCrowdPollInterval = raft::Millis(70);
 constexpr raft::Duration kPollBackoffMax = raft::Millis(1'000);
 constexpr uint32_t kPollBackoffSkips = 4;  // the first pause is 16 ms
 
@@ -129,7 +133,10 @@ void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
   Topic& topic = topics_.at(id);
   topic.failures = topic.crashes = 0;
   topic.waiting = 0;
-  raft::Duration interval = kPollIntervalMin;
+  const auto audience = static_cast<int64_t>(topic.subscribers.size());
+  raft::Duration interval =
+      std::clamp(raft::Duration(audience * kPauseUsPerSubscriber),
+                 kPollIntervalMin, kCrowdPollInterval);
   if (!result.unchanged) {
     const uint64_t digest =
         DigestOfResponse(result.done.from_handler, result.done.text);

@@ -139,6 +139,19 @@ TEST_F(PollTest, ANewcomerWaitsForAPollThatBeginsAfterIt) {
   EXPECT_EQ(Told(Kind::kResponse), (Subscribers{1, 2}));
 }
 
+TEST_F(PollTest, ManySubscribersPollLessOften) {
+  Watch(1);
+  FindHolder();
+  const SendActorRequest first = Sent();
+  for (uint64_t id = 2; id <= 1'000; ++id) Watch(id);
+  Reply(first, "x");
+  Reply(Sent(), "x");
+  Pass(69);
+  EXPECT_TRUE(Take<SendActorRequest>().empty());
+  Pass(1);
+  Sent();
+}
+
 TEST_F(PollTest, AnOldHostIsPolledOncePerSecond) {
   Watch(1);
   FindHolder();

@@ -127,8 +127,12 @@ class Deployment(Cluster):
 
     def _status(self, node: str) -> dict[str, Any]:
         """Queries the node itself, because its metrics are up to a second old."""
-        output = run(*self.ctl_argv(node, "status", "--output=json"))
-        return dict(json.loads(output)["endpoints"][0])
+        argv = self.ctl_argv(node, "status", "--output=json")
+        ran = subprocess.run(argv, capture_output=True, text=True, check=False)
+        # The exit code is also 1 while any voter is down or behind.
+        if ran.returncode not in (0, 1) or not ran.stdout:
+            raise processes.BenchmarkError(f"registryctl status: {ran.stderr}")
+        return dict(json.loads(ran.stdout)["endpoints"][0])
 
     def applied(self, node: str) -> int:
         return int(self._status(node)["applied"])

@@ -384,8 +384,8 @@ the account `anonymous`.)",
      .example = "registryctl --endpoints=10.0.0.1:7201,10.0.0.2:7201 status",
      .notes = R"(
 The exit code is 1 if the nodes disagree about the state or belong to
-different clusters. Otherwise it is 3 if a node does not respond, and 0 if all
-respond.)",
+different clusters. Otherwise it is 3 if a node does not respond, 1 if a voter
+has stalled or the leader cannot reach it, and 0 in all other cases.)",
      .run = RunStatus},
     {.name = "health",
      .words = "[--member]",

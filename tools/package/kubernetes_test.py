@@ -133,6 +133,7 @@ class Pod:
             f'exec unshare --root={root} "$@"',
         ]
         command = self.container.get("command") or ["registryd"]
+        command = command + self.container.get("args", [])
         self.env = (
             dict(re.findall(r"(RAREGISTRY_\w+)=(\S+)", IMAGE))
             | {item["name"]: item["value"] for item in self.container.get("env", [])}

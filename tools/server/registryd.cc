@@ -239,9 +239,11 @@ int RunCheck(const net::RegistrydConfig& config, bool print_config) {
   const absl::Status marked =
       raft::storage::CheckNoRollback(&vfs, config.data_dir);
   if (absl::IsDataLoss(marked) && !print_config) {
+    net::RegistrydConfig stored = config;
+    net::TakeIncarnation(&stored);
     return Fail(kDataRefused, absl::StrCat(marked.message(), ". ",
                                            raft::storage::HowToComeBack(
-                                               config.data_dir, config.node)));
+                                               config.data_dir, stored.node)));
   }
   const std::string node = ToString(config.node);
   if (print_config) {

@@ -98,7 +98,7 @@ struct NumberCodec : BuiltInCodec<T> {
       const char* const end = bytes.data() + bytes.size();
       Number number{};
       const auto parsed = std::from_chars(bytes.data(), end, number);
-      *value = static_cast<T>(number);
+      if (parsed.ec == std::errc()) *value = static_cast<T>(number);
       return parsed.ec == std::errc() && parsed.ptr == end;
     }
   }

@@ -151,7 +151,8 @@ class HealthTest(unittest.TestCase):
             cluster.nodes[node].process.send_signal(signal.SIGCONT)
         until(lambda: margins("123") == [(1, 0)] * 3)
         until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
-        cluster.run_ctl("status")
+        status = cluster.ctl_command("status")
+        until(lambda: subprocess.run(status, capture_output=True).returncode == 0)
 
 
 class PortsTest(unittest.TestCase):

@@ -7,6 +7,7 @@ import pathlib
 import re
 import resource
 import socket
+import subprocess
 import sys
 import threading
 import unittest
@@ -79,7 +80,9 @@ class LimitsTest(unittest.TestCase):
 
     def counter(self, node, name):
         self.cluster.endpoints = f"127.0.0.1:{self.cluster.clients[node]}"
-        status = self.cluster.ctl("status", "--output=json")
+        # The exit code is 1 while a voter is behind.
+        command = self.cluster.ctl_command("status", "--output=json")
+        status = subprocess.run(command, capture_output=True, text=True).stdout
         return int(re.search(f'"{name}":(\\d+)', status)[1])
 
     def catch_up_slowly(self, settings):
