@@ -214,7 +214,7 @@ bool Core::DoLater(std::function<void()> work) {
   return !closed_;
 }
 
-void Core::RunCallback(std::function<void()> work) {
+void Core::RunCallback(const std::function<void()>& work) {
   if (!threads_.RunShort(work) && !DoLater(work)) work();
 }
 

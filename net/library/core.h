@@ -143,7 +143,7 @@ class Core {
   bool Post(std::function<void(Background*)> work);
   // These run a callback of the program on the pool. Once the pool has ended,
   // Close runs it, and after that the calling thread does.
-  void RunCallback(std::function<void()> work);
+  void RunCallback(const std::function<void()>& work);
   void RunCallback(const char* what, NameText about, Each then,
                    std::shared_ptr<const Answer> result);
   void RunCallback(const char* what, NameText about, Each then, Answer result) {

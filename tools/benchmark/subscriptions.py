@@ -72,9 +72,9 @@ def subscribers(settings: Settings) -> None:
         time.sleep(idle)
         entries = cluster.applied(cluster.leader()) - applied
     report.paragraph(
-        f"{total:,} subscribers in {count} programs watch one actor. A delay lasts from "
-        "a write's handler to a subscriber's callback, also if the subscriber skips "
-        f"that write. Then one program watches {total:,} idle actors."
+        f"{total:,} subscribers in {count} programs watch one actor. A delay lasts "
+        "from a write's handler to a subscriber's callback, also if the subscriber "
+        f"skips that write. Then one program watches {total:,} idle actors."
     )
     rows.append((f"Log entries in {idle:g} s for the idle actors", entries))
     report.table(["Measurement", "Result"], [(name, number(x)) for name, x in rows])

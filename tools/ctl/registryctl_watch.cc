@@ -244,7 +244,8 @@ int RunWatch(Invocation* ctl) {
     if (file.has_value()) {
       const absl::StatusOr<bool> changed = file->Flush(net::Now());
       if (!changed.ok()) {
-        return ctl->Refuse(std::string(changed.status().message()));
+        const std::string why(changed.status().message());
+        return ctl->Refuse(why);
       }
       if (*changed && runner.has_value()) runner->Changed();
       until = std::min(until, file->due());

@@ -119,7 +119,7 @@ class Subscription:
             self._changed.notify()
 
     def _wait(self, error: Error) -> None:
-        """Only a wait for the first response is a result: the type may be misspelled."""
+        """Only the first wait is a result, because the type may be misspelled."""
         if self._last is None and self.waiting is None:
             self._unread = error
             self._changed.notify()

@@ -87,6 +87,7 @@ class Fleet {
   void On(size_t program, const registry::InspectHandlers& inspect);
   void On(size_t program, const registry::ActorReport& report);
   void On(size_t /*program*/, const registry::ActorHostChanged& /*changed*/) {}
+  void On(size_t /*program*/, const registry::SubscriptionChanged& /*news*/) {}
   void Execute(size_t program, const registry::RunBatch& batch);
   void Crash(size_t program);
   registry::CommandReply Apply(size_t program,
