@@ -327,7 +327,7 @@ BUGS = [
     _bug("subscriptions/message_reruns_no_read", "//registry/actors:actor_hosting.cc",
          "parked_is_current"),
     _bug("subscriptions/poll_not_confirmed", "//registry/actors:call_queues.cc",
-         "watch_linearizable"),
+         "watch_linearizable", seed = 431),
 
     # Atomic and confirmed updates.
     _bug("updates/replaced_value_confirmed", "//registry/names:names_confirmations.cc",
