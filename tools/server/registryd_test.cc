@@ -115,7 +115,7 @@ class RegistrydTest : public testing::Test {
     std::vector<std::string> args = cluster_->Command(node);
     args.erase(args.begin());
     for (const std::string& flag : flags) {
-      const std::string key = flag.substr(0, flag.find('=') + 1);
+      const std::string key = flag.substr(0, flag.find('=')) + "=";
       std::erase_if(
           args, [&](const std::string& arg) { return arg.starts_with(key); });
       args.push_back(flag);
