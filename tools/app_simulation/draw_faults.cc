@@ -82,7 +82,7 @@ uint32_t DrawCalls(Aim aim, sim::Draws* draws) {
       1, aim == Aim::kNone ? int64_t{2} << draws->Below(5) : kAimedCallsMax);
 }
 
-// A few faults of one kind, each between two calls of a program.
+// A few faults of one kind, most of them between two calls of a program.
 std::vector<Fault> DrawAimed(sim::Draws* draws,
                              const simulation::Options& options,
                              int64_t duration_ms,
@@ -106,6 +106,11 @@ std::vector<Fault> DrawAimed(sim::Draws* draws,
     fault.program = OneOf(programs, draws);
     fault.aim = aim;
     fault.after_calls = DrawCalls(aim, draws);
+    // A holder's calls often only take and release its lock. A fault that waits
+    // for no call strikes in the work between them.
+    if (aim == Aim::kHolder && !ends && fault.after_calls > 1) {
+      fault.after_calls = 0;
+    }
   }
   return faults;
 }
