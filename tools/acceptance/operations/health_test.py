@@ -141,8 +141,10 @@ class HealthTest(unittest.TestCase):
         cluster.nodes[hung].process.send_signal(signal.SIGSTOP)
         until(lambda: margins([leader, follower], leader_only=True) == [(0, 1)])
         cluster.endpoints = cluster.endpoints_of([leader, follower])
-        status = cluster.run_ctl("status", code=1).stdout.decode()
-        self.assertIn(f"n{hung}: the leader cannot reach this voter", status)
+        status = cluster.ctl_command("status")
+        until(lambda: subprocess.run(status, capture_output=True).returncode == 1)
+        output = cluster.run_ctl("status", code=1).stdout.decode()
+        self.assertIn(f"n{hung}: the leader cannot reach this voter", output)
         cluster.nodes[leader].process.send_signal(signal.SIGSTOP)
         until(lambda: margins([follower]) == [(-1, 2)])
         self.assertEqual(cluster.metrics(follower)["stuck"], 0)
@@ -151,7 +153,6 @@ class HealthTest(unittest.TestCase):
             cluster.nodes[node].process.send_signal(signal.SIGCONT)
         until(lambda: margins("123") == [(1, 0)] * 3)
         until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
-        status = cluster.ctl_command("status")
         until(lambda: subprocess.run(status, capture_output=True).returncode == 0)
 
 
