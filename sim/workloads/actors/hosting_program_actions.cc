@@ -59,8 +59,10 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   // Simulated reads rarely finish in the same turn.
   if (client.seed % 2 == 0) actors.confirm_interval = raft::Millis(100);
   if (!context_->options.small_limits) return options;
-  // The final calls of all programs must fit into one queue.
-  actors.queue_max = context_->options.programs + draws->Below(3);
+  // The final calls of all programs must fit into one queue, beside the reads
+  // for the two requests that subscribers use.
+  actors.queue_max = context_->options.programs + draws->Below(3) +
+                     (context_->options.subscriptions ? 2 : 0);
   actors.slots -= static_cast<uint32_t>(draws->Below(actors.slots));
   actors.save_bytes_max = 1 + draws->Below(300);
   actors.routes_max = 1 + draws->Below(4);
