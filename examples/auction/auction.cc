@@ -31,6 +31,7 @@ namespace {
 using asio::awaitable;
 using asio::use_awaitable;
 using asio::ip::tcp;
+// NOLINTNEXTLINE(misc-unused-using-decls): the check overlooks operators
 using asio::experimental::awaitable_operators::operator||;
 
 constexpr size_t kRequestBytesMax = 16 << 10;
