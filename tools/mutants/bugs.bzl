@@ -495,7 +495,7 @@ BUGS = [
     _bug("mixed/leader_check_keeps_its_link", "//registry/client:client_leader_check.cc",
          "probes_end", seed = 51),
     _bug("mixed/pacing_in_milliseconds", "//registry/replica:sync_pacer.cc",
-         "calls_succeed", seed = 12),
+         "calls_succeed convergence", seed = 12),
     _bug("mixed/pending_work_stays_counted", "//registry/node:pending_load.cc",
          "nothing_leaks", seed = 8),
     _bug("mixed/queued_commands_wait_for_others", "//registry/replica:intake.cc",
