@@ -102,6 +102,15 @@ void Tick(std::string& state, const std::string& periods,
   }
 }
 
+// Adds 1 to the balance in each of so many periods. Needs no cluster version 6.
+void PayInterest(std::string& state, const std::string& periods,
+                 WriteContext& context) {
+  Book(state, 1, 0, 0);
+  if (const int left = std::stoi(periods) - 1; left > 0) {
+    context.SetTimer("interest", "interest", std::to_string(left), kPeriod);
+  }
+}
+
 void Faulty(std::string& state, const std::string& fault) {
   const char* fixed = std::getenv("FIXED");
   if (fixed != nullptr && fault.starts_with(fixed)) {
@@ -126,6 +135,7 @@ void AddBankMethods(DurableActor<std::string>* type) {
   type->Write("transfer", Transfer).Write("deposit", Deposit);
   type->Write("remind", Remind).Write("ring", Ring).Write("faulty", Faulty);
   type->Write("start_ticking", StartTicking).Write("tick", Tick);
+  type->Write("interest", PayInterest);
   type->Write("forward", [](auto&, auto& fault, WriteContext& context) {
     context.Send(kRoomType, context.key, "faulty", fault);
   });

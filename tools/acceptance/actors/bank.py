@@ -55,29 +55,32 @@ class Bank:
             "RAREGISTRY_CLUSTER": ",".join(self.members),
             "RAREGISTRY_CLUSTER_TOKEN": "bank",
         }
-        self.env = self.cluster
+        self.env = self._membership = self.cluster
         self.programs = dict.fromkeys(NODES, PROGRAM)
         self.nodes: list[App] = []  # Without these, each host embeds a node.
         self.hosts: dict[int, App] = {}
         self.died: dict[int, float] = {}
         self.crashes = 0
 
-    def _node_env(self, node: int) -> dict[str, str]:
-        return self.env | {
+    def _node_env(self, node: int, env: dict[str, str]) -> dict[str, str]:
+        return env | {
             "RAREGISTRY_NODE": str(node),
             "RAREGISTRY_DATA_DIR": str(self.directory / f"node{node}"),
         }
 
+    def start_node(self, node: int, *argv: str) -> App:
+        env = self._node_env(node, self._membership)
+        return App(list(argv), env, self.directory / f"node{node}.log")
+
     def start_separate_nodes(self, program: str = REGISTRYD) -> None:
         for node in NODES:
-            env, log = self._node_env(node), self.directory / f"node{node}.log"
-            App([program, "format"], env, log).finish()
-            self.nodes.append(App([program], env, log))
+            self.start_node(node, program, "format").finish()
+            self.nodes.append(self.start_node(node, program))
         endpoints = ",".join(member.partition("/")[2] for member in self.members)
         self.env = self.cluster = {"RAREGISTRY_ENDPOINTS": endpoints}
 
     def start(self, node: int) -> None:
-        env = self.env if self.nodes else self._node_env(node)
+        env = self.env if self.nodes else self._node_env(node, self.env)
         log = self.directory / f"host{node}.log"
         self.hosts[node] = App([self.programs[node], "host"], env, log)
         self.died.pop(node, None)
@@ -344,10 +347,10 @@ class Trials:
         self._audit("After the restore", 1)
 
 
-def run(args: argparse.Namespace, directory: pathlib.Path) -> int:
-    print(f"Seed {args.seed}")
+def report(trial: Callable[[pathlib.Path], None], directory: pathlib.Path) -> int:
+    """Runs the trial, and returns the exit code."""
     try:
-        Trials(args, directory).run()
+        trial(directory)
     except (Failure, OSError, subprocess.SubprocessError) as failure:
         for log in sorted(directory.glob("*.log")):
             print(f"{log.name}:\n{log.read_text(errors='replace')[-2000:]}")
@@ -355,6 +358,11 @@ def run(args: argparse.Namespace, directory: pathlib.Path) -> int:
         return supervisor.FAILED
     print("PASSED")
     return 0
+
+
+def run(args: argparse.Namespace, directory: pathlib.Path) -> int:
+    print(f"Seed {args.seed}")
+    return report(lambda path: Trials(args, path).run(), directory)
 
 
 def parse_arguments() -> argparse.Namespace:
