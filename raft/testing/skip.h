@@ -21,6 +21,6 @@
 #define TEST_NEEDS_RELEASE(program)                                            \
   TEST_NEEDS(                                                                  \
       std::system((std::string(program) + " --help >/dev/null").c_str()) == 0, \
-      "the libraries of Debian 12, to run an earlier release")
+      "x86-64 and the libraries of Debian 12, to run an earlier release")
 
 #endif  // RAREGISTRY_RAFT_TESTING_SKIP_H_

@@ -30,7 +30,11 @@ using testing::HasSubstr;
 using Words = std::vector<std::string>;
 
 constexpr char kRegistryd[] = "tools/registryd";  // in the runfiles
+#if defined(__aarch64__)
+constexpr char kLoader[] = "/lib/ld-linux-aarch64.so.1";
+#else
 constexpr char kLoader[] = "/lib64/ld-linux-x86-64.so.2";
+#endif
 constexpr char kUnshare[] = "/usr/bin/unshare";
 
 std::string ReadFile(const std::string& path) {

@@ -4,6 +4,7 @@ If RAREGISTRY_FORBID_SKIPS is set, as it is under .ci/run, the test fails instea
 """
 
 import contextlib
+import errno
 import os
 import shutil
 import subprocess
@@ -43,7 +44,12 @@ def program(name: str) -> str:
 
 
 def _succeeds(*command: str) -> bool:
-    return subprocess.run(command, capture_output=True).returncode == 0
+    try:
+        return subprocess.run(command, capture_output=True).returncode == 0
+    except OSError as error:
+        if error.errno != errno.ENOEXEC:  # a program of another architecture
+            raise
+        return False
 
 
 def namespaces(*flags: str) -> list[str]:
@@ -55,6 +61,6 @@ def namespaces(*flags: str) -> list[str]:
 
 def release(path: str) -> str:
     """Returns `path`, which is a program in testdata/released."""
-    what = "the libraries of Debian 12, to run an earlier release"
+    what = "x86-64 and the libraries of Debian 12, to run an earlier release"
     require(_succeeds(path, "--help"), what)
     return path

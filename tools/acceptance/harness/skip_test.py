@@ -8,7 +8,7 @@ import unittest
 SCRIPT = "import skip\nwith skip.for_whole_file():\n    skip.%s\nprint('ran')"
 MISSING = {
     "program('no-such-program')": "needs the program no-such-program",
-    "release('/bin/false')": "needs the libraries of Debian 12",
+    "release('/bin/false')": "needs x86-64 and the libraries of Debian 12",
 }
 
 
