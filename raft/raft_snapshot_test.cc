@@ -59,6 +59,38 @@ TEST(Snapshots, ALogThatIsAheadStaysAsItIs) {
   }
 }
 
+// Nothing of an uncommitted change may outlive the log that a snapshot
+// replaces.
+TEST(Snapshots, ThePeersAreThoseOfTheSnapshotWhateverTheLogHeld) {
+  std::vector<Membership> choices = {Membership::OfVoters(Voters(3)),
+                                     Membership::OfVoters(Voters(4)),
+                                     Membership::OfVoters(Voters(2))};
+  for (const size_t demoted : {0, 2}) {
+    Member& member =
+        choices.emplace_back(Membership::OfVoters(Voters(3))).members[demoted];
+    member.before = member.after = Standing::kLearner;
+  }
+  for (const Membership& discarded : choices) {
+    for (const Membership& installed : choices) {
+      const Entry change{Index(1), Term(1), EntryKind::kConfig,
+                         Bytes(EncodeMembership(discarded))};
+      Driver node(3, {.term = Term(1), .log = {change}});
+      ASSERT_EQ(node.raft().members(), discarded);
+      node.Do(SnapshotReceived{
+          .from = N(2),
+          .snapshot = At(9),
+          .configuration = Bytes(EncodeMembership(installed))});
+      ASSERT_EQ(node.raft().peers().size(), installed.members.size() - 1);
+      for (const Peer& peer : node.raft().peers()) {
+        EXPECT_EQ(peer.after, installed.Find(peer.id)->after);
+      }
+      node.Pass(Millis(10'000));
+      EXPECT_EQ(node.raft().role() != Role::kFollower,
+                installed.Find(N(1))->after == Standing::kVoter);
+    }
+  }
+}
+
 // A leader whose snapshot n2 needs, and finds no state in.
 TEST(Snapshots, OneOfNoUseIsToldAndNotSentAgainForAWhile) {
   constexpr SnapshotPlace kFirst{.offset = 128, .checksum = 5};

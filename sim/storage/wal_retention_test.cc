@@ -102,6 +102,20 @@ class Keeper {
            Appends(9) && Reopen();
   }
 
+  // Releases the whole of a long log. Sets the operations before the release.
+  bool RunLongRelease(uint64_t* before) {
+    constexpr uint64_t kEntries = 120;
+    if (!Open() || !Appends(kEntries)) {
+      return false;
+    }
+    const uint64_t last = now_.last().value();
+    if (!TakeSnapshot(last)) {
+      return false;
+    }
+    *before = operations_;
+    return Release(last);
+  }
+
   // 0 for a folder.
   uint64_t SizeOf(const std::string& file) {
     auto opened = disk_.Open(file, raft::storage::OpenMode::kRead);
@@ -288,6 +302,22 @@ TEST(WalRetention, PowerCutAtEveryOperation) {
           << operations;
     }
     EXPECT_LT(finished, 5u);
+  }
+}
+
+// Of several removals that are not synced, a crash can undo any subset.
+TEST(WalRetention, PowerCutWhileManySegmentsAreRemoved) {
+  Keeper whole(1);
+  uint64_t before = 0;
+  ASSERT_TRUE(whole.RunLongRelease(&before));
+  ASSERT_GT(whole.operations(), before + 4);
+  for (uint64_t fatal = before + 1; fatal <= whole.operations(); ++fatal) {
+    for (uint64_t draw = 0; draw < 8; ++draw) {
+      Keeper life(1);
+      life.CutAt(fatal);
+      life.RunLongRelease(&before);
+      ASSERT_EQ(life.Recover(raft::Mix(draw, fatal)), "") << fatal;
+    }
   }
 }
 

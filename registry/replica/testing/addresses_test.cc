@@ -51,6 +51,24 @@ TEST_F(AddressesTest, MembersFindEachOtherAfterAllHaveMoved) {
   EXPECT_EQ(moved.begin()->second.contact, "peerb/clientb");
 }
 
+TEST_F(AddressesTest, RunningMembersFollowARecordedMove) {
+  cluster.BootAll();
+  AddLearner();
+  const size_t leader = cluster.Leader();
+  const size_t moved = (leader + 1) % 3;
+  cluster.Kill(moved);
+  cluster.Move(moved, "x");
+  const ChangeMembersRequest record{{{.node = ReplicaHarness::Id(moved),
+                                      .to = raft::Standing::kVoter,
+                                      .contact = "peerx/clientx"}}};
+  cluster.Ask<ChangeMembersReply>(cluster.Client(leader), record);
+  ASSERT_TRUE(cluster.Boot(moved).ok());
+  cluster.Run(raft::Millis(2'000));
+  EXPECT_GE(cluster.dials("peerx"), 2U);
+  EXPECT_EQ(cluster.replica(moved).Status().applied,
+            cluster.replica(leader).Status().applied);
+}
+
 TEST_F(AddressesTest, ANewClientAddressIsReported) {
   cluster.BootAll();
   AddLearner();
