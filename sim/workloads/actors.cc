@@ -10,6 +10,9 @@
 namespace raregistry::sim {
 namespace {
 
+// Enough for two rounds of FinalChecks.
+constexpr int64_t kFinalChecksUs = 10'000'000;
+
 class ActorsWorkload : public ProgramWorkload {
  public:
   ActorsWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
@@ -56,15 +59,26 @@ class ActorsWorkload : public ProgramWorkload {
     if (const std::optional<uint32_t> leader = cluster_->leader()) {
       hosting_.leader_time = cluster_->replica(*leader)->node().cluster_time();
     }
-    const Finding finding =
-        operator_ == nullptr ? Finding() : operator_->Unsettled();
-    return finding.checker.empty() ? final_checks_.Poll() : finding;
+    const Instant now = hosting_.world->scheduler->now();
+    Finding finding = operator_ == nullptr ? Finding() : operator_->Unsettled();
+    if (finding.checker == "never_lost") {
+      checks_due_ = now + kFinalChecksUs;
+    }
+    if (!finding.checker.empty()) {
+      return finding;
+    }
+    finding = final_checks_.Poll();
+    // The checks begin only after the last delivery.
+    if (!finding.checker.empty() && now < checks_due_) {
+      return {"never_lost", "after a late delivery, " + finding.text};
+    }
+    return finding;
   }
   void Count(Counters* counters) const override { hosting_.Count(counters); }
-  // 10 s are enough for two rounds of FinalChecks. After a crash, a leader that
-  // misses a voter pauses deliveries for 30 s by a clock that can go back 40 s.
+  // After a crash, a leader that misses a voter pauses deliveries for 30 s by a
+  // clock that can go back 40 s.
   int64_t extra_patience_us() const override {
-    return hosting_.options.messages ? 80'000'000 : 10'000'000;
+    return hosting_.options.messages ? 80'000'000 : kFinalChecksUs;
   }
 
  private:
@@ -87,6 +101,7 @@ class ActorsWorkload : public ProgramWorkload {
   const std::vector<HostingProgram*> programs_;
   FinalChecks final_checks_{&hosting_, programs_};
   RecordOperator* operator_ = nullptr;
+  Instant checks_due_;
 };
 
 const bool kActorsWorkload = RegisterWorkload(
