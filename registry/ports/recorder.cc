@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "raft/base/check.h"
 #include "raft/base/little_endian.h"
+#include "raregistry/registry/ports/trace.pb.h"
 
 namespace raregistry::registry {
 namespace {
@@ -29,6 +30,18 @@ void Publish(uint64_t* place, uint64_t value) {
 
 size_t PartBytes(size_t block) {
   return (block - kHeaderRoom) / kParts / sizeof(uint64_t) * sizeof(uint64_t);
+}
+
+bool ReportsNewSnapshot(std::string_view record) {
+  // A record has one field, whose tag comes first.
+  constexpr char kTag = wire::TraceRecord::kBulkDoneFieldNumber << 3 | 2;
+  if (!record.starts_with(kTag)) {
+    return false;
+  }
+  wire::TraceRecord parsed;
+  return parsed.ParseFromArray(record.data(),
+                               static_cast<int>(record.size())) &&
+         parsed.bulk_done().kind() == wire::TraceBulkDone::WRITTEN;
 }
 
 }  // namespace
@@ -78,6 +91,11 @@ void Recorder::Append(std::string_view record) {
     return;
   }
   told_ += record.size();
+  // A checkpoint is useless once its snapshot is deleted. On a quiet node, two
+  // backups would otherwise leave no checkpoint to start from.
+  if (ReportsNewSnapshot(record)) {
+    ask_at_ = told_;
+  }
   if (!recording_) return;
   Part* part = PartAt(newest_);
   const size_t bytes = sizeof(Part) + kLengthBytes + record.size();

@@ -416,6 +416,8 @@ void TraceWriter::Step(const Event& event, const Effects& effects) {
 absl::StatusOr<bool> TraceReader::Next(wire::TraceRecord* record) {
   const std::string_view rest = file_.substr(offset_);
   if (rest.size() < kRecordHeaderBytes) return false;
+  // After a power failure, the end of a file can read as zeros.
+  if (rest.find_first_not_of('\0') == std::string_view::npos) return false;
   const size_t length = raft::little_endian::Get<uint32_t>(rest, 0);
   const auto damaged = [this](const std::string& what) {
     return absl::DataLossError("the record at offset " +

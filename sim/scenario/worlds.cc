@@ -186,7 +186,8 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
     if (options.profile != profile) continue;
     if (profile == Profile::kDegraded && world == kMixedWorld) continue;
     return "--profile=" + std::string(ToString(profile)) +
-           " needs --world=cluster";
+           " needs --world=cluster" +
+           (profile == Profile::kDegraded ? " or --world=mixed" : "");
   }
   return "";
 }

@@ -358,12 +358,13 @@ int ShowTraces(const std::vector<std::string>& paths,
       TellMismatch(life.report);
     }
   }
+  const bool violated = WarnOfViolations(recording);
   if (std::ranges::any_of(recording.lives(), [](const MemberTrace& life) {
         return life.report.mismatch.has_value();
       })) {
     return std::max(code, kMismatch);
   }
-  return WarnOfViolations(recording) ? kViolation : code;
+  return violated ? kViolation : code;
 }
 
 int PrintHelp(const Flags& flags) {
@@ -417,7 +418,8 @@ int Main(const std::vector<std::string>& args) {
   flags.Switch("redact", &redact,
                "other text of the same length in place of all values, also in "
                "FILE");
-  flags.Switch("json", &options.json, "one object a line");
+  flags.Switch("json", &options.json,
+               "with --story and the like: one object a line");
   flags.Switch("help", &help, "this text");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (!words.ok()) {
@@ -440,6 +442,9 @@ int Main(const std::vector<std::string>& args) {
   }
   if (options.wanted() || outputs.wanted()) {
     return ShowTraces(paths, options, outputs);
+  }
+  if (options.json) {
+    std::fputs("warning: --json needs a flag such as --story\n", stderr);
   }
   return CheckTraces(paths);
 }

@@ -103,6 +103,30 @@ TEST_F(RecordingTest, OutlivesTheProcess) {
             world.replica(dead).node().state().digest());
 }
 
+TEST_F(RecordingTest, OutlivesTheSnapshotsOfAQuietNode) {
+  const size_t quiet = (leader + 1) % 3;
+  for (int backups = 0; backups < 5; ++backups) {
+    Work(1);
+    world.Run(raft::Millis(100));
+    world.Ask<ReadReply>(world.Client(quiet), ReadRequest{Backup{}});
+    const auto& node = world.replica(quiet).node();
+    ASSERT_EQ(node.raft().snapshot().index, node.state().applied());
+    EXPECT_EQ(Replay(Save(quiet)).digest, node.state().digest());
+    // After a restart, the oldest checkpoint needs a snapshot too.
+    if (backups == 0) {
+      world.Kill(quiet);
+      Boot(quiet);
+      world.Run(raft::Millis(200));
+    }
+  }
+}
+
+TEST_F(RecordingTest, ATailOfZerosIsCutOff) {
+  Work(10);
+  EXPECT_EQ(Replay(Save(leader) + std::string(4096, '\0')).cut_off_bytes,
+            4096U);
+}
+
 // The bytes of a checkpoint follow the declarations in the source.
 TEST_F(RecordingTest, OfAnotherBuildSaysSo) {
   Work(10);
