@@ -86,7 +86,8 @@ absl::StatusOr<std::string> ReadSecretOfEnvironment() {
   std::string line;
   std::getline(file, line);
   // Windows PowerShell writes a byte order mark, by default that of UTF-16.
-  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") ||
+      line.substr(0, 2).find('\0') != std::string::npos) {
     return absl::InvalidArgumentError(absl::StrCat(
         "RAREGISTRY_SECRET_FILE: ", path, " is UTF-16; save it as UTF-8"));
   }

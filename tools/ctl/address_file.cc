@@ -38,16 +38,13 @@ void AddressFile::OnUpdate(const registry::ViewUpdate& update, raft::Time now) {
 }
 
 absl::StatusOr<bool> AddressFile::Flush(raft::Time now) {
-  if (written_.has_value() && due_ == raft::Time::Never() &&
-      access(path_.c_str(), F_OK) != 0) {
-    due_ = now;
-    last_failure_ = "deleted";
-  }
-  if (now < due_) return false;
+  const bool deleted = written_.has_value() && due_ == raft::Time::Never() &&
+                       access(path_.c_str(), F_OK) != 0;
+  if (now < due_ && !deleted) return false;
   due_ = raft::Time::Never();
   std::string text = lines_.Text();
   // After a failure, the file may have either text.
-  if (text == written_ && last_failure_.empty()) return false;
+  if (text == written_ && last_failure_.empty() && !deleted) return false;
   not_before_ = now + kRewriteInterval;
   const absl::Status replaced = ReplaceFile(path_, text);
   if (replaced.ok()) {

@@ -385,7 +385,7 @@ the account `anonymous`.)",
      .notes = R"(
 The exit code is 1 if the nodes disagree about the state or belong to
 different clusters. Otherwise it is 3 if a node does not respond, 1 if a voter
-has stalled or the leader cannot reach it, and 0 in all other cases.)",
+has stalled or no leader reaches it for 5 s, and 0 in all other cases.)",
      .run = RunStatus},
     {.name = "health",
      .words = "[--member]",

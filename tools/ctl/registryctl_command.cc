@@ -308,7 +308,10 @@ void Invocation::SayIfNew(const std::string& registry) const {
 }
 
 void Invocation::WarnOfSpaces(const std::string& registry) const {
-  if (!registry.starts_with(' ') && !registry.ends_with(' ')) {
+  const auto surrounds = [&registry](std::string_view space) {
+    return registry.starts_with(space) || registry.ends_with(space);
+  };
+  if (!surrounds(" ") && !surrounds("\u00a0")) {
     return;
   }
   std::fprintf(stderr,

@@ -311,7 +311,11 @@ int RunHealth(Invocation* ctl) {
     result = registry::Failure{
         .detail = "too many voters have stalled, so no write can commit"};
   }
-  const auto* failure = std::get_if<registry::Failure>(&result);
+  // A refusal is a response too, and a container's health check has no secret.
+  const auto* failure =
+      member && registry::ErrorOf(result) == registry::Error::kPermissionDenied
+          ? nullptr
+          : std::get_if<registry::Failure>(&result);
   if (ctl->json()) {
     JsonWriter json;
     json.BeginObject();
@@ -327,7 +331,7 @@ int RunHealth(Invocation* ctl) {
   } else if (const auto* status = std::get_if<registry::StatusReply>(&result)) {
     std::printf("%s is responding\n", raft::ToString(status->node).c_str());
   } else {
-    std::printf("the leader is responding\n");
+    std::printf("the %s is responding\n", member ? "node" : "leader");
   }
   return failure == nullptr ? kDone : kRefused;
 }

@@ -1,10 +1,12 @@
 // registryctl status: every endpoint's own view of itself and the cluster.
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -75,24 +77,77 @@ std::vector<std::string> Disagreements(const std::vector<Answer>& answers) {
   return found;
 }
 
-// The voters that have stalled by their own report, or that the leader cannot
-// reach. Stopping another voter could then cost the majority.
-std::set<std::string> StalledVoters(const std::vector<Answer>& answers) {
-  std::set<std::string> stalled;
+// By the newest membership, because a removed node may still list itself.
+std::set<raft::NodeId> VotersOf(const std::vector<Answer>& answers) {
+  const StatusReply* newest = nullptr;
   for (const Answer& answer : answers) {
-    if (answer.status() == nullptr) {
+    const StatusReply* status = answer.status();
+    if (status != nullptr &&
+        (newest == nullptr || status->commit > newest->commit)) {
+      newest = status;
+    }
+  }
+  std::set<raft::NodeId> voters;
+  if (newest == nullptr) {
+    return voters;
+  }
+  for (const registry::MemberStatus& member : newest->members) {
+    if (member.before == raft::Standing::kVoter ||
+        member.after == raft::Standing::kVoter) {
+      voters.insert(member.node);
+    }
+  }
+  return voters;
+}
+
+std::set<std::string> VotersWithoutLeader(const std::vector<Answer>& answers) {
+  const std::set<raft::NodeId> voters = VotersOf(answers);
+  std::set<std::string> found;
+  for (const Answer& answer : answers) {
+    const StatusReply* status = answer.status();
+    if (status != nullptr && !status->leader.valid() &&
+        voters.contains(status->node)) {
+      found.insert(raft::ToString(status->node));
+    }
+  }
+  return found;
+}
+
+// The voters that have stalled by their own report, or that no leader reaches.
+// Stopping another voter could then cost the majority.
+std::set<std::string> StalledVoters(const std::vector<Answer>& answers) {
+  const std::set<raft::NodeId> voters = VotersOf(answers);
+  std::set<std::string> stalled = VotersWithoutLeader(answers);
+  for (const Answer& answer : answers) {
+    const StatusReply* status = answer.status();
+    if (status == nullptr) {
       continue;
     }
-    for (const registry::MemberStatus& member : answer.status()->members) {
-      const std::string node = raft::ToString(member.node);
-      const bool votes = member.before == raft::Standing::kVoter ||
-                         member.after == raft::Standing::kVoter;
-      if (votes && StatusCounter(*answer.status(), "stalled." + node) > 0) {
+    for (const raft::NodeId voter : voters) {
+      const std::string node = raft::ToString(voter);
+      if (StatusCounter(*status, "stalled." + node) > 0) {
         stalled.insert(node);
       }
     }
   }
   return stalled;
+}
+
+// An election is no fault, so a voter gets some time to find a leader.
+std::vector<Answer> AskAfterElection(const Invocation& ctl) {
+  using Clock = std::chrono::steady_clock;
+  const auto until =
+      Clock::now() + std::chrono::microseconds(
+                         std::min(ctl.timeout(), raft::Millis(5'000)).value());
+  while (true) {
+    std::vector<Answer> answers =
+        AskMembers(ctl.endpoints(), {}, ctl.timeout());
+    if (Clock::now() >= until || VotersWithoutLeader(answers).empty() ||
+        !std::ranges::all_of(answers, &Answer::status)) {
+      return answers;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
 }
 
 void PrintAsJson(const std::vector<Answer>& answers,
@@ -181,10 +236,10 @@ void PrintStalled(const std::vector<Answer>& answers) {
       continue;
     }
     const std::string node = raft::ToString(answer.status()->node);
-    if (StatusCounter(*answer.status(), "stalled." + node) == 0) {
+    if (StatusCounter(*answer.status(), "stalled." + node) == 0 ||
+        stalled.erase(node) == 0) {
       continue;
     }
-    stalled.erase(node);
     if (answer.status()->room != registry::Room::kNone) {
       std::printf(
           "%s: this node does not keep up with the cluster, so do not stop "
@@ -192,11 +247,12 @@ void PrintStalled(const std::vector<Answer>& answers) {
           node.c_str());
     }
   }
+  const std::set<std::string> leaderless = VotersWithoutLeader(answers);
   for (const std::string& node : stalled) {
-    std::printf(
-        "%s: the leader cannot reach this voter, or it has stalled, so do not "
-        "stop another voter\n",
-        node.c_str());
+    std::printf("%s: %s, so do not stop another voter\n", node.c_str(),
+                leaderless.contains(node)
+                    ? "this voter knows no leader"
+                    : "the leader cannot reach this voter, or it has stalled");
   }
 }
 
@@ -352,8 +408,7 @@ uint64_t StatusCounter(const StatusReply& status, std::string_view name) {
 
 int RunStatus(Invocation* ctl) {
   if (auto code = ctl->Parse(0, 0)) return *code;
-  const std::vector<Answer> answers =
-      AskMembers(ctl->endpoints(), {}, ctl->timeout());
+  const std::vector<Answer> answers = AskAfterElection(*ctl);
   const std::vector<std::string> disagreements = Disagreements(answers);
   if (ctl->json()) {
     PrintAsJson(answers, disagreements);

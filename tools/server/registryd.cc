@@ -101,6 +101,13 @@ int Completed(const std::string& data_dir) {
 
 // ----------------------------------------------------------------- format
 
+void WarnOfToken(const net::RegistrydConfig& config) {
+  if (const std::string warning = net::WarningOfToken(config);
+      !warning.empty()) {
+    std::fprintf(stderr, "warning: %s\n", warning.c_str());
+  }
+}
+
 int RunFormat(const CommandLine& line) {
   net::RegistrydConfig config = line.config;
   if (line.incarnation != 0) {
@@ -112,6 +119,7 @@ int RunFormat(const CommandLine& line) {
   }
   const absl::Status valid = net::Validate(config);
   if (!valid.ok()) return Fail(kWrongUsage, std::string(valid.message()));
+  WarnOfToken(config);
   if (line.check) {
     const absl::Status possible = net::CheckFormat(config);
     if (!possible.ok()) {
@@ -230,10 +238,7 @@ int RunCheck(const net::RegistrydConfig& config, bool print_config) {
   for (const std::string& warning : net::ServerGates::Warnings(tls)) {
     std::fprintf(stderr, "warning: %s\n", warning.c_str());
   }
-  if (const std::string warning = net::WarningOfToken(config);
-      !warning.empty()) {
-    std::fprintf(stderr, "warning: %s\n", warning.c_str());
-  }
+  WarnOfToken(config);
   // A missing, unreadable or locked directory passes, because reloads use this.
   net::PosixVfs vfs;
   const absl::Status marked =

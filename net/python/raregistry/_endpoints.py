@@ -120,12 +120,13 @@ def _secret_of_environment() -> str:
     # `... > FILE` empties the file first, so a later attempt may find a secret.
     try:
         data = pathlib.Path(file).read_bytes()
-        if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-            raise Denied(f"RAREGISTRY_SECRET_FILE: {file} is UTF-16; save it as UTF-8")
-        lines = data.decode("utf-8-sig").splitlines()
+        utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff")) or b"\0" in data[:2]
+        lines = [] if utf16 else data.decode("utf-8-sig").splitlines()
     except (OSError, UnicodeDecodeError) as error:
         # A traceback would print the cause, with the name that may be a secret.
         raise Unavailable(f"cannot read RAREGISTRY_SECRET_FILE: {error}") from None
+    if utf16:
+        raise Denied(f"RAREGISTRY_SECRET_FILE: {file} is UTF-16; save it as UTF-8")
     if not lines or not lines[0].strip(_PADDING):
         raise Unavailable(f"RAREGISTRY_SECRET_FILE: {file} contains no secret")
     return lines[0].strip(_PADDING)

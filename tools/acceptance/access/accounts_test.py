@@ -140,6 +140,7 @@ class AccountsTest(unittest.TestCase):
         self.assertEqual(output, "done\n")
         output = self.ctl("status", code=3)
         self.assertIn("RAREGISTRY_SECRET", output)
+        self.assertEqual(self.ctl("health", "--member"), "the node is responding\n")
 
     def test_a_lock_that_is_lost_with_its_secret_names_that_cause(self):
         admin = self.cluster.administrator()

@@ -58,6 +58,18 @@ class MisplacedSecretTest(unittest.TestCase):
         for line in lines:
             self.assert_fails_discreetly(REGISTRYCTL, *line.split())
 
+    def test_a_secret_file_may_have_a_bom_but_must_be_utf_8(self):
+        path = self.cluster.directory / "secret"
+        with mock.patch.dict(os.environ, RAREGISTRY_SECRET_FILE=str(path)):
+            path.write_text(self.secret, encoding="utf-8-sig")
+            self.cluster.ctl("account")
+            self.assertEqual(raregistry.Client(self.endpoint).unique("s").count(), 0)
+            for encoding in ("utf-16", "utf-16-le", "utf-16-be"):
+                path.write_text(self.secret, encoding=encoding)
+                self.assertIn("is UTF-16", self.cluster.ctl("account", code=2))
+                with self.assertRaisesRegex(raregistry.Denied, "is UTF-16"):
+                    raregistry.Client(self.endpoint).unique("s").count()
+
     def test_registryd(self):
         config = self.cluster.directory / "n1.conf"
         check = (REGISTRYD, "--check", f"--config={config}")

@@ -148,12 +148,31 @@ class HealthTest(unittest.TestCase):
         cluster.nodes[leader].process.send_signal(signal.SIGSTOP)
         until(lambda: margins([follower]) == [(-1, 2)])
         self.assertEqual(cluster.metrics(follower)["stuck"], 0)
+        alone = f"--endpoints={cluster.endpoints_of([follower])}"
+        command = [REGISTRYCTL, alone, "--timeout=1s", "status"]
+        result = subprocess.run(command, capture_output=True, text=True)
+        self.assertIn(f"n{follower}: this voter knows no leader", result.stdout)
+        self.assertEqual(result.returncode, 1)
 
         for node in (hung, leader):
             cluster.nodes[node].process.send_signal(signal.SIGCONT)
         until(lambda: margins("123") == [(1, 0)] * 3)
         until(lambda: all(self.readiness(node) == "ok\n" for node in "123"))
         until(lambda: subprocess.run(status, capture_output=True).returncode == 0)
+
+
+class SpacesTest(unittest.TestCase):
+    def test_stray_spaces_are_accepted_with_a_warning(self):
+        token = {"cluster_token": "a\u00a0b"}
+        cluster = Cluster(REGISTRYD, REGISTRYCTL, size=1, settings=token, start=False)
+        self.addCleanup(cluster.close)
+        cluster.configure("1")
+        for command in ("--check", "format"):
+            self.assertIn("no-break", cluster.run_registryd("1", command).stderr)
+        cluster.start("1").await_log("no-break")
+        for name in (" a", "b\u00a0"):
+            result = cluster.run_ctl("create", name, "--kind=unique")
+            self.assertIn(b"ends with a space", result.stderr)
 
 
 class PortsTest(unittest.TestCase):
