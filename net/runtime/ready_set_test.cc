@@ -16,6 +16,9 @@
 namespace raregistry::net {
 namespace {
 
+// The struct is packed, so no reference may bind to its field.
+uint64_t KeyOf(const epoll_event& event) { return event.data.u64; }
+
 // Two sockets that are connected to each other.
 struct Pair {
   Pair() {
@@ -55,7 +58,7 @@ TEST_F(ReadySetTest, AChangeIsToldOnce) {
     pair.WriteFar();
     const auto events = set_.Take();
     ASSERT_EQ(events.size(), 1u);
-    EXPECT_EQ(events[0].data.u64, 7u);
+    EXPECT_EQ(KeyOf(events[0]), 7U);
     EXPECT_NE(events[0].events & EPOLLIN, 0u);
     EXPECT_EQ(events[0].events & EPOLLRDHUP, 0u);
     EXPECT_TRUE(set_.Take().empty()) << "told again, though nothing was read";
@@ -75,7 +78,7 @@ TEST_F(ReadySetTest, OneCallTellsOfAllSockets) {
   set_.Take();
   for (Pair& pair : pairs) pair.WriteFar();
   std::set<uint64_t> told;
-  for (const epoll_event& event : set_.Take()) told.insert(event.data.u64);
+  for (const epoll_event& event : set_.Take()) told.insert(KeyOf(event));
   EXPECT_EQ(told.size(), kPairs);
 }
 

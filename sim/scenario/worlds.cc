@@ -350,7 +350,23 @@ void AddDisaster(const LoseCluster& disaster, Scenario* scenario) {
   const int64_t quiet_us = disaster.way_back == RecoveryMethod::kFormat
                                ? SimNetwork::kDuplicateLateUs
                                : 0;
-  AddFault(scenario->plan.heal_at_us + quiet_us + later_us, disaster, scenario);
+  const int64_t at_us = scenario->plan.heal_at_us + quiet_us + later_us;
+  // The next cluster can reuse terms. Unlike TCP, the simulated network would
+  // hand it a late duplicate from the lost cluster's leader of such a term.
+  for (TimedFault& timed : scenario->plan.faults) {
+    std::visit(
+        [&](auto& fault) {
+          if constexpr (requires { fault.profile.duplicate; }) {
+            if (quiet_us == 0 &&
+                fault.length_us >
+                    at_us - timed.at_us - SimNetwork::kDuplicateLateUs) {
+              fault.profile.duplicate = 0;
+            }
+          }
+        },
+        timed.fault);
+  }
+  AddFault(at_us, disaster, scenario);
 }
 
 }  // namespace raregistry::sim

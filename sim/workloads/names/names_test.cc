@@ -88,6 +88,13 @@ TEST_P(NamesTest, ClusterAndClientsAgree) {
   }
 }
 
+// A restored node once got a duplicate from the lost cluster's leader of the
+// same term.
+TEST(DisasterDrawTest, NoDuplicateOutlivesTheCluster) {
+  Sums sums;
+  RunWell(DrawWorld("mixed", {.seed = 9'202'145}), &sums);
+}
+
 TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
   constexpr uint64_t kSeeds = 30;
   Sums sums;
