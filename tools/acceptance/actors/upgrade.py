@@ -69,7 +69,7 @@ class Upgrade:
             bank.ctl("register", "names", name, "value", "--ttl=1h")
             self._names.append(name)
             self._sent = bank.ask("totals")["sent"]
-            return self._sent >= goal
+            return bool(self._sent >= goal)
 
         bank.until("transfers", reached)
 
