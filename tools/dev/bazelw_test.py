@@ -160,9 +160,13 @@ class BazelwTest(unittest.TestCase):
             for url in urls[1:]:
                 self.assertRegex(url, f"^{channel}/[^/]+/[^/]+#sha256:[0-9a-f]{{64}}$")
 
-    def test_micromamba_1_is_not_used(self):
-        old = FAKES["micromamba"].replace("2.3.3", "1.5.12")
-        self.assert_refused(Run(UBUNTU, fakes={"micromamba": old}), "micromamba 2")
+    def test_only_a_micromamba_that_verifies_checksums_is_used(self):
+        def run(version):
+            fake = FAKES["micromamba"].replace("2.3.3", version)
+            return Run(UBUNTU, fakes={"micromamba": fake})
+
+        self.assert_conda(run("1.5.12"))
+        self.assert_refused(run("1.4.9"), "micromamba 2")
 
     def test_a_failed_download_explains_how_to_install_micromamba(self):
         wrong = 'while [ "$1" != --output ]; do shift; done; echo echo ran >"$2"'
