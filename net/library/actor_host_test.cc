@@ -127,6 +127,10 @@ TEST_F(ActorHostTest, AFullHostLeavesActorsToOthers) {
                           .threads = SIZE_MAX,
                           .max_active = 19,
                           .moves_per_second = SIZE_MAX});
+  // Host does not wait, and a caller keeps its list of hosts for a second.
+  PollUntil([&] {
+    return small.error().code == Code::kOk && large.error().code == Code::kOk;
+  });
   for (int i = 0; i < 20; ++i) {
     ASSERT_EQ(TextOf(actors_.Call(std::to_string(i), "get")), "");
   }

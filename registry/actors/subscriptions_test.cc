@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -237,6 +238,23 @@ TEST_F(PollTest, EqualPollsShareARead) {
     Take<AnswerMessage>();
   }
   EXPECT_EQ(Take<RunStop>().size(), 1U) << "it is idle";
+}
+
+TEST_F(PollTest, PollsOfAnIdleActorWriteNothing) {
+  Activate(/*durable=*/true);
+  for (uint64_t id = 1; id <= 10; ++id) {
+    Receive(id, "get", Having("x"));
+    Run("x");
+    for (int second = 0; second < 10; ++second) {
+      for (const ClusterRequest& request : Take<ClusterRequest>()) {
+        ASSERT_TRUE(std::holds_alternative<ReadOperation>(request.body));
+        hosting_.OnResponse(
+            {request.tag, ReadReply{.registrations = {holder_}}}, &env_);
+      }
+      Pass(1'000);
+    }
+    EXPECT_EQ(Take<AnswerMessage>().at(0).outcome, CallOutcome::kUnchanged);
+  }
 }
 
 TEST_F(PollTest, AVolatileWriteRunsTheReadAgain) {
