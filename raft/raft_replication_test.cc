@@ -388,6 +388,23 @@ TEST(Reads, RequestOfAnOlderTermIsRefused) {
   EXPECT_EQ(refusal, (ReadIndexReply{Term(5), ReadId(1), 9, false}));
 }
 
+// The commit index of a new leader may be behind, whoever asks.
+TEST(Reads, NoRoundBeginsBeforeTheLeaderCommitsInItsTerm) {
+  for (const bool forwarded : {false, true}) {
+    Driver driver(3);
+    driver.Lead();
+    if (forwarded) {
+      driver.Get(2, ReadIndexRequest{Term(1), ReadId(5), 9});
+    } else {
+      driver.Do(ReadIndex{ReadId(1)});
+    }
+    for (const Send& send : driver.Get(3, HeartbeatReply{Term(1), Round(1)})) {
+      EXPECT_FALSE(std::holds_alternative<ReadIndexReply>(send.message));
+    }
+    EXPECT_THAT(driver.All<ReadReady>(), IsEmpty());
+  }
+}
+
 TEST(Reads, RoundIsConfirmedByAppendsToo) {
   Driver driver(3);
   driver.LeadAndCommit();

@@ -176,6 +176,20 @@ TEST_F(ReadsTest, OnlyAStreamTakesALimitOrTheIdOfAList) {
   EXPECT_EQ(Get("changes/u?after=list").status, 400);
 }
 
+TEST_F(ReadsTest, TheLinkToTheNextPageEscapesEveryCharacter) {
+  for (int c = 1; c < 256; ++c)
+    Put("u", "&" + std::string(2, static_cast<char>(c)));
+  std::string target = "names/u?prefix=%26&limit=1";
+  for (int pages = 1; pages < 255; ++pages) {
+    const std::string body = Get(target).body;
+    const std::string field = R"("next":"/v1/)";
+    ASSERT_NE(body.find(field), body.npos) << target << ": " << body;
+    const size_t begin = body.find(field) + field.size();
+    target = body.substr(begin, body.find('"', begin) - begin);
+  }
+  EXPECT_EQ(Occurrences(Get(target).body, R"("next":null)"), 1);
+}
+
 TEST_F(ReadsTest, KeysOfSeveralPagesUnderWrites) {
   for (size_t i = 0; i <= kKeysPageMax; ++i) Put("u", absl::StrCat("k", i));
   const auto keys = Begin("keys/u?max_age=1m");

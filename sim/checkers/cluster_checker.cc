@@ -415,6 +415,12 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
     if (!ask->pre_vote) votes_.OnVote(node, ask->term, self, violations_);
   } else if (const auto* ack = std::get_if<raft::AppendReply>(&message)) {
     if (ack->accepted) OnAck(node, *ack);
+  } else if (const auto* read = std::get_if<raft::ReadIndexReply>(&message)) {
+    // Clients see a stale read index only if a write falls into the gap.
+    if (read->ok && TermAt(raft, read->index) != read->term) {
+      Report("read_index_is_current", node,
+             "sends " + Describe(send) + ", but that entry has another term");
+    }
   } else if (std::holds_alternative<raft::AppendRequest>(message) ||
              std::holds_alternative<raft::Heartbeat>(message)) {
     OnLeadersMessage(node, raft, send);

@@ -459,7 +459,7 @@ BUGS = [
          "boot state_digest"),
     _bug("messages/own_clock_alone", "//registry/node:cluster_clock.cc", "never_early", seed = 2),
     _bug("messages/refused_delivery_stays_open", "//registry/actors:deliveries.cc",
-         "never_lost", seed = 184),
+         "never_lost", seed = 386),
     _bug("messages/requests_take_no_memory", "//registry/state:message_store.cc",
          "memory_is_counted"),
     _bug("messages/retries_first", "//registry/node:due_requests.cc", test = "Isolation"),
