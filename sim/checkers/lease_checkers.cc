@@ -236,13 +236,17 @@ void LeaseEnd::OnTurnEnd(uint32_t node, const Turn& turn,
                          Violations* violations) {
   View& view = views_[node];
   const bool anew = turn.leads_in != view.leads_in;
+  // Forgotten when a leadership ends, because the first turn of the next one
+  // may already propose ends.
+  if (anew && view.leads_in.has_value()) {
+    for (auto& [session, lease] : view.leases) lease.ending = false;
+  }
   view.leads_in = turn.leads_in;
   if (turn.log_was_shut) view.shut_at = view.now;
   if (!turn.leads_in.has_value()) return;
   if (anew) {
     view.since = view.look_at = view.now;
     for (auto& [session, lease] : view.leases) {
-      lease.ending = false;
       // All that others have marked is applied: the leader's own first entry
       // is. Of what it heard in this term it knows that those are back.
       lease.before = lease.heard_in == turn.leads_in ? 0 : lease.silent;
