@@ -70,12 +70,16 @@ TEST(Snapshots, ThePeersAreThoseOfTheSnapshotWhateverTheLogHeld) {
         choices.emplace_back(Membership::OfVoters(Voters(3))).members[demoted];
     member.before = member.after = Standing::kLearner;
   }
-  for (const Membership& discarded : choices) {
+  // The log holds a change, or only the first configuration.
+  for (size_t held = 0; held <= choices.size(); ++held) {
     for (const Membership& installed : choices) {
-      const Entry change{Index(1), Term(1), EntryKind::kConfig,
-                         Bytes(EncodeMembership(discarded))};
-      Driver node(3, {.term = Term(1), .log = {change}});
-      ASSERT_EQ(node.raft().members(), discarded);
+      std::vector<Entry> log;
+      if (held < choices.size()) {
+        log.push_back({Index(1), Term(1), EntryKind::kConfig,
+                       Bytes(EncodeMembership(choices[held]))});
+      }
+      Driver node(3, {.term = Term(1), .log = log});
+      ASSERT_EQ(node.raft().members(), choices[held % choices.size()]);
       node.Do(SnapshotReceived{
           .from = N(2),
           .snapshot = At(9),

@@ -485,7 +485,8 @@ TEST_F(ActorsTest, RebalancingMakesOnePassAtItsRate) {
 }
 
 // Appends each request to its state, and responds with the state. A state that
-// ends in '?' cannot be loaded, and the request "!" throws.
+// ends in '?' cannot be loaded, the request "!" throws, and ">" sends an
+// invalid message.
 struct Appender : ActorObject {
   static ActorResult FailIf(bool fails, const std::string& text) {
     return {fails ? ActorResult::Status::kThrew : ActorResult::Status::kOk,
@@ -498,7 +499,9 @@ struct Appender : ActorObject {
   ActorResult Encode() override { return {.text = state}; }
   ActorResult Start() override { return {}; }
   ActorResult Handle(const ActorRequest& request) override {
-    return FailIf(*request.text == "!", state += *request.text);
+    ActorResult result = FailIf(*request.text == "!", state += *request.text);
+    if (*request.text == ">") result.outgoing.emplace_back();
+    return result;
   }
   void Stop(ActorStopReason) override {}
   raft::Time Now() override { return {}; }
@@ -509,7 +512,7 @@ TEST(BatchExecutionTest, UndoesFailedWritesAndEndsAtTheResponseLimit) {
   RunBatch batch{.durable = true, .first = true};
   const std::string rest(kValueBytesMax - 1, 'x');
   for (const std::string& text :
-       std::vector<std::string>{"a", "!", "?", rest + "x", rest, ""}) {
+       std::vector<std::string>{"a", "!", "?", rest + "x", ">", rest, ""}) {
     batch.requests.push_back(
         {.text = std::make_shared<const std::string>(text)});
   }
@@ -519,7 +522,7 @@ TEST(BatchExecutionTest, UndoesFailedWritesAndEndsAtTheResponseLimit) {
   for (const ActorResult& result : run.results) {
     results += result.ok() ? '+' : '-';
   }
-  EXPECT_EQ(results, "+---+");
+  EXPECT_EQ(results, "+----+");
   EXPECT_TRUE(run.state == "a" + rest);
 }
 

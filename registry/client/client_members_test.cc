@@ -73,6 +73,22 @@ TEST(ClientMembersTest, AsksAgainAfterTheLinkBrokeDuringTheRequest) {
   }));
 }
 
+TEST(ClientMembersTest, AsksAgainAfterAResponseWithoutMembers) {
+  Hand hand(OfOneMember());
+  hand.TickTo(Time(0));
+  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
+  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
+  hand.RunTo(Time(1'500'000));
+  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  hand.Answer(hand.last(), StatusReply());
+  hand.requests.clear();
+  hand.TickTo(Time(302'000'000));  // The next request is due.
+  const auto is_status = [](const auto& request) {
+    return std::holds_alternative<StatusRequest>(request.body);
+  };
+  EXPECT_TRUE(std::ranges::any_of(hand.requests, is_status));
+}
+
 // Its port may be mapped: the address is that of another cluster here.
 TEST(ClientMembersTest, ALearnedAddressLeadsToNoOtherCluster) {
   Hand hand(OfOneMember());

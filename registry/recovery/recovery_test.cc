@@ -31,7 +31,9 @@ class RecoveryTest : public testing::Test {
     leader = world.Leader();
     Outsider* client = world.Client(leader);
     permanent = Open(client, "permanent", raft::Duration(0));
+    Open(client, "a shorter one", raft::Millis(9'000));
     leased = Open(client, "of a program", raft::Millis(10'000));
+    Open(client, "shorter too", raft::Millis(9'000));
     Do(client, permanent, 1, CreateRegistry{.registry = "r"});
     Do(client, permanent, 2, Register{.registry = "r", .key = "stays"});
     Do(client, permanent, 3,

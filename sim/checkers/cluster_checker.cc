@@ -163,6 +163,8 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
   const std::optional<Term> leads_in =
       leads ? std::optional<Term>(raft.term()) : std::nullopt;
   OnEvent(node, leads_in, event, stepped);
+  const auto* receive = std::get_if<raft::Receive>(&event);
+  if (receive != nullptr) OnReadAsked(node, *receive);
   for (const registry::Effect& effect : effects) {
     if (const auto* persist = std::get_if<raft::Persist>(&effect)) {
       OnPersist(node, leads, *persist);
@@ -179,7 +181,6 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
     }
   }
   const size_t reads_forwarded = raft.reads_forwarded();
-  const auto* receive = std::get_if<raft::Receive>(&event);
   if (receive != nullptr && IsOfEarlierLife(receive->message, raft) &&
       raft::TermOf(receive->message) <= view.before.term &&
       reads_forwarded != view.reads_forwarded) {
@@ -416,11 +417,7 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
   } else if (const auto* ack = std::get_if<raft::AppendReply>(&message)) {
     if (ack->accepted) OnAck(node, *ack);
   } else if (const auto* read = std::get_if<raft::ReadIndexReply>(&message)) {
-    // Clients see a stale read index only if a write falls into the gap.
-    if (read->ok && TermAt(raft, read->index) != read->term) {
-      Report("read_index_is_current", node,
-             "sends " + Describe(send) + ", but that entry has another term");
-    }
+    if (read->ok) OnReadIndex(node, raft, send.to, *read);
   } else if (std::holds_alternative<raft::AppendRequest>(message) ||
              std::holds_alternative<raft::Heartbeat>(message)) {
     OnLeadersMessage(node, raft, send);
@@ -433,6 +430,33 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
     Report("said_before_durable", node,
            "sends " + Describe(send) + ", but " + why);
   }
+}
+
+void ClusterChecker::OnReadAsked(uint32_t node, const raft::Receive& receive) {
+  const auto* request = std::get_if<raft::ReadIndexRequest>(&receive.message);
+  if (request == nullptr) return;
+  auto& [newest, needed] = nodes_[node].asked[receive.from];
+  if (request->boot == newest.boot && request->id <= newest.id) return;
+  newest = *request;
+  needed = committed();
+}
+
+// Clients notice a stale read index only if one of their writes falls into the
+// gap, which is rare.
+void ClusterChecker::OnReadIndex(uint32_t node, const raft::Raft& raft,
+                                 raft::NodeId to,
+                                 const raft::ReadIndexReply& reply) {
+  const auto& [newest, needed] = nodes_[node].asked[to];
+  std::string why;
+  if (TermAt(raft, reply.index) != reply.term) {
+    why = "that entry has another term";
+  } else if (reply.boot == newest.boot && reply.id == newest.id &&
+             reply.index < needed) {
+    why = Text(needed) + " was committed before the request arrived";
+  }
+  if (why.empty()) return;
+  Report("read_index_is_current", node,
+         "sends the read index " + Text(reply.index) + ", but " + why);
 }
 
 void ClusterChecker::OnLeadersMessage(uint32_t node, const raft::Raft& raft,

@@ -7,9 +7,11 @@
 #define RAREGISTRY_SIM_CHECKERS_CLUSTER_CHECKER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/base/types.h"
@@ -126,6 +128,9 @@ class ClusterChecker {
     bool new_directory = false;
     DurableLog disk;
     size_t reads_forwarded = 0;
+    // Of each asker: its newest read, and what was committed when that arrived.
+    std::map<raft::NodeId, std::pair<raft::ReadIndexRequest, raft::Index>>
+        asked;
     uint64_t expiries_refused = 0;
     raft::RaftSummary before;
     raft::Index applied;
@@ -152,6 +157,9 @@ class ClusterChecker {
   void OnPersist(uint32_t node, bool leads, const raft::Persist& persist);
   void OnSend(uint32_t node, const registry::Node& stepped,
               const raft::Send& send);
+  void OnReadAsked(uint32_t node, const raft::Receive& receive);
+  void OnReadIndex(uint32_t node, const raft::Raft& raft, raft::NodeId to,
+                   const raft::ReadIndexReply& reply);
   void OnProposed(uint32_t node, const raft::Entry& entry);
   void OnWriteSnapshot(uint32_t node, const registry::WriteSnapshot& write);
   void OnLeadersMessage(uint32_t node, const raft::Raft& raft,

@@ -102,6 +102,19 @@ TEST_F(ActorMessageTest, AFailureBlocksOnlyItsSendersLaterMessages) {
   EXPECT_EQ(Take(a_), (Methods{"a1", "a2"}));
 }
 
+TEST_F(ActorMessageTest, AListOfFailuresContinuesAfterAnEmptyPage) {
+  for (int i = 0; i < 10'001; ++i) Send(a_, "fine", "a" + std::to_string(i));
+  const ActorMessageId broken = Send(a_, "broken");
+  Take(a_);
+  Save({.failed = {{broken, "broken"}}, .finish = true});
+  ListMessages list{.registry = "u", .failing = true};
+  const ReadReply first = machine_.Read(list);
+  EXPECT_TRUE(first.keys.empty());
+  ASSERT_TRUE(first.more);
+  list.after = first.messages.value().next;
+  EXPECT_EQ(machine_.Read(list).keys, Methods{"k"});
+}
+
 TEST_F(ActorMessageTest, QueuesKeepTheirOrderWhenTheClockGoesBack) {
   Send(a_, "first");
   Wait(-3'600'000);
