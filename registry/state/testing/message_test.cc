@@ -103,7 +103,14 @@ TEST_F(ActorMessageTest, AFailureBlocksOnlyItsSendersLaterMessages) {
 }
 
 TEST_F(ActorMessageTest, AListOfFailuresContinuesAfterAnEmptyPage) {
-  for (int i = 0; i < 10'001; ++i) Send(a_, "fine", "a" + std::to_string(i));
+  // Send would recompute the whole digest each time.
+  for (int i = 0; i < 10'001; ++i) {
+    ++sequence_;
+    const SendToActor send{"u", "a" + std::to_string(i), "fine"};
+    machine_.Apply(
+        machine_.applied() + 1,
+        EncodeCommand({a_, sequence_, sequence_, send, Revision(), now_}));
+  }
   const ActorMessageId broken = Send(a_, "broken");
   Take(a_);
   Save({.failed = {{broken, "broken"}}, .finish = true});
