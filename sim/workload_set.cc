@@ -97,10 +97,15 @@ Finding WorkloadSet::Unsettled(std::string_view excused) {
       first = std::move(finding);
     }
   }
+  // Asking a client also resumes its slow readers. In a degraded run, they are
+  // judged at the heal, even if an excused finding has lasted until then.
+  const bool asks_all = host_.scenario.config.degraded_sync_us > 0;
   for (const auto& [process, client] : host_.clients) {
-    if (!first.checker.empty()) break;
+    if (!first.checker.empty() && !asks_all) break;
     Finding finding = client->Unsettled();
-    if (finding.checker != excused) first = std::move(finding);
+    if (first.checker.empty() && finding.checker != excused) {
+      first = std::move(finding);
+    }
   }
   return first;
 }
