@@ -11,6 +11,7 @@
 #include "sim/checkers/load_checkers.h"
 #include "sim/checkers/log/checker_text.h"
 #include "sim/checkers/log/message_checkers.h"
+#include "sim/checkers/superseded_reads.h"
 
 namespace raregistry::sim {
 
@@ -24,31 +25,6 @@ namespace {
 bool IsOfEarlierLife(const raft::Message& message, const raft::Raft& raft) {
   const auto* reply = std::get_if<raft::ReadIndexReply>(&message);
   return reply != nullptr && reply->boot != raft.config().boot;
-}
-
-// Empty unless `reply` is a stale read from before a change of accounts in the
-// node's own log. Releases before cluster version 4 did answer those.
-std::string WhySuperseded(const registry::Reply& reply,
-                          const raft::Raft& raft) {
-  const auto* read = std::get_if<registry::ReadReply>(&reply.response.body);
-  if (read == nullptr || !read->age.has_value() ||
-      raft.config().versions.understands < raft::Version(4)) {
-    return "";
-  }
-  for (Index i = std::max(read->revision, raft.base().index) + 1;
-       i <= raft.last_index(); ++i) {
-    if (raft.entry(i).kind != raft::EntryKind::kCommand) continue;
-    const std::optional<registry::Command> command =
-        registry::DecodeCommand(raft.entry(i).payload.view());
-    if (!command.has_value()) continue;
-    if (std::holds_alternative<registry::TakeAdminSecret>(command->operation) ||
-        (std::holds_alternative<registry::ChangeAccount>(command->operation) &&
-         command->by != registry::Revision())) {
-      return "answers as of " + Text(read->revision) +
-             ", but its log changes accounts at " + Text(i);
-    }
-  }
-  return "";
 }
 
 }  // namespace

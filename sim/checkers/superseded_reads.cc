@@ -1,0 +1,35 @@
+#include "sim/checkers/superseded_reads.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+#include "registry/wire/command_codec.h"
+#include "sim/checkers/log/checker_text.h"
+
+namespace raregistry::sim {
+
+std::string WhySuperseded(const registry::Reply& reply,
+                          const raft::Raft& raft) {
+  const auto* read = std::get_if<registry::ReadReply>(&reply.response.body);
+  if (read == nullptr || !read->age.has_value() ||
+      raft.config().versions.understands < raft::Version(4)) {
+    return "";
+  }
+  for (raft::Index i = std::max(read->revision, raft.base().index) + 1;
+       i <= raft.last_index(); ++i) {
+    if (raft.entry(i).kind != raft::EntryKind::kCommand) continue;
+    const std::optional<registry::Command> command =
+        registry::DecodeCommand(raft.entry(i).payload.view());
+    if (!command.has_value()) continue;
+    if (std::holds_alternative<registry::TakeAdminSecret>(command->operation) ||
+        (std::holds_alternative<registry::ChangeAccount>(command->operation) &&
+         command->by != registry::Revision())) {
+      return "answers as of " + Text(read->revision) +
+             ", but its log changes accounts at " + Text(i);
+    }
+  }
+  return "";
+}
+
+}  // namespace raregistry::sim
