@@ -177,8 +177,9 @@ TEST_F(ReadsTest, OnlyAStreamTakesALimitOrTheIdOfAList) {
 }
 
 TEST_F(ReadsTest, TheLinkToTheNextPageEscapesEveryCharacter) {
-  for (int c = 1; c < 256; ++c)
+  for (int c = 1; c < 256; ++c) {
     Put("u", "&" + std::string(2, static_cast<char>(c)));
+  }
   std::string target = "names/u?prefix=%26&limit=1";
   for (int pages = 1; pages < 255; ++pages) {
     const std::string body = Get(target).body;
