@@ -388,7 +388,7 @@ TEST(Reads, RequestOfAnOlderTermIsRefused) {
   EXPECT_EQ(refusal, (ReadIndexReply{Term(5), ReadId(1), 9, false}));
 }
 
-// The commit index of a new leader may be behind, whoever asks.
+// A new leader's commit index may be stale, so local and forwarded reads wait.
 TEST(Reads, NoRoundBeginsBeforeTheLeaderCommitsInItsTerm) {
   for (const bool forwarded : {false, true}) {
     Driver driver(3);

@@ -40,12 +40,16 @@ void DialTo(const std::string& address, Hand* hand) {
   ASSERT_EQ(hand->dials.back().address, address);
 }
 
-void LearnMembers(Hand* hand) {
+void RunToMembersRequest(Hand* hand) {
   hand->TickTo(Time(0));
   hand->Step(LinkOpened{.link = hand->link, .founding = kOwn});
   hand->Answer(hand->last(), CommandReply{.session = SessionId(7)});
   hand->RunTo(Time(1'500'000));
   ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand->last().body));
+}
+
+void LearnMembers(Hand* hand) {
+  ASSERT_NO_FATAL_FAILURE(RunToMembersRequest(hand));
   hand->Answer(hand->last(), Members());
 }
 
@@ -60,11 +64,7 @@ TEST(ClientMembersTest, ContinuesWithDiscoveredMembers) {
 
 TEST(ClientMembersTest, AsksAgainAfterTheLinkBrokeDuringTheRequest) {
   Hand hand(OfOneMember());
-  hand.TickTo(Time(0));
-  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
-  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
-  hand.RunTo(Time(1'500'000));
-  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  ASSERT_NO_FATAL_FAILURE(RunToMembersRequest(&hand));
   hand.Reconnect();
   hand.TickTo(Time(302'000'000));  // The next request is due.
   hand.Reconnect();
@@ -75,11 +75,7 @@ TEST(ClientMembersTest, AsksAgainAfterTheLinkBrokeDuringTheRequest) {
 
 TEST(ClientMembersTest, AsksAgainAfterAResponseWithoutMembers) {
   Hand hand(OfOneMember());
-  hand.TickTo(Time(0));
-  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
-  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
-  hand.RunTo(Time(1'500'000));
-  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  ASSERT_NO_FATAL_FAILURE(RunToMembersRequest(&hand));
   hand.Answer(hand.last(), StatusReply());
   hand.requests.clear();
   hand.TickTo(Time(302'000'000));  // The next request is due.
