@@ -517,9 +517,17 @@ void Replica::Perform(Effect* effect) {
       *effect);
 }
 
+// Clients learn the founding ID only from a hello, so they must reconnect when
+// it changes. Otherwise they would use sessions in a cluster that they take for
+// another one. Traces of earlier releases lack these closes.
 void Replica::Remembered() {
+  const raft::FoundingId before = founding_id();
   founding_.Remembered();
-  if (founding_.given_up()) Leave(GivenUpText(options_.data_dir));
+  if (founding_.given_up()) return Leave(GivenUpText(options_.data_dir));
+  if (founding_id() != before &&
+      options_.versions.understands >= raft::Version(6)) {
+    connections_.CloseClients();
+  }
 }
 
 void Replica::Leave(std::string reason) {

@@ -48,6 +48,16 @@ raft::Time ReplicaConnections::NextDeadline() const {
   return deadline;
 }
 
+void ReplicaConnections::CloseClients() {
+  std::vector<ConnectionId> clients;
+  for (const auto& [id, connection] : connections_) {
+    if (connection.kind == Kind::kClient && connection.greeted) {
+      clients.push_back(id);
+    }
+  }
+  for (const ConnectionId id : clients) Drop(id);
+}
+
 void ReplicaConnections::Halt() {
   connections_.clear();
   tunnels_.clear();

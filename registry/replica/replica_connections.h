@@ -116,6 +116,8 @@ class ReplicaConnections {
   void SendQueued();
   // When OnTime next has work to do.
   raft::Time NextDeadline() const;
+  // Closes the connection of each client that has received a hello.
+  void CloseClients();
   // Forgets all connections; the host closes them.
   void Halt();
   void AddCounters(StatusReply* status) const;

@@ -49,6 +49,46 @@ TEST_F(ReplicaFoundingTest, AClusterBeginsWhenAllFirstMembersAreThere) {
   }
 }
 
+// The hello of a blank node has no founding ID, so a client on that connection
+// cannot tell whether its session belongs to the cluster.
+TEST_F(ReplicaFoundingTest, ClientsReconnectWhenAFounderGetsItsFoundingId) {
+  MakeBlank(&world);
+  ASSERT_TRUE(world.Boot(0).ok());
+  const ReplicaHarness::Outsider* early = world.Client(0);
+  world.Run(Millis(1000));
+  EXPECT_FALSE(early->closed);
+  ASSERT_TRUE(world.Boot(1).ok());
+  ASSERT_TRUE(world.Boot(2).ok());
+  world.Leader();
+  EXPECT_TRUE(early->closed);
+  const ReplicaHarness::Outsider* late = world.Client(0);
+  world.Run(Millis(1000));
+  EXPECT_FALSE(late->closed);
+}
+
+TEST_F(ReplicaFoundingTest, ClientsReconnectWhenAJoinerGetsItsFoundingId) {
+  MakeBlank(&world);
+  world.FormatAnew(0, {ReplicaHarness::Id(0)});
+  world.FormatAnew(1, {});
+  for (size_t i = 0; i < 2; ++i) {
+    ReplicaOptions options = world.Options(i);
+    options.members = {options.members[i]};
+    ASSERT_TRUE(world.Boot(i, options).ok());
+  }
+  world.Leader();
+  world.Run(Millis(1000));
+  const ReplicaHarness::Outsider* of_joiner = world.Client(1);
+  ReplicaHarness::Outsider* of_leader = world.Client(0);
+  world.Ask<ChangeMembersReply>(
+      of_leader, ChangeMembersRequest{{{.node = ReplicaHarness::Id(1),
+                                        .to = raft::Standing::kLearner,
+                                        .contact = "peer1/client1"}}});
+  world.Run(Millis(1000));
+  EXPECT_EQ(world.replica(1).founding_id(), world.replica(0).founding_id());
+  EXPECT_TRUE(of_joiner->closed);
+  EXPECT_FALSE(of_leader->closed);
+}
+
 // Each may die at any moment of it, and forgets what it has only heard.
 TEST_F(ReplicaFoundingTest, ABeginningSurvivesRestarts) {
   for (int64_t at_ms = 0; at_ms < 400; at_ms += 10) {
