@@ -114,17 +114,18 @@ def tidy_group(
 ) -> dict[str, str]:
     """What clang-tidy says of some sources, which make `text` together.
 
-    They are tried as one file, with the flags `more` for precompiled headers. Those
-    and the other sources may clash with the names of one. So a complaint counts only
-    if it is there without them.
+    They are tried as one file, first with the flags `more` for precompiled headers.
+    Those headers and the other sources may clash with the names of one source, so a
+    complaint counts only if it remains without them.
     """
     first, (folder, words) = next(iter(alone.items()))
     with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc") as unit:
         unit.write(text)
         unit.flush()
         together = [unit.name if word == first else word for word in words]
-        if not complaints([(folder, together + more)]):
-            return {}
+        for flags in [more, []] if more and len(alone) > 1 else [more]:
+            if not complaints([(folder, together + flags)]):
+                return {}
     return {name: complaints([command]) for name, command in alone.items()}
 
 

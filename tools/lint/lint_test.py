@@ -72,6 +72,11 @@ class LintTest(unittest.TestCase):
         self.assertEqual(tidy({"a.cc": "y", "b.cc": "xx"}), ["b.cc"])
         self.assertEqual(tidy({"a.cc": "x", "b.cc": "x"}), [], "only together")
 
+    def test_clashing_precompiled_header_does_not_split_a_group(self):
+        check = ["sh", "-c", 'test $# = 0 && test "$0" != a.cc', "a.cc"]
+        alone = {"a.cc": ("/", check), "b.cc": ("/", ["false"])}
+        self.assertEqual(lint.tidy_group(alone, "", ["-include-pch"]), {})
+
 
 if __name__ == "__main__":
     unittest.main()

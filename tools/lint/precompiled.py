@@ -11,6 +11,8 @@ import subprocess
 
 # A header that fewer sources include does not pay.
 SOURCES_MIN = 3
+# These declare names that hide others in most sources: `testing` and `Reply`.
+CLASHING = ("registry/protocol/generators.h", "registry/state/reply.h")
 # They must be equal for a precompiled header and all that use it; no check cares.
 SAME = ["-O2", "-fPIC", "-fno-semantic-interposition"]
 # With modules, which C++20 turns on, clang-tidy preprocesses every header once more.
@@ -28,6 +30,7 @@ def precompile(
     """Further flags for these sources; none if their headers do not go together."""
     texts = [(root / name).read_text(encoding="utf-8") for name in flags_of]
     includes = frequent([re.findall(r"^#include \S+", text, re.M) for text in texts])
+    includes = [line for line in includes if line.split()[1][1:-1] not in CLASHING]
     if not includes:
         return []
     header.write_text("\n".join(includes) + "\n", encoding="utf-8")
