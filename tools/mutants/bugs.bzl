@@ -500,6 +500,8 @@ BUGS = [
          "nothing_leaks", seed = 8),
     _bug("mixed/queued_commands_wait_for_others", "//registry/replica:intake.cc",
          "progress", seed = 6),
+    _bug("mixed/read_joins_a_running_round", "//raft:raft_read.cc",
+         "read_index_is_current", seed = 5),
     _bug("mixed/full_queue_takes_one_more", "//registry/state:state_machine_queues.cc",
          "apply_order limit_is_exact", seed = 27),
 
