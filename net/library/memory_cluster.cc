@@ -14,6 +14,7 @@
 #include "net/runtime/tcp_transport.h"
 #include "net/server/memory_vfs.h"
 #include "net/server/wall_clock.h"
+#include "raft/base/disk.h"
 #include "raft/storage/storage.h"
 #include "registry/replica/replica.h"
 
@@ -98,8 +99,9 @@ absl::Status MemoryCluster::Impl::Start() {
   // The disk's ID decides the founding ID, which is part of every call_id.
   std::random_device random;
   const raft::DiskId id(uint64_t{random()} << 32 | random() | 1);
-  absl::Status done = raft::storage::Format(
-      &vfs, kFolder, {options.cluster, self, {self}}, {.disk = id});
+  absl::Status done =
+      raft::storage::Format(&vfs, kFolder, {options.cluster, self, {self}},
+                            raft::FoundedBy({{self, id}}, self));
   if (!done.ok()) return done;
   auto booted = registry::Replica::Boot(
       options, {.vfs = &vfs, .transport = &transport, .disk = &disk},

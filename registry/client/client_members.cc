@@ -111,6 +111,11 @@ void Client::OnMembers(const ClientResponse& response) {
   members_asked_ = false;
   const auto* reply = std::get_if<StatusReply>(&response.body);
   if (reply == nullptr || reply->members.empty()) return;
+  // A blank node has no founding ID with which to check the other addresses.
+  if (founding_ == raft::FoundingId() && reply->last_index == raft::Index(0)) {
+    members_due_ = now_ + kMembersFirst;
+    return;
+  }
   std::vector<std::string> addresses;
   for (const MemberStatus& member : reply->members) {
     addresses.push_back(member.client_address);

@@ -85,6 +85,26 @@ TEST(ClientMembersTest, AsksAgainAfterAResponseWithoutMembers) {
   EXPECT_TRUE(std::ranges::any_of(hand.requests, is_status));
 }
 
+TEST(ClientMembersTest, LearnsMembersOnlyAfterTheClusterIsFounded) {
+  ClientOptions options = OfOneMember();
+  options.attempt_timeout = Millis(2'000);  // The blank node opens no session.
+  Hand hand(options);
+  hand.TickTo(Time(0));
+  hand.Step(LinkOpened{.link = hand.link});
+  hand.RunTo(Time(1'000'000));
+  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  hand.Answer(hand.last(), Members());
+  hand.Cut();
+  while (hand.dials.size() == 1) hand.TickTo(hand.client.NextDeadline());
+  EXPECT_EQ(hand.dials.back().address, "a:1");
+  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
+  hand.Answer(hand.last(), CommandReply{.session = SessionId(7)});
+  hand.RunTo(Time(2'200'000));
+  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  hand.Answer(hand.last(), Members());
+  DialTo("b:2", &hand);
+}
+
 // Its port may be mapped: the address is that of another cluster here.
 TEST(ClientMembersTest, ALearnedAddressLeadsToNoOtherCluster) {
   Hand hand(OfOneMember());
