@@ -257,15 +257,25 @@ void LimitClient::List(Draws* draws) {
     return all;
   };
   const Keys now = in_state();
+  // A new holder is a change too, because two pages may show one holder each.
+  const auto unchanged = [=, this, start = host_->state().applied()] {
+    const auto is_new = [&](const std::string& key) {
+      const auto name = host_->state().Read(registry::Lookup{kLimitNames, key});
+      return name.registrations.at(0).revision > start;
+    };
+    return in_state() == now &&
+           (what == 0 || std::ranges::none_of(now, is_new));
+  };
   // A long list would take too many small pages.
   const std::string list =
       StrCat(what == 0 ? "records/" : "names/", kLimitNames,
              "?limit=", std::max(limit, static_cast<int64_t>(now.size()) / 10));
-  ReadPages(what == 2 ? StrCat("keys/", kLimitNames) : list, in_state, now, {});
+  ReadPages(what == 2 ? StrCat("keys/", kLimitNames) : list, unchanged, now,
+            {});
 }
 
 void LimitClient::ReadPages(const std::string& target,
-                            const std::function<Keys()>& in_state,
+                            const std::function<bool()>& unchanged,
                             Keys at_start, Keys seen) {
   program_->Send(
       "GET", target, "",
@@ -273,13 +283,12 @@ void LimitClient::ReadPages(const std::string& target,
         if (page.status == 400 && !host_->scenario.config.old_release) {
           Fail("limit_is_exact", target.substr(0, 100) + ": " + page.body);
         }
-        if (page.status != 200 || recoveries != recoveries_ ||
-            in_state() != at_start) {
+        if (page.status != 200 || recoveries != recoveries_ || !unchanged()) {
           return;
         }
         AppendKeys(page.body, &seen);
         if (AfterField(page.body, "next").starts_with('"')) {
-          return ReadPages(TextField(page.body, "next").substr(4), in_state,
+          return ReadPages(TextField(page.body, "next").substr(4), unchanged,
                            std::move(at_start), std::move(seen));
         }
         ++lists_;

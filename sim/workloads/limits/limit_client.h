@@ -41,7 +41,7 @@ class LimitClient {
   void Administer(Draws* draws);
   void List(Draws* draws);
   void ReadPages(const std::string& target,
-                 const std::function<Keys()>& in_state, Keys at_start,
+                 const std::function<bool()>& unchanged, Keys at_start,
                  Keys seen);
   void ReadOther(Draws* draws);
   void Fill(Draws* draws);
