@@ -22,7 +22,9 @@ namespace {
 int64_t used_bytes = 0;
 }  // namespace
 
-void* operator new(size_t bytes) {
+// If it is inlined, g++ for AArch64 reports that malloc and delete do not
+// match.
+[[gnu::noinline]] void* operator new(size_t bytes) {
   void* memory = std::malloc(bytes);
   if (memory == nullptr) std::abort();
   used_bytes += static_cast<int64_t>(malloc_usable_size(memory));
