@@ -241,6 +241,12 @@ class ClusterTest(unittest.TestCase):
         flags = [f"--endpoints={SERVICE}:{PORTS['client']}", "--timeout=60s"]
         return subprocess.check_output([REGISTRYCTL, *flags, *words], text=True)
 
+    def try_transfer(self, node):
+        try:
+            return self.ctl("transfer", node)
+        except subprocess.CalledProcessError:
+            return None  # One slow sync at the target ends a transfer.
+
     def scale(self, replicas: int) -> None:
         while len(self.pods) > replicas:
             self.assertEqual(self.pods.pop().stop(), 0)
@@ -311,7 +317,8 @@ class ClusterTest(unittest.TestCase):
         self.ctl("create", "earlier", "--kind=unique")
         self.follow("Back up")
         self.ctl("create", "later", "--kind=unique")
-        self.ctl("transfer", "2")  # The surviving volume must have the last write.
+        # The surviving volume must have the last write.
+        until(lambda: self.try_transfer("2"))
         for pod in self.pods[::2]:
             pod.stop()
             shutil.rmtree(pod.claims)

@@ -114,7 +114,7 @@ class SecuringTest(unittest.TestCase):
         self.assertNotEqual(old.returncode, 0)
 
     def half_way(self):
-        self.members.ctl("transfer", "2")
+        self.members.transfer("2")
         self.assertEqual(self.members.ask("GET", "names/counters/n", node="2")[0], 200)
         status, body = self.members.ask("PUT", "names/counters/x?hold", node="2")
         self.assertEqual(status, 503)

@@ -142,7 +142,7 @@ class UpgradeTest(unittest.TestCase):
                 until(lambda: cluster.metrics(node).get("has_leader"))
                 self.assert_calls_succeed(callers)
                 # Each new node leads once, the first two beside old ones.
-                cluster.ctl("transfer", node, secret=self.admin)
+                cluster.transfer(node, secret=self.admin)
                 self.assert_calls_succeed(callers)
             until(lambda: all(cluster.metrics(n)["cluster_version"] > 3 for n in "123"))
             self.assert_calls_succeed(callers)

@@ -50,12 +50,18 @@ class Upgrade:
         bank.until("the new version", lambda: self._version() > VERSION_OF_RELEASE)
         print(f"The version has risen, with {len(bank.messages() or [])} messages open")
         for node in NODES:
-            bank.ctl("transfer", str(node))
+            self._transfer(node)
             self._await_work()
         expect(teller.process.poll() is None, "a call failed")
         expect(bank.crashes == 0, "a host exited")
         bank.kill(teller)
         self._audit()
+
+    def _transfer(self, node: int) -> None:
+        """Repeats the transfer, because one slow sync at the target ends it."""
+        words = ("transfer", str(node))
+        bank = self._bank
+        bank.until("the transfer", lambda: bank.try_ctl(*words).returncode == 0)
 
     def _version(self) -> int:
         status = json.loads(self._bank.ctl("status", "--output=json"))
@@ -82,7 +88,7 @@ class Upgrade:
         bank.nodes[node - 1] = bank.start_node(node, program)
         bank.ctl("health", f"--endpoints={bank.members[node - 1].partition('/')[2]}")
         bank.until("a healthy cluster", lambda: bank.try_ctl("status").returncode == 0)
-        bank.ctl("transfer", str(node))
+        self._transfer(node)
         print(f"Node {node} is upgraded after {self._sent:,.0f} transfers", flush=True)
 
     def _watched(self) -> list[str]:

@@ -240,6 +240,21 @@ class Cluster:
         result = self.run_ctl(*args, code=code, input=text, env=env, text=True)
         return str(result.stderr if code else result.stdout)
 
+    def transfer(self, node: str, secret: str = "") -> str:
+        """Makes `node` the leader, and returns the output of registryctl.
+
+        One slow sync at the target ends a transfer with exit code 3. It is repeated.
+        """
+        env = os.environ | {"RAREGISTRY_SECRET": secret}
+
+        def attempt() -> str:
+            command = self.ctl_command("transfer", node)
+            result = subprocess.run(command, env=env, capture_output=True, text=True)
+            assert result.returncode in (0, 3), result.stderr
+            return result.stdout if result.returncode == 0 else ""
+
+        return str(until(attempt))
+
     def administrator(self, more: str = "") -> str:
         """Gives `admin` a secret by reloading all nodes, and returns the secret."""
         made = json.loads(self.ctl("account", "secret", "--offline", "--output=json"))

@@ -39,7 +39,7 @@ class BothHosts:
         self.start("5")
         self.await_voters("n1", "n2", "n3", "n4.2", "n5.2")
         self.assert_writes_survive("5")
-        self.assertIn("n4.2", self.ctl("transfer", "4"))
+        self.assertIn("n4.2", self.cluster.transfer("4"))
         self.ctl("member", "remove", "5")
         self.await_voters("n1", "n2", "n3", "n4.2")
 
