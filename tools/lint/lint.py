@@ -123,7 +123,8 @@ def tidy_group(
         unit.write(text)
         unit.flush()
         together = [unit.name if word == first else word for word in words]
-        for flags in [more, []] if more and len(alone) > 1 else [more]:
+        attempts: list[list[str]] = [more, []] if more and len(alone) > 1 else [more]
+        for flags in attempts:
             if not complaints([(folder, together + flags)]):
                 return {}
     return {name: complaints([command]) for name, command in alone.items()}
