@@ -14,6 +14,12 @@ constexpr raft::Duration kClusterStays = raft::Millis(10'000);
 constexpr raft::Duration kMembersFirst = raft::Millis(1'000);
 constexpr raft::Duration kMembersAgain = raft::Millis(300'000);
 
+// A program with one endpoint could otherwise not leave a failed leader.
+bool NeedsMembersAtOnce(const ClientOptions& options) {
+  return options.is_program && options.endpoints.size() == 1 &&
+         options.leader_check > raft::Duration();
+}
+
 }  // namespace
 
 // A cluster that is created again with the same token restarts its session IDs
@@ -38,6 +44,10 @@ bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
   if (lane->route.learned() && founding != founding_) return false;
   if (founding == kNone) return true;
   if (!foreign) {
+    // OnMembers has postponed the request while the node was blank.
+    if (founding_ == kNone && NeedsMembersAtOnce(options_)) {
+      members_due_ = std::min(members_due_, now_);
+    }
     founding_ = founding;
     cluster_heard_ = now_;
     return true;
@@ -91,11 +101,8 @@ raft::Time Client::MembersDue() const {
 
 // The request avoids the link of a program's sessions if possible: see Lane.
 void Client::AskForMembers(ClientEffects* effects) {
-  // A program with one endpoint could otherwise not leave a failed leader.
-  const bool at_once = options_.is_program && options_.endpoints.size() == 1 &&
-                       options_.leader_check > raft::Duration();
   if (members_due_ == raft::Time()) {
-    members_due_ = at_once ? now_ : now_ + kMembersFirst;
+    members_due_ = NeedsMembersAtOnce(options_) ? now_ : now_ + kMembersFirst;
   }
   if (MembersDue() > now_) return;
   for (LaneState* lane : {&lanes_[1], &lanes_[0], &lanes_[2]}) {

@@ -105,6 +105,27 @@ TEST(ClientMembersTest, LearnsMembersOnlyAfterTheClusterIsFounded) {
   DialTo("b:2", &hand);
 }
 
+// Its only endpoint may die just after the cluster is founded.
+TEST(ClientMembersTest, AProgramAsksAgainAsSoonAsTheClusterIsFounded) {
+  ClientOptions options = OfOneMember();
+  options.is_program = true;
+  options.open_session = false;
+  options.leader_check = Millis(500);
+  Hand hand(options);
+  hand.Start(1, Get("key"));
+  hand.Open();
+  ASSERT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+  hand.Answer(hand.last(), Members());
+  hand.dials.clear();
+  hand.Cut();
+  while (hand.dials.empty()) hand.TickTo(hand.client.NextDeadline());
+  ASSERT_LT(hand.now, Time(1'000'000));
+  hand.requests.clear();
+  hand.Step(LinkOpened{.link = hand.link, .founding = kOwn});
+  ASSERT_FALSE(hand.requests.empty());
+  EXPECT_TRUE(std::holds_alternative<StatusRequest>(hand.last().body));
+}
+
 // Its port may be mapped: the address is that of another cluster here.
 TEST(ClientMembersTest, ALearnedAddressLeadsToNoOtherCluster) {
   Hand hand(OfOneMember());
