@@ -100,11 +100,20 @@ class LimitsTest(unittest.TestCase):
         link = HeldLink(cluster.peers[slow], port)
         self.addCleanup(link.close)
         until(link.holding.is_set)
-        for _ in range(200):
+        for _ in range(100):
             self.write("POST", 0)
+        snapshots = self.counter(self.leader, "snapshots_taken")
+        for _ in range(100):
+            self.write("POST", 0)
+        # The leader judges the backlog when it completes a snapshot. The second of
+        # these snapshots includes at least the first 6 MB.
+        until(lambda: self.counter(self.leader, "snapshots_taken") >= snapshots + 2)
         link.release.set()
-        committed = cluster.metrics(self.leader)["commit_index"]
-        until(lambda: cluster.metrics(slow).get("applied_index", 0) >= committed)
+        # Metrics are up to a second old. Those with this revision are new enough.
+        self.write("POST", 0)
+        revision = cluster.get("/v1/names/r?count", self.leader)["revision"]
+        for node in slow, self.leader:
+            until(lambda: cluster.metrics(node).get("applied_index", 0) >= revision)
         return slow
 
     def test_a_slow_follower_needs_only_one_snapshot(self):
