@@ -10,6 +10,7 @@ and compile_commands.json are there too, so that Bazel is free for other work.
 """
 
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable
+from os.path import dirname
 
 import joined
 import precompiled
@@ -79,16 +81,19 @@ def tidy_command(entry: dict[str, object]) -> Command:
     ]
 
 
-def commands(name: str) -> list[Command]:
-    """Each must succeed for the file to pass; so must clang-tidy."""
-    root = str(ROOT)
-    if not name.endswith(".py"):
-        return [(root, ["clang-format", "--dry-run", "--Werror", name])]
-    found = [(root, [*PYTHON, "flake8", "--config=tools/lint/flake8.ini", name])]
-    if not name.endswith("_test.py"):
-        mypy = [*PYTHON, "mypy", "--config-file=tools/lint/mypy.ini", name]
-        found.append((root, mypy))
-    return found
+def commands(names: list[str]) -> list[Command]:
+    """The linters other than clang-tidy, each for as many files as it can take."""
+    python = [name for name in names if name.endswith(".py")]
+    cpp = [name for name in names if not name.endswith(".py")]
+    runs = [
+        (["clang-format", "--dry-run", "--Werror"], cpp),
+        ([*PYTHON, "flake8", "--config=tools/lint/flake8.ini"], python),
+    ]
+    # mypy refuses two modules with the same name, so it gets one directory at a time.
+    typed = sorted((n for n in python if not n.endswith("_test.py")), key=dirname)
+    mypy = [*PYTHON, "mypy", "--config-file=tools/lint/mypy.ini"]
+    runs += [(mypy, list(files)) for _, files in itertools.groupby(typed, dirname)]
+    return [(str(ROOT), words + files) for words, files in runs if files]
 
 
 def complaints(todo: list[Command]) -> str:
@@ -105,7 +110,7 @@ def complaints(todo: list[Command]) -> str:
             text=True,
         )
         if done.returncode != 0:
-            said += f"{words[0]} {words[-1]}\n{done.stdout}"
+            said += done.stdout or f"{words} exited with {done.returncode}\n"
     return said
 
 
@@ -131,7 +136,7 @@ def tidy_group(
 
 
 def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[str]:
-    """The complaints about each."""
+    """The output of each run of a linter that fails."""
     tidy = {name: tidy_command(compiled[name]) for name in names if name in compiled}
     texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in tidy}
     objects = {name: str(compiled[name]["output"]) for name in tidy}
@@ -157,9 +162,9 @@ def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[s
             )
 
         tidied = pool.map(lint, joined.groups(objects, texts))
-        others = pool.map(complaints, map(commands, names))
-        said = {name: text for group in tidied for name, text in group.items()}
-        return [text + said.get(name, "") for name, text in zip(names, others)]
+        others = pool.map(complaints, ([command] for command in commands(names)))
+        said = [text for group in tidied for text in group.values()]
+        return [text for text in [*said, *others] if text]
 
 
 def prepare() -> None:
@@ -199,9 +204,7 @@ def main(words: list[str]) -> int:
     if has_cpp and not prepared:
         prepare()
     compiled = compile_commands() if has_cpp else {}
-    for name, said in zip(new, lint_all(new, compiled)):
-        if said:
-            wrong.append(f"{name}: {said}")
+    wrong += lint_all(new, compiled)
     print("\n".join(wrong))
     print(f"{len(new)} files linted, {len(wrong)} complaints")
     return 1 if wrong or not new else 0

@@ -22,10 +22,15 @@ class LintTest(unittest.TestCase):
 
     def test_tests_are_linted_but_not_typed(self):
         def names(file):
-            return [words[2] for _, words in lint.commands(file)]
+            return [words[2] for _, words in lint.commands([file])]
 
         self.assertEqual(names("tools/x.py"), ["flake8", "mypy"])
         self.assertEqual(names("tools/x_test.py"), ["flake8"])
+
+    def test_mypy_gets_one_directory_at_a_time(self):
+        files = ["a/x.py", "a/y/x.py", "a/z.py"]
+        runs = [words[4:] for _, words in lint.commands(files)]
+        self.assertEqual(runs, [files, ["a/x.py", "a/z.py"], ["a/y/x.py"]])
 
     def test_the_flags_of_the_compiler(self):
         entry = {
