@@ -76,15 +76,21 @@ class TargetsRead final : public ReadExchange {
  public:
   explicit TargetsRead(ReadQuery asked) : ReadExchange(std::move(asked)) {
     json_.BeginArray();
-    Read(List{.registry = query().registry, .range = query().range()});
+    ReadPage();
   }
 
  private:
+  std::nullopt_t ReadPage() {
+    Read(List{query().registry, query().range(), cursor_.after});
+    return std::nullopt;
+  }
+
   std::optional<HttpResponse> OnReply(const ReadReply& page,
                                       raft::Time) override {
     if (page.error != Error::kOk && !IsMissingRegistry(page)) {
       return RespondWithError(page);
     }
+    if (!cursor_.Pass(page)) return ReadPage();
     for (size_t i = 0; i < page.registrations.size(); ++i) {
       Add(page.keys[i], page.registrations[i].value);
     }
@@ -93,12 +99,7 @@ class TargetsRead final : public ReadExchange {
                      "the list has more than 100,000 targets; narrow it with "
                      "prefix=PREFIX");
     }
-    if (page.more) {
-      Read(List{.registry = query().registry,
-                .range = query().range(),
-                .after = LastPlaceOf(page)});
-      return std::nullopt;
-    }
+    if (page.more) return ReadPage();
     HttpResponse response = JsonResponse(&json_.EndArray());
     if (left_out_ > 0) {
       response.headers.emplace_back("Raregistry-Left-Out",
@@ -126,6 +127,7 @@ class TargetsRead final : public ReadExchange {
     return IsValidUtf8(text) ? text : PercentEncoded(text);
   }
 
+  ListCursor cursor_;
   JsonWriter json_;
   size_t targets_ = 0;
   size_t left_out_ = 0;
@@ -133,26 +135,29 @@ class TargetsRead final : public ReadExchange {
 
 class NamesRead final : public Listing {
  public:
-  NamesRead(ReadQuery asked, std::optional<Place> from, uint32_t limit)
-      : Listing(std::move(asked)), limit_(limit) {
-    ReadPage(std::move(from));
+  NamesRead(ReadQuery asked, ListCursor from, uint32_t limit,
+            raft::Version version)
+      : Listing(std::move(asked)),
+        limit_(limit),
+        version_(version),
+        cursor_(std::move(from)) {
+    ReadPage();
   }
 
  private:
-  void ReadPage(std::optional<Place> after) {
-    Read(List{.registry = query().registry,
-              .range = query().range(),
-              .after = std::move(after),
-              .limit = limit_});
+  std::nullopt_t ReadPage() {
+    Read(List{query().registry, query().range(), cursor_.after, limit_});
+    return std::nullopt;
   }
 
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    if (!cursor_.Pass(page)) return ReadPage();
     if (query().values_only) return OnPageOfValues(page);
     return Respond([&](JsonWriter* json) {
       WriteListFields(query().registry, page.revision, page.keys,
                       page.registrations, page.identities, json);
       json->Key("next");
-      page.more ? json->Text(PathAfter(LastPlaceOf(page))) : json->Null();
+      page.more ? json->Text(NextPath()) : json->Null();
     });
   }
 
@@ -168,14 +173,13 @@ class NamesRead final : public Listing {
           "with prefix=PREFIX, or read it in pages with output=json");
     }
     if (!page.more || limit_ > 0) return lines_.TakeResponse();
-    ReadPage(LastPlaceOf(page));
-    return std::nullopt;
+    return ReadPage();
   }
 
-  std::string PathAfter(const Place& last) const {
-    std::string path = absl::StrCat(
-        "/v1/names/", PercentEncoded(query().registry),
-        "?from=", last.revision.value(), ",", PercentEncoded(last.key));
+  std::string NextPath() const {
+    std::string path =
+        absl::StrCat("/v1/names/", PercentEncoded(query().registry),
+                     "?from=", cursor_.ToParameter(version_));
     if (!query().prefix.empty()) {
       absl::StrAppend(&path, "&prefix=", PercentEncoded(query().prefix));
     }
@@ -184,6 +188,8 @@ class NamesRead final : public Listing {
   }
 
   const uint32_t limit_;
+  const raft::Version version_;
+  ListCursor cursor_;
   ValueLines lines_;
 };
 
@@ -211,7 +217,7 @@ class KeysRead final : public Listing {
   KeysRead(ReadQuery asked, std::optional<Pid> process)
       : Listing(std::move(asked)), process_(process) {
     if (ByRange()) {
-      ReadRange(std::nullopt);
+      ReadRange();
     } else {
       Read(Keys{.registry = query().registry, .process = process_});
     }
@@ -222,13 +228,14 @@ class KeysRead final : public Listing {
   bool ByRange() const {
     return !query().prefix.empty() && !process_.has_value();
   }
-  void ReadRange(std::optional<Place> after) {
-    Read(List{.registry = query().registry,
-              .range = KeyRange::OfPrefix(query().prefix),
-              .after = std::move(after)});
+  std::nullopt_t ReadRange() {
+    Read(List{query().registry, KeyRange::OfPrefix(query().prefix),
+              cursor_.after});
+    return std::nullopt;
   }
 
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    if (ByRange() && !cursor_.Pass(page)) return ReadRange();
     revisions_.push_back(page.revision);
     for (const std::string& key : page.keys) {
       if (key.starts_with(query().prefix)) keys_.push_back(key);
@@ -237,7 +244,7 @@ class KeysRead final : public Listing {
       return Respond(WriteKeysFields, query().registry, revisions_, keys_);
     }
     if (ByRange()) {
-      ReadRange(LastPlaceOf(page));
+      ReadRange();
     } else {
       Read(Keys{.registry = query().registry,
                 .process = process_,
@@ -247,6 +254,7 @@ class KeysRead final : public Listing {
   }
 
   const std::optional<Pid> process_;
+  ListCursor cursor_;
   std::vector<std::string> keys_;
   std::vector<Revision> revisions_;
 };
@@ -301,10 +309,11 @@ std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query) {
   return std::make_unique<SessionsRead>(std::move(query));
 }
 
-std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query,
-                                           std::optional<Place> from,
-                                           uint32_t limit) {
-  return std::make_unique<NamesRead>(std::move(query), std::move(from), limit);
+std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query, ListCursor from,
+                                           uint32_t limit,
+                                           raft::Version version) {
+  return std::make_unique<NamesRead>(std::move(query), std::move(from), limit,
+                                     version);
 }
 
 std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query) {

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "registry/http_api/exchange.h"
+#include "registry/http_api/list_cursor.h"
 #include "registry/http_api/read_exchange.h"
 #include "registry/protocol/command.h"
 
@@ -17,9 +18,9 @@ std::unique_ptr<HttpExchange> NewRegistriesRead(ReadQuery query);
 // GET /v1/sessions
 std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query);
 // GET /v1/names/REGISTRY: the page after `from`. A `limit` of 0 is the default.
-std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query,
-                                           std::optional<Place> from,
-                                           uint32_t limit);
+std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query, ListCursor from,
+                                           uint32_t limit,
+                                           raft::Version version);
 // GET /v1/names/REGISTRY?output=prometheus, also with a key: the format of
 // Prometheus's HTTP service discovery.
 std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query);

@@ -28,8 +28,12 @@ constexpr raft::Duration kLongPollWaitDefault = raft::Millis(30'000);
 // and continues; Route then discards the exchange.
 class ReadRouter {
  public:
-  ReadRouter(const HttpRequest* request, const HttpTarget* target)
-      : request_(request), path_(&target->path), parameters_(target) {}
+  ReadRouter(const HttpRequest* request, const HttpTarget* target,
+             raft::Version version)
+      : request_(request),
+        path_(&target->path),
+        version_(version),
+        parameters_(target) {}
 
   HttpRoute Route(raft::Time now) {
     std::unique_ptr<HttpExchange> exchange = Choose(now);
@@ -102,9 +106,9 @@ class ReadRouter {
     Allow({"registry", "key", "output", "prefix", "limit", "from", "count"});
     ParseValueOutput();
     const uint32_t limit = ParseLimit();
-    std::optional<Place> from = ParsePlace("from");
+    ListCursor from = ParseListCursor("from");
     if (parameters_.Flag("count")) return NewCountRead(query_);
-    return NewNamesRead(query_, std::move(from), limit);
+    return NewNamesRead(query_, std::move(from), limit, version_);
   }
 
   std::unique_ptr<HttpExchange> RouteRecord() {
@@ -136,7 +140,7 @@ class ReadRouter {
                       .range = query_.range(),
                       .limit = ParseLimit(),
                       .failing = parameters_.Flag("failing")};
-    if (const std::optional<Place> last = ParsePlace("after")) {
+    if (const std::optional<Place> last = ParseListCursor("after").after) {
       list.after = {last->key, ActorMessageId(last->revision.value())};
     }
     return NewMessagesRead(query_, std::move(list));
@@ -256,21 +260,17 @@ class ReadRouter {
         parameters_.Count("limit").value_or(0), kKeysPageMax));
   }
 
-  // "NUMBER,KEY"
-  std::optional<Place> ParsePlace(const std::string& name) {
-    const std::string* from = parameters_.Text(name);
-    if (from == nullptr) return std::nullopt;
-    const size_t comma = from->find(',');
-    const auto revision = ParseInteger(from->substr(0, comma));
-    if (comma == from->npos || !revision.ok() || *revision < 0) {
+  ListCursor ParseListCursor(const std::string& name) {
+    const std::string* text = parameters_.Text(name);
+    if (text == nullptr) return {};
+    const std::optional<ListCursor> cursor = ListCursor::Parse(*text);
+    if (!cursor.has_value()) {
       parameters_.Refuse(
           "the `" + name +
           "` parameter is invalid; to get the next page, use the path "
           "from the `next` field of the previous response");
-      return std::nullopt;
     }
-    return Place{from->substr(comma + 1),
-                 Revision(static_cast<uint64_t>(*revision))};
+    return cursor.value_or(ListCursor());
   }
 
   ChangeCursor ParseCursor(const std::string& text) {
@@ -291,6 +291,7 @@ class ReadRouter {
 
   const HttpRequest* const request_;
   const std::vector<std::string>* const path_;
+  const raft::Version version_;  // of the cluster
   Parameters parameters_;
   ReadQuery query_;
 };
@@ -298,8 +299,8 @@ class ReadRouter {
 }  // namespace
 
 HttpRoute RouteRead(const HttpRequest& request, const HttpTarget& target,
-                    raft::Time now) {
-  return ReadRouter(&request, &target).Route(now);
+                    raft::Version version, raft::Time now) {
+  return ReadRouter(&request, &target, version).Route(now);
 }
 
 }  // namespace raregistry::registry

@@ -23,13 +23,12 @@ class ReadsTest : public testing::Test {
     cluster_.Do(session_, CreateRegistry{"d", RegistryKind::kDuplicate});
   }
 
-  static HttpRoute Route(const std::string& target,
-                         const HttpRequest& request = {}) {
-    return RouteRead(request, ParseTarget("/v1/" + target).value(),
+  HttpRoute Route(const std::string& target, const HttpRequest& request = {}) {
+    return RouteRead(request, ParseTarget("/v1/" + target).value(), version_,
                      raft::Time());
   }
-  static std::unique_ptr<HttpExchange> Begin(const std::string& target,
-                                             const HttpRequest& request = {}) {
+  std::unique_ptr<HttpExchange> Begin(const std::string& target,
+                                      const HttpRequest& request = {}) {
     return std::get<std::unique_ptr<HttpExchange>>(Route(target, request));
   }
   ReadReply ReplyTo(const HttpExchange& exchange) {
@@ -62,6 +61,17 @@ class ReadsTest : public testing::Test {
     return count;
   }
 
+  void ChangeHolder(const std::string& key) {
+    cluster_.Do(session_,
+                Unregister{.registry = "u", .key = key, .any_owner = true});
+    Put("u", key, 1);
+  }
+  static std::string NextOf(const HttpResponse& page) {
+    const size_t start = page.body.find("names/");
+    return page.body.substr(start, page.body.find('"', start) - start);
+  }
+
+  raft::Version version_ = raft::kNewestVersion;
   TestCluster cluster_;
   const SessionId session_ = cluster_.Open();
 };
@@ -87,6 +97,54 @@ TEST_F(ReadsTest, CountsTheHoldersOfAKey) {
   EXPECT_EQ(Get("names/missing/k?count").status, 404);
   EXPECT_EQ(Get("names/d/k?count&wait=1s").status, 400);
   EXPECT_EQ(Get("names/d/k?count&gone").status, 400);
+}
+
+TEST_F(ReadsTest, TheNextPageOmitsTheNewHolderOfAListedName) {
+  Put("u", "a-1,2");
+  Put("u", "b");
+  const std::string next = NextOf(Get("names/u?limit=1"));
+  ChangeHolder("a-1,2");
+  ChangeHolder("b");
+  const std::string page = Get(next).body;
+  EXPECT_EQ(Occurrences(page, R"("key":"a)"), 0) << page;
+  EXPECT_EQ(Occurrences(page, R"("key":"b")"), 1) << page;
+}
+
+TEST_F(ReadsTest, TheNextPageHasTheOtherHoldersOfADuplicateName) {
+  Put("d", "k", 1);
+  Put("d", "k", 2);  // at the revision of the first page
+  const std::string page = Get(NextOf(Get("names/d?limit=1"))).body;
+  EXPECT_EQ(Occurrences(page, R"("key":"k")"), 1) << page;
+}
+
+TEST_F(ReadsTest, AResponseOfSeveralPagesHasEachUniqueNameOnce) {
+  for (int i = 1000; i <= 2000; ++i) Put("u", absl::StrCat("k", i));
+  for (const char* target : {"names/u?output=value",
+                             "names/u?output=prometheus", "keys/u?prefix=k"}) {
+    SCOPED_TRACE(target);
+    const auto exchange = Begin(target);
+    std::optional<HttpResponse> response = Step(exchange.get());
+    ASSERT_FALSE(response.has_value());
+    ChangeHolder("k1999");
+    while (!response.has_value()) response = Step(exchange.get());
+    const HttpResponse undisturbed = Get(target);
+    EXPECT_EQ(response->body.size(), undisturbed.body.size());
+    // A header counts the values that are no targets for Prometheus.
+    EXPECT_EQ(response->headers, undisturbed.headers);
+  }
+}
+
+TEST_F(ReadsTest, TheNextPathSuitsOlderNodesUntilTheUpgradeEnds) {
+  Put("u", "a");
+  Put("u", "b");
+  EXPECT_EQ(NextOf(Get("names/u?limit=1")), "names/u?from=5-6,a&limit=1");
+  version_ = raft::Version(5);
+  EXPECT_EQ(NextOf(Get("names/u?limit=1")), "names/u?from=5,a&limit=1");
+  // Python clients check a hold in this way.
+  EXPECT_EQ(Occurrences(Get("names/u?from=4,a").body, R"("key":"a")"), 1);
+  for (const std::string wrong : {"5-6", "5-,a", "-6,a", "5--6,a", "5-6-7,a"}) {
+    EXPECT_EQ(Get("names/u?from=" + wrong).status, 400) << wrong;
+  }
 }
 
 TEST_F(ReadsTest, BooleansAreOnOrOffOrRefused) {

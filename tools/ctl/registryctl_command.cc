@@ -368,6 +368,16 @@ registry::ReadReply Invocation::Read(
   }
 }
 
+registry::ReadReply Invocation::ReadPage(net::BlockingClient* client,
+                                         registry::List list,
+                                         registry::ListCursor* cursor) const {
+  while (true) {
+    list.after = cursor->after;
+    registry::ReadReply page = Read(client, list);
+    if (page.error != Error::kOk || cursor->Pass(page)) return page;
+  }
+}
+
 registry::ClientOptions Invocation::ReadOptions() const {
   registry::ClientOptions options;
   options.endpoints = endpoints();

@@ -9,6 +9,7 @@
 
 #include "raft/base/types.h"
 #include "registry/client/client.h"
+#include "registry/http_api/list_cursor.h"
 #include "registry/protocol/command.h"
 #include "registry/text/entries.h"
 #include "registry/text/json.h"
@@ -115,6 +116,9 @@ class Invocation {
   // Asks, and asks again if this process stood still meanwhile.
   registry::ReadReply Read(net::BlockingClient* client,
                            const registry::ReadOperation& operation) const;
+  // Reads the page of `list` at `cursor`, and advances the cursor.
+  registry::ReadReply ReadPage(net::BlockingClient* client, registry::List list,
+                               registry::ListCursor* cursor) const;
   // Whether a call of `begun` that has no answer was overtaken by its deadline
   // while this process did not run: after Ctrl-Z, or on a machine that slept.
   bool StoodStill(raft::Time begun) const {

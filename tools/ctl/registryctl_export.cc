@@ -205,8 +205,9 @@ class Export {
 
   int ExportNames(const std::string& name) {
     registry::List list{.registry = name, .limit = registry::kListPageMax};
-    return ReadPages(list, [&](const std::string& key, const auto& one) {
-      list.after = registry::Place{key, one.revision};
+    registry::ListCursor cursor;
+    const auto next = [&] { return ctl_.ReadPage(&client_, list, &cursor); };
+    return ReadPages(next, [&](const std::string& key, const auto& one) {
       if (IsActorEntry(kinds_, name, key, one.value)) return;
       if (leased_ || permanent_.contains(one.pid.session)) {
         PrintLine(name, key, "value", one.value);
@@ -219,19 +220,20 @@ class Export {
 
   int ExportRecords(const std::string& name) {
     registry::ListRecords list{.registry = name};
-    return ReadPages(list, [&](const std::string& key, const auto& one) {
+    const auto next = [&] { return ctl_.Read(&client_, list); };
+    return ReadPages(next, [&](const std::string& key, const auto& one) {
       list.after = key;
       PrintLine(name, key, "record", one.value);
       ++records_;
     });
   }
 
-  // `take(key, registration)` must advance `list`.
-  template <typename List, typename Take>
-  int ReadPages(const List& list, const Take& take) {
+  // Calls `take(key, registration)` for the pages that `next()` returns.
+  template <typename Next, typename Take>
+  int ReadPages(const Next& next, const Take& take) {
     ReadReply page;
     do {
-      page = ctl_.Read(&client_, list);
+      page = next();
       if (page.error != Error::kOk) return ctl_.Report(page);
       for (size_t i = 0; i < page.keys.size(); ++i) {
         take(page.keys[i], page.registrations[i]);

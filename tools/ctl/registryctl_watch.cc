@@ -173,17 +173,15 @@ int RunList(Invocation* ctl) {
   std::vector<std::string> keys;
   std::vector<registry::Registration> all;
   registry::SessionIdentities identities;
+  registry::ListCursor cursor;
   ReadReply reply;
   do {
-    reply = ctl->Read(&client, list);
+    reply = ctl->ReadPage(&client, list, &cursor);
     if (reply.error != Error::kOk) return ctl->Report(reply);
     AddIdentities(reply.identities, &identities);
     keys.insert(keys.end(), reply.keys.begin(), reply.keys.end());
     all.insert(all.end(), reply.registrations.begin(),
                reply.registrations.end());
-    if (!all.empty()) {
-      list.after = registry::Place{keys.back(), all.back().revision};
-    }
   } while (reply.more);
   if (ctl->bare()) {
     for (const auto& registration : all) PrintBare(registration.value);

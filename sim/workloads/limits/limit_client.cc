@@ -257,14 +257,16 @@ void LimitClient::List(Draws* draws) {
     return all;
   };
   const Keys now = in_state();
-  // A new holder is a change too, because two pages may show one holder each.
+  // Before version 6, two pages may each show one holder of a name.
+  const bool may_repeat =
+      what == 1 && host_->state().version() < raft::Version(6);
   const auto unchanged = [=, this, start = host_->state().applied()] {
     const auto is_new = [&](const std::string& key) {
       const auto name = host_->state().Read(registry::Lookup{kLimitNames, key});
       return name.registrations.at(0).revision > start;
     };
     return in_state() == now &&
-           (what == 0 || std::ranges::none_of(now, is_new));
+           (!may_repeat || std::ranges::none_of(now, is_new));
   };
   // A long list would take too many small pages.
   const std::string list =

@@ -192,6 +192,23 @@ class RecordsTest(HttpCase):
         self.cluster.ctl("unregister", "locks", "busy", "--force")
         self.assertEqual(waiter.wait(TIMEOUT), 0)
 
+    def test_export_has_a_name_once_although_it_changes_hands(self):
+        keys, session = [f"k{n}" for n in range(10, 30)], self.new_session()
+        paths = [f"names/{self.registry}/{key}?session={session}" for key in keys]
+        for path in paths:
+            self.ok("PUT", path, "v" * 60_000)
+        command = self.command("export", self.registry, "--leased")
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as export:
+            # The rest of the first page does not fit into the pipe.
+            output = export.stdout.read(1000)
+            for path in paths:
+                self.ok("DELETE", path)
+                self.ok("PUT", path, "new")
+            output += export.stdout.read()
+        names = [json.loads(line) for line in output.splitlines()[1:]]
+        self.assertEqual([name["key"] for name in names], keys)
+        self.assertEqual(names[-1]["value"], "new")
+
     def test_drop_and_export_mention_records(self):
         self.records("put", "k", "v")
         self.assertIn("records list", self.cluster.ctl("drop", self.registry, code=1))

@@ -1,0 +1,32 @@
+// ListCursor: a position in a list of registrations that is read page by page.
+// Its text is the parameter `from`.
+#ifndef RAREGISTRY_REGISTRY_HTTP_API_LIST_CURSOR_H_
+#define RAREGISTRY_REGISTRY_HTTP_API_LIST_CURSOR_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "raft/base/version.h"
+#include "registry/protocol/command.h"
+
+namespace raregistry::registry {
+
+struct ListCursor {
+  std::optional<Place> after;       // for the next List
+  std::optional<Revision> read_at;  // of the page that ended with `after`
+
+  // "TOKEN,KEY" or "TOKEN-READ_AT,KEY".
+  static std::optional<ListCursor> Parse(std::string_view text);
+  // Percent-encoded text that every node of a cluster at `version` accepts.
+  // Requires that a registration has been passed.
+  std::string ToParameter(raft::Version version) const;
+
+  // Moves past a page without an error. If it returns false, the caller must
+  // discard the page and read again from `after`.
+  [[nodiscard]] bool Pass(const ReadReply& page);
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_HTTP_API_LIST_CURSOR_H_
