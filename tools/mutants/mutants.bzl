@@ -45,10 +45,6 @@ _PRECOMPILED = {
 # The libraries with bugs that do not have the name of their package.
 _LIBRARIES = {"//net/library": "//net/library:without_member"}
 
-# The root package compiles each library in which it has bugs, and adds the other packages' bugs in
-# that library. These packages compile their own copy of a library instead.
-_OWN_COPIES = {"tools/mutants/names": ["//registry/client", "//registry/replica"]}
-
 # The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.
 PLANTED = ["manual", "planted", "slow"]
 
@@ -82,18 +78,17 @@ def source_package(patch):
     """Returns the package of the file that a patch changes, such as "//raft/parts"."""
     return patch.source.split(":")[0]
 
-_ROOT_LIBRARIES = {
-    source_package(patch): None
-    for bug in BUGS
-    if bug.package == _ROOT
-    for patch in bug.patches
-}
+def _compiling_packages():
+    packages = {}
+    for bug in BUGS:
+        for patch in bug.patches:
+            if packages.setdefault(source_package(patch), bug.package) != bug.package:
+                packages[source_package(patch)] = _ROOT
+    return packages
 
-def _compiled_in(bug, patch):
-    """Returns the package that compiles a patch of `bug`."""
-    package = source_package(patch)
-    is_shared = package in _ROOT_LIBRARIES and package not in _OWN_COPIES.get(bug.package, [])
-    return _ROOT if is_shared else bug.package
+# For each library with bugs, the package that compiles it: the package that tests these bugs, or
+# the root package if several do.
+_COMPILED_IN = _compiling_packages()
 
 def _library(package):
     """Returns the name of the library that `plant` builds from the sources of `package`."""
@@ -117,7 +112,7 @@ def plant():
     packages = {}
     for bug in BUGS:
         for patch in bug.patches:
-            if _compiled_in(bug, patch) == native.package_name():
+            if _COMPILED_IN[source_package(patch)] == native.package_name():
                 _apply(patch)
                 files = packages.setdefault(source_package(patch), {})
                 files.setdefault(patch.source, []).append(patch.name)
@@ -164,7 +159,7 @@ def _planted_libraries(bugs):
     labels = {}
     for bug in bugs:
         for patch in bug.patches:
-            package = _compiled_in(bug, patch)
+            package = _COMPILED_IN[source_package(patch)]
             prefix = "" if package == native.package_name() else "//" + package
             labels["%s:%s" % (prefix, _library(source_package(patch)))] = None
     return labels.keys()

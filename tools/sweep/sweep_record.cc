@@ -362,10 +362,10 @@ std::vector<NumberRange> Missing(const NumberRange& wanted,
 }
 
 std::string BuildId() {
-  std::ifstream file("/proc/self/exe", std::ios::binary);
-  const std::string code((std::istreambuf_iterator<char>(file)),
-                         std::istreambuf_iterator<char>());
-  CHECK(!code.empty());
+  std::ifstream file("/proc/self/exe", std::ios::binary | std::ios::ate);
+  CHECK(file.good());
+  std::string code(static_cast<size_t>(file.tellg()), '\0');
+  CHECK(file.seekg(0).read(code.data(), std::ssize(code)).good());
   raft::Digest digest;
   digest.AddText(code);
   return Hex(digest.value());

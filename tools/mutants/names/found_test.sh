@@ -8,9 +8,9 @@ world="$2"
 shift 2
 start="${FIRST_SEED:-1}"
 
-# A sweep continues after a failure, so small ones are run until one fails.
-for ((first = start; first < start + ${SEEDS:-300}; first += 4)); do
-  out="$("$simulate" --world="$world" --seeds="$first..$((first + 3))" 2>&1)" && continue
+# A sweep continues after a failure, so the seeds run one at a time.
+for ((seed = start; seed < start + ${SEEDS:-300}; seed++)); do
+  out="$("$simulate" --world="$world" --seeds="$seed..$seed" 2>&1)" && continue
   echo "$out"
   found="$(sed -nE 's/^seed [0-9]+: [a-z-]+, ([a-z_]+): .*/\1/p' <<<"$out" | head -1)"
   for checker in "$@"; do
