@@ -1,6 +1,7 @@
 #include "registry/http_api/list_cursor.h"
 
 #include <cstdint>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "registry/http_api/read_exchange.h"
@@ -40,20 +41,33 @@ std::string ListCursor::ToParameter(raft::Version version) const {
   return absl::StrCat(text, ",", PercentEncoded(after->key));
 }
 
+ReadOperation ListCursor::Next(List list) const {
+  if (needs_kind) return ListRegistries{};
+  list.after = after;
+  return list;
+}
+
 // A list must not show two holders of a unique name:
 //   1. A page ends with the name's holder.
 //   2. The name passes to another holder, which has a higher token.
 //   3. The next page begins with that holder.
-// A reply does not state the kind of the registry, so the rest of the key is
-// skipped in both kinds. Those holders all came after the list began.
-bool ListCursor::Pass(const ReadReply& page) {
-  if (page.keys.empty()) return true;
-  if (read_at.has_value() && page.keys.front() == after->key &&
-      page.registrations.front().revision > *read_at) {
-    after->revision = Revision(UINT64_MAX);
+// In a duplicate registry, such a registration must be shown, because it may be
+// the updated value of a holder that has not been listed yet.
+bool ListCursor::Pass(std::string_view registry, const ReadReply& reply) {
+  if (std::exchange(needs_kind, false)) {
+    read_at.reset();
+    for (const RegistryInfo& info : reply.registries) {
+      if (info.name == registry && info.kind == RegistryKind::kUnique) {
+        after->revision = Revision(UINT64_MAX);
+      }
+    }
     return false;
   }
-  *this = {LastPlaceOf(page), page.revision};
+  if (reply.keys.empty()) return true;
+  needs_kind = read_at.has_value() && reply.keys.front() == after->key &&
+               reply.registrations.front().revision > *read_at;
+  if (needs_kind) return false;
+  *this = {LastPlaceOf(reply), reply.revision};
   return true;
 }
 

@@ -15,6 +15,7 @@ namespace raregistry::registry {
 struct ListCursor {
   std::optional<Place> after;       // for the next List
   std::optional<Revision> read_at;  // of the page that ended with `after`
+  bool needs_kind = false;
 
   // "TOKEN,KEY" or "TOKEN-READ_AT,KEY".
   static std::optional<ListCursor> Parse(std::string_view text);
@@ -22,9 +23,11 @@ struct ListCursor {
   // Requires that a registration has been passed.
   std::string ToParameter(raft::Version version) const;
 
-  // Moves past a page without an error. If it returns false, the caller must
-  // discard the page and read again from `after`.
-  [[nodiscard]] bool Pass(const ReadReply& page);
+  // The next read for `list`: a page or, rarely, the kinds of the registries.
+  ReadOperation Next(List list) const;
+  // Takes a reply to Next that has no error. Returns whether the reply is the
+  // next page; if not, the caller must discard it and read again.
+  [[nodiscard]] bool Pass(std::string_view registry, const ReadReply& reply);
 };
 
 }  // namespace raregistry::registry

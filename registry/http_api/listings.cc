@@ -81,7 +81,7 @@ class TargetsRead final : public ReadExchange {
 
  private:
   std::nullopt_t ReadPage() {
-    Read(List{query().registry, query().range(), cursor_.after});
+    Read(cursor_.Next({query().registry, query().range()}));
     return std::nullopt;
   }
 
@@ -90,7 +90,7 @@ class TargetsRead final : public ReadExchange {
     if (page.error != Error::kOk && !IsMissingRegistry(page)) {
       return RespondWithError(page);
     }
-    if (!cursor_.Pass(page)) return ReadPage();
+    if (!cursor_.Pass(query().registry, page)) return ReadPage();
     for (size_t i = 0; i < page.registrations.size(); ++i) {
       Add(page.keys[i], page.registrations[i].value);
     }
@@ -146,12 +146,14 @@ class NamesRead final : public Listing {
 
  private:
   std::nullopt_t ReadPage() {
-    Read(List{query().registry, query().range(), cursor_.after, limit_});
+    Read(cursor_.Next({.registry = query().registry,
+                       .range = query().range(),
+                       .limit = limit_}));
     return std::nullopt;
   }
 
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
-    if (!cursor_.Pass(page)) return ReadPage();
+    if (!cursor_.Pass(query().registry, page)) return ReadPage();
     if (query().values_only) return OnPageOfValues(page);
     return Respond([&](JsonWriter* json) {
       WriteListFields(query().registry, page.revision, page.keys,
@@ -229,13 +231,12 @@ class KeysRead final : public Listing {
     return !query().prefix.empty() && !process_.has_value();
   }
   std::nullopt_t ReadRange() {
-    Read(List{query().registry, KeyRange::OfPrefix(query().prefix),
-              cursor_.after});
+    Read(cursor_.Next({query().registry, KeyRange::OfPrefix(query().prefix)}));
     return std::nullopt;
   }
 
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
-    if (ByRange() && !cursor_.Pass(page)) return ReadRange();
+    if (ByRange() && !cursor_.Pass(query().registry, page)) return ReadRange();
     revisions_.push_back(page.revision);
     for (const std::string& key : page.keys) {
       if (key.starts_with(query().prefix)) keys_.push_back(key);

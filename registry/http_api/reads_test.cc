@@ -117,6 +117,16 @@ TEST_F(ReadsTest, TheNextPageHasTheOtherHoldersOfADuplicateName) {
   EXPECT_EQ(Occurrences(page, R"("key":"k")"), 1) << page;
 }
 
+// Held::Update replaces a registration in this way.
+TEST_F(ReadsTest, TheNextPageHasADuplicateHolderThatUpdatedItsValue) {
+  Put("d", "k", 1);
+  Put("d", "k", 2);
+  const std::string next = NextOf(Get("names/d?limit=1"));
+  Put("d", "k", 3);
+  ASSERT_EQ(cluster_.Do(session_, EndProcess{2}).removed, 1U);
+  EXPECT_EQ(Occurrences(Get(next).body, R"("key":"k")"), 1);
+}
+
 TEST_F(ReadsTest, AResponseOfSeveralPagesHasEachUniqueNameOnce) {
   for (int i = 1000; i <= 2000; ++i) Put("u", absl::StrCat("k", i));
   for (const char* target : {"names/u?output=value",

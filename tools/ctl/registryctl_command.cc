@@ -369,12 +369,13 @@ registry::ReadReply Invocation::Read(
 }
 
 registry::ReadReply Invocation::ReadPage(net::BlockingClient* client,
-                                         registry::List list,
+                                         const registry::List& list,
                                          registry::ListCursor* cursor) const {
   while (true) {
-    list.after = cursor->after;
-    registry::ReadReply page = Read(client, list);
-    if (page.error != Error::kOk || cursor->Pass(page)) return page;
+    registry::ReadReply page = Read(client, cursor->Next(list));
+    if (page.error != Error::kOk || cursor->Pass(list.registry, page)) {
+      return page;
+    }
   }
 }
 

@@ -117,7 +117,8 @@ class Invocation {
   registry::ReadReply Read(net::BlockingClient* client,
                            const registry::ReadOperation& operation) const;
   // Reads the page of `list` at `cursor`, and advances the cursor.
-  registry::ReadReply ReadPage(net::BlockingClient* client, registry::List list,
+  registry::ReadReply ReadPage(net::BlockingClient* client,
+                               const registry::List& list,
                                registry::ListCursor* cursor) const;
   // Whether a call of `begun` that has no answer was overtaken by its deadline
   // while this process did not run: after Ctrl-Z, or on a machine that slept.
