@@ -10,7 +10,6 @@ and compile_commands.json are there too, so that Bazel is free for other work.
 """
 
 import concurrent.futures
-import itertools
 import json
 import os
 import pathlib
@@ -18,7 +17,6 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable
-from os.path import dirname
 
 import joined
 import precompiled
@@ -90,9 +88,12 @@ def commands(names: list[str]) -> list[Command]:
         ([*PYTHON, "flake8", "--config=tools/lint/flake8.ini"], python),
     ]
     # mypy refuses two modules with the same name, so it gets one directory at a time.
-    typed = sorted((n for n in python if not n.endswith("_test.py")), key=dirname)
+    typed: dict[str, list[str]] = {}
+    for name in python:
+        if not name.endswith("_test.py"):
+            typed.setdefault(os.path.dirname(name), []).append(name)
     mypy = [*PYTHON, "mypy", "--config-file=tools/lint/mypy.ini"]
-    runs += [(mypy, list(files)) for _, files in itertools.groupby(typed, dirname)]
+    runs += [(mypy, files) for files in typed.values()]
     return [(str(ROOT), words + files) for words, files in runs if files]
 
 
