@@ -150,7 +150,7 @@ registry may change between pages.)",
      .summary = "list the keys, values and holders in a registry",
      .example = "registryctl list services --prefix=web/",
      .notes = R"(
-The command reads 1,000 names at a time. Each page is consistent, but the
+The command reads 5,000 names at a time. Each page is consistent, but the
 registry may change between pages.)",
      .run = RunList,
      .prints_values = true},
