@@ -179,14 +179,9 @@ class NamesRead final : public Listing {
   }
 
   std::string NextPath() const {
-    std::string path =
-        absl::StrCat("/v1/names/", PercentEncoded(query().registry),
-                     "?from=", cursor_.ToParameter(version_));
-    if (!query().prefix.empty()) {
-      absl::StrAppend(&path, "&prefix=", PercentEncoded(query().prefix));
-    }
-    if (limit_ > 0) absl::StrAppend(&path, "&limit=", limit_);
-    return path;
+    return absl::StrCat("/v1/names/", PercentEncoded(query().registry),
+                        "?from=", cursor_.ToParameter(version_),
+                        RepeatedParameters(limit_));
   }
 
   const uint32_t limit_;

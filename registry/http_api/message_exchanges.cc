@@ -47,9 +47,7 @@ class MessagesRead final : public ReadExchange {
     if (const std::optional<std::string>& key = query().key) {
       absl::StrAppend(&path, "&key=", PercentEncoded(*key));
     }
-    if (list_.limit > 0) {
-      absl::StrAppend(&path, "&limit=", list_.limit);
-    }
+    path += RepeatedParameters(list_.limit);
     return list_.failing ? path + "&failing" : path;
   }
 

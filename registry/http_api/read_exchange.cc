@@ -4,6 +4,9 @@
 #include <string_view>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
+#include "registry/http_api/request.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -25,6 +28,21 @@ raft::Duration ReadExchange::timeout() const {
   const auto* changes = std::get_if<Changes>(&next_.operation);
   return changes == nullptr ? kCallTimeout
                             : kCallTimeout + changes->wait.value();
+}
+
+std::string ReadExchange::RepeatedParameters(uint32_t limit) const {
+  std::string text;
+  if (!query_.prefix.empty()) {
+    absl::StrAppend(&text, "&prefix=", PercentEncoded(query_.prefix));
+  }
+  if (limit > 0) absl::StrAppend(&text, "&limit=", limit);
+  if (const auto& age = query_.freshness.max_age) {
+    absl::StrAppend(&text, "&max_age=", age->value(), "us");
+  }
+  if (const auto& revision = query_.freshness.at_least) {
+    absl::StrAppend(&text, "&at_least=", revision->value());
+  }
+  return text;
 }
 
 std::optional<HttpResponse> ReadExchange::Take(const CallResult& result,

@@ -64,6 +64,8 @@ class ReadExchange : public HttpExchange {
     return JsonResponse(&json);
   }
   HttpResponse RespondWithError(const ReadReply& reply) const;
+  // The parameters that the link to the next page repeats, each after an "&".
+  std::string RepeatedParameters(uint32_t limit) const;
 
  private:
   std::optional<raft::Duration> ReportedAge() const;

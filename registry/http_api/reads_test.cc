@@ -259,6 +259,34 @@ TEST_F(ReadsTest, TheLinkToTheNextPageEscapesEveryCharacter) {
   EXPECT_EQ(Occurrences(Get(target).body, R"("next":null)"), 1);
 }
 
+TEST_F(ReadsTest, EveryPartOfAUrlIsDecodedExactlyOnce) {
+  for (int c = 1; c < 256; ++c) {
+    std::string name = std::string("n") + static_cast<char>(c);
+    for (int depth = 0; depth < 3; ++depth) {
+      const std::string part = PercentEncoded(name);
+      for (const std::string& target :
+           {absl::StrCat("names/", part, "/", part),
+            absl::StrCat("names?registry=", part, "&key=", part)}) {
+        const auto read = std::get<ReadRequest>(Begin(target)->next());
+        ASSERT_EQ(std::get<Lookup>(read.operation).registry, name) << target;
+        ASSERT_EQ(std::get<Lookup>(read.operation).key, name) << target;
+      }
+      name = part;
+    }
+  }
+}
+
+TEST_F(ReadsTest, TheNextPageOfAStaleListNeedsNoMajority) {
+  Put("u", "a");
+  Put("u", "b");
+  const std::string body = Get("names/u?limit=1&max_age=2s&at_least=1").body;
+  const size_t begin = body.find("names/u?");
+  ASSERT_NE(begin, body.npos) << body;
+  const auto page = Begin(body.substr(begin, body.find('"', begin) - begin));
+  EXPECT_EQ(std::get<ReadRequest>(page->next()).freshness,
+            (Freshness{Revision(1), raft::Millis(2000)}));
+}
+
 TEST_F(ReadsTest, KeysOfSeveralPagesUnderWrites) {
   for (size_t i = 0; i <= kKeysPageMax; ++i) Put("u", absl::StrCat("k", i));
   const auto keys = Begin("keys/u?max_age=1m");

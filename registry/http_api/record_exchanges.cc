@@ -61,15 +61,10 @@ class RecordsRead final : public ReadExchange {
   }
 
   std::string PathAfter(const std::string& key) const {
-    std::string path =
-        absl::StrCat("/v1/records/", PercentEncoded(list_.registry),
-                     "?after=", PercentEncoded(key));
-    if (!query().prefix.empty()) {
-      absl::StrAppend(&path, "&prefix=", PercentEncoded(query().prefix));
-    }
-    if (list_.limit > 0) absl::StrAppend(&path, "&limit=", list_.limit);
-    if (list_.keys_only) path += "&keys_only";
-    return path;
+    return absl::StrCat("/v1/records/", PercentEncoded(list_.registry),
+                        "?after=", PercentEncoded(key),
+                        RepeatedParameters(list_.limit),
+                        list_.keys_only ? "&keys_only" : "");
   }
 
   const ListRecords list_;
