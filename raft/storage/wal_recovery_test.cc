@@ -209,5 +209,24 @@ TEST(WalRecovery, TheLastBatchIsKnown) {
   EXPECT_EQ(end.state_before_batch.next_record, 5u);
 }
 
+// Covers a log that ends before the snapshot, contradicts it or contains it.
+TEST(Reconcile, KeepsTheTermAndVoteUnlessTheSnapshotIsNewer) {
+  const NodeId voted{2, 1};
+  for (uint64_t index = 1; index <= 3; ++index) {
+    for (uint64_t term = 1; term <= 4; ++term) {
+      SCOPED_TRACE(testing::Message() << "index " << index << " term " << term);
+      RecoveredWal wal;
+      wal.log.entries = {{.index = Index(1), .term = Term(1)},
+                         {.index = Index(2), .term = Term(2)}};
+      wal.next.state = wal.log.state = {Term(3), voted, Index(2)};
+      ASSERT_TRUE(Reconcile({Index(index), Term(term)}, "", &wal).ok());
+      for (const WalState& state : {wal.log.state, wal.next.state}) {
+        EXPECT_EQ(state.term, Term(term > 3 ? term : 3));
+        EXPECT_EQ(state.vote, term > 3 ? kNobody : voted);
+      }
+    }
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::raft::storage

@@ -28,6 +28,26 @@ TEST(PendingReads, AgeCountsFromTheRequestOfAnAppliedIndex) {
   EXPECT_EQ(reads.size(), 0U);
 }
 
+// Tries every order of read indexes for three rounds.
+TEST(PendingReads, AgeIgnoresRoundsWhoseIndexIsNotApplied) {
+  for (uint64_t draw = 0; draw < 27; ++draw) {
+    const uint64_t indexes[] = {1 + draw % 3, 1 + draw / 3 % 3, 1 + draw / 9};
+    PendingReads reads;
+    for (int at = 0; at < 3; ++at) {
+      reads.AwaitIndex(raft::Index(indexes[at]), {raft::Time(at)});
+    }
+    for (uint64_t applied = 0; applied <= 3; ++applied) {
+      reads.OnApplied(raft::Index(applied));
+      raft::Duration proven = kAgeUnknown;
+      for (int at = 0; at < 3; ++at) {
+        if (indexes[at] <= applied) proven = raft::Duration(10 - at);
+      }
+      EXPECT_GE(reads.Age(raft::Time(10)), proven) << draw;
+    }
+    EXPECT_EQ(reads.Age(raft::Time(10)), raft::Duration(8)) << draw;
+  }
+}
+
 TEST(PendingReads, CountsEqualARecountForRoundsOfEverySize) {
   PendingReads reads;
   for (size_t power = 2; power <= 8'192; power *= 2) {
