@@ -38,7 +38,7 @@ std::string TextOf(const sockaddr* address) {
 }
 
 // An IPv6 address has many spellings.
-std::string CanonicalHost(const std::string& host) {
+std::string ComparableHost(const std::string& host) {
   sockaddr_in6 address{.sin6_family = AF_INET6};
   return inet_pton(AF_INET6, host.c_str(), &address.sin6_addr) == 1
              ? TextOf(reinterpret_cast<const sockaddr*>(&address))
@@ -120,7 +120,7 @@ std::vector<raft::NodeId> OwnNodes(
   std::vector<raft::NodeId> found;
   for (const registry::MemberStatus& member : cluster) {
     const absl::StatusOr<Address> address = ParseAddress(member.peer_address);
-    if (address.ok() && IsHere(CanonicalHost(address->host), own)) {
+    if (address.ok() && IsHere(ComparableHost(address->host), own)) {
       found.push_back(member.node);
     }
   }

@@ -16,11 +16,8 @@
 #include "registry/http_api/dispatcher.h"
 #include "registry/wire/command_codec.h"
 
+namespace raregistry::net {
 namespace {
-
-namespace net = raregistry::net;
-namespace registry = raregistry::registry;
-using net::RequestReader;
 
 class FixedEntropy : public registry::RequestEntropy {
   std::string NewNonce() override { return "a fresh nonce"; }
@@ -29,8 +26,8 @@ class FixedEntropy : public registry::RequestEntropy {
 
 // A header that a client could write would end the head early.
 void CheckResponse(const registry::HttpResponse& response) {
-  const std::string text = net::EncodeResponse(
-      response, {.node = "n1"}, /*keep_alive=*/true, /*head=*/false);
+  const std::string text = EncodeResponse(response, {.node = "n1"},
+                                          /*keep_alive=*/true, /*head=*/false);
   CHECK_EQ(text.find("\r\n\r\n") + 4 + response.body.size(), text.size());
 }
 
@@ -56,14 +53,14 @@ void CheckRoundTrip(const registry::HttpTarget& target) {
   CHECK(same.ok() ? same->path == target.path : again.find("/.") != again.npos);
 }
 
-void Serve(const net::ReceivedRequest& received) {
+void Serve(const ReceivedRequest& received) {
   const registry::HttpRequest& request = received.request;
   const auto target = registry::ParseTarget(request.target);
   if (!target.ok()) return;
   CheckRoundTrip(*target);
   for (const auto& refusal :
-       {net::RefuseBrowser({"node1"}, request, false, net::SecretStatus::kNone),
-        net::RefuseUnsupportedHeaders(received)}) {
+       {net::RefuseBrowser({"node1"}, request, false, SecretStatus::kNone),
+        RefuseUnsupportedHeaders(received)}) {
     if (refusal.has_value()) CheckResponse(*refusal);
   }
   FixedEntropy entropy;
@@ -87,7 +84,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const size_t piece = data[0] + size_t{1};
   std::string_view stream(reinterpret_cast<const char*>(data) + 1, size - 1);
   RequestReader reader;
-  net::ReceivedRequest received;
+  ReceivedRequest received;
   while (!stream.empty()) {
     const std::string_view fed = stream.substr(0, piece);
     stream.remove_prefix(fed.size());
@@ -105,3 +102,5 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   return 0;
 }
+
+}  // namespace raregistry::net

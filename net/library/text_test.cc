@@ -138,8 +138,8 @@ TEST(PrintTest, OneHarmlessLineWhateverTheBytes) {
 
 TEST(PrintTest, AnErrorIsOneLineAndAValueIsItsBytes) {
   std::ostringstream out;
-  out << Error{.code = Code::kInvalid, .message = "two\nlines"} << '|'
-      << Value("two\nlines") << '|' << Value(-5);
+  out << raregistry::Error{.code = Code::kInvalid, .message = "two\nlines"}
+      << '|' << Value("two\nlines") << '|' << Value(-5);
   EXPECT_EQ(out.str(), "two\\x0alines|two\nlines|-5");
 }
 

@@ -13,7 +13,7 @@
 namespace raregistry::net {
 namespace {
 
-constexpr int64_t kDay = int64_t{24} * 3600;
+constexpr int64_t kSecondsPerDay = int64_t{24} * 3600;
 
 constexpr char kUnverifiedList[] =
     "a revocation list claims to be issued by a CA in ca.crt, but is not "
@@ -23,7 +23,7 @@ constexpr char kUnverifiedList[] =
 // the last week, at the expiry, and on each later day. Returns -1 if no warning
 // is due yet.
 int64_t TellingDay(int64_t left) {
-  const int64_t days = left / kDay;
+  const int64_t days = left / kSecondsPerDay;
   if (left <= 0) return days - 2;
   return days >= 30 ? -1 : std::min<int64_t>(days, 7);
 }

@@ -12,7 +12,6 @@ using raft::DiskId;
 using raft::FoundingId;
 using raft::Introduction;
 using raft::NodeId;
-using raft::Refusal;
 using raft::Stage;
 
 // Both know their cluster, and it is not the same.
@@ -110,33 +109,34 @@ Introduction ReplicaFounding::introduction() const {
   return {.stage = stage_, .disk = record().disk, .cluster = record().cluster};
 }
 
-Refusal ReplicaFounding::Judge(NodeId node, const Introduction& them,
-                               const raft::Membership& members) const {
-  if (old_) return Refusal::kNone;
+raft::Refusal ReplicaFounding::Judge(NodeId node, const Introduction& them,
+                                     const raft::Membership& members) const {
+  if (old_) return raft::Refusal::kNone;
   const raft::DiskRecord& own = record();
   if (raft::IsRecovered(own.cluster) && them.cluster != own.cluster &&
       them.stage != Stage::kJoiner) {
-    return Refusal::kOtherCluster;
+    return raft::Refusal::kOtherCluster;
   }
   const raft::Member* member = members.Find(node);
   if (them.stage == Stage::kOldRelease) {
     // It says nothing of itself. It may be a member; it cannot be one that this
     // node has not heard of, in a cluster that a later release founded.
     return member == nullptr && own.cluster != FoundingId(0)
-               ? Refusal::kStranger
-               : Refusal::kNone;
+               ? raft::Refusal::kStranger
+               : raft::Refusal::kNone;
   }
   if (stage_ == Stage::kFounder) {
     // It is this node that is in the wrong place; the others say why.
     const bool stands = them.stage == Stage::kMember;
-    return stands && !Together(node, them) ? Refusal::kOtherCluster
-                                           : Refusal::kNone;
+    return stands && !Together(node, them) ? raft::Refusal::kOtherCluster
+                                           : raft::Refusal::kNone;
   }
   if (them.stage == Stage::kFounder && !Same(own.cluster, them.cluster) &&
       (member == nullptr || !Together(node, them))) {
-    return member != nullptr ? Refusal::kOtherDisk : Refusal::kStranger;
+    return member != nullptr ? raft::Refusal::kOtherDisk
+                             : raft::Refusal::kStranger;
   }
-  if (Differ(own.cluster, them.cluster)) return Refusal::kOtherCluster;
+  if (Differ(own.cluster, them.cluster)) return raft::Refusal::kOtherCluster;
   // A voter has entries. One without any has lost what it had acknowledged:
   //   n1 and n4 acknowledge a name; n4's disk is replaced, and formatted to
   //   join again under its old number; n1 dies, and n4 elects n3, which lacks
@@ -147,12 +147,12 @@ Refusal ReplicaFounding::Judge(NodeId node, const Introduction& them,
   const bool votes =
       member != nullptr && (member->before == raft::Standing::kVoter ||
                             member->after == raft::Standing::kVoter);
-  if (them.stage == Stage::kJoiner && votes) return Refusal::kOtherDisk;
+  if (them.stage == Stage::kJoiner && votes) return raft::Refusal::kOtherDisk;
   const raft::Founder* founder = FindFounder(own.founders, node);
   const bool known = founder != nullptr && founder->disk != DiskId(0) &&
                      them.disk != DiskId(0);
-  return known && founder->disk != them.disk ? Refusal::kOtherDisk
-                                             : Refusal::kNone;
+  return known && founder->disk != them.disk ? raft::Refusal::kOtherDisk
+                                             : raft::Refusal::kNone;
 }
 
 // Whether both may be of one cluster although one of them has no entry yet.
@@ -213,7 +213,7 @@ void ReplicaFounding::Greeted(NodeId node, const Introduction& them) {
   // A peer that has connected may report only afterward that it refuses this
   // node.
   if (node == refused_by_ && stage_ != Stage::kJoiner) {
-    refusal_ = Refusal::kNone;
+    refusal_ = raft::Refusal::kNone;
   }
 }
 
@@ -246,16 +246,17 @@ void ReplicaFounding::HeldBack(NodeId from, const Introduction& them,
     machine_->HearFounded(them.cluster);
   } else if (ShowsEntries(message)) {
     Nameless(record()) ? BeMember()
-                       : Refused(from, Refusal::kOtherDisk, them.cluster);
+                       : Refused(from, raft::Refusal::kOtherDisk, them.cluster);
   } else if (std::holds_alternative<raft::VoteRequest>(message)) {
     machine_->HearBlankOldRelease(from);
   }
 }
 
-void ReplicaFounding::Refused(NodeId by, Refusal refusal, FoundingId theirs) {
+void ReplicaFounding::Refused(NodeId by, raft::Refusal refusal,
+                              FoundingId theirs) {
   HearStanding();
   if (stage_ != Stage::kJoiner && founded() &&
-      refusal == Refusal::kOtherCluster &&
+      refusal == raft::Refusal::kOtherCluster &&
       raft::IsSupersededBy(record().cluster, theirs)) {
     adopting_ = {.disk = record().disk, .cluster = raft::kGivenUp};
   }
@@ -267,7 +268,7 @@ void ReplicaFounding::Refused(NodeId by, Refusal refusal, FoundingId theirs) {
 void ReplicaFounding::BeMember() {
   if (stage_ == Stage::kMember) return;
   stage_ = Stage::kMember;
-  refusal_ = Refusal::kNone;
+  refusal_ = raft::Refusal::kNone;
   if (machine_.has_value()) machine_->End();
 }
 
@@ -304,12 +305,14 @@ raft::Time ReplicaFounding::NextDeadline() const {
 
 std::optional<FoundingTrouble> ReplicaFounding::trouble() const {
   if (stage_ == Stage::kMember) {
-    if (refusal_ == Refusal::kNone) return std::nullopt;
+    if (refusal_ == raft::Refusal::kNone) return std::nullopt;
     return FoundingTrouble{
         .refusal = refusal_, .by = refused_by_, .by_recovered = by_recovered_};
   }
   const bool joins = stage_ == Stage::kJoiner;
-  if (refusal_ == Refusal::kNone && founded() && !joins) return std::nullopt;
+  if (refusal_ == raft::Refusal::kNone && founded() && !joins) {
+    return std::nullopt;
+  }
   return FoundingTrouble{
       .refusal = refusal_,
       .by = refused_by_,

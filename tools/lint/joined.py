@@ -2,6 +2,7 @@
 
 The sources of a target instantiate much the same templates, and are compiled as one
 unit anyway (tools/unity_build). Together they take clang-tidy a third of the time.
+Each run also takes a second to start, so the targets of a directory are joined too.
 """
 
 import collections
@@ -9,6 +10,8 @@ import os
 import re
 
 DECLARED = re.compile(r"^(?:using [\w:]*::(\w+)|namespace (\w+) = [\w:]+);", re.M)
+UNNAMED = re.compile(r"^namespace \{$.*?^\}  // namespace$", re.M | re.S)
+MAIN = re.compile(r"(^int main\(.*?)^\}$", re.M | re.S)
 NO_CODE = re.compile(r'//.*|#include.*|"[^"\n]*"')
 
 
@@ -29,3 +32,35 @@ def groups(objects: dict[str, str], texts: dict[str, str]) -> list[list[str]]:
         target = os.path.dirname(objects[name])
         found[name if has_unused_name(text) else target].append(name)
     return sorted(found.values(), key=lambda names: -sum(len(texts[n]) for n in names))
+
+
+def batches(
+    targets: list[list[str]], texts: dict[str, str], flags: dict[str, list[str]]
+) -> list[list[list[str]]]:
+    """The targets of each directory, with the tests last.
+
+    A target stays apart if its macros, or -D and -I `flags` that only it has, could
+    change the headers that the others include.
+    """
+    uses = collections.Counter(flag for names in targets for flag in flags[names[0]])
+    found = collections.defaultdict(list)
+    for names in targets:
+        apart = any(has_unused_name(texts[n]) or "\n#define" in texts[n] for n in names)
+        apart |= any(uses[flag] == 1 for flag in flags[names[0]])
+        found[names[0] if apart else os.path.dirname(names[0])].append(names)
+    return [sorted(batch, key=is_test) for batch in found.values()]
+
+
+def is_test(names: list[str]) -> bool:
+    return any(name.endswith("_test.cc") for name in names)
+
+
+def batch_text(batch: list[list[str]], texts: dict[str, str]) -> str:
+    """Joins several targets. Each keeps its own `main`, and each test its own names."""
+    parts = []
+    for number, names in enumerate(batch):
+        text = "".join(texts[name] for name in names)
+        if is_test(names):
+            text = UNNAMED.sub(rf"inline namespace test{number} {{\n\g<0>\n}}", text)
+        parts.append(MAIN.sub(rf"namespace main{number} {{\n\1return 0; }}}}", text))
+    return "".join(parts)

@@ -115,6 +115,16 @@ def complaints(todo: list[Command]) -> str:
     return said
 
 
+def tidy_text(text: str, name: str, command: Command, more: list[str]) -> str:
+    """Runs the command of the source `name` on `text` instead, with more flags."""
+    folder, words = command
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc") as unit:
+        unit.write(text)
+        unit.flush()
+        words = [unit.name if word == name else word for word in words]
+        return complaints([(folder, words + more)])
+
+
 def tidy_group(
     alone: dict[str, Command], text: str, more: list[str]
 ) -> dict[str, str]:
@@ -124,15 +134,10 @@ def tidy_group(
     Those headers and the other sources may clash with the names of one source, so a
     complaint counts only if it remains without them.
     """
-    first, (folder, words) = next(iter(alone.items()))
-    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".cc") as unit:
-        unit.write(text)
-        unit.flush()
-        together = [unit.name if word == first else word for word in words]
-        attempts: list[list[str]] = [more, []] if more and len(alone) > 1 else [more]
-        for flags in attempts:
-            if not complaints([(folder, together + flags)]):
-                return {}
+    first, command = next(iter(alone.items()))
+    attempts: list[list[str]] = [more, []] if more and len(alone) > 1 else [more]
+    if not all(tidy_text(text, first, command, flags) for flags in attempts):
+        return {}
     return {name: complaints([command]) for name, command in alone.items()}
 
 
@@ -141,6 +146,7 @@ def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[s
     tidy = {name: tidy_command(compiled[name]) for name in names if name in compiled}
     texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in tidy}
     objects = {name: str(compiled[name]["output"]) for name in tidy}
+    own = {name: [w for w in tidy[name][1] if w[:2] in ("-D", "-I")] for name in tidy}
     tops: dict[str, dict[str, list[str]]] = {}
     for name, (_, words) in tidy.items():
         tops.setdefault(name.split("/")[0], {})[name] = words[words.index("--") + 1 :]
@@ -155,14 +161,22 @@ def lint_all(names: list[str], compiled: dict[str, dict[str, object]]) -> list[s
             for top, flags in tops.items()
         }
 
-        def lint(group: list[str]) -> dict[str, str]:
-            return tidy_group(
-                {name: tidy[name] for name in group},
-                "".join(texts[name] for name in group),
-                more[group[0].split("/")[0]].result(),
-            )
+        def lint(batch: list[list[str]]) -> dict[str, str]:
+            first = batch[0][0]
+            flags = more[first.split("/")[0]].result()
+            if len(batch) > 1:
+                extra = flags + [flag for group in batch for flag in own[group[0]]]
+                text = joined.batch_text(batch, texts)
+                if not tidy_text(text, first, tidy[first], extra):
+                    return {}
+            said: dict[str, str] = {}
+            for group in batch:
+                alone = {name: tidy[name] for name in group}
+                said |= tidy_group(alone, "".join(texts[n] for n in group), flags)
+            return said
 
-        tidied = pool.map(lint, joined.groups(objects, texts))
+        targets = joined.groups(objects, texts)
+        tidied = pool.map(lint, joined.batches(targets, texts, own))
         others = pool.map(complaints, ([command] for command in commands(names)))
         said = [text for group in tidied for text in group.values()]
         return [text for text in [*said, *others] if text]

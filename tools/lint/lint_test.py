@@ -62,6 +62,24 @@ class LintTest(unittest.TestCase):
         self.assertTrue(joined.has_unused_name("#include <set>\nusing std::set;\n"))
         self.assertFalse(joined.has_unused_name("namespace fs = a::b;\nfs::path p;\n"))
 
+    def test_the_targets_of_a_directory_are_joined(self):
+        own = "namespace {\nint x;\n}  // namespace"
+        texts = {
+            "a/x_test.cc": own,
+            "a/x.cc": "int main() {\n}",
+            "a/flag.cc": "",
+            "a/macro.cc": "\n#define X\n",
+            "b/x.cc": "",
+        }
+        flags = dict.fromkeys(texts, ["-Iall"]) | {"a/flag.cc": ["-Iown"]}
+        first, *others = joined.batches([[name] for name in texts], texts, flags)
+        self.assertEqual(others, [[["a/flag.cc"]], [["a/macro.cc"]], [["b/x.cc"]]])
+        self.assertEqual(
+            joined.batch_text(first, texts),
+            "namespace main0 {\nint main() {\nreturn 0; }}"
+            f"inline namespace test1 {{\n{own}\n}}",
+        )
+
     def test_a_complaint_is_traced_to_its_source(self):
         def tidy(texts):
             with tempfile.TemporaryDirectory() as folder:

@@ -74,9 +74,9 @@ uint64_t Counter(const StatusReply& status, std::string_view wanted) {
   return 0;
 }
 
-class Run {
+class UpgradeRun {
  public:
-  explicit Run(const RollingUpgradeOptions& options)
+  explicit UpgradeRun(const RollingUpgradeOptions& options)
       : options_(options), directory_("raregistry-rolling-upgrade") {}
 
   absl::StatusOr<RollingUpgradeReport> Do();
@@ -144,12 +144,12 @@ class Run {
 
 // ---------------------------------------------------------- status checks
 
-std::string Run::Name(size_t node) const {
+std::string UpgradeRun::Name(size_t node) const {
   return absl::StrCat(cluster_->name(node), " (",
                       members_[node].is_new ? "new" : "old", " release)");
 }
 
-std::string Run::Describe() const {
+std::string UpgradeRun::Describe() const {
   constexpr size_t kLogShown = 1000;
   std::string text;
   for (size_t node = 0; node < kNodes; ++node) {
@@ -175,18 +175,19 @@ std::string Run::Describe() const {
   return text;
 }
 
-bool Run::AllReport(const std::function<bool(const StatusReply&)>& what) const {
+bool UpgradeRun::AllReport(
+    const std::function<bool(const StatusReply&)>& what) const {
   return std::ranges::all_of(members_, [&](const Member& member) {
     return member.status.has_value() && what(*member.status);
   });
 }
 
-bool Run::AnyOldMember() const {
+bool UpgradeRun::AnyOldMember() const {
   return std::ranges::any_of(
       members_, [](const Member& member) { return !member.is_new; });
 }
 
-Index Run::Committed() const {
+Index UpgradeRun::Committed() const {
   Index highest;
   for (const Member& member : members_) {
     if (member.status.has_value()) {
@@ -196,13 +197,13 @@ Index Run::Committed() const {
   return highest;
 }
 
-void Run::Watch(size_t node) {
+void UpgradeRun::Watch(size_t node) {
   members_[node].poller = std::make_unique<net::AsyncClient>(
       &loop_, net::OneMember(cluster_->client_address(node)));
   Poll(node);
 }
 
-void Run::Poll(size_t node) {
+void UpgradeRun::Poll(size_t node) {
   members_[node].poller->Start(
       registry::StatusRequest{}, [this, node](const CallResult& result) {
         const auto* status = std::get_if<StatusReply>(&result);
@@ -211,7 +212,7 @@ void Run::Poll(size_t node) {
       });
 }
 
-void Run::OnStatus(size_t node, StatusReply status) {
+void UpgradeRun::OnStatus(size_t node, StatusReply status) {
   if (options_.planted == Planted::kOtherState && node == 0) {
     ++status.state_digest_low;
   }
@@ -222,7 +223,7 @@ void Run::OnStatus(size_t node, StatusReply status) {
 
 // A member is also compared with its own reports from before its replacement,
 // because the other release applies the same entries again.
-void Run::CompareState(size_t node, const StatusReply& status) {
+void UpgradeRun::CompareState(size_t node, const StatusReply& status) {
   const std::string digest = DigestText(status);
   const auto [it, fresh] = states_.try_emplace(status.applied);
   StateSeen& seen = it->second;
@@ -245,7 +246,7 @@ void Run::CompareState(size_t node, const StatusReply& status) {
 // If the version rises too early, an old member cannot follow, and the other
 // members cannot be rolled back. A restarted member reports a lower version
 // until it has applied its Raft log.
-void Run::CheckVersion(size_t node, const StatusReply& status) {
+void UpgradeRun::CheckVersion(size_t node, const StatusReply& status) {
   if (!AnyOldMember() || report_.before == raft::Version(0) ||
       status.version <= report_.before) {
     return;
@@ -256,7 +257,7 @@ void Run::CheckVersion(size_t node, const StatusReply& status) {
                    " while there were members of the old release")));
 }
 
-void Run::CheckRunning() {
+void UpgradeRun::CheckRunning() {
   for (size_t node = 0; node < kNodes; ++node) {
     if (members_[node].poller == nullptr || cluster_->running(node)) continue;
     members_[node].poller.reset();
@@ -266,7 +267,7 @@ void Run::CheckRunning() {
   }
 }
 
-void Run::CheckCalls() {
+void UpgradeRun::CheckCalls() {
   report_.longest_call = load_->longest_call();
   if (report_.longest_call <= options_.call_max) return;
   Fail(absl::DeadlineExceededError(
@@ -274,8 +275,8 @@ void Run::CheckCalls() {
                       InMillis(report_.longest_call))));
 }
 
-absl::Status Run::WaitUntil(const std::string& what,
-                            const std::function<bool()>& done) {
+absl::Status UpgradeRun::WaitUntil(const std::string& what,
+                                   const std::function<bool()>& done) {
   const absl::Status waited = load_->WaitUntil(what.c_str(), [&] {
     CheckRunning();
     CheckCalls();
@@ -286,7 +287,7 @@ absl::Status Run::WaitUntil(const std::string& what,
 
 // --------------------------------------------------------------- the steps
 
-void Run::Log(const std::string& text) const {
+void UpgradeRun::Log(const std::string& text) const {
   if (!options_.verbose) return;
   std::printf("%s; %llu entries committed, longest call %.1f ms\n",
               text.c_str(),
@@ -295,7 +296,7 @@ void Run::Log(const std::string& text) const {
   std::fflush(stdout);
 }
 
-absl::Status Run::Start() {
+absl::Status UpgradeRun::Start() {
   auto cluster = LocalCluster::Create({.registryd = options_.old_registryd,
                                        .folder = directory_.path(),
                                        .nodes = kNodes,
@@ -327,7 +328,7 @@ absl::Status Run::Start() {
   return absl::OkStatus();
 }
 
-absl::Status Run::MakeLeader(size_t node) {
+absl::Status UpgradeRun::MakeLeader(size_t node) {
   const auto leads = [&] {
     const std::optional<StatusReply>& status = members_[node].status;
     return status.has_value() && status->role == raft::Role::kLeader;
@@ -344,7 +345,7 @@ absl::Status Run::MakeLeader(size_t node) {
 }
 
 // Writes until a stopped member cannot catch up from the Raft log of `leader`.
-absl::Status Run::OutgrowLog(size_t leader) {
+absl::Status UpgradeRun::OutgrowLog(size_t leader) {
   absl::Status done = MakeLeader(leader);
   if (!done.ok()) return done;
   const auto taken = [&] {
@@ -368,7 +369,7 @@ absl::Status Run::OutgrowLog(size_t leader) {
   });
 }
 
-absl::Status Run::CommitPart(size_t leader) {
+absl::Status UpgradeRun::CommitPart(size_t leader) {
   absl::Status leads = MakeLeader(leader);
   if (!leads.ok()) return leads;
   const Index first = Committed();
@@ -383,7 +384,7 @@ absl::Status Run::CommitPart(size_t leader) {
 }
 
 // Stopping a leader is the harder case: it must hand over to the other release.
-absl::Status Run::Stop(size_t node) {
+absl::Status UpgradeRun::Stop(size_t node) {
   absl::Status done = MakeLeader(node);
   if (!done.ok()) return done;
   members_[node].poller.reset();
@@ -401,7 +402,7 @@ absl::Status Run::Stop(size_t node) {
       handed_over ? "" : " without handing over"));
 }
 
-absl::Status Run::Replace(size_t node, bool by_new, size_t sender) {
+absl::Status UpgradeRun::Replace(size_t node, bool by_new, size_t sender) {
   load_->NewCounters();
   absl::Status done = Stop(node);
   if (done.ok() && options_.snapshots) done = OutgrowLog(sender);
@@ -434,7 +435,7 @@ absl::Status Run::Replace(size_t node, bool by_new, size_t sender) {
 
 // Under load, all members rarely report the same index, but continuous polling
 // eventually finds such an index.
-absl::Status Run::CompareStates() {
+absl::Status UpgradeRun::CompareStates() {
   const Index from = Committed();
   absl::Status done =
       WaitUntil(absl::StrCat("the members never reported the same index after ",
@@ -446,7 +447,7 @@ absl::Status Run::CompareStates() {
   return done;
 }
 
-absl::Status Run::AwaitNewestVersion() {
+absl::Status UpgradeRun::AwaitNewestVersion() {
   const auto rose = [&] {
     return AllReport([](const StatusReply& status) {
       return status.version == raft::kNewestVersion;
@@ -468,7 +469,7 @@ absl::Status Run::AwaitNewestVersion() {
   return absl::OkStatus();
 }
 
-absl::Status Run::Upgrade() {
+absl::Status UpgradeRun::Upgrade() {
   // `sender` runs the other release, and sends the replaced member a snapshot.
   // Then a member of each release leads. The last leader is replaced next.
   struct Step {
@@ -494,7 +495,7 @@ absl::Status Run::Upgrade() {
   return done.ok() ? CompareStates() : done;
 }
 
-absl::StatusOr<RollingUpgradeReport> Run::Do() {
+absl::StatusOr<RollingUpgradeReport> UpgradeRun::Do() {
   absl::Status done = Start();
   if (done.ok()) done = Upgrade();
   if (!done.ok()) {
@@ -516,7 +517,7 @@ absl::StatusOr<RollingUpgradeReport> Run::Do() {
 
 absl::StatusOr<RollingUpgradeReport> RunRollingUpgrade(
     const RollingUpgradeOptions& options) {
-  return Run(options).Do();
+  return UpgradeRun(options).Do();
 }
 
 }  // namespace raregistry::tools

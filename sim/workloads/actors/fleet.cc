@@ -10,7 +10,7 @@ namespace {
 
 constexpr registry::ActorHostId kFleetHost(1);
 
-registry::SessionId SessionOf(size_t program) {
+registry::SessionId SessionOfProgram(size_t program) {
   return registry::SessionId(program + 1);
 }
 
@@ -76,7 +76,7 @@ size_t Fleet::AddProgram() {
   const size_t program = programs_.size();
   programs_.push_back({{options_, {}, std::to_string(program), now_}});
   registry::ActorSessions sessions;
-  sessions.ids.fill(SessionOf(program));
+  sessions.ids.fill(SessionOfProgram(program));
   sessions.valid_until.fill(raft::Time::Never());
   Do(program, sessions);
   Do(program, registry::OwnAddress{std::to_string(program)});
@@ -195,7 +195,7 @@ void Fleet::RemoveNames(
 
 registry::CommandReply Fleet::Apply(size_t program,
                                     const registry::Operation& command) {
-  const registry::SessionId session = SessionOf(program);
+  const registry::SessionId session = SessionOfProgram(program);
   if (const auto* name = std::get_if<registry::Register>(&command)) {
     if (name->registry == "t" && names_.contains(name->key)) {
       return {.error = registry::Error::kAlreadyRegistered};
@@ -224,7 +224,7 @@ registry::ReadReply Fleet::Find(const std::string& key,
     reply.registrations.push_back(one->second);
   }
   for (size_t i = callers_; i < programs_.size(); ++i) {
-    reply.hosts.push_back({SessionOf(i), std::to_string(i)});
+    reply.hosts.push_back({SessionOfProgram(i), std::to_string(i)});
   }
   return reply;
 }
@@ -305,7 +305,7 @@ void Fleet::Execute(size_t program, const registry::RunBatch& batch) {
 void Fleet::Crash(size_t program) {
   programs_[program].dead = true;
   RemoveNames([&](const registry::Pid& pid) {
-    return pid.session == SessionOf(program);
+    return pid.session == SessionOfProgram(program);
   });
   for (size_t i = 0; i < callers_; ++i) {
     After(1, i, OnCalls(registry::HostClosed{std::to_string(program)}));
