@@ -32,6 +32,9 @@ Node::Node(const NodeConfig& config, raft::Restored restored, raft::Time now)
     : Node(config, std::move(restored),
            LoadedState(config.limits.leases_per_check), now) {}
 
+Node::Node(Node&&) noexcept = default;
+Node::~Node() = default;
+
 Node::Node(const NodeConfig& config, raft::Restored restored,
            LoadedState loaded, raft::Time now)
     : config_(config),

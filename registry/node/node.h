@@ -104,6 +104,12 @@ class Node {
   Node(const NodeConfig& config, raft::Restored restored, raft::Time now);
   Node(const NodeConfig& config, raft::Restored restored, LoadedState loaded,
        raft::Time now);
+  Node(const Node&) = default;
+  Node& operator=(const Node&) = default;
+  Node& operator=(Node&&) = default;
+  // Defined in the source file, because they take seconds to compile.
+  Node(Node&&) noexcept;
+  ~Node();
 
   // Applies one event and appends what must happen next to *effects. The only
   // mutator. One turn of the host is: Tick, what arrived, Flush. Proposals and

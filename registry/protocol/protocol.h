@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "raft/base/bytes.h"
+#include "raft/base/digest.h"
 #include "raft/base/fields.h"
 #include "raft/base/variant.h"
 #include "raft/base/version.h"
@@ -344,5 +345,16 @@ struct ClientResponse {
 };
 
 }  // namespace raregistry::registry
+
+// Compiled once, because raft::Describe needs them in dozens of units.
+namespace raregistry::raft::digest_internal {
+extern template void Print(std::string*, const registry::Operation&);
+extern template void Print(std::string*, const registry::ReadOperation&);
+extern template void Print(std::string*, const registry::CommandReply&);
+extern template void Print(std::string*, const registry::ReadReply&);
+extern template void Print(std::string*, const registry::StatusReply&);
+extern template void Print(std::string*, const registry::ClientRequest&);
+extern template void Print(std::string*, const registry::ClientResponse&);
+}  // namespace raregistry::raft::digest_internal
 
 #endif  // RAREGISTRY_REGISTRY_PROTOCOL_PROTOCOL_H_

@@ -46,6 +46,12 @@ std::variant<Value, Error> Changed(
 
 }  // namespace
 
+StateMachine::StateMachine() = default;
+StateMachine::StateMachine(const StateMachine&) = default;
+StateMachine::StateMachine(StateMachine&&) noexcept = default;
+StateMachine& StateMachine::operator=(StateMachine&&) noexcept = default;
+StateMachine::~StateMachine() = default;
+
 // ------------------------------------------------------------------- entries
 
 CommandReply StateMachine::Apply(raft::Index index, std::string_view payload) {

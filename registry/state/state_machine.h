@@ -58,6 +58,14 @@ enum class NotExecuted : uint8_t {
 
 class StateMachine : private StateTables {
  public:
+  // Defined in the source file, because they take seconds to compile.
+  StateMachine();
+  StateMachine(const StateMachine&);
+  StateMachine(StateMachine&&) noexcept;
+  StateMachine& operator=(StateMachine&&) noexcept;
+  ~StateMachine();
+  StateMachine& operator=(const StateMachine&) = default;
+
   // Applies the command entry at `index`, which must follow applied() (a
   // gap or a second time is our bug, not the client's: CHECK). An undecodable
   // payload answers kInvalid and changes nothing, on every replica alike: no

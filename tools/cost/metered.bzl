@@ -3,15 +3,16 @@
 load("@rules_cc//cc:defs.bzl", "cc_library")
 load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
 
-def metered_library(of, copts = []):
+def metered_library(of, copts = [], changed = {}):
     """Defines metered_NAME for the library //PACKAGE:NAME.
 
     Args:
       of: the library.
       copts: further flags, which exclude the precompiled headers.
+      changed: replacements for its sources, as in `unit`.
     """
     name = "metered_" + of.split(":")[1]
-    unit(name = name + "_unit", of = of + "_unit", tags = ["manual"])
+    unit(name = name + "_unit", of = of + "_unit", changed = changed, tags = ["manual"])
     header = "protocol" if "registry" in of else "standard"
     cc_library(
         name = name,

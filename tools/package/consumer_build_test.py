@@ -215,6 +215,7 @@ class FourWaysTest(unittest.TestCase):
             root, "sh", "-c", f"tar -cf - -T {names} | tar -xf - -C {copy}"
         )
         git = ["git", "-c", "user.name=test", "-c", "user.email=test@localhost"]
+        git += ["-c", "core.compression=0"]
         self.run_in(copy, *git, "init", "-q", "-b", "main")
         self.run_in(copy, *git, "add", "-A")
         self.run_in(copy, *git, "commit", "-q", "-m", "all")
@@ -233,6 +234,7 @@ class FourWaysTest(unittest.TestCase):
             workspace,
             "bazel",
             "--batch",
+            "--host_jvm_args=-XX:TieredStopAtLevel=1",  # too short for the optimizer
             f"--output_user_root={self.folder}/bazel",
             "build",
             "--jobs=2",

@@ -6,7 +6,7 @@ With these rules, file-local names must be unique among all sources of a target.
 --config=apart compiles each file separately, which reveals a missing #include.
 """
 
-load("@rules_cc//cc:defs.bzl", _cc_library = "cc_library", _cc_test = "cc_test")
+load("@rules_cc//cc:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
 load("//tools/tidy:quick.bzl", "suite_tags")
 
 UnitInfo = provider(
@@ -80,6 +80,13 @@ def _joined(name, srcs, testonly):
         "//tools/unity_build:apart": srcs,
     })
 
+# Speeds up the heap of g++ itself. With --action_env, the tests would inherit the variable.
+_FAST_HEAP = [
+    "-wrapper",
+    "/usr/bin/env,GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864" +
+    ":glibc.malloc.tcache_count=4000",
+]
+
 def with_precompiled(header, attributes):
     """The attributes of a C++ rule whose source begins with a precompiled header.
 
@@ -91,7 +98,7 @@ def with_precompiled(header, attributes):
         return attributes
     label = "//tools/unity_build:" + header
     more = {
-        "copts": ["-fpch-deps", "-include", "$(execpath %s)" % label],
+        "copts": ["-fpch-deps", "-include", "$(execpath %s)" % label] + _FAST_HEAP,
         "deps": [label],
     }
     return dict(attributes, **{
@@ -113,6 +120,10 @@ def cc_library(name, srcs = [], precompiled = "standard", **kwargs):
     """
     joined = _joined(name, srcs, kwargs.get("testonly", False))
     _cc_library(name = name, srcs = joined, **with_precompiled(srcs and precompiled, kwargs))
+
+def cc_binary(name, precompiled = "standard", **kwargs):
+    """That of rules_cc, with a precompiled header as for a library."""
+    _cc_binary(name = name, **with_precompiled(precompiled, kwargs))
 
 def cc_test(name, srcs = [], precompiled = "standard", tags = [], **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
