@@ -26,7 +26,7 @@ using testing::AllOf;
 using testing::HasSubstr;
 using testing::Not;
 
-class PromptTest : public testing::Test {
+class InShellTest : public testing::Test {
  protected:
   void SetUp() override {
     auto cluster = LocalCluster::Create(
@@ -67,7 +67,7 @@ class PromptTest : public testing::Test {
   std::unique_ptr<LocalCluster> cluster_;
 };
 
-TEST_F(PromptTest, OutputThatNobodyTakesHasItsExitCode) {
+TEST_F(InShellTest, OutputThatNobodyTakesHasItsExitCode) {
   ImportNames(5000);
   for (const char* command :
        {"watch s", "export", "list s", "keys s", "lookup s name-1",
@@ -92,7 +92,7 @@ TEST_F(PromptTest, OutputThatNobodyTakesHasItsExitCode) {
             "141\n0\n");
 }
 
-TEST_F(PromptTest, ABackupReplacesAFileAndNothingElse) {
+TEST_F(InShellTest, ABackupReplacesAFileAndNothingElse) {
   EXPECT_EQ(Run("registryctl backup - 2>&1 >/dev/full"),
             "registryctl: cannot write to standard output: No space left on "
             "device\n4\n");
@@ -117,7 +117,7 @@ TEST_F(PromptTest, ABackupReplacesAFileAndNothingElse) {
               HasSubstr("Is a directory"));
 }
 
-TEST_F(PromptTest, NothingPlaysWithTheTerminal) {
+TEST_F(InShellTest, NothingPlaysWithTheTerminal) {
   const std::string csi = "\xc2\x9b";  // U+009B begins a control sequence
   EXPECT_THAT(Run("registryctl register s 'k" + csi + "31m' 'v" + csi +
                   "31m' --ttl=60s"),
@@ -137,7 +137,7 @@ TEST_F(PromptTest, NothingPlaysWithTheTerminal) {
 }
 
 // Deadlines keep running while the process is stopped.
-TEST_F(PromptTest, ExportResumesAfterCtrlZ) {
+TEST_F(InShellTest, ExportResumesAfterCtrlZ) {
   constexpr int kNames = 20'000;
   ImportNames(kNames);
   const auto ctl =
@@ -157,7 +157,7 @@ TEST_F(PromptTest, ExportResumesAfterCtrlZ) {
   EXPECT_EQ((*ctl)->Wait(), 0);
 }
 
-TEST_F(PromptTest, AFileIsCheckedBeforeAnythingIsRegistered) {
+TEST_F(InShellTest, AFileIsCheckedBeforeAnythingIsRegistered) {
   const std::string one = R"({"registry":"s","key":"a","value":1})";
   EXPECT_THAT(
       Run("printf '[%s,\\n' '" + one + "' | registryctl import - 2>&1"),
