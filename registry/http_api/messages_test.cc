@@ -226,7 +226,7 @@ TEST_F(MessageRoutesTest, TheNextPageKeepsTheParameters) {
   EXPECT_EQ(Ask("GET", next), 200);
   EXPECT_TRUE(Said("\"two\"") && Said("\"next\":null")) << body_;
   EXPECT_EQ(Ask("GET", "t?limit=1&max_age=2s&at_least=1"), 200);
-  EXPECT_TRUE(Said("&max_age=2000000us&at_least=1")) << body_;
+  EXPECT_TRUE(Said("&max_age=2000000us&at_least=7")) << body_;
   EXPECT_EQ(Ask("GET", "t?failing"), 200);
   EXPECT_TRUE(Said("\"messages\":[]")) << body_;
 }

@@ -58,7 +58,8 @@ std::optional<int64_t> Parameters::Count(const std::string& name) {
   if (text == nullptr) return std::nullopt;
   const absl::StatusOr<int64_t> number = ParseInteger(*text);
   if (number.ok() && *number >= 0) return *number;
-  Refuse(absl::StrCat("`", name, "` must be a non-negative integer"));
+  Refuse(
+      absl::StrCat("`", name, "` must be a non-negative integer below 2^63"));
   return std::nullopt;
 }
 

@@ -39,8 +39,10 @@ std::string ReadExchange::RepeatedParameters(uint32_t limit) const {
   if (const auto& age = query_.freshness.max_age) {
     absl::StrAppend(&text, "&max_age=", age->value(), "us");
   }
-  if (const auto& revision = query_.freshness.at_least) {
-    absl::StrAppend(&text, "&at_least=", revision->value());
+  // In an older state than this page's, the list could seem to end early.
+  if (!query_.freshness.linearizable()) {
+    const Revision asked = query_.freshness.at_least.value_or(Revision());
+    absl::StrAppend(&text, "&at_least=", std::max(asked, revision_).value());
   }
   return text;
 }
@@ -49,6 +51,7 @@ std::optional<HttpResponse> ReadExchange::Take(const CallResult& result,
                                                raft::Time now) {
   if (const auto* reply = std::get_if<ReadReply>(&result)) {
     age_ = std::max(age_, reply->age.value_or(raft::Duration(0)));
+    revision_ = std::max(revision_, reply->revision);
     return OnReply(*reply, now);
   }
   if (const auto* failure = std::get_if<Failure>(&result)) {

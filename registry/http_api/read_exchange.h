@@ -73,6 +73,7 @@ class ReadExchange : public HttpExchange {
   ReadQuery query_;
   ReadRequest next_;
   raft::Duration age_;  // of the oldest reply
+  Revision revision_;   // of the newest reply
 };
 
 // The body of a response to output=value: one value on each line.

@@ -276,7 +276,7 @@ TEST_F(ReadsTest, EveryPartOfAUrlIsDecodedExactlyOnce) {
   }
 }
 
-TEST_F(ReadsTest, TheNextPageOfAStaleListNeedsNoMajority) {
+TEST_F(ReadsTest, TheNextPageOfAStaleListIsStaleButNoOlder) {
   Put("u", "a");
   Put("u", "b");
   const std::string body = Get("names/u?limit=1&max_age=2s&at_least=1").body;
@@ -284,7 +284,7 @@ TEST_F(ReadsTest, TheNextPageOfAStaleListNeedsNoMajority) {
   ASSERT_NE(begin, body.npos) << body;
   const auto page = Begin(body.substr(begin, body.find('"', begin) - begin));
   EXPECT_EQ(std::get<ReadRequest>(page->next()).freshness,
-            (Freshness{Revision(1), raft::Millis(2000)}));
+            (Freshness{cluster_.state().applied(), raft::Millis(2000)}));
 }
 
 TEST_F(ReadsTest, KeysOfSeveralPagesUnderWrites) {

@@ -91,8 +91,8 @@ TEST_F(RecordRoutesTest, TheNextPageKeepsTheParameters) {
   EXPECT_TRUE(Said(next) && !Said("value")) << body_;
   EXPECT_EQ(Ask("GET", next), 200);
   EXPECT_TRUE(Said(R"("key":"ab")") && Said(R"("next":null)")) << body_;
-  EXPECT_EQ(Ask("GET", "r?limit=1&max_age=2s&at_least=1"), 200);
-  EXPECT_TRUE(Said("&max_age=2000000us&at_least=1")) << body_;
+  EXPECT_EQ(Ask("GET", "r?limit=1&max_age=2s"), 200);
+  EXPECT_TRUE(Said("&max_age=2000000us&at_least=6")) << body_;
 }
 
 TEST_F(RecordRoutesTest, OnlyTheCurrentHolderWrites) {
