@@ -26,7 +26,7 @@ namespace raregistry::raft {
 
 using Version = StrongNumber<struct VersionTag, uint32_t>;
 
-// FORMAT. Versions 1 to 5 are released, so what they contain is frozen:
+// FORMAT. All of these versions are released, so what they contain is frozen:
 //   1  release 1.0, which stores no version
 //   2  entries of kind kVersion, and the operations whose kSince is 2
 //   3  ActFor, sessions held by a connection, and accounts

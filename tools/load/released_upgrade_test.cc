@@ -47,5 +47,9 @@ TEST(ReleasedUpgrade, From121344c) {
   ExpectUpgrade("121344c", raft::Version(5));
 }
 
+TEST(ReleasedUpgrade, FromB94d789) {
+  ExpectUpgrade("b94d789", raft::Version(6));
+}
+
 }  // namespace
 }  // namespace raregistry::tools
