@@ -3,8 +3,12 @@
     python3 tools/mutants/refresh.py
 
 The build applies a patch only where every line of it fits. After a change
-nearby this writes those anew that still apply with three lines of fuzz, and
+nearby this writes those anew that still apply with two lines of fuzz, and
 names the others. Read the difference: a bug may need other words now.
+
+The first `@@` line of a patch ends with the functions that the patch changes.
+This script adds missing names, and refuses a patch that now changes other
+functions. After renaming a function, correct or delete its name in the patch.
 
 A source that was moved is found by its name; its label in bugs.bzl is
 corrected too.
@@ -17,10 +21,16 @@ import sys
 import tempfile
 from typing import Optional
 
+import merge
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # Where a source may lie, and the table that names the source of each patch.
 SOURCES = ["raft", "registry", "sim", "net"]
 TABLE = "tools/mutants/bugs.bzl"
+# A patch has three lines of context. If all were ignored, it could apply anywhere.
+FUZZ = 2
+HUNK = re.compile(r"^(@@ [^@]* @@)(.*)$", re.MULTILINE)
+FUNCTION = re.compile(r"([^\s(]+)\(")
 
 
 def apply(patch: pathlib.Path, source: pathlib.Path, fuzz: int) -> Optional[bytes]:
@@ -56,6 +66,35 @@ def move_labels(root: pathlib.Path, moved: dict[str, str]) -> None:
     path.write_text(text)
 
 
+def changed_functions(source: str, planted: str) -> list[str]:
+    kept = set(merge.blocks(planted.splitlines(keepends=True)))
+    names: set[str] = set()
+    for block in merge.blocks(source.splitlines(keepends=True)):
+        if block.body is not None and block not in kept:
+            names.update(FUNCTION.findall(block.head)[:1])
+    return sorted(names)
+
+
+def named_functions(patch: str) -> list[str]:
+    hunk = HUNK.search(patch)
+    return sorted(FUNCTION.findall(hunk[2])) if hunk else []
+
+
+def with_functions(patch: str, functions: list[str]) -> str:
+    names = "".join(f" {name}()" for name in functions)
+    return HUNK.sub(lambda hunk: hunk[1] + names, patch, count=1)
+
+
+def difference(root: pathlib.Path, name: str, planted: bytes) -> str:
+    labels = ["--label", f"a/{name}", "--label", f"b/{name}"]
+    return subprocess.run(
+        ["diff", "-u", *labels, str(root / name), "-"],
+        input=planted,
+        capture_output=True,
+        check=False,
+    ).stdout.decode()
+
+
 def refresh(root: pathlib.Path) -> int:
     """Rewrites what it can; returns how many patches are left to do by hand."""
     left = 0
@@ -69,21 +108,27 @@ def refresh(root: pathlib.Path) -> int:
             continue
         if name != old:
             moved[old] = name
-        elif apply(patch, root / name, fuzz=0) is not None:
-            continue
-        planted = apply(patch, root / name, fuzz=3)
+        exact = apply(patch, root / name, fuzz=0)
+        planted = exact or apply(patch, root / name, fuzz=FUZZ)
         if planted is None:
             left += 1
             print(f"by hand: {patch.relative_to(root)} no longer fits {name}")
             continue
-        labels = ["--label", f"a/{name}", "--label", f"b/{name}"]
-        difference = subprocess.run(
-            ["diff", "-u", *labels, str(root / name), "-"],
-            input=planted,
-            capture_output=True,
-            check=False,
-        )
-        patch.write_bytes(difference.stdout)
+        text = patch.read_text()
+        before = named_functions(text)
+        after = changed_functions((root / name).read_text(), planted.decode())
+        if after != before and (before or exact is None):
+            left += 1
+            print(
+                f"by hand: {patch.relative_to(root)} would change the functions "
+                f"{after}, but its first @@ line names {before}"
+            )
+            continue
+        if exact is None or name != old:
+            text = difference(root, name, planted)
+        elif after == before:
+            continue
+        patch.write_text(with_functions(text, after))
         print(f"refreshed: {patch.relative_to(root)}")
     move_labels(root, moved)
     return left

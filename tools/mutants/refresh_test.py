@@ -23,6 +23,11 @@ PATCH = """--- a/raft/log.cc
 """
 
 
+def function(name, step="Step"):
+    body = "".join(f"  {step}{i}();\n" for i in range(8))
+    return f"void {name}() {{\n{body}}}\n"
+
+
 class RefreshTest(unittest.TestCase):
     def setUp(self):
         directory = tempfile.TemporaryDirectory()
@@ -59,6 +64,45 @@ class RefreshTest(unittest.TestCase):
         self.assertEqual(left, 0)
         self.assertIn("refreshed: testdata/mutants/bug.patch", output)
         self.assertIn(b"planted;", self.planted("raft/log.cc"))
+
+    def insert_bug(self):
+        self.write("raft/log.cc", function("Target"))
+        planted = function("Target").replace("  Step4", "  Bug();\n  Step4")
+        patch = refresh.difference(self.root, "raft/log.cc", planted.encode())
+        self.write("testdata/mutants/bug.patch", patch)
+
+    def assert_refused(self, source, reason):
+        patch = self.root / "testdata/mutants/bug.patch"
+        before = patch.read_text()
+        self.write("raft/log.cc", source)
+        left, output = self.refresh()
+        self.assertEqual(left, 1)
+        self.assertIn(reason, output)
+        self.assertEqual(patch.read_text(), before)
+
+    def test_a_patch_follows_its_function(self):
+        self.insert_bug()
+        self.refresh()
+        changed = function("Target").replace("Step2", "New")
+        self.write("raft/log.cc", function("Other", "Work") + changed)
+        self.assertEqual(self.refresh()[0], 0)
+        self.assertIn(b"Bug();\n  Step4", self.planted("raft/log.cc"))
+        self.assertEqual(self.refresh(), (0, ""))
+
+    def test_an_insertion_needs_its_adjacent_lines(self):
+        self.insert_bug()
+        self.refresh()
+        self.assert_refused(function("Target", "Work"), "no longer fits")
+
+    def test_a_patch_never_moves_to_another_function(self):
+        self.insert_bug()
+        self.refresh()
+        for other in (function("Other"), function("Other").replace("Step2", "New")):
+            self.assert_refused(other + function("Target", "Work"), "['Other']")
+
+    def test_a_patch_that_names_no_function_must_apply_exactly(self):
+        self.insert_bug()
+        self.assert_refused(function("Target").replace("Step2", "New"), "names []")
 
     def test_a_moved_source(self):
         (self.root / "raft/log.cc").unlink()
