@@ -17,24 +17,26 @@
 // that there were none, and does not compare that response (skipped_watches.h).
 //
 // Every class that holds a part of a replica lists its fields in EachField. The
-// simulator detects a missing field, because replays then diverge.
+// simulator detects a missing field, because replays then diverge. FORMAT.md
+// explains how to add or remove a field.
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "raft/base/types.h"
 #include "registry/replica/field_bytes.h"
 #include "registry/replica/replica.h"
 
 namespace raregistry::registry {
 
+uint32_t LayoutOf(const wire::TraceCheckpoint& checkpoint,
+                  std::string_view release) {
+  if (checkpoint.layout() != 0) return checkpoint.layout();
+  return release.starts_with("1.5.") ? 1 : 0;
+}
+
 bool Replica::CanBeSaved() const {
   return !halted() && node_.CanBeSaved() && disk_.CanBeSaved() &&
          founding_.CanBeSaved();
-}
-
-template <typename F>
-void Replica::EachField(F& f) {
-  f(now_, node_, founding_, connections_, disk_, intake_, turns_,
-    hand_over_until_);
 }
 
 void Replica::SaveCheckpoint() {
@@ -48,12 +50,21 @@ void Replica::SaveCheckpoint() {
   checkpoint.set_applied(node_.state().applied().value());
   checkpoint.set_digest_high(digest.high);
   checkpoint.set_digest_low(digest.low);
-  FieldWriter writer(checkpoint.mutable_fields());
+  checkpoint.set_layout(kCheckpointLayout);
+  FieldWriter writer(checkpoint.mutable_fields(), kCheckpointLayout);
   EachField(writer);
   trace_.Checkpoint(checkpoint);
 }
 
-absl::Status Replica::Resume(const wire::TraceCheckpoint& checkpoint) {
+absl::Status Replica::Resume(const wire::TraceCheckpoint& checkpoint,
+                             const std::string& release) {
+  const uint32_t layout = LayoutOf(checkpoint, release);
+  if (layout > kCheckpointLayout) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the trace's checkpoint has layout ", layout,
+        ", but this program reads only layouts up to ", kCheckpointLayout,
+        "; replay the trace with release ", release, " or later"));
+  }
   if (node_.state().applied().value() > checkpoint.applied() ||
       node_.raft().last_index().value() != checkpoint.commit()) {
     return absl::DataLossError(
@@ -67,12 +78,17 @@ absl::Status Replica::Resume(const wire::TraceCheckpoint& checkpoint) {
         "replaying the Raft log in the trace gives a different state than the "
         "node recorded");
   }
-  FieldReader reader(checkpoint.fields());
+  if (layout == 0) {
+    return absl::FailedPreconditionError(
+        "the trace begins at a checkpoint of a release before 1.5, so only the "
+        "build that recorded it can replay it");
+  }
+  FieldReader reader(checkpoint.fields(), layout);
   EachField(reader);
   if (!reader.fits()) {
-    return absl::FailedPreconditionError(
-        "the trace begins at a checkpoint of a running node, so only the build "
-        "that recorded it can replay it");
+    return absl::DataLossError(absl::StrCat(
+        "the trace's checkpoint does not match layout ", layout,
+        "; it is corrupt, or comes from an unreleased build of ", release));
   }
   // The fields have brought the uncommitted entries, which may change accounts.
   node_.CatchUp(raft::Index(checkpoint.applied()));

@@ -2,8 +2,8 @@
 // lists its fields in EachField, and Boost.PFR finds the fields of plain
 // structs.
 //
-// The bytes follow the declarations in the source, so only the build that wrote
-// them is sure to read them. Do not use this for persistent formats.
+// The bytes follow the declarations in the source. Flight recordings store
+// them, so FORMAT.md has rules for changing those declarations.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_FIELD_BYTES_H_
 #define RAREGISTRY_REGISTRY_REPLICA_FIELD_BYTES_H_
 
@@ -24,6 +24,9 @@
 #include "raft/base/variant.h"
 
 namespace raregistry::registry {
+
+// The layout that this build writes. It also reads all layouts from 1.
+inline constexpr uint32_t kCheckpointLayout = 1;
 
 namespace field_bytes {
 
@@ -71,7 +74,8 @@ concept HasFields = requires(T& t, F& f) {
 class FieldWriter {
  public:
   static constexpr bool kReads = false;
-  explicit FieldWriter(std::string* out) : out_(out) {}
+  FieldWriter(std::string* out, uint32_t layout) : out_(out), layout_(layout) {}
+  uint32_t layout() const { return layout_; }
 
   template <typename... Ts>
   void operator()(Ts&... values) {
@@ -125,12 +129,15 @@ class FieldWriter {
   }
 
   std::string* const out_;
+  const uint32_t layout_;
 };
 
 class FieldReader {
  public:
   static constexpr bool kReads = true;
-  explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
+  FieldReader(std::string_view bytes, uint32_t layout)
+      : rest_(bytes), layout_(layout) {}
+  uint32_t layout() const { return layout_; }
 
   template <typename... Ts>
   void operator()(Ts&... values) {
@@ -223,6 +230,7 @@ class FieldReader {
   }
 
   std::string_view rest_;
+  const uint32_t layout_;
   bool failed_ = false;
 };
 

@@ -233,7 +233,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
       return absl::DataLossError("the trace ends before its checkpoint");
     }
     const wire::TraceCheckpoint checkpoint = record_.checkpoint();
-    absl::Status status = replica_->Resume(checkpoint);
+    absl::Status status = replica_->Resume(checkpoint, report_.release);
     if (absl::IsFailedPrecondition(status)) {
       return absl::FailedPreconditionError(std::string(status.message()) +
                                            " (release " + report_.release +

@@ -59,6 +59,10 @@ struct ReplicaSizes {
   bool operator==(const ReplicaSizes&) const = default;
 };
 
+// The layout of a checkpoint that `release` wrote; see FORMAT.md.
+uint32_t LayoutOf(const wire::TraceCheckpoint& checkpoint,
+                  std::string_view release);
+
 class Replica : public TransportHandler, private ReplicaCore {
  public:
   Replica(const Replica&) = delete;
@@ -78,9 +82,11 @@ class Replica : public TransportHandler, private ReplicaCore {
   // Restores the checkpoint (checkpoint.cc), and ends the turn in which it was
   // taken. The replica must have just been started from the checkpoint's
   // snapshot, with the log up to its commit index. Returns DataLoss if that
-  // gives a different state, and FailedPrecondition if another build wrote the
-  // checkpoint.
-  absl::Status Resume(const wire::TraceCheckpoint& checkpoint);
+  // gives a different state, and InvalidArgument for a newer layout. If the
+  // header's `release` is 1.2 to 1.4, it restores and verifies only the state,
+  // and returns FailedPrecondition.
+  absl::Status Resume(const wire::TraceCheckpoint& checkpoint,
+                      const std::string& release);
 
   // In each event-loop iteration (a turn), call OnTime first, then pass in
   // everything that arrived (OnAccepted, OnOpened, OnBytes, OnClosed,
@@ -153,6 +159,12 @@ class Replica : public TransportHandler, private ReplicaCore {
   using Observer = std::function<void(const Event&, const Effects&)>;
   void SetObserver(Observer observer) { observer_ = std::move(observer); }
 
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(now_, node_, founding_, connections_, disk_, intake_, turns_,
+      hand_over_until_);
+  }
+
  private:
   Replica(const ReplicaOptions& options, const Ports& ports, BootState boot,
           raft::Time now);
@@ -175,8 +187,6 @@ class Replica : public TransportHandler, private ReplicaCore {
   void EndTurn();
   bool CanBeSaved() const;
   void SaveCheckpoint();
-  template <typename F>
-  void EachField(F& f);
   void Halt(const raft::Halt& halt);
   void Halt(const StateDiffers& differs);
   void Halt(std::string reason) override;

@@ -18,9 +18,16 @@ namespace {
 // Much longer than a watch collects changes before its response.
 constexpr raft::Duration kShiftMax = raft::Millis(100);
 
+template <typename Visit>
+struct FieldVisitor {
+  static uint32_t layout() { return kCheckpointLayout; }
+  void operator()(auto&... fields) { (visit(fields), ...); }
+  Visit visit;
+};
+
 template <typename T, typename Visit>
 void VisitFields(T& object, Visit visit) {
-  auto visit_all = [&](auto&... fields) { (visit(fields), ...); };
+  FieldVisitor<Visit> visit_all{visit};
   object.EachField(visit_all);
 }
 
@@ -75,7 +82,8 @@ bool TriggersFlowControl(const ReplicaOptions& options, uint64_t queued) {
 bool OmitsHistory(const wire::TraceCheckpoint& checkpoint, const Node& node) {
   if (node.history().bytes() > kHistoryOfCheckpoint) return true;
   std::string bytes;
-  FieldWriter writer(&bytes);
+  // Release 1.5 wrote layout 1 without its number.
+  FieldWriter writer(&bytes, std::max(checkpoint.layout(), 1U));
   writer(node.history());
   return checkpoint.fields().find(bytes) == std::string::npos;
 }

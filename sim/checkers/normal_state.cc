@@ -152,6 +152,7 @@ StateMachine Emptied(StateMachine state) {
 // Visits the parts of a node, as a checkpoint does.
 class PartSizes {
  public:
+  static uint32_t layout() { return UINT32_MAX; }  // includes every new field
   template <typename... Parts>
   void operator()(const Parts&... parts) {
     (Add(parts), ...);

@@ -141,7 +141,7 @@ TEST_F(RecordingTest, OfAnotherBuildSaysSo) {
     AppendTraceRecord(record.SerializeAsString(), &other);
   }
   const absl::StatusOr<ReplayReport> report = ReplayTrace(other);
-  EXPECT_TRUE(absl::IsFailedPrecondition(report.status())) << report.status();
+  EXPECT_TRUE(absl::IsDataLoss(report.status())) << report.status();
 }
 
 TEST_F(RecordingTest, TellsWhatItCannotDo) {
