@@ -98,7 +98,7 @@ class TestCluster {
     for (const RegistryDrop& drop : state.TakeDrops()) history.AddDrop(drop);
   }
 
-  // The cases are those of Node::AnswerOrWait.
+  // The cases are those of WatchService::AnswerOrWait.
   ReadReply ReadChanges(const Member& node, const Changes& asked) const {
     const auto& [state, history] = node;
     const std::optional<Revision> registry = state.CreatedOf(asked.registry);

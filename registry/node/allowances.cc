@@ -116,7 +116,7 @@ void Allowances::Update(const LeaderView& view, const std::string& name) {
   // those crashes may have been counted by now.
   const auto is_silent = [&](const auto& taker) {
     return !view.leases.HeardAsLeader(taker.first) &&
-           !(view.paced && type.hosts.contains(taker.first));
+           (view.legacy_scheduling || !type.hosts.contains(taker.first));
   };
   const bool one_is_counted =
       last != mailboxes.interruptions().end() &&

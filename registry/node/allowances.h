@@ -30,7 +30,7 @@ struct LeaderView {
   raft::Time now;
   ClusterTime cluster_now;
   bool clock_settled = true;
-  bool paced = false;  // false for the traces of releases before 1.5
+  bool legacy_scheduling = false;  // see Limits
 };
 
 class Allowances {

@@ -41,7 +41,7 @@ std::array<MessageStore::Line, 3> LinesInOrder(const DueRequests::View& view,
   std::array lines = {MessageStore::kImmediate, MessageStore::kTimed,
                       MessageStore::kRetries};
   const uint32_t phase = examination % kExaminationsPerRetriesFirst;
-  if (!view.paced) {
+  if (view.legacy_scheduling) {
     std::rotate(lines.begin(), lines.begin() + examination % lines.size(),
                 lines.end());
   } else if (phase == kExaminationsPerRetriesFirst - 1) {
@@ -96,7 +96,7 @@ class DueRequests::Examination {
     }
     const bool had_offers = offers_;
     for (Overdue& one : overdue_) {
-      if (one.holder == nullptr && (view_.paced || !had_offers)) {
+      if (one.holder == nullptr && (!view_.legacy_scheduling || !had_offers)) {
         OfferToAny(std::move(one.actor), one.first->crashes());
       }
     }
@@ -360,7 +360,7 @@ class DueRequests::Examination {
     Host* const chosen = *host;
     type_.taking.insert(chosen->request->asked.session);
     // The hosts get actors in turn, so that slow handlers use all of them.
-    if (view_.paced) std::rotate(host, host + 1, hosts_.end());
+    if (!view_.legacy_scheduling) std::rotate(host, host + 1, hosts_.end());
     Offer(chosen, std::move(actor));
   }
 
@@ -416,7 +416,8 @@ void DueRequests::TakeFinished(const View& view, Type* type,
                                std::vector<Request>* out) {
   size_t kept = 0;
   for (Request& request : type->waiting) {
-    const bool may_time_out = !view.paced || out->size() < kTimeoutsPerRunMax;
+    const bool may_time_out =
+        view.legacy_scheduling || out->size() < kTimeoutsPerRunMax;
     // Such a host learns the cluster's time from the response.
     if (!view.clock_settled && request.asked.host != DueActors::Host()) {
       request.until = std::max(request.until, view.now + kOfferTime);
@@ -440,7 +441,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
     deadline_ = rest_until_;
     return {};
   }
-  if (view.paced && size_ > kRequestsWithoutRest) {
+  if (!view.legacy_scheduling && size_ > kRequestsWithoutRest) {
     rest_until_ = view.now +
                   raft::Micros(kRestPerRequestUs * static_cast<int64_t>(size_));
   }

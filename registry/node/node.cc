@@ -44,8 +44,6 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       now_(now),
       role_(raft_.role()),
       term_(raft_.term()),
-      history_(config.limits.history_changes, config.limits.history_drops,
-               config.limits.history_bytes, /*pooled=*/!budget_.limited()),
       snapshots_(loaded.bytes) {
   CHECK(config_.limits.valid());
   CHECK_EQ(state_.applied(), raft_.snapshot().index);
@@ -78,7 +76,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const ClientClosed& closed) {
             access_.Drop(closed.connection);
             backlog_.Drop(closed.connection);
-            watchers_.Drop(closed.connection);
+            watches_.Drop(closed.connection);
             due_.Drop(closed.connection, now_);
             backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
@@ -86,7 +84,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const OutputFull& output) {
             backlog_.OnOutput(output);
             if (output.connection == ConnectionId()) return;
-            watchers_.Pause(output.connection, output.full);
+            watches_.Pause(output.connection, output.full);
           },
           [&](const raft::Flush&) { OnFlush(effects); },
           [&](const raft::TransferLeadership& transfer) {
@@ -290,10 +288,7 @@ void Node::OnFlush(Effects* effects) {
 
 void Node::FreeEnded() {
   const uint64_t applied = std::exchange(applied_in_turn_, 0);
-  if (!budget_.limited()) {
-    const uint64_t most = config_.limits.freed_per_turn;
-    return state_.FreeEnded(most + std::min(applied, UINT64_MAX - most));
-  }
+  if (legacy_scheduling()) return LegacyFreeEnded(applied);
   const uint64_t before = state_.work();
   const SessionId session =
       state_.freeing() ? state_.freeing_session() : SessionId();
@@ -304,16 +299,16 @@ void Node::FreeEnded() {
 
 bool Node::HasWorkLeft() const {
   return ((state_.freeing() || HasUnapplied()) && !WaitsForSnapshot()) ||
-         reads_put_off_ || backlog_.ready() || history_.busy() ||
-         watchers_.has_woken() ||
+         reads_put_off_ || backlog_.ready() ||
          (ClosesSessions() && ended_lives_.IsDue(leases_, now_)) ||
-         (watchers_.has_held() && !backlog_.output_full());
+         watches_.HasWorkLeft(backlog_.output_full());
 }
 
 raft::Time Node::NextDeadline() const {
   if (HasWorkLeft()) return now_;
   const raft::Time deadline = std::min(
-      {raft_.NextDeadline(), leases_.NextDeadline(), WatchersDeadline(),
+      {raft_.NextDeadline(), leases_.NextDeadline(),
+       watches_.NextDeadline(config_.raft.election),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
       {deadline, snapshots_.NextDeadline(), due_.NextDeadline(),
@@ -407,7 +402,7 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add("messages", all.pending);
   add("messages_failing", all.failing);
   add("messages_parked", all.parked);
-  if (budget_.limited()) add("messages_sent_in_future", all.sent_in_future);
+  if (!legacy_scheduling()) add("messages_sent_in_future", all.sent_in_future);
   if (cautious) add("messages_cautious", 1);
   if (clock_.skew() > kClockSkewTolerated) {
     add("clock_skew_ms", clock_.skew().value() / 1'000);
@@ -467,7 +462,7 @@ StatusReply Node::Status() const {
       {"snapshots_unreadable", counters_.snapshots_unreadable},
       {"states_disputed", states_disputed_ ? 1 : 0},
       {"transfers", counters_.transfers},
-      {"watchers", watchers_.size()},
+      {"watchers", watches_.size()},
       {"watches", counters_.watches},
       {"watches_woken", counters_.watches_woken},
   };

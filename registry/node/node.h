@@ -45,11 +45,11 @@
 #include "registry/node/removal_log.h"
 #include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
+#include "registry/node/watch_service.h"
 #include "registry/protocol/members.h"
 #include "registry/protocol/protocol.h"
 #include "registry/state/state_machine.h"
 #include "registry/watch/history.h"
-#include "registry/watch/watchers.h"
 
 namespace raregistry::registry {
 
@@ -124,7 +124,7 @@ class Node {
   // Node::Step does not check these limits; Intake queues the excess requests.
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
-    return !budget_.limited() ||
+    return legacy_scheduling() ||
            load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
                          config_.raft.limits.uncommitted_bytes);
   }
@@ -133,9 +133,9 @@ class Node {
   const raft::Raft& raft() const { return raft_; }
   const StateMachine& state() const { return state_; }
   const Leases& leases() const { return leases_; }
-  const History& history() const { return history_; }
+  const History& history() const { return watches_.history(); }
   const CatchUpLog& catch_up_log() const { return catch_up_log_; }
-  size_t watchers() const { return watchers_.size(); }
+  size_t watchers() const { return watches_.size(); }
   const Limits& limits() const { return config_.limits; }
   Room room() const { return room_; }
   ClusterTime cluster_time() const { return clock_.Read(now_); }
@@ -172,7 +172,7 @@ class Node {
   // while entries or changes wait for the next turn.
   bool CanBeSaved() const {
     return !snapshots_.taking().has_value() && !state_.snapshotting() &&
-           !state_.freeing() && !history_.busy() && !HasUnapplied();
+           !state_.freeing() && !history().busy() && !HasUnapplied();
   }
   // Applies the log up to `through`, for a node that is to go on from there.
   void CatchUp(raft::Index through);
@@ -180,12 +180,13 @@ class Node {
   template <typename F>
   void EachField(F& f) {
     f(raft_, leases_, links_, now_, role_, term_, batch_, batch_payloads_,
-      batch_news_, pending_, pending_first_, acknowledged_, reads_, history_,
-      watchers_, leader_lost_at_, transfer_asked_, transfers_, transfers_until_,
-      change_asked_, changes_, applied_in_turn_, snapshots_, backups_, room_,
-      memory_, early_, comparison_, states_disputed_, counters_, access_,
-      mark_soon_, admission_, catch_up_log_, load_, clock_, due_, backlog_,
-      reads_put_off_, ended_lives_, removals_);
+      batch_news_, pending_, pending_first_, acknowledged_, reads_);
+    watches_.EachField(f);
+    f(transfer_asked_, transfers_, transfers_until_, change_asked_, changes_,
+      applied_in_turn_, snapshots_, backups_, room_, memory_, early_,
+      comparison_, states_disputed_, counters_, access_, mark_soon_, admission_,
+      catch_up_log_, load_, clock_, due_, backlog_, reads_put_off_,
+      ended_lives_, removals_);
   }
 
  private:
@@ -328,18 +329,11 @@ class Node {
   // node_watches.cc: requests for changes.
   void OnChanges(ConnectionId connection, uint64_t request,
                  const Changes& asked, bool identities, Effects* effects);
-  void AnswerHistory(const Watcher& watcher, Effects* effects);
-  void AnswerOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
-  void AnswerChangesOrWait(Watcher watcher, size_t bytes_max, Effects* effects);
+  WatchService::Context WatchContext(Effects* effects);
   void FollowState();
   void FollowChanges();
-  Failure RefusalForWatch(ConnectionId connection, const Changes& asked) const;
-  void WakeForRegistriesAndAccounts();
   void AnswerWatchers(Effects* effects);
-  void AnswerWatchersWithoutBudget(Effects* effects);
   void NoteLeader();
-  bool CutOff() const;
-  raft::Time WatchersDeadline() const;
 
   // node_messages.cc: durable messages.
   void OnClockReading(const ClockReading& reading, Effects* effects);
@@ -386,7 +380,7 @@ class Node {
   // Whether so many old copies wait for the disk that the state must not
   // change.
   bool WaitsForSnapshot() const {
-    return budget_.limited() &&
+    return !legacy_scheduling() &&
            state_.snapshot_backlog() > config_.limits.snapshot_copy_bytes;
   }
   void BeginSnapshotIfDue(Effects* effects);
@@ -402,6 +396,11 @@ class Node {
   void OnStateMarks(const StateMarksReceived& received, Effects* effects);
   void TellStateMarks(Effects* effects);
   void CompareStates(Effects* effects);
+
+  // legacy_scheduling.cc: only for replays of releases before 1.5.
+  bool legacy_scheduling() const { return config_.limits.legacy_scheduling(); }
+  void LegacyFreeEnded(uint64_t applied);
+  void LegacyAdjustTotals(Revision type, MessagePage* page) const;
 
   NodeConfig config_;
   raft::Raft raft_;
@@ -437,13 +436,10 @@ class Node {
   ClusterClock clock_;
   DueRequests due_;
 
-  History history_;
-  Watchers watchers_{/*in_order=*/!budget_.limited()};
-  Revision registries_seen_;  // by those who wait for one
+  WatchService watches_{config_.limits};
   // The last change of accounts in the log while it is not applied yet
   // (pending_permissions.h); afterwards the last one that watchers have seen.
   Revision accounts_seen_;
-  raft::Time leader_lost_at_ = raft::Time::Never();  // Never: one is known
 
   WaitingTransfer transfer_asked_;  // while raft_ is asked
   std::vector<WaitingTransfer> transfers_;
@@ -452,7 +448,7 @@ class Node {
   WaitingChange change_asked_;  // while raft_ is asked
   std::vector<WaitingChange> changes_;
 
-  uint64_t applied_in_turn_ = 0;  // entries
+  uint64_t applied_in_turn_ = 0;  // entries, for LegacyFreeEnded
   SnapshotTaker snapshots_;
   Backups backups_;
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it

@@ -163,7 +163,7 @@ void Node::ApplyThrough(raft::Index through, Effects* effects) {
   while (state_.applied() < through && budget_.Has(Job::kApply) &&
          !WaitsForSnapshot()) {
     const raft::Entry& entry = raft_.entry(state_.applied() + 1);
-    if (entry.index == accounts_seen_) watchers_.WakeAll(history_);
+    if (entry.index == accounts_seen_) watches_.WakeAll();
     const ConnectionId connection =
         !pending_.empty() && entry.index == pending_first_
             ? pending_.front().connection

@@ -62,7 +62,7 @@ struct Limits {
   uint64_t snapshot_slice_bytes = kSnapshotSliceBytes;
   // Of slices that go to a follower together; one goes always.
   uint64_t snapshot_message_bytes = raft::kSnapshotPieceBytesMax;
-  // Only without `work_per_turn`: the registrations of ended sessions that a
+  // Only with legacy_scheduling(): the registrations of ended sessions that a
   // turn frees, beside one for each entry that it has applied.
   uint64_t freed_per_turn = 256;
   uint64_t watchers = kWatchersMax;
@@ -77,11 +77,13 @@ struct Limits {
   // See SyncPacer.
   uint64_t sync_spacing_us = 2'000;
   uint64_t sync_stall_us = 8'000;
-  // See TurnBudget. 0 is for the traces of releases before 1.5, and also turns
-  // off the two limits below.
-  uint64_t work_per_turn = kWorkPerTurn;
+  uint64_t work_per_turn = kWorkPerTurn;  // see TurnBudget
   uint64_t request_bytes = kRequestBytesMax;
   uint64_t snapshot_copy_bytes = kSnapshotCopyBytesMax;
+
+  // Whether the node behaves like the releases before 1.5, which had none of
+  // the last three limits. This is true only in replays of their traces.
+  constexpr bool legacy_scheduling() const { return work_per_turn == 0; }
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {

@@ -8,26 +8,6 @@
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
-namespace {
-
-// For the replay of its traces: release 1.4 ignored the open deliveries.
-raft::Duration LongestWaitOfRelease14(const MessageStore& store, Revision type,
-                                      ClusterTime now) {
-  constexpr size_t kSample = 256;
-  raft::Duration longest(0);
-  if (!store.Has(type)) return longest;
-  for (size_t line = 0; line < MessageStore::kTaken; ++line) {
-    size_t seen = 0;
-    for (const auto& [position, actor] :
-         store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
-      if (seen++ == kSample) break;
-      longest = std::max(longest, now - actor.first->waits_since());
-    }
-  }
-  return longest;
-}
-
-}  // namespace
 
 void Node::OnClockReading(const ClockReading& reading, Effects* effects) {
   clock_.OnReading(reading.node, reading.time, now_, raft_.members());
@@ -78,10 +58,13 @@ void Node::OnDue(ConnectionId connection, uint64_t request,
 }
 
 LeaderView Node::leader_view() const {
-  return {state_,           raft_,
-          leases_,          now_,
-          cluster_time(),   clock_.IsSettled(now_),
-          budget_.limited()};
+  return {state_,
+          raft_,
+          leases_,
+          now_,
+          cluster_time(),
+          clock_.IsSettled(now_),
+          legacy_scheduling()};
 }
 
 // A Take that the state machine will refuse must not affect the scheduling.
@@ -126,11 +109,7 @@ void Node::AddMessageTotals(const ListMessages& asked,
   if (asked.token != Revision()) return;
   const Revision type = state_.TypeOf(asked.registry);
   page->totals = state_.messages().TotalsOf(type, page->now);
-  if (!budget_.limited()) {
-    page->totals.sent_in_future = 0;
-    page->totals.longest_wait =
-        LongestWaitOfRelease14(state_.messages(), type, page->now);
-  }
+  if (legacy_scheduling()) LegacyAdjustTotals(type, page);
 }
 
 }  // namespace raregistry::registry

@@ -98,7 +98,7 @@ void Node::Respond(const WaitingRead& read, Job job, Effects* effects) {
   const auto& operation = std::get<ReadOperation>(read.what);
   const WorkCause cause{read.connection, SessionId(), OperationName(operation)};
   const std::optional<uint64_t> skipping =
-      budget_.limited() ? WorkOfSkipping(state_, operation) : 0;
+      legacy_scheduling() ? 0 : WorkOfSkipping(state_, operation);
   if (!skipping.has_value()) {
     budget_.Spend(job, budget_.share(), cause);
     return RefuseRead(read, effects);
@@ -123,7 +123,7 @@ void Node::RefuseRead(const WaitingRead& read, Effects* effects) {
 bool Node::HasRoomToWait(const WaitingRead& read) const {
   const Limits& limits = config_.limits;
   const uint64_t count = reads_.size() + backlog_.size();
-  if (!budget_.limited()) return count < limits.waiting_reads;
+  if (legacy_scheduling()) return count < limits.waiting_reads;
   if (std::holds_alternative<KeepAlive>(read.what)) {
     return count < WithReserve(limits.waiting_reads);
   }

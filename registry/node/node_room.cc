@@ -37,8 +37,8 @@ uint64_t Node::UnusedMemory() const {
 // anyway. The received state can have half of the limit.
 void Node::FreeMemoryForSnapshot() {
   const uint64_t limit = memory_.LimitOf(config_.raft.self);
-  if (limit == 0 || history_.bytes() == 0) return;
-  if (state_.memory() + history_.bytes() > limit / 2) FollowState();
+  if (limit == 0 || history().bytes() == 0) return;
+  if (state_.memory() + history().bytes() > limit / 2) FollowState();
 }
 
 void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {

@@ -28,18 +28,16 @@ void Node::CatchUp(raft::Index through) {
     state_.FreeEnded(UINT64_MAX);
     state_.TakeSessionChanges();
     FollowChanges();
-    TurnBudget unlimited;
-    history_.Advance(&unlimited, nullptr);
+    watches_.CatchUp(state_);
     budget_.EndTurn();
   }
-  registries_seen_ = state_.registries_changed();
   accounts_seen_ =
       FindAccountChange(raft_, state_.applied(), state_.accounts_changed());
 }
 
 // At the turn's end, when what was committed is applied.
 void Node::GoOnWithSnapshot(Effects* effects) {
-  if (budget_.limited()) {
+  if (!legacy_scheduling()) {
     snapshots_.OnBacklog(config_, now_, state_.snapshot_backlog(),
                          /*needed=*/HasUnapplied() || state_.freeing(),
                          is_leader());

@@ -26,7 +26,7 @@ OutputMeter::OutputMeter(const ReplicaOptions& options)
       all_max_(options.all_client_queues_bytes_max == 0
                    ? UINT64_MAX
                    : options.all_client_queues_bytes_max / 2),
-      noted_(options.limits.work_per_turn == 0
+      noted_(options.limits.legacy_scheduling()
                  ? UINT64_MAX
                  : std::min(kNotedBytes, one_max_)),
       patience_(options.frame_timeout) {}

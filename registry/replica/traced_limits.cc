@@ -56,7 +56,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   options->limits.sync_spacing_us = told.sync_spacing_us();
   options->limits.sync_stall_us = told.sync_stall_us();
   options->limits.work_per_turn = told.work_per_turn();
-  if (told.work_per_turn() > 0) {
+  if (!options->limits.legacy_scheduling()) {
     options->limits.request_bytes = told.request_bytes();
     options->limits.snapshot_copy_bytes = told.snapshot_copy_bytes();
   }

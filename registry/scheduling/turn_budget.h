@@ -67,12 +67,12 @@ struct TurnWork {
 class TurnBudget {
  public:
   // 0 means no limit.
-  explicit TurnBudget(uint64_t work_per_turn = 0)
+  explicit TurnBudget(uint64_t work_per_turn = kWorkPerTurn)
       : share_(work_per_turn == 0
                    ? UINT64_MAX
                    : std::max<uint64_t>(work_per_turn / kJobs, 1)) {}
+  static TurnBudget Unlimited() { return TurnBudget(0); }
 
-  bool limited() const { return share_ != UINT64_MAX; }
   // The most that one job gets.
   uint64_t share() const { return share_; }
   uint64_t spent(Job job) const {
@@ -83,7 +83,7 @@ class TurnBudget {
   // because a lone write would wait for it in each of its turns.
   uint64_t Left(Job job) const {
     uint64_t most = share_;
-    if (job >= Job::kFreeing && limited()) {
+    if (job >= Job::kFreeing && share_ != UINT64_MAX) {
       most = std::clamp(spent(Job::kCommands) + spent(Job::kApply) +
                             spent(Job::kReads) + spent(Job::kScans),
                         (share_ + kQuietPart - 1) / kQuietPart, share_);

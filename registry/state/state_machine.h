@@ -88,11 +88,16 @@ class StateMachine : private StateTables {
   // ---- costs. None of this is part of the state or its digest.
 
   // From here on, a process with more names than this is freed step by step, as
-  // a session is. memory() then also counts the texts of kept replies, of queue
-  // positions and of metadata. Releases before 1.5 did neither.
+  // a session is.
   void BoundCosts(uint64_t process_names_max) {
     process_names_max_ = process_names_max;
   }
+  static uint64_t ProcessNamesMax(const TurnBudget& budget) {
+    return budget.share() / WorkOf(16, 0);
+  }
+  // See Limits::legacy_scheduling. Processes are then freed at once, sessions
+  // are freed in order and without holds(), and memory() omits text_bytes().
+  void UseLegacyScheduling() { process_names_max_ = UINT64_MAX; }
   // The work of all entries and all freeing so far, as TurnBudget counts it.
   uint64_t work() const { return work_; }
   // The session and the operation of the last command.
@@ -225,7 +230,6 @@ class StateMachine : private StateTables {
   const std::vector<SessionDeparture>& departures() const {
     return departures_;
   }
-  // Only after BoundCosts.
   const std::vector<ChangeHold>& holds() const { return holds_; }
   void ClearChanges() {
     holds_.clear();
@@ -266,8 +270,9 @@ class StateMachine : private StateTables {
            kPlaceBytes * queued_ + kSessionBytes * sessions_.size() +
            identity_bytes_ + records_.record_bytes() +
            records_.receipt_bytes() + messages().bytes() +
-           (bounds_costs() ? text_bytes_ : 0);
+           (legacy_scheduling() ? 0 : text_bytes_);
   }
+  uint64_t text_bytes() const { return text_bytes_; }
 
  private:
   // Measured, beside the records themselves: a registration in the tree of its
@@ -291,7 +296,7 @@ class StateMachine : private StateTables {
     raft::Index at;
   };
 
-  bool bounds_costs() const { return process_names_max_ != UINT64_MAX; }
+  bool legacy_scheduling() const { return process_names_max_ == UINT64_MAX; }
   // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
   StateUpdate Update() {
@@ -488,7 +493,7 @@ class StateMachine : private StateTables {
   raft::Index applied_;
   raft::Version version_ = raft::kFirstVersion;
   std::deque<End> freeing_;  // in the order of the ends
-  uint64_t process_names_max_ = UINT64_MAX;
+  uint64_t process_names_max_ = ProcessNamesMax(TurnBudget());
   uint64_t work_ = 0;
   WorkCause last_command_;
   uint64_t text_bytes_ = 0;  // of kept replies, queue positions and metadata

@@ -74,7 +74,9 @@ uint64_t StateMachine::RemoveLargeProcess(Pid pid) {
 void StateMachine::BeginFreeing(const End& end, const Session& holder) {
   for (const auto& [registry, count] : holder.counts()) {
     registries_.at(registry).Uncount(count);
-    if (telling_ && bounds_costs()) holds_.push_back({registry, end.at});
+    if (telling_ && !legacy_scheduling()) {
+      holds_.push_back({registry, end.at});
+    }
   }
   registrations_ -= holder.registration_count();
   digest_ -= holder.registrations_digest();
@@ -86,7 +88,9 @@ void StateMachine::EndFreeing(size_t position, const Session& holder) {
   const End end = freeing_[position];
   freeing_.erase(freeing_.begin() + static_cast<ptrdiff_t>(position));
   for (const auto& [registry, count] : holder.counts()) {
-    if (telling_ && bounds_costs()) holds_.push_back({registry, end.at, true});
+    if (telling_ && !legacy_scheduling()) {
+      holds_.push_back({registry, end.at, true});
+    }
   }
   text_bytes_ -= holder.reply_memory();
   work_ += WorkOf(1 + holder.counts().size(), 0) +
@@ -149,7 +153,7 @@ void StateMachine::FreeEnded(uint64_t most, uint64_t work_max) {
   while (most > 0 && work_ - began < work_max && !freeing_.empty()) {
     most -= std::min(most, FreeStep(0));
   }
-  if (bounds_costs() && most > 0 && freeing_.size() > 1) {
+  if (!legacy_scheduling() && most > 0 && freeing_.size() > 1) {
     FreeUnblocked(work_max / 2);
   }
   ForgetDropped();

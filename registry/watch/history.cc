@@ -24,24 +24,25 @@ bool Matches(const Changes& asked, const ChangeView& change) {
 }
 
 History::History(uint64_t changes_max, uint64_t drops_max, uint64_t bytes_max,
-                 bool pooled)
+                 bool legacy_scheduling)
     : changes_max_(changes_max),
       drops_max_(drops_max),
       bytes_max_(bytes_max),
-      pooled_(pooled) {}
+      legacy_scheduling_(legacy_scheduling) {}
 
 void History::Begin(Revision at) {
-  *this = History(changes_max_, drops_max_, bytes_max_, pooled_);
+  *this = History(changes_max_, drops_max_, bytes_max_, legacy_scheduling_);
   begin_ = applied_ = all_ = at;
 }
 
 const RegistryHistory* History::Find(Revision registry) const {
-  const auto found = registries_.find(pooled_ ? Revision() : registry);
+  const auto found =
+      registries_.find(legacy_scheduling_ ? Revision() : registry);
   return found == registries_.end() ? nullptr : &found->second;
 }
 
 RegistryHistory& History::Touch(Revision registry) {
-  if (pooled_) registry = Revision();
+  if (legacy_scheduling_) registry = Revision();
   busy_.insert(registry);
   return registries_.try_emplace(registry, begin_).first->second;
 }
@@ -50,13 +51,15 @@ RegistryHistory& History::Touch(Revision registry) {
 
 void History::Add(const std::vector<ChangeHold>& holds,
                   const ChangeLog& changes, Revision through) {
-  if (pooled_) {
-    pooled_shown_ = this->through();
+  if (legacy_scheduling_) {
+    legacy_shown_ = this->through();
     Touch(Revision());
   }
   const Revision before = std::exchange(applied_, std::max(applied_, through));
   const uint64_t step = changes_max_ / kTimelessPart + 1;
-  if (!pooled_ && before.value() / step != applied_.value() / step) ForgetOld();
+  if (!legacy_scheduling_ && before.value() / step != applied_.value() / step) {
+    ForgetOld();
+  }
   for (const ChangeHold& hold : holds) {
     RegistryHistory& history = Touch(hold.registry);
     history.OnHold(hold);
@@ -117,7 +120,8 @@ void History::FitBytes() {
         registries_, {}, [](const auto& one) { return one.second.bytes(); });
     const uint64_t has = largest->second.bytes();
     // At most an eighth, because another registry may then be the largest.
-    const uint64_t less = pooled_ ? 1 : std::min(bytes() - most, has / 8 + 1);
+    const uint64_t less =
+        legacy_scheduling_ ? 1 : std::min(bytes() - most, has / 8 + 1);
     Trim(&Touch(largest->first), changes_max_, has - less);
     ForgetIdentities();
   }
@@ -147,11 +151,15 @@ void History::Advance(TurnBudget* budget, ChangeListener* listener) {
 bool History::Announce(Revision registry, RegistryHistory* history,
                        TurnBudget* budget, ChangeListener* listener) {
   const std::optional<Revision> gap = history->TakeGap();
-  if (listener != nullptr && gap && !pooled_) listener->OnGap(registry, *gap);
-  while (listener != nullptr && (pooled_ || listener->Wants(registry))) {
+  if (listener != nullptr && gap && !legacy_scheduling_) {
+    listener->OnGap(registry, *gap);
+  }
+  while (listener != nullptr &&
+         (legacy_scheduling_ || listener->Wants(registry))) {
     const std::optional<ChangeView> change = history->NextToAnnounce(applied_);
     if (!change.has_value()) return true;
-    const Revision shown = pooled_ ? pooled_shown_ : change->revision - 1;
+    const Revision shown =
+        legacy_scheduling_ ? legacy_shown_ : change->revision - 1;
     if (!budget->Has(Job::kWakeups) ||
         !listener->OnChange(*change, shown, budget)) {
       return false;
@@ -170,12 +178,12 @@ void History::Follow(const ChangeLog& changes, Revision through,
                      const std::vector<ChangeHold>& holds) {
   for (const auto& [registry, history] : registries_) busy_.insert(registry);
   Add(holds, changes, through);
-  TurnBudget unlimited;
+  TurnBudget unlimited = TurnBudget::Unlimited();
   Advance(&unlimited, nullptr);
 }
 
 void History::AddDrop(const RegistryDrop& drop) {
-  if (!pooled_ && registries_.contains(drop.registry)) {
+  if (!legacy_scheduling_ && registries_.contains(drop.registry)) {
     gone_.insert(drop.registry);
     busy_.insert(drop.registry);
   }
@@ -188,7 +196,7 @@ void History::AddDrop(const RegistryDrop& drop) {
       [](const auto& a, const auto& b) { return a.second < b.second; });
   drops_begin_ = std::max(drops_begin_, oldest->second);
   dropped_.erase(oldest);
-  if (pooled_) {
+  if (legacy_scheduling_) {
     SetBeginnings({{Revision(), {std::max(begin(), drops_begin_), {}}}});
   }
 }
@@ -206,9 +214,10 @@ void History::AddEnded(const EndedIdentity& ended) {
 // their own. No change of a session is later than its end.
 void History::ForgetIdentities() {
   while (!ends_.empty() &&
-         (pooled_ ? ends_.front().first <= begin()
-                  : ends_.size() > kHistoryChanges ||
-                        identity_bytes_ > bytes_max_ / kIdentitiesPart)) {
+         (legacy_scheduling_
+              ? ends_.front().first <= begin()
+              : ends_.size() > kHistoryChanges ||
+                    identity_bytes_ > bytes_max_ / kIdentitiesPart)) {
     const auto found = identities_.find(ends_.front().second);
     identity_bytes_ -= found->second.bytes();
     identities_.erase(found);
@@ -297,7 +306,7 @@ std::optional<ReloadCause> History::WhyReload(const std::string& name,
     cause =
         history == nullptr ? ReloadCause::kLoadedSnapshot : history->cause();
   }
-  return cause && pooled_ ? ReloadCause::kUnknown : cause;
+  return cause && legacy_scheduling_ ? ReloadCause::kUnknown : cause;
 }
 
 const ProgramIdentity* History::FindEnded(SessionId session) const {

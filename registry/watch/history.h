@@ -58,10 +58,11 @@ class ChangeListener {
 // revision that created it. A copy is independent of the original.
 class History {
  public:
-  // `pooled` is for the traces of releases before 1.5, in which all registries
-  // share one sequence of changes and its limits. It reports no gaps.
+  // With Limits::legacy_scheduling, all registries share one sequence of
+  // changes and its limits, and no gaps are reported.
   explicit History(uint64_t changes_max, uint64_t drops_max = kRegistriesMax,
-                   uint64_t bytes_max = kHistoryBytes, bool pooled = false);
+                   uint64_t bytes_max = kHistoryBytes,
+                   bool legacy_scheduling = false);
 
   // Clears the history, which then starts after revision `at`.
   void Begin(Revision at);
@@ -108,7 +109,9 @@ class History {
   Revision announced(Revision registry) const;
   // No registry begins earlier, or is readable through an earlier revision.
   Revision begin() const { return begin(Revision()); }
-  Revision through() const { return pooled_ ? through(Revision()) : all_; }
+  Revision through() const {
+    return legacy_scheduling_ ? through(Revision()) : all_;
+  }
   // The changes of the registry that has the most. O(registries).
   uint64_t size() const;
   // As ChangeView::size and ProgramIdentity::bytes count them.
@@ -165,12 +168,12 @@ class History {
   uint64_t changes_max_;
   uint64_t drops_max_;
   uint64_t bytes_max_;
-  bool pooled_;
+  bool legacy_scheduling_;
   Revision begin_;
   Revision applied_;  // the last `through` of Add
   Revision all_;      // its last value at which every registry was readable
   Revision newest_;
-  Revision pooled_shown_;  // through() before the last Add
+  Revision legacy_shown_;  // through() before the last Add
   uint64_t bytes_ = 0;
   std::map<Revision, RegistryHistory> registries_;
   absl::btree_set<Revision> busy_;  // the registries that Advance must visit

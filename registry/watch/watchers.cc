@@ -79,7 +79,8 @@ void Watchers::AddWoken(Watcher watcher) {
 }
 
 void Watchers::Enqueue(Watcher watcher) {
-  const ConnectionId queue = in_order_ ? ConnectionId() : watcher.connection;
+  const ConnectionId queue =
+      legacy_scheduling_ ? ConnectionId() : watcher.connection;
   woken_.Push(queue, std::move(watcher), 1);
 }
 
@@ -112,9 +113,9 @@ void Watchers::Wake(WatchId id, Revision shown) {
   const Revision checked = waiting_.at(id).checked;
   Watcher watcher = Remove(id);
   if (closed_.contains(watcher.connection)) return;
-  if (!watcher.gathers && (in_order_ || watcher.asked.skip == 0)) {
-    watcher.asked.after =
-        std::max({watcher.asked.after, shown, in_order_ ? shown : checked});
+  if (!watcher.gathers && (legacy_scheduling_ || watcher.asked.skip == 0)) {
+    watcher.asked.after = std::max(
+        {watcher.asked.after, shown, legacy_scheduling_ ? shown : checked});
   }
   Enqueue(std::move(watcher));
 }
@@ -149,11 +150,7 @@ bool Watchers::OnChange(const ChangeView& change, Revision shown,
   group.ranges.Find(InSpace(SpaceOf(change.registration.pid), change.key), most,
                     &found);
   budget->Spend(Job::kWakeups, kItemWork + kWatcherWork * found.size());
-  if (in_order_) {
-    std::ranges::sort(found, {}, [this](const WatchId& id) {
-      return std::pair(!waiting_.at(id).watcher.asked.range.one(), id);
-    });
-  }
+  if (legacy_scheduling_) LegacySort(&found);
   for (const WatchId& id : found) Wake(id, shown);
   return found.size() < most;
 }
@@ -164,16 +161,11 @@ void Watchers::OnGap(Revision registry, Revision shown) {
   const GroupId group = live->second;
   retired_.emplace(group, shown);
   live_.erase(live);
-  if (!in_order_) return;
-  std::vector<WatchId> all;
-  for (const auto& [id, waiting] : waiting_) {
-    if (waiting.group == group) all.push_back(id);
-  }
-  for (const WatchId& id : all) Wake(id, shown);
+  if (legacy_scheduling_) LegacyWakeGroup(group, shown);
 }
 
 void Watchers::WakeAll(const History& history) {
-  if (in_order_) return WakeAllAtOnce(history.through());
+  if (legacy_scheduling_) return WakeAllAtOnce(history.through());
   while (!live_.empty()) {
     // A missing registry may have been created, and changed, in this turn.
     const Revision registry = live_.begin()->first;
@@ -238,14 +230,6 @@ std::optional<Watcher> Watchers::TakeWoken(bool also_held) {
   return std::nullopt;
 }
 
-std::vector<Watcher> Watchers::TakeDue(raft::Time now) {
-  std::vector<Watcher> due;
-  while (!times_.empty() && times_.begin()->first <= now) {
-    Count(due.emplace_back(Remove(times_.begin()->second)), -1);
-  }
-  return due;
-}
-
 void Watchers::Drop(ConnectionId connection) {
   woken_.Drop(connection);
   held_.Drop(connection);
@@ -255,7 +239,7 @@ void Watchers::Drop(ConnectionId connection) {
   total_.bytes -= own->second.bytes;
   of_connection_.erase(own);
   closed_.insert(connection);
-  FreeClosed(connection, in_order_ ? SIZE_MAX : kFreedAtOnce);
+  FreeClosed(connection, legacy_scheduling_ ? SIZE_MAX : kFreedAtOnce);
 }
 
 void Watchers::FreeClosed(ConnectionId connection, size_t most) {

@@ -40,9 +40,10 @@ struct Watcher {
 // of the original.
 class Watchers final : public ChangeListener {
  public:
-  // `in_order` is for the traces of releases before 1.5, in which watchers are
-  // woken at once, and wait in one queue.
-  explicit Watchers(bool in_order = false) : in_order_(in_order) {}
+  // With Limits::legacy_scheduling, watchers are woken at once, and wait in one
+  // queue.
+  explicit Watchers(bool legacy_scheduling = false)
+      : legacy_scheduling_(legacy_scheduling) {}
 
   // The watcher matches no change up to `checked`. It replaces a waiting one
   // with the same connection and request: a client may reuse a number, and a
@@ -82,9 +83,10 @@ class Watchers final : public ChangeListener {
     return woken_.paused(connection);
   }
 
-  // Only with `in_order`. TakeDue returns the watchers that have timed out.
+  // Like WakeAll, but without waiting for Sweep. Only replays need this.
   void WakeAllAtOnce(Revision shown);
-  std::vector<Watcher> TakeDue(raft::Time now);
+  // Removes and returns the watchers that have timed out.
+  std::vector<Watcher> LegacyTakeDue(raft::Time now);
 
   size_t size() const { return total_.count; }
   uint64_t bytes() const { return total_.bytes; }  // of memory
@@ -128,8 +130,10 @@ class Watchers final : public ChangeListener {
   void Enqueue(Watcher watcher);
   bool IndexBefore(Revision revision, Group* group, TurnBudget* budget);
   void FreeClosed(ConnectionId connection, size_t most);
+  void LegacySort(std::vector<WatchId>* found) const;
+  void LegacyWakeGroup(GroupId group, Revision shown);
 
-  bool in_order_;
+  bool legacy_scheduling_;
   std::map<WatchId, Waiting> waiting_;
   FairQueue<Watcher> woken_;
   FairQueue<Watcher> held_;

@@ -231,7 +231,7 @@ void RecordOperator::DelayResponses(bool delay) {
 // of that half.
 void RecordOperator::PlanBallast() {
   const uint64_t target = context_->options.memory / 2 * 93 / 100;
-  const uint64_t used = world_->state().memory();
+  const uint64_t used = world_->state().memory() - world_->state().text_bytes();
   if (used >= target) return;
   planned_.emplace_back(
       Ballast(std::min<uint64_t>(target - used, registry::kValueBytesMax)));

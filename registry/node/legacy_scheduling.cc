@@ -1,0 +1,98 @@
+// Only replays of releases before 1.5 run this code, so its behavior must never
+// change. See Limits::legacy_scheduling.
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "registry/node/node.h"
+#include "registry/node/watch_service.h"
+
+namespace raregistry::registry {
+namespace {
+
+// Release 1.4 ignored the open deliveries.
+raft::Duration LegacyLongestWait(const MessageStore& store, Revision type,
+                                 ClusterTime now) {
+  constexpr size_t kSample = 256;
+  raft::Duration longest(0);
+  if (!store.Has(type)) return longest;
+  for (size_t line = 0; line < MessageStore::kTaken; ++line) {
+    size_t seen = 0;
+    for (const auto& [position, actor] :
+         store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
+      if (seen++ == kSample) break;
+      longest = std::max(longest, now - actor.first->waits_since());
+    }
+  }
+  return longest;
+}
+
+}  // namespace
+
+void Node::LegacyAdjustTotals(Revision type, MessagePage* page) const {
+  page->totals.sent_in_future = 0;
+  page->totals.longest_wait =
+      LegacyLongestWait(state_.messages(), type, page->now);
+}
+
+void Node::LegacyFreeEnded(uint64_t applied) {
+  const uint64_t most = config_.limits.freed_per_turn;
+  state_.FreeEnded(most + std::min(applied, UINT64_MAX - most));
+}
+
+void WatchService::LegacyFollowChanges(StateMachine* state,
+                                       TurnBudget* budget) {
+  const Revision shown = history_.through();
+  history_.Add(state->holds(), state->changes(), state->told_through());
+  state->ClearChanges();
+  history_.Advance(budget, &watchers_);
+  const std::vector<RegistryDrop> drops = state->TakeDrops();
+  for (const RegistryDrop& drop : drops) history_.AddDrop(drop);
+  if (history_.begin() > shown || !drops.empty()) {
+    watchers_.WakeAllAtOnce(shown);
+  }
+}
+
+void WatchService::LegacyFlush(const Context& context) {
+  constexpr size_t kAnswersOfATurn = 4;
+  if (CutOff(context)) {
+    WakeAll();
+    while (const std::optional<Watcher> watcher = watchers_.TakeWoken()) {
+      context.redirect({watcher->connection, watcher->request});
+    }
+    return;
+  }
+  WakeForRegistriesAndAccounts(context);
+  for (Watcher& watcher : watchers_.LegacyTakeDue(context.now)) {
+    if (watcher.gathers) {
+      watchers_.AddWoken(std::move(watcher));
+      continue;
+    }
+    // No change matched, but the history may no longer reach back to `after`.
+    watcher.asked.after = std::max(watcher.asked.after, history_.through());
+    Serve(std::move(watcher), 0, context);
+  }
+  std::vector<Watcher> woken;
+  while (woken.size() < kAnswersOfATurn) {
+    std::optional<Watcher> watcher = watchers_.TakeWoken();
+    if (!watcher.has_value()) break;
+    woken.push_back(*std::move(watcher));
+  }
+  context.woken += woken.size();
+  std::ranges::sort(woken, {}, [](const Watcher& watcher) {
+    return std::pair(watcher.connection, watcher.request);
+  });
+  for (size_t first = 0, end = 0; first < woken.size(); first = end) {
+    while (end < woken.size() &&
+           woken[end].connection == woken[first].connection) {
+      ++end;
+    }
+    const size_t share = context.config.limits.changes_bytes / (end - first);
+    for (size_t i = first; i < end; ++i) {
+      Serve(woken[i], share, context);
+    }
+  }
+}
+
+}  // namespace raregistry::registry
