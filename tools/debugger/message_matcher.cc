@@ -16,6 +16,12 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
   if (const auto* receive = std::get_if<raft::Receive>(&event)) {
     links_[{receive->from, place.member}].received.push_back(
         {raft::DigestOf(receive->message), counts.received++, place, at});
+    const auto note = [&](const auto* beat) {
+      if (beat == nullptr || beat->round == raft::Round(0)) return;
+      heartbeats_[place.member].try_emplace({beat->term, beat->round}, at);
+    };
+    note(std::get_if<raft::Heartbeat>(&receive->message));
+    note(std::get_if<raft::HeartbeatReply>(&receive->message));
   }
   for (const registry::Effect& effect : effects) {
     const auto* send = std::get_if<raft::Send>(&effect);
@@ -75,6 +81,36 @@ MessageMatcher::Shortest() const {
   return shortest;
 }
 
+MessageMatcher::LastDeliveries MessageMatcher::FindLastDeliveries() const {
+  LastDeliveries all;
+  for (const auto& [ends, link] : links_) {
+    Place& last = all[ends];
+    ForEachArrived(
+        link, [&](const Letter& sent, const Letter&) { last = sent.place; });
+  }
+  return all;
+}
+
+// Two followers exchange no messages, but hear each heartbeat at about the same
+// time.
+void MessageMatcher::AlignByHeartbeats(raft::NodeId from, raft::NodeId to,
+                                       Clocks* clocks) const {
+  constexpr int64_t kSameClockUs = 50'000;
+  if (!clocks->ahead.contains(from) || clocks->ahead.contains(to)) return;
+  const auto& theirs = heartbeats_.at(to);
+  std::vector<int64_t> differences;
+  for (const auto& [beat, at] : heartbeats_.at(from)) {
+    const auto found = theirs.find(beat);
+    if (found == theirs.end()) continue;
+    differences.push_back((found->second - at).value());
+  }
+  if (differences.empty()) return;
+  std::ranges::sort(differences);
+  const int64_t median = differences[differences.size() / 2];
+  clocks->ahead[to] =
+      clocks->ahead[from] + (std::abs(median) < kSameClockUs ? 0 : median);
+}
+
 // A message takes the same time either way, more or less:
 //   n1 -> n2: 5.1 ms by their clocks; n2 -> n1: -4.9 ms
 //   n2's clock is 5 ms ahead, and that may be wrong by 0.1 ms
@@ -100,6 +136,14 @@ MessageMatcher::Clocks MessageMatcher::Align() const {
       clocks.ahead[to] =
           clocks.ahead[from] + (std::abs(ahead) <= error ? 0 : ahead);
       reached.push_back(to);
+    }
+  }
+  clocks.rough = reached.size() < counts_.size();
+  for (size_t pass = reached.size(); pass < counts_.size(); ++pass) {
+    for (const auto& from : heartbeats_) {
+      for (const auto& to : heartbeats_) {
+        AlignByHeartbeats(from.first, to.first, &clocks);
+      }
     }
   }
   return clocks;

@@ -34,8 +34,13 @@ class MessageMatcher {
   struct Clocks {
     std::map<raft::NodeId, raft::Duration> ahead;
     raft::Duration error;
+    bool rough = false;  // The error bound does not hold for some member.
   };
   Clocks Align() const;
+
+  // For each sender and receiver, the last turn whose message has arrived.
+  using LastDeliveries = std::map<std::pair<raft::NodeId, raft::NodeId>, Place>;
+  LastDeliveries FindLastDeliveries() const;
 
  private:
   struct Letter {
@@ -54,7 +59,13 @@ class MessageMatcher {
   // The shortest time from one member to another by their own clocks.
   std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration> Shortest()
       const;
+  void AlignByHeartbeats(raft::NodeId from, raft::NodeId to,
+                         Clocks* clocks) const;
 
+  // When each member first received a heartbeat or a response to it.
+  std::map<raft::NodeId,
+           std::map<std::pair<raft::Term, raft::Round>, raft::Time>>
+      heartbeats_;
   std::map<std::pair<raft::NodeId, raft::NodeId>, Link> links_;  // from, to
   std::map<raft::NodeId, Counts> counts_;
 };

@@ -14,6 +14,8 @@ using registry::TraceRun;
 namespace {
 
 constexpr std::string_view kDumpSuffix = "-asked.trace";
+// A message may still be on its way for this long.
+constexpr raft::Duration kTransitMax = raft::Millis(1'000);
 
 // A node names a recording after the second in which it saves the file. Only a
 // dump is known to end at that time: after a crash, for example, the file is
@@ -66,6 +68,7 @@ Recording::Recording(std::vector<MemberTrace> lives)
     counts.received = matcher.counts(lives_[i].report.node).received;
   }
   matches_ = matcher.Match();
+  deliveries_ = matcher.FindLastDeliveries();
   clocks_ = matcher.Align();
   for (const MemberTrace& life : lives_) {
     if (!life.usable) continue;
@@ -95,6 +98,20 @@ void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
                                   raft::Half::kAfter, raft::Standing::kVoter));
   life->problem = run->problem();
   life->report = run->Report();
+}
+
+bool Recording::WouldShowArrival(const Turn& sent,
+                                 raft::NodeId receiver) const {
+  const auto last = deliveries_.find({sent.place.member, receiver});
+  // Messages arrive in order, so an overtaken message is no longer on its way.
+  const bool overtaken =
+      last != deliveries_.end() && last->second.step > sent.place.step;
+  const raft::Time due = overtaken ? sent.at : sent.at + kTransitMax;
+  return std::ranges::any_of(lives_, [&](const MemberTrace& life) {
+    return life.usable && life.report.node == receiver &&
+           Shared(receiver, life.begin) + clocks_.error <= sent.at &&
+           due <= Shared(receiver, life.end);
+  });
 }
 
 raft::Duration Recording::Ahead(raft::NodeId member) const {
@@ -152,7 +169,9 @@ std::string Recording::Headline() const {
                       static_cast<double>((end_ - begin_).value()) / 1e6),
       Grouped(steps()), " steps, ",
       as_recorded() ? "all as recorded" : "not all as recorded");
-  if (members().size() > 1) {
+  if (clocks_.rough) {
+    text += "; clock offsets are estimated";
+  } else if (members().size() > 1) {
     absl::StrAppend(
         &text,
         absl::StrFormat("; clocks agree to %.1f ms",
@@ -204,6 +223,9 @@ void Recording::Play(const TurnBuilderOptions& options,
         next.has_value() ? std::nullopt : first->run->Report().mismatch;
     if (turn.has_value()) {
       if (mismatch.has_value()) turn->differs = mismatch->what;
+      for (Item& item : turn->out) {
+        item.lost = item.lost && WouldShowArrival(*turn, item.peer);
+      }
       if (!observer.on_turn(*turn, first->run->replica().node())) return;
     }
     if (!ran || !next.has_value()) {

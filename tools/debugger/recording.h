@@ -60,11 +60,13 @@ class Recording : public Run {
 
  private:
   void RunOnce(MemberTrace* life, MessageMatcher* matcher);
+  bool WouldShowArrival(const Turn& sent, raft::NodeId receiver) const;
   raft::Duration Ahead(raft::NodeId member) const;
   raft::Time Shared(raft::NodeId member, raft::Time at) const;
 
   std::vector<MemberTrace> lives_;  // by member, then by time
   std::map<raft::NodeId, Matches> matches_;
+  MessageMatcher::LastDeliveries deliveries_;
   MessageMatcher::Clocks clocks_;
   raft::Time begin_ = raft::Time::Never();
   raft::Time end_;

@@ -1,6 +1,7 @@
 // Three members of release 2 were recorded: a lease ran out, then all stopped.
 #include "tools/debugger/recording.h"
 
+#include <algorithm>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -105,6 +106,32 @@ TEST(Recording, OneMemberAlone) {
   const Recording recording({Read(1)});
   EXPECT_THAT(StoryOf(recording),
               testing::Contains(testing::HasSubstr("services/db is free")));
+}
+
+size_t CountLost(const Run& run) {
+  size_t lost = 0;
+  Walk(run, {}, [&](const Stop& stop) {
+    lost += std::ranges::count_if(stop.turn.out, &Item::lost);
+    return true;
+  });
+  return lost;
+}
+
+TEST(Recording, AMessageIsNotLostIfItsReceiverWasNotRecorded) {
+  EXPECT_EQ(CountLost(Recording({Read(3)})), 0u);
+  MemberTrace half = Read(1);
+  half.bytes.resize(half.bytes.size() / 2);
+  EXPECT_EQ(CountLost(Recording({half, Read(3)})), 0u);
+}
+
+TEST(Recording, FollowersAreAlignedWithoutTheirLeader) {
+  const raft::Receive beat{.from = {3, 1},
+                           .message = raft::Heartbeat{.term = raft::Term(1),
+                                                      .round = raft::Round(7)}};
+  MessageMatcher matcher;
+  matcher.OnStep({{1, 1}, 1}, raft::Time(1'000'000), beat, {});
+  matcher.OnStep({{2, 1}, 1}, raft::Time(9'000'000), beat, {});
+  EXPECT_EQ(matcher.Align().ahead.at({2, 1}), raft::Millis(8'000));
 }
 
 }  // namespace

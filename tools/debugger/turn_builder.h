@@ -34,7 +34,7 @@ struct Counts {
 // Where each message that a member sent arrived, and where each message that it
 // received was sent, both in the member's order. MessageMatcher computes this.
 struct Matches {
-  std::vector<Place> arrived;  // of what it sent; no place: lost
+  std::vector<Place> arrived;  // of what it sent; no place: not seen
   std::vector<Place> sent;     // of what it got; no place: unknown
 };
 
