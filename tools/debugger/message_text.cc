@@ -141,6 +141,13 @@ std::string Of(const registry::CommandReply& reply) {
   return text;
 }
 
+std::string IdentityWords(const registry::ProgramIdentity& identity) {
+  if (identity.empty()) return "";
+  const auto& [machine, program] = identity;
+  return absl::StrCat(" (", program.empty() ? "a program" : Escaped(program),
+                      machine.empty() ? "" : " on ", Escaped(machine), ")");
+}
+
 }  // namespace
 
 std::string Name(std::string_view registry, std::string_view key) {
@@ -148,12 +155,12 @@ std::string Name(std::string_view registry, std::string_view key) {
 }
 
 std::string HolderWords(const NameChange& name) {
-  const auto& [machine, program] = name.holder;
-  std::string text = Words(name.change.registration.pid);
-  if (name.holder.empty()) return text;
-  return absl::StrCat(text, " (",
-                      program.empty() ? "a program" : Escaped(program),
-                      machine.empty() ? "" : " on ", Escaped(machine), ")");
+  return Words(name.change.registration.pid) + IdentityWords(name.holder);
+}
+
+std::string SessionWords(SessionId session,
+                         const registry::ProgramIdentity& identity) {
+  return absl::StrCat("session ", session.value(), IdentityWords(identity));
 }
 
 std::string Words(const registry::Value& value) {
@@ -384,7 +391,7 @@ std::string Words(const registry::Operation& operation,
           },
           [](const registry::ChangeAccount& change) {
             return absl::StrCat(std::visit(PartWords, change.what), " ",
-                                change.account);
+                                Escaped(change.account));
           },
           [](const registry::TakeAdminSecret&) {
             return std::string("the administrator's secret, as configured");

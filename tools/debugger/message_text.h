@@ -33,6 +33,9 @@ std::string RefusalWords(const registry::SaveRecord& save,
                          raft::FoundingId founding);
 // "17:0 (billing on host-a)", or "17:0" if the session has no identity.
 std::string HolderWords(const NameChange& name);
+// "session 17 (billing on host-a)", or "session 17".
+std::string SessionWords(registry::SessionId session,
+                         const registry::ProgramIdentity& identity);
 
 // Whether a host has released the name of one of its actors.
 bool IsDeactivation(const registry::RegistrationChange& change);

@@ -33,6 +33,21 @@ std::optional<absl::Time> DumpTime(std::string_view path) {
   return time + absl::Milliseconds(500);
 }
 
+// A flight recording begins after its connections have opened.
+std::vector<raft::NodeId> ConnectedAtStart(const raft::Raft& raft) {
+  std::vector<raft::NodeId> peers;
+  for (const raft::Peer& peer : raft.peers()) {
+    if (!peer.gone) peers.push_back(peer.id);
+  }
+  return peers;
+}
+
+bool IsFlightRecording(std::string_view file) {
+  registry::wire::TraceRecord first;
+  return registry::TraceReader(file).Next(&first).value_or(false) &&
+         first.header().version() == registry::kRecordingVersion;
+}
+
 }  // namespace
 
 std::string UtcText(absl::Time time) {
@@ -190,6 +205,7 @@ void Recording::Play(const TurnBuilderOptions& options,
     std::unique_ptr<TraceRun> run;
     std::unique_ptr<TurnBuilder> builder;
     raft::Time next = raft::Time::Never();
+    std::vector<raft::NodeId> connected;
   };
   std::vector<Player> players;
   raft::Time now;
@@ -205,6 +221,10 @@ void Recording::Play(const TurnBuilderOptions& options,
              matches == matches_.end() ? nullptr : &matches->second),
          .next = Shared(member, life.begin)});
     Player* player = &players.back();
+    if (IsFlightRecording(life.bytes)) {
+      player->connected =
+          ConnectedAtStart(player->run->replica().node().raft());
+    }
     player->run->SetObserver(
         [&now, run = player->run.get(), builder = player->builder.get()](
             const registry::Event& event, const registry::Effects& effects) {
@@ -223,6 +243,7 @@ void Recording::Play(const TurnBuilderOptions& options,
         next.has_value() ? std::nullopt : first->run->Report().mismatch;
     if (turn.has_value()) {
       if (mismatch.has_value()) turn->differs = mismatch->what;
+      turn->connected = std::exchange(first->connected, {});
       for (Item& item : turn->out) {
         item.lost = item.lost && WouldShowArrival(*turn, item.peer);
       }

@@ -2,6 +2,7 @@
 #include "tools/debugger/recording.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tools/debugger/show.h"
@@ -18,6 +20,8 @@ namespace raregistry::tools {
 namespace {
 
 using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
 
 MemberTrace Read(int member) {
   const std::string path =
@@ -132,6 +136,39 @@ TEST(Recording, FollowersAreAlignedWithoutTheirLeader) {
   matcher.OnStep({{1, 1}, 1}, raft::Time(1'000'000), beat, {});
   matcher.OnStep({{2, 1}, 1}, raft::Time(9'000'000), beat, {});
   EXPECT_EQ(matcher.Align().ahead.at({2, 1}), raft::Millis(8'000));
+}
+
+// Reads the files whose names contain `part`.
+Recording Failover(const std::string& release, const std::string& part = "") {
+  std::vector<MemberTrace> lives;
+  for (const auto& entry : std::filesystem::directory_iterator(
+           "testdata/traces/failover/" + release)) {
+    const std::string name = entry.path().filename();
+    if (name.find(part) == std::string::npos) continue;
+    std::ifstream file(entry.path(), std::ios::binary);
+    lives.push_back(
+        {.path = name, .bytes = {std::istreambuf_iterator<char>(file), {}}});
+  }
+  return Recording(std::move(lives));
+}
+
+TEST(Recording, TheStoryHasEvictionsKillsAndActions) {
+  const std::string story = absl::StrJoin(StoryOf(Failover("1.5")), "\n");
+  for (const char* text :
+       {"a client transfers the leadership to n1\n",
+        "(registryctl on ops) evicts session 9\n",
+        "s/job is free: session 9 (billing on web1) was evicted\n",
+        "deletes the record s/k1\n",
+        "deletes the record s/k6; that makes 6 such actions",
+        "drops the registry s, which fails: conflict\n",
+        "n2 loses n1, whose trace ends here: killed\n"}) {
+    EXPECT_THAT(story, HasSubstr(text));
+    EXPECT_EQ(story.find(text), story.rfind(text)) << text;
+  }
+  EXPECT_THAT(story, Not(HasSubstr("s/k5")));
+  EXPECT_THAT(story, Not(HasSubstr("private")));
+  EXPECT_THAT(StoryOf(Failover("1.5", "n3")),
+              testing::Contains(HasSubstr("s/k1 (result not recorded)")));
 }
 
 }  // namespace

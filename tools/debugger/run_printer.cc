@@ -117,10 +117,14 @@ void RunPrinter::Turn(const tools::Turn& turn,
   if (json_) return Print(JsonOf(turn, begin_) + "\n");
   std::string text =
       absl::StrCat(ToString(turn.place), "  ", At(turn.at), "  ");
-  for (size_t i = 0; i < story.size(); ++i) {
-    absl::StrAppend(&text, i == 0 ? "" : "; ", story[i].text);
+  bool notable = false;
+  for (const RunEvent& event : story) {
+    // A summary of actions may belong to an earlier turn.
+    if (event.place.valid() && event.place != turn.place) continue;
+    absl::StrAppend(&text, notable ? "; " : "", event.text);
+    notable = true;
   }
-  if (story.empty()) {
+  if (!notable) {
     absl::StrAppend(&text, std::string(ToString(turn.after.role)), " of term ",
                     turn.after.term.value(), ", commit ",
                     turn.after.commit.value());

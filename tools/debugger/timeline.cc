@@ -15,6 +15,10 @@ using registry::Reason;
 constexpr raft::Duration kLongPause = raft::Millis(500);
 constexpr raft::Duration kSlowDisk = raft::Millis(250);
 
+constexpr uint64_t kActionsListed = 3;
+// A series of actions ends after this time without another action.
+constexpr raft::Duration kSeriesGap = raft::Millis(2'000);
+
 std::string Names(const std::vector<raft::NodeId>& members) {
   std::string text;
   for (size_t i = 0; i < members.size(); ++i) {
@@ -26,16 +30,17 @@ std::string Names(const std::vector<raft::NodeId>& members) {
   return text;
 }
 
-std::string WhyGone(const registry::RegistrationChange& change) {
+std::string WhyGone(const NameChange& name, bool evicted = false) {
+  const registry::RegistrationChange& change = name.change;
   const std::string session =
-      absl::StrCat("session ", change.registration.pid.session.value());
+      SessionWords(change.registration.pid.session, name.holder);
   switch (change.gone) {
     case Reason::kLeaseRanOut:
       return absl::StrCat("the lease of ", session, " ran out");
     case Reason::kConnectionClosed:
       return absl::StrCat("the client of ", session, " is gone");
     case Reason::kSessionEnded:
-      return session + " ended";
+      return session + (evicted ? " was evicted" : " ended");
     case Reason::kProcessEnded:
       if (IsDeactivation(change)) return "the actor was deactivated";
       return absl::StrCat("process ", Words(change.registration.pid), " ended");
@@ -75,13 +80,20 @@ void Timeline::OnNote(const RunObserver::Note& note) {
                     .lasted = note.lasts});
 }
 
+std::vector<RunEvent> Timeline::TakeNotes() {
+  SummarizeActions(/*at_end=*/true, &notes_);
+  return std::exchange(notes_, {});
+}
+
 std::vector<RunEvent> Timeline::Add(const Turn& turn) {
+  if (views_.empty()) inherited_ = turn.after.last;
   last_ = turn;
   Story story = std::exchange(notes_, {});
   AddDelays(turn, &story);
   AddConnections(turn, &story);
   AddRoles(turn, &story);
   AddMembers(turn, &story);
+  AddActions(turn, &story);
   AddNames(turn, &story);
   AddSuccessors(turn, &story);
   AddAnswers(turn, &story);
@@ -89,6 +101,7 @@ std::vector<RunEvent> Timeline::Add(const Turn& turn) {
   if (!turn.differs.empty()) {
     Note("differs", "not as recorded: " + turn.differs, &story);
   }
+  SummarizeActions(/*at_end=*/false, &story);
   Remember(turn);
   for (const RunEvent& turned : story) {
     if (turned.kind == "leader" && turn.after.role == raft::Role::kLeader) {
@@ -248,6 +261,51 @@ void Timeline::AddDelays(const Turn& turn, Story* story) {
   }
 }
 
+std::string Timeline::AgeWords(raft::Index entry) const {
+  return entry > raft::Index(0) && entry <= inherited_
+             ? "before the recording: "
+             : "";
+}
+
+void Timeline::AddActions(const Turn& turn, Story* story) {
+  for (const Action& action : turn.actions) {
+    if (action.entry > raft::Index(0)) {
+      if (action.entry <= actions_told_) continue;
+      actions_told_ = action.entry;
+    }
+    if (action.evicts) evictions_.insert(action.entry);
+    const std::string age = AgeWords(action.entry);
+    Series& series = series_[age + action.group];
+    if (series.count == 0) series.begin = turn.at;
+    series.last = {turn.place, turn.at, "action", age + action.text};
+    if (++series.count <= kActionsListed) {
+      story->push_back(series.last);
+    } else {
+      ++series.unlisted;
+    }
+  }
+}
+
+// A summary has the time of its last action. To keep the story in order, all
+// summaries are due as soon as there is anything else to report.
+void Timeline::SummarizeActions(bool at_end, Story* story) {
+  const bool all = at_end || !story->empty();
+  for (auto it = series_.begin(); it != series_.end();) {
+    Series& series = it->second;
+    const bool over = last_.at - series.last.at >= kSeriesGap;
+    if (series.unlisted > 0 && (all || over)) {
+      RunEvent summary = series.last;
+      absl::StrAppend(&summary.text, "; that makes ", Grouped(series.count),
+                      " such actions in ", Seconds(summary.at - series.begin));
+      story->insert(
+          std::ranges::upper_bound(*story, summary.at, {}, &RunEvent::at),
+          summary);
+      series.unlisted = 0;
+    }
+    it = over ? series_.erase(it) : std::next(it);
+  }
+}
+
 // Once for the cluster: each member applies the same entries.
 void Timeline::AddNames(const Turn& turn, Story* story) {
   registry::Revision told = names_told_;
@@ -255,7 +313,9 @@ void Timeline::AddNames(const Turn& turn, Story* story) {
            std::pair<const NameChange*, uint64_t>>
       losses;
   for (const NameChange& name : turn.names) {
-    if (!IsLoss(name.change.gone) || name.change.revision <= names_told_) {
+    const bool lost =
+        IsLoss(name.change.gone) || evictions_.contains(name.change.revision);
+    if (!lost || name.change.revision <= names_told_) {
       continue;
     }
     told = std::max(told, name.change.revision);
@@ -267,13 +327,14 @@ void Timeline::AddNames(const Turn& turn, Story* story) {
   for (const auto& [of, loss] : losses) {
     const auto& [name, count] = loss;
     vacant_[Name(name->registry, name->change.key)] = *name;
-    Note("name",
-         absl::StrCat(Name(name->registry, name->change.key),
-                      count > 1 ? absl::StrCat(" and ", Grouped(count - 1),
-                                               " more names are free: ")
-                                : " is free: ",
-                      WhyGone(name->change)),
-         story);
+    Note(
+        "name",
+        absl::StrCat(AgeWords(of.first), Name(name->registry, name->change.key),
+                     count > 1 ? absl::StrCat(" and ", Grouped(count - 1),
+                                              " more names are free: ")
+                               : " is free: ",
+                     WhyGone(*name, evictions_.contains(of.first))),
+        story);
   }
   names_told_ = told;
 }
@@ -289,8 +350,9 @@ void Timeline::AddSuccessors(const Turn& turn, Story* story) {
       continue;
     }
     Note("holder",
-         absl::StrCat(lost->first, " moves from ", HolderWords(lost->second),
-                      " to ", HolderWords(name)),
+         absl::StrCat(AgeWords(name.change.revision), lost->first,
+                      " moves from ", HolderWords(lost->second), " to ",
+                      HolderWords(name)),
          story);
     vacant_.erase(lost);
   }
@@ -315,6 +377,7 @@ std::string Timeline::EndOf(const std::vector<raft::NodeId>& lost) const {
 
 void Timeline::AddConnections(const Turn& turn, Story* story) {
   std::set<raft::NodeId>& peers = connected_[turn.place.member];
+  peers.insert(turn.connected.begin(), turn.connected.end());
   std::vector<raft::NodeId> lost;
   for (const Item& item : turn.in) {
     if (item.kind != ItemKind::kConnection || !item.peer.valid()) continue;
@@ -365,7 +428,7 @@ void Timeline::WhyNameGone(const NameChange& name, Story* causes) const {
       absl::StrCat("entry ", change.revision.value(),
                    IsLoss(change.gone) || change.gone == Reason::kSessionEnded
                        ? absl::StrCat(" ends session ", session.value())
-                       : absl::StrCat(", ", WhyGone(change)));
+                       : absl::StrCat(", ", WhyGone(name)));
   Note("name",
        absl::StrCat(Name(name.registry, change.key), " loses its owner ",
                     HolderWords(name), ": ", entry),

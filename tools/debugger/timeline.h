@@ -38,7 +38,8 @@ class Timeline {
   }
   // The note is reported with the events of the next turn.
   void OnNote(const RunObserver::Note& note);
-  std::vector<RunEvent> TakeNotes() { return std::exchange(notes_, {}); }
+  // Returns the notes and summaries that no turn has reported yet.
+  std::vector<RunEvent> TakeNotes();
   // Adds the next turn, in causal order, and returns its notable events.
   std::vector<RunEvent> Add(const Turn& turn);
 
@@ -68,6 +69,13 @@ class Timeline {
     raft::Duration silent;
     std::vector<RunEvent> causes;
   };
+  // Similar actions in quick succession. Only the first few are listed.
+  struct Series {
+    raft::Time begin;
+    RunEvent last;
+    uint64_t count = 0;
+    uint64_t unlisted = 0;
+  };
   using Story = std::vector<RunEvent>;
 
   void Note(std::string_view kind, std::string text, Story* story,
@@ -76,6 +84,9 @@ class Timeline {
   void AddRoles(const Turn& turn, Story* story);
   void AddMembers(const Turn& turn, Story* story);
   void AddDelays(const Turn& turn, Story* story);
+  void AddActions(const Turn& turn, Story* story);
+  void SummarizeActions(bool at_end, Story* story);
+  std::string AgeWords(raft::Index entry) const;
   void AddNames(const Turn& turn, Story* story);
   void AddSuccessors(const Turn& turn, Story* story);
   void AddConnections(const Turn& turn, Story* story);
@@ -102,6 +113,11 @@ class Timeline {
   MemberView members_leader_;  // the leader that reported members_
   std::string members_;        // the last reported membership
   std::optional<raft::Time> without_majority_since_;
+  // The entries up to here were written before the first turn.
+  raft::Index inherited_;
+  raft::Index actions_told_;
+  std::map<std::string, Series> series_;  // by Action::group
+  std::set<raft::Index> evictions_;
   registry::Revision names_told_;  // of lost names, up to here
   // The last loss of each reported name that has no new holder yet.
   std::map<std::string, NameChange> vacant_;

@@ -90,6 +90,14 @@ struct SessionEnd {
   registry::Reason reason = registry::Reason::kNone;
 };
 
+// An operation that the audit log reports, such as the deletion of a record.
+struct Action {
+  raft::Index entry;  // 0 if it is not in the Raft log
+  std::string group;  // equal for actions that may be summarized together
+  std::string text;
+  bool evicts = false;  // It ends the session of another client.
+};
+
 // The most names that are collected for one turn.
 inline constexpr size_t kNamesOfTurnMax = 1000;
 
@@ -117,6 +125,9 @@ struct Turn {
   MemberView after;
   raft::Campaign campaign = raft::Campaign::kNone;  // set if it campaigns
   std::vector<NameChange> names;
+  std::vector<Action> actions;
+  // In the first turn of a flight recording: the peers that seem connected.
+  std::vector<raft::NodeId> connected;
   std::string members;  // in words, by the log of a leader; else empty
 
   // What clients asked for or were told about, as REGISTRY/KEY, and sessions.

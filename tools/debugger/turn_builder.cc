@@ -94,6 +94,7 @@ void TurnBuilder::OnStep(raft::Time at, const registry::Event& event,
   ++turn_->steps;
   OnEvent(event);
   for (const registry::Effect& effect : effects) OnEffect(effect);
+  if (options_.texts) actions_.OnStep(event, effects, node, &turn_->actions);
   view_ = ViewOf(node);
 }
 

@@ -12,6 +12,7 @@
 #include "raft/base/types.h"
 #include "registry/node/node.h"
 #include "registry/node/node_io.h"
+#include "tools/debugger/action_finder.h"
 #include "tools/debugger/turn.h"
 
 namespace raregistry::tools {
@@ -93,6 +94,7 @@ class TurnBuilder {
   raft::FoundingId founding_;
   std::optional<Turn> turn_;
   MemberView view_;
+  ActionFinder actions_;
   raft::Time now_;
   raft::Time deadline_ = raft::Time::Never();  // when it should have a turn
   // Writes that its disk has not finished, by token.

@@ -108,7 +108,7 @@ TEST_F(ReplayTest, AStoryOfTwoDeadMembers) {
               HasSubstr("--from, --until and --only leave no turn to show"));
   EXPECT_THAT(story, ContainsRegex("n[1-3] leads term 1\n"));
   EXPECT_THAT(story, ContainsRegex("services/db is free: the lease of session "
-                                   "[0-9]+ ran out\n"));
+                                   "[0-9]+ \\(.*\\) ran out\n"));
   EXPECT_THAT(story, ContainsRegex("n[1-3] leads term [2-9]: its connection "
                                    "with n[1-3] closed\n"));
   EXPECT_THAT(story,

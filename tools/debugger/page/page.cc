@@ -224,7 +224,7 @@ void Page::AddStory(const Stop& stop) {
                 .at = Since(turned.at),
                 .text = texts_.Number(turned.text),
                 .kind = turned.kind};
-    if (turned.place.valid()) point.causes = stop.timeline.Why();
+    if (turned.place == stop.turn.place) point.causes = stop.timeline.Why();
     story_.push_back(std::move(point));
   }
 }
@@ -296,7 +296,7 @@ void Page::Collect(const ShowOptions& options) {
   for (const RunEvent& note : rest) {
     if (note.kind == "fault") AddFault(note);
     end_ = std::max(end_, Since(note.at));
-    story_.push_back({.place = {},
+    story_.push_back({.place = note.place,
                       .at = Since(note.at),
                       .text = texts_.Number(note.text),
                       .kind = note.kind,

@@ -65,7 +65,6 @@ class ScriptedRun : public Run {
   std::vector<Turn> turns;
   std::vector<RunObserver::ProgramCall> calls;
 
- private:
   void Do(const registry::Operation& operation) {
     const uint64_t number = turns.size() + 1;
     const raft::Bytes command(
@@ -91,6 +90,7 @@ class ScriptedRun : public Run {
     turns.push_back(builder_.Take(node_).value_or(Turn()));
   }
 
+ private:
   registry::NodeHarness harness_{1, {}, raft::kNewestVersions};
   registry::Node& node_ = harness_.node(0);
   TurnBuilder builder_{registry::NodeHarness::Id(0), {}, {}, nullptr};
@@ -129,6 +129,17 @@ TEST(ScriptedRunTest, SavesAndRefusalsShowTheirCallIds) {
   EXPECT_THAT(story, HasSubstr("a save of cart/ann is refused: " + call +
                                " is a duplicate\n"));
   EXPECT_THAT(story, HasSubstr("is refused: not_owner, " + call));
+}
+
+TEST(ScriptedRunTest, ActionsAreEscapedAndSummarizedAtTheEnd) {
+  ScriptedRun run;
+  for (int i = 0; i < 111; ++i) {
+    run.Do(registry::SaveRecord{
+        .registry = "cart", .key = "\x1b[2J", .value = "private"});
+  }
+  const std::string story = Printed(run, {.story = true});
+  EXPECT_THAT(story, HasSubstr("[2J; that makes 111 such actions"));
+  EXPECT_THAT(story, Not(HasSubstr("\x1b")));
 }
 
 TEST(ScriptedRunTest, ADeactivationIsNotTheEndOfAProcess) {
