@@ -227,8 +227,12 @@ absl::StatusOr<RunPosition> RunPosition::Parse(std::string_view typed) {
 }
 
 RunPosition RunPosition::End() {
+  return After(raft::Duration(std::numeric_limits<int64_t>::max()));
+}
+
+RunPosition RunPosition::After(raft::Duration since_begin) {
   RunPosition position;
-  position.since_ = raft::Duration(std::numeric_limits<int64_t>::max());
+  position.since_ = since_begin;
   return position;
 }
 

@@ -50,6 +50,7 @@ class RunPosition {
   // Whether the turn is at or after this position. `begin` is the run's start.
   bool Reached(const Turn& turn, raft::Time begin) const;
   static RunPosition End();
+  static RunPosition After(raft::Duration since_begin);
   bool operator==(const RunPosition&) const = default;
 
  private:

@@ -85,6 +85,7 @@ Recording::Recording(std::vector<MemberTrace> lives)
   matches_ = matcher.Match();
   deliveries_ = matcher.FindLastDeliveries();
   clocks_ = matcher.Align();
+  MergeWallClocks();
   for (const MemberTrace& life : lives_) {
     if (!life.usable) continue;
     begin_ = std::min(begin_, Shared(life.report.node, life.begin));
@@ -101,6 +102,11 @@ void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
         ++steps;
         if (!place.valid()) place = {life->report.node, steps};
         matcher->OnStep(place, life->end, event, effects);
+        const auto* clock = std::get_if<registry::ClockReading>(&event);
+        if (clock != nullptr && clock->node == life->report.node) {
+          life->readings.push_back(
+              {life->end, absl::FromUnixMicros(clock->time.micros())});
+        }
       });
   life->end = life->begin;
   while (const std::optional<raft::Time> at = run->NextTime()) {
@@ -161,16 +167,47 @@ bool Recording::as_recorded() const {
   });
 }
 
-std::optional<absl::Time> Recording::WallClock(raft::Time at) const {
+// The members' wall clocks may differ, so a trace contributes readings only for
+// the times that earlier traces do not cover.
+void Recording::MergeWallClocks() {
+  for (const MemberTrace& life : lives_) {
+    const raft::NodeId member = life.report.node;
+    if (life.readings.empty()) continue;
+    // Only the wall clock relates recordings that have no message in common.
+    if (const auto at = TimeAt(life.readings[0].wall)) {
+      clocks_.ahead.try_emplace(member, life.readings[0].at - *at);
+    }
+    const raft::Time first =
+        wall_.empty() ? raft::Time::Never() : wall_.begin()->first;
+    for (const WallReading& reading : life.readings) {
+      const raft::Time at = Shared(member, reading.at);
+      if (at < first || at > wall_.rbegin()->first) wall_[at] = reading.wall;
+    }
+  }
   for (const MemberTrace& life : lives_) {
     const std::optional<absl::Time> saved = DumpTime(life.path);
     const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
                        !life.report.mismatch.has_value();
-    if (!saved.has_value() || !whole) continue;
-    return *saved + absl::Microseconds(
-                        (at - Shared(life.report.node, life.end)).value());
+    if (wall_.empty() && saved.has_value() && whole) {
+      wall_[Shared(life.report.node, life.end)] = *saved;
+    }
   }
-  return std::nullopt;
+}
+
+std::optional<absl::Time> Recording::WallClock(raft::Time at) const {
+  if (wall_.empty()) return std::nullopt;
+  auto reading = wall_.upper_bound(at);
+  if (reading != wall_.begin()) --reading;
+  return reading->second + absl::Microseconds((at - reading->first).value());
+}
+
+std::optional<raft::Time> Recording::TimeAt(absl::Time wall) const {
+  if (wall_.empty()) return std::nullopt;
+  const auto nearest = std::ranges::min_element(
+      wall_, {},
+      [&](const auto& one) { return absl::AbsDuration(one.second - wall); });
+  return nearest->first +
+         raft::Micros(absl::ToInt64Microseconds(wall - nearest->second));
 }
 
 std::string Recording::Headline() const {

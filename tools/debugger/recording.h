@@ -21,6 +21,11 @@
 
 namespace raregistry::tools {
 
+struct WallReading {
+  raft::Time at;
+  absl::Time wall;
+};
+
 // The trace of one process of a member, from its start to its exit.
 struct MemberTrace {
   std::string path;
@@ -30,6 +35,7 @@ struct MemberTrace {
   Counts before;     // the totals of its earlier processes
   raft::Time begin;  // by the member's clock
   raft::Time end;
+  std::vector<WallReading> readings;
   bool stopped = false;  // a clean stop; otherwise killed or truncated
   bool usable = false;   // there is a member to show
 };
@@ -47,9 +53,12 @@ class Recording : public Run {
   std::vector<raft::NodeId> members() const;
   uint64_t steps() const;
   bool as_recorded() const;
-  // Accurate to about a second. A trace holds only monotonic times, so this is
-  // unknown unless a file's name tells when its trace ended.
+  // These convert between the run's time and the wall clock. Traces have
+  // readings of that clock since release 1.4. Without readings, the name of a
+  // dump gives the time to about a second. Otherwise, the result is nullopt.
   std::optional<absl::Time> WallClock(raft::Time at) const;
+  std::optional<raft::Time> TimeAt(absl::Time wall) const;
+  raft::Time end() const { return end_; }
 
   void Play(const TurnBuilderOptions& options,
             const RunObserver& observer) const override;
@@ -60,6 +69,7 @@ class Recording : public Run {
 
  private:
   void RunOnce(MemberTrace* life, MessageMatcher* matcher);
+  void MergeWallClocks();
   bool WouldShowArrival(const Turn& sent, raft::NodeId receiver) const;
   raft::Duration Ahead(raft::NodeId member) const;
   raft::Time Shared(raft::NodeId member, raft::Time at) const;
@@ -68,6 +78,7 @@ class Recording : public Run {
   std::map<raft::NodeId, Matches> matches_;
   MessageMatcher::LastDeliveries deliveries_;
   MessageMatcher::Clocks clocks_;
+  std::map<raft::Time, absl::Time> wall_;
   raft::Time begin_ = raft::Time::Never();
   raft::Time end_;
   size_t voters_ = 0;

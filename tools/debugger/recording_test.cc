@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tools/debugger/clock_position.h"
 #include "tools/debugger/show.h"
 
 namespace raregistry::tools {
@@ -169,6 +170,50 @@ TEST(Recording, TheStoryHasEvictionsKillsAndActions) {
   EXPECT_THAT(story, Not(HasSubstr("private")));
   EXPECT_THAT(StoryOf(Failover("1.5", "n3")),
               testing::Contains(HasSubstr("s/k1 (result not recorded)")));
+}
+
+TEST(Recording, ClockTimesOfAKilledNode) {
+  const Recording killed = Failover("1.5", "killed");
+  std::string warning;
+  const auto find = [&](const char* text, RangeEnd side = RangeEnd::kUntil) {
+    EXPECT_TRUE(CheckPositionSyntax(text).ok()) << text;
+    return FindPosition(killed, text, side, absl::FixedTimeZone(12 * 3600),
+                        &warning);
+  };
+  const absl::Time time = absl::FromCivil(
+      absl::CivilSecond(2026, 12, 31, 12, 54, 18), absl::UTCTimeZone());
+  const raft::Time at = killed.TimeAt(time).value_or(raft::Time());
+  for (const char* text :
+       {"2026-12-31T12:54:18Z", "2026-12-31t13:54:18.000+01:00",
+        "2026-12-31 12:54:18 UTC", "2027-01-01 00:54:18", "00:54:18", "0:54:18",
+        "12:54:18Z"}) {
+    EXPECT_TRUE(find(text).value() == RunPosition::After(at - killed.begin()))
+        << text;
+  }
+  EXPECT_TRUE(find("1:30").value() == *RunPosition::Parse("n1:30"));
+  EXPECT_EQ(warning, "");
+  EXPECT_TRUE(find("01:30").value() == RunPosition::End());
+  EXPECT_THAT(warning, HasSubstr("is after the recording"));
+  EXPECT_THAT(
+      find("23:59").status().ToString(),
+      HasSubstr(
+          "is before the recording, which lasts from 2027-01-01 00:54:1"));
+  EXPECT_FALSE(find("01:30", RangeEnd::kFrom).ok());
+  for (const char* text : {"25:00:00", "2026-02-30 10:00", "infinite-past"}) {
+    EXPECT_FALSE(CheckPositionSyntax(text).ok()) << text;
+  }
+  EXPECT_THAT(FindPosition(All(), "12:54", RangeEnd::kFrom, {}, &warning)
+                  .status()
+                  .ToString(),
+              HasSubstr("has no clock times"));
+}
+
+TEST(Recording, AFileNameGivesTheTimeOnlyWithoutReadings) {
+  MemberTrace life = Read(1);
+  life.path = "n1-20260301-120337-asked.trace";
+  EXPECT_THAT(Recording({life}).Headline(), HasSubstr("2026-03-01 12:03:3"));
+  life.bytes = Failover("1.5", "n2").lives()[0].bytes;
+  EXPECT_THAT(Recording({life}).Headline(), HasSubstr("2026-12-31 12:54:1"));
 }
 
 }  // namespace

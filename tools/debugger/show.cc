@@ -28,20 +28,21 @@ Flags::Setter OrNothing(std::optional<std::string>* value) {
 
 }  // namespace
 
-void DeclareShow(Flags* flags, ShowOptions* options) {
+void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
+                 Flags::Setter until) {
+  if (!from) from = Parsed(&options->from);
+  if (!until) {
+    until = [options](std::string_view text) {
+      return Parsed(&options->until.emplace())(text);
+    };
+  }
   flags->Switch("story", &options->story,
                 "turning points: leaders, pauses, slow disks, lost names");
   flags->Switch("turns", &options->turns,
                 "each turn: what arrived, what the member did");
-  flags->Add("from", Parsed(&options->from), "PLACE",
-             "begin there: n2:1597, 7.44s, begin or end");
-  flags->Add(
-      "until",
-      [options](std::string_view text) {
-        options->until.emplace();
-        return Parsed(&*options->until)(text);
-      },
-      "PLACE", "end there");
+  flags->Add("from", std::move(from), "POSITION",
+             "start at a position such as n2:1597, 7.44s, begin or end");
+  flags->Add("until", std::move(until), "POSITION", "stop at this position");
   flags->Add(
       "only",
       [options](std::string_view text) {

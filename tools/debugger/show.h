@@ -42,7 +42,9 @@ struct ShowOptions {
 };
 
 // Declares the flags for ShowOptions, for every program that shows runs.
-void DeclareShow(Flags* flags, ShowOptions* options);
+// If `from` and `until` are given, they handle the flags of those names.
+void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from = {},
+                 Flags::Setter until = {});
 
 // The current position and state while a run is being played.
 struct Stop {

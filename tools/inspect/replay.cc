@@ -22,6 +22,7 @@
 #include "tools/common/caller_path.h"
 #include "tools/common/output.h"
 #include "tools/debugger/annotated_run.h"
+#include "tools/debugger/clock_position.h"
 #include "tools/debugger/condition.h"
 #include "tools/debugger/incident.h"
 #include "tools/debugger/name_history.h"
@@ -301,8 +302,39 @@ int PrintHistory(const Recording& recording, const std::string& name,
   return kNeverHeld;
 }
 
-int ShowTraces(const std::vector<std::string>& paths,
-               const ShowOptions& options, const Outputs& outputs) {
+// --from and --until as they were typed. Their meaning depends on the
+// recording.
+struct TypedRange {
+  std::optional<std::string> from;
+  std::optional<std::string> until;
+};
+
+Flags::Setter KeepPosition(std::optional<std::string>* kept) {
+  return [kept](std::string_view text) {
+    return CheckPositionSyntax(kept->emplace(text));
+  };
+}
+
+absl::Status SetRange(const Recording& recording, const TypedRange& range,
+                      ShowOptions* options) {
+  for (const RangeEnd side : {RangeEnd::kFrom, RangeEnd::kUntil}) {
+    const bool from = side == RangeEnd::kFrom;
+    const std::optional<std::string>& text = from ? range.from : range.until;
+    if (!text.has_value() || recording.members().empty()) continue;
+    std::string warning;
+    const absl::StatusOr<RunPosition> position =
+        FindPosition(recording, *text, side, absl::LocalTimeZone(), &warning);
+    if (!position.ok()) return position.status();
+    if (!warning.empty()) {
+      std::fprintf(stderr, "warning: %s\n", warning.c_str());
+    }
+    (from ? options->from : options->until.emplace()) = *position;
+  }
+  return absl::OkStatus();
+}
+
+int ShowTraces(const std::vector<std::string>& paths, ShowOptions options,
+               const TypedRange& range, const Outputs& outputs) {
   int code = 0;
   std::vector<MemberTrace> lives;
   for (const std::string& path : paths) {
@@ -323,7 +355,9 @@ int ShowTraces(const std::vector<std::string>& paths,
     if (!read.ok()) return Unusable(outputs.notes, std::string(read.message()));
   }
   absl::StatusOr<int> shown = 0;
-  if (any && !outputs.against.empty()) {
+  if (absl::Status set = SetRange(recording, range, &options); !set.ok()) {
+    shown = set;
+  } else if (any && !outputs.against.empty()) {
     const absl::StatusOr<bool> alike =
         BehaveAlike(recording, CallerPath(outputs.against), paths);
     if (!alike.ok()) shown = alike.status();
@@ -400,7 +434,9 @@ int Main(const std::vector<std::string>& args) {
   bool help = false;
   bool redact = false;
   Flags flags;
-  DeclareShow(&flags, &options);
+  TypedRange range;
+  DeclareShow(&flags, &options, KeepPosition(&range.from),
+              KeepPosition(&range.until));
   flags.Text("history", &outputs.history, "REGISTRY/KEY",
              "when a name moved, from whom, to whom and why");
   flags.Text("html", &outputs.html, "FILE",
@@ -441,7 +477,7 @@ int Main(const std::vector<std::string>& args) {
                     "no recording was given; see raregistry-replay --help");
   }
   if (options.wanted() || outputs.wanted()) {
-    return ShowTraces(paths, options, outputs);
+    return ShowTraces(paths, options, range, outputs);
   }
   if (options.json) {
     std::fputs("warning: --json needs a flag such as --story\n", stderr);

@@ -68,15 +68,12 @@ class IncidentTest(Machines):
         self.assertNotIn("private", str(history("--redact", *traces)))
         self.assertEqual(subprocess.call(["tools/replay", "--history=r/x", *traces]), 3)
 
-        # A dump's last turn is in the middle of the second that its name gives.
-        trace = traces[0].rename(self.root / "n1-20260301-120307-asked.trace")
-        end = datetime.datetime.fromisoformat("2026-03-01T12:03:07.5Z").timestamp()
-        last = json.loads(replay("--turns", "--json", trace).splitlines()[-1])
-        loss = history(trace)[1]
-        earlier = (last["t_us"] - loss["t_us"]) / 1e6
-        self.assertAlmostEqual(loss["time_ms"] / 1e3, end - earlier, delta=0.5)
-        trace = trace.rename(self.root / "20260301-120307-killed.trace")
-        self.assertIsNone(history(trace)[1]["time_ms"])
+        # The times come from the trace, whatever its file is called.
+        loss_ms = history(traces[0])[1]["time_ms"]
+        trace = traces[0].rename(self.root / "20260301-120307-killed.trace")
+        self.assertEqual(history(trace)[1]["time_ms"], loss_ms)
+        start = datetime.datetime.fromtimestamp(loss_ms / 1e3 - 0.5).astimezone()
+        self.assertEqual(history(f"--from={start}", trace)[0]["cause"], "expired")
 
 
 if __name__ == "__main__":
