@@ -21,22 +21,28 @@ struct Word {
   const char* help;
 };
 constexpr std::array<Word, 16> kWords = {{
-    {"member", Takes::kText, "a turn of this member: member=n2"},
-    {"role", Takes::kText, "it is leader, follower, candidate, pre-candidate"},
-    {"term", Takes::kNumber, "its term"},
-    {"commit", Takes::kNumber, "its committed index"},
-    {"applied", Takes::kNumber, "its applied index"},
-    {"entry", Takes::kNumber, "it applies this entry"},
-    {"key", Takes::kText, "it is about this name: key=services/db"},
-    {"session", Takes::kNumber, "it hears of this session"},
+    {"member", Takes::kText, "the turn belongs to this member: member=n2"},
+    {"role", Takes::kText,
+     "the member is a leader, follower, candidate or pre-candidate: "
+     "role=leader"},
+    {"term", Takes::kNumber, "the member's term: term>=2"},
+    {"commit", Takes::kNumber, "the member's commit index: commit>=100"},
+    {"applied", Takes::kNumber, "the member's applied index: applied<=100"},
+    {"entry", Takes::kNumber, "the member applies this entry: entry=15"},
+    {"key", Takes::kText, "the turn involves this name: key=services/db"},
+    {"session", Takes::kNumber, "this session sends a request: session=17"},
     {"answer", Takes::kText, "a client gets this error: answer=unavailable"},
-    {"disk", Takes::kTime, "a write took so long: disk>=100ms"},
-    {"paused", Takes::kTime, "it did not run for so long: paused>=500ms"},
-    {"sync_failed", Takes::kNothing, "the disk takes nothing"},
-    {"no_majority", Takes::kNothing, "no majority is connected"},
-    {"undelivered", Takes::kNothing, "a message of it never arrives"},
-    {"gone", Takes::kNothing, "a name loses its owner (with key: this one)"},
-    {"differs", Takes::kNothing, "it did not go as recorded"},
+    {"disk", Takes::kTime, "a disk write took this long: disk>=100ms"},
+    {"paused", Takes::kTime,
+     "the member did not run for this long: paused>=500ms"},
+    {"sync_failed", Takes::kNothing,
+     "the Raft log cannot be written, because the disk is full"},
+    {"no_majority", Takes::kNothing, "no majority of the members is connected"},
+    {"undelivered", Takes::kNothing,
+     "the member sends a message that is known to be lost"},
+    {"gone", Takes::kNothing,
+     "a name is released; add key= to choose the name"},
+    {"differs", Takes::kNothing, "the turn differs from the recording"},
 }};
 
 const Word* Find(std::string_view name) {

@@ -37,9 +37,18 @@ void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
     };
   }
   flags->Switch("story", &options->story,
-                "turning points: leaders, pauses, slow disks, lost names");
+                "list the main events: elections, pauses, slow disks, lost "
+                "names, evictions and operators' actions");
   flags->Switch("turns", &options->turns,
-                "each turn: what arrived, what the member did");
+                "list the inputs and outputs of each turn");
+  flags->Add("state", OrNothing(&options->state), "",
+             "show the members at --break, --until or the end; --state=WHAT "
+             "shows sessions, log, names, records or messages, and the last "
+             "three accept a pattern: --state='names=services/*'");
+  flags->Add("why", OrNothing(&options->why), "",
+             "explain the turn at --break or --until, or at --why=POSITION");
+  flags->Switch("interactive", &options->interactive,
+                "step through the run; type `help` for the commands");
   flags->Add("from", std::move(from), "POSITION",
              "start at a position such as n2:1597, 7.44s, begin or end");
   flags->Add("until", std::move(until), "POSITION", "stop at this position");
@@ -52,7 +61,9 @@ void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
         if (only.ok()) options->only = *only;
         return only.status();
       },
-      "WHAT,...", "turns of a member (n2), name (services/db), session (17:)");
+      "WHAT,...",
+      "show only the turns of a member (n2), a name (services/db) or a session "
+      "(17:)");
   flags->Add(
       "break",
       [options](std::string_view text) {
@@ -65,16 +76,10 @@ void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
         }
         return absl::OkStatus();
       },
-      "CONDITION,...", "stop at the first turn where one of these holds");
-  flags->Switch("back", &options->back, "... at the last one");
-  flags->Add("state", OrNothing(&options->state), "",
-             "the state where it stops: at --break, --until or the end; also: "
-             "--state=names[=REGISTRY/KEY*], records[=...], messages[=...], "
-             "sessions, log");
-  flags->Add("why", OrNothing(&options->why), "",
-             "what led to that turn; also: --why=PLACE");
-  flags->Switch("interactive", &options->interactive,
-                "commands from a terminal or a pipe; help names them");
+      "CONDITION,...",
+      "stop at the first turn that meets one of the conditions");
+  flags->Switch("back", &options->back,
+                "with --break, stop at the last such turn instead");
 }
 
 std::vector<RunEvent> Walk(

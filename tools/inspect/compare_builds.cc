@@ -32,19 +32,22 @@ absl::StatusOr<bool> BehaveAlike(const Run& run, const std::string& program,
     if (there.ok() && *there == here) return true;
     alike = false;
     if (any) {
-      std::printf("%s goes another way\n  here   %s\n  there  %s\n",
-                  ToString(stop.turn.place).c_str(), here.c_str(),
-                  there.ok() ? there->c_str() : "nothing more");
+      std::printf(
+          "the builds first differ at %s\n  this build:  %s\n  other build: "
+          "%s\n",
+          ToString(stop.turn.place).c_str(), here.c_str(),
+          there.ok() ? there->c_str() : "no further turn");
     }
     return false;
   });
   if (!any) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        program,
-        " shows no turns: it is no replay, or one of before they were "
-        "shown"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(program,
+                     " printed no turns, so the builds cannot be compared; "
+                     "--against needs a raregistry-replay that supports "
+                     "--turns and can read these recordings"));
   }
-  if (alike) std::printf("both go the same way\n");
+  if (alike) std::printf("both builds behave the same in every turn\n");
   return alike;
 }
 

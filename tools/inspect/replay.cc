@@ -401,30 +401,53 @@ int ShowTraces(const std::vector<std::string>& paths, ShowOptions options,
   return violated ? kViolation : code;
 }
 
+// Each group begins at the given flag, in the order of their declaration.
+std::string GroupedFlags(const Flags& flags) {
+  std::string text = "\n" + flags.Help();
+  for (const auto& [flag, title] : {std::pair("history", "Choose what to show"),
+                                    {"from", "Choose a part of the recording"},
+                                    {"html", "Write a file"},
+                                    {"against", "Other flags"}}) {
+    text.insert(text.find(absl::StrCat("\n  --", flag)),
+                absl::StrCat("\n\n", title, ":"));
+  }
+  return text;
+}
+
 int PrintHelp(const Flags& flags) {
   std::printf(
       R"(raregistry-replay: a debugger for the recordings of a cluster's nodes
 
-  raregistry-replay [FLAGS] FILE|DIRECTORY...
+Usage: raregistry-replay [FLAGS] FILE|DIRECTORY...
 
 Recordings come from `registryctl debug fetch DIR` or `registryd --record=DIR`.
-Each recording is run again and compared step by step, and the rules of Raft
-are checked within each recording and between recordings. With flags, the
-members of one cluster are shown together, in causal order:
+Without flags, the program runs each recording again, compares every step with
+the recorded step, and checks the rules of Raft. The flags show the members of
+one cluster together. A turn is one iteration of a member's event loop.%s
+Positions for --from and --until:
+  n2:1597               the turn of node 2 that contains step 1597
+  7.44s                 the time since the start of the recording
+  09:03 or 09:03:07.5   a local time of day; append Z or UTC for that zone
+  '2026-03-01 09:03'    a local date and time
+  2026-03-01T09:03:07Z  a time in the format of RFC 3339
 
-  raregistry-replay --story incident/
+Conditions for --break (join them with spaces to require all of them):
+%s
+Examples:
+  raregistry-replay --story --from=14:03 --until=14:05 incident/
+  raregistry-replay --state='records=cart/*' --until=14:03:07 incident/
   raregistry-replay --history=services/db incident/
   raregistry-replay --break='key=services/db gone' --why incident/
+  raregistry-replay --html=run.html incident/
 
-Flags:
-%s
-Conditions, which all hold if joined by blanks:
-%s
-Exit codes: 0 every step went as recorded; 1 one did not; 2 wrong usage,
-or a file that cannot be used; 3 no condition ever held, or the name never changed;
-4 every step went as recorded, but a rule of Raft was violated
+Exit codes:
+  0  success
+  1  a step differs from the recording, or from the build given with --against
+  2  usage error, or a file cannot be replayed
+  3  no turn meets the condition, or the name of --history never changes
+  4  every step matches the recording, but a rule of Raft was violated
 )",
-      flags.Help().c_str(), Condition::Help().c_str());
+      GroupedFlags(flags).c_str(), Condition::Help().c_str());
   return 0;
 }
 
@@ -435,28 +458,30 @@ int Main(const std::vector<std::string>& args) {
   bool redact = false;
   Flags flags;
   TypedRange range;
+  flags.Text("history", &outputs.history, "REGISTRY/KEY",
+             "list when a name moved, from whom, to whom and why");
   DeclareShow(&flags, &options, KeepPosition(&range.from),
               KeepPosition(&range.until));
-  flags.Text("history", &outputs.history, "REGISTRY/KEY",
-             "when a name moved, from whom, to whom and why");
-  flags.Text("html", &outputs.html, "FILE",
-             "a page to look at, for any browser");
+  flags.Text("html", &outputs.html, "FILE", "write the run as a web page");
+  flags.Text("scenario_out", &outputs.scenario, "FILE",
+             "write a scenario for the simulator in the source tree");
+  flags.Text(
+      "faults_out", &outputs.faults, "FILE",
+      "write the crashes and silences as a scenario for your fault test");
+  flags.Text("programs", &outputs.programs, "RECORDED=TESTED,...",
+             "with --faults_out, give each recorded PROGRAM or PROGRAM@MACHINE "
+             "the name that it has in the test");
+  flags.Text("against", &outputs.against, "PROGRAM",
+             "compare with another build of raregistry-replay, and show the "
+             "first turn that differs");
   flags.Text("notes", &outputs.notes, "FILE",
              "add the faults and programs of a simulated application");
-  flags.Text("against", &outputs.against, "PROGRAM",
-             "another build's replay: the first turn that differs");
-  flags.Text("scenario_out", &outputs.scenario, "FILE",
-             "a scenario for the simulator in the source tree");
-  flags.Text("faults_out", &outputs.faults, "FILE",
-             "the crashes and silences, as a scenario for your fault test");
-  flags.Text("programs", &outputs.programs, "RECORDED=TESTED,...",
-             "for --faults_out: the test's name for PROGRAM or PROGRAM@MACHINE");
   flags.Switch("redact", &redact,
-               "other text of the same length in place of all values, also in "
-               "FILE");
+               "replace stored values with placeholders of the same length, "
+               "also in written files; names stay visible");
   flags.Switch("json", &options.json,
-               "with --story and the like: one object a line");
-  flags.Switch("help", &help, "this text");
+               "print one JSON object per line; needs a flag such as --story");
+  flags.Switch("help", &help, "print this help and exit");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (!words.ok()) {
     return Unusable(kReplayName, std::string(words.status().message()));

@@ -162,11 +162,18 @@ TEST_F(ReplayTest, EachTurnAsJson) {
   EXPECT_THAT(turns, HasSubstr("Register services/db = \\\"private\\\""));
 }
 
+TEST(ReplayHelpTest, HasGroupsAndFitsTheScreen) {
+  EXPECT_THAT(
+      Shell(Replay("--help")),
+      AllOf(HasSubstr("\n\nWrite a file:\n  --html"),
+            HasSubstr("\nExamples:\n"), Not(ContainsRegex("[^\n]{101}"))));
+}
+
 TEST_F(ReplayTest, AnotherBuild) {
   EXPECT_THAT(Shell(Replay("--against=tools/replay " + *traces_)),
-              HasSubstr("both go the same way"));
+              HasSubstr("both builds behave the same"));
   EXPECT_THAT(Shell(Replay("--against=/bin/true " + *traces_), 2),
-              HasSubstr("/bin/true shows no turns"));
+              HasSubstr("/bin/true printed no turns"));
 }
 
 // A recorded run takes the same course in the simulator.
