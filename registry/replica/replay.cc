@@ -9,6 +9,7 @@
 #include "raft/base/digest.h"
 #include "raft/storage/format/disk_record.h"
 #include "registry/ports/trace.h"
+#include "registry/replica/replay_parts.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/skipped_watches.h"
 #include "registry/replica/traced_limits.h"
@@ -16,7 +17,10 @@
 namespace raregistry::registry {
 namespace {
 
-using Kind = wire::TraceRecord::KindCase;
+using replay_parts::Expect;
+using replay_parts::Kind;
+using replay_parts::Kindof;
+using replay_parts::NoStorage;
 
 raft::EntryId EntryIdOf(const raft::wire::EntryId& id) {
   return {raft::Index(id.index()), raft::Term(id.term())};
@@ -82,26 +86,6 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   if (header.has_limits()) TakeLimits(header.limits(), &options);
   return options;
 }
-
-// A disk whose work is never run: the trace says how it went.
-class NoStorage : public raft::storage::Storage {
- public:
-  absl::Status Append(const std::vector<raft::Persist>&) override {
-    return absl::UnimplementedError("a replay writes nothing");
-  }
-  absl::Status Release(raft::Index) override {
-    return absl::UnimplementedError("a replay removes nothing");
-  }
-  bool more_to_release() const override { return false; }
-  bool short_of_room() const override { return false; }
-  absl::Status Remember(const raft::DiskRecord&) override {
-    return absl::UnimplementedError("a replay has no directory");
-  }
-  raft::Version version() const override { return raft::kFirstVersion; }
-  absl::Status Raise(raft::Version) override {
-    return absl::UnimplementedError("a replay has no directory");
-  }
-};
 
 }  // namespace
 
@@ -224,8 +208,6 @@ class TraceRun::Player : public Transport, public DiskQueue {
   }
 
  private:
-  enum class Expect { kInput, kConnected, kQueued, kStep, kTurn };
-
   absl::Status Resume(const ReplicaOptions& options) {
     absl::StatusOr<bool> read = reader_.Next(&record_);
     if (!read.ok()) return read.status();
@@ -395,38 +377,6 @@ class TraceRun::Player : public Transport, public DiskQueue {
       return false;
     }
     return true;
-  }
-
-  static Expect Kindof(const wire::TraceRecord& record) {
-    switch (record.kind_case()) {
-      case Kind::kConnected:
-        return Expect::kConnected;
-      case Kind::kQueued:
-      case Kind::kStillQueued:
-        return Expect::kQueued;
-      case Kind::kStep:
-        return Expect::kStep;
-      case Kind::kTurn:
-      case Kind::kCheckpoint:
-        return Expect::kTurn;
-      default:
-        return Expect::kInput;
-    }
-  }
-  static std::string Doing(Expect expected) {
-    switch (expected) {
-      case Expect::kInput:
-        return "waits for its next input";
-      case Expect::kConnected:
-        return "dials a peer";
-      case Expect::kQueued:
-        return "sends bytes";
-      case Expect::kStep:
-        return "steps its node";
-      case Expect::kTurn:
-        return "ends its turn";
-    }
-    return "";
   }
 
   void Mismatch(std::string what) {
