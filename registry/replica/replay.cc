@@ -169,7 +169,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
     return false;
   }
 
-  absl::Status Boot() {
+  absl::Status Boot(bool resume = true) {
     absl::StatusOr<bool> read = reader_.Next(&record_);
     if (!read.ok()) return read.status();
     if (!*read || record_.kind_case() != Kind::kHeader) {
@@ -204,7 +204,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
     replica_->SetObserver([this](const Event& event, const Effects& effects) {
       CompareStep(event, effects);
     });
-    return recording_ ? Resume(options) : absl::OkStatus();
+    return recording_ && resume ? Resume(options) : absl::OkStatus();
   }
 
  private:
@@ -524,6 +524,14 @@ absl::StatusOr<std::unique_ptr<TraceRun>> TraceRun::Begin(
     std::string_view file) {
   auto player = std::make_unique<Player>(file);
   if (absl::Status status = player->Boot(); !status.ok()) return status;
+  return std::unique_ptr<TraceRun>(new TraceRun(std::move(player)));
+}
+
+absl::StatusOr<std::unique_ptr<TraceRun>> TraceRun::Load(
+    std::string_view file) {
+  auto player = std::make_unique<Player>(file);
+  const absl::Status status = player->Boot(/*resume=*/false);
+  if (!status.ok()) return status;
   return std::unique_ptr<TraceRun>(new TraceRun(std::move(player)));
 }
 

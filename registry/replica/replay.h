@@ -53,6 +53,9 @@ class TraceRun {
   // `file`: the bytes of a trace file, which must outlive this. Errors are
   // those of ReplayTrace.
   static absl::StatusOr<std::unique_ptr<TraceRun>> Begin(std::string_view file);
+  // Loads only the snapshot and the Raft log, and ignores the checkpoint. The
+  // result can be inspected, but must not be run.
+  static absl::StatusOr<std::unique_ptr<TraceRun>> Load(std::string_view file);
   ~TraceRun();
 
   // Told of each step that went as recorded, as Replica tells it.

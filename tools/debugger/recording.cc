@@ -6,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "tools/debugger/old_run.h"
 
 namespace raregistry::tools {
 
@@ -48,6 +49,36 @@ bool IsFlightRecording(std::string_view file) {
          first.header().version() == registry::kRecordingVersion;
 }
 
+class ExactRun : public MemberRun {
+ public:
+  ExactRun(std::unique_ptr<TraceRun> run, std::string_view file)
+      : run_(std::move(run)) {
+    if (IsFlightRecording(file)) {
+      connected_ = ConnectedAtStart(run_->replica().node().raft());
+    }
+  }
+
+  void SetObserver(registry::Replica::Observer observer) override {
+    run_->SetObserver(std::move(observer));
+  }
+  std::optional<raft::Time> NextTime() override { return run_->NextTime(); }
+  bool RunTurn() override { return run_->Turn(); }
+  bool stopping() const override { return run_->stopping(); }
+  absl::Status problem() const override { return run_->problem(); }
+  registry::ReplayReport Report() const override { return run_->Report(); }
+  const registry::Node& node() const override { return run_->replica().node(); }
+  raft::FoundingId founding() const override {
+    return run_->replica().founding_id();
+  }
+  void Complete(Turn* turn) override {
+    turn->connected = std::exchange(connected_, {});
+  }
+
+ private:
+  const std::unique_ptr<TraceRun> run_;
+  std::vector<raft::NodeId> connected_;
+};
+
 }  // namespace
 
 std::string UtcText(absl::Time time) {
@@ -56,9 +87,13 @@ std::string UtcText(absl::Time time) {
 
 Recording::Recording(std::vector<MemberTrace> lives)
     : lives_(std::move(lives)) {
+  for (MemberTrace& life : lives_) life.notice = OldReleaseNotice(life.bytes);
+  for (const MemberTrace& life : lives_) {
+    if (!life.notice.empty()) logs_.Add(life.bytes);
+  }
   // Whose they are, and when they begin.
   for (MemberTrace& life : lives_) {
-    absl::StatusOr<std::unique_ptr<TraceRun>> run = TraceRun::Begin(life.bytes);
+    absl::StatusOr<std::unique_ptr<MemberRun>> run = Begin(life);
     life.problem = run.status();
     life.usable = run.ok();
     if (!run.ok()) continue;
@@ -93,8 +128,16 @@ Recording::Recording(std::vector<MemberTrace> lives)
   }
 }
 
+absl::StatusOr<std::unique_ptr<MemberRun>> Recording::Begin(
+    const MemberTrace& life) const {
+  if (!life.notice.empty()) return BeginOldRun(life.bytes, &logs_);
+  auto run = TraceRun::Begin(life.bytes);
+  if (!run.ok()) return run.status();
+  return {std::make_unique<ExactRun>(*std::move(run), life.bytes)};
+}
+
 void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
-  const std::unique_ptr<TraceRun> run = *TraceRun::Begin(life->bytes);
+  const std::unique_ptr<MemberRun> run = *Begin(*life);
   uint64_t steps = life->before.steps;
   Place place;
   run->SetObserver(
@@ -112,10 +155,10 @@ void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
   while (const std::optional<raft::Time> at = run->NextTime()) {
     life->end = *at;
     place = {};
-    if (!run->Turn()) break;
+    if (!run->RunTurn()) break;
   }
   life->stopped = run->stopping();
-  voters_ = std::max(voters_, run->replica().node().raft().members().Count(
+  voters_ = std::max(voters_, run->node().raft().members().Count(
                                   raft::Half::kAfter, raft::Standing::kVoter));
   life->problem = run->problem();
   life->report = run->Report();
@@ -129,7 +172,7 @@ bool Recording::WouldShowArrival(const Turn& sent,
       last != deliveries_.end() && last->second.step > sent.place.step;
   const raft::Time due = overtaken ? sent.at : sent.at + kTransitMax;
   return std::ranges::any_of(lives_, [&](const MemberTrace& life) {
-    return life.usable && life.report.node == receiver &&
+    return life.usable && life.notice.empty() && life.report.node == receiver &&
            Shared(receiver, life.begin) + clocks_.error <= sent.at &&
            due <= Shared(receiver, life.end);
   });
@@ -161,10 +204,21 @@ uint64_t Recording::steps() const {
   return steps;
 }
 
+bool Recording::replayed() const {
+  return std::ranges::all_of(
+      lives_, [](const MemberTrace& life) { return life.notice.empty(); });
+}
+
+std::string Recording::Fine() const {
+  if (!replayed()) return "not replayed exactly (earlier release)";
+  return as_recorded() ? "all as recorded" : "not all as recorded";
+}
+
 bool Recording::as_recorded() const {
-  return std::ranges::none_of(lives_, [](const MemberTrace& life) {
-    return life.report.mismatch.has_value();
-  });
+  return replayed() &&
+         std::ranges::none_of(lives_, [](const MemberTrace& life) {
+           return life.report.mismatch.has_value();
+         });
 }
 
 // The members' wall clocks may differ, so a trace contributes readings only for
@@ -219,8 +273,7 @@ std::string Recording::Headline() const {
       &text,
       absl::StrFormat(": %.1f s, ",
                       static_cast<double>((end_ - begin_).value()) / 1e6),
-      Grouped(steps()), " steps, ",
-      as_recorded() ? "all as recorded" : "not all as recorded");
+      Grouped(steps()), " steps, ", Fine());
   if (clocks_.rough) {
     text += "; clock offsets are estimated";
   } else if (members().size() > 1) {
@@ -239,10 +292,9 @@ void Recording::Play(const TurnBuilderOptions& options,
                      const RunObserver& observer) const {
   struct Player {
     const MemberTrace* life;
-    std::unique_ptr<TraceRun> run;
+    std::unique_ptr<MemberRun> run;
     std::unique_ptr<TurnBuilder> builder;
     raft::Time next = raft::Time::Never();
-    std::vector<raft::NodeId> connected;
   };
   std::vector<Player> players;
   raft::Time now;
@@ -252,39 +304,35 @@ void Recording::Play(const TurnBuilderOptions& options,
     const auto matches = matches_.find(member);
     players.push_back(
         {.life = &life,
-         .run = *TraceRun::Begin(life.bytes),
+         .run = *Begin(life),
          .builder = std::make_unique<TurnBuilder>(
              member, options, life.before,
              matches == matches_.end() ? nullptr : &matches->second),
          .next = Shared(member, life.begin)});
     Player* player = &players.back();
-    if (IsFlightRecording(life.bytes)) {
-      player->connected =
-          ConnectedAtStart(player->run->replica().node().raft());
-    }
     player->run->SetObserver(
         [&now, run = player->run.get(), builder = player->builder.get()](
             const registry::Event& event, const registry::Effects& effects) {
-          builder->SetFounding(run->replica().founding_id());
-          builder->OnStep(now, event, effects, run->replica().node());
+          builder->SetFounding(run->founding());
+          builder->OnStep(now, event, effects, run->node());
         });
   }
   while (!players.empty()) {
     const auto first = std::ranges::min_element(players, {}, &Player::next);
     now = first->next;
-    const bool ran = first->run->Turn();
+    const bool ran = first->run->RunTurn();
     std::optional<Turn> turn = first->builder->Take(
-        first->run->replica().node(), Ahead(first->life->report.node));
+        first->run->node(), Ahead(first->life->report.node));
     const std::optional<raft::Time> next = first->run->NextTime();
     const std::optional<registry::ReplayMismatch> mismatch =
         next.has_value() ? std::nullopt : first->run->Report().mismatch;
     if (turn.has_value()) {
       if (mismatch.has_value()) turn->differs = mismatch->what;
-      turn->connected = std::exchange(first->connected, {});
+      first->run->Complete(&*turn);
       for (Item& item : turn->out) {
         item.lost = item.lost && WouldShowArrival(*turn, item.peer);
       }
-      if (!observer.on_turn(*turn, first->run->replica().node())) return;
+      if (!observer.on_turn(*turn, first->run->node())) return;
     }
     if (!ran || !next.has_value()) {
       // A node keeps running after it has saved a dump.
@@ -292,6 +340,11 @@ void Recording::Play(const TurnBuilderOptions& options,
         observer.on_end(
             first->life->report.node,
             first->life->stopped ? Ending::kStopped : Ending::kTraceEnds, now);
+      }
+      if (observer.on_note && !first->life->notice.empty() &&
+          first->life->path.ends_with("-killed.trace")) {
+        observer.on_note({now, "connection",
+                          ToString(first->life->report.node) + " is killed"});
       }
       players.erase(first);
     } else {

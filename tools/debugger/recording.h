@@ -14,7 +14,9 @@
 #include "absl/time/time.h"
 #include "raft/base/types.h"
 #include "registry/replica/replay.h"
+#include "tools/debugger/member_run.h"
 #include "tools/debugger/message_matcher.h"
+#include "tools/debugger/old_trace.h"
 #include "tools/debugger/run.h"
 #include "tools/debugger/turn.h"
 #include "tools/debugger/turn_builder.h"
@@ -36,6 +38,7 @@ struct MemberTrace {
   raft::Time begin;  // by the member's clock
   raft::Time end;
   std::vector<WallReading> readings;
+  std::string notice;    // why the trace is shown without being replayed
   bool stopped = false;  // a clean stop; otherwise killed or truncated
   bool usable = false;   // there is a member to show
 };
@@ -52,6 +55,8 @@ class Recording : public Run {
   const MessageMatcher::Clocks& clocks() const { return clocks_; }
   std::vector<raft::NodeId> members() const;
   uint64_t steps() const;
+  // False if some trace has a notice.
+  bool replayed() const;
   bool as_recorded() const;
   // These convert between the run's time and the wall clock. Traces have
   // readings of that clock since release 1.4. Without readings, the name of a
@@ -65,9 +70,11 @@ class Recording : public Run {
   raft::Time begin() const override { return begin_; }
   size_t voters() const override { return voters_; }
   std::string Headline() const override;
-  std::string Fine() const override { return "all as recorded"; }
+  std::string Fine() const override;
 
  private:
+  absl::StatusOr<std::unique_ptr<MemberRun>> Begin(
+      const MemberTrace& life) const;
   void RunOnce(MemberTrace* life, MessageMatcher* matcher);
   void MergeWallClocks();
   bool WouldShowArrival(const Turn& sent, raft::NodeId receiver) const;
@@ -75,6 +82,7 @@ class Recording : public Run {
   raft::Time Shared(raft::NodeId member, raft::Time at) const;
 
   std::vector<MemberTrace> lives_;  // by member, then by time
+  LeaderLogs logs_;                 // only for traces that are not replayed
   std::map<raft::NodeId, Matches> matches_;
   MessageMatcher::LastDeliveries deliveries_;
   MessageMatcher::Clocks clocks_;

@@ -216,5 +216,40 @@ TEST(Recording, AFileNameGivesTheTimeOnlyWithoutReadings) {
   EXPECT_THAT(Recording({life}).Headline(), HasSubstr("2026-12-31 12:54:1"));
 }
 
+// The digests are those that `registryctl status` printed after the dump.
+TEST(Recording, EarlierReleasesShowTheirStateLogAndTimeline) {
+  struct Sample {
+    const char* release;
+    const char* commit;
+    uint64_t digest;
+    const char* election;
+  };
+  for (const Sample& sample :
+       {Sample{"1.2", "7cd5b43", 0xcba53842ed5d, "n3 leads term 2\n"},
+        {"1.3", "ca17524", 0x68f352e7ff23, "n3 leads term 3\n"},
+        {"1.4", "121344c", 0x2a43c182b0e3, "n2 leads term 2\n"}}) {
+    const Recording recording = Failover(sample.release);
+    EXPECT_FALSE(recording.as_recorded());
+    EXPECT_THAT(recording.Headline(), HasSubstr("not replayed exactly"));
+    for (const MemberTrace& life : recording.lives()) {
+      EXPECT_TRUE(life.problem.ok()) << life.problem;
+      EXPECT_THAT(life.notice, HasSubstr(sample.commit));
+      if (life.path.ends_with("killed.trace")) continue;
+      EXPECT_EQ(life.report.digest.high >> 16, sample.digest) << life.path;
+    }
+    testing::internal::CaptureStdout();
+    EXPECT_TRUE(Show(recording, {.story = true, .state = "log"}).ok());
+    EXPECT_THAT(testing::internal::GetCapturedStdout(),
+                testing::AllOf(
+                    HasSubstr(sample.election), HasSubstr("was evicted"),
+                    HasSubstr("Register s/after2"), Not(HasSubstr("unknown"))));
+  }
+}
+
+TEST(Recording, AnEarlierLeaderAloneLacksItsOwnEntries) {
+  EXPECT_THAT(StoryOf(Failover("1.4", "n2")),
+              testing::Contains(HasSubstr("n2 are unknown after entry 12")));
+}
+
 }  // namespace
 }  // namespace raregistry::tools

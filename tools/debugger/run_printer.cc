@@ -133,9 +133,10 @@ void RunPrinter::Turn(const tools::Turn& turn,
   const auto add = [&text](const char* way, const std::vector<Item>& items) {
     for (const Item& item : items) {
       const std::string whom = item.peer.valid() ? ToString(item.peer)
-                               : item.kind == ItemKind::kDisk  ? "disk"
-                               : item.kind == ItemKind::kOther ? "host"
-                                                               : "client";
+                               : item.kind == ItemKind::kMessage ? "a member"
+                               : item.kind == ItemKind::kDisk    ? "disk"
+                               : item.kind == ItemKind::kOther   ? "host"
+                                                                 : "client";
       absl::StrAppend(
           &text, "  ", way, whom, ": ", item.text,
           item.lost ? " (never arrives)" : "",
@@ -207,7 +208,8 @@ void RunPrinter::Members(const Stop& stop) const {
       "     role           term  commit    last  applied  disk\n";
   for (const auto& [member, view] : stop.timeline.members()) {
     const std::string disk =
-        view.disk_job == 0
+        !view.replayed ? "unknown"
+        : view.disk_job == 0
             ? "idle"
             : absl::StrCat("job ", view.disk_job, " for ",
                            Milliseconds(stop.turn.at - view.disk_since));
@@ -378,6 +380,9 @@ absl::Status RunPrinter::State(const std::string& what,
   if (!json_) {
     Print(absl::StrCat("at ", At(stop.turn.at), " (", ToString(stop.turn.place),
                        "):\n"));
+  }
+  if (!stop.turn.unknown.empty()) {
+    std::fprintf(stderr, "warning: %s\n", stop.turn.unknown.c_str());
   }
   if (what.empty() || what == "members") {
     Members(stop);

@@ -98,6 +98,9 @@ std::vector<RunEvent> Timeline::Add(const Turn& turn) {
   AddSuccessors(turn, &story);
   AddAnswers(turn, &story);
   for (const std::string& text : turn.refused_saves) Note("save", text, &story);
+  if (!turn.unknown.empty() && incomplete_.insert(turn.place.member).second) {
+    Note("unknown", turn.unknown, &story);
+  }
   if (!turn.differs.empty()) {
     Note("differs", "not as recorded: " + turn.differs, &story);
   }
@@ -120,7 +123,7 @@ void Timeline::Remember(const Turn& turn) {
   views_[member] = turn.after;
   ended_.erase(member);
   for (const Item& item : turn.in) {
-    if (item.kind != ItemKind::kMessage) continue;
+    if (item.kind != ItemKind::kMessage || !item.peer.valid()) continue;
     heard_[{member, item.peer}] = {turn.place, turn.at, item.text};
   }
   for (const registry::SessionId session : turn.sessions) {

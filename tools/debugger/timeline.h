@@ -118,7 +118,8 @@ class Timeline {
   raft::Index actions_told_;
   std::map<std::string, Series> series_;  // by Action::group
   std::set<raft::Index> evictions_;
-  registry::Revision names_told_;  // of lost names, up to here
+  std::set<raft::NodeId> incomplete_;  // Their Turn::unknown was reported.
+  registry::Revision names_told_;      // of lost names, up to here
   // The last loss of each reported name that has no new holder yet.
   std::map<std::string, NameChange> vacant_;
   // Initially true, because no response is expected before the first leader.

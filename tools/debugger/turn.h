@@ -73,6 +73,7 @@ struct MemberView {
   // The newest write that was submitted to its disk.
   uint64_t disk_job = 0;  // 0: nothing
   raft::Time disk_since;
+  bool replayed = true;  // If false, its vote, leader and disk are unknown.
   bool operator==(const MemberView&) const = default;
 };
 
@@ -145,6 +146,7 @@ struct Turn {
   raft::Duration paused;
   raft::Duration disk_took;
   bool disk_failed = false;
+  std::string unknown;  // what is missing from its Raft log and state
   std::string differs;  // how it differs from the recording
 };
 

@@ -118,6 +118,11 @@ int Replay(const std::string& path,
            std::set<size_t>* hashes) {
   const std::optional<std::string> trace = ReadFile(path);
   if (!trace.has_value()) return Unusable(path, "cannot be read");
+  if (const std::string notice = OldReleaseNotice(*trace); !notice.empty()) {
+    return Unusable(path, notice +
+                              ". This build can show it with --story, --turns, "
+                              "--state or --html");
+  }
   absl::StatusOr<registry::CheckedRecording> checked =
       registry::ReplayAndCheck(path, *trace);
   if (!checked.ok()) {
@@ -217,6 +222,7 @@ bool WarnOfViolations(const Recording& recording) {
   std::vector<registry::CheckedRecording> all;
   std::vector<std::string> violations;
   for (const MemberTrace& life : recording.lives()) {
+    if (!life.notice.empty()) continue;
     auto checked = registry::ReplayAndCheck(life.path, life.bytes);
     if (!checked.ok()) continue;
     for (const std::string& text : checked->violations) {
@@ -333,6 +339,24 @@ absl::Status SetRange(const Recording& recording, const TypedRange& range,
   return absl::OkStatus();
 }
 
+// Returns false if an output needs an exact replay that is not possible.
+bool WarnOfOldReleases(const Recording& recording, const Outputs& outputs) {
+  if (recording.replayed()) return true;
+  for (const MemberTrace& life : recording.lives()) {
+    if (life.notice.empty()) continue;
+    std::fprintf(stderr, "%s: %s\n", life.path.c_str(), life.notice.c_str());
+  }
+  const bool possible = outputs.against.empty() && outputs.scenario.empty() &&
+                        outputs.faults.empty();
+  std::fputs(possible ? "Without a replay, sent messages, responses, votes, "
+                        "connections and disk writes are unknown,\nand the "
+                        "rules of Raft are not checked.\n"
+                      : "--against, --scenario_out and --faults_out need an "
+                        "exact replay.\n",
+             stderr);
+  return possible;
+}
+
 int ShowTraces(const std::vector<std::string>& paths, ShowOptions options,
                const TypedRange& range, const Outputs& outputs) {
   int code = 0;
@@ -346,6 +370,7 @@ int ShowTraces(const std::vector<std::string>& paths, ShowOptions options,
     }
   }
   const Recording recording(std::move(lives));
+  if (!WarnOfOldReleases(recording, outputs)) return kUnusable;
   const bool any = std::ranges::any_of(recording.lives(), &MemberTrace::usable);
   AnnotatedRun annotated(&recording);
   if (!outputs.notes.empty()) {

@@ -162,6 +162,16 @@ TEST_F(ReplayTest, EachTurnAsJson) {
   EXPECT_THAT(turns, HasSubstr("Register services/db = \\\"private\\\""));
 }
 
+TEST(ReplayOfOldReleasesTest, ShowsThemButDoesNotPassTheirCheck) {
+  const std::string old = "testdata/traces/failover/1.4";
+  const auto honest =
+      AllOf(HasSubstr("commit 121344c"), Not(HasSubstr("as recorded")));
+  EXPECT_THAT(Shell(Replay(old), 2), honest);
+  EXPECT_THAT(Shell(Replay("--against=tools/replay " + old), 2), honest);
+  EXPECT_THAT(Shell(Replay("--state=names " + old)),
+              AllOf(honest, HasSubstr("s/after2")));
+}
+
 TEST(ReplayHelpTest, HasGroupsAndFitsTheScreen) {
   EXPECT_THAT(
       Shell(Replay("--help")),

@@ -576,7 +576,7 @@ function show() {
     $('turn_title').textContent = `Turn ${place(selected)}`;
     for (let item = FIRST[selected]; item < FIRST[selected + 1]; ++item) {
       const out = D.items.flags[item] & 4, peer = D.items.peer[item];
-      const whom = peer >= 0 ? D.members[peer] : {1: 'disk', 5: 'host'}[D.items.kind[item]] ?? 'client';
+      const whom = peer >= 0 ? D.members[peer] : {0: 'a member', 1: 'disk', 5: 'host'}[D.items.kind[item]] ?? 'client';
       const lost = D.items.flags[item] & 1 ? ' (never arrives)' : '';
       element('p', `${out ? '▸ to' : '◂ from'} ${whom}: ${D.texts[D.items.text[item]]}${lost}`, $('turn'));
     }
