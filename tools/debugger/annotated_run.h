@@ -28,6 +28,7 @@ class AnnotatedRun : public Run {
   size_t voters() const override { return run_->voters(); }
   std::string Headline() const override { return run_->Headline(); }
   std::string Fine() const override { return run_->Fine(); }
+  bool IsOfApplication() const override { return !calls_.empty(); }
 
  private:
   const Run* const run_;

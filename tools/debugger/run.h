@@ -64,6 +64,8 @@ class Run {
   virtual std::string Headline() const = 0;
   // The text to print if the run has no problem.
   virtual std::string Fine() const = 0;
+  // Whether the run tests an application, rather than the cluster itself.
+  virtual bool IsOfApplication() const { return false; }
 };
 
 }  // namespace raregistry::tools

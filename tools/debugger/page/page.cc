@@ -502,6 +502,7 @@ std::string Page::Data(const std::string& rule) {
   json.Key("title").Text(run_.Headline());
   json.Key("end").Number(end_);
   json.Key("fine").Text(run_.Fine());
+  json.Key("application").Bool(run_.IsOfApplication());
   json.Key("commits").Number(static_cast<int64_t>(committed_.value()));
   Write("t", t_, &json, true);
   Write("m", m_, &json);

@@ -115,6 +115,7 @@ const REIGNS = [];
 
 const picture = $('picture'), ink = picture.getContext('2d');
 const LEFT = innerWidth > 800 ? 120 : 72, TOP = 50, LINE = 13, LANE = 20, LANES_MAX = 8;
+const MARGIN = D.rule ? 20 : 4;  // above the rows, for the failure's label
 let width = 0, height = 0, from = 0, to = END, selected = -1, beats = false;
 let rows = [], labels = [], tips = [], scroll = 0, found = '';
 const x = time => LEFT + (time - from) / (to - from) * (width - LEFT);
@@ -229,13 +230,13 @@ const paint = {
       if (span.role < 0) {
         bar(span.from, span.to, y, 14, '#fff', span.role === -1 ? ['down'] : [`does not run, ${milliseconds(span.to - span.from)}`, 'paused'], span.role === -1 ? HATCHED.down : HATCHED.still);
       } else if (span.role === 3) {
-        bar(span.from, span.to, y, 14, COLOURS.leader, [`leader of ${span.term}`, 'leader'], null, true);
+        bar(span.from, span.to, y, 14, COLOURS.leader, [`leader, term ${span.term}`, 'leader'], null, true);
       } else if (span.role === 4) {
         bar(span.from, span.to, y + 2, 11, '#fff', [ROLES[4]]);
       } else if (span.role === 0) {
-        bar(span.from, span.to, y + 1, 12, COLOURS.follower, [`follower of ${span.term}`, 'follower']);
+        bar(span.from, span.to, y + 1, 12, COLOURS.follower, [`follower, term ${span.term}`, 'follower']);
       } else {
-        bar(span.from, span.to, y, 14, span.role === 1 ? COLOURS.pre : COLOURS.candidate, [`${ROLES[span.role]} of ${span.term}`, ROLES[span.role]], HATCHED.dark);
+        bar(span.from, span.to, y, 14, span.role === 1 ? COLOURS.pre : COLOURS.candidate, [`${ROLES[span.role]}, term ${span.term}`, ROLES[span.role]], HATCHED.dark);
       }
     }
   },
@@ -295,6 +296,10 @@ const paint = {
         covered = x(call.end);
         const colour = ok ? '#8fd0b9' : call.result === 'open' ? COLOURS.pre : '#f0a878';
         bar(call.begin, call.end, y + 1, 12, colour, [call.text, call.result], ok ? null : HATCHED.bad);
+        // The last call has room beside its bar.
+        if (call === calls.at(-1) && x(call.end) - Math.max(LEFT, x(call.begin)) < widthOf(call.text) + 6) {
+          label([call.text], x(call.end) + 5, width, y + 11);
+        }
       }
     }
   },
@@ -318,6 +323,16 @@ function layout() {
   const add = (label, height, draw, what, of) => rows.push({label, height, draw, what, of});
   const lanes = Math.min(LANES_MAX, D.faults.slice(0, LANES_MAX).flatMap(faultLines).length);
   if (lanes) add('faults', (lanes + (lanes === LANES_MAX)) * LANE + 4, paint.faults, lanes);
+  // A long name gets lines of its own, above its bars.
+  const addNamed = (text, ...row) => {
+    const long = widthOf(text) > LEFT - 10;
+    if (long) for (const line of wrap(text, width - 12)) add(line, LINE + 1, () => {});
+    add(long ? '' : text, ...row);
+  };
+  const addPrograms = () => {
+    for (const [name, tracks] of PROGRAMS) tracks.forEach((track, i) => addNamed(i ? '' : name, 15, paint.track, track));
+  };
+  if (D.application) addPrograms();
   add('leader', 19, paint.leader);
   add('log', 19, paint.log);
   for (const member of MEMBERS) {
@@ -327,18 +342,12 @@ function layout() {
     add('  commit', 17, paint.commit, member, member);
     add('  calls', 16, paint.calls, member, member);
   }
-  // A long name gets lines of its own, above its bars.
-  const addNamed = (text, ...row) => {
-    const long = widthOf(text) > LEFT - 10;
-    if (long) for (const line of wrap(text, width - 12)) add(line, LINE + 1, () => {});
-    add(long ? '' : text, ...row);
-  };
-  for (const [name, tracks] of PROGRAMS) tracks.forEach((track, i) => addNamed(i ? '' : name, 15, paint.track, track));
+  if (!D.application) addPrograms();
   for (const name of D.names) {
     addNamed(D.texts[name.name], 16 + (name.held.some(([, , , how]) => how >= 0) ? LINE : 0), paint.name, name);
   }
 }
-const rowsHeight = () => rows.reduce((sum, row) => sum + row.height, TOP + 10);
+const rowsHeight = () => rows.reduce((sum, row) => sum + row.height, TOP + MARGIN + 6);
 
 // Messages between what is drawn. Routine ones only where each has some pixels.
 function messages() {
@@ -388,7 +397,8 @@ function overview() {
     }
   });
   ink.strokeStyle = COLOURS.text;
-  ink.strokeRect(scale(from), 2, Math.max(3, scale(to) - scale(from)), 30);
+  const left = scale(Math.max(0, from));
+  ink.strokeRect(left, 2, Math.max(3, scale(Math.min(END, to)) - left), 30);
   label(['whole run'], 6, LEFT, 20, COLOURS.dim);
 }
 
@@ -397,7 +407,7 @@ function ticks() {
   const all = [];
   const step = 10 ** Math.floor(Math.log10((to - from) / 4));
   const each = [1, 2, 5, 10].map(n => n * step).find(n => (to - from) / n < 9);
-  for (let time = Math.ceil(from / each) * each; time < to; time += each) {
+  for (let time = Math.ceil(Math.max(0, from) / each) * each; time < to; time += each) {
     all.push([time, (time / 1e6).toFixed(Math.max(1, 6 - Math.floor(Math.log10(each)))) + ' s']);
   }
   return all;
@@ -417,9 +427,11 @@ function draw() {
   labels = [];
   tips = [];
   scroll = Math.max(0, Math.min(scroll, rowsHeight() - height));
+  ink.fillStyle = '#f4f6f8';
+  if (to > END) ink.fillRect(x(END), TOP, width, height);
   ink.fillStyle = '#eceff2';
   for (const [time] of ticks()) ink.fillRect(x(time), TOP, 1, height);
-  let y = TOP + 4 - scroll;
+  let y = TOP + MARGIN - scroll;
   for (const row of rows) {
     if (y + row.height > TOP && y < height) {
       row.draw(y, row.what);
@@ -434,6 +446,11 @@ function draw() {
     ink.fillStyle = COLOURS.leader;
     if (T[selected] >= from) ink.fillRect(Math.min(width - 2, x(T[selected])), TOP, 1.5, height);
     chain();
+  }
+  if (D.rule && from <= D.rule.t && D.rule.t <= to) {
+    ink.fillStyle = COLOURS.bad;
+    ink.fillRect(x(D.rule.t) - 1, TOP, 2, height);
+    label(['the run fails here'], x(D.rule.t) + 5, width, TOP + 12, COLOURS.bad);
   }
   // The overview and the ruler cover the rows that have scrolled away.
   labels = labels.filter(one => one.baseline - 10 >= TOP);
@@ -604,11 +621,20 @@ function select(turn, move) {
   draw();
 }
 
+// The view may extend beyond the run, so that its last moment can be in the middle.
 function look(begin, end) {
   const span = Math.min(END, Math.max(200, end - begin));
-  from = Math.max(0, Math.min(END - span, begin));
+  from = span === END ? 0 : Math.max(-span / 2, Math.min(END - span / 2, begin));
   to = from + span;
   draw();
+}
+// Centers the worst event. A broken rule is magnified until the last call or
+// the nearest cause before it can be read.
+function lookAtWorst() {
+  const since = D.application ? CALLS.findLast(call => call.begin < D.open)?.begin : causes(D.open_turn)[0]?.time;
+  const wanted = D.rule && since !== undefined ? 2 * (D.open - since) : Infinity;
+  const half = Math.min(500000, END / 3, Math.max(25000, wanted));
+  look(D.open - half, D.open + half);
 }
 function zoom(factor, around) {
   look(around - (around - from) * factor, around + (to - around) * factor);
@@ -663,7 +689,7 @@ const ACTIONS = {
   ArrowUp: () => otherMember(-1), ArrowDown: () => otherMember(1),
   '[': () => turningPoint(-1), ']': () => turningPoint(1),
   c: () => { const cause = causes(selected).find(one => one.turn >= 0 && one.turn !== selected); if (cause) select(cause.turn, true); },
-  e: effect, f: () => { if (D.rule) { look(D.rule.t - 600000, D.rule.t + 200000); select(D.open_turn, true); } },
+  e: effect, f: () => { if (D.rule) { select(D.open_turn, false); lookAtWorst(); } },
   '+': () => zoom(0.5, selected < 0 ? (from + to) / 2 : T[selected]),
   '-': () => zoom(2, selected < 0 ? (from + to) / 2 : T[selected]),
   0: () => look(0, END), '/': () => $('find').focus(), n: () => search(1), N: () => search(-1),
@@ -706,7 +732,7 @@ picture.onmousedown = down => {
     removeEventListener('mousemove', move);
     removeEventListener('mouseup', up);
     if (moved) return;
-    if (y > MEMBERS.at(-1).y + 55) return select(Math.max(0, before(ALL, timeAt(pixel))), false);  // below the members
+    if (y < MEMBERS[0].y - 25 || y > MEMBERS.at(-1).y + 55) return select(Math.max(0, before(ALL, timeAt(pixel))), false);  // outside the members
     const member = MEMBERS.filter(one => one.turns.length).sort((a, b) => Math.abs((a.y ?? 1e9) - y) - Math.abs((b.y ?? 1e9) - y))[0];
     const at = Math.max(0, before(member.turns, timeAt(pixel)));
     const next = member.turns[at + 1];
@@ -744,9 +770,9 @@ for (const [keys, what] of KEYS) {
 for (const [turn, time, text, bad] of D.story) link($('story'), turn, time, D.texts[text], bad).dataset.turn = turn;
 const wanted = decodeURIComponent(location.hash.slice(1));
 const asked = wanted ? turnOf(wanted) : -1;
-if (D.open >= 0 && asked < 0) look(D.open - 600000, D.open + 400000);
+if (D.open >= 0 && asked < 0) lookAtWorst();
 if (asked >= 0) look(T[asked] - 500000, T[asked] + 500000);
-select(asked >= 0 ? asked : D.open_turn, true);
+select(asked >= 0 ? asked : D.open_turn, false);
 if (wanted && asked < 0) $('info').textContent = `${wanted} is no turn of this run`;
 picture.focus();
 document.body.dataset.ready = 'yes';

@@ -63,6 +63,11 @@ def data(text):
     return json.loads(zlib.decompress(base64.b64decode(packed)))
 
 
+def with_data(text, run):
+    packed = base64.b64encode(zlib.compress(json.dumps(run).encode())).decode()
+    return text.replace(element(text, 'id="data">', "<"), packed)
+
+
 class PageTest(unittest.TestCase):
     def test_only_its_own_script_and_style_run(self):
         text = page()
@@ -201,13 +206,27 @@ class BrowserTest(unittest.TestCase):
                 run["term"][turn] = 9
             elif term > 1:
                 run["last"][turn] += 2**50
-        packed = base64.b64encode(zlib.compress(json.dumps(run).encode())).decode()
-        self.show(text.replace(element(text, 'id="data">', "<"), packed))
+        self.show(with_data(text, run))
         self.browser.resize(1400, 900)
         labels = self.labels_after("0")
         self.assertRegex(labels, "faultsn1.*n3 leads term 2.*busy.*host 1")
         self.assertIn(NASTY + ": open", labels)
         self.assertIn(f"host 1: {NASTY}: open", self.browser.text("#calls"))
+
+    def test_a_failure_opens_centered_and_readable(self):
+        text = page()
+        run = data(text)
+        end = run["open"] = run["end"]
+        run["application"] = True
+        run["rule"] = {"t": end, "text": "twice", "full": "twice"}
+        run["program_calls"] = [["shop", end - 18_000, 18_000, "Charge", "ok", True]]
+        self.show(with_data(text, run))
+        self.browser.resize(1400, 900)
+        width, _, boxes = self.browser.evaluate(f"{LABELS}('h')")
+        where = {box[4]: box for box in boxes}
+        self.assertAlmostEqual(where["the run fails here"][0] / width, 0.55, delta=0.05)
+        self.assertLess(where["Charge: ok"][1], where["log"][1])
+        self.assertRegex(" ".join(where), r"follower, term \d")
 
     def test_a_broken_rule_has_causes(self):
         self.show(page(text=BROKEN, code=NODE_FAILED))
