@@ -9,6 +9,21 @@
 
 namespace raregistry::tools {
 
+namespace {
+
+// Maps each digest to its letter, or to null if several letters have it.
+template <typename Letter>
+auto UniqueLetters(const std::vector<Letter>& letters) {
+  std::unordered_map<uint64_t, const Letter*> unique;
+  for (const Letter& letter : letters) {
+    const auto [found, added] = unique.try_emplace(letter.digest, &letter);
+    if (!added) found->second = nullptr;
+  }
+  return unique;
+}
+
+}  // namespace
+
 void MessageMatcher::OnStep(const Place& place, raft::Time at,
                             const registry::Event& event,
                             const registry::Effects& effects) {
@@ -17,7 +32,7 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
     links_[{receive->from, place.member}].received.push_back(
         {raft::DigestOf(receive->message), counts.received++, place, at});
     const auto note = [&](const auto* beat) {
-      if (beat == nullptr || beat->round == raft::Round(0)) return;
+      if (beat == nullptr) return;
       heartbeats_[place.member].try_emplace({beat->term, beat->round}, at);
     };
     note(std::get_if<raft::Heartbeat>(&receive->message));
@@ -44,7 +59,10 @@ void MessageMatcher::ForEachArrived(const Link& link, F&& f) {
     if (found == places.end()) continue;
     std::vector<size_t>& rest = found->second;  // the first one is the last
     while (!rest.empty() && rest.back() < next) rest.pop_back();
-    if (rest.empty()) continue;
+    while (rest.size() > 1 && link.sent[rest.back()].at < received.earliest) {
+      rest.pop_back();
+    }
+    if (rest.empty() || link.sent[rest.back()].at > received.latest) continue;
     next = rest.back() + 1;
     f(link.sent[rest.back()], received);
   }
@@ -70,15 +88,35 @@ std::map<raft::NodeId, Matches> MessageMatcher::Match() const {
 std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration>
 MessageMatcher::Shortest() const {
   std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration> shortest;
-  for (const auto& [from_and_to, link] : links_) {
-    const auto ends = from_and_to;
-    ForEachArrived(link, [&](const Letter& sent, const Letter& received) {
-      const raft::Duration took = received.at - sent.at;
+  for (const auto& [ends, link] : links_) {
+    auto sent = UniqueLetters(link.sent);
+    for (const auto& [digest, received] : UniqueLetters(link.received)) {
+      if (received == nullptr || sent[digest] == nullptr) continue;
+      const raft::Duration took = received->at - sent[digest]->at;
       const auto [found, added] = shortest.try_emplace(ends, took);
       if (!added) found->second = std::min(found->second, took);
-    });
+    }
   }
   return shortest;
+}
+
+void MessageMatcher::UseTimes(Clocks clocks, const Starts& starts) {
+  constexpr raft::Duration kDrift = raft::Millis(10);
+  for (auto& [ends, link] : links_) {
+    const auto& [from, to] = ends;
+    if (!starts.contains(to)) continue;
+    const raft::Duration shift(clocks.ahead[from].value() -
+                               clocks.ahead[to].value());
+    const std::set<raft::Time>& begins = starts.at(to);
+    auto sent = UniqueLetters(link.sent);
+    auto received = UniqueLetters(link.received);
+    for (Letter& letter : link.received) {
+      if (sent[letter.digest] && received[letter.digest]) continue;
+      letter.latest = letter.at + shift + clocks.error + kDrift;
+      const auto next = begins.upper_bound(letter.at);
+      if (next != begins.begin()) letter.earliest = *std::prev(next) + shift;
+    }
+  }
 }
 
 MessageMatcher::LastDeliveries MessageMatcher::FindLastDeliveries() const {
@@ -102,6 +140,11 @@ void MessageMatcher::AlignByHeartbeats(raft::NodeId from, raft::NodeId to,
   for (const auto& [beat, at] : heartbeats_.at(from)) {
     const auto found = theirs.find(beat);
     if (found == theirs.end()) continue;
+    // A round that was already under way says nothing about the clocks.
+    const std::pair before(beat.first, raft::Round(beat.second.value() - 1));
+    if (!theirs.contains(before) || !heartbeats_.at(from).contains(before)) {
+      continue;
+    }
     differences.push_back((found->second - at).value());
   }
   if (differences.empty()) return;
@@ -114,7 +157,7 @@ void MessageMatcher::AlignByHeartbeats(raft::NodeId from, raft::NodeId to,
 // A message takes the same time either way, more or less:
 //   n1 -> n2: 5.1 ms by their clocks; n2 -> n1: -4.9 ms
 //   n2's clock is 5 ms ahead, and that may be wrong by 0.1 ms
-MessageMatcher::Clocks MessageMatcher::Align() const {
+MessageMatcher::Clocks MessageMatcher::Align(bool by_heartbeats) const {
   Clocks clocks;
   if (counts_.empty()) return clocks;
   const auto shortest = Shortest();
@@ -139,6 +182,7 @@ MessageMatcher::Clocks MessageMatcher::Align() const {
     }
   }
   clocks.rough = reached.size() < counts_.size();
+  if (!by_heartbeats) return clocks;
   for (size_t pass = reached.size(); pass < counts_.size(); ++pass) {
     for (const auto& from : heartbeats_) {
       for (const auto& to : heartbeats_) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -36,7 +37,15 @@ class MessageMatcher {
     raft::Duration error;
     bool rough = false;  // The error bound does not hold for some member.
   };
-  Clocks Align() const;
+  // Members that exchange no messages are omitted, unless `by_heartbeats`
+  // allows a rough estimate.
+  Clocks Align(bool by_heartbeats = true) const;
+
+  // Successive heartbeats are often identical. If recordings begin at different
+  // times, only the clocks tell which of them a member has received. `starts`
+  // has the beginning of each recording, by its member's clock.
+  using Starts = std::map<raft::NodeId, std::set<raft::Time>>;
+  void UseTimes(Clocks clocks, const Starts& starts);
 
   // For each sender and receiver, the last turn whose message has arrived.
   using LastDeliveries = std::map<std::pair<raft::NodeId, raft::NodeId>, Place>;
@@ -48,6 +57,10 @@ class MessageMatcher {
     size_t number = 0;  // among those of its member
     Place place;
     raft::Time at;
+    // For a received message: when it can have been sent, by the sender's
+    // clock.
+    raft::Time earliest{INT64_MIN};
+    raft::Time latest = raft::Time::Never();
   };
   struct Link {
     std::vector<Letter> sent;
@@ -62,7 +75,7 @@ class MessageMatcher {
   void AlignByHeartbeats(raft::NodeId from, raft::NodeId to,
                          Clocks* clocks) const;
 
-  // When each member first received a heartbeat or a response to it.
+  // When each member first heard of each round of heartbeats.
   std::map<raft::NodeId,
            std::map<std::pair<raft::Term, raft::Round>, raft::Time>>
       heartbeats_;

@@ -1,6 +1,7 @@
 #include "tools/debugger/recording.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -117,10 +118,7 @@ Recording::Recording(std::vector<MemberTrace> lives)
     counts.sent = matcher.counts(lives_[i].report.node).sent;
     counts.received = matcher.counts(lives_[i].report.node).received;
   }
-  matches_ = matcher.Match();
-  deliveries_ = matcher.FindLastDeliveries();
-  clocks_ = matcher.Align();
-  MergeWallClocks();
+  MatchMessages(&matcher);
   for (const MemberTrace& life : lives_) {
     if (!life.usable) continue;
     begin_ = std::min(begin_, Shared(life.report.node, life.begin));
@@ -162,6 +160,21 @@ void Recording::RunOnce(MemberTrace* life, MessageMatcher* matcher) {
                                   raft::Half::kAfter, raft::Standing::kVoter));
   life->problem = run->problem();
   life->report = run->Report();
+}
+
+void Recording::MatchMessages(MessageMatcher* matcher) {
+  MessageMatcher::Starts starts;
+  bool lacks_readings = false;
+  for (const MemberTrace& life : lives_) {
+    if (!life.usable) continue;
+    starts[life.report.node].insert(life.begin);
+    lacks_readings |= life.readings.empty();
+  }
+  clocks_ = matcher->Align(/*by_heartbeats=*/lacks_readings);
+  MergeWallClocks();
+  matcher->UseTimes(clocks_, starts);
+  matches_ = matcher->Match();
+  deliveries_ = matcher->FindLastDeliveries();
 }
 
 bool Recording::WouldShowArrival(const Turn& sent,
@@ -221,16 +234,24 @@ bool Recording::as_recorded() const {
          });
 }
 
+// Aligns a member that its messages could not align. An offset within the
+// accuracy means that the members share one clock.
+void Recording::AlignByWallClock(raft::NodeId member,
+                                 const WallReading& reading,
+                                 raft::Duration accuracy) {
+  const raft::Duration ahead =
+      reading.at - TimeAt(reading.wall).value_or(reading.at);
+  const bool shared = std::abs(ahead.value()) < accuracy.value();
+  clocks_.ahead.try_emplace(member, shared ? raft::Duration(0) : ahead);
+}
+
 // The members' wall clocks may differ, so a trace contributes readings only for
 // the times that earlier traces do not cover.
 void Recording::MergeWallClocks() {
   for (const MemberTrace& life : lives_) {
     const raft::NodeId member = life.report.node;
     if (life.readings.empty()) continue;
-    // Only the wall clock relates recordings that have no message in common.
-    if (const auto at = TimeAt(life.readings[0].wall)) {
-      clocks_.ahead.try_emplace(member, life.readings[0].at - *at);
-    }
+    AlignByWallClock(member, life.readings[0], raft::Millis(50));
     const raft::Time first =
         wall_.empty() ? raft::Time::Never() : wall_.begin()->first;
     for (const WallReading& reading : life.readings) {
@@ -242,9 +263,9 @@ void Recording::MergeWallClocks() {
     const std::optional<absl::Time> saved = DumpTime(life.path);
     const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
                        !life.report.mismatch.has_value();
-    if (wall_.empty() && saved.has_value() && whole) {
-      wall_[Shared(life.report.node, life.end)] = *saved;
-    }
+    if (!saved.has_value() || !whole) continue;
+    AlignByWallClock(life.report.node, {life.end, *saved}, raft::Millis(2'000));
+    if (wall_.empty()) wall_[Shared(life.report.node, life.end)] = *saved;
   }
 }
 

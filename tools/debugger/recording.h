@@ -76,6 +76,9 @@ class Recording : public Run {
   absl::StatusOr<std::unique_ptr<MemberRun>> Begin(
       const MemberTrace& life) const;
   void RunOnce(MemberTrace* life, MessageMatcher* matcher);
+  void MatchMessages(MessageMatcher* matcher);
+  void AlignByWallClock(raft::NodeId member, const WallReading& reading,
+                        raft::Duration accuracy);
   void MergeWallClocks();
   bool WouldShowArrival(const Turn& sent, raft::NodeId receiver) const;
   raft::Duration Ahead(raft::NodeId member) const;

@@ -129,14 +129,40 @@ TEST(Recording, AMessageIsNotLostIfItsReceiverWasNotRecorded) {
   EXPECT_EQ(CountLost(Recording({half, Read(3)})), 0u);
 }
 
+raft::Message Beat(uint64_t round) {
+  return raft::Heartbeat{.term = raft::Term(1), .round = raft::Round(round)};
+}
+
 TEST(Recording, FollowersAreAlignedWithoutTheirLeader) {
-  const raft::Receive beat{.from = {3, 1},
-                           .message = raft::Heartbeat{.term = raft::Term(1),
-                                                      .round = raft::Round(7)}};
   MessageMatcher matcher;
-  matcher.OnStep({{1, 1}, 1}, raft::Time(1'000'000), beat, {});
-  matcher.OnStep({{2, 1}, 1}, raft::Time(9'000'000), beat, {});
+  const auto hear = [&](uint8_t slot, uint64_t round, int64_t seconds) {
+    matcher.OnStep({{slot, 1}, round}, raft::Time(seconds * 1'000'000),
+                   raft::Receive{{3, 1}, Beat(round), {}}, {});
+  };
+  hear(1, 6, 1);
+  hear(1, 7, 5);
+  hear(2, 6, 12);  // This recording begins later in round 6.
+  hear(2, 7, 13);
   EXPECT_EQ(matcher.Align().ahead.at({2, 1}), raft::Millis(8'000));
+}
+
+TEST(Recording, IdenticalMessagesAreMatchedByTheirTimes) {
+  const raft::NodeId n1{1, 1};
+  const raft::NodeId n2{2, 1};
+  const raft::Time first(1'000'000);
+  const raft::Time second(2'000'000);
+  MessageMatcher matcher;
+  const auto exchange = [&](Place place, raft::Time at, raft::NodeId peer) {
+    matcher.OnStep(place, at, raft::Receive{peer, Beat(1), {}},
+                   {raft::Send{peer, Beat(1)}});
+  };
+  exchange({n1, 1}, first, n2);
+  exchange({n1, 2}, second, n2);
+  exchange({n2, 1}, second, n1);
+  matcher.UseTimes(matcher.Align(), {{n1, {first}}, {n2, {second}}});
+  const auto matches = matcher.Match();
+  EXPECT_EQ(matches.at(n2).sent[0].step, 2u);
+  EXPECT_EQ(matches.at(n2).arrived[0].step, 2u);
 }
 
 // Reads the files whose names contain `part`.
