@@ -35,11 +35,12 @@ std::optional<absl::Time> DumpTime(std::string_view path) {
   return time + absl::Milliseconds(500);
 }
 
-// A flight recording begins after its connections have opened.
+// A flight recording begins after its connections have opened, unless its node
+// has just started and knows no leader yet.
 std::vector<raft::NodeId> ConnectedAtStart(const raft::Raft& raft) {
   std::vector<raft::NodeId> peers;
   for (const raft::Peer& peer : raft.peers()) {
-    if (!peer.gone) peers.push_back(peer.id);
+    if (!peer.gone && raft.leader().valid()) peers.push_back(peer.id);
   }
   return peers;
 }
