@@ -68,6 +68,7 @@ class OldRun : public MemberRun {
   absl::Status problem_;
   MemberView view_;
   raft::Time deadline_ = raft::Time::Never();
+  bool keeps_log_ = false;  // The whole log was known at its last election.
   bool stopping_ = false;
 };
 
@@ -167,7 +168,14 @@ raft::Index OldRun::OnMessage(raft::Receive* receive) const {
 
 bool OldRun::RunTurn() {
   if (!next_.has_value()) return false;
+  const raft::Raft& raft = node_.raft();
+  const bool complete =
+      raft.last_index() == turn_.last && raft.commit() == turn_.commit;
+  const bool elected = next_->role == raft::Role::kLeader &&
+                       (turn_.role != next_->role || turn_.term != next_->term);
+  const bool first = report_.steps == 0;
   turn_ = *std::move(next_);
+  if (elected) keeps_log_ = first || complete;
   next_ = reader_.Next();
   Observe(raft::Tick{turn_.at});
   for (registry::Event& input : turn_.inputs) {
@@ -179,6 +187,10 @@ bool OldRun::RunTurn() {
     Observe(input);
   }
   FollowLeader(turn_.role == raft::Role::kLeader ? turn_.last : turn_.commit);
+  // A leader never replaces the entries with which it was elected.
+  if (turn_.role == raft::Role::kLeader && keeps_log_) {
+    Append(raft.last_index(), {}, turn_.commit);
+  }
   Observe(raft::Flush{});
   if (turn_.checkpoint.has_value()) Verify(*turn_.checkpoint);
   return true;

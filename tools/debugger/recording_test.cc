@@ -276,6 +276,7 @@ TEST(Recording, EarlierReleasesShowTheirStateLogAndTimeline) {
 TEST(Recording, AnEarlierLeaderAloneLacksItsOwnEntries) {
   EXPECT_THAT(StoryOf(Failover("1.4", "n2")),
               testing::Contains(HasSubstr("n2 are unknown after entry 12")));
+  EXPECT_EQ(Failover("1.2-single").lives()[0].report.applied.value(), 7u);
 }
 
 }  // namespace
