@@ -279,5 +279,23 @@ TEST(Recording, AnEarlierLeaderAloneLacksItsOwnEntries) {
   EXPECT_EQ(Failover("1.2-single").lives()[0].report.applied.value(), 7u);
 }
 
+// Removing a turn that only answers a heartbeat leaves a valid recording.
+TEST(Recording, AMessageThatItsRecordedReceiverMissesIsLost) {
+  const MemberTrace leader = Failover("1.5", "killed").lives()[0];
+  const MemberTrace follower = Failover("1.5", "n2").lives()[0];
+  ASSERT_EQ(CountLost(Recording({leader, follower})), 0u);
+  registry::TraceReader reader(follower.bytes);
+  registry::wire::TraceRecord record;
+  for (size_t begin = 0; reader.Next(&record).value_or(false);) {
+    if (!record.has_turn()) continue;
+    MemberTrace cut{.bytes = follower.bytes};
+    cut.bytes.erase(begin, reader.offset() - begin);
+    begin = reader.offset();
+    const Recording recording({leader, cut});
+    if (recording.as_recorded() && CountLost(recording) == 1) return;
+  }
+  FAIL() << "no missing message was reported";
+}
+
 }  // namespace
 }  // namespace raregistry::tools
