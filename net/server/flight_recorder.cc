@@ -1,6 +1,6 @@
 #include "net/server/flight_recorder.h"
 
-#include <algorithm>
+#include <chrono>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -19,62 +19,66 @@ constexpr raft::Duration kAskedPause = raft::Millis(10'000);
 // A member that is killed again and again: the first recording tells why, and
 // the next ones would push it out.
 constexpr int64_t kKilledPauseSeconds = 300;
+// A captured recording keeps deleted files on the disk, so it waits no longer
+// than this for its client.
+constexpr std::chrono::seconds kCaptureHoldMax{60};
 
 }  // namespace
 
-FlightRecorder::FlightRecorder(Options options) : options_(std::move(options)) {
+FlightRecorder::FlightRecorder(Options options)
+    : options_(std::move(options)), recorder_(this) {
   SharedMemory::RemoveForgotten();
-  absl::StatusOr<SharedMemory> shared =
-      SharedMemory::Open(options_.data_dir, options_.memory_bytes, &left_);
-  if (shared.ok()) {
-    shared_.emplace(*std::move(shared));
-  } else {
-    own_ = std::make_unique_for_overwrite<uint64_t[]>(options_.memory_bytes /
-                                                      sizeof(uint64_t));
-    if (!absl::IsAlreadyExists(shared.status())) {
-      options_.log.Warn(
-          "the flight recorder cannot use shared memory, so its recording will "
-          "be lost if this process is killed: ",
-          shared.status().message());
-    }
-  }
-  recorder_.emplace(std::span(memory(), options_.memory_bytes));
   status_.saved = CountRecordings(options_.data_dir);
 }
 
-FlightRecorder::~FlightRecorder() {
-  if (saver_.joinable()) saver_.join();
+FlightRecorder::~FlightRecorder() { AwaitSaver(); }
+
+std::span<char> FlightRecorder::TakeBlock() {
+  absl::StatusOr<SharedMemory> shared =
+      SharedMemory::Open(options_.data_dir, /*create=*/true);
+  absl::Status status = shared.status();
+  if (status.ok()) {
+    shared_.emplace(*std::move(shared));
+    SaveLeftRecording();
+    status = shared_->Reserve(options_.memory_bytes);
+    if (status.ok()) return {shared_->data(), options_.memory_bytes};
+    shared_->Remove();
+    shared_.reset();
+  }
+  if (!absl::IsAlreadyExists(status)) {
+    options_.log.Warn(
+        "the flight recorder cannot use shared memory, so its recording will "
+        "be lost if this process is killed: ",
+        status.message());
+  }
+  own_ = std::make_unique_for_overwrite<uint64_t[]>(options_.memory_bytes /
+                                                    sizeof(uint64_t));
+  return {reinterpret_cast<char*>(own_.get()), options_.memory_bytes};
 }
 
-char* FlightRecorder::memory() const {
-  return shared_.has_value() ? shared_->data()
-                             : reinterpret_cast<char*>(own_.get());
-}
-
-std::string FlightRecorder::Memory() const {
-  return std::string(memory(), options_.memory_bytes);
-}
-
-void FlightRecorder::Started() {
-  if (left_.empty()) return;
+void FlightRecorder::SaveLeftRecording() {
+  if (shared_->contents().empty()) return;
+  const absl::StatusOr<registry::LastTurns> turns =
+      registry::ReadLastTurns(shared_->contents());
+  const raft::Time tried = shared_->save_attempt();
   if (SecondsSinceRecording(options_.data_dir, "killed") <
-      kKilledPauseSeconds) {
+          kKilledPauseSeconds ||
+      (tried != raft::Time() &&
+       Now() < tried + raft::Millis(1000 * kKilledPauseSeconds))) {
     options_.log.Info(
         "this node's previous process was killed; not saving its flight "
-        "recording, because another recording was saved less than five minutes "
-        "ago in ",
-        options_.data_dir, "/traces");
-    left_.clear();
+        "recording, because the node saved or tried to save another recording "
+        "less than five minutes ago in ",
+        RecordingsDirectory(options_.data_dir));
     return;
   }
-  Save(std::exchange(left_, ""), "killed");
-}
-
-void FlightRecorder::NotStarted() {
-  if (left_.empty()) return Stopped();
-  if (left_.size() == options_.memory_bytes) {
-    std::copy(left_.begin(), left_.end(), memory());
-  }
+  // Before the attempt, in case that attempt is what ends the process.
+  if (turns.ok()) shared_->set_save_attempt(Now());
+  status_.saving = true;
+  saver_ = std::thread(
+      &FlightRecorder::Save, this,
+      CapturedRecording::Capture(turns, options_.vfs, options_.data_dir),
+      NewRecordingId("killed"));
 }
 
 void FlightRecorder::Hear(const registry::Event& event,
@@ -83,20 +87,32 @@ void FlightRecorder::Hear(const registry::Event& event,
     const auto* asks =
         std::get_if<registry::StatusRequest>(&received->request.body);
     if (asks == nullptr || !asks->save_recording) return;
-    const raft::Time now = Now();
-    if (asked_at_ != raft::Time() && now < asked_at_ + kAskedPause) return;
-    if (Save(Memory(), "asked")) asked_at_ = now;
-  } else if (std::holds_alternative<registry::StateMarksReceived>(event)) {
-    if (!std::exchange(disputed_, node.states_disputed()) && disputed_) {
-      Save(Memory(), "differs");
+    if (captured_for_ == received->connection) {
+      captured_for_.reset();
+    } else {
+      BeginAsked(/*hold=*/false);
     }
+    EndHold();
+  } else if (const auto* closed = std::get_if<registry::ClientClosed>(&event)) {
+    if (captured_for_ == closed->connection) EndHold();
+  } else if (std::holds_alternative<registry::StateMarksReceived>(event)) {
+    // While another recording is being saved, the next marks try again.
+    disputed_ = node.states_disputed() &&
+                (disputed_ || Begin("differs", /*hold=*/false).has_value());
   }
 }
 
+registry::FetchReply FlightRecorder::Capture(registry::ConnectionId client) {
+  const std::optional<std::string> id = BeginAsked(/*hold=*/true);
+  if (!id.has_value()) return {};
+  captured_for_ = client;
+  return {.ids = {*id}};
+}
+
 void FlightRecorder::Halted(bool state_differs) {
-  if (saver_.joinable()) saver_.join();  // what came last matters most
-  Save(Memory(), state_differs ? "differs" : "halted");
-  if (saver_.joinable()) saver_.join();
+  AwaitSaver();  // what came last matters most
+  Begin(state_differs ? "differs" : "halted", /*hold=*/false);
+  AwaitSaver();
   Stopped();
 }
 
@@ -104,40 +120,76 @@ void FlightRecorder::Stopped() {
   if (shared_.has_value()) shared_->Remove();
 }
 
-bool FlightRecorder::Save(std::string memory, std::string reason) {
+std::optional<std::string> FlightRecorder::BeginAsked(bool hold) {
+  const raft::Time now = Now();
+  if (asked_at_ != raft::Time() && now < asked_at_ + kAskedPause) return {};
+  std::optional<std::string> id = Begin(kAskedReason, hold);
+  if (id.has_value()) asked_at_ = now;
+  return id;
+}
+
+std::optional<std::string> FlightRecorder::Begin(const std::string& reason,
+                                                 bool hold) {
   {
     const std::lock_guard lock(mutex_);
-    if (status_.saving) return false;
+    if (status_.saving) return {};
     status_.saving = true;
+    holding_ = hold;
   }
   if (saver_.joinable()) saver_.join();  // it has ended
-  saver_ = std::thread([this, memory = std::move(memory),
-                        reason = std::move(reason)] {
-    const absl::StatusOr<RecordingFile> file = SaveRecordingFile(
-        memory, options_.vfs, options_.data_dir, reason, options_.saved_bytes);
-    if (file.ok()) {
-      options_.log.Info("the flight recorder saved the last ",
-                        file->length.value() / 1'000'000, " s of activity in ",
-                        file->path);
-    } else {
-      options_.log.Warn("the flight recorder could not save a recording (",
-                        reason, "): ", file.status().message());
-    }
-    const uint64_t saved = CountRecordings(options_.data_dir);
-    const std::lock_guard lock(mutex_);
-    status_.saving = false;
-    status_.saved = saved;
-    status_.file = file.ok() ? file->path : "";
-    status_.file_bytes = file.ok() ? file->bytes : 0;
-    status_.file_seconds =
-        file.ok() ? static_cast<uint64_t>(file->length.value()) / 1'000'000 : 0;
-    status_.error = absl::StrCat(file.status().message());
+  absl::StatusOr<registry::LastTurns> turns = recorder_.last_turns();
+  if (turns.ok()) part_in_use_ = turns->parts.front().data();
+  std::string id = NewRecordingId(reason);
+  saver_ = std::thread([this, turns = std::move(turns), id] {
+    absl::StatusOr<CapturedRecording> captured = CapturedRecording::Capture(
+        turns, options_.vfs, options_.data_dir,
+        [&](size_t part) { part_in_use_ = turns->parts[part].data(); });
+    part_in_use_ = nullptr;
+    Save(std::move(captured), id);
   });
-  return true;
+  return id;
+}
+
+void FlightRecorder::EndHold() {
+  const std::lock_guard lock(mutex_);
+  holding_ = false;
+  hold_ended_.notify_one();
+}
+
+void FlightRecorder::AwaitSaver() {
+  EndHold();
+  if (saver_.joinable()) saver_.join();
+}
+
+void FlightRecorder::Save(absl::StatusOr<CapturedRecording> captured,
+                          const std::string& id) {
+  std::unique_lock lock(mutex_);
+  hold_ended_.wait_for(lock, kCaptureHoldMax, [this] { return !holding_; });
+  lock.unlock();
+  const absl::StatusOr<RecordingFile> file =
+      captured.ok() ? captured->Save(id, options_.saved_bytes)
+                    : captured.status();
+  if (file.ok()) {
+    options_.log.Info("the flight recorder saved the last ",
+                      file->length.value() / 1'000'000, " s of activity in ",
+                      file->path);
+  } else {
+    options_.log.Warn("the flight recorder could not save a recording (", id,
+                      "): ", file.status().message());
+  }
+  const uint64_t saved = CountRecordings(options_.data_dir);
+  lock.lock();
+  status_.saving = false;
+  status_.saved = saved;
+  status_.file = file.ok() ? file->path : "";
+  status_.file_bytes = file.ok() ? file->bytes : 0;
+  status_.file_seconds =
+      file.ok() ? static_cast<uint64_t>(file->length.value()) / 1'000'000 : 0;
+  status_.error = absl::StrCat(file.status().message());
 }
 
 void FlightRecorder::AddTo(registry::StatusReply* status) const {
-  const registry::Recorder::Kept kept = recorder_->kept();
+  const registry::Recorder::Kept kept = recorder_.kept();
   const std::lock_guard lock(mutex_);
   status->recorder = status_;
   status->recorder->bytes = kept.bytes;
@@ -145,6 +197,15 @@ void FlightRecorder::AddTo(registry::StatusReply* status) const {
       kept.bytes == 0
           ? 0
           : static_cast<uint64_t>((Now() - kept.since).value()) / 1'000'000;
+}
+
+registry::FetchReply ExplainNoRecorder(const std::string& record_dir) {
+  return {.error = "the node has no flight recorder, because " +
+                   (record_dir.empty()
+                        ? "its recorder_mib is 0"
+                        : "`record` is set; it writes all its inputs to " +
+                              record_dir +
+                              ", so copy that directory and replay it")};
 }
 
 }  // namespace raregistry::net

@@ -4,13 +4,17 @@
 #ifndef RAREGISTRY_NET_SERVER_FLIGHT_RECORDER_H_
 #define RAREGISTRY_NET_SERVER_FLIGHT_RECORDER_H_
 
+#include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <thread>
 
+#include "net/server/captured_recording.h"
 #include "net/server/log.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/shared_memory.h"
@@ -21,33 +25,32 @@
 
 namespace raregistry::net {
 
-// Use it from one thread. Another thread writes the files, and the node waits
-// for that thread only after it has halted.
-class FlightRecorder {
+// Use it from one thread. Another thread copies the memory and writes the
+// files, and the node waits for that thread only when it stops.
+class FlightRecorder : private registry::Recorder::Host {
  public:
   struct Options {
     PosixVfs* vfs = nullptr;  // outlives the recorder
     std::string data_dir;
     uint64_t memory_bytes = 0;  // registry::kRecorderBytesMin at least
-    uint64_t saved_bytes = 0;   // see SaveRecordingFile
+    uint64_t saved_bytes = 0;   // see RemoveOldRecordings
     Log log;
   };
   explicit FlightRecorder(Options options);
-  ~FlightRecorder();
+  ~FlightRecorder() override;
   FlightRecorder(const FlightRecorder&) = delete;
   FlightRecorder& operator=(const FlightRecorder&) = delete;
 
-  registry::TraceSink* sink() { return &*recorder_; }
+  // The first record saves any recording that a killed process has left. A node
+  // that fails to start writes no record, and so keeps it for the next start.
+  registry::TraceSink* sink() { return &recorder_; }
 
-  // Call this once the node runs. It saves any recording that a killed earlier
-  // process has left.
-  void Started();
-  // Call this if the node failed to start and changed nothing. The earlier
-  // process's recording is kept for the next start.
-  void NotStarted();
   // Call this after each step of the node. It saves a recording if a client
   // asks for one, or if the members' states differ.
   void Hear(const registry::Event& event, const registry::Node& node);
+  // Captures a recording now, but saves it only when a client asks for that or
+  // `client` disconnects. The response has no ID if the client must try again.
+  registry::FetchReply Capture(registry::ConnectionId client);
   // The node has halted. Saves a recording, and waits until it is written.
   void Halted(bool state_differs);
   // The node has stopped cleanly, so the recording is discarded.
@@ -56,23 +59,36 @@ class FlightRecorder {
   void AddTo(registry::StatusReply* status) const;
 
  private:
-  // Returns false if another recording is being saved.
-  bool Save(std::string memory, std::string reason);
-  std::string Memory() const;
-  char* memory() const;
+  std::span<char> TakeBlock() override;
+  const char* PartInUse() const override { return part_in_use_; }
+
+  void SaveLeftRecording();
+  // Both return the recording's ID, or nothing if they have begun no recording.
+  std::optional<std::string> Begin(const std::string& reason, bool hold);
+  std::optional<std::string> BeginAsked(bool hold);
+  void EndHold();
+  void AwaitSaver();
+  // Runs on saver_.
+  void Save(absl::StatusOr<CapturedRecording> captured, const std::string& id);
 
   const Options options_;
   std::optional<SharedMemory> shared_;
   std::unique_ptr<uint64_t[]> own_;  // if there is no shared memory
-  std::string left_;                 // by a process that was killed
-  std::optional<registry::Recorder> recorder_;
+  registry::Recorder recorder_;
   bool disputed_ = false;  // as of the last check
   raft::Time asked_at_;    // the last client request that was honored
+  std::optional<registry::ConnectionId> captured_for_;
 
   std::thread saver_;
+  std::atomic<const char*> part_in_use_ = nullptr;
   mutable std::mutex mutex_;
+  std::condition_variable hold_ended_;
+  bool holding_ = false;             // guarded by mutex_
   registry::RecorderStatus status_;  // guarded by mutex_
 };
+
+// The response to a request for a capture at a node without a flight recorder.
+registry::FetchReply ExplainNoRecorder(const std::string& record_dir);
 
 }  // namespace raregistry::net
 

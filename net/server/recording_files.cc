@@ -9,7 +9,6 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
-#include <memory>
 #include <system_error>
 #include <vector>
 
@@ -17,99 +16,80 @@
 #include "absl/strings/str_cat.h"
 #include "net/runtime/descriptors.h"
 #include "net/server/posix_vfs.h"
-#include "net/server/trace_file.h"
-#include "raft/base/limits.h"
-#include "registry/replica/recording.h"
 
 namespace raregistry::net {
 namespace {
 
 namespace fs = std::filesystem;
 
-// A log that is short of room needs a few segments.
-constexpr uint64_t kRoomForTheLog = 4 * raft::kWalSegmentBytes;
-// The directory may change while it is read.
-constexpr int kTries = 3;
 // These limits keep a response well within one frame.
 constexpr size_t kRecordingPieceBytes = 128 << 10;
 constexpr size_t kListedRecordingsMax = 4096;
 
-std::vector<fs::path> Recordings(const std::string& data_dir) {
+std::vector<fs::path> Recordings(const std::string& data_dir,
+                                 std::string_view suffix = ".trace") {
   std::vector<fs::path> found;
   std::error_code ignored;
   for (const auto& entry :
-       fs::directory_iterator(data_dir + "/traces", ignored)) {
-    if (entry.path().extension() == ".trace") found.push_back(entry.path());
+       fs::directory_iterator(RecordingsDirectory(data_dir), ignored)) {
+    if (entry.path().native().ends_with(suffix)) found.push_back(entry.path());
   }
   std::ranges::sort(found);  // their names begin with the time
   return found;
 }
 
-std::string Timestamp() {
+}  // namespace
+
+std::string NewRecordingId(const std::string& reason) {
   const std::time_t now = std::time(nullptr);
   std::tm utc = {};
   gmtime_r(&now, &utc);
   char text[32];
-  std::strftime(text, sizeof(text), "%Y%m%d-%H%M%S", &utc);
-  return text;
+  std::strftime(text, sizeof(text), "%Y%m%d-%H%M%S-", &utc);
+  return text + reason;
 }
 
-void RemoveOldest(PosixVfs* vfs, const std::string& data_dir, uint64_t most) {
-  std::vector<fs::path> files = Recordings(data_dir);
+std::string RecordingsDirectory(const std::string& data_dir) {
+  return data_dir + "/traces";
+}
+
+std::string RecordingPath(const std::string& data_dir, const std::string& id) {
+  return absl::StrCat(RecordingsDirectory(data_dir), "/", id, ".trace");
+}
+
+std::string PartialRecordingPath(const std::string& data_dir) {
+  return RecordingPath(data_dir, "new") + ".part";
+}
+
+void RemovePartialRecordings(PosixVfs* vfs, const std::string& data_dir) {
+  for (const fs::path& file : Recordings(data_dir, ".trace.part")) {
+    vfs->Remove(file).IgnoreError();
+  }
+}
+
+void RemoveOldRecordings(PosixVfs* vfs, const std::string& data_dir,
+                         uint64_t bytes_max, const std::string& newest_id) {
+  const auto size = [](const fs::path& file) {
+    std::error_code error;
+    const uint64_t bytes = fs::file_size(file, error);
+    return error ? 0 : bytes;
+  };
+  const std::vector<fs::path> files = Recordings(data_dir);
   uint64_t sum = 0;
-  std::error_code ignored;
-  for (const fs::path& file : files) sum += fs::file_size(file, ignored);
-  for (size_t i = 0; i + 1 < files.size() && sum > most; ++i) {
-    sum -= fs::file_size(files[i], ignored);
-    vfs->Remove(files[i]).IgnoreError();
-  }
-}
-
-}  // namespace
-
-absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
-                                                PosixVfs* vfs,
-                                                const std::string& data_dir,
-                                                std::string_view reason,
-                                                uint64_t saved_bytes) {
-  std::error_code error;
-  const fs::space_info room = fs::space(data_dir, error);
-  if (!error && room.available < kRoomForTheLog + memory.size()) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "not enough disk space for the recording: the remaining ",
-        room.available >> 20, " MiB in ", data_dir,
-        " are reserved for the Raft log; free up some disk space"));
-  }
-  const std::string directory = data_dir + "/traces";
-  vfs->MakeDir(directory)
-      .IgnoreError();  // If this fails, so does the file below.
-  const std::string path = absl::StrCat(directory, "/", Timestamp(), "-",
-                                        std::string(reason), ".trace");
-  const std::string part = path + ".part";
-  absl::StatusOr<registry::SavedRecording> saved =
-      absl::UnavailableError("not tried");
-  for (int i = 0; i < kTries && !saved.ok(); ++i) {
-    // Only the owner may read it, because it contains what clients wrote.
-    absl::StatusOr<std::unique_ptr<TraceFile>> file =
-        TraceFile::Create(vfs, part, 0600);
-    if (!file.ok()) return file.status();
-    saved = registry::SaveRecording(memory, vfs, data_dir, file->get());
-    (*file)->Flush();
-    if (saved.ok() && !(*file)->ok()) {
-      saved = absl::ResourceExhaustedError(
-          "not enough disk space for the recording");
+  std::string other_id;  // the newest of the other kind
+  for (const fs::path& file : files) {
+    sum += size(file);
+    const std::string id = file.stem();
+    if (id.ends_with(kAskedReason) != newest_id.ends_with(kAskedReason)) {
+      other_id = id;
     }
   }
-  const absl::Status status =
-      saved.ok() ? vfs->Rename(part, path) : saved.status();
-  if (!status.ok()) {
-    vfs->Remove(part).IgnoreError();
-    return status;
+  for (const fs::path& file : files) {
+    if (sum <= bytes_max) break;
+    if (file.stem() == newest_id || file.stem() == other_id) continue;
+    sum -= std::min(sum, size(file));
+    vfs->Remove(file).IgnoreError();
   }
-  RemoveOldest(vfs, data_dir, saved_bytes);
-  return RecordingFile{.path = path,
-                       .bytes = fs::file_size(path, error),
-                       .length = saved->end - saved->begin};
 }
 
 registry::FetchReply ListRecordings(const std::string& data_dir) {
@@ -127,7 +107,7 @@ registry::FetchReply ListRecordings(const std::string& data_dir) {
 registry::FetchReply ReadRecording(const std::string& data_dir,
                                    const std::string& id, uint64_t offset) {
   if (!registry::IsRecordingId(id)) return {.error = "invalid recording ID"};
-  const std::string path = absl::StrCat(data_dir, "/traces/", id, ".trace");
+  const std::string path = RecordingPath(data_dir, id);
   const auto failure = [&id](const std::string& why) {
     return registry::FetchReply{
         .error = absl::StrCat("cannot read recording ", id, ": ", why)};

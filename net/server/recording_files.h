@@ -1,4 +1,4 @@
-// Saves, lists and reads the flight recorder's files, which are named
+// Names, lists, reads and deletes the flight recorder's files, which are
 // DATA_DIR/traces/TIME-REASON.trace.
 #ifndef RAREGISTRY_NET_SERVER_RECORDING_FILES_H_
 #define RAREGISTRY_NET_SERVER_RECORDING_FILES_H_
@@ -7,28 +7,28 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/statusor.h"
 #include "net/server/posix_vfs.h"
-#include "raft/base/types.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::net {
 
-struct RecordingFile {
-  std::string path;
-  uint64_t bytes = 0;
-  raft::Duration length;  // the time span that it covers
-};
+// The reason of a recording that a client has requested.
+inline constexpr char kAskedReason[] = "asked";
 
-// Writes a trace from a recorder's memory (registry/ports/recorder.h). All
-// recordings in the directory may take `saved_bytes` together, and the oldest
-// are deleted first. Returns ResourceExhausted if the Raft log needs the
-// remaining space. Other errors come from registry::SaveRecording.
-absl::StatusOr<RecordingFile> SaveRecordingFile(std::string_view memory,
-                                                PosixVfs* vfs,
-                                                const std::string& data_dir,
-                                                std::string_view reason,
-                                                uint64_t saved_bytes);
+// Returns TIME-REASON for the current time.
+std::string NewRecordingId(const std::string& reason);
+std::string RecordingsDirectory(const std::string& data_dir);
+std::string RecordingPath(const std::string& data_dir, const std::string& id);
+// Where a recording is written until it is complete.
+std::string PartialRecordingPath(const std::string& data_dir);
+
+// Deletes what an interrupted save of any release has left.
+void RemovePartialRecordings(PosixVfs* vfs, const std::string& data_dir);
+// Deletes the oldest recordings until the rest fits into `bytes_max`. The
+// newest requested and the newest automatic recording always stay. Otherwise,
+// with a large state, investigating a crash would delete its recording.
+void RemoveOldRecordings(PosixVfs* vfs, const std::string& data_dir,
+                         uint64_t bytes_max, const std::string& newest_id);
 
 // Lists the IDs (TIME-REASON) of the newest recordings.
 registry::FetchReply ListRecordings(const std::string& data_dir);

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "net/server/recording_files.h"
+#include "registry/protocol/live_recording.h"
 
 namespace raregistry::net {
 namespace {
@@ -49,6 +50,9 @@ void RecordingReader::AddTo(registry::StatusReply* status) {
 
 registry::FetchReply RecordingReader::Serve(
     registry::ConnectionId connection, const registry::FetchRequest& request) {
+  if (request.open && request.id == registry::kLiveRecording) {
+    return capture_(connection);
+  }
   const std::lock_guard lock(mutex_);
   if (request.open) {
     Queue({connection, request.id, request.offset});

@@ -6,6 +6,7 @@
 
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -22,8 +23,11 @@ namespace raregistry::net {
 // Use it from the node's thread.
 class RecordingReader {
  public:
-  explicit RecordingReader(std::string data_dir)
-      : data_dir_(std::move(data_dir)) {}
+  // Responds to a client that opens registry::kLiveRecording.
+  using Capture = std::function<registry::FetchReply(registry::ConnectionId)>;
+
+  RecordingReader(std::string data_dir, Capture capture)
+      : data_dir_(std::move(data_dir)), capture_(std::move(capture)) {}
   ~RecordingReader();
   RecordingReader(const RecordingReader&) = delete;
   RecordingReader& operator=(const RecordingReader&) = delete;
@@ -48,6 +52,7 @@ class RecordingReader {
   void ReadPieces();
 
   const std::string data_dir_;
+  const Capture capture_;
   std::optional<registry::FetchReply> response_;
   std::thread reader_;  // starts with the first download
 

@@ -27,6 +27,7 @@
 #include "net/server/flight_recorder.h"
 #include "net/server/host_vfs.h"
 #include "net/server/posix_vfs.h"
+#include "net/server/recording_files.h"
 #include "net/server/recording_reader.h"
 #include "net/server/rival_gate.h"
 #include "net/server/served_replica.h"
@@ -110,7 +111,11 @@ struct Server::Impl {
                          &transport};
   std::unique_ptr<TraceFile> trace;
   std::unique_ptr<FlightRecorder> recorder;
-  RecordingReader recordings{options.replica.data_dir};
+  RecordingReader recordings{
+      options.replica.data_dir, [this](registry::ConnectionId client) {
+        return recorder != nullptr ? recorder->Capture(client)
+                                   : ExplainNoRecorder(options.record_dir);
+      }};
   std::unique_ptr<Replica> replica;
   std::unique_ptr<ApplicantHost> enrollment;  // null: it has an identity
   DurationHistogram syncs;                    // of the log, for `front`
@@ -252,7 +257,10 @@ absl::Status Server::Impl::Boot() {
       options.directory.has_value()
           ? *options.directory
           : PosixVfs::Locked(options.replica.data_dir);
-  if (locked.ok()) vfs.Adopt(*locked);
+  if (locked.ok()) {
+    vfs.Adopt(*locked);
+    RemovePartialRecordings(&vfs, options.replica.data_dir);
+  }
   disk = std::make_unique<DiskThread>(
       &loop,
       [this](uint64_t job, absl::Status status) {
@@ -288,10 +296,7 @@ absl::Status Server::Impl::Boot() {
       Replica::Boot(initial, ports, Now());
   // The replica has the better explanation of a missing directory.
   if (booted.ok() && !locked.ok()) booted = locked.status();
-  if (!booted.ok()) {
-    if (recorder != nullptr) recorder->NotStarted();
-    return booted.status();
-  }
+  if (!booted.ok()) return booted.status();
   replica = *std::move(booted);
   replica->SetObserver(
       [this](const registry::Event& event, const registry::Effects& effects) {
@@ -301,7 +306,6 @@ absl::Status Server::Impl::Boot() {
         if (recorder != nullptr) recorder->Hear(event, replica->node());
         recordings.Hear(event, effects);
       });
-  if (recorder != nullptr) recorder->Started();
   served.Serve(replica.get(), &narrator, trace.get());
   if (front != nullptr) served.ShowTo(front.get(), &gates);
   served.GuardPeers(&transport, gates->settings(), options.log);

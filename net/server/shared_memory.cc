@@ -25,6 +25,7 @@ constexpr char kFolder[] = "/dev/shm";
 constexpr std::string_view kPrefix = "raregistry-";
 // Before the memory stands the path of the directory that it belongs to.
 constexpr size_t kOwnerBytes = 4096;
+constexpr size_t kSaveAttemptAt = kOwnerBytes - sizeof(int64_t);
 
 absl::Status Failed(std::string_view what, const std::string& path) {
   const int error = errno;
@@ -81,67 +82,53 @@ absl::StatusOr<int> OpenLocked(const std::string& path, int flags) {
   return status;
 }
 
-std::string ReadAll(int file, size_t from) {
-  struct stat about = {};
-  if (fstat(file, &about) != 0 || about.st_size <= static_cast<off_t>(from)) {
-    return "";
-  }
-  std::string bytes(static_cast<size_t>(about.st_size) - from, '\0');
-  size_t done = 0;
-  while (done < bytes.size()) {
-    const ssize_t got = pread(file, bytes.data() + done, bytes.size() - done,
-                              static_cast<off_t>(from + done));
-    if (got <= 0) return "";
-    done += static_cast<size_t>(got);
-  }
-  return bytes;
-}
-
 }  // namespace
 
 absl::StatusOr<SharedMemory> SharedMemory::Open(const std::string& data_dir,
-                                                size_t bytes,
-                                                std::string* left) {
+                                                bool create) {
   const std::string owner = OwnerOf(data_dir);
-  const std::string path = PathOf(owner);
-  const absl::StatusOr<int> file = OpenLocked(path, O_RDWR | O_CREAT);
+  const absl::StatusOr<int> file =
+      OpenLocked(PathOf(owner), O_RDWR | (create ? O_CREAT : 0));
   if (!file.ok()) return file.status();
-  *left = ReadAll(*file, kOwnerBytes);
-  const auto size = static_cast<off_t>(kOwnerBytes + bytes);
-  void* pages = MAP_FAILED;
-  const int reserved =
-      ftruncate(*file, size) != 0 ? errno : posix_fallocate(*file, 0, size);
-  if (reserved == 0) {
-    pages = mmap(nullptr, kOwnerBytes + bytes, PROT_READ | PROT_WRITE,
-                 MAP_SHARED | MAP_POPULATE, *file, 0);
-  } else {
-    errno = reserved;
-  }
-  if (pages == MAP_FAILED) {
-    const absl::Status status = Failed("reserve", path);
-    unlink(path.c_str());
-    close(*file);
-    return status;
-  }
   // The descriptor and the mapping would each keep the lock in a forked child.
   CloseInForkedChild(*file);
-  madvise(pages, kOwnerBytes + bytes, MADV_DONTFORK);
-  SharedMemory memory(path, *file, static_cast<char*>(pages), bytes);
-  std::strncpy(memory.pages_, owner.c_str(), kOwnerBytes - 1);
+  SharedMemory memory(owner, *file);
+  struct stat about = {};
+  if (fstat(*file, &about) != 0) return Failed("stat", PathOf(owner));
+  const auto size = static_cast<size_t>(about.st_size);
+  // Reading a page that was never reserved can raise SIGBUS.
+  if (size > kOwnerBytes && posix_fallocate(*file, 0, about.st_size) == 0) {
+    absl::Status status = memory.Map(size - kOwnerBytes);
+    if (!status.ok()) return status;
+  }
   return memory;
 }
 
-absl::StatusOr<std::string> SharedMemory::Read(const std::string& data_dir) {
-  const absl::StatusOr<int> file =
-      OpenLocked(PathOf(OwnerOf(data_dir)), O_RDONLY);
-  if (!file.ok()) return file.status();
-  std::string bytes = ReadAll(*file, kOwnerBytes);
-  close(*file);
-  return bytes;
+absl::Status SharedMemory::Reserve(size_t bytes) {
+  Unmap();
+  const auto size = static_cast<off_t>(kOwnerBytes + bytes);
+  const std::string path = PathOf(owner_);
+  if (ftruncate(file_, size) != 0) return Failed("reserve", path);
+  errno = posix_fallocate(file_, 0, size);
+  if (errno != 0) return Failed("reserve", path);
+  absl::Status status = Map(bytes);
+  if (status.ok()) std::strncpy(pages_, owner_.c_str(), kSaveAttemptAt - 1);
+  return status;
 }
 
-void SharedMemory::Discard(const std::string& data_dir) {
-  unlink(PathOf(OwnerOf(data_dir)).c_str());
+absl::Status SharedMemory::Map(size_t bytes) {
+  void* pages = mmap(nullptr, kOwnerBytes + bytes, PROT_READ | PROT_WRITE,
+                     MAP_SHARED | MAP_POPULATE, file_, 0);
+  if (pages == MAP_FAILED) return Failed("map", PathOf(owner_));
+  madvise(pages, kOwnerBytes + bytes, MADV_DONTFORK);
+  pages_ = static_cast<char*>(pages);
+  bytes_ = bytes;
+  return absl::OkStatus();
+}
+
+void SharedMemory::Unmap() {
+  if (pages_ != nullptr) munmap(pages_, kOwnerBytes + bytes_);
+  pages_ = nullptr;
 }
 
 void SharedMemory::RemoveForgotten() {
@@ -162,19 +149,34 @@ void SharedMemory::RemoveForgotten() {
 }
 
 SharedMemory::SharedMemory(SharedMemory&& other) noexcept
-    : path_(std::move(other.path_)),
+    : owner_(std::move(other.owner_)),
       file_(std::exchange(other.file_, -1)),
       pages_(std::exchange(other.pages_, nullptr)),
       bytes_(other.bytes_) {}
 
 SharedMemory::~SharedMemory() {
-  if (pages_ != nullptr) munmap(pages_, kOwnerBytes + bytes_);
+  Unmap();
   LeaveToForkedChild(file_);
   if (file_ >= 0) close(file_);
 }
 
 char* SharedMemory::data() const { return pages_ + kOwnerBytes; }
 
-void SharedMemory::Remove() const { unlink(path_.c_str()); }
+std::string_view SharedMemory::contents() const {
+  return pages_ == nullptr ? "" : std::string_view(data(), bytes_);
+}
+
+raft::Time SharedMemory::save_attempt() const {
+  int64_t micros = 0;
+  std::memcpy(&micros, pages_ + kSaveAttemptAt, sizeof(micros));
+  return raft::Time(micros);
+}
+
+void SharedMemory::set_save_attempt(raft::Time time) {
+  const int64_t micros = time.micros();
+  std::memcpy(pages_ + kSaveAttemptAt, &micros, sizeof(micros));
+}
+
+void SharedMemory::Remove() const { unlink(PathOf(owner_).c_str()); }
 
 }  // namespace raregistry::net

@@ -6,25 +6,20 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "raft/base/types.h"
 
 namespace raregistry::net {
 
 class SharedMemory {
  public:
-  // Reserves all of `bytes` now, so that a full /dev/shm cannot crash the node
-  // later. `left` receives the contents that a killed earlier process has left.
-  // Returns AlreadyExists if that process still runs. Other errors mean that
-  // there is no space, or that the file belongs to another user.
+  // Takes over what a killed process has left. Returns AlreadyExists if that
+  // process still runs, and NotFound if there is nothing and `create` is false.
   static absl::StatusOr<SharedMemory> Open(const std::string& data_dir,
-                                           size_t bytes, std::string* left);
-  // Reads what a process has left, without taking the memory over. Returns
-  // NotFound if there is nothing, and AlreadyExists if the process still runs.
-  static absl::StatusOr<std::string> Read(const std::string& data_dir);
-  // Deletes the memory of this data directory.
-  static void Discard(const std::string& data_dir);
+                                           bool create);
   // Deletes the memory of data directories that no longer exist.
   static void RemoveForgotten();
 
@@ -32,18 +27,28 @@ class SharedMemory {
   SharedMemory& operator=(SharedMemory&&) = delete;
   ~SharedMemory();
 
+  // Sets the size. It reserves all of `bytes` now, so that a full /dev/shm
+  // cannot crash the node later.
+  absl::Status Reserve(size_t bytes);
   char* data() const;
+  std::string_view contents() const;
+  // When a process last tried to save what its predecessor had left, or 0. Both
+  // require that the contents are not empty.
+  raft::Time save_attempt() const;
+  void set_save_attempt(raft::Time time);
   // Deletes the file, so that nothing is left for the next process.
   void Remove() const;
 
  private:
-  SharedMemory(std::string path, int file, char* pages, size_t bytes)
-      : path_(std::move(path)), file_(file), pages_(pages), bytes_(bytes) {}
+  SharedMemory(std::string owner, int file)
+      : owner_(std::move(owner)), file_(file) {}
+  absl::Status Map(size_t bytes);
+  void Unmap();
 
-  std::string path_;
-  int file_;     // its lock shows that this process is alive
-  char* pages_;  // the first page identifies the owner
-  size_t bytes_;
+  std::string owner_;      // the canonical path of the data directory
+  int file_;               // its lock shows that this process is alive
+  char* pages_ = nullptr;  // the first page identifies the owner
+  size_t bytes_ = 0;
 };
 
 }  // namespace raregistry::net

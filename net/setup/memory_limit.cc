@@ -15,6 +15,7 @@ namespace {
 // The memory that the process needs without names, clients or a Raft log.
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
+constexpr uint64_t kHistoryBytesMin = 1 << 20;
 // The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
 // The next snapshot starts after at most twice that size, and the entries of
 // the previous snapshot stay in memory until then.
@@ -44,6 +45,17 @@ uint64_t LimitOfGroups(const std::string& top, std::string path,
   return limit;
 }
 
+// All buffers of a leader, except the Raft log for a slow follower.
+uint64_t BufferBytes(const registry::ReplicaOptions& options,
+                     uint64_t followers) {
+  const registry::Limits& limits = options.limits;
+  return limits.history_bytes + limits.snapshot_copy_bytes +
+         (2 + registry::kWatchBytesPerRequestByte) * limits.request_bytes +
+         options.raft_limits.uncommitted_bytes +
+         options.all_client_queues_bytes_max +
+         followers * options.peer_queue_bytes_max;
+}
+
 // The shares fit into `spare` together, for a leader of five members.
 // The minimums keep the largest messages flowing.
 void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
@@ -51,8 +63,7 @@ void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
   const auto lower = [](auto* bound, uint64_t share, uint64_t minimum) {
     *bound = std::min<uint64_t>(*bound, std::max(share, minimum));
   };
-  lower(&options->limits.history_bytes, spare / 8, kMib);
-  lower(&options->limits.catch_up_bytes, spare / 4, kMib);
+  lower(&options->limits.history_bytes, spare / 8, kHistoryBytesMin);
   lower(&options->limits.request_bytes, spare / 32, kMib);
   lower(&options->limits.snapshot_copy_bytes, spare / 16, kMib);
   lower(&options->raft_limits.uncommitted_bytes, spare / 16, 4 * kMib);
@@ -62,6 +73,9 @@ void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
   // A full window must fit into the queue, or its end would be dropped.
   lower(&options->raft_limits.inflight_bytes, options->peer_queue_bytes_max / 2,
         kMib);
+  const uint64_t rest =
+      spare - std::min(spare, BufferBytes(*options, /*followers=*/4));
+  lower(&options->limits.catch_up_bytes, std::min(spare / 4, rest), kMib);
 }
 
 }  // namespace
@@ -91,10 +105,12 @@ uint64_t MemoryLimit(const std::string& root) {
   return limit;
 }
 
-void TakeMemoryLimit(uint64_t limit, uint64_t recorder_bytes,
-                     registry::ReplicaOptions* options) {
+uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
+                         registry::ReplicaOptions* options) {
   uint64_t* const snapshot = &options->limits.snapshot_bytes;
   *snapshot = std::max(std::min(*snapshot, limit / 32), kSnapshotBytesMin);
+  uint64_t* const surge = &options->limits.snapshot_surge_bytes;
+  *surge = std::max(std::min(*surge, limit / 32), kSnapshotBytesMin);
   const uint64_t taken = kProcessBytes + kLogShare * *snapshot;
   // The heap takes a fifth more than what the state counts (500,000 names). At
   // least something: 0 would mean that there is no limit.
@@ -102,7 +118,19 @@ void TakeMemoryLimit(uint64_t limit, uint64_t recorder_bytes,
   // The state may fill one half of the rest. The other half is needed only
   // while the node loads a snapshot of the leader, and is spare until then.
   const uint64_t half = (limit - std::min(limit, taken)) / 2;
-  DivideSpareMemory(half - std::min(half, recorder_bytes), options);
+  DivideSpareMemory(half - std::min(half, feature_bytes), options);
+  const uint64_t followers =
+      std::clamp<size_t>(options->members.size(), 1, 5) - 1;
+  const uint64_t needed = taken + half + feature_bytes +
+                          options->limits.catch_up_bytes +
+                          BufferBytes(*options, followers);
+  // Some buffers have more than their shares, and the history pays for that.
+  uint64_t* const history = &options->limits.history_bytes;
+  const uint64_t excess = needed - std::min(needed, limit);
+  const uint64_t cut =
+      std::min(excess, *history - std::min(*history, kHistoryBytesMin));
+  *history -= cut;
+  return excess - cut;
 }
 
 }  // namespace raregistry::net

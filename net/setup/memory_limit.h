@@ -16,10 +16,11 @@ namespace raregistry::net {
 uint64_t MemoryLimit(const std::string& root = "");
 
 // Divides `limit` bytes between the process, the log, the state, the history of
-// changes and the buffers. `recorder_bytes` of them belong to the flight
-// recorder. No bound is raised.
-void TakeMemoryLimit(uint64_t limit, uint64_t recorder_bytes,
-                     registry::ReplicaOptions* options);
+// changes and the buffers. The buffers give up `feature_bytes`, for the flight
+// recorder, TLS and HTTP. No bound is raised. Returns by how much a full node
+// with full buffers would still exceed the limit.
+uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
+                         registry::ReplicaOptions* options);
 
 }  // namespace raregistry::net
 

@@ -68,19 +68,27 @@ TEST(TakeMemoryLimit, LittleBringsSnapshotsSooner) {
   EXPECT_TRUE(options.raft_limits.valid());
 }
 
+TEST(TakeMemoryLimit, ReportsWhatDoesNotFit) {
+  registry::ReplicaOptions options;
+  // The buffers' half has 48 MiB, and their minimums add up to 17 MiB.
+  EXPECT_EQ(TakeMemoryLimit(128 * kMib, 64 * kMib, &options), 33 * kMib);
+  EXPECT_EQ(options.memory, 96 * kMib / 6 * 5);
+}
+
 TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
-  constexpr uint64_t kRecorder = 16 * kMib;
+  constexpr uint64_t kFeatures = 30 * kMib;
   constexpr uint64_t kFollowers = 4;
   for (uint64_t limit = 256 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
     registry::ReplicaOptions options;
-    TakeMemoryLimit(limit, kRecorder, &options);
+    options.members.resize(kFollowers + 1);
+    EXPECT_EQ(TakeMemoryLimit(limit, kFeatures, &options), 0U);
     const registry::Limits& limits = options.limits;
     const uint64_t process_and_log = 16 * kMib + 4 * limits.snapshot_bytes;
     // The state has as much room as in release 1.2.
     EXPECT_EQ(options.memory, (limit - process_and_log) / 6 * 5);
     const uint64_t state = options.memory / 2 / 5 * 6;
     EXPECT_LE(
-        process_and_log + state + kRecorder + limits.history_bytes +
+        process_and_log + state + kFeatures + limits.history_bytes +
             limits.catch_up_bytes + limits.snapshot_copy_bytes +
             (2 + registry::kWatchBytesPerRequestByte) * limits.request_bytes +
             options.raft_limits.uncommitted_bytes +

@@ -11,6 +11,36 @@
 #include "net/setup/memory_limit.h"
 
 namespace raregistry::net {
+namespace {
+
+bool HasRecorder(const RegistrydConfig& config) {
+  return config.recorder_mib > 0 && config.record.empty();
+}
+
+// The memory of the optional features, without their connections.
+uint64_t FeatureBytes(const RegistrydConfig& config) {
+  constexpr uint64_t kFeatureBytes = 4 << 20;
+  const auto recorder = static_cast<uint64_t>(config.recorder_mib) << 20;
+  const bool tls = !config.peer_tls.empty() || !config.client_tls.empty();
+  // A checkpoint has up to 1/16 of the recorder's size, and is copied once.
+  return (HasRecorder(config) ? kFeatureBytes + recorder + recorder / 8 : 0) +
+         (tls ? kFeatureBytes : 0) +
+         (config.http_listen.empty() ? 0 : kFeatureBytes);
+}
+
+void WarnOfMemory(const RegistrydConfig& config, const Log& log) {
+  ServerOptions options = ServerOptionsOf(config);
+  const uint64_t excess = TakeMemoryLimit(
+      options.memory_limit, FeatureBytes(config), &options.replica);
+  if (excess == 0) return;
+  log.Warn("the memory limit of ", options.memory_limit >> 20,
+           " MiB is too small for these settings: a full node under load may "
+           "exceed it by ",
+           (excess + (1 << 20) - 1) >> 20, " MiB; give the node more memory",
+           HasRecorder(config) ? ", or lower recorder_mib" : "");
+}
+
+}  // namespace
 
 TlsSettings TlsSettingsOf(const RegistrydConfig& config) {
   const auto self = std::ranges::find(config.cluster, config.node,
@@ -67,6 +97,9 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.replica.session_ttl_max = raft::Millis(config.session_ttl_ms);
   options.replica.limits.snapshot_bytes =
       static_cast<uint64_t>(config.snapshot_mib) << 20;
+  options.replica.limits.snapshot_syncs =
+      registry::SnapshotSyncsFor(options.replica.limits.snapshot_bytes);
+  options.replica.limits.snapshot_gap_syncs = HasRecorder(config) ? 4 : 0;
   options.replica.limits.requests_per_second =
       static_cast<uint64_t>(config.requests_per_second);
   options.replica.limits.sessions_per_account =
@@ -76,8 +109,7 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.memory_limit = config.memory_mib > 0
                              ? static_cast<uint64_t>(config.memory_mib) << 20
                              : MemoryLimit();
-  TakeMemoryLimit(options.memory_limit, options.recorder_bytes,
-                  &options.replica);
+  TakeMemoryLimit(options.memory_limit, FeatureBytes(config), &options.replica);
   if (config.cluster_version > 0) {
     options.replica.versions.allows =
         raft::Version(static_cast<uint32_t>(config.cluster_version));
@@ -158,6 +190,7 @@ void WarnOfSettings(const RegistrydConfig& config, const Log& log) {
   if (const std::string warning = WarningOfToken(config); !warning.empty()) {
     log.Warn(warning);
   }
+  WarnOfMemory(config, log);
 }
 
 }  // namespace raregistry::net

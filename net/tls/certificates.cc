@@ -65,16 +65,18 @@ absl::Status ReadFile(const std::filesystem::path& path, std::string* bytes,
     return absl::UnavailableError(
         path.string() + ": cannot be read, because no file descriptor is free");
   }
-  std::string text(kFileBytesMax + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (file.bad() || !file.eof()) {
+  std::string text;
+  for (char piece[4096]; file.good() && text.size() <= kFileBytesMax;) {
+    file.read(piece, sizeof(piece));
+    text.append(piece, static_cast<size_t>(file.gcount()));
+  }
+  if (file.bad() || !file.eof() || text.size() > kFileBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat(
         path.string(),
         file.is_open()
             ? ": the file is too large to be a certificate file"
             : ": cannot be read; check the file's owner and permissions"));
   }
-  text.resize(static_cast<size_t>(file.gcount()));
   // Editors of Windows begin a file with such a mark.
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   *bytes = std::move(text);

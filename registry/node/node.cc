@@ -52,6 +52,8 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
   NoteLeader();
   accounts_seen_ = FindAccountChange(raft_, state_.applied(), Revision());
   memory_.Set(config.raft.self, config.memory);
+  snapshots_.OnRecovered(
+      std::min(config.wal_records, raft_.last_index() - state_.applied()));
 }
 
 void Node::Step(const Event& event, Effects* effects) {
@@ -69,7 +71,10 @@ void Node::Step(const Event& event, Effects* effects) {
             StepRaft(opened, effects);
             SendClock(effects);
           },
-          [&](const raft::PersistDone& done) { StepRaft(done, effects); },
+          [&](const raft::PersistDone& done) {
+            snapshots_.OnSynced();
+            StepRaft(done, effects);
+          },
           [&](const ClientReceived& received) { OnClient(received, effects); },
           // What the connection asked for is on its way; the answers will find
           // nobody, which is allowed (node_io.h).

@@ -36,6 +36,14 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // more than a fraction of a second.
 inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
 inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
+// Each sync of the Raft log takes at least this much disk space, however small
+// its entries are.
+inline constexpr uint64_t kSyncBytesMin = 4096;
+// The number of syncs that take as much space as the longest log between two
+// snapshots.
+constexpr uint64_t SnapshotSyncsFor(uint64_t snapshot_bytes) {
+  return 2 * snapshot_bytes / kSyncBytesMin;
+}
 // The bytes of a snapshot that are serialized in one step. A step takes about
 // 0.2 ms, during which requests have to wait.
 inline constexpr uint64_t kSnapshotSliceBytes = 16 << 10;
@@ -80,9 +88,18 @@ struct Limits {
   uint64_t work_per_turn = kWorkPerTurn;  // see TurnBudget
   uint64_t request_bytes = kRequestBytesMax;
   uint64_t snapshot_copy_bytes = kSnapshotCopyBytesMax;
+  // A snapshot is also due after so many syncs, once they have taken as much
+  // disk space as the last snapshot. 0: never.
+  uint64_t snapshot_syncs = SnapshotSyncsFor(kSnapshotEveryBytes);
+  // The fewest syncs between two snapshots of a busy node. A flight recorder
+  // needs this gap, because it can take no checkpoint during a snapshot.
+  uint64_t snapshot_gap_syncs = 0;
+  // A snapshot may take even larger slices once so many bytes of the Raft log
+  // have been applied since it began; see SliceBytes. 0: never.
+  uint64_t snapshot_surge_bytes = 4 * kSnapshotEveryBytes;
 
   // Whether the node behaves like the releases before 1.5, which had none of
-  // the last three limits. This is true only in replays of their traces.
+  // the limits from `work_per_turn` on. Only replays of their traces do.
   constexpr bool legacy_scheduling() const { return work_per_turn == 0; }
 
   constexpr bool valid() const {
@@ -112,7 +129,8 @@ struct Limits {
                     history_changes, history_drops, changes_bytes,
                     requests_per_second, sessions_per_account, history_bytes,
                     catch_up_bytes, sync_spacing_us, sync_stall_us,
-                    work_per_turn, request_bytes, snapshot_copy_bytes)
+                    work_per_turn, request_bytes, snapshot_copy_bytes,
+                    snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes)
 };
 
 struct NodeConfig {
@@ -121,7 +139,8 @@ struct NodeConfig {
   // The longest lease that this node, as leader, lets a client ask for. Not
   // part of what an entry means: members may differ in it.
   raft::Duration session_ttl_max = kTtlMax;
-  uint64_t memory = 0;  // as MemberMemory has it, of this node
+  uint64_t memory = 0;       // as MemberMemory has it, of this node
+  uint64_t wal_records = 0;  // on the disk at the start; at least one per sync
   Limits limits;
 };
 

@@ -62,7 +62,9 @@ void Node::BeginSnapshotIfDue(Effects* effects) {
       backups_.NeedSnapshot() ||
       (room_ == Room::kEnough && snapshots_.IsDueAtRest(config_, now_) &&
        NobodyNeedsTheLog(raft_));
-  if (!snapshots_.IsDue(config_.limits, now_) && !early && !wanted) return;
+  const bool due = snapshots_.IsDue(config_.limits, now_) &&
+                   !snapshots_.IsInGap(config_, now_);
+  if (!due && !early && !wanted) return;
   if (early) {
     effects->emplace_back(raft::Probe{raft::ProbeId::kSnapshotToMakeRoom});
   }

@@ -23,16 +23,22 @@ bool IsAtRest(const NodeConfig& config, raft::Duration quiet) {
 //   which is in memory, and is applied again at a start
 // So once the log has grown by half of Limits::snapshot_bytes, the snapshot
 // owes several bytes for each further one, and slices grow by what it owes.
+// With large values, a turn applies more than even those slices hold. They grow
+// further only when memory demands it, because they make turns longer.
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
   constexpr uint64_t kOwedPerByte = 8;
+  constexpr uint64_t kSurgeFactor = 5;
   const uint64_t usual = limits.snapshot_slice_bytes;
-  if (progress.full_speed) return kSliceGrowthMax * usual;
+  const uint64_t large = kSliceGrowthMax * usual;
+  const bool surges = limits.snapshot_surge_bytes > 0 &&
+                      progress.bytes_applied > limits.snapshot_surge_bytes;
   const uint64_t grace = limits.snapshot_bytes / 2;
   const uint64_t due =
       kOwedPerByte * (std::max(progress.bytes_applied, grace) - grace);
   const uint64_t owed =
       std::max(due, progress.bytes_taken) - progress.bytes_taken;
-  return std::clamp(owed, usual, kSliceGrowthMax * usual);
+  return std::clamp(owed, progress.full_speed ? large : usual,
+                    surges ? kSurgeFactor * large : large);
 }
 
 // All members take their snapshots at about the same time, and a write waits

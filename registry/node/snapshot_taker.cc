@@ -30,7 +30,15 @@ bool SnapshotTaker::CanBegin(const raft::Raft& raft,
 }
 
 bool SnapshotTaker::IsDue(const Limits& limits, raft::Time now) const {
-  return bytes_applied_ >= DueAt(limits) || RetakeIsDue(now);
+  const bool fills_disk =
+      limits.snapshot_syncs > 0 && bytes_applied_ > 0 &&
+      syncs_ >= std::max(limits.snapshot_syncs, last_bytes_ / kSyncBytesMin);
+  return bytes_applied_ >= DueAt(limits) || fills_disk || RetakeIsDue(now);
+}
+
+bool SnapshotTaker::IsInGap(const NodeConfig& config, raft::Time now) const {
+  return syncs_in_gap_ < config.limits.snapshot_gap_syncs && !unreadable_ &&
+         !IsIdle(config, now - committed_at_);
 }
 
 bool SnapshotTaker::IsDueAtRest(const NodeConfig& config,
@@ -54,6 +62,7 @@ WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
         now + raft::Duration(retake_pause_ * config.raft.election.value());
   }
   bytes_applied_ = 0;
+  syncs_ = 0;
   bytes_taken_ = 0;
   full_speed_ = false;
   state->BeginSnapshot();
@@ -118,6 +127,7 @@ void SnapshotTaker::OnAbandoned(const Limits& limits, StateMachine* state) {
 }
 
 void SnapshotTaker::OnFinished() {
+  syncs_in_gap_ = 0;
   abandoned_ = 0;
   failed_ = false;
   taking_.reset();
@@ -138,6 +148,7 @@ void SnapshotTaker::OnInstalled(uint64_t snapshot_bytes) {
   slice_at_ = raft::Time::Never();
   last_bytes_ = snapshot_bytes;
   bytes_applied_ = 0;
+  syncs_ = 0;
 }
 
 }  // namespace raregistry::registry

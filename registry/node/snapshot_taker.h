@@ -28,12 +28,20 @@ class SnapshotTaker {
   explicit SnapshotTaker(uint64_t loaded_bytes) : last_bytes_(loaded_bytes) {}
 
   void OnApplied(uint64_t entry_bytes) { bytes_applied_ += entry_bytes; }
+  // Earlier processes have synced the Raft log so often since the snapshot.
+  void OnRecovered(uint64_t syncs) { syncs_ = syncs; }
+  void OnSynced() {
+    ++syncs_;
+    ++syncs_in_gap_;
+  }
   void OnRead(raft::Time now) { active_at_ = now; }
   void OnCommitted(raft::Time now) { committed_at_ = active_at_ = now; }
   bool CanBegin(const raft::Raft& raft, const StateMachine& state) const;
   // Whether the Raft log has grown enough, or an unreadable snapshot is to be
   // replaced.
   bool IsDue(const Limits& limits, raft::Time now) const;
+  // Whether a snapshot that is due waits; see Limits::snapshot_gap_syncs.
+  bool IsInGap(const NodeConfig& config, raft::Time now) const;
   // Whether writes have stopped, and left so much of the Raft log in memory
   // that a snapshot is worthwhile. Never true between a failed snapshot and a
   // successful one, because each attempt may fill the disk.
@@ -77,6 +85,7 @@ class SnapshotTaker {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
       unreadable_, retake_at_, retake_pause_, active_at_, committed_at_,
       failed_, abandoned_);
+    if (f.layout() >= 2) f(syncs_, syncs_in_gap_);
   }
 
  private:
@@ -87,6 +96,8 @@ class SnapshotTaker {
 
   std::optional<raft::SnapshotName> taking_;
   uint64_t bytes_applied_ = 0;  // since the last snapshot began
+  uint64_t syncs_ = 0;          // of the Raft log, likewise
+  uint64_t syncs_in_gap_ = 0;   // since the last snapshot was finished
   raft::Time slice_begun_at_;
   raft::Time active_at_;  // the last read or commit
   raft::Time committed_at_;

@@ -49,10 +49,14 @@ class TraceSink {
   // It takes neither the initial state nor digests, which would slow writes by
   // 4%, and it asks for a checkpoint periodically.
   virtual bool keeps_last_turns() const { return false; }
-  virtual bool wants_checkpoint() const { return false; }
+  // The most bytes that the fields of a checkpoint may have, or 0 if none is
+  // wanted now. The node has `uncommitted` entries.
+  virtual size_t checkpoint_bytes(uint64_t /*uncommitted*/) const { return 0; }
   // Appends a checkpoint, from which a replay can start without the earlier
-  // records. Returns false, and drops it, if it is too large.
-  virtual bool AppendCheckpoint(raft::Time, std::string_view) { return false; }
+  // records.
+  virtual void AppendCheckpoint(raft::Time, std::string_view) {}
+  // `uncommitted` is 0 unless those entries may be the reason.
+  virtual void OnCheckpointTooLarge(uint64_t /*uncommitted*/) {}
   // Marks a gap: records are omitted here, so a replay cannot continue past it.
   virtual void Skip() {}
 };

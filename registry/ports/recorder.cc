@@ -53,9 +53,12 @@ struct Recorder::Part {
   int64_t since;      // the time of its checkpoint; INT64_MAX: it has none
 };
 
-Recorder::Recorder(std::span<char> block)
-    : block_(block), part_bytes_(PartBytes(block.size())) {
+Recorder::Recorder(std::span<char> block) { Format(block); }
+
+void Recorder::Format(std::span<char> block) {
   CHECK(block.size() >= kRecorderBytesMin);
+  block_ = block;
+  part_bytes_ = PartBytes(block.size());
   auto* head = reinterpret_cast<BlockHead*>(block_.data());
   Publish(&head->magic, 0);
   for (size_t i = 0; i < kParts; ++i) *PartAt(i) = {};
@@ -67,6 +70,11 @@ Recorder::Recorder(std::span<char> block)
 Recorder::Part* Recorder::PartAt(size_t number) const {
   return reinterpret_cast<Part*>(block_.data() + kHeaderRoom +
                                  number * part_bytes_);
+}
+
+bool Recorder::NextPartIsInUse() const {
+  const void* records = PartAt((newest_ + 1) % kParts) + 1;
+  return host_ != nullptr && host_->PartInUse() == records;
 }
 
 Recorder::Part* Recorder::BeginPart(raft::Time since, bool continues) {
@@ -82,6 +90,7 @@ Recorder::Part* Recorder::BeginPart(raft::Time since, bool continues) {
 
 void Recorder::Append(std::string_view record) {
   if (!begun_) {
+    if (host_ != nullptr) Format(host_->TakeBlock());
     auto* head = reinterpret_cast<BlockHead*>(block_.data());
     CHECK(record.size() <= kHeaderRoom - sizeof(BlockHead));
     std::memcpy(block_.data() + sizeof(BlockHead), record.data(),
@@ -100,9 +109,12 @@ void Recorder::Append(std::string_view record) {
   Part* part = PartAt(newest_);
   const size_t bytes = sizeof(Part) + kLengthBytes + record.size();
   if (part->used + bytes > part_bytes_) {
+    if (bytes > part_bytes_ || (newest_ + 1) % kParts == checkpoint_part_ ||
+        NextPartIsInUse()) {
+      return Skip();
+    }
     part = BeginPart(raft::Time::Never(), /*continues=*/true);
   }
-  if (bytes > part_bytes_) return Skip();
   char* place = reinterpret_cast<char*>(part + 1) + part->used;
   const auto length = static_cast<uint32_t>(record.size());
   std::memcpy(place, &length, kLengthBytes);
@@ -110,19 +122,26 @@ void Recorder::Append(std::string_view record) {
   Publish(&part->used, part->used + kLengthBytes + record.size());
 }
 
-// One that takes more than a half would leave no room for turns. To make it
-// costs time as well, so the next one is wanted only when a whole part has been
-// written.
-bool Recorder::AppendCheckpoint(raft::Time now, std::string_view record) {
-  if (record.size() > part_bytes_ / 2) {
-    ask_at_ = told_ + part_bytes_;
-    return false;
-  }
+// A checkpoint that takes more than half of a part leaves no room for turns.
+size_t Recorder::checkpoint_bytes(uint64_t uncommitted) const {
+  const bool due = begun_ && (told_ >= ask_at_ || uncommitted < ask_below_);
+  return due && !NextPartIsInUse() ? part_bytes_ / 2 : 0;
+}
+
+// Each attempt costs time, so the next one waits until a whole part has been
+// written, or until half of the entries that were in the way are committed.
+void Recorder::OnCheckpointTooLarge(uint64_t uncommitted) {
+  ask_at_ = told_ + part_bytes_;
+  ask_below_ = (uncommitted + 1) / 2;
+}
+
+void Recorder::AppendCheckpoint(raft::Time now, std::string_view record) {
   ask_at_ = told_ + part_bytes_ / 4 * 3;
+  ask_below_ = 0;
   BeginPart(now, /*continues=*/recording_);
+  checkpoint_part_ = newest_;
   recording_ = true;
   Append(record);
-  return true;
 }
 
 void Recorder::Skip() {
@@ -157,7 +176,7 @@ absl::StatusOr<LastTurns> ReadLastTurns(std::string_view block) {
   }
   struct Found {
     uint64_t sequence;
-    std::vector<std::string_view> records;
+    std::string_view records;
   };
   std::vector<Found> found;
   const size_t part_bytes = PartBytes(block.size());
@@ -167,16 +186,7 @@ absl::StatusOr<LastTurns> ReadLastTurns(std::string_view block) {
     uint64_t about[3];  // as Recorder::Part
     std::memcpy(about, rest.data(), sizeof(about));
     if (about[0] == 0 || about[1] > part_bytes - sizeof(about)) continue;
-    Found part{.sequence = about[0], .records = {}};
-    rest = rest.substr(sizeof(about), about[1]);
-    while (rest.size() >= kLengthBytes) {
-      uint32_t length = 0;
-      std::memcpy(&length, rest.data(), kLengthBytes);
-      if (length > rest.size() - kLengthBytes) break;
-      part.records.push_back(rest.substr(kLengthBytes, length));
-      rest.remove_prefix(kLengthBytes + length);
-    }
-    found.push_back(std::move(part));
+    found.push_back({about[0], rest.substr(sizeof(about), about[1])});
   }
   std::ranges::sort(found, {}, &Found::sequence);
   LastTurns turns{.header = block.substr(sizeof(head), head.header_bytes)};
@@ -184,12 +194,28 @@ absl::StatusOr<LastTurns> ReadLastTurns(std::string_view block) {
     if (i > 0 && found[i].sequence != found[i - 1].sequence + 1) {
       turns.parts.clear();
     }
-    turns.parts.push_back(std::move(found[i].records));
+    turns.parts.push_back(found[i].records);
   }
   if (turns.parts.empty() || turns.header.empty()) {
-    return absl::NotFoundError("no turn was recorded yet");
+    return absl::NotFoundError(
+        "nothing was recorded yet: the flight recorder begins once the node "
+        "has caught up and is not taking a snapshot; if this persists, raise "
+        "recorder_mib");
   }
   return turns;
+}
+
+std::optional<std::string_view> TakeRecord(std::string_view* part) {
+  if (part->size() < kLengthBytes) return std::nullopt;
+  const size_t length = raft::little_endian::Get<uint32_t>(*part, 0);
+  if (length > part->size() - kLengthBytes) return std::nullopt;
+  const std::string_view record = part->substr(kLengthBytes, length);
+  part->remove_prefix(kLengthBytes + length);
+  return record;
+}
+
+void AppendRecords(std::string_view part, TraceSink* out) {
+  while (const auto record = TakeRecord(&part)) out->Append(*record);
 }
 
 }  // namespace raregistry::registry

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "raft/base/check.h"
+#include "registry/node/snapshot_pacing.h"
 #include "registry/state/snapshot_loader.h"
 
 namespace raregistry::registry {
@@ -120,7 +121,11 @@ absl::Status SnapshotWorker::WriteLocal(const WriteSnapshot& write) {
     if (!writer.ok()) return writer.status();
     local_ = *std::move(writer);
   }
-  if (!write.slice.empty()) status = local_->Append(write.slice.view());
+  constexpr size_t kChunkBytes = kSliceGrowthMax * kSnapshotSliceBytes;
+  const std::string_view slice = write.slice.view();
+  for (size_t at = 0; status.ok() && at < slice.size(); at += kChunkBytes) {
+    status = local_->Append(slice.substr(at, kChunkBytes));
+  }
   if (!status.ok() || !write.end) return status;
   status = local_->Finish();
   local_.reset();

@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kRecordHeaderBytes = 8;
 // Above the largest frame, far below what would hurt to read.
 constexpr size_t kRecordBytesMax = 16 << 20;
-constexpr size_t kEntriesBytesPerRecord = 1 << 20;
+constexpr size_t kEntriesBytesPerRecord = 256 << 10;
 
 void PutVarint(uint64_t value, std::string* out) {
   uint8_t bytes[10];
@@ -59,7 +59,36 @@ void SetPiece(raft::SnapshotRequest piece, wire::TraceBulkDone* done) {
   SetMessage(piece, done);
 }
 
-void SetAnswer(const Event& event, wire::TraceBulkDone* done) {
+// A node only forwards the slices that it reads for a backup or a follower, so
+// a replay needs no more than their sizes. One byte keeps the message valid.
+raft::SnapshotRequest OmitSlices(raft::SnapshotRequest piece,
+                                 wire::TraceBulkDone* done) {
+  const auto omit = [done](raft::Bytes* payload) {
+    done->add_omitted_bytes(static_cast<uint32_t>(payload->size()));
+    *payload = payload->Slice(0, std::min<size_t>(payload->size(), 1));
+  };
+  omit(&piece.payload);
+  for (raft::SnapshotSlice& slice : piece.more) omit(&slice.payload);
+  return piece;
+}
+
+// Returns false if the sizes do not fit the piece.
+bool FillOmittedSlices(const wire::TraceBulkDone& done,
+                       raft::SnapshotRequest* piece) {
+  size_t slice = 0;
+  uint64_t sum = 0;
+  for (const uint32_t size : done.omitted_bytes()) {
+    sum += size;
+    if (slice > piece->more.size() || sum > kRecordBytesMax) return false;
+    (slice == 0 ? piece->payload : piece->more[slice - 1].payload) =
+        raft::Bytes(std::string(size, '\0'));
+    ++slice;
+  }
+  return true;
+}
+
+void SetAnswer(const Event& event, bool omit_slices,
+               wire::TraceBulkDone* done) {
   if (const auto* written = std::get_if<SnapshotWritten>(&event)) {
     done->set_kind(wire::TraceBulkDone::WRITTEN);
     done->set_failed(written->failed);
@@ -68,7 +97,9 @@ void SetAnswer(const Event& event, wire::TraceBulkDone* done) {
     done->set_kind(wire::TraceBulkDone::READ);
     done->set_failed(read->failed);
     SetPeer(read->to, done);
-    if (!read->failed) SetPiece(read->piece, done);
+    if (!read->failed) {
+      SetPiece(omit_slices ? OmitSlices(read->piece, done) : read->piece, done);
+    }
     raft::wire::SnapshotPlace* next = done->mutable_next();
     next->set_offset(read->next.offset);
     next->set_sequence(read->next.sequence);
@@ -112,6 +143,24 @@ absl::StatusOr<BulkResult> Received(const raft::SnapshotReply& told,
                                  *std::move(loaded))};
 }
 
+TracedLog LogOf(const raft::storage::Recovered& recovered) {
+  return {.size = recovered.log.size(),
+          .for_each = [&recovered](const TracedLog::Visitor& visit) {
+            for (const raft::Entry& entry : recovered.log) visit(entry);
+          }};
+}
+
+uint64_t DigestWithLog(const raft::storage::Recovered& recovered,
+                       const TracedLog& log) {
+  raft::Digest digest;
+  digest.Add(recovered.term);
+  digest.Add(recovered.vote);
+  digest.Add(log.size);
+  log.for_each([&digest](const raft::Entry& entry) { digest.Add(entry); });
+  if (recovered.base != raft::EntryId()) digest.Add(recovered.base);
+  return digest.value();
+}
+
 }  // namespace
 
 absl::StatusOr<BulkResult> BulkResultOf(const wire::TraceBulkDone& done,
@@ -133,7 +182,8 @@ absl::StatusOr<BulkResult> BulkResultOf(const wire::TraceBulkDone& done,
     return BulkResult{.event = SnapshotWritten{.snapshot = piece->snapshot,
                                                .failed = done.failed()}};
   }
-  if (decoded && piece != nullptr && done.kind() == wire::TraceBulkDone::READ) {
+  if (decoded && piece != nullptr && done.kind() == wire::TraceBulkDone::READ &&
+      FillOmittedSlices(done, piece)) {
     return BulkResult{.event = raft::SnapshotRead{
                           .to = peer,
                           .piece = *piece,
@@ -180,12 +230,7 @@ uint64_t CountEffects(const Effects& effects) {
 }
 
 uint64_t RecoveredDigest(const raft::storage::Recovered& recovered) {
-  raft::Digest digest;
-  digest.Add(recovered.term);
-  digest.Add(recovered.vote);
-  digest.Add(recovered.log);
-  if (recovered.base != raft::EntryId()) digest.Add(recovered.base);
-  return digest.value();
+  return DigestWithLog(recovered, LogOf(recovered));
 }
 
 void TraceWriter::Append() {
@@ -197,13 +242,22 @@ void TraceWriter::Append() {
 void TraceWriter::Begin(wire::TraceHeader header,
                         const raft::storage::Recovered& recovered,
                         uint64_t state_bytes) {
+  // A recorder needs no log, because a saved recording takes it from the disk.
+  const TracedLog empty{.for_each = [](const TracedLog::Visitor&) {}};
+  Begin(std::move(header), recovered, recorder_ ? empty : LogOf(recovered),
+        state_bytes);
+}
+
+void TraceWriter::Begin(wire::TraceHeader header,
+                        const raft::storage::Recovered& recovered,
+                        const TracedLog& log, uint64_t state_bytes) {
   if (sink_ == nullptr) return;
   if (header.version() == 0) header.set_version(kTraceVersion);
   header.set_term(recovered.term.value());
   header.mutable_vote()->set_slot(recovered.vote.slot);
   header.mutable_vote()->set_incarnation(recovered.vote.incarnation);
-  header.set_log_entries(recovered.log.size());
-  header.set_recovered_digest(RecoveredDigest(recovered));
+  header.set_log_entries(log.size);
+  header.set_recovered_digest(DigestWithLog(recovered, log));
   if (recovered.snapshot.has_value()) {
     const raft::SnapshotName& id = recovered.snapshot->id;
     SetEntryId(id.last, header.mutable_snapshot());
@@ -214,23 +268,19 @@ void TraceWriter::Begin(wire::TraceHeader header,
   }
   *record_.mutable_header() = std::move(header);
   Append();
-  if (recorder_) return;
-  size_t next = 0;
-  while (next < recovered.log.size()) {
-    wire::TraceEntries* entries = record_.mutable_entries();
-    entries->Clear();
-    for (size_t bytes = 0;
-         next < recovered.log.size() && bytes < kEntriesBytesPerRecord;
-         ++next) {
-      const raft::Entry& entry = recovered.log[next];
-      raft::wire::Entry* added = entries->add_entries();
-      added->set_term(entry.term.value());
-      added->set_kind(static_cast<uint32_t>(entry.kind));
-      added->set_payload(entry.payload.data(), entry.payload.size());
-      bytes += raft::EntryBytes(entry);
-    }
+  size_t bytes = 0;
+  log.for_each([&](const raft::Entry& entry) {
+    raft::wire::Entry* added = record_.mutable_entries()->add_entries();
+    added->set_term(entry.term.value());
+    added->set_kind(static_cast<uint32_t>(entry.kind));
+    added->set_payload(entry.payload.data(), entry.payload.size());
+    bytes += raft::EntryBytes(entry);
+    if (bytes < kEntriesBytesPerRecord) return;
     Append();
-  }
+    record_.Clear();
+    bytes = 0;
+  });
+  if (bytes > 0) Append();
 }
 
 void TraceWriter::State(std::string_view bytes) {
@@ -257,7 +307,7 @@ void TraceWriter::BulkDone(uint64_t job, const absl::Status& status,
   done->set_message(std::string(status.message()));
   done->set_state_bytes(result.state_bytes.size());
   done->set_asked_at(result.asked_at.micros());
-  if (result.event.has_value()) SetAnswer(*result.event, done);
+  if (result.event.has_value()) SetAnswer(*result.event, recorder_, done);
   Append();
 }
 
@@ -374,15 +424,15 @@ void TraceWriter::Queued(size_t bytes) {
   Append();
 }
 
-void TraceWriter::Checkpoint(const wire::TraceCheckpoint& checkpoint) {
-  *record_.mutable_checkpoint() = checkpoint;
-  bytes_.clear();
-  CHECK(record_.AppendToString(&bytes_));
+// It avoids the scratch buffers, which would keep their size.
+void TraceWriter::Checkpoint(wire::TraceCheckpoint checkpoint) {
+  const raft::Time time(checkpoint.time());
+  wire::TraceRecord record;
+  *record.mutable_checkpoint() = std::move(checkpoint);
+  sink_->AppendCheckpoint(time, record.SerializeAsString());
   // A replay that begins here has seen no effects of this turn.
-  if (sink_->AppendCheckpoint(raft::Time(checkpoint.time()), bytes_)) {
-    effects_ = 0;
-    sends_ = 0;
-  }
+  effects_ = 0;
+  sends_ = 0;
 }
 
 void TraceWriter::Turn(raft::Role role, raft::Term term, raft::Index commit,

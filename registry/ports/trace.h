@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -52,6 +53,13 @@ absl::StatusOr<BulkResult> BulkResultOf(const wire::TraceBulkDone& done,
                                         std::string_view state_bytes,
                                         size_t leases_per_check);
 
+// A Raft log that can be read repeatedly without being in memory.
+struct TracedLog {
+  using Visitor = std::function<void(const raft::Entry&)>;
+  uint64_t size = 0;
+  std::function<void(const Visitor&)> for_each;
+};
+
 // Writes the records of one replica's life, in the order of the calls.
 class TraceWriter {
  public:
@@ -64,6 +72,10 @@ class TraceWriter {
   // that the snapshot holds follows, in any pieces.
   void Begin(wire::TraceHeader header,
              const raft::storage::Recovered& recovered, uint64_t state_bytes);
+  // Likewise, with `log` in place of recovered.log.
+  void Begin(wire::TraceHeader header,
+             const raft::storage::Recovered& recovered, const TracedLog& log,
+             uint64_t state_bytes);
   void State(std::string_view bytes);
 
   void Time(raft::Time now);
@@ -87,10 +99,13 @@ class TraceWriter {
   void Step(const Event& event, const Effects& effects);
 
   // For a sink that keeps the last turns.
-  bool wants_checkpoint() const {
-    return sink_ != nullptr && sink_->wants_checkpoint();
+  size_t checkpoint_bytes(uint64_t uncommitted) const {
+    return recorder_ ? sink_->checkpoint_bytes(uncommitted) : 0;
   }
-  void Checkpoint(const wire::TraceCheckpoint& checkpoint);
+  void Checkpoint(wire::TraceCheckpoint checkpoint);
+  void CheckpointTooLarge(uint64_t uncommitted) {
+    sink_->OnCheckpointTooLarge(uncommitted);
+  }
   void Turn(raft::Role role, raft::Term term, raft::Index commit,
             raft::Index last_index);
 

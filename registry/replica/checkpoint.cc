@@ -10,7 +10,9 @@
 //   - during a snapshot, because it would have to contain the unwritten part;
 //   - before the names of ended sessions are freed, because a loaded state has
 //     no such names;
-//   - before the cluster is founded.
+//   - before the cluster is founded;
+//   - if it is too large for the recorder, as after a start, when the whole
+//     Raft log counts as uncommitted.
 //
 // If more than 64 KiB of changes are kept for watches, a replay knows only the
 // changes since the snapshot. It tells a watch that asks for earlier changes
@@ -20,6 +22,7 @@
 // simulator detects a missing field, because replays then diverge. FORMAT.md
 // explains how to add or remove a field.
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "raft/base/types.h"
@@ -27,6 +30,19 @@
 #include "registry/replica/replica.h"
 
 namespace raregistry::registry {
+namespace {
+
+// Stops counting once the result exceeds `enough`.
+size_t UncommittedBytes(const raft::Raft& raft, size_t enough) {
+  size_t bytes = 0;
+  for (raft::Index index = raft.commit() + 1;
+       index <= raft.last_index() && bytes <= enough; ++index) {
+    bytes += raft::EntryBytes(raft.entry(index));
+  }
+  return bytes;
+}
+
+}  // namespace
 
 uint32_t LayoutOf(const wire::TraceCheckpoint& checkpoint,
                   std::string_view release) {
@@ -39,7 +55,10 @@ bool Replica::CanBeSaved() const {
          founding_.CanBeSaved();
 }
 
-void Replica::SaveCheckpoint() {
+void Replica::SaveCheckpoint(size_t bytes_max) {
+  const uint64_t entries = node_.raft().last_index() - node_.raft().commit();
+  const size_t entry_bytes = UncommittedBytes(node_.raft(), bytes_max);
+  if (entry_bytes > bytes_max) return trace_.CheckpointTooLarge(entries);
   const raft::StateDigest digest = node_.state().digest();
   wire::TraceCheckpoint checkpoint;
   checkpoint.set_time(now_.micros());
@@ -51,9 +70,12 @@ void Replica::SaveCheckpoint() {
   checkpoint.set_digest_high(digest.high);
   checkpoint.set_digest_low(digest.low);
   checkpoint.set_layout(kCheckpointLayout);
-  FieldWriter writer(checkpoint.mutable_fields(), kCheckpointLayout);
+  FieldWriter writer(checkpoint.mutable_fields(), kCheckpointLayout, bytes_max);
   EachField(writer);
-  trace_.Checkpoint(checkpoint);
+  if (writer.fits()) return trace_.Checkpoint(std::move(checkpoint));
+  // A leader also has each entry in its queues for the disk and the followers.
+  constexpr size_t kCopies = 16;
+  trace_.CheckpointTooLarge(entry_bytes > bytes_max / kCopies ? entries : 0);
 }
 
 absl::Status Replica::Resume(const wire::TraceCheckpoint& checkpoint,

@@ -26,7 +26,7 @@
 namespace raregistry::registry {
 
 // The layout that this build writes. It also reads all layouts from 1.
-inline constexpr uint32_t kCheckpointLayout = 1;
+inline constexpr uint32_t kCheckpointLayout = 2;
 
 namespace field_bytes {
 
@@ -74,7 +74,10 @@ concept HasFields = requires(T& t, F& f) {
 class FieldWriter {
  public:
   static constexpr bool kReads = false;
-  FieldWriter(std::string* out, uint32_t layout) : out_(out), layout_(layout) {}
+  // Gives up soon after `bytes_max`, so that a large value costs little.
+  FieldWriter(std::string* out, uint32_t layout, size_t bytes_max = SIZE_MAX)
+      : out_(out), layout_(layout), bytes_max_(bytes_max) {}
+  bool fits() const { return !gave_up_ && out_->size() <= bytes_max_; }
   uint32_t layout() const { return layout_; }
 
   template <typename... Ts>
@@ -97,7 +100,8 @@ class FieldWriter {
     } else if constexpr (std::is_same_v<Type, std::string> ||
                          std::is_same_v<Type, raft::Bytes>) {
       PutSize(value.size());
-      out_->append(value.data(), value.size());
+      gave_up_ |= out_->size() + value.size() > bytes_max_;
+      if (!gave_up_) out_->append(value.data(), value.size());
     } else if constexpr (field_bytes::kIsOptional<Type>) {
       const bool there = value.has_value();
       Put(there);
@@ -114,7 +118,10 @@ class FieldWriter {
       for (auto& one : value) Put(one);
     } else if constexpr (field_bytes::Container<Type>) {
       PutSize(value.size());
-      for (auto& one : value) Put(one);
+      for (auto& one : value) {
+        if (!fits()) return;
+        Put(one);
+      }
     } else if constexpr (field_bytes::HasFields<Type, FieldWriter>) {
       // The cast is safe: EachField also serves FieldReader, but only reads
       // here.
@@ -130,6 +137,8 @@ class FieldWriter {
 
   std::string* const out_;
   const uint32_t layout_;
+  const size_t bytes_max_;
+  bool gave_up_ = false;
 };
 
 class FieldReader {

@@ -1,19 +1,15 @@
 #include "registry/replica/recording.h"
 
 #include <algorithm>
-#include <memory>
+#include <functional>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/snapshot_store.h"
 #include "raft/storage/storage.h"
-#include "raft/storage/wal_recovery.h"
-#include "raregistry/registry/ports/trace.pb.h"
-#include "registry/ports/recorder.h"
 #include "registry/ports/trace.h"
 
 namespace raregistry::registry {
@@ -22,108 +18,15 @@ namespace {
 using raft::Index;
 using raft::storage::SnapshotReader;
 
-// The contents of the data directory, as a starting node would find them.
-struct Directory {
-  raft::storage::Identity identity;
-  raft::storage::RecoveredWal wal;
-  std::unique_ptr<raft::storage::SnapshotStore> store;
-  std::vector<Index> snapshots;
-
-  // Whether a member can be started again as the checkpoint needs it.
-  bool Reaches(const wire::TraceCheckpoint& checkpoint) const {
-    const Index snapshot(checkpoint.snapshot());
-    return wal.log.before <= snapshot &&
-           wal.log.state.last_index >= Index(checkpoint.commit()) &&
-           (snapshot == Index(0) ||
-            std::ranges::find(snapshots, snapshot) != snapshots.end());
-  }
-};
-
-absl::StatusOr<Directory> Look(raft::storage::Vfs* vfs,
-                               const std::string& data_dir) {
-  absl::StatusOr<raft::storage::Identity> identity =
-      raft::storage::ReadIdentity(vfs, data_dir, raft::kNewestVersion);
-  if (!identity.ok()) return identity.status();
-  const raft::storage::WalOwner owner{.cluster = identity->cluster,
-                                      .node = identity->node};
-  absl::StatusOr<raft::storage::RecoveredWal> wal = raft::storage::RecoverWal(
-      vfs, absl::StrCat(data_dir, "/wal"), owner, data_dir);
-  if (!wal.ok()) return wal.status();
-  Directory directory{
-      .identity = *std::move(identity),
-      .wal = *std::move(wal),
-      .store = raft::storage::SnapshotStore::OpenToRead(vfs, data_dir, owner)};
-  absl::StatusOr<std::vector<Index>> snapshots = directory.store->List();
-  if (snapshots.ok()) {
-    directory.snapshots = *std::move(snapshots);
-  } else if (!absl::IsNotFound(snapshots.status())) {
-    return snapshots.status();
-  }
-  return directory;
-}
-
-// Calls f(bytes) for each piece of the state.
+// Calls f(bytes) for each piece of the state, and then rewinds the reader.
 template <typename F>
 absl::Status ForEachPiece(SnapshotReader* reader, F&& f) {
+  const raft::SnapshotPlace start = reader->cursor();
   raft::storage::SnapshotChunk chunk;
-  while (true) {
-    const absl::StatusOr<bool> more = reader->Next(&chunk);
-    if (!more.ok()) return more.status();
-    if (!*more) return absl::OkStatus();
-    const std::string_view payload = chunk.payload;
-    f(payload);
-  }
-}
-
-// Everything before the checkpoint.
-absl::Status WriteBeginning(Directory directory,
-                            const wire::TraceCheckpoint& checkpoint,
-                            wire::TraceHeader header, TraceWriter* trace) {
-  raft::storage::Recovered recovered{.identity = std::move(directory.identity)};
-  std::unique_ptr<SnapshotReader> state;
-  uint64_t state_bytes = 0;
-  if (checkpoint.snapshot() > 0) {
-    const Index index(checkpoint.snapshot());
-    absl::StatusOr<std::unique_ptr<SnapshotReader>> counted =
-        directory.store->Read(index);
-    if (!counted.ok()) return counted.status();
-    absl::Status status = ForEachPiece(
-        counted->get(),
-        [&](std::string_view bytes) { state_bytes += bytes.size(); });
-    if (!status.ok()) return status;
-    absl::StatusOr<std::unique_ptr<SnapshotReader>> again =
-        directory.store->Read(index);
-    if (!again.ok()) return again.status();
-    state = *std::move(again);
-    recovered.snapshot = state->header();
-  }
-  const raft::EntryId base{Index(checkpoint.base()),
-                           raft::Term(checkpoint.base_term())};
-  raft::storage::ReplayedLog& log = directory.wal.log;
-  if (log.before <= base.index) {
-    // The disk forgets the log by whole segments, later than the member.
-    log.entries.erase(
-        log.entries.begin(),
-        log.entries.begin() + static_cast<ptrdiff_t>(base.index - log.before));
-    log.before = base.index;
-    log.base = base;
-  } else {
-    absl::Status status = raft::storage::Reconcile(
-        state == nullptr ? raft::EntryId() : state->header().id.last, "",
-        &directory.wal);
-    if (!status.ok()) return status;
-  }
-  log.entries.resize(checkpoint.commit() - log.before.value());
-  recovered.term = log.state.term;
-  recovered.vote = log.state.vote;
-  recovered.log = std::move(log.entries);
-  recovered.base = log.base;
-  header.set_version(kRecordingVersion);
-  header.set_now(checkpoint.time());
-  trace->Begin(std::move(header), recovered, state_bytes);
-  if (state == nullptr) return absl::OkStatus();
-  return ForEachPiece(state.get(),
-                      [&](std::string_view bytes) { trace->State(bytes); });
+  absl::StatusOr<bool> more;
+  while ((more = reader->Next(&chunk)).value_or(false)) f(chunk.payload);
+  reader->Seek(start);
+  return more.status();
 }
 
 bool IsOf(const wire::TraceHeader& header,
@@ -133,19 +36,142 @@ bool IsOf(const wire::TraceHeader& header,
          header.node().incarnation() == identity.node.incarnation;
 }
 
+bool Parse(std::string_view bytes, wire::TraceRecord* record) {
+  return record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+}
+
 // When the last turn began.
-raft::Time LastTime(const std::vector<std::string_view>& records,
-                    wire::TraceRecord record) {
-  for (size_t i = records.size(); i > 0; --i) {
-    if (record.ParseFromString(std::string(records[i - 1])) &&
-        record.kind_case() == wire::TraceRecord::kTime) {
-      return raft::Time(record.time());
+raft::Time LastTime(const LastTurns& turns) {
+  // A record has one field, whose tag comes first.
+  constexpr char kTag = wire::TraceRecord::kTimeFieldNumber << 3;
+  std::string_view last;
+  for (size_t i = turns.parts.size(); i > 0 && last.empty(); --i) {
+    std::string_view rest = turns.parts[i - 1];
+    while (const std::optional<std::string_view> bytes = TakeRecord(&rest)) {
+      if (bytes->starts_with(kTag)) last = *bytes;
     }
   }
-  return raft::Time(record.checkpoint().time());
+  wire::TraceRecord record;
+  return raft::Time(Parse(last, &record) ? record.time() : 0);
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<RecordingPrefix>> RecordingPrefix::Open(
+    const LastTurns& turns, raft::storage::Vfs* vfs,
+    const std::string& data_dir) {
+  wire::TraceRecord record;
+  if (!Parse(turns.header, &record)) {
+    return absl::DataLossError("the flight recorder's memory is corrupt");
+  }
+  const absl::StatusOr<raft::storage::Identity> identity =
+      raft::storage::ReadIdentity(vfs, data_dir, raft::kNewestVersion);
+  if (!identity.ok()) return identity.status();
+  if (!IsOf(record.header(), *identity)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        data_dir, " now belongs to a different node than the recording"));
+  }
+  const raft::storage::WalOwner owner{.cluster = identity->cluster,
+                                      .node = identity->node};
+  std::unique_ptr<RecordingPrefix> prefix(
+      new RecordingPrefix(vfs, data_dir, owner));
+  if (absl::Status status = prefix->wal_.Open(); !status.ok()) return status;
+  prefix->header_ = record.header();
+  const auto store =
+      raft::storage::SnapshotStore::OpenToRead(vfs, data_dir, owner);
+  for (size_t part = 0; part < turns.parts.size(); ++part) {
+    std::string_view rest = turns.parts[part];
+    if (!Parse(TakeRecord(&rest).value_or(""), &record) ||
+        !record.has_checkpoint()) {
+      continue;
+    }
+    record.mutable_checkpoint()->clear_fields();
+    const uint64_t index = record.checkpoint().snapshot();
+    if (index > 0 && !prefix->snapshots_.contains(index)) {
+      auto reader = store->Read(Index(index));
+      if (absl::IsNotFound(reader.status())) continue;
+      if (!reader.ok()) return reader.status();
+      prefix->snapshots_[index] = *std::move(reader);
+    }
+    prefix->checkpoints_[part] = record.checkpoint();
+  }
+  prefix->end_ = LastTime(turns);
+  return prefix;
+}
+
+bool RecordingPrefix::Reaches(const wire::TraceCheckpoint& checkpoint) const {
+  return wal_.before() <= Index(checkpoint.snapshot()) &&
+         wal_.state().last_index >= Index(checkpoint.commit());
+}
+
+// The recording's log begins where the node's log began, if the disk still has
+// those entries. Otherwise it begins at the first index whose term is known.
+absl::StatusOr<raft::EntryId> RecordingPrefix::BaseFor(
+    const wire::TraceCheckpoint& checkpoint) {
+  raft::EntryId base{Index(checkpoint.base()),
+                     raft::Term(checkpoint.base_term())};
+  const Index before = wal_.before();
+  if (before <= base.index) return base;
+  if (before == wal_.base().index) return wal_.base();
+  if (before.value() == checkpoint.snapshot()) {
+    return snapshots_.at(before.value())->header().id.last;
+  }
+  absl::Status status =
+      wal_.Read(before, before + 1, [&base](const raft::Entry& entry) {
+        base = {entry.index, entry.term};
+      });
+  if (!status.ok()) return status;
+  return base;
+}
+
+absl::Status RecordingPrefix::WriteFor(const wire::TraceCheckpoint& checkpoint,
+                                       TraceSink* out) {
+  const absl::StatusOr<raft::EntryId> base = BaseFor(checkpoint);
+  if (!base.ok()) return base.status();
+  raft::storage::Recovered recovered{
+      .term = wal_.state().term, .vote = wal_.state().vote, .base = *base};
+  SnapshotReader* state = nullptr;
+  uint64_t state_bytes = 0;
+  absl::Status status;
+  if (checkpoint.snapshot() > 0) {
+    state = snapshots_.at(checkpoint.snapshot()).get();
+    recovered.snapshot = state->header();
+    status = ForEachPiece(
+        state, [&](std::string_view bytes) { state_bytes += bytes.size(); });
+    if (!status.ok()) return status;
+  }
+  header_.set_version(kRecordingVersion);
+  header_.set_now(checkpoint.time());
+  const Index commit(checkpoint.commit());
+  const TracedLog log{.size = commit - base->index,
+                      .for_each = [&](const TracedLog::Visitor& visit) {
+                        status.Update(wal_.Read(base->index, commit, visit));
+                      }};
+  TraceWriter trace(out);
+  trace.Begin(header_, recovered, log, state_bytes);
+  if (!status.ok() || state == nullptr) return status;
+  return ForEachPiece(state,
+                      [&](std::string_view bytes) { trace.State(bytes); });
+}
+
+absl::StatusOr<SavedRecording> RecordingPrefix::Write(TraceSink* out) {
+  if (absl::Status status = wal_.Scan(); !status.ok()) return status;
+  for (const auto& [part, checkpoint] : checkpoints_) {
+    if (!Reaches(checkpoint)) continue;
+    absl::Status status = WriteFor(checkpoint, out);
+    if (!status.ok()) return status;
+    const raft::Time begin(checkpoint.time());
+    return SavedRecording{
+        .begin = begin,
+        .end = std::max(begin, end_),
+        .whole_log = wal_.before().value() <= checkpoint.base(),
+        .first_part = part};
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(data_dir_,
+                   " no longer contains the state at which the recording "
+                   "begins; under heavy load, a larger recorder_mib helps"));
+}
 
 absl::StatusOr<SavedRecording> SaveRecording(std::string_view recorder_memory,
                                              raft::storage::Vfs* vfs,
@@ -153,42 +179,14 @@ absl::StatusOr<SavedRecording> SaveRecording(std::string_view recorder_memory,
                                              TraceSink* out) {
   const absl::StatusOr<LastTurns> turns = ReadLastTurns(recorder_memory);
   if (!turns.ok()) return turns.status();
-  wire::TraceRecord header;
-  if (!header.ParseFromString(std::string(turns->header))) {
-    return absl::DataLossError("the flight recorder's memory is corrupt");
+  const auto prefix = RecordingPrefix::Open(*turns, vfs, data_dir);
+  if (!prefix.ok()) return prefix.status();
+  absl::StatusOr<SavedRecording> saved = (*prefix)->Write(out);
+  if (!saved.ok()) return saved;
+  for (size_t part = saved->first_part; part < turns->parts.size(); ++part) {
+    AppendRecords(turns->parts[part], out);
   }
-  absl::StatusOr<Directory> directory = Look(vfs, data_dir);
-  if (!directory.ok()) return directory.status();
-  if (!IsOf(header.header(), directory->identity)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        data_dir, " now belongs to a different node than the recording"));
-  }
-  const Index log_before = directory->wal.log.before;
-  for (size_t first = 0; first < turns->parts.size(); ++first) {
-    wire::TraceRecord record;
-    const std::vector<std::string_view>& part = turns->parts[first];
-    if (part.empty() || !record.ParseFromString(std::string(part.front())) ||
-        record.kind_case() != wire::TraceRecord::kCheckpoint ||
-        !directory->Reaches(record.checkpoint())) {
-      continue;
-    }
-    TraceWriter trace(out);
-    absl::Status status =
-        WriteBeginning(*std::move(directory), record.checkpoint(),
-                       std::move(*header.mutable_header()), &trace);
-    if (!status.ok()) return status;
-    for (size_t next = first; next < turns->parts.size(); ++next) {
-      for (const std::string_view bytes : turns->parts[next]) {
-        out->Append(bytes);
-      }
-    }
-    return SavedRecording{
-        .begin = raft::Time(record.checkpoint().time()),
-        .end = LastTime(turns->parts.back(), record),
-        .whole_log = log_before.value() <= record.checkpoint().base()};
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      data_dir, " no longer contains the state at which the recording begins"));
+  return saved;
 }
 
 }  // namespace raregistry::registry

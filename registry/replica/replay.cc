@@ -81,6 +81,8 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   // A trace of before they could be set says nothing of them.
   options.limits.freed_per_turn = UINT64_MAX;
   options.limits.work_per_turn = 0;
+  options.limits.snapshot_syncs = 0;
+  options.limits.snapshot_surge_bytes = 0;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
   if (header.has_limits()) TakeLimits(header.limits(), &options);
@@ -252,6 +254,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
     recovered->vote = NodeIdOf(header.vote());
     recovered->base = EntryIdOf(header.base());
     recovered->short_of_room = header.short_of_room();
+    recovered->records = header.wal_records();
     while (recovered->log.size() < header.log_entries()) {
       absl::StatusOr<bool> read = reader_.Next(&record_);
       if (!read.ok()) return read.status();

@@ -166,6 +166,7 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_boot(options.boot);
   header.set_room_retry(options.room_retry.value());
   header.set_short_of_room(recovered.short_of_room);
+  header.set_wal_records(recovered.records);
   header.set_segment_bytes(options.storage.segment_bytes);
   header.set_block_bytes(options.storage.block_bytes);
   header.set_clients_max(options.clients_max);
@@ -212,8 +213,9 @@ raft::Membership MembersAtFirst(const ReplicaOptions& options,
 }
 
 NodeConfig MakeNodeConfig(const ReplicaOptions& options,
-                          const raft::storage::Identity& identity,
+                          const raft::storage::Recovered& recovered,
                           const ReplicaFounding& founding) {
+  const raft::storage::Identity& identity = recovered.identity;
   return NodeConfig{
       .raft = raft::Config{.self = identity.node,
                            .members = MembersAtFirst(options, identity,
@@ -228,6 +230,7 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
       .cluster = identity.cluster,
       .session_ttl_max = options.session_ttl_max,
       .memory = options.memory,
+      .wal_records = recovered.records,
       .limits = options.limits,
   };
 }
@@ -312,7 +315,7 @@ Replica::Replica(const ReplicaOptions& options, const Ports& ports,
       now_(now),
       trace_(BeginTrace(options, ports, boot, now)),
       founding_(&options_, boot.opened.recovered),
-      node_(MakeNodeConfig(options, boot.opened.recovered.identity, founding_),
+      node_(MakeNodeConfig(options, boot.opened.recovered, founding_),
             RestoredFrom(&boot.opened.recovered),
             boot.loaded.has_value()
                 ? *std::move(boot.loaded)
@@ -378,7 +381,9 @@ void Replica::OnTurnEnd() {
   }
   Step(raft::Flush{});
   Found();
-  if (trace_.wants_checkpoint() && CanBeSaved()) SaveCheckpoint();
+  const size_t bytes_max = trace_.checkpoint_bytes(node_.raft().last_index() -
+                                                   node_.raft().commit());
+  if (bytes_max > 0 && CanBeSaved()) SaveCheckpoint(bytes_max);
   EndTurn();
 }
 

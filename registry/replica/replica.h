@@ -186,7 +186,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   void Perform(Effect* effect);
   void EndTurn();
   bool CanBeSaved() const;
-  void SaveCheckpoint();
+  void SaveCheckpoint(size_t bytes_max);
   void Halt(const raft::Halt& halt);
   void Halt(const StateDiffers& differs);
   void Halt(std::string reason) override;

@@ -67,6 +67,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   view.expiries_refused = 0;
   view.cut_in.reset();
   view.taking = {};
+  view.syncs = {};
   view.snapshot = raft.snapshot().index;
   Report("kept_log", node, WhyWrongLogIsKept(booted, view.snapshot));
   DiskState found{.term = raft.term(),
@@ -153,6 +154,7 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
       Report("superseded_permissions", node, WhySuperseded(*reply, raft));
     } else if (const auto* write =
                    std::get_if<registry::WriteSnapshot>(&effect)) {
+      view.syncs.OnSnapshot();
       OnWriteSnapshot(node, *write);
     }
   }
@@ -167,6 +169,9 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
   if (snapshot != view.snapshot &&
       std::holds_alternative<registry::SnapshotWritten>(event)) {
     Report("kept_log", node, WhyWrongLogIsKept(stepped, snapshot));
+  }
+  if (std::holds_alternative<raft::PersistDone>(event)) {
+    Report("kept_log", node, view.syncs.OnSynced(stepped));
   }
   if (!raft::StillIs(view.before, raft)) OnMoved(node, stepped, receive);
   OnVersions(node, raft, receive);

@@ -23,6 +23,7 @@
 #include "registry/state/state_machine.h"
 #include "sim/checkers/deposed_answers.h"
 #include "sim/checkers/grace_end.h"
+#include "sim/checkers/kept_log_checker.h"
 #include "sim/checkers/lease_bound.h"
 #include "sim/checkers/lease_checkers.h"
 #include "sim/checkers/lease_oracle.h"
@@ -127,6 +128,7 @@ class ClusterChecker {
     uint64_t life = 0;
     bool new_directory = false;
     DurableLog disk;
+    SyncsChecker syncs;
     size_t reads_forwarded = 0;
     // Of each asker: its newest read, and what was committed when that arrived.
     std::map<raft::NodeId, std::pair<raft::ReadIndexRequest, raft::Index>>

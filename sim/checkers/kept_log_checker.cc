@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "raft/io/message.h"
 #include "raft/raft.h"
@@ -59,6 +60,26 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
   if (covered <= node.limits().snapshot_bytes / 4) return "";
   return begins + ", with " + std::to_string(covered) +
          " bytes that its snapshot covers, beyond its bound or for nobody";
+}
+
+std::string SyncsChecker::OnSynced(const registry::Node& node) {
+  const raft::Raft& raft = node.raft();
+  const raft::Index snapshot = raft.snapshot().index;
+  if (std::exchange(snapshot_, snapshot) != snapshot) OnSnapshot();
+  state_bytes_ = std::max(state_bytes_, node.state().memory());
+  const raft::Index applied = node.state().applied();
+  if (std::exchange(applied_, applied) == applied || !node.CanBeSaved() ||
+      raft.members().members.empty() || !raft.KnowsCommittedMembers()) {
+    return "";
+  }
+  // The node decides at the end of a turn, when it may be busy again.
+  constexpr uint64_t kSlack = 32;
+  const registry::Limits& limits = node.limits();
+  const uint64_t most = limits.snapshot_syncs + limits.snapshot_gap_syncs +
+                        state_bytes_ / registry::kSyncBytesMin + kSlack;
+  if (++syncs_ <= most || limits.snapshot_syncs == 0) return "";
+  return "it has synced its Raft log " + std::to_string(syncs_) +
+         " times without beginning a snapshot";
 }
 
 }  // namespace raregistry::sim

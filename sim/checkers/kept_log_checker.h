@@ -5,6 +5,7 @@
 #ifndef RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 #define RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 
+#include <cstdint>
 #include <string>
 
 #include "raft/base/types.h"
@@ -15,6 +16,22 @@ namespace raregistry::sim {
 // Checks a node that has just booted, or has taken a snapshot after the one at
 // `before`. Returns the violation, or an empty string.
 std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before);
+
+// Checks that small writes lead to a snapshot, which bounds the log on the
+// disk. One object follows one process.
+class SyncsChecker {
+ public:
+  // Returns the violation, or an empty string.
+  std::string OnSynced(const registry::Node& node);
+  void OnSnapshot() { syncs_ = 0; }
+
+ private:
+  // Only those that came with progress, while a snapshot could have begun.
+  uint64_t syncs_ = 0;
+  raft::Index applied_;
+  raft::Index snapshot_;
+  uint64_t state_bytes_ = 0;  // the most so far
+};
 
 }  // namespace raregistry::sim
 

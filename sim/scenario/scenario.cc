@@ -102,6 +102,11 @@ void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
   limits->snapshot_message_bytes = messages[draws.Below(4)];
   const uint64_t kept[] = {1, 2'000, 20'000, registry::kCatchUpBytesMax};
   limits->catch_up_bytes = kept[draws.Below(4)];
+  if (draws.Chance(125'000)) {
+    limits->snapshot_syncs = uint64_t{4} << draws.Below(3);
+    limits->snapshot_gap_syncs = draws.Below(5);
+    limits->snapshot_surge_bytes = limits->snapshot_bytes;
+  }
 }
 
 WorldConfig DrawConfig(const SeedOptions& options) {

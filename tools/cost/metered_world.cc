@@ -128,6 +128,7 @@ class MeteredWorld::Host : public registry::Transport,
     options_.peer_address = std::to_string(index);
     options_.life = "life" + options_.peer_address;
     options_.storage.segment_bytes = 2 << 20;
+    options_.limits.snapshot_gap_syncs = 4;  // as with a flight recorder
     net::TakeMemoryLimit(uint64_t{1} * memory_mib << 20, 16 << 20, &options_);
     CHECK(raft::storage::Format(&vfs_, options_.data_dir,
                                 {kCluster, IdOfHost(index), voters},

@@ -7,6 +7,8 @@ namespace raregistry::registry {
 
 bool Replica::CanBeSaved() const { return true; }
 
-void Replica::SaveCheckpoint() { CHECK(!"the cost test has no checkpoints"); }
+void Replica::SaveCheckpoint(size_t /*bytes_max*/) {
+  CHECK(!"the cost test has no checkpoints");
+}
 
 }  // namespace raregistry::registry

@@ -2,6 +2,8 @@
 #ifndef RAREGISTRY_TOOLS_CTL_ASK_MEMBERS_H_
 #define RAREGISTRY_TOOLS_CTL_ASK_MEMBERS_H_
 
+#include <functional>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -26,6 +28,19 @@ struct Answer {
 std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
                                const registry::StatusRequest& request,
                                raft::Duration timeout);
+
+struct FoundMembers {
+  // The client address of each member that is listed but sent no status.
+  std::map<std::string, std::string> silent;
+  std::vector<Answer> failures;
+};
+
+// Asks the endpoints, and the members that they list, for their status. Calls
+// `on_member` as soon as a member responds, so a frozen member delays no other.
+FoundMembers FindMembers(
+    const std::vector<std::string>& endpoints, raft::Duration timeout,
+    const std::function<void(const std::string& node,
+                             const std::string& endpoint)>& on_member);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -1,7 +1,6 @@
 #include "tools/ctl/recording_download.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -18,6 +17,7 @@
 
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
+#include "registry/protocol/live_recording.h"
 #include "registry/protocol/protocol.h"
 #include "registry/text/plain_detail.h"
 
@@ -30,6 +30,8 @@ constexpr std::chrono::milliseconds kSavingPause{50};
 // A node ignores requests to save for a while after it has honored a request.
 constexpr raft::Duration kSaveIgnoredFor = raft::Millis(10'000);
 constexpr std::chrono::seconds kSaveRetryPause{2};
+constexpr std::chrono::milliseconds kCaptureRetryPause{500};
+constexpr uint64_t kDownloadSyncBytes = 2 << 20;
 
 // The downloads from one member. A step that fails sets error_.
 class MemberDownloader {
@@ -41,13 +43,16 @@ class MemberDownloader {
         options_(options),
         client_(&loop_, net::OneMember(endpoint)) {}
 
-  std::vector<Download> Run() {
-    const std::vector<std::string> ids = options_.saved ? List() : Save();
+  std::vector<Download> Run(DownloadTurns* turns) {
+    const std::vector<std::string> ids =
+        options_.saved ? List() : CaptureAndSave(&turns->saving);
     if (!error_.empty()) return {{.node = node_, .error = error_}};
+    const std::lock_guard turn(turns->sending);
     std::vector<Download> downloads;
     for (const std::string& id : ids) {
       if (id.find(options_.match) == std::string::npos) continue;
       downloads.push_back(Store(id));
+      downloads.back().ends_early = paused_;
       if (unresponsive_) break;
     }
     return downloads;
@@ -68,8 +73,7 @@ class MemberDownloader {
     error_ = failure != nullptr &&
                      failure->error == registry::Error::kPermissionDenied
                  ? "permission_denied: " + failure->detail
-                 : "no response from " + endpoint_ +
-                       "; the node is stopped, frozen or unreachable";
+                 : NoResponseFrom(endpoint_);
     unresponsive_ = true;
     return std::nullopt;
   }
@@ -122,7 +126,34 @@ class MemberDownloader {
   }
 
   // Returns the ID of a recording that did not exist before this call.
-  std::vector<std::string> Save() {
+  std::vector<std::string> CaptureAndSave(std::mutex* saving) {
+    const raft::Time until =
+        net::Now() + kSaveIgnoredFor + options_.disk_timeout;
+    const registry::FetchRequest live{.open = true,
+                                      .id = registry::kLiveRecording};
+    while (const auto status = Call({.fetch = live})) {
+      if (!status->fetched.has_value() || status->fetched->pending) {
+        return SaveWithoutCapture();
+      }
+      error_ = status->fetched->error;
+      if (!status->fetched->ids.empty()) {
+        paused_ = status->recorder.has_value() && status->recorder->bytes == 0;
+        const std::lock_guard turn(*saving);
+        const std::string error = AwaitRecorder(true).error;
+        if (error_.empty()) error_ = error;
+        return status->fetched->ids;
+      }
+      if (error_.empty() && net::Now() >= until) {
+        error_ = "the node is still saving another recording; try again later";
+      }
+      if (!error_.empty()) break;
+      std::this_thread::sleep_for(kCaptureRetryPause);
+    }
+    return {};
+  }
+
+  // Likewise for a node before release 1.6, which cannot wait for its turn.
+  std::vector<std::string> SaveWithoutCapture() {
     const std::string previous = AwaitRecorder(false).file;
     const raft::Time until = net::Now() + kSaveIgnoredFor;
     while (error_.empty()) {
@@ -163,12 +194,18 @@ class MemberDownloader {
     registry::FetchReply piece = Fetch({.open = true, .id = id});
     const uint64_t size = piece.file_bytes;
     uint64_t offset = 0;
+    uint64_t synced = 0;
     while (error_.empty() && offset < size) {
       if (piece.file_bytes != size || piece.data.empty()) {
         error_ = "recording " + id + " changed during the download; try again";
       }
       Append(file, piece.data);
       offset += piece.data.size();
+      // On a node's disk, one large sync at the end would hold up the Raft log.
+      if (offset >= synced + kDownloadSyncBytes) {
+        if (fdatasync(file) != 0) NoteWriteError();
+        synced = offset;
+      }
       if (!error_.empty() || offset >= size) break;
       std::this_thread::sleep_for(kPiecePause);
       piece = Fetch({.offset = offset});
@@ -210,29 +247,21 @@ class MemberDownloader {
   net::AsyncClient client_;
   std::string error_;
   bool unresponsive_ = false;
+  bool paused_ = false;
 };
 
 }  // namespace
 
-std::vector<Download> DownloadRecordings(
-    const std::map<std::string, std::string>& members,
-    const DownloadOptions& options) {
-  // A write beyond `ulimit -f` then fails like a write to a full disk.
-  signal(SIGXFSZ, SIG_IGN);
-  std::map<std::string, std::vector<Download>> by_member;
-  std::vector<std::thread> threads;
-  threads.reserve(members.size());
-  for (const auto& member : members) {
-    threads.emplace_back([&member, &options, out = &by_member[member.first]] {
-      *out = MemberDownloader(member.first, member.second, options).Run();
-    });
-  }
-  for (std::thread& thread : threads) thread.join();
-  std::vector<Download> all;
-  for (const auto& [node, downloads] : by_member) {
-    all.insert(all.end(), downloads.begin(), downloads.end());
-  }
-  return all;
+std::vector<Download> DownloadRecordings(const std::string& node,
+                                         const std::string& endpoint,
+                                         const DownloadOptions& options,
+                                         DownloadTurns* turns) {
+  return MemberDownloader(node, endpoint, options).Run(turns);
+}
+
+std::string NoResponseFrom(const std::string& endpoint) {
+  return "no response from " + endpoint +
+         "; the node is stopped, frozen or unreachable";
 }
 
 }  // namespace raregistry::tools::registryctl

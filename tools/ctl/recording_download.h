@@ -3,7 +3,7 @@
 #define RAREGISTRY_TOOLS_CTL_RECORDING_DOWNLOAD_H_
 
 #include <cstdint>
-#include <map>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -26,13 +26,24 @@ struct Download {
   std::string file;
   uint64_t bytes = 0;
   std::string error;
+  bool ends_early = false;  // the recorder was paused at the request
 };
 
-// `members` maps node names to endpoints. All members are contacted at once, so
-// that their recordings cover the same time even if a member does not respond.
-std::vector<Download> DownloadRecordings(
-    const std::map<std::string, std::string>& members,
-    const DownloadOptions& options);
+// Saving and sending a recording load a node's disk, so only one member at a
+// time does either.
+struct DownloadTurns {
+  std::mutex saving;
+  std::mutex sending;
+};
+
+// Call this for all members at once, each on its own thread. Every member then
+// captures its recording immediately, so that they cover the same time.
+std::vector<Download> DownloadRecordings(const std::string& node,
+                                         const std::string& endpoint,
+                                         const DownloadOptions& options,
+                                         DownloadTurns* turns);
+
+std::string NoResponseFrom(const std::string& endpoint);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -26,26 +28,10 @@ namespace {
 constexpr raft::Duration kDumpPatience = raft::Millis(30'000);
 constexpr std::chrono::milliseconds kPause{100};
 
-// The client address of each member, according to the members that responded.
-std::map<std::string, std::string> MembersOf(const std::vector<Answer>& all) {
-  std::map<std::string, std::string> members;
-  for (const Answer& answer : all) {
-    if (answer.status() == nullptr) continue;
-    for (const registry::MemberStatus& member : answer.status()->members) {
-      members.emplace(ToString(member.node), member.client_address);
-    }
-  }
-  // As the caller reaches it.
-  for (const Answer& answer : all) {
-    if (answer.status() == nullptr) continue;
-    members[ToString(answer.status()->node)] = answer.endpoint;
-  }
-  return members;
-}
-
 struct DumpResult {
   std::string node;
   registry::RecorderStatus recorder;
+  bool ends_early = false;  // the recorder was paused at the request
 };
 
 // Null unless the member has refused the request for lack of a permission.
@@ -85,7 +71,7 @@ void Print(const Invocation& ctl, const std::vector<DumpResult>& all) {
   if (ctl.json()) {
     JsonWriter json;
     json.BeginObject().Key("members").BeginArray();
-    for (const auto& [node, recorder] : all) {
+    for (const auto& [node, recorder, ends_early] : all) {
       json.BeginObject();
       json.Key("node").Text(node);
       json.Key("seconds").Unsigned(recorder.file_seconds);
@@ -99,7 +85,7 @@ void Print(const Invocation& ctl, const std::vector<DumpResult>& all) {
   }
   std::vector<std::vector<std::string>> rows = {
       {"NODE", "SPAN", "SIZE", "FILE"}};
-  for (const auto& [node, recorder] : all) {
+  for (const auto& [node, recorder, ends_early] : all) {
     if (!recorder.error.empty()) {
       rows.push_back(
           {node, "-", "-",
@@ -115,29 +101,66 @@ void Print(const Invocation& ctl, const std::vector<DumpResult>& all) {
   PrintTable(rows);
 }
 
-int DumpAll(const Invocation* ctl,
-            const std::map<std::string, std::string>& members,
-            raft::Time until) {
-  std::vector<std::string> nodes;
-  std::vector<std::string> endpoints;
-  for (const auto& [node, endpoint] : members) {
-    nodes.push_back(node);
-    endpoints.push_back(endpoint);
+// Runs `work(node, endpoint)` on a thread for each member, as soon as that
+// member responds. `on_silent(node, answer)` gives the result of the others.
+// Returns an exit code if no member responds.
+template <typename Result, typename Work, typename OnSilent>
+std::optional<int> ForEachMember(const Invocation& ctl, const Work& work,
+                                 const OnSilent& on_silent,
+                                 std::map<std::string, Result>* results) {
+  std::vector<std::jthread> threads;
+  const FoundMembers found = FindMembers(
+      ctl.endpoints(), ctl.timeout(),
+      [&](const std::string& node, const std::string& endpoint) {
+        threads.emplace_back([&work, node, endpoint, out = &(*results)[node]] {
+          *out = work(node, endpoint);
+        });
+      });
+  for (const auto& [node, endpoint] : found.silent) {
+    const auto failure =
+        std::ranges::find(found.failures, endpoint, &Answer::endpoint);
+    (*results)[node] = on_silent(
+        node, failure != found.failures.end() ? *failure : Answer{endpoint});
   }
-  std::vector<Answer> answers =
-      AskMembers(endpoints, {.save_recording = true}, ctl->timeout());
-  const auto saving = [](const Answer& answer) {
-    return answer.status() != nullptr &&
-           answer.status()->recorder.has_value() &&
-           answer.status()->recorder->saving;
+  if (!results->empty()) return std::nullopt;
+  for (const Answer& answer : found.failures) {
+    if (const registry::Failure* denial = DenialIn(answer)) {
+      return ctl.Report(denial->error, denial->detail);
+    }
+  }
+  return ctl.Report(registry::Error::kUnavailable, "no member answers");
+}
+
+void WarnOfEarlyEnd(const std::string& node) {
+  std::fprintf(stderr,
+               "warning: the recording of %s ends before this request, because "
+               "its flight recorder is waiting for a checkpoint; a larger "
+               "recorder_mib makes that rarer\n",
+               node.c_str());
+}
+
+int DumpAll(const Invocation* ctl) {
+  const raft::Time until = net::Now() + ctl->timeout(kDumpPatience);
+  const auto dump = [&](const std::string& node, const std::string& endpoint) {
+    const auto ask = [&](bool save) {
+      return ResultOf(node, AskMembers({endpoint}, {.save_recording = save},
+                                       ctl->timeout())[0]);
+    };
+    DumpResult result = ask(true);
+    const bool paused = result.recorder.saving && result.recorder.bytes == 0;
+    while (result.recorder.saving && net::Now() < until) {
+      std::this_thread::sleep_for(kPause);
+      result = ask(false);
+    }
+    result.ends_early = paused && result.recorder.error.empty();
+    return result;
   };
-  while (std::ranges::any_of(answers, saving) && net::Now() < until) {
-    std::this_thread::sleep_for(kPause);
-    answers = AskMembers(endpoints, {}, ctl->timeout());
-  }
+  std::map<std::string, DumpResult> results;
+  if (auto code = ForEachMember(*ctl, dump, ResultOf, &results)) return *code;
   std::vector<DumpResult> all;
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    all.push_back(ResultOf(nodes[i], answers[i]));
+  for (const auto& [node, result] : results) {
+    all.push_back(result);
+    if (result.ends_early) WarnOfEarlyEnd(node);
   }
   Print(*ctl, all);
   const bool complete = std::ranges::all_of(
@@ -173,9 +196,7 @@ void PrintDownloads(const Invocation& ctl, const std::vector<Download>& all) {
   PrintTable(rows);
 }
 
-int FetchAll(const Invocation& ctl,
-             const std::map<std::string, std::string>& members,
-             const DownloadOptions& options) {
+int FetchAll(const Invocation& ctl, const DownloadOptions& options) {
   const std::string& directory = options.directory;
   if ((mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) ||
       access((directory + "/.").c_str(), W_OK) != 0) {
@@ -183,7 +204,26 @@ int FetchAll(const Invocation& ctl,
     return ctl.Refuse("cannot write to the directory " + Shown(directory) +
                       ": " + why);
   }
-  const std::vector<Download> all = DownloadRecordings(members, options);
+  // A write beyond `ulimit -f` then fails like a write to a full disk.
+  std::signal(SIGXFSZ, SIG_IGN);
+  DownloadTurns turns;
+  const auto fetch = [&](const std::string& node, const std::string& endpoint) {
+    return DownloadRecordings(node, endpoint, options, &turns);
+  };
+  const auto silent = [](const std::string& node, const Answer& answer) {
+    const registry::Failure* denial = DenialIn(answer);
+    return std::vector<Download>{
+        {.node = node,
+         .error = denial != nullptr ? "permission_denied: " + denial->detail
+                                    : NoResponseFrom(answer.endpoint)}};
+  };
+  std::map<std::string, std::vector<Download>> results;
+  if (auto code = ForEachMember(ctl, fetch, silent, &results)) return *code;
+  std::vector<Download> all;
+  for (const auto& [node, downloads] : results) {
+    all.insert(all.end(), downloads.begin(), downloads.end());
+    if (!downloads.empty() && downloads[0].ends_early) WarnOfEarlyEnd(node);
+  }
   if (all.empty()) {
     return ctl.Report(registry::Error::kNotFound,
                       "no member has such a saved recording");
@@ -215,23 +255,11 @@ int RunDebug(Invocation* ctl) {
   if (!options.match.empty() && !options.saved) {
     return ctl->Usage("--match needs --saved");
   }
-  const raft::Time until = net::Now() + ctl->timeout(kDumpPatience);
-  const std::vector<Answer> statuses =
-      AskMembers(ctl->endpoints(), {}, ctl->timeout());
-  const std::map<std::string, std::string> members = MembersOf(statuses);
-  if (members.empty()) {
-    for (const Answer& answer : statuses) {
-      if (const registry::Failure* denial = DenialIn(answer)) {
-        return ctl->Report(denial->error, denial->detail);
-      }
-    }
-    return ctl->Report(registry::Error::kUnavailable, "no member answers");
-  }
-  if (!fetch) return DumpAll(ctl, members, until);
+  if (!fetch) return DumpAll(ctl);
   options.directory = ctl->word(1);
   options.response_timeout = ctl->timeout();
   options.disk_timeout = ctl->timeout(kDumpPatience);
-  return FetchAll(*ctl, members, options);
+  return FetchAll(*ctl, options);
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -11,6 +11,16 @@ namespace raregistry::tools {
 
 namespace {
 
+// The sender's recording has only the checksums of a snapshot's slices.
+uint64_t Fingerprint(const raft::Message& message) {
+  const auto* whole = std::get_if<raft::SnapshotRequest>(&message);
+  if (whole == nullptr) return raft::DigestOf(message);
+  raft::SnapshotRequest piece = *whole;
+  piece.payload = {};
+  for (raft::SnapshotSlice& slice : piece.more) slice.payload = {};
+  return raft::DigestOf(piece);
+}
+
 // Maps each digest to its letter, or to null if several letters have it.
 template <typename Letter>
 auto UniqueLetters(const std::vector<Letter>& letters) {
@@ -30,7 +40,7 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
   Counts& counts = counts_[place.member];
   if (const auto* receive = std::get_if<raft::Receive>(&event)) {
     links_[{receive->from, place.member}].received.push_back(
-        {raft::DigestOf(receive->message), counts.received++, place, at});
+        {Fingerprint(receive->message), counts.received++, place, at});
     const auto note = [&](const auto* beat) {
       if (beat == nullptr) return;
       heartbeats_[place.member].try_emplace({beat->term, beat->round}, at);
@@ -42,7 +52,7 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
     const auto* send = std::get_if<raft::Send>(&effect);
     if (send == nullptr) continue;
     links_[{place.member, send->to}].sent.push_back(
-        {raft::DigestOf(send->message), counts.sent++, place, at});
+        {Fingerprint(send->message), counts.sent++, place, at});
   }
 }
 

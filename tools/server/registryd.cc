@@ -37,6 +37,7 @@
 #include "net/config/config_file.h"
 #include "net/config/development.h"
 #include "net/config/registryd_config.h"
+#include "net/server/captured_recording.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/recording_files.h"
 #include "net/server/server.h"
@@ -156,8 +157,8 @@ int RunSaveRecording(const net::RegistrydConfig& config) {
   if (config.data_dir.empty())
     return Fail(kWrongUsage,
                 "data_dir is missing; add --data_dir=DIR or --config=FILE");
-  const absl::StatusOr<std::string> left =
-      net::SharedMemory::Read(config.data_dir);
+  const absl::StatusOr<net::SharedMemory> left =
+      net::SharedMemory::Open(config.data_dir, /*create=*/false);
   if (absl::IsAlreadyExists(left.status())) {
     return Fail(kCannotStart,
                 "this node is running; use `registryctl debug dump` to save "
@@ -174,13 +175,16 @@ int RunSaveRecording(const net::RegistrydConfig& config) {
   }
   DeferStopSignals();
   net::PosixVfs vfs;
-  const absl::StatusOr<net::RecordingFile> file = net::SaveRecordingFile(
-      *left, &vfs, config.data_dir, "killed",
-      static_cast<uint64_t>(config.recorder_saved_mib) << 20);
+  auto captured = net::CapturedRecording::Capture(
+      registry::ReadLastTurns(left->contents()), &vfs, config.data_dir);
+  const auto most = static_cast<uint64_t>(config.recorder_saved_mib) << 20;
+  const absl::StatusOr<net::RecordingFile> file =
+      captured.ok() ? captured->Save(net::NewRecordingId("killed"), most)
+                    : captured.status();
   if (!file.ok()) {
     return Fail(kCannotStart, std::string(file.status().message()));
   }
-  net::SharedMemory::Discard(config.data_dir);
+  left->Remove();
   std::printf("%s: %.1f s, %.1f MiB\n", file->path.c_str(),
               static_cast<double>(file->length.value()) / 1e6,
               static_cast<double>(file->bytes) / (1 << 20));
@@ -403,10 +407,9 @@ void TrimIfIdle(const registry::Node& node, TrimPolicy* policy) {
   if (action == TrimPolicy::Action::kResume) ResumeHugePages();
 }
 
-// A start reads the whole log into memory, and after a crash the recording too.
-// Once the log is applied, that memory lies free between the names. So does a
-// history that was discarded for a snapshot, which another thread loads into a
-// heap of its own.
+// A start reads the whole log into memory. Once the log is applied, that memory
+// lies free between the names. So does a history that was discarded for a
+// snapshot, which another thread loads into a heap of its own.
 std::function<void()> EverySecond() {
   return [sign = WatchdogSign(), read = raft::Index(), applied = false,
           history = uint64_t{0}, trim = TrimPolicy()]() mutable {

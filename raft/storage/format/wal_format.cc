@@ -239,6 +239,13 @@ std::optional<RecordHeader> ReadRecordHeader(std::string_view segment,
   return header;
 }
 
+std::optional<RecordHeader> DecodeRecordHeader(std::string_view bytes,
+                                               uint64_t offset,
+                                               const WalOwner& owner,
+                                               uint64_t sequence) {
+  return ParseHeader(bytes, 0, owner, sequence, offset);
+}
+
 std::optional<RecordHeader> ReadMisplacedHeader(std::string_view segment,
                                                 uint64_t offset,
                                                 const WalOwner& owner,

@@ -113,6 +113,11 @@ std::optional<RecordHeader> ReadRecordHeader(std::string_view segment,
                                              uint64_t offset,
                                              const WalOwner& owner,
                                              uint64_t sequence);
+// Likewise, if `bytes` begin at that offset. They may end after the header.
+std::optional<RecordHeader> DecodeRecordHeader(std::string_view bytes,
+                                               uint64_t offset,
+                                               const WalOwner& owner,
+                                               uint64_t sequence);
 // The same of a record that stands at `offset` of the segment but was written
 // for another place, in it or in the next segment: as the first of a batch,
 // which names that place.

@@ -130,6 +130,40 @@ TEST(SnapshotTaker, IsDueAtRestOnlyAfterManyWritesHaveStopped) {
   EXPECT_FALSE(taker.IsDueAtRest(config, later));
 }
 
+TEST(SnapshotTaker, SyncsMustOutweighALargeSnapshot) {
+  const Limits limits{.snapshot_syncs = 10};
+  SnapshotTaker taker(100 * kSyncBytesMin);
+  taker.OnApplied(1);
+  taker.OnRecovered(99);
+  EXPECT_FALSE(taker.IsDue(limits, raft::Time()));
+  taker.OnSynced();
+  EXPECT_TRUE(taker.IsDue(limits, raft::Time()));
+  EXPECT_FALSE(taker.IsDue({.snapshot_syncs = 0}, raft::Time()));
+}
+
+TEST(SnapshotTaker, LeavesAGapUnlessWritesStop) {
+  NodeConfig config{.limits = {.snapshot_gap_syncs = 1}};
+  config.raft.versions = raft::kNewestVersions;
+  SnapshotTaker taker(0);
+  taker.OnSynced();
+  EXPECT_FALSE(taker.IsInGap(config, raft::Time()));
+  taker.OnFinished();
+  EXPECT_TRUE(taker.IsInGap(config, raft::Time()));
+  EXPECT_FALSE(taker.IsInGap(config, raft::Time(10'000'000)));
+}
+
+TEST(SnapshotPacing, SlicesSurgeOnlyIfTheLogIsLongAndTheSnapshotLags) {
+  constexpr uint64_t kLarge = kSliceGrowthMax * kSnapshotSliceBytes;
+  const Limits limits;
+  SnapshotProgress progress{.bytes_applied = limits.snapshot_surge_bytes};
+  EXPECT_EQ(SliceBytes(limits, progress), kLarge);
+  ++progress.bytes_applied;
+  EXPECT_GT(SliceBytes(limits, progress), kLarge);
+  EXPECT_EQ(SliceBytes({.snapshot_surge_bytes = 0}, progress), kLarge);
+  progress.bytes_taken = 8 * progress.bytes_applied;
+  EXPECT_EQ(SliceBytes(limits, progress), kSnapshotSliceBytes);
+}
+
 TEST(BackupQueue, SkipsASnapshotThatIsOlderThanTheRequest) {
   Backups backups;
   Effects effects;

@@ -121,6 +121,133 @@ TEST_F(RecordingTest, OutlivesTheSnapshotsOfAQuietNode) {
   }
 }
 
+TEST_F(RecordingTest, OmitsTheBytesOfABackup) {
+  for (int i = 0; i < 70; ++i) {
+    Do(Register{"r", "large-" + std::to_string(i), std::string(4000, 'v')});
+  }
+  world.Run(raft::Millis(100));
+  const raft::Time incident = world.now();
+  world.Run(raft::Millis(200));
+  const auto offer = world.Ask<ReadReply>(client, ReadRequest{Backup{}}).backup;
+  ASSERT_TRUE(offer.has_value());
+  const auto store = raft::storage::SnapshotStore::OpenToRead(
+      &world.vfs(leader), "data",
+      {ReplicaHarness::kCluster, ReplicaHarness::Id(leader)});
+  const Backup next{.snapshot = offer->snapshot.last,
+                    .at = (*store->Read(offer->snapshot.last.index))->cursor()};
+  for (int i = 0; i < 3; ++i) {
+    const auto piece = world.Ask<ReadReply>(client, ReadRequest{next}).backup;
+    ASSERT_TRUE(piece.has_value() && !piece->slices.empty());
+  }
+  MemoryTrace trace;
+  const auto saved = SaveRecording(world.RecorderMemory(leader),
+                                   &world.vfs(leader), "data", &trace);
+  ASSERT_TRUE(saved.ok()) << saved.status();
+  EXPECT_LE(saved->begin, incident);
+  EXPECT_EQ(saved->end, world.now());
+  Replay(trace.file);
+}
+
+TEST_F(RecordingTest, BeginsOnceALongRecoveredLogIsCommitted) {
+  Work(500);
+  const size_t follower = (leader + 1) % 3;
+  world.Kill(follower);
+  Boot(follower);
+  world.Turn(follower);
+  EXPECT_TRUE(
+      absl::IsNotFound(ReadLastTurns(world.RecorderMemory(follower)).status()));
+  world.Run(raft::Millis(200));
+  EXPECT_EQ(Replay(Save(follower)).digest,
+            world.replica(leader).node().state().digest());
+}
+
+TEST_F(RecordingTest, CanBeWrittenAfterTheNodeHasDeletedItsFiles) {
+  const auto snapshot = [this] {
+    Work(50);
+    world.Ask<ReadReply>(client, ReadRequest{Backup{}});
+  };
+  snapshot();
+  snapshot();
+  const std::string expected = Save(leader);
+  const std::string memory(world.RecorderMemory(leader));
+  const LastTurns turns = *ReadLastTurns(memory);
+  const auto prefix = RecordingPrefix::Open(turns, &world.vfs(leader), "data");
+  ASSERT_TRUE(prefix.ok()) << prefix.status();
+  for (int i = 0; i < 3; ++i) snapshot();
+  MemoryTrace trace;
+  EXPECT_FALSE(SaveRecording(memory, &world.vfs(leader), "data", &trace).ok());
+  const absl::StatusOr<SavedRecording> saved = (*prefix)->Write(&trace);
+  ASSERT_TRUE(saved.ok()) << saved.status();
+  for (size_t i = saved->first_part; i < turns.parts.size(); ++i) {
+    AppendRecords(turns.parts[i], &trace);
+  }
+  EXPECT_TRUE(trace.file == expected);
+}
+
+struct RecorderHost : Recorder::Host {
+  std::span<char> TakeBlock() override {
+    return {reinterpret_cast<char*>(memory.data()), kRecorderBytesMin};
+  }
+  const char* PartInUse() const override { return in_use; }
+
+  std::vector<uint64_t> memory = std::vector<uint64_t>(kRecorderBytesMin / 8);
+  const char* in_use = nullptr;
+};
+
+TEST(Recorder, KeepsItsOnlyCheckpoint) {
+  RecorderHost host;
+  Recorder recorder(&host);
+  recorder.Append("header");
+  recorder.AppendCheckpoint(raft::Time(1), "checkpoint");
+  for (int i = 0; i < 1000; ++i) recorder.Append(std::string(1000, 'a'));
+  std::string_view oldest = recorder.last_turns()->parts.front();
+  EXPECT_EQ(TakeRecord(&oldest), "checkpoint");
+  EXPECT_GT(recorder.checkpoint_bytes(0), 0U);
+}
+
+TEST(Recorder, DoesNotOverwriteWhatIsBeingCopied) {
+  RecorderHost host;
+  Recorder recorder(&host);
+  const auto record = [&recorder](char byte) {
+    for (int i = 0; i < 1000; ++i) {
+      recorder.Append(std::string(1000, byte));
+      if (recorder.checkpoint_bytes(0) == 0) continue;
+      recorder.AppendCheckpoint(raft::Time(1), "checkpoint");
+    }
+  };
+  record('a');
+  const std::vector<std::string_view> parts = recorder.last_turns()->parts;
+  const std::vector<std::string> before(parts.begin(), parts.end());
+  host.in_use = parts[2].data();
+  record('b');
+  for (size_t i = 0; i < parts.size(); ++i) {
+    EXPECT_EQ(parts[i] == before[i], i >= 2) << i;
+  }
+  host.in_use = nullptr;
+  record('b');
+  EXPECT_GT(recorder.kept().bytes, 0U);
+}
+
+// The node restarts long before one process has made enough syncs.
+TEST(SmallWrites, LeadToSnapshotsAcrossRestarts) {
+  ReplicaHarness world(1);
+  world.TraceFrom(0);
+  for (int life = 1; life <= 3; ++life) {
+    ReplicaOptions options = world.Options(0);
+    options.limits.snapshot_syncs = 100;
+    world.trace(0).file.clear();
+    ASSERT_TRUE(world.Boot(0, options).ok());
+    ReplicaHarness::Outsider* client = world.Client(world.Leader());
+    for (int i = 0; i < 40; ++i) {
+      const std::string name = std::to_string(100 * life + i);
+      world.Do(client, {.operation = OpenSession{name, raft::Millis(60'000)}});
+    }
+    EXPECT_EQ(world.Counter(0, "snapshots_taken"), life == 3 ? 1U : 0U);
+    EXPECT_FALSE(ReplayTrace(world.trace(0).file)->mismatch.has_value());
+    world.Kill(0);
+  }
+}
+
 TEST_F(RecordingTest, ATailOfZerosIsCutOff) {
   Work(10);
   EXPECT_EQ(Replay(Save(leader) + std::string(4096, '\0')).cut_off_bytes,

@@ -270,9 +270,7 @@ class InterruptionTest(DiskCase):
         if not complete or command.killed:
             command.repeat(complete)
             self.assertTrue(command.is_complete())
-        # The name of a partial recording has its time, so no later run replaces it.
-        if row is not SaveRecording:
-            self.assertEqual(command.leftovers(), [])
+        self.assertEqual(command.leftovers(), [])
         shutil.rmtree(command.directory)
 
     def test_every_command_at_every_step(self):

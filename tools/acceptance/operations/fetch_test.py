@@ -123,6 +123,33 @@ class FetchTest(Machines):
         for words in ([], [self.root / "shared.conf"], [self.root, "--match=x"]):
             self.run_ctl("debug", "fetch", *words, code=2)
 
+    def test_a_capture_is_saved_later(self):
+        traces = self.start_alone(b"", recorder_mib=1)
+        self.ctl("create", "before", "--kind=unique")
+        self.assertIn(b"-asked", self.connect()(open_request("live")))
+        self.assertNotIn(b"-asked", self.connect()(open_request("live")))
+        self.ctl("create", "after", "--kind=unique")
+        self.assertEqual(list(traces.glob("*-asked.trace")), [])
+        self.ctl("debug", "dump")
+        [saved] = traces.glob("*-asked.trace")
+        self.assertIn(b"before", saved.read_bytes())
+        self.assertNotIn(b"after", saved.read_bytes())
+
+    def test_a_frozen_endpoint_delays_no_other_member(self):
+        self.configure(recorder_mib=1)
+        self.create_cluster()
+        self.running["2"].process.send_signal(signal.SIGSTOP)
+        self.cluster.endpoints = self.cluster.endpoints_of("21")
+        out = self.root / "out"
+        command = self.cluster.ctl_command("debug", "fetch", out, "--timeout=600s")
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as fetch:
+            try:
+                until(lambda: len(list(out.glob("n[13]-*.trace"))) == 2)
+            finally:
+                self.running["2"].process.send_signal(signal.SIGCONT)
+        self.assertEqual(fetch.returncode, 0)
+        self.assertIn("3 recordings overlap", self.replay("out"))
+
     def test_permission_and_audit(self):
         secret = self.root / "secret"
         line = self.run_ctl("account", "secret", "--offline", f"--out={secret}")

@@ -20,9 +20,11 @@ constexpr int kFreeBytesKept = 64 << 20;
 // are the default the kernel clears the same pages again and again: a quarter
 // of its share in a start with 1,000,000 registrations.
 void KeepHeap() {
-  mallopt(M_TOP_PAD, 16 << 20);
+  // From 2 MiB on, every thread would begin with a huge page of its own.
+  mallopt(M_TOP_PAD, 1 << 20);
   mallopt(M_TRIM_THRESHOLD, kFreeBytesKept);
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);  // the most there is
+  // The buffer in which a start reads the Raft log goes back to the system.
+  mallopt(M_MMAP_THRESHOLD, 12 << 20);
 }
 
 // Whether /proc/self/exe is this program, and the C library will read

@@ -1,0 +1,180 @@
+#include "raft/storage/wal_reader.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+
+namespace raregistry::raft::storage {
+namespace {
+
+// Each open segment takes one of the node's file descriptors.
+constexpr size_t kOpenSegmentsMax = 32;
+constexpr size_t kReadAheadBytes = 256 << 10;
+
+// Reads a file from front to back, in large pieces.
+class ReadAhead {
+ public:
+  explicit ReadAhead(File* file) : file_(file) {}
+
+  // Returns fewer bytes at the end of the file, and none after an error.
+  std::string_view At(uint64_t offset, size_t size) {
+    if (offset + size > offset_ + bytes_.size()) {
+      offset_ = offset;
+      status_ = file_->Read(offset, std::max(size, kReadAheadBytes), &bytes_);
+      if (!status_.ok()) bytes_.clear();
+    }
+    const std::string_view bytes = bytes_;
+    return bytes.substr(offset - offset_, size);
+  }
+  const absl::Status& status() const { return status_; }
+
+ private:
+  File* const file_;
+  uint64_t offset_ = 0;  // of bytes_
+  std::string bytes_;
+  absl::Status status_;
+};
+
+}  // namespace
+
+absl::Status WalReader::Open() {
+  const absl::StatusOr<std::vector<std::string>> names = vfs_->List(dir_);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    const std::optional<uint64_t> sequence = ParseSegmentName(name);
+    if (!sequence.has_value()) continue;
+    segments_.push_back({.sequence = *sequence});
+    if (segments_.size() > kOpenSegmentsMax) continue;
+    absl::StatusOr<std::shared_ptr<File>> file = FileOf(segments_.back());
+    if (file.ok()) {
+      segments_.back().file = *std::move(file);
+    } else if (absl::IsNotFound(file.status())) {
+      segments_.clear();  // The node has just released the log up to here.
+    } else {
+      return file.status();
+    }
+  }
+  return segments_.empty()
+             ? absl::DataLossError(dir_ + " has no segment of the Raft log")
+             : absl::OkStatus();
+}
+
+absl::StatusOr<std::shared_ptr<File>> WalReader::FileOf(
+    const Segment& segment) {
+  if (segment.file != nullptr) return segment.file;
+  absl::StatusOr<std::unique_ptr<File>> file = vfs_->Open(
+      absl::StrCat(dir_, "/", SegmentName(segment.sequence)), OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  return std::shared_ptr<File>(*std::move(file));
+}
+
+absl::Status WalReader::ReadHeaders() {
+  for (size_t i = 0; i < segments_.size(); ++i) {
+    Segment& segment = segments_[i];
+    const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
+    if (!file.ok()) return file.status();
+    std::string bytes;
+    absl::Status status = (*file)->Read(0, kSegmentHeaderBytes, &bytes);
+    if (!status.ok()) return status;
+    const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(bytes);
+    if (!header.ok() || header->owner != owner_ ||
+        header->sequence != segment.sequence) {
+      return absl::DataLossError(absl::StrCat(
+          dir_, "/", SegmentName(segment.sequence), " has an invalid header"));
+    }
+    segment.header = *header;
+    if (i > 0) segments_[i - 1].end = header->previous_end;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WalReader::ReadRecords(const Segment& segment,
+                                    const RecordVisitor& visit) {
+  const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
+  if (!file.ok()) return file.status();
+  ReadAhead reader(file->get());
+  for (uint64_t at = segment.header.block_bytes; at < segment.end;) {
+    const std::optional<RecordHeader> header = DecodeRecordHeader(
+        reader.At(at, kRecordHeaderBytes), at, owner_, segment.sequence);
+    if (!header.has_value()) break;
+    const std::string_view bytes = reader.At(at, header->size);
+    if (bytes.size() < header->size || !BodyIsIntact(bytes, 0, *header)) break;
+    const absl::StatusOr<Persist> persist = DecodeRecord(bytes, 0, *header);
+    if (!persist.ok() || !visit(*header, *persist)) break;
+    at += header->size;
+    if (header->records_left == 0) at = RoundUp(at, segment.header.block_bytes);
+  }
+  return reader.status();
+}
+
+bool WalReader::Follow(const RecordHeader& header, const Persist& persist) {
+  if (header.number != state_.next_record ||
+      header.previous != state_.checksum ||
+      WhyNotNext(state_, persist) != nullptr) {
+    return false;
+  }
+  Advance(persist, &state_);
+  ++state_.next_record;
+  state_.checksum = header.checksum;
+  if (const Index from = persist.truncate_from; from != Index(0)) {
+    before_ = std::min(before_, from - 1);
+    while (!truncations_.empty() && truncations_.back().from >= from) {
+      truncations_.pop_back();
+    }
+    truncations_.push_back({header.number, from});
+  }
+  return true;
+}
+
+absl::Status WalReader::Scan() {
+  absl::Status status = ReadHeaders();
+  if (!status.ok()) return status;
+  base_ = segments_.back().header.base;
+  std::erase_if(segments_, [this](const Segment& segment) {
+    return segment.header.base != base_;
+  });
+  state_ = segments_.front().header.state;
+  before_ = state_.last_index;
+  for (Segment& segment : segments_) {
+    if (segment.header.state != state_) {
+      return absl::DataLossError(
+          absl::StrCat(dir_, "/", SegmentName(segment.sequence),
+                       " does not continue the segment before it"));
+    }
+    status = ReadRecords(segment, std::bind_front(&WalReader::Follow, this));
+    if (!status.ok()) return status;
+    segment.last_index = state_.last_index;
+  }
+  return status;
+}
+
+absl::Status WalReader::Read(Index after, Index through,
+                             const std::function<void(const Entry&)>& visit) {
+  auto later = truncations_.begin();
+  const auto on_record = [&](const RecordHeader& header,
+                             const Persist& persist) {
+    if (header.number >= state_.next_record) return false;
+    while (later != truncations_.end() && later->record <= header.number) {
+      ++later;
+    }
+    for (const Entry& entry : persist.entries) {
+      if (later != truncations_.end() && entry.index >= later->from) break;
+      if (entry.index != after + 1 || after == through) continue;
+      visit(entry);
+      ++after;
+    }
+    return after < through;
+  };
+  for (const Segment& segment : segments_) {
+    if (after >= through || segment.last_index <= after) continue;
+    absl::Status status = ReadRecords(segment, on_record);
+    if (!status.ok()) return status;
+  }
+  if (after >= through) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      dir_, " lacks the Raft log entry at index ", after.value() + 1));
+}
+
+}  // namespace raregistry::raft::storage

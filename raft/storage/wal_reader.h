@@ -1,0 +1,79 @@
+// WalReader reads the write-ahead log of a node that may be running. Unlike
+// RecoverWal, it holds only one record in memory, and does not judge whether
+// the node could start from the log.
+#ifndef RAREGISTRY_RAFT_STORAGE_WAL_READER_H_
+#define RAREGISTRY_RAFT_STORAGE_WAL_READER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "raft/io/raft_io.h"
+#include "raft/storage/format/vfs.h"
+#include "raft/storage/format/wal_format.h"
+
+namespace raregistry::raft::storage {
+
+class WalReader {
+ public:
+  // `vfs` must outlive this object.
+  WalReader(Vfs* vfs, std::string dir, WalOwner owner)
+      : vfs_(vfs), dir_(std::move(dir)), owner_(owner) {}
+
+  // Lists the segments, and opens the oldest ones, so that they stay readable
+  // when the node deletes them. It reads nothing.
+  absl::Status Open();
+  // Finds the extent of the log, which ends before the first record that is
+  // incomplete or corrupt. Call it once, after Open.
+  absl::Status Scan();
+
+  // The log has the entries after before(), through state().last_index.
+  Index before() const { return before_; }
+  const WalState& state() const { return state_; }
+  // Where a snapshot has last replaced the log; see SegmentHeader.
+  EntryId base() const { return base_; }
+
+  // Visits the entries after `after` through `through`, in order, as Scan has
+  // found them. Returns DataLoss if one is missing.
+  absl::Status Read(Index after, Index through,
+                    const std::function<void(const Entry&)>& visit);
+
+ private:
+  struct Segment {
+    uint64_t sequence = 0;
+    std::shared_ptr<File> file;  // null: it is opened for each use
+    SegmentHeader header;
+    uint64_t end = UINT64_MAX;  // later bytes are not part of the log
+    Index last_index;           // of the log, at the end of this segment
+  };
+  // The record with this number removed the entries from `from` on.
+  struct Truncation {
+    uint64_t record = 0;
+    Index from;
+  };
+  // Returns whether to continue.
+  using RecordVisitor =
+      std::function<bool(const RecordHeader&, const Persist&)>;
+
+  absl::StatusOr<std::shared_ptr<File>> FileOf(const Segment& segment);
+  absl::Status ReadHeaders();
+  absl::Status ReadRecords(const Segment& segment, const RecordVisitor& visit);
+  bool Follow(const RecordHeader& header, const Persist& persist);
+
+  Vfs* const vfs_;
+  const std::string dir_;
+  const WalOwner owner_;
+  std::vector<Segment> segments_;
+  std::vector<Truncation> truncations_;  // ascending in both fields
+  Index before_;
+  EntryId base_;
+  WalState state_;
+};
+
+}  // namespace raregistry::raft::storage
+
+#endif  // RAREGISTRY_RAFT_STORAGE_WAL_READER_H_

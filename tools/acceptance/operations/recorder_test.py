@@ -1,0 +1,115 @@
+"""The flight recorder of a real node stays within the node's memory and disk space.
+
+MEMORY_MIB in the environment selects another memory limit than 256 MiB.
+"""
+
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import unittest
+from unittest import mock
+
+from authority import Authority
+from cluster import REGISTRYD, Cluster, until
+
+MEMORY_MIB = int(os.environ.get("MEMORY_MIB", "256"))
+SANITIZED = re.search(rb"__[at]san_init", pathlib.Path(REGISTRYD).read_bytes())
+
+
+class RecorderTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(size=1, start=False, ctl_timeout=120)
+        self.addCleanup(self.cluster.close)
+        self.root = self.cluster.directory
+        self.traces = self.root / "n1/traces"
+
+    def start(self, **settings):
+        self.cluster.configure("1", format="if_empty", **settings)
+        node = self.cluster.start("1")
+        self.cluster.ctl("create", "r", "--kind=unique")
+        return node
+
+    def restart(self):
+        self.cluster.end("1")
+        node = self.cluster.start("1")
+        self.cluster.ctl("registries")
+        return node
+
+    def assert_memory(self, step, field="VmHWM", most=MEMORY_MIB):
+        pid = self.cluster.nodes["1"].process.pid
+        status = pathlib.Path(f"/proc/{pid}/status").read_text()
+        mib = int(re.search(rf"{field}:\s*(\d+)", status)[1]) / 1024
+        print(f"{field} after {step}: {mib:.0f} MiB")
+        if not SANITIZED:
+            self.assertLessEqual(mib, most, step)
+
+    def fill(self):
+        records = self.root / "records.jsonl"
+        with records.open("w") as file:
+            for key in range(MEMORY_MIB * 13):
+                line = {"registry": "r", "key": str(key), "record": "v" * 30_000}
+                print(json.dumps(line), file=file)
+        self.assertIn("memory", self.cluster.ctl("import", str(records), code=1))
+
+    def test_a_full_node_stays_within_its_memory(self):
+        tls = Authority(self.root, "ca").issue("node", "IP:127.0.0.1,DNS:localhost")
+        self.enterContext(mock.patch.dict(os.environ, RAREGISTRY_TLS=str(tls)))
+        node = self.start(memory_mib=MEMORY_MIB, peer_tls=tls, client_tls=tls)
+        self.assert_memory("start", "RssAnon", 24)
+        self.fill()
+        self.assert_memory("fill")
+        self.cluster.ctl("debug", "dump")
+        self.assert_memory("dump")
+        self.cluster.ctl("backup", str(self.root / "backup"))
+        self.assert_memory("backup")
+        self.assertNotIn("is too small", "".join(node.log))
+        self.assertIn("-killed.trace", self.restart().await_log("flight recorder"))
+        self.assert_memory("restart")
+
+        files = sorted(self.traces.iterdir())
+        self.assertEqual([f.stem.split("-")[-1] for f in files], ["asked", "killed"])
+        report = subprocess.check_output(["tools/replay", *files], text=True)
+        self.assertEqual(report.count("steps as recorded"), 2, report)
+
+    def test_a_limit_that_is_too_small_is_reported(self):
+        warning = self.start(memory_mib=64).await_log("64 MiB is too small")
+        self.assertIn("lower recorder_mib", warning)
+
+    def test_a_failed_save_is_not_repeated(self):
+        self.start(recorder_mib=1)
+        self.traces.write_text("a file in place of the directory")
+        self.assertIn("could not save", self.restart().await_log("flight record"))
+        self.assertIn("not saving", self.restart().await_log("flight record"))
+
+    def test_a_failed_start_keeps_the_recording(self):
+        self.start(recorder_mib=1)
+        self.cluster.end("1")
+        failed = self.cluster.run_registryd("1", "--cluster_token=other")
+        self.assertNotEqual(failed.returncode, 0)
+        line = self.start(recorder_mib=2).await_log("flight record")
+        self.assertIn("-killed.trace", line)
+
+    def test_partial_and_old_recordings_are_deleted(self):
+        self.start()
+        self.cluster.end("1", signal.SIGTERM)
+        self.traces.mkdir()
+        kept = self.traces / "2-killed.trace"
+        for name in ("1-halted.trace", kept.name, "3-asked.trace", "4.trace.part"):
+            (self.traces / name).write_bytes(bytes(1 << 20))
+        self.start(recorder_saved_mib=1)
+        until(lambda: not list(self.traces.glob("*.part")))
+        dump = json.loads(self.cluster.ctl("debug", "dump", "--output=json"))
+        new = pathlib.Path(dump["members"][0]["file"])
+        self.assertEqual(set(self.traces.iterdir()), {kept, new})
+
+    def test_fetch_names_the_directory_of_record(self):
+        self.start(record=self.root / "inputs")
+        fetch = self.cluster.run_ctl("debug", "fetch", self.root / "out", code=1)
+        self.assertIn(str(self.root / "inputs"), str(fetch.stdout))
+
+
+if __name__ == "__main__":
+    unittest.main()
