@@ -44,11 +44,19 @@ absl::StatusOr<std::unique_ptr<File>> CreatePrivateFile(
   return vfs->Open(path, raft::storage::OpenMode::kReadWrite);
 }
 
+// If a failed sync has halted the node, further syncs probably fail too. The
+// recording that explains the halt is then kept, although it is not durable.
+absl::Status SyncResult(const absl::Status& status, const std::string& id) {
+  return id.ends_with(kHaltedReason) ? absl::OkStatus() : status;
+}
+
 // Writes records to a file through a buffer. It stops at the first error.
 class RecordingWriter : public registry::TraceSink {
  public:
-  RecordingWriter(File* file, std::string data_dir, bool durable)
-      : file_(file), data_dir_(std::move(data_dir)), durable_(durable) {}
+  // `sync` is null for a file that need not be durable.
+  RecordingWriter(File* file, std::string data_dir,
+                  std::function<absl::Status()> sync)
+      : file_(file), data_dir_(std::move(data_dir)), sync_(std::move(sync)) {}
 
   void Append(std::string_view record) override {
     if (!status_.ok()) return;
@@ -64,7 +72,7 @@ class RecordingWriter : public registry::TraceSink {
   }
   absl::Status Finish() {
     Flush();
-    return status_.ok() && durable_ ? file_->Sync() : status_;
+    return status_.ok() && sync_ ? sync_() : status_;
   }
   uint64_t size() const { return written_ + buffer_.size(); }
 
@@ -74,15 +82,15 @@ class RecordingWriter : public registry::TraceSink {
     if (status_.ok()) status_ = file_->Write(written_, buffer_);
     written_ += buffer_.size();
     buffer_.clear();
-    if (status_.ok() && durable_ && written_ >= synced_ + kRecordingSyncBytes) {
-      status_ = file_->Sync();
+    if (status_.ok() && sync_ && written_ >= synced_ + kRecordingSyncBytes) {
+      status_ = sync_();
       synced_ = written_;
     }
   }
 
   File* const file_;
   const std::string data_dir_;
-  const bool durable_;
+  const std::function<absl::Status()> sync_;
   std::string buffer_;
   uint64_t written_ = 0;
   uint64_t synced_ = 0;
@@ -108,7 +116,7 @@ absl::StatusOr<CapturedRecording> CapturedRecording::Capture(
   CapturedRecording captured(vfs, data_dir);
   captured.prefix_ = *std::move(prefix);
   captured.turns_ = *std::move(file);
-  RecordingWriter out(captured.turns_.get(), data_dir, /*durable=*/false);
+  RecordingWriter out(captured.turns_.get(), data_dir, /*sync=*/nullptr);
   for (size_t part = 0; part < turns->parts.size(); ++part) {
     if (on_part) on_part(part);
     captured.part_offsets_.push_back(out.size());
@@ -119,10 +127,12 @@ absl::StatusOr<CapturedRecording> CapturedRecording::Capture(
   return captured;
 }
 
-absl::StatusOr<RecordingFile> CapturedRecording::WriteTemporary() {
+absl::StatusOr<RecordingFile> CapturedRecording::WriteTemporary(
+    const std::string& id) {
   const auto file = CreatePrivateFile(vfs_, PartialRecordingPath(data_dir_));
   if (!file.ok()) return file.status();
-  RecordingWriter out(file->get(), data_dir_, /*durable=*/true);
+  RecordingWriter out(file->get(), data_dir_,
+                      [&] { return SyncResult((*file)->Sync(), id); });
   const absl::StatusOr<registry::SavedRecording> saved = prefix_->Write(&out);
   if (!saved.ok()) return saved.status();
   out.AppendFile(turns_.get(), part_offsets_[saved->first_part]);
@@ -134,18 +144,18 @@ absl::StatusOr<RecordingFile> CapturedRecording::WriteTemporary() {
 absl::StatusOr<RecordingFile> CapturedRecording::Save(const std::string& id,
                                                       uint64_t saved_bytes) {
   const std::string path = RecordingPath(data_dir_, id);
-  absl::StatusOr<RecordingFile> file = WriteTemporary();
+  absl::StatusOr<RecordingFile> file = WriteTemporary(id);
   prefix_.reset();
   turns_.reset();
   absl::Status status = file.status();
   // The directory of the recordings may be new.
-  if (status.ok()) status = vfs_->SyncDir(data_dir_);
+  if (status.ok()) status = SyncResult(vfs_->SyncDir(data_dir_), id);
   if (status.ok()) status = vfs_->Rename(PartialRecordingPath(data_dir_), path);
   if (!status.ok()) {
     RemovePartialRecordings(vfs_, data_dir_);
     return status;
   }
-  status = vfs_->SyncDir(RecordingsDirectory(data_dir_));
+  status = SyncResult(vfs_->SyncDir(RecordingsDirectory(data_dir_)), id);
   if (!status.ok()) {
     vfs_->Remove(path).IgnoreError();
     return status;

@@ -45,7 +45,7 @@ class CapturedRecording {
  private:
   CapturedRecording(PosixVfs* vfs, std::string data_dir)
       : vfs_(vfs), data_dir_(std::move(data_dir)) {}
-  absl::StatusOr<RecordingFile> WriteTemporary();
+  absl::StatusOr<RecordingFile> WriteTemporary(const std::string& id);
 
   PosixVfs* vfs_;
   std::string data_dir_;

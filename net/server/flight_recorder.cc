@@ -45,12 +45,10 @@ std::span<char> FlightRecorder::TakeBlock() {
     shared_->Remove();
     shared_.reset();
   }
-  if (!absl::IsAlreadyExists(status)) {
-    options_.log.Warn(
-        "the flight recorder cannot use shared memory, so its recording will "
-        "be lost if this process is killed: ",
-        status.message());
-  }
+  options_.log.Warn(
+      "the flight recorder cannot use shared memory, so its recording will "
+      "be lost if this process is killed: ",
+      status.message());
   own_ = std::make_unique_for_overwrite<uint64_t[]>(options_.memory_bytes /
                                                     sizeof(uint64_t));
   return {reinterpret_cast<char*>(own_.get()), options_.memory_bytes};
@@ -111,9 +109,11 @@ registry::FetchReply FlightRecorder::Capture(registry::ConnectionId client) {
 
 void FlightRecorder::Halted(bool state_differs) {
   AwaitSaver();  // what came last matters most
-  Begin(state_differs ? "differs" : "halted", /*hold=*/false);
+  Begin(state_differs ? "differs" : kHaltedReason, /*hold=*/false);
   AwaitSaver();
-  Stopped();
+  // After a failure, the next start or `registryd save_recording` can try
+  // again.
+  if (status_.error.empty()) Stopped();
 }
 
 void FlightRecorder::Stopped() {

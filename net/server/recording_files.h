@@ -14,6 +14,8 @@ namespace raregistry::net {
 
 // The reason of a recording that a client has requested.
 inline constexpr char kAskedReason[] = "asked";
+// The reason after a failure of the disk.
+inline constexpr char kHaltedReason[] = "halted";
 
 // Returns TIME-REASON for the current time.
 std::string NewRecordingId(const std::string& reason);

@@ -71,9 +71,14 @@ absl::StatusOr<std::shared_ptr<File>> WalReader::FileOf(
 }
 
 absl::Status WalReader::ReadHeaders() {
+  uint64_t released = 0;  // the last segment that was deleted before its use
   for (size_t i = 0; i < segments_.size(); ++i) {
     Segment& segment = segments_[i];
     const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
+    if (absl::IsNotFound(file.status()) && i + 1 < segments_.size()) {
+      released = segment.sequence;
+      continue;
+    }
     if (!file.ok()) return file.status();
     std::string bytes;
     absl::Status status = (*file)->Read(0, kSegmentHeaderBytes, &bytes);
@@ -87,6 +92,9 @@ absl::Status WalReader::ReadHeaders() {
     segment.header = *header;
     if (i > 0) segments_[i - 1].end = header->previous_end;
   }
+  std::erase_if(segments_, [released](const Segment& segment) {
+    return segment.sequence <= released;
+  });
   return absl::OkStatus();
 }
 

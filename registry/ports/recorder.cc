@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kBlockMagic = 0x3130434552525252;  // "RRRREC01"
 constexpr size_t kParts = 8;
 constexpr size_t kHeaderRoom = 64 << 10;
+// This byte is 1 while the recorder omits turns.
+constexpr size_t kPausedAt = kHeaderRoom - 1;
 constexpr size_t kLengthBytes = sizeof(uint32_t);
 
 struct BlockHead {
@@ -92,7 +94,7 @@ void Recorder::Append(std::string_view record) {
   if (!begun_) {
     if (host_ != nullptr) Format(host_->TakeBlock());
     auto* head = reinterpret_cast<BlockHead*>(block_.data());
-    CHECK(record.size() <= kHeaderRoom - sizeof(BlockHead));
+    CHECK(record.size() <= kPausedAt - sizeof(BlockHead));
     std::memcpy(block_.data() + sizeof(BlockHead), record.data(),
                 record.size());
     Publish(&head->header_bytes, record.size());
@@ -122,10 +124,17 @@ void Recorder::Append(std::string_view record) {
   Publish(&part->used, part->used + kLengthBytes + record.size());
 }
 
-// A checkpoint that takes more than half of a part leaves no room for turns.
+// A checkpoint that takes more than half of a part leaves little room for
+// turns. A larger one is accepted when it is overdue, because a node under a
+// load of large writes may never have a small one.
 size_t Recorder::checkpoint_bytes(uint64_t uncommitted) const {
+  constexpr size_t kOverdueExtraBytes = 1 << 20;
+  constexpr size_t kFramingBytes = 256;
   const bool due = begun_ && (told_ >= ask_at_ || uncommitted < ask_below_);
-  return due && !NextPartIsInUse() ? part_bytes_ / 2 : 0;
+  if (!due || NextPartIsInUse()) return 0;
+  if (recording_ && newest_ == checkpoint_part_) return part_bytes_ / 2;
+  return std::min(part_bytes_ / 2 + kOverdueExtraBytes,
+                  part_bytes_ - kFramingBytes);
 }
 
 // Each attempt costs time, so the next one waits until a whole part has been
@@ -136,16 +145,19 @@ void Recorder::OnCheckpointTooLarge(uint64_t uncommitted) {
 }
 
 void Recorder::AppendCheckpoint(raft::Time now, std::string_view record) {
-  ask_at_ = told_ + part_bytes_ / 4 * 3;
+  const bool large = record.size() > part_bytes_ / 2;
+  ask_at_ = told_ + (large ? 2 * part_bytes_ : part_bytes_ / 4 * 3);
   ask_below_ = 0;
   BeginPart(now, /*continues=*/recording_);
   checkpoint_part_ = newest_;
   recording_ = true;
+  block_[kPausedAt] = 0;
   Append(record);
 }
 
 void Recorder::Skip() {
   recording_ = false;
+  block_[kPausedAt] = 1;
   ask_at_ = told_;
 }
 
@@ -189,7 +201,8 @@ absl::StatusOr<LastTurns> ReadLastTurns(std::string_view block) {
     found.push_back({about[0], rest.substr(sizeof(about), about[1])});
   }
   std::ranges::sort(found, {}, &Found::sequence);
-  LastTurns turns{.header = block.substr(sizeof(head), head.header_bytes)};
+  LastTurns turns{.header = block.substr(sizeof(head), head.header_bytes),
+                  .paused = block[kPausedAt] != 0};
   for (size_t i = 0; i < found.size(); ++i) {
     if (i > 0 && found[i].sequence != found[i - 1].sequence + 1) {
       turns.parts.clear();

@@ -33,6 +33,7 @@ struct LastTurns {
   std::string_view header;
   // Contiguous parts, oldest first. Not every part has a checkpoint.
   std::vector<std::string_view> parts;
+  bool paused = false;  // the node has had further turns
 };
 // Takes constant time. Returns NotFound if the block has no turn, and DataLoss
 // if it is not a block of this version.

@@ -77,6 +77,7 @@ absl::StatusOr<std::unique_ptr<RecordingPrefix>> RecordingPrefix::Open(
       new RecordingPrefix(vfs, data_dir, owner));
   if (absl::Status status = prefix->wal_.Open(); !status.ok()) return status;
   prefix->header_ = record.header();
+  prefix->header_.set_ends_early(turns.paused);
   const auto store =
       raft::storage::SnapshotStore::OpenToRead(vfs, data_dir, owner);
   for (size_t part = 0; part < turns.parts.size(); ++part) {

@@ -198,6 +198,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
     if (!status.ok()) return status;
     report_.release = header.release().empty() ? "1.0.0" : header.release();
     report_.node = recovered.identity.node;
+    report_.ends_early = header.ends_early();
     report_.boot = header.boot();
     absl::StatusOr<std::unique_ptr<Replica>> replica = Replica::Start(
         options, Ports{.transport = this, .disk = this}, std::move(boot), now_);

@@ -41,6 +41,7 @@ struct ReplayReport {
   // After such a watch, the recorded node held back or closed a client that the
   // replay cannot identify. That may be the cause of the mismatch.
   bool congested = false;
+  bool ends_early = false;  // the recorder paused, and the node kept running
   // Of the replica at the end.
   raft::Term term;
   raft::Index applied;

@@ -30,7 +30,7 @@ struct Download {
 };
 
 // Saving and sending a recording load a node's disk, so only one member at a
-// time does either.
+// time saves, and only one sends.
 struct DownloadTurns {
   std::mutex saving;
   std::mutex sending;

@@ -26,7 +26,7 @@ constexpr std::pair<std::string_view, std::string_view> kActionVerbs[] = {
     {"drop", "drops the registry"},
     {"dump", "saves a flight recording"},
     {"end-session", "evicts session"},
-    {"fetch", "downloads the recording"},
+    {"fetch", "fetches flight recordings"},
     {"member", "changes the members"},
     {"message-discard", "discards messages of"},
     {"message-import", "imports messages into"},

@@ -262,7 +262,8 @@ void Recording::MergeWallClocks() {
   }
   for (const MemberTrace& life : lives_) {
     const std::optional<absl::Time> saved = DumpTime(life.path);
-    const bool whole = life.problem.ok() && life.report.cut_off_bytes == 0 &&
+    const bool whole = life.problem.ok() && !life.report.ends_early &&
+                       life.report.cut_off_bytes == 0 &&
                        !life.report.mismatch.has_value();
     if (!saved.has_value() || !whole) continue;
     AlignByWallClock(life.report.node, {life.end, *saved}, raft::Millis(2'000));
@@ -357,8 +358,9 @@ void Recording::Play(const TurnBuilderOptions& options,
       if (!observer.on_turn(*turn, first->run->node())) return;
     }
     if (!ran || !next.has_value()) {
-      // A node keeps running after it has saved a dump.
-      if (observer.on_end && !first->life->path.ends_with(kDumpSuffix)) {
+      // A node keeps running after a dump, and while its recorder pauses.
+      if (observer.on_end && !first->life->path.ends_with(kDumpSuffix) &&
+          !first->life->report.ends_early) {
         observer.on_end(
             first->life->report.node,
             first->life->stopped ? Ending::kStopped : Ending::kTraceEnds, now);

@@ -80,6 +80,11 @@ void TellCut(const registry::ReplayReport& report) {
 }
 
 void TellSkipped(const registry::ReplayReport& report) {
+  if (report.ends_early) {
+    std::puts(
+        "  the recording ends early: the node kept running while its flight "
+        "recorder waited for a checkpoint");
+  }
   if (report.watches_skipped == 0) return;
   std::printf("  skipped the responses to %" PRIu64
               " of the watches: the recording omits their changes up to "
@@ -403,7 +408,8 @@ int ShowTraces(const std::vector<std::string>& paths, ShowOptions options,
   code = std::max(code, *shown);
   std::fflush(stdout);
   for (const MemberTrace& life : recording.lives()) {
-    if (life.report.watches_skipped > 0 && !options.json) {
+    if ((life.report.watches_skipped > 0 || life.report.ends_early) &&
+        !options.json) {
       std::printf("%s:\n", life.path.c_str());
       TellSkipped(life.report);
     }

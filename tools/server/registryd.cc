@@ -157,9 +157,12 @@ int RunSaveRecording(const net::RegistrydConfig& config) {
   if (config.data_dir.empty())
     return Fail(kWrongUsage,
                 "data_dir is missing; add --data_dir=DIR or --config=FILE");
+  // A node that started meanwhile would delete the unfinished file.
+  const auto lock = net::PosixVfs::Locked(config.data_dir);
   const absl::StatusOr<net::SharedMemory> left =
       net::SharedMemory::Open(config.data_dir, /*create=*/false);
-  if (absl::IsAlreadyExists(left.status())) {
+  if (absl::IsAlreadyExists(left.status()) ||
+      absl::IsFailedPrecondition(lock.status())) {
     return Fail(kCannotStart,
                 "this node is running; use `registryctl debug dump` to save "
                 "its recording");

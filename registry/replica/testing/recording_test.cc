@@ -184,6 +184,16 @@ TEST_F(RecordingTest, CanBeWrittenAfterTheNodeHasDeletedItsFiles) {
   EXPECT_TRUE(trace.file == expected);
 }
 
+TEST_F(RecordingTest, SaysThatItEndsEarly) {
+  EXPECT_FALSE(Replay(Save(leader)).ends_early);
+  // No checkpoint is possible while the disk is busy.
+  world.disk(leader).held = true;
+  for (int i = 0; i < 70; ++i) {
+    Do(Register{"r", "large-" + std::to_string(i), std::string(4000, 'v')});
+  }
+  EXPECT_TRUE(Replay(Save(leader)).ends_early);
+}
+
 struct RecorderHost : Recorder::Host {
   std::span<char> TakeBlock() override {
     return {reinterpret_cast<char*>(memory.data()), kRecorderBytesMin};
