@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/library/print.h"
+#include "registry/protocol/live_recording.h"
 #include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"
 #include "tools/common/overloaded.h"
@@ -26,7 +27,7 @@ constexpr std::pair<std::string_view, std::string_view> kActionVerbs[] = {
     {"drop", "drops the registry"},
     {"dump", "saves a flight recording"},
     {"end-session", "evicts session"},
-    {"fetch", "fetches flight recordings"},
+    {"fetch", "downloads the recording"},
     {"member", "changes the members"},
     {"message-discard", "discards messages of"},
     {"message-import", "imports messages into"},
@@ -46,10 +47,14 @@ Action DescribeAction(const std::string& who, const registry::Audited& what,
   for (const auto& [action, words] : kActionVerbs) {
     if (action == what.action) verb = words;
   }
+  const bool fetches = what.action == "fetch";
+  const bool captures = fetches && what.subject == registry::kLiveRecording;
+  if (captures) verb = "captures a flight recording";
+  if (fetches && what.subject.empty()) verb = "lists the flight recordings";
   std::string text = who + " " + verb;
   if (!what.registry.empty()) text += " " + Escaped(what.registry);
   if (!what.key.empty()) text += "/" + Escaped(what.key);
-  if (!what.subject.empty()) {
+  if (!what.subject.empty() && !captures) {
     text += (what.key.empty() ? " " : ", ID ") + Escaped(what.subject);
   }
   if (!what.detail.empty()) text += " (" + Escaped(what.detail) + ")";
