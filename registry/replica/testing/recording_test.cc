@@ -249,7 +249,7 @@ TEST(SmallWrites, LeadToSnapshotsAcrossRestarts) {
     ASSERT_TRUE(world.Boot(0, options).ok());
     ReplicaHarness::Outsider* client = world.Client(world.Leader());
     for (int i = 0; i < 40; ++i) {
-      const std::string name = std::to_string(100 * life + i);
+      const std::string name = "small-write-" + std::to_string(100 * life + i);
       world.Do(client, {.operation = OpenSession{name, raft::Millis(60'000)}});
     }
     EXPECT_EQ(world.Counter(0, "snapshots_taken"), life == 3 ? 1U : 0U);
