@@ -124,6 +124,7 @@ class Node {
   // Node::Step does not check these limits; Intake queues the excess requests.
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
+    if (state_.snapshotting() && OutrunsSnapshot(command_bytes)) return false;
     return legacy_scheduling() ||
            load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
                          config_.raft.limits.uncommitted_bytes);
@@ -383,6 +384,7 @@ class Node {
     return !legacy_scheduling() &&
            state_.snapshot_backlog() > config_.limits.snapshot_copy_bytes;
   }
+  bool OutrunsSnapshot(size_t command_bytes) const;
   void BeginSnapshotIfDue(Effects* effects);
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);

@@ -95,7 +95,7 @@ struct Limits {
   // needs this gap, because it can take no checkpoint during a snapshot.
   uint64_t snapshot_gap_syncs = 0;
   // A snapshot may take even larger slices once so many bytes of the Raft log
-  // have been applied since it began; see SliceBytes. 0: never.
+  // have been applied since it began; see SliceBytes and IsOutrun. 0: never.
   uint64_t snapshot_surge_bytes = 4 * kSnapshotEveryBytes;
 
   // Whether the node behaves like the releases before 1.5, which had none of

@@ -55,6 +55,14 @@ void Node::GoOnWithSnapshot(Effects* effects) {
   }
 }
 
+// The Raft log stays in memory until the snapshot is finished, so large
+// commands wait for a snapshot that lags. They do not wait for a hung disk.
+bool Node::OutrunsSnapshot(size_t command_bytes) const {
+  return command_bytes > limits().snapshot_slice_bytes / 4 && is_leader() &&
+         now_ < snapshots_.slice_begun_at() + config_.raft.election &&
+         IsOutrun(limits(), snapshots_.Progress(limits()), UnusedMemory());
+}
+
 void Node::BeginSnapshotIfDue(Effects* effects) {
   if (!snapshots_.CanBegin(raft_, state_)) return;
   const bool early = EarlySnapshotIsDue();

@@ -3,6 +3,12 @@
 #include <algorithm>
 
 namespace raregistry::registry {
+namespace {
+
+// The bytes that a snapshot should take for each byte of the Raft log.
+constexpr uint64_t kOwedPerByte = 8;
+
+}  // namespace
 
 bool IsIdle(const NodeConfig& config, raft::Duration quiet) {
   // Recordings of older releases are replayed with their pacing.
@@ -26,7 +32,6 @@ bool IsAtRest(const NodeConfig& config, raft::Duration quiet) {
 // With large values, a turn applies more than even those slices hold. They grow
 // further only when memory demands it, because they make turns longer.
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
-  constexpr uint64_t kOwedPerByte = 8;
   constexpr uint64_t kSurgeFactor = 5;
   const uint64_t usual = limits.snapshot_slice_bytes;
   const uint64_t large = kSliceGrowthMax * usual;
@@ -39,6 +44,14 @@ uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
       std::max(due, progress.bytes_taken) - progress.bytes_taken;
   return std::clamp(owed, progress.full_speed ? large : usual,
                     surges ? kSurgeFactor * large : large);
+}
+
+bool IsOutrun(const Limits& limits, const SnapshotProgress& progress,
+              uint64_t unused_memory) {
+  // With a lagging follower, a leader keeps the logs of three snapshots.
+  const uint64_t allowed = limits.snapshot_surge_bytes + unused_memory / 4 +
+                           progress.bytes_taken / kOwedPerByte;
+  return limits.snapshot_surge_bytes > 0 && progress.bytes_applied > allowed;
 }
 
 // All members take their snapshots at about the same time, and a write waits

@@ -35,6 +35,10 @@ bool IsIdle(const NodeConfig& config, raft::Duration quiet);
 bool IsAtRest(const NodeConfig& config, raft::Duration quiet);
 
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress);
+// Whether the Raft log grows faster than the memory allows, even with the
+// largest slices. The log may borrow some of the state's `unused_memory`.
+bool IsOutrun(const Limits& limits, const SnapshotProgress& progress,
+              uint64_t unused_memory);
 
 // The last slice needed `took`. An urgent snapshot does not pause.
 raft::Duration SlicePause(const NodeConfig& config,

@@ -76,6 +76,7 @@ class SnapshotTaker {
   void OnReadToEnd() { retake_pause_ = 0; }
 
   const std::optional<raft::SnapshotName>& taking() const { return taking_; }
+  raft::Time slice_begun_at() const { return slice_begun_at_; }
   SnapshotProgress Progress(const Limits& limits) const;
 
   // No checkpoint is saved during a snapshot, so taking_ and full_speed_ are

@@ -164,6 +164,16 @@ TEST(SnapshotPacing, SlicesSurgeOnlyIfTheLogIsLongAndTheSnapshotLags) {
   EXPECT_EQ(SliceBytes(limits, progress), kSnapshotSliceBytes);
 }
 
+TEST(SnapshotPacing, TheLogGrowsInStepWithASnapshotThatIsOutrun) {
+  const Limits limits;
+  SnapshotProgress progress{.bytes_applied = limits.snapshot_surge_bytes + 10};
+  EXPECT_TRUE(IsOutrun(limits, progress, /*unused_memory=*/0));
+  EXPECT_FALSE(IsOutrun(limits, progress, /*unused_memory=*/1000));
+  EXPECT_FALSE(IsOutrun({.snapshot_surge_bytes = 0}, progress, 0));
+  progress.bytes_taken = 80;
+  EXPECT_FALSE(IsOutrun(limits, progress, 0));
+}
+
 TEST(BackupQueue, SkipsASnapshotThatIsOlderThanTheRequest) {
   Backups backups;
   Effects effects;
