@@ -123,6 +123,7 @@ void FlightRecorder::Stopped() {
 std::optional<std::string> FlightRecorder::BeginAsked(bool hold) {
   const raft::Time now = Now();
   if (asked_at_ != raft::Time() && now < asked_at_ + kAskedPause) return {};
+  EndHold();  // Its client may be suspended, and must not block the others.
   std::optional<std::string> id = Begin(kAskedReason, hold);
   if (id.has_value()) asked_at_ = now;
   return id;

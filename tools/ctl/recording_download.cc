@@ -53,6 +53,7 @@ class MemberDownloader {
       if (id.find(options_.match) == std::string::npos) continue;
       downloads.push_back(Store(id));
       downloads.back().ends_early = paused_;
+      downloads.back().captured_at = captured_at_;
       if (unresponsive_) break;
     }
     return downloads;
@@ -137,6 +138,7 @@ class MemberDownloader {
       }
       error_ = status->fetched->error;
       if (!status->fetched->ids.empty()) {
+        captured_at_ = net::Now();
         paused_ = status->recorder.has_value() && status->recorder->bytes == 0;
         const std::lock_guard turn(*saving);
         const std::string error = AwaitRecorder(true).error;
@@ -248,6 +250,7 @@ class MemberDownloader {
   std::string error_;
   bool unresponsive_ = false;
   bool paused_ = false;
+  std::optional<raft::Time> captured_at_;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,7 @@ struct Download {
   uint64_t bytes = 0;
   std::string error;
   bool ends_early = false;  // the recorder was paused at the request
+  std::optional<raft::Time> captured_at;
 };
 
 // Saving and sending a recording load a node's disk, so only one member at a

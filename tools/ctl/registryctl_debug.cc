@@ -146,12 +146,18 @@ int DumpAll(const Invocation* ctl) {
       return ResultOf(node, AskMembers({endpoint}, {.save_recording = save},
                                        ctl->timeout())[0]);
     };
-    DumpResult result = ask(true);
-    const bool paused = result.recorder.saving && result.recorder.bytes == 0;
-    while (result.recorder.saving && net::Now() < until) {
-      std::this_thread::sleep_for(kPause);
-      result = ask(false);
-    }
+    const auto await = [&](DumpResult result) {
+      while (result.recorder.saving && net::Now() < until) {
+        std::this_thread::sleep_for(kPause);
+        result = ask(false);
+      }
+      return result;
+    };
+    // The recording in progress may be old, or may wait for another client.
+    if (ask(false).recorder.saving) await(ask(true));
+    const DumpResult begun = ask(true);
+    const bool paused = begun.recorder.saving && begun.recorder.bytes == 0;
+    DumpResult result = await(begun);
     result.ends_early = paused && result.recorder.error.empty();
     return result;
   };
@@ -196,6 +202,22 @@ void PrintDownloads(const Invocation& ctl, const std::vector<Download>& all) {
   PrintTable(rows);
 }
 
+void WarnOfLateCaptures(const std::vector<Download>& all) {
+  raft::Time first = raft::Time::Never();
+  for (const Download& one : all) {
+    first = std::min(first, one.captured_at.value_or(first));
+  }
+  for (const Download& one : all) {
+    if (!one.captured_at.has_value()) continue;
+    const int64_t seconds = (*one.captured_at - first).value() / 1'000'000;
+    if (seconds < 2) continue;
+    std::fprintf(stderr,
+                 "warning: %s was busy, and captured its recording %s after "
+                 "the first member; the recordings may not overlap\n",
+                 one.node.c_str(), SpanText(seconds).c_str());
+  }
+}
+
 int FetchAll(const Invocation& ctl, const DownloadOptions& options) {
   const std::string& directory = options.directory;
   if ((mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) ||
@@ -228,6 +250,7 @@ int FetchAll(const Invocation& ctl, const DownloadOptions& options) {
     return ctl.Report(registry::Error::kNotFound,
                       "no member has such a saved recording");
   }
+  WarnOfLateCaptures(all);
   PrintDownloads(ctl, all);
   const bool complete = std::ranges::all_of(
       all, [](const Download& one) { return one.error.empty(); });

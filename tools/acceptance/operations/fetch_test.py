@@ -62,8 +62,8 @@ class FetchTest(Machines):
 
     def start_alone(self, content, **settings):
         """Starts one node that has the saved recording OLD."""
-        self.configure(size=1, rejoin="manual", format="if_empty")
-        self.start("1", **settings)
+        self.configure(size=1, rejoin="manual", format="if_empty", **settings)
+        self.start("1")
         self.await_voters("n1")
         traces = self.root / "n1/traces"
         traces.mkdir(exist_ok=True)
@@ -130,8 +130,10 @@ class FetchTest(Machines):
         self.assertNotIn(b"-asked", self.connect()(open_request("live")))
         self.ctl("create", "after", "--kind=unique")
         self.assertEqual(list(traces.glob("*-asked.trace")), [])
-        self.ctl("debug", "dump")
-        [saved] = traces.glob("*-asked.trace")
+        # The first client never returns, which must not block another fetch.
+        self.fetch()
+        saved, later = sorted(traces.glob("*-asked.trace"))
+        self.assertIn(b"after", later.read_bytes())
         self.assertIn(b"before", saved.read_bytes())
         self.assertNotIn(b"after", saved.read_bytes())
 
