@@ -49,7 +49,7 @@ Action DescribeAction(const std::string& who, const registry::Audited& what,
   }
   const bool fetches = what.action == "fetch";
   const bool captures = fetches && what.subject == registry::kLiveRecording;
-  if (captures) verb = "captures a flight recording";
+  if (captures) verb = "asks for a flight recording";
   if (fetches && what.subject.empty()) verb = "lists the flight recordings";
   std::string text = who + " " + verb;
   if (!what.registry.empty()) text += " " + Escaped(what.registry);
@@ -58,7 +58,7 @@ Action DescribeAction(const std::string& who, const registry::Audited& what,
     text += (what.key.empty() ? " " : ", ID ") + Escaped(what.subject);
   }
   if (!what.detail.empty()) text += " (" + Escaped(what.detail) + ")";
-  return {.group = absl::StrCat(verb, result, "/", what.registry),
+  return {.group = absl::StrCat(who, verb, result, "/", what.registry),
           .text = text + result,
           .evicts = what.action == "end-session"};
 }

@@ -3,6 +3,7 @@
 #define RAREGISTRY_TOOLS_DEBUGGER_MEMBER_RUN_H_
 
 #include <optional>
+#include <string>
 
 #include "registry/replica/replay.h"
 #include "tools/debugger/turn.h"
@@ -23,6 +24,8 @@ class MemberRun {
 
   virtual const registry::Node& node() const = 0;
   virtual raft::FoundingId founding() const = 0;
+  // Why a failed disk has halted the node; empty otherwise.
+  virtual std::string DiskFailure() const { return ""; }
   // Adds what the steps of the last turn do not tell.
   virtual void Complete(Turn* turn) = 0;
 };

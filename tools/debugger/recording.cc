@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "tools/debugger/old_run.h"
@@ -72,6 +74,11 @@ class ExactRun : public MemberRun {
   raft::FoundingId founding() const override {
     return run_->replica().founding_id();
   }
+  // The node's own reasons to halt are among the outputs of its last turn.
+  std::string DiskFailure() const override {
+    const std::string& reason = run_->replica().halt_reason();
+    return absl::StrContains(reason, "could not be written") ? reason : "";
+  }
   void Complete(Turn* turn) override {
     turn->connected = std::exchange(connected_, {});
   }
@@ -80,6 +87,25 @@ class ExactRun : public MemberRun {
   const std::unique_ptr<TraceRun> run_;
   std::vector<raft::NodeId> connected_;
 };
+
+void ReportEnd(const MemberTrace& life, const MemberRun& run, raft::Time now,
+               const RunObserver& observer) {
+  // A node keeps running after a dump, and while its recorder pauses.
+  if (life.path.ends_with(kDumpSuffix) || life.report.ends_early) return;
+  const raft::NodeId member = life.report.node;
+  if (observer.on_end) {
+    observer.on_end(member,
+                    life.stopped ? Ending::kStopped : Ending::kTraceEnds, now);
+  }
+  if (!observer.on_note) return;
+  if (const std::string failure = run.DiskFailure(); !failure.empty()) {
+    observer.on_note(
+        {now, "halt", ToString(member) + " halts: " + absl::CEscape(failure)});
+  } else if (life.path.ends_with("-killed.trace") && life.problem.ok() &&
+             !life.report.mismatch.has_value()) {
+    observer.on_note({now, "connection", ToString(member) + " is killed"});
+  }
+}
 
 }  // namespace
 
@@ -358,18 +384,7 @@ void Recording::Play(const TurnBuilderOptions& options,
       if (!observer.on_turn(*turn, first->run->node())) return;
     }
     if (!ran || !next.has_value()) {
-      // A node keeps running after a dump, and while its recorder pauses.
-      if (observer.on_end && !first->life->path.ends_with(kDumpSuffix) &&
-          !first->life->report.ends_early) {
-        observer.on_end(
-            first->life->report.node,
-            first->life->stopped ? Ending::kStopped : Ending::kTraceEnds, now);
-      }
-      if (observer.on_note && !first->life->notice.empty() &&
-          first->life->path.ends_with("-killed.trace")) {
-        observer.on_note({now, "connection",
-                          ToString(first->life->report.node) + " is killed"});
-      }
+      ReportEnd(*first->life, *first->run, now, observer);
       players.erase(first);
     } else {
       first->next = std::max(now, Shared(first->life->report.node, *next));

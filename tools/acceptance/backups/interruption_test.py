@@ -287,6 +287,11 @@ class InterruptionTest(DiskCase):
                 lambda step, number: self.interrupt(row, step, number),
             )
 
+    def test_a_recording_is_durable_before_it_gets_its_name(self):
+        command = SaveRecording(self, self.new_directory())
+        steps = steps_in(self.expect(0, command.words(), env=interrupting(0, 0)))
+        self.assertIn("pwrite fdatasync fsync renameat fsync", " ".join(steps))
+
     def test_a_node_that_formats_its_own_directory(self):
         """Its exit code is 0 for every stop, so only the next start can tell."""
 

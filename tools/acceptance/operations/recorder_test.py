@@ -46,6 +46,10 @@ class RecorderTest(unittest.TestCase):
         if not SANITIZED:
             self.assertLessEqual(mib, most, step)
 
+    def story(self):
+        command = ["tools/replay", "--story", self.traces]
+        return subprocess.check_output(command, text=True)
+
     def fill(self):
         records = self.root / "records.jsonl"
         with records.open("w") as file:
@@ -57,7 +61,9 @@ class RecorderTest(unittest.TestCase):
     def test_a_full_node_stays_within_its_memory(self):
         tls = Authority(self.root, "ca").issue("node", "IP:127.0.0.1,DNS:localhost")
         self.enterContext(mock.patch.dict(os.environ, RAREGISTRY_TLS=str(tls)))
-        node = self.start(memory_mib=MEMORY_MIB, peer_tls=tls, client_tls=tls)
+        node = self.start(
+            memory_mib=MEMORY_MIB, peer_tls=tls, client_tls=tls, founding_wait_ms=None
+        )
         self.assert_memory("start", "RssAnon", 24)
         self.fill()
         self.assert_memory("fill")
@@ -91,6 +97,23 @@ class RecorderTest(unittest.TestCase):
         self.assertNotEqual(failed.returncode, 0)
         line = self.start(recorder_mib=2).await_log("flight record")
         self.assertIn("-killed.trace", line)
+
+    def test_the_story_tells_of_the_kill(self):
+        self.start(recorder_mib=1)
+        self.restart().await_log("-killed.trace")
+        self.assertIn("n1 is killed", self.story())
+
+    def test_a_failing_disk_leaves_a_recording(self):
+        failing = self.root / "failing"
+        preload = os.path.abspath("tools/inspect/libslow_sync.so")
+        with mock.patch.dict(os.environ, LD_PRELOAD=preload, FAILING_SYNC=str(failing)):
+            node = self.start(recorder_mib=1)
+        failing.touch()
+        write = self.cluster.ctl_command("create", "s", "--kind=unique")
+        with subprocess.Popen(write) as writer:
+            node.process.wait()
+            writer.kill()
+        self.assertIn("n1 halts: the Raft log could not be written", self.story())
 
     def test_partial_and_old_recordings_are_deleted(self):
         self.start()
