@@ -412,7 +412,7 @@ void TrimIfIdle(const registry::Node& node, TrimPolicy* policy) {
 
 // A start reads the whole log into memory. Once the log is applied, that memory
 // lies free between the names. So does a history that was discarded for a
-// snapshot, which another thread loads into a heap of its own.
+// snapshot.
 std::function<void()> EverySecond() {
   return [sign = WatchdogSign(), read = raft::Index(), applied = false,
           history = uint64_t{0}, trim = TrimPolicy()]() mutable {

@@ -20,8 +20,11 @@ constexpr int kFreeBytesKept = 64 << 20;
 // are the default the kernel clears the same pages again and again: a quarter
 // of its share in a start with 1,000,000 registrations.
 void KeepHeap() {
-  // From 2 MiB on, every thread would begin with a huge page of its own.
-  mallopt(M_TOP_PAD, 1 << 20);
+  // All threads share the heap. With heaps of their own, each would occupy a
+  // huge page, and the thread that loads the leader's snapshot could not use
+  // the memory that an earlier state and its Raft log have left free.
+  mallopt(M_ARENA_MAX, 1);
+  mallopt(M_TOP_PAD, 16 << 20);
   mallopt(M_TRIM_THRESHOLD, kFreeBytesKept);
   // The buffer in which a start reads the Raft log goes back to the system.
   mallopt(M_MMAP_THRESHOLD, 12 << 20);
