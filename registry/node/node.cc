@@ -56,6 +56,10 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       std::min(config.wal_records, raft_.last_index() - state_.applied()));
 }
 
+// Passes each event to the parts that it concerns.
+//
+// When a client closes its connection, its commands and reads stay in progress.
+// Their responses then have no recipient, which is allowed (node_io.h).
 void Node::Step(const Event& event, Effects* effects) {
   std::visit(
       Overloaded{
@@ -76,8 +80,6 @@ void Node::Step(const Event& event, Effects* effects) {
             StepRaft(done, effects);
           },
           [&](const ClientReceived& received) { OnClient(received, effects); },
-          // What the connection asked for is on its way; the answers will find
-          // nobody, which is allowed (node_io.h).
           [&](const ClientClosed& closed) {
             access_.Drop(closed.connection);
             backlog_.Drop(closed.connection);
@@ -101,9 +103,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const raft::SnapshotRead& read) {
             OnSnapshotRead(read, effects);
           },
-          [&](const raft::SnapshotStored& stored) {
-            StepRaft(stored, effects);
-          },
+          [&](const raft::SnapshotStored& done) { StepRaft(done, effects); },
           [&](const StateReceived& received) {
             OnStateReceived(received, effects);
           },

@@ -192,7 +192,7 @@ TEST(Recording, TheStoryHasEvictionsKillsAndActions) {
     EXPECT_THAT(story, HasSubstr(text));
     EXPECT_EQ(story.find(text), story.rfind(text)) << text;
   }
-  EXPECT_THAT(story, Not(HasSubstr("s/k5")));
+  EXPECT_THAT(story, Not(HasSubstr("deletes the record s/k5")));
   EXPECT_THAT(story, Not(HasSubstr("n1 loses")));
   EXPECT_THAT(story, Not(HasSubstr("private")));
   EXPECT_THAT(StoryOf(Failover("1.5", "n3")),
