@@ -128,7 +128,7 @@ class LimitsTest(unittest.TestCase):
         self.assertEqual(metrics["catch_ups_abandoned_total"], 1)
         line = self.cluster.nodes[self.leader].await_log("cannot catch up")
         self.assertIn(f"n{slow} ", line)
-        self.assertIn("the 4 MiB", line)
+        self.assertIn("the 1 MiB", line)
 
 
 class ConnectionsTest(unittest.TestCase):
