@@ -8,8 +8,10 @@ import os
 import pathlib
 import re
 import signal
+import ssl
 import subprocess
 import unittest
+from http.client import HTTPSConnection
 from unittest import mock
 
 from authority import Authority
@@ -50,13 +52,19 @@ class RecorderTest(unittest.TestCase):
         command = ["tools/replay", "--story", self.traces]
         return subprocess.check_output(command, text=True)
 
-    def fill(self):
-        records = self.root / "records.jsonl"
-        with records.open("w") as file:
-            for key in range(MEMORY_MIB * 13):
-                line = {"registry": "r", "key": str(key), "record": "v" * 30_000}
-                print(json.dumps(line), file=file)
-        self.assertIn("memory", self.cluster.ctl("import", str(records), code=1))
+    def fill(self, tls):
+        """Writes one record at a time.
+
+        With megabytes in flight, no checkpoint may fit, and a dump is then refused.
+        """
+        context = ssl.create_default_context(cafile=tls / "ca.crt")
+        link = HTTPSConnection("localhost", self.cluster.http["1"], context=context)
+        self.addCleanup(link.close)
+        for key in range(MEMORY_MIB * 13):
+            link.request("PUT", f"/v1/records/r/{key}", b"v" * 30_000)
+            if b"no_space" in link.getresponse().read():
+                return self.assertGreater(key, MEMORY_MIB * 9)
+        self.fail("the node never became full")
 
     def test_a_full_node_stays_within_its_memory(self):
         tls = Authority(self.root, "ca").issue("node", "IP:127.0.0.1,DNS:localhost")
@@ -65,7 +73,7 @@ class RecorderTest(unittest.TestCase):
             memory_mib=MEMORY_MIB, peer_tls=tls, client_tls=tls, founding_wait_ms=None
         )
         self.assert_memory("start", "RssAnon", 24)
-        self.fill()
+        self.fill(tls)
         self.assert_memory("fill")
         self.cluster.ctl("debug", "dump")
         self.assert_memory("dump")
