@@ -15,7 +15,8 @@ from benchmark import cpu, parsing, processes
 from benchmark.parsing import Sample
 from benchmark.processes import run, wait_for
 from benchmark.settings import SOURCES, VALUE_BYTES, Settings
-from cluster import Cluster, free_ports
+from cluster import Cluster
+from ports import free_ports
 
 REGISTRY = "s"
 REST_SECONDS = 5

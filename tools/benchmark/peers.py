@@ -16,7 +16,7 @@ from benchmark import cpu, parsing, processes
 from benchmark.deployment import App
 from benchmark.processes import BenchmarkError, find_tool, run
 from benchmark.settings import SOURCES, VALUE_BYTES, Peer, Settings
-from cluster import free_ports
+from ports import free_ports
 
 GOPATH = pathlib.Path("/usr/share/gocode")
 # The import path of etcd's gRPC API in Debian 12, and in Debian 13.

@@ -7,11 +7,13 @@
 #include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -26,6 +28,7 @@ namespace {
 
 constexpr uint16_t kPortMin = 10'000;  // Linux picks from 32768 upwards
 constexpr uint16_t kPortMax = 32'000;
+constexpr uint16_t kPortsInBlock = 50;
 
 // Only what is safe between fork and exec.
 [[noreturn]] void BecomeChild(char* const* argv, char* const* environment,
@@ -57,14 +60,39 @@ std::vector<char*> NullTerminated(const std::vector<std::string>& strings) {
   return pointers;
 }
 
-bool PortIsFree(uint16_t port, int* held) {
-  *held = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+bool PortIsFree(uint16_t port) {
+  const int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return bind(*held, reinterpret_cast<sockaddr*>(&address), sizeof(address)) ==
-         0;
+  const int result =
+      bind(probe, reinterpret_cast<sockaddr*>(&address), sizeof(address));
+  close(probe);
+  return result == 0;
+}
+
+// Reserves a block of ports until this process ends, in the same way as
+// tools/acceptance/harness/ports.py. Returns the block's first port.
+uint16_t ReservePorts() {
+  constexpr uint32_t kBlocks = (kPortMax - kPortMin) / kPortsInBlock;
+  uint16_t start = 0;
+  CHECK_EQ(getrandom(&start, sizeof(start), 0),
+           static_cast<ssize_t>(sizeof(start)));
+  const int lock = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  for (uint32_t i = 0;; ++i) {
+    CHECK_LT(i, kBlocks);
+    const auto first =
+        static_cast<uint16_t>(kPortMin + (start + i) % kBlocks * kPortsInBlock);
+    const std::string name = absl::StrCat("raregistry-ports-", first);
+    sockaddr_un address{.sun_family = AF_UNIX};
+    name.copy(address.sun_path + 1, name.size());
+    const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) +
+                                             1 + name.size());
+    if (bind(lock, reinterpret_cast<sockaddr*>(&address), size) == 0) {
+      return first;
+    }
+  }
 }
 
 }  // namespace
@@ -207,19 +235,13 @@ TemporaryFolder::~TemporaryFolder() {
 }
 
 std::vector<uint16_t> FreePorts(size_t count) {
-  uint32_t start = 0;
-  CHECK_EQ(getrandom(&start, sizeof(start), 0),
-           static_cast<ssize_t>(sizeof(start)));
+  static_assert(kPortMin % kPortsInBlock == 0);
+  thread_local uint16_t next = 0;
   std::vector<uint16_t> ports;
-  std::vector<int> held;  // until all are found: else one would be found twice
-  for (uint32_t i = 0; ports.size() < count; ++i) {
-    CHECK_LT(i, uint32_t{kPortMax - kPortMin});
-    const auto port = static_cast<uint16_t>(
-        kPortMin + (start + i) % uint32_t{kPortMax - kPortMin});
-    held.push_back(-1);
-    if (PortIsFree(port, &held.back())) ports.push_back(port);
+  for (; ports.size() < count; ++next) {
+    if (next % kPortsInBlock == 0) next = ReservePorts();
+    if (PortIsFree(next)) ports.push_back(next);
   }
-  for (int fd : held) close(fd);
   return ports;
 }
 

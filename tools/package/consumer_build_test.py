@@ -8,7 +8,6 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ import unittest
 
 import install
 import skip
+from ports import free_ports
 
 PROGRAM = """
 #include <raregistry/client.h>
@@ -66,20 +66,6 @@ def block_of(page, word):
     raise AssertionError(f"the page shows no {word}")
 
 
-PORTS_GIVEN = set()
-
-
-def free_port():
-    """The kernel may offer a port again, because no server has bound it yet."""
-    while True:
-        with socket.socket() as held:
-            held.bind(("127.0.0.1", 0))
-            port = held.getsockname()[1]
-        if port not in PORTS_GIVEN:
-            PORTS_GIVEN.add(port)
-            return port
-
-
 class FourWaysTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -92,7 +78,7 @@ class FourWaysTest(unittest.TestCase):
             f"--data_dir={folder}/data",
             "--node=1",
             "--cluster_token=four-ways",
-            f"--cluster=1=127.0.0.1:{free_port()}/127.0.0.1:{free_port()}",
+            "--cluster=1=127.0.0.1:{}/127.0.0.1:{}".format(*free_ports(2)),
         ]
         subprocess.run([REGISTRYD, "format"] + flags, check=True)
         member = subprocess.Popen(

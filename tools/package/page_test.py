@@ -17,17 +17,21 @@ import os
 import pathlib
 import re
 import shlex
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 
+import ports
+import skip
 from terminal import PROMPT, Terminal
 
 KEYS = {"^C": "\x03", "^D": "\x04"}
-BUILD_AND_TEST = ["./bazelw run //:demo", "./bazelw test //..."]
-FIXED_PORTS = [7101, 7102, 7103, 7200, 7201, 7202, 7203, 7280, 7281, 7282, 7283]
+BUILD_AND_TEST = [
+    "./bazelw run //:demo",
+    "./bazelw test //sim/...",
+    "./bazelw test //...",
+]
 # What differs from run to run. Both the page and the real output are rewritten.
 VARYING = [
     (r"(?<![\d.])\d+:\d+\b", "PROCESS"),
@@ -183,8 +187,8 @@ def isolate_network():
         command = ["env", "unshare", *flags, "sh", "-c", script, "sh"]
         if subprocess.run([*command, "true"], capture_output=True).returncode == 0:
             os.execvp("env", [*command, sys.executable, *sys.argv])
-    for port in FIXED_PORTS:  # Without a namespace, fail if a port is in use.
-        socket.create_server(("127.0.0.1", port)).close()
+    with skip.for_whole_file():
+        ports.take_turn()
 
 
 if __name__ == "__main__":

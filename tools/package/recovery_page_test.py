@@ -12,7 +12,7 @@ import sys
 import tempfile
 import unittest
 
-from consumer_build_test import free_port
+from ports import free_ports
 
 # `lose N ...`: the nodes are killed, and their disks are gone.
 BEGIN = """
@@ -83,7 +83,7 @@ class RecoveryPageTest(unittest.TestCase):
         def moved(text, folder):
             text = re.sub(
                 r"(?<=127\.0\.0\.1:)\d+",
-                lambda port: str(ports.setdefault(port.group(), free_port())),
+                lambda port: str(ports.setdefault(port.group(), free_ports(1)[0])),
                 text,
             )
             return text.replace("/tmp/", f"{folder}/")

@@ -8,7 +8,7 @@ def python_test(name, main, srcs = [], args = [], data = [], tags = [], **kwargs
         name = name,
         srcs = ["//tools/tidy:python_test.sh"],
         args = ["$(location %s)" % main] + args,
-        data = [main, "//tools/acceptance/harness:skip.py"] + srcs + data,
+        data = [main, "//tools/acceptance/harness:ports.py", "//tools/acceptance/harness:skip.py"] + srcs + data,
         tags = suite_tags(tags),
         **kwargs
     )

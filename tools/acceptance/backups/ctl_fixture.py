@@ -7,7 +7,8 @@ import tempfile
 import unittest
 from typing import Any
 
-from cluster import TIMEOUT, PIPES, REGISTRYD, Cluster, free_ports
+from cluster import TIMEOUT, PIPES, REGISTRYD, Cluster
+from ports import free_ports
 
 
 def run(*words: Any, **options: Any) -> subprocess.CompletedProcess[bytes]:

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 
 from authority import Authority
-from network import Namespaces, Network, entries
+from network import CLIENT_PORT, Namespaces, Network, entries
 
 ROOT = pathlib.Path.cwd()  # Bazel starts programs and tests in their runfiles.
 REGISTRYCTL = str(ROOT / "tools/registryctl")
@@ -32,7 +32,7 @@ class Deployment:
 
     def _list_nodes(self) -> None:
         self._shared["RAREGISTRY_CLUSTER"] = ",".join(entries(self.hosts))
-        self._endpoints = ",".join(f"{host}:7201" for host in self.hosts)
+        self._endpoints = ",".join(f"{host}:{CLIENT_PORT}" for host in self.hosts)
         if not self.isolated:
             for node, host in enumerate(self.hosts, start=1):
                 self._own[host]["RAREGISTRY_NODE"] = str(node)

@@ -9,7 +9,6 @@ import os
 import pathlib
 import queue
 import signal
-import socket
 import subprocess
 import tempfile
 import threading
@@ -18,19 +17,12 @@ import urllib.request
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from ports import free_ports
+
 # Bazel starts a test in its runfiles directory.
 REGISTRYD, REGISTRYCTL = "tools/registryd", "tools/registryctl"
 TIMEOUT = 60  # This limit, in seconds, only ends a test that hangs.
 PIPES: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-
-
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        ports = [one.getsockname()[1] for one in sockets]
-    return ports
 
 
 def until(condition: Callable[[], Any]) -> Any:
@@ -140,13 +132,10 @@ class Cluster:
     def reserve(self, *nodes: str) -> None:
         """Chooses the addresses of further nodes."""
         tables = (self.peers, self.clients, self.http)
-        # The kernel may offer a port again while its node is not running.
-        taken = {port for table in tables for port in table.values()}
-        ports = set(free_ports(3 * len(nodes) + len(taken))) - taken
         for node in nodes:
             self.peer_hosts[node] = self._host
             for table in tables:
-                table[node] = ports.pop()
+                (table[node],) = free_ports(1)
 
     def address(self, node: str) -> str:
         """Returns the peer address and the client address, as PEER/CLIENT."""

@@ -10,24 +10,26 @@ from collections.abc import Iterable
 
 import skip
 import supervisor
+from ports import free_ports
 
 CLONE_NEWUSER = 0x10000000
 CLONE_NEWNET = 0x40000000
+# A user's node may listen on the default ports of all loopback addresses.
+PEER_PORT, CLIENT_PORT = free_ports(2)
 
 Link = tuple[str, str]  # packets from the first address to the second
 
 
 def entries(hosts: Iterable[str]) -> list[str]:
     """Returns the entries of the `cluster` setting for one node on each host."""
-    return [f"{node}={host}:7101/{host}:7201" for node, host in enumerate(hosts, 1)]
+    return [
+        f"{node}={host}:{PEER_PORT}/{host}:{CLIENT_PORT}"
+        for node, host in enumerate(hosts, 1)
+    ]
 
 
 class Network:
-    """All hosts are on loopback.
-
-    Each has an address of its own. Outgoing connections use 127.0.0.1, so they cannot
-    take the port of a node while that node is down.
-    """
+    """All hosts are on loopback, each with an address of its own."""
 
     def __init__(self) -> None:
         self._prefix = f"127.{random.randint(1, 254)}.{random.randint(1, 254)}"

@@ -9,8 +9,9 @@ import tempfile
 import urllib.request
 
 import skip
-from cluster import free_ports, until
+from cluster import until
 from http_case import HttpCase, main
+from ports import free_ports
 
 PROMETHEUS = """
 scrape_configs:

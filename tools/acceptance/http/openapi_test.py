@@ -17,7 +17,8 @@ import sys
 import jsonschema
 import skip
 from http_case import HttpCase, main
-from cluster import TIMEOUT, free_ports, until
+from cluster import TIMEOUT, until
+from ports import free_ports
 
 OPENAPI_SCHEMA = "/usr/share/openapi-specification/schemas/v3.0/schema.json"
 METHODS = ("GET", "PUT", "POST", "DELETE")

@@ -20,7 +20,8 @@ import unittest
 import uuid
 
 import skip
-from cluster import TIMEOUT, Cluster, free_ports, until
+from cluster import TIMEOUT, Cluster, until
+from ports import free_ports
 
 REGISTRYD, REGISTRYCTL, PAGE = sys.argv[1:4]
 SPEEDUP = 1 if "--full-waits" in sys.argv else 20

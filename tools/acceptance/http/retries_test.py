@@ -7,7 +7,8 @@ relay_test.py repeats actor calls.
 import signal
 
 from http_case import HttpCase, main
-from cluster import free_ports, until
+from cluster import until
+from ports import free_ports
 
 
 class RetriesTest(HttpCase):

@@ -10,9 +10,9 @@ import sys
 import threading
 from collections.abc import Sequence
 
-from cluster import free_ports
 from journal import Failure, Journal
 from network import Network
+from ports import free_ports
 
 HERE = pathlib.Path(__file__).absolute().parent
 # Turns at the first key are long: faults meet them, and some outlast the lease. Turns

@@ -1,8 +1,6 @@
 """raregistry::Member in real processes.
 
     member_test.py APP REGISTRYD REGISTRYCTL
-
-The tests use the default ports, so they need a network namespace of their own.
 """
 
 import os
@@ -20,7 +18,8 @@ import urllib.request
 
 import skip
 from authority import Authority
-from cluster import free_ports, until
+from cluster import until
+from ports import free_ports, take_turn
 
 APP, REGISTRYD, REGISTRYCTL = (os.path.abspath(path) for path in sys.argv[1:4])
 # glibc installs handlers for its own signals 32 and 33 with the first thread.
@@ -518,4 +517,6 @@ class MemberTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    with skip.for_whole_file():
+        take_turn()
     unittest.main(argv=sys.argv[:1] + sys.argv[4:])

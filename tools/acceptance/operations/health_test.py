@@ -10,7 +10,8 @@ import sys
 import threading
 import unittest
 
-from cluster import TIMEOUT, Cluster, free_ports, until
+from cluster import TIMEOUT, Cluster, until
+from ports import free_ports
 from proxy import Proxy
 
 REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:3])

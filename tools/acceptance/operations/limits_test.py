@@ -13,7 +13,8 @@ import threading
 import unittest
 
 import skip
-from cluster import Cluster, free_ports, until
+from cluster import Cluster, until
+from ports import free_ports
 from proxy import Proxy
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]

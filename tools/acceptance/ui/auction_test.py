@@ -12,7 +12,8 @@ import time
 import unittest
 
 from browser import Browser
-from cluster import free_ports, until
+from cluster import until
+from ports import free_ports
 
 REGISTRYCTL, AUCTION = sys.argv[1:3]
 

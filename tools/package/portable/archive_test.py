@@ -7,7 +7,6 @@ import os
 import pathlib
 import platform
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -15,6 +14,7 @@ import unittest
 
 import skip
 import pack
+from ports import free_ports
 
 C_LIBRARY = re.compile(r"lib[cm]\.so\.6|ld-linux[\w-]*\.so\.\d")
 # OpenSSL cannot create a TLS context under this configuration.
@@ -62,11 +62,7 @@ def numbers(version):
 
 
 def free_addresses(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    addresses = [f"127.0.0.1:{held.getsockname()[1]}" for held in sockets]
-    for held in sockets:
-        held.close()
-    return addresses
+    return [f"127.0.0.1:{port}" for port in free_ports(count)]
 
 
 class ArchiveTest(unittest.TestCase):
