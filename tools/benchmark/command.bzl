@@ -1,8 +1,10 @@
 """Declares targets that run the benchmark."""
 
+load("@raregistry_rules//:defs.bzl", "sh_binary")
+
 def benchmark_command(name, args = []):
     """Runs the benchmark with `args`, followed by the caller's arguments."""
-    native.sh_binary(
+    sh_binary(
         name = name,
         testonly = True,
         srcs = ["//tools/benchmark:main.sh"],

@@ -10,6 +10,7 @@ Checkers are broken in the same way. With its checker broken, a bug must go unde
 in which that checker detected it.
 """
 
+load("@raregistry_rules//:defs.bzl", "sh_test")
 load("@rules_cc//cc:defs.bzl", "cc_binary", "cc_library")
 load("//tools/tidy:python_test.bzl", "python_test")
 load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
@@ -187,7 +188,7 @@ def mutant(name, bugs, tool = "simulate"):
 
 def bug_test(bug, script, binary, args, size):
     """Defines `<bug>_test`, which runs `script` with `binary` and `args` while `bug` is active."""
-    native.sh_test(
+    sh_test(
         name = bug.name + "_test",
         size = size,
         srcs = [script],

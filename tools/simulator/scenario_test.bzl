@@ -1,5 +1,7 @@
 """Runs scenario files as a test. See docs/fault-suites.md."""
 
+load("@raregistry_rules//:defs.bzl", "sh_test")
+
 _SIMULATE = str(Label("//tools:simulate"))
 
 def scenario_test(name, srcs, seeds = None, size = "medium", **kwargs):
@@ -14,7 +16,7 @@ def scenario_test(name, srcs, seeds = None, size = "medium", **kwargs):
     """
     if not srcs:
         fail("%s: `srcs` has no scenario file" % name)
-    native.sh_test(
+    sh_test(
         name = name,
         size = size,
         srcs = [str(Label("//tools/simulator:scenario_test.sh"))],

@@ -1,6 +1,7 @@
 """A precompiled header of g++, made with the flags of the build."""
 
 load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
+load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
 
 def _precompiled_impl(ctx):
     header = ctx.actions.declare_file(ctx.label.name + ".h")

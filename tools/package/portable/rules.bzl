@@ -1,6 +1,6 @@
 """Links programs with static libraries, and packs them into the release archive."""
 
-load("@rules_cc//cc:defs.bzl", "CcInfo")
+load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
 
 _LibrariesInfo = provider("The `deps` of a cc_binary.", fields = ["deps"])
 _LinkedInfo = provider("A static program and its link map.", fields = ["program", "map"])
