@@ -1,13 +1,25 @@
-"""A library built as C++20, whatever the workspace that uses it says."""
+"""Offers a library to other projects as C++20, without a second copy of Protobuf.
 
-load("@rules_cc//cc:defs.bzl", "CcInfo")
+A transition adds the compiler flag for a WORKSPACE project. A Bzlmod project must set the flag
+itself: it compiles Abseil from source, and Abseil's types depend on the language standard.
+"""
+
+load("@raregistry_rules//:defs.bzl", "BZLMOD")
+load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
 
 _CXXOPT = "//command_line_option:cxxopt"
 _STANDARD = "-std=c++20"
 
+_NEEDS_CXX20 = """\
+RaRegistry shares Abseil and Protobuf with your program, so the whole build must use C++20 or later.
+Add this line to the end of your .bazelrc:
+
+    build --cxxopt=-std=c++20 --host_cxxopt=-std=c++20
+"""
+
 def _cxx20_impl(settings, _attr):
     options = settings[_CXXOPT]
-    return {_CXXOPT: options if _STANDARD in options else options + [_STANDARD]}
+    return {_CXXOPT: options if BZLMOD or _STANDARD in options else options + [_STANDARD]}
 
 _cxx20 = transition(
     implementation = _cxx20_impl,
@@ -15,8 +27,32 @@ _cxx20 = transition(
     outputs = [_CXXOPT],
 )
 
+def _selects_cxx20_or_later(options):
+    standards = [option for option in options if option.startswith(("-std=", "--std="))]
+    return standards and "++2" in standards[-1]
+
+def _with_protobuf(library, protobuf):
+    """Links the project's own build of Protobuf instead of the copy that the transition made."""
+    shared = protobuf.linking_context.linker_inputs.to_list()
+    if not any([item.libraries for item in shared]):
+        return library  # An installed Protobuf is only a linker flag.
+    owners = [item.owner for item in shared]
+    inputs = library.linking_context.linker_inputs.to_list()
+    return CcInfo(
+        compilation_context = library.compilation_context,
+        linking_context = cc_common.create_linking_context(linker_inputs = depset(
+            [item for item in inputs if item.owner not in owners],
+            transitive = [protobuf.linking_context.linker_inputs],
+            order = "topological",
+        )),
+    )
+
 def _cxx20_library_impl(ctx):
     library = ctx.attr.library[0]
+    if not BZLMOD:
+        return [_with_protobuf(library[CcInfo], ctx.attr._protobuf[CcInfo]), library[DefaultInfo]]
+    if not _selects_cxx20_or_later(ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts):
+        fail(_NEEDS_CXX20)
     return [library[CcInfo], library[DefaultInfo]]
 
 # Hands on the cc_library named.
@@ -27,5 +63,7 @@ cxx20_library = rule(
         "_allowlist_function_transition": attr.label(
             default = "@bazel_tools//tools/allowlists/function_transition_allowlist",
         ),
+        "_protobuf": attr.label(default = "@com_google_protobuf//:protobuf"),
     },
+    fragments = ["cpp"],
 )
