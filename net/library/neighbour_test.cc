@@ -22,7 +22,8 @@ int main() {
   neighbour::Registry message;
   message.set_name("mine");
   const net::BlockingClient client;
-  raregistry::Client cluster({.timeout = std::chrono::milliseconds(0)});
+  raregistry::Client cluster(
+      {.endpoints = "127.0.0.1:1", .timeout = std::chrono::milliseconds(0)});
   const auto found = cluster.Unique("services").Lookup("orders");
   std::cout << found.error() << '\n';
   const bool good =

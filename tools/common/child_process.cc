@@ -72,8 +72,17 @@ bool PortIsFree(uint16_t port) {
   return result == 0;
 }
 
-// Reserves a block of ports until this process ends, in the same way as
-// tools/acceptance/harness/ports.py. Returns the block's first port.
+// tools/acceptance/harness/ports.py uses the same names.
+bool Reserve(int lock, const std::string& what) {
+  const std::string name = "raregistry-ports-" + what;
+  sockaddr_un address{.sun_family = AF_UNIX};
+  name.copy(address.sun_path + 1, name.size());
+  const auto size =
+      static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
+  return bind(lock, reinterpret_cast<sockaddr*>(&address), size) == 0;
+}
+
+// Reserves a block of ports until this process ends, and returns the first.
 uint16_t ReservePorts() {
   constexpr uint32_t kBlocks = (kPortMax - kPortMin) / kPortsInBlock;
   uint16_t start = 0;
@@ -84,14 +93,7 @@ uint16_t ReservePorts() {
     CHECK_LT(i, kBlocks);
     const auto first =
         static_cast<uint16_t>(kPortMin + (start + i) % kBlocks * kPortsInBlock);
-    const std::string name = absl::StrCat("raregistry-ports-", first);
-    sockaddr_un address{.sun_family = AF_UNIX};
-    name.copy(address.sun_path + 1, name.size());
-    const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) +
-                                             1 + name.size());
-    if (bind(lock, reinterpret_cast<sockaddr*>(&address), size) == 0) {
-      return first;
-    }
+    if (Reserve(lock, absl::StrCat(first))) return first;
   }
 }
 
@@ -233,6 +235,14 @@ TemporaryFolder::~TemporaryFolder() {
   std::error_code ignored;
   if (!keep_) std::filesystem::remove_all(path_, ignored);
 }
+
+DefaultPortsTurn::DefaultPortsTurn()
+    : lock_(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  CHECK_GE(lock_, 0);
+  while (!Reserve(lock_, "turn-7101")) usleep(100'000);
+}
+
+DefaultPortsTurn::~DefaultPortsTurn() { close(lock_); }
 
 std::vector<uint16_t> FreePorts(size_t count) {
   static_assert(kPortMin % kPortsInBlock == 0);

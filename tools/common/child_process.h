@@ -90,6 +90,18 @@ class TemporaryFolder {
   bool keep_ = false;
 };
 
+// Waits until no other test uses the default ports, and keeps others waiting.
+class DefaultPortsTurn {
+ public:
+  DefaultPortsTurn();
+  DefaultPortsTurn(const DefaultPortsTurn&) = delete;
+  DefaultPortsTurn& operator=(const DefaultPortsTurn&) = delete;
+  ~DefaultPortsTurn();
+
+ private:
+  int lock_;
+};
+
 // Ports on 127.0.0.1 that nobody uses now, outside of the range from which the
 // kernel picks ports for outgoing connections: one of those could take the
 // place of a node that is down for a moment.

@@ -55,6 +55,9 @@ class Run:
                 if text is not None:
                     (folder / place).mkdir(parents=True)
                     (folder / place / "os-release").write_text(text)
+            cgroup = folder / "sys/fs/cgroup"
+            cgroup.mkdir(parents=True)
+            (cgroup / "memory.max").write_text(f"{variables.pop('memory', 'max')}\n")
             environment = {
                 "PATH": name,
                 "HOME": name,
@@ -148,6 +151,11 @@ class BazelwTest(unittest.TestCase):
         self.assertFalse(services & set(Run(DEBIAN_12, "test").packages))
         asked = Run(DEBIAN_12, "test", RAREGISTRY_WITH="integration")
         self.assertLess(services, set(asked.packages))
+
+    def test_the_memory_limit_of_a_container_bounds_the_jobs(self):
+        for limit, flags in ((8 << 30, ["--jobs=4"]), ("max", []), (1 << 62, [])):
+            run = Run(DEBIAN_12, "test", "//...", memory=limit)
+            self.assertEqual(run.arguments, ["test", *flags, "//..."])
 
     def test_other_systems_announce_the_download_and_use_conda(self):
         for name, system in OTHER_SYSTEMS.items():

@@ -111,6 +111,7 @@ TEST_F(ProcessEnvironmentTest, SighupReadsTheLogLevelAgain) {
 
 // It belongs to the terminal that it was started in.
 TEST_F(ProcessEnvironmentTest, ADevelopmentClusterEndsWithItsTerminal) {
+  const DefaultPortsTurn turn;
   setenv("XDG_DATA_HOME", folder_.path().c_str(), 1);
   const std::string log = folder_.path() + "/log";
   const auto node = Start({kRegistryd}, log);

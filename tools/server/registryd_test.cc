@@ -237,6 +237,7 @@ TEST_F(RegistrydTest, TheEffectiveConfigIsAConfigFile) {
 }
 
 TEST_F(RegistrydTest, WithoutAFlagItIsAClusterOfItsOwn) {
+  const DefaultPortsTurn turn;
   setenv("XDG_DATA_HOME", folder_.path().c_str(), 1);
   for (int life = 0; life < 2; ++life) {
     auto child = ChildProcess::Start(

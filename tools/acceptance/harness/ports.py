@@ -4,6 +4,8 @@ A reservation is the name of an abstract Unix socket. Like a port, it belongs to
 network namespace, and the kernel releases it when its process ends.
 """
 
+from __future__ import annotations
+
 import errno
 import itertools
 import random
@@ -21,16 +23,16 @@ DEFAULT_PORTS = (7101, 7102, 7103, 7200, 7201, 7202, 7203, 7280, 7281, 7282, 728
 _BLOCKS = range(10_000, 32_000, 50)
 
 
-def _reserve(name: object) -> bool:
+def _reserve(name: object) -> int | None:
+    """Returns the descriptor that holds the reservation."""
     with socket.socket(socket.AF_UNIX) as lock:
         try:
             lock.bind(f"\0raregistry-ports-{name}")
         except OSError as error:
             if error.errno != errno.EADDRINUSE:
                 raise
-            return False
-        lock.detach()
-        return True
+            return None
+        return lock.detach()
 
 
 def _in_use(port: int) -> bool:
@@ -62,10 +64,16 @@ def free_ports(count: int) -> list[int]:
         return list(itertools.islice(_free, count))
 
 
+def wait_for_turn(ports: Sequence[int] = DEFAULT_PORTS) -> int:
+    """Returns a descriptor. Closing it ends the turn."""
+    while (lock := _reserve(f"turn-{ports[0]}")) is None:
+        time.sleep(0.1)
+    return lock
+
+
 def take_turn(ports: Sequence[int] = DEFAULT_PORTS) -> None:
     """Waits until no other test has `ports`. Skips if another program has one."""
-    while not _reserve(f"turn-{ports[0]}"):
-        time.sleep(0.1)
+    wait_for_turn(ports)
     # The processes of the previous test may still be exiting.
     deadline = time.monotonic() + 2
     while (taken := list(filter(_in_use, ports))) and time.monotonic() < deadline:

@@ -21,6 +21,7 @@ import urllib.error
 import urllib.request
 
 from cluster import Cluster, until
+from ports import wait_for_turn
 
 REGISTRYD, REGISTRYCTL = (os.path.abspath(path) for path in sys.argv[1:3])
 SERVER = os.path.abspath(sys.argv[4])
@@ -45,6 +46,7 @@ class PageTest(unittest.TestCase):
         block = re.search(r"(?:^    .*\n+)+", page, re.M).group()
         commands = re.findall(r"^    \$ (.*)\n((?:    [^$].*\n+)*)", block, re.M)
         self.assertGreater(len(commands), 5)
+        self.addCleanup(os.close, wait_for_turn())
         with tempfile.TemporaryDirectory() as directory:
             member = subprocess.Popen(
                 [REGISTRYD],
