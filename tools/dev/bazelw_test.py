@@ -6,6 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import skip
+
 BAZELW = Path("bazelw").resolve()
 DEBIAN_12 = 'PRETTY_NAME="Debian GNU/Linux 12"\nVERSION_ID="12"\nID=debian\n'
 DEBIAN_13 = 'PRETTY_NAME="Debian GNU/Linux 13"\nVERSION_ID="13"\nID=debian\n'
@@ -55,6 +57,8 @@ class Run:
                 if text is not None:
                     (folder / place).mkdir(parents=True)
                     (folder / place / "os-release").write_text(text)
+            (folder / "proc").mkdir()
+            (folder / "proc/meminfo").write_text("MemTotal: 32000000 kB\n")
             cgroup = folder / "sys/fs/cgroup"
             cgroup.mkdir(parents=True)
             (cgroup / "memory.max").write_text(f"{variables.pop('memory', 'max')}\n")
@@ -153,9 +157,11 @@ class BazelwTest(unittest.TestCase):
         self.assertLess(services, set(asked.packages))
 
     def test_the_memory_limit_of_a_container_bounds_the_jobs(self):
-        for limit, flags in ((8 << 30, ["--jobs=4"]), ("max", []), (1 << 62, [])):
-            run = Run(DEBIAN_12, "test", "//...", memory=limit)
-            self.assertEqual(run.arguments, ["test", *flags, "//..."])
+        own_settings = BAZELW.with_name(".bazelrc.user").exists()
+        skip.require(not own_settings, "a checkout without .bazelrc.user")
+        for limit, flags in ((8 << 30, ["--jobs=4"]), ("max", []), (64 << 30, [])):
+            run = Run(DEBIAN_12, "--batch", "test", "//...", memory=limit)
+            self.assertEqual(run.arguments, ["--batch", "test", *flags, "//..."])
 
     def test_other_systems_announce_the_download_and_use_conda(self):
         for name, system in OTHER_SYSTEMS.items():

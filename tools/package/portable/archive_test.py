@@ -162,6 +162,8 @@ class ArchiveTest(unittest.TestCase):
             FetchContent_MakeAvailable(raregistry)"""
         (project / "CMakeLists.txt").write_text(re.sub("find_package.*", fetch, CMAKE))
         run("cmake", "-B", "build", cwd=project)
+        flags = (project / "build/CMakeFiles/faults.dir/flags.make").read_text()
+        self.assertRegex(flags, "-DRAREGISTRY_ARCHIVE_[0-9a-f]{16}")
         link = (project / "build/CMakeFiles/faults.dir/link.txt").read_text()
         self.assertRegex(link, r"-simulation\.a .*-isolated\.a")
 

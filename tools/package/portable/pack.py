@@ -33,6 +33,9 @@ include("${CMAKE_CURRENT_LIST_DIR}/lib/cmake/raregistry/raregistryConfig.cmake")
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 # 2020-01-01. GNU tar warns about the time 0.
 ENTRY_TIME = 1577836800
+CMAKE_DIGEST = b"""set_property(TARGET raregistry::raregistry raregistry::isolated
+  APPEND PROPERTY INTERFACE_COMPILE_DEFINITIONS RAREGISTRY_ARCHIVE_%s)
+"""
 
 
 def query(*arguments: str) -> list[str]:
@@ -70,7 +73,9 @@ def library(inputs: list[pathlib.Path], version: str) -> dict[str, bytes]:
     files = install.contents(inputs, {"VERSION": version, "LIBDIR": "lib"})
     # As the only library, it also has the default name.
     files["lib/pkgconfig/raregistry.pc"] = files["lib/pkgconfig/raregistry-isolated.pc"]
-    files["CMakeLists.txt"] = CMAKE_LISTS
+    # Every archive has the same file times, so only a changed flag causes a rebuild.
+    digest = hashlib.sha256(checksums(files)).hexdigest()[:16]
+    files["CMakeLists.txt"] = CMAKE_LISTS + CMAKE_DIGEST % digest.encode()
     return files | {"WORKSPACE": b'workspace(name = "raregistry")\n'}
 
 
