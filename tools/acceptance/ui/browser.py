@@ -43,8 +43,10 @@ class Browser:
         self.errors: list[str] = []
         self._profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         command = [program, *FLAGS, f"--user-data-dir={self._profile.name}"]
-        if os.geteuid() == 0:
-            command.append("--no-sandbox")  # Chromium requires this of root.
+        # Chromium's sandbox refuses root, and needs namespaces. The pages are our own.
+        unshare = subprocess.run("unshare -r true", shell=True, capture_output=True)
+        if os.geteuid() == 0 or unshare.returncode != 0:
+            command.append("--no-sandbox")
         # Chromium reads descriptor 3 and writes descriptor 4. It gets no TMPDIR,
         # because Bazel's is too long for the path of a socket.
         self._process = subprocess.Popen(
