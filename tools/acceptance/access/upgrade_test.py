@@ -7,11 +7,13 @@ fail. An optional argument names another directory with the programs of 1.2.0.
 import contextlib
 import pathlib
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 import unittest
+from unittest import mock
 
 import skip
 import raregistry  # of release 1.2.0; see BUILD.bazel
@@ -33,6 +35,13 @@ for n in 1 2 3; do issue node$n IP:127.0.0.1,DNS:node$n; done
 issue program URI:{PROGRAM_NAME}
 mkdir client && cp ca.crt client
 """
+
+
+def lenient_context(*args, create=ssl.create_default_context, **options):
+    """Release 1.2 accepted this CA only before Python 3.13 made its checks strict."""
+    context = create(*args, **options)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 class Caller(threading.Thread):
@@ -108,6 +117,7 @@ class UpgradeTest(unittest.TestCase):
 
     def http_caller(self):
         """The Python package holds one name all the time, and takes others."""
+        self.enterContext(mock.patch("ssl.create_default_context", lenient_context))
         urls = ",".join(f"https://127.0.0.1:{n}" for n in self.cluster.http.values())
         options = {"tls": f"{self.tls}/client", "secret": self.secret}
         client = self.enterContext(raregistry.Client(urls, timeout=TIMEOUT, **options))
