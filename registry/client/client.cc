@@ -42,18 +42,6 @@ ClientRoute MakeRoute(const ClientOptions& options, uint64_t lane) {
 
 }  // namespace
 
-Error ErrorOf(const CallResult& result) {
-  return std::visit(
-      [](const auto& reply) {
-        if constexpr (requires { reply.error; }) {
-          return reply.error;
-        } else {
-          return Error::kOk;
-        }
-      },
-      result);
-}
-
 Client::Client(ClientOptions options, raft::Time now)
     : options_(std::move(options)), now_(now) {
   CHECK_GT(options_.in_flight_max, 0u);
@@ -148,24 +136,6 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   CutOffAttempts(lane, effects);
 }
 
-// A member closes a link to which it owes more than its bound. So the answers
-// themselves may break the link, and the same requests would break the next one
-// (simulate --seed=705319 at 7fa86fe):
-//   eleven commands were done, the leader died, all eleven go to the next one
-//   it knows the answers, which together exceed the bound of 500 bytes: closed
-//   and so on with every link, until the deadlines pass
-// The client narrows even if a keep-alive was answered: the member may do so
-// a turn before it closes the link. With one request out, nothing is to narrow.
-void Client::NarrowWindow(LaneState* lane) const {
-  if (lane->answered || lane->outstanding.size() < 2 ||
-      lane->window == UINT32_MAX) {
-    return;
-  }
-  const auto outstanding =
-      static_cast<uint32_t>(lane->outstanding.size() - lane->patient);
-  lane->window = std::max<uint32_t>(outstanding / 2, 1);
-}
-
 void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) {
@@ -174,7 +144,9 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   }
   const auto it = lane->outstanding.find(event.response.id);
   if (it == lane->outstanding.end()) return;
-  const Outstanding attempt = it->second;
+  Outstanding attempt = it->second;
+  // The time of a download is no distance.
+  if (std::exchange(lane->receiving, false)) attempt.probes = false;
   lane->outstanding.erase(it);
   if (options_.is_program) {
     lane->awaited.erase({attempt.sent + attempt.waits, event.response.id});
@@ -182,6 +154,7 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   }
   lane->last_answer = now_;
   if (IsGraceLane(*lane)) return OnGraceResponse(event.response, effects);
+  if (attempt.mark.in_flight > 0) MeasureLink(lane, attempt, event.response);
   if (ForgotSecret(lane, event.response)) {
     // Asked again over a link that says the secret anew.
     const Failure again{.error = Error::kUnavailable,
@@ -303,6 +276,7 @@ void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
   }
   call.lane = LaneFor(call.body);
   call.session = event.session;
+  call.extendable = event.extendable;
   CHECK_LT(event.session, sessions_.size());
   call.deadline =
       event.deadline.value_or(now_ + options_.deadline +
@@ -531,12 +505,21 @@ void Client::GiveUp(CallId id, Error error, std::string detail,
 
 void Client::ExpireCalls(ClientEffects* effects) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
+    const CallId id = deadlines_.begin()->second;
+    Call& call = calls_.at(id);
+    const LaneState& lane = lanes_[static_cast<size_t>(call.lane)];
+    if (call.extendable && now_ < lane.advancing_until &&
+        call.parked_until == raft::Time::Never()) {
+      deadlines_.erase(deadlines_.begin());
+      call.deadline = lane.advancing_until;
+      deadlines_.emplace(call.deadline, id);
+      continue;
+    }
     std::string detail = "no answer before the deadline";
     if (const std::string more = trouble(); !more.empty()) {
       detail += "; " + more;
     }
-    GiveUp(deadlines_.begin()->second, Error::kUnavailable, std::move(detail),
-           effects);
+    GiveUp(id, Error::kUnavailable, std::move(detail), effects);
   }
 }
 

@@ -5,7 +5,7 @@
 //
 // What it promises, call by call:
 //   - Exactly one CallDone for each StartCall, at its deadline at the latest
-//     (the first Tick at or after it).
+//     (the first Tick at or after it), unless the call is `extendable`.
 //   - A command is applied at most once, however often it was sent: it gets one
 //     (session, sequence) and keeps it through every retry.
 //   - Three different answers for three kinds of failure:
@@ -35,11 +35,10 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "raft/base/disk.h"
-#include "raft/base/fields.h"
 #include "raft/base/types.h"
-#include "raft/base/variant.h"
 #include "raft/io/raft_io.h"
+#include "registry/client/byte_window.h"
+#include "registry/client/client_io.h"
 #include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
 #include "registry/client/round_trip.h"
@@ -47,184 +46,6 @@
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
-
-// Names a call; chosen by the caller, unique among its unfinished calls. Calls
-// that wait are sent in the order of their ids.
-using CallId = raft::StrongNumber<struct CallIdTag>;
-
-// OpenSession and the operations of a leader (IsSessionless) are refused as
-// `invalid`: the client opens its own session. EndSession{0} ends it.
-// A ReadOperation is linearizable; a ReadRequest says what it demands.
-//
-// Changes, and the reads that release 1.0 did not have, go over links of their
-// own, to any member that understands them.
-// A KeepAliveRequest renews a session that the caller answers for: one that it
-// opened by ActFor. The client's own are renewed by themselves.
-struct CallBody
-    : std::variant<Operation, ReadOperation, StatusRequest, TransferRequest,
-                   ChangeMembersRequest, ReadRequest, KeepAliveRequest> {
-  RAREGISTRY_DECLARE_VARIANT(CallBody);
-};
-
-// Operation -> CommandReply, ReadOperation -> ReadReply, StatusRequest ->
-// StatusReply, TransferRequest -> TransferReply, ChangeMembersRequest ->
-// ChangeMembersReply, KeepAliveRequest -> KeepAliveReply; any of them may be a
-// Failure instead (never `not_leader`).
-using CallResult = ResponseBody;
-// kOk, the error of the reply, or the error of the failure.
-Error ErrorOf(const CallResult& result);
-
-// ---------------------------------------------------------------- events
-
-// `version`: what the member's release understands (raft/base/version.h).
-// `founding`: of its cluster; 0: it has just joined, or is of release 1.0.
-struct LinkOpened {
-  static constexpr std::string_view kName = "LinkOpened";
-  LinkId link;
-  raft::Version version = raft::kNewestVersion;
-  raft::FoundingId founding = {};
-  bool operator==(const LinkOpened&) const = default;
-  RAREGISTRY_FIELDS(link, version)  // all members of a run say one founding
-};
-// Why an address is no use to a client, as far as its answer tells.
-enum class WrongAddress : uint8_t {
-  kNone,
-  kForMembers,    // members talk with each other there
-  kOtherCluster,  // than the first that answered
-  kNoMember,      // something else answers
-  kOverheard,     // the secret would go there in clear text
-  kFull,          // the member has reached its limit on connections
-};
-// What Client::trouble says after the address of such a member.
-inline constexpr std::string_view kNodeIsFull =
-    " accepts no more connections: ";
-// The other side closed the link, it failed, or it was never opened.
-struct LinkClosed {
-  static constexpr std::string_view kName = "LinkClosed";
-  LinkId link;
-  WrongAddress wrong = WrongAddress::kNone;
-  std::string limit = {};  // with kFull
-  bool operator==(const LinkClosed&) const = default;
-  template <typename F>
-  void Fields(F&& f) const {
-    f("link", link);
-    if (wrong != WrongAddress::kNone) f("wrong", wrong);
-    if (!limit.empty()) f("limit", limit);
-  }
-};
-struct ResponseReceived {
-  static constexpr std::string_view kName = "ResponseReceived";
-  LinkId link;
-  ClientResponse response;
-  bool operator==(const ResponseReceived&) const = default;
-  RAREGISTRY_FIELDS(link, response)
-};
-// `deadline`: absolute; without one, ClientOptions::deadline from now.
-// `session`: with which of the client's sessions a command goes.
-struct StartCall {
-  static constexpr std::string_view kName = "StartCall";
-  CallId call;
-  CallBody body;
-  std::optional<raft::Time> deadline;
-  uint32_t session = 0;
-  bool operator==(const StartCall&) const = default;
-  template <typename F>
-  void Fields(F&& f) const {
-    f("call", call);
-    f("body", body);
-    f("deadline", deadline);
-    if (session != 0) f("session", session);
-  }
-};
-// Ends a read at once, as `unavailable`. If it waits for changes, its member
-// forgets it too. A call that has finished is ignored.
-struct CancelRead {
-  static constexpr std::string_view kName = "CancelRead";
-  CallId call;
-  bool operator==(const CancelRead&) const = default;
-  RAREGISTRY_FIELDS(call)
-};
-// Of a program, or of a client that has opened none so far: opens a session,
-// and another one whenever it is lost. Its commands wait until it is open. Once
-// for each number, from 0.
-struct WantSession {
-  static constexpr std::string_view kName = "WantSession";
-  uint32_t which = 0;
-  std::string nonce;                       // as ClientOptions::nonce
-  std::optional<raft::Duration> grace;     // likewise
-  std::optional<raft::Duration> ttl = {};  // replaces session_ttl; positive
-  bool operator==(const WantSession&) const = default;
-  RAREGISTRY_FIELDS(which, nonce, grace)
-};
-// Stops at once: every unfinished call is answered (as at its deadline), links
-// close, later calls are `unavailable`. The session is left as it is: a leased
-// one runs out, a permanent one stays. To end it, first call EndSession{}.
-struct CloseClient {
-  static constexpr std::string_view kName = "CloseClient";
-  bool operator==(const CloseClient&) const = default;
-  RAREGISTRY_FIELDS()
-};
-struct ClientEvent
-    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
-                   StartCall, CloseClient, WantSession, CancelRead> {
-  RAREGISTRY_DECLARE_VARIANT(ClientEvent);
-};
-
-// --------------------------------------------------------------- effects
-// (OpenLink and CloseLink are in client_route.h.)
-
-// Only on an open link. May be lost with the link.
-struct SendRequest {
-  static constexpr std::string_view kName = "SendRequest";
-  LinkId link;
-  ClientRequest request;
-  bool operator==(const SendRequest&) const = default;
-  RAREGISTRY_FIELDS(link, request)
-};
-struct CallDone {
-  static constexpr std::string_view kName = "CallDone";
-  CallId call;
-  CallResult result;
-  bool operator==(const CallDone&) const = default;
-  RAREGISTRY_FIELDS(call, result)
-};
-struct SessionOpened {
-  static constexpr std::string_view kName = "SessionOpened";
-  SessionId session;
-  bool operator==(const SessionOpened&) const = default;
-  RAREGISTRY_FIELDS(session)
-};
-// The cluster has ended the session, and with it every registration of it. Not
-// told after an EndSession of this client's own.
-struct SessionLost {
-  static constexpr std::string_view kName = "SessionLost";
-  SessionId session;
-  bool operator==(const SessionLost&) const = default;
-  RAREGISTRY_FIELDS(session)
-};
-// The endpoints lead to another cluster now, whose revisions begin anew. Told
-// after each SessionLost that follows from it.
-struct ClusterReplaced {
-  static constexpr std::string_view kName = "ClusterReplaced";
-  bool operator==(const ClusterReplaced&) const = default;
-  RAREGISTRY_FIELDS()
-};
-// A session of a program has lost names, or may have.
-struct NamesRemoved {
-  static constexpr std::string_view kName = "NamesRemoved";
-  SessionId session;
-  Removals removals;
-  bool operator==(const NamesRemoved&) const = default;
-  RAREGISTRY_FIELDS(session, removals)
-};
-struct ClientEffect
-    : std::variant<OpenLink, CloseLink, SendRequest, CallDone, SessionOpened,
-                   SessionLost, ClusterReplaced, NamesRemoved> {
-  RAREGISTRY_DECLARE_VARIANT(ClientEffect);
-};
-using ClientEffects = std::vector<ClientEffect>;
-
-// --------------------------------------------------------------- machine
 
 // Pure: no clock, entropy, thread or socket. Copyable, deeply. Time is what the
 // last Tick said.
@@ -278,6 +99,8 @@ class Client {
   LinkId session_link() const {
     return lanes_[0].route.Ready(now_) ? lanes_[0].route.link() : LinkId();
   }
+  // The link of a program's lists and views.
+  LinkId list_link() const { return lanes_[2].route.link(); }
   // The last failure that was met, in the words of the failures' details; may
   // be empty.
   std::string trouble() const;
@@ -317,6 +140,7 @@ class Client {
     // An earlier attempt may have entered a log: it was cut off without an
     // answer, or was answered `outcome_unknown`.
     bool maybe_done = false;
+    bool extendable = false;
     raft::Time parked_until = raft::Time::Never();  // Never: it is not
     std::string fails_with = {};  // at `parked_until`, unless it is empty
   };
@@ -337,6 +161,7 @@ class Client {
     raft::Time sent;
     raft::Duration waits;  // so long the member may wait for a change
     bool probes = false;   // its response time is a sample for RoundTrip
+    ByteWindow::Mark mark = {};
   };
 
   // The client leaves this link for another member once every outstanding
@@ -378,7 +203,11 @@ class Client {
     absl::btree_set<std::pair<raft::Time, uint64_t>> awaited;
     size_t patient = 0;              // of them, those that the member may keep
     absl::btree_set<CallId> others;  // but commands
-    raft::Time last_answer;
+    ByteWindow bytes;
+    raft::Time last_answer;  // or part of one
+    bool receiving = false;  // a large response is incomplete
+    // A large transfer has advanced, and counts as stalled only from then on.
+    raft::Time advancing_until;
     bool answered = false;  // a call was answered over this link
     // How many may be outstanding: in_flight_max, or half of what was so when
     // the link broke before `answered`; one more with every answer.
@@ -431,6 +260,7 @@ class Client {
   void OnEvent(const LinkOpened& event, ClientEffects* effects);
   void OnEvent(const LinkClosed& event, ClientEffects* effects);
   void OnEvent(ResponseReceived&& event, ClientEffects* effects);
+  void OnEvent(const BytesArrived& event, ClientEffects* effects);
   void OnEvent(StartCall&& event, ClientEffects* effects);
   void OnEvent(const CloseClient& event, ClientEffects* effects);
   void OnEvent(const WantSession& event, ClientEffects* effects);
@@ -463,6 +293,9 @@ class Client {
   void CutOffAttempts(LaneState* lane, ClientEffects* effects);
   void NarrowWindow(LaneState* lane) const;
   uint32_t WindowMax() const;
+  void MeasureLink(LaneState* lane, const Outstanding& attempt,
+                   const ClientResponse& response);
+  raft::Duration StallLimit() const;
   void Dial(LaneState* lane, ClientEffects* effects);
   // Whether the cluster, or this release of its leader, is too old for the
   // call, or the account has used up its requests for now.
@@ -542,6 +375,8 @@ class Client {
   // The one that is open under this number, or nullptr.
   SessionState* SessionOf(SessionId id);
   raft::Duration KeepAliveInterval(const SessionState& session) const;
+  // Of all sessions. Without a lease, it is the default lease.
+  raft::Duration ShortestLease() const;
   raft::Time KeepAliveDue(const SessionState& session) const;
   // Every sequence below has been answered to the caller.
   static Sequence LowWater(const SessionState& session);

@@ -16,6 +16,8 @@ namespace {
 // How often attempt_timeout may double while no response arrives.
 constexpr uint32_t kPatienceDoublingsMax = 2;
 constexpr raft::Duration kIdle = raft::Millis(10'000);
+// For this long, plus a round trip, commands may queue in the network.
+constexpr raft::Duration kQueueTime = raft::Millis(250);
 
 }  // namespace
 
@@ -75,6 +77,41 @@ bool Client::ForgotSecret(LaneState* lane, const ClientResponse& response) {
   return false;
 }
 
+// On a congested link, TCP pauses for seconds after repeated losses.
+raft::Duration Client::StallLimit() const {
+  return raft::Duration(5 * options_.attempt_timeout.value());
+}
+
+void Client::OnEvent(const BytesArrived& event, ClientEffects* /*effects*/) {
+  LaneState* lane = LaneOf(event.link);
+  if (lane == nullptr) return;
+  lane->receiving = true;
+  lane->last_answer = now_;
+  lane->advancing_until = now_ + StallLimit();
+}
+
+// A keep-alive waits for the window and for one more command. If that command
+// takes a third of the lease, an eighth is left for the window.
+void Client::MeasureLink(LaneState* lane, const Outstanding& attempt,
+                         const ClientResponse& response) {
+  if (const auto* reply = std::get_if<CommandReply>(&response.body)) {
+    lane->bytes.OnReply(*reply);
+  }
+  if (!lane->bytes.Confirm(attempt.mark, now_) ||
+      attempt.waits > raft::Duration(0) ||
+      std::holds_alternative<Failure>(response.body)) {
+    return;
+  }
+  const int64_t lease = ShortestLease().value();
+  const int64_t distance = std::min(round_trip_.estimate().value(), lease / 6);
+  const int64_t queue = std::min(distance + kQueueTime.value(), lease / 8);
+  lane->bytes.Adapt(attempt.mark, now_ - attempt.sent,
+                    raft::Duration(distance + queue));
+  if (attempt.mark.in_flight >= ByteWindow::kBytesMin) {
+    lane->advancing_until = now_ + StallLimit();
+  }
+}
+
 raft::Time Client::SilenceLimit(const LaneState& lane) const {
   if (lane.outstanding.empty() || IsGraceLane(lane)) return raft::Time::Never();
   raft::Duration limit(options_.attempt_timeout.value()
@@ -84,6 +121,13 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
   //   every call waits 3.2 s for n5, and then for the dials to two dead members
   limit =
       std::min(limit, std::max(options_.attempt_timeout, options_.deadline));
+  // No byte arrives during an upload. The leader check still finds the
+  // successor of a frozen leader.
+  if (const raft::Duration upload = lane.bytes.UploadTime(); upload > limit) {
+    const raft::Duration third(ShortestLease().value() / 3);
+    limit = std::max(limit, std::min(upload, third));
+  }
+  if (lane.receiving) limit = std::max(limit, StallLimit());
   const Outstanding& oldest = lane.outstanding.begin()->second;
   raft::Time end =
       lane.awaited.empty()
@@ -155,7 +199,8 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
 
 void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
   EndDetour(lane, effects);
-  lane->known = lane->stale = false;
+  lane->known = lane->stale = lane->receiving = false;
+  lane->bytes = {};
   const auto cut = std::move(lane->outstanding);
   lane->outstanding.clear();
   lane->awaited.clear();
@@ -249,6 +294,24 @@ void Client::Dial(LaneState* lane, ClientEffects* effects) {
   }
 }
 
+// A member closes a link to which it owes more than its bound. So the answers
+// themselves may break the link, and the same requests would break the next one
+// (simulate --seed=705319 at 7fa86fe):
+//   eleven commands were done, the leader died, all eleven go to the next one
+//   it knows the answers, which together exceed the bound of 500 bytes: closed
+//   and so on with every link, until the deadlines pass
+// The client narrows even if a keep-alive was answered: the member may do so
+// a turn before it closes the link. With one request out, nothing is to narrow.
+void Client::NarrowWindow(LaneState* lane) const {
+  if (lane->answered || lane->outstanding.size() < 2 ||
+      lane->window == UINT32_MAX) {
+    return;
+  }
+  const auto outstanding =
+      static_cast<uint32_t>(lane->outstanding.size() - lane->patient);
+  lane->window = std::max<uint32_t>(outstanding / 2, 1);
+}
+
 uint32_t Client::WindowMax() const {
   return std::min<uint32_t>(options_.in_flight_max * pipeline(),
                             kReplyWindow - 1);
@@ -262,7 +325,12 @@ uint32_t Client::WindowMax() const {
 void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
   while (lane->outstanding.size() - lane->patient < lane->window) {
     const CallId* const next = NextToSend(*lane);
-    if (next == nullptr) return;
+    if (next == nullptr) {
+      if (!lane->bytes.open() && HasToSend(*lane) && lane->bytes.BeginProbe()) {
+        Emit(lane, KeepAliveAttempt{}, KeepAliveRequest{}, effects);
+      }
+      return;
+    }
     if (!IsTooOldFor(*lane, *next)) {
       Send(lane, *next, effects);
     } else if (lane == &lanes_[0]) {
@@ -336,7 +404,7 @@ void Client::MoveToThird(CallId id) {
 const CallId* Client::NextToSend(const LaneState& lane) const {
   const CallId* next = nullptr;
   if (!lane.others.empty()) next = &*lane.others.begin();
-  if (&lane != &lanes_[0]) return next;
+  if (&lane != &lanes_[0] || !lane.bytes.open()) return next;
   for (const SessionState& session : sessions_) {
     if (session.commands.empty()) continue;
     const auto& [sequence, id] = *session.commands.begin();
@@ -351,6 +419,7 @@ const CallId* Client::NextToSend(const LaneState& lane) const {
 void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
   Call& call = calls_.at(id);
   Dequeue(id, call);
+  std::string encoded;
   if (auto* command = std::get_if<Command>(&call.body)) {
     SessionState& session = sessions_[call.session];
     if (command->sequence == Sequence()) {
@@ -364,14 +433,16 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
     command->acknowledged = LowWater(session);
     CHECK_LE(command->acknowledged, command->sequence);
     CHECK_LT(command->sequence - command->acknowledged, kReplyWindow);
+    encoded = EncodeCommand(*command);
+    lane->bytes.OnCommand(std::ssize(encoded), now_);
   }
   ClientRequest& request = BeginRequest(
       lane, id, PatienceOf(std::get_if<ReadRequest>(&call.body)), effects);
   call.request = request.id;
   std::visit(
-      [&request]<typename Kind>(const Kind& body) {
+      [&]<typename Kind>(const Kind& body) {
         if constexpr (std::is_same_v<Kind, Command>) {
-          request.body = CommandRequest{raft::Bytes(EncodeCommand(body))};
+          request.body = CommandRequest{raft::Bytes(std::move(encoded))};
         } else {
           request.body.emplace<Kind>(body);
         }
@@ -409,12 +480,15 @@ ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
                                     raft::Duration waits,
                                     ClientEffects* effects) {
   const uint64_t request = ++last_request_;
-  // A keep-alive bypasses the member's queues, so it also counts under load.
+  const ByteWindow::Mark mark = lane->bytes.mark();
+  // A keep-alive bypasses the member's queues, so it also counts under load,
+  // unless it waits behind much of this client's own data.
   const bool probes = waits == raft::Duration(0) &&
+                      mark.in_flight < ByteWindow::kBytesMin * 3 / 2 &&
                       (lane->outstanding.size() == lane->patient ||
                        std::holds_alternative<KeepAliveAttempt>(asker));
   lane->outstanding.try_emplace(lane->outstanding.end(), request,
-                                Outstanding{asker, now_, waits, probes});
+                                Outstanding{asker, now_, waits, probes, mark});
   if (options_.is_program) {
     lane->awaited.emplace(now_ + waits, request);
     if (waits > raft::Duration(0)) ++lane->patient;

@@ -42,6 +42,15 @@ raft::Duration Client::KeepAliveInterval(const SessionState& session) const {
       std::max<int64_t>(session.ttl.value() / options_.keep_alives, 1));
 }
 
+raft::Duration Client::ShortestLease() const {
+  std::optional<raft::Duration> shortest;
+  for (const SessionState& session : sessions_) {
+    if (!Leased(session)) continue;
+    shortest = std::min(session.ttl, shortest.value_or(session.ttl));
+  }
+  return shortest.value_or(raft::Millis(10'000));
+}
+
 raft::Time Client::KeepAliveDue(const SessionState& session) const {
   const LaneState& lane = lanes_[0];
   if (session.keep_alive_outstanding || !lane.route.Ready(now_) ||

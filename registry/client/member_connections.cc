@@ -10,6 +10,12 @@
 #include "registry/wire/protocol_codec.h"
 
 namespace raregistry::registry {
+namespace {
+
+// A smaller response fits into one packet.
+constexpr size_t kLargeResponseBytes = 1 << 10;
+
+}  // namespace
 
 struct MemberConnections::Connection {
   ConnectionId id;
@@ -96,7 +102,13 @@ void MemberConnections::OnBytes(ConnectionId id, std::string_view bytes) {
   while (true) {
     raft::Frame frame;
     const auto result = connection->decoder.Next(&frame);
-    if (result == raft::FrameDecoder::Result::kNeedMore) return;
+    if (result == raft::FrameDecoder::Result::kNeedMore) {
+      if (connection->hello_received &&
+          connection->decoder.buffered_bytes() >= kLargeResponseBytes) {
+        happened_(BytesArrived{connection->link});
+      }
+      return;
+    }
     if (result == raft::FrameDecoder::Result::kBad ||
         !OnFrame(connection, frame)) {
       if (!connection->hello_received &&

@@ -22,7 +22,7 @@ namespace raregistry::registry {
 
 class MemberConnections {
  public:
-  // LinkOpened, LinkClosed or ResponseReceived.
+  // LinkOpened, LinkClosed, BytesArrived or ResponseReceived.
   using Happened = std::function<void(ClientEvent&&)>;
 
   // `transport` outlives this object. `options.seed` must differ for every

@@ -77,6 +77,8 @@ class View {
   bool listing() const { return listing_; }
   // Whether the last response took a listing further than any earlier attempt.
   bool advanced() const { return advanced_; }
+  // Whether the next request is for a page that would do so.
+  bool NeedsNewPage() const { return NeedsPage() && pages_ >= most_pages_; }
   // The total size of the view, including an incomplete listing or revision.
   size_t entries() const {
     return registrations_.size() + list_.size() + part_.size();

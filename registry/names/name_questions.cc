@@ -147,7 +147,10 @@ void Names::OnHolders(QuestionId id, CallResult result, NameEffects* effects) {
   deadline = std::max(deadline, now_ + timeout);
   const CallId call(++last_call_);
   calls_.emplace(call, id);
-  effects->push_back(StartCall{call, holders.Next(), deadline});
+  effects->push_back(StartCall{.call = call,
+                               .body = holders.Next(),
+                               .deadline = deadline,
+                               .extendable = true});
 }
 
 void Names::Answer(QuestionId id, CallResult result, NameEffects* effects) {

@@ -98,6 +98,13 @@ void Program::OnEvent(LinkOpened event, ProgramEffects* effects) {
 void Program::OnEvent(LinkClosed event, ProgramEffects* effects) {
   ToClient(event, effects);
 }
+void Program::OnEvent(BytesArrived event, ProgramEffects* effects) {
+  ToClient(event, effects);
+  if (event.link != client_.list_link()) return;
+  ViewsEffects wanted;
+  views_.OnProgress(now_, &wanted);
+  OnViews(std::move(wanted), effects);
+}
 void Program::OnEvent(ResponseReceived event, ProgramEffects* effects) {
   ToClient(std::move(event), effects);
 }
@@ -201,10 +208,16 @@ CallId Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
                          uint32_t session, ProgramEffects* effects) {
   const CallId id = names_.TakeCall();
   own_calls_.emplace(id, call);
+  // No caller has chosen these deadlines. An eviction's evidence gets stale.
+  const auto* tag = std::get_if<RequestTag>(&call);
+  const bool extendable =
+      std::holds_alternative<ViewId>(call) ||
+      (tag != nullptr && tag->purpose != RequestTag::Purpose::kEvict);
   ToClient(StartCall{.call = id,
                      .body = std::move(body),
                      .deadline = deadline,
-                     .session = session},
+                     .session = session,
+                     .extendable = extendable},
            effects);
   return id;
 }

@@ -51,6 +51,7 @@ void Views::Start(const Unchecked& view, Revision current,
 
 void Views::Ask(ViewId id, Open* open, ViewsEffects* effects, bool retry) {
   open->asks = true;
+  if (open->view.NeedsNewPage()) loading_.insert(id);
   effects->push_back(ViewRequest{id, open->view.Next(), retry});
 }
 
@@ -62,6 +63,7 @@ void Views::TakeMore(ViewId view, ViewsEffects* effects) {
 void Views::End(ViewId view, ViewsEffects* effects) {
   unchecked_.erase(view);
   open_.erase(view);
+  loading_.erase(view);
   monitors_.End(view, effects);
   effects->push_back(CancelViewRequest{view});
 }
@@ -73,6 +75,7 @@ void Views::EndAll(const CallResult& why, ViewsEffects* effects) {
   for (const auto& [id, open] : std::exchange(open_, {})) {
     effects->push_back(ViewOver{id, why});
   }
+  loading_.clear();
   monitors_.EndAll(why, effects);
 }
 
@@ -83,6 +86,7 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   }
   Open& open = found->second;
   open.asks = false;
+  loading_.erase(view);
   if (std::exchange(open.stale, false)) return Ask(view, &open, effects);
   const Error error = ErrorOf(result);
   if (EndsView(error)) {
@@ -113,6 +117,16 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   effects->push_back(ViewResponse{view, std::move(news), gap,
                                   open.view.listing(), open.view.advanced()});
   if (!pauses) Ask(view, &open, effects);
+}
+
+void Views::OnProgress(raft::Time now, ViewsEffects* effects) {
+  constexpr raft::Duration kInterval = raft::Millis(250);
+  if (now < next_progress_) return;
+  next_progress_ = now + kInterval;
+  for (const ViewId view : loading_) {
+    effects->push_back(
+        ViewResponse{.view = view, .listing = true, .advanced = true});
+  }
 }
 
 void Views::OnOtherCluster() {

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "raft/base/types.h"
 #include "registry/client/view.h"
 #include "registry/program/monitors.h"
@@ -27,6 +28,8 @@ class Views {
   void EndAll(const CallResult& why, ViewsEffects* effects);
   void OnKind(ViewId view, const CallResult& result, ViewsEffects* effects);
   void OnAnswer(ViewId view, CallResult result, ViewsEffects* effects);
+  // Part of a page has arrived. That is progress for all waiting listings.
+  void OnProgress(raft::Time now, ViewsEffects* effects);
   // A member has answered this program at that revision.
   void Saw(Revision revision) { seen_ = std::max(seen_, revision); }
   // The client has moved to another cluster, whose revisions may be lower.
@@ -51,13 +54,14 @@ class Views {
 
   // `current` is the revision at which the kind was checked, or 0.
   void Start(const Unchecked& view, Revision current, ViewsEffects* effects);
-  static void Ask(ViewId id, Open* open, ViewsEffects* effects,
-                  bool retry = false);
+  void Ask(ViewId id, Open* open, ViewsEffects* effects, bool retry = false);
 
   raft::Duration wait_;
   Revision seen_;
   std::map<ViewId, Unchecked> unchecked_;
   absl::btree_map<ViewId, Open> open_;
+  absl::btree_set<ViewId> loading_;  // their requests will advance a listing
+  raft::Time next_progress_;
   Monitors monitors_;
 };
 

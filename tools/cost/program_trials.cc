@@ -103,6 +103,12 @@ ProgramCost ListOne(Scene* scene) {
   return scene->Measure([&] { List(scene, kPeer); });
 }
 
+ProgramCost ReceivePart(Scene* scene) {
+  List(scene, kPeer);  // opens the link
+  return Only(scene, registry::BytesArrived{
+                         scene->own->program().client().list_link()});
+}
+
 ProgramCost WaitForName(Scene* scene) {
   const std::string key = scene->world.NewKey();
   return scene->Measure([&] {
@@ -272,6 +278,7 @@ auto RunOf(const raft::Tick&) { return IdleTick; }
 auto RunOf(const registry::LinkOpened&) { return Reconnect; }
 auto RunOf(const registry::LinkClosed&) { return Reconnect; }
 auto RunOf(const registry::ResponseReceived&) { return LookUp; }
+auto RunOf(const registry::BytesArrived&) { return ReceivePart; }
 auto RunOf(const registry::HostOpened&) { return RedialServer; }
 auto RunOf(const registry::HostClosed&) { return RedialServer; }
 auto RunOf(const registry::MessageAnswered&) { return CallServer; }

@@ -1,0 +1,107 @@
+// How a client uses a link of limited bandwidth.
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "registry/client/client_test_hand.h"
+
+namespace raregistry::registry::client_test {
+namespace {
+
+struct Upload {
+  int64_t bytes_per_ms = 0;
+  int64_t round_trip_ms = 1;
+  int64_t disk_ms = 0;
+  size_t value_bytes = 30'000;
+  uint64_t count = 200;
+};
+
+// Returns the simulated milliseconds. No command may be repeated, and the lease
+// must hold throughout.
+int64_t TimeOf(const Upload& upload) {
+  Hand hand;
+  hand.OpenSessionNow();
+  for (uint64_t call = 1; call <= upload.count; ++call) {
+    const Register write{.registry = "r",
+                         .key = "k",
+                         .value = std::string(upload.value_bytes, 'v')};
+    hand.Start(call, Operation(write), Time::Never());
+  }
+  std::multimap<Time, ClientResponse> responses;
+  Time link_free;
+  while (hand.done.size() < upload.count && !testing::Test::HasFailure()) {
+    for (const ClientRequest& request : std::exchange(hand.requests, {})) {
+      link_free = std::max(link_free, hand.now);
+      ClientResponse response{request.id, KeepAliveReply{}};
+      int64_t delay_ms = upload.round_trip_ms;
+      if (const auto* write = std::get_if<CommandRequest>(&request.body)) {
+        link_free =
+            link_free + raft::Micros(1'000 * std::ssize(write->command.view()) /
+                                     upload.bytes_per_ms);
+        response.body = CommandReply{};
+        delay_ms += upload.disk_ms;
+      }
+      responses.emplace(link_free + Millis(delay_ms), response);
+    }
+    const auto next = responses.begin();
+    hand.TickTo(std::min(next->first, hand.client.NextDeadline()));
+    EXPECT_GT(hand.client.session_valid_until(), hand.now);
+    EXPECT_TRUE(hand.closes.empty());
+    if (next->first > hand.now) continue;
+    hand.Step(ResponseReceived{hand.link, responses.extract(next).mapped()});
+  }
+  return (hand.now - Time(0)).value() / 1'000;
+}
+
+TEST(SlowLinkTest, WritesFillTheLinkAndKeepTheLease) {
+  EXPECT_LT(TimeOf({.bytes_per_ms = 125}), 49'000);
+  EXPECT_LT(TimeOf({.bytes_per_ms = 250, .round_trip_ms = 80}), 25'000);
+}
+
+TEST(SlowLinkTest, OneWriteMayTakeAlmostAThirdOfTheLease) {
+  EXPECT_LT(TimeOf({.bytes_per_ms = 21, .value_bytes = 60'000, .count = 20}),
+            58'000);
+}
+
+TEST(SlowLinkTest, AFastDistantLinkGetsAWideWindow) {
+  EXPECT_LT(TimeOf({.bytes_per_ms = 125'000, .round_trip_ms = 80}), 10 * 80);
+}
+
+TEST(SlowLinkTest, ASlowDiskDoesNotNarrowTheWindow) {
+  EXPECT_LT(TimeOf({.bytes_per_ms = 125'000, .disk_ms = 400}), 5 * 400);
+}
+
+TEST(SlowLinkTest, LargeRepliesNarrowTheWindow) {
+  ByteWindow window;
+  const CommandReply large{.previous = std::string(60'000, 'v')};
+  window.OnReply(large);
+  window.OnReply(large);
+  window.OnCommand(/*bytes=*/50, Time(0));
+  EXPECT_FALSE(window.open());
+}
+
+TEST(SlowLinkTest, ArrivingBytesPostponeOnlyExtendableDeadlines) {
+  Hand hand;
+  hand.OpenSessionNow();
+  const Time lease_end = hand.client.session_valid_until();
+  hand.Step(StartCall{.call = CallId(1), .body = Get("k"), .extendable = true});
+  hand.Start(2, Get("k"));
+  while (hand.now < Time(0) + Millis(20'000)) {
+    hand.RunTo(hand.now + Millis(500));
+    hand.Step(BytesArrived{hand.link});
+  }
+  EXPECT_TRUE(hand.closes.empty());
+  EXPECT_FALSE(hand.done.contains(1));
+  EXPECT_EQ(hand.ResultOf(2), Error::kUnavailable);
+  EXPECT_EQ(hand.client.session_valid_until(), lease_end);
+
+  hand.RunTo(hand.now + Millis(5'000));
+  EXPECT_FALSE(hand.closes.empty());
+  EXPECT_EQ(hand.ResultOf(1), Error::kUnavailable);
+}
+
+}  // namespace
+}  // namespace raregistry::registry::client_test
