@@ -240,6 +240,10 @@ void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
 
 void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
   const bool resumed = links_.OnHeard(event.address, env->now);
+  if (polls()) {
+    links_.OnBytes(event.address, event.message != MessageId(kProgressId),
+                   env->now);
+  }
   const auto found = attempts_.find(event.message.value());
   if (found != attempts_.end() &&
       routes_.at(found->second.route).at.address == event.address) {
@@ -428,7 +432,15 @@ void ActorCalls::OnTick(Env* env) {
     const bool overslept =
         deadline > before && env->now - deadline >= kOverslept;
     if (overslept && calls_.at(number).attempt != 0) continue;
-    changed.push_back(calls_.at(number).route);
+    // A poll's response may be the slow one, or wait behind it.
+    const Call& call = calls_.at(number);
+    const auto advanced = links_.AdvancedAt(routes_.at(call.route).at.address);
+    if (call.attempt != 0 && advanced.has_value() &&
+        env->now < *advanced + env->options.poll_timeout) {
+      SetDeadline(number, *advanced + env->options.poll_timeout);
+      continue;
+    }
+    changed.push_back(call.route);
     Expire(number, env);
   }
   for (const RouteId id : changed) Pump(id, env);

@@ -37,6 +37,10 @@ class HostLinks {
   // The connection has opened or delivered a response. Returns whether this
   // ends a wait for the host.
   bool OnHeard(const std::string& address, raft::Time now);
+  // Bytes of a response have arrived, which may be its last ones.
+  void OnBytes(const std::string& address, bool complete, raft::Time now);
+  // When part of a slow response last arrived.
+  std::optional<raft::Time> AdvancedAt(const std::string& address) const;
   void OnClosed(const std::string& address, raft::Time now);
   void OnChecked(const std::string& address, raft::Time now);
   void Close(const std::string& address, ActorEnvironment* env);
@@ -60,6 +64,8 @@ class HostLinks {
     raft::Time first_failure;
     raft::Time last_failure;
     raft::Time check_at;  // Never() while a check is outstanding
+    std::optional<raft::Time> receiving_since;  // an incomplete response
+    std::optional<raft::Time> advanced_at;
     RouteId checked;
     std::set<RouteId> routes;
   };

@@ -124,6 +124,19 @@ class PollTest : public testing::Test {
 
 using Subscribers = std::vector<uint64_t>;
 
+TEST_F(PollTest, AResponseThatKeepsArrivingOutlastsTheTimeout) {
+  Watch(1);
+  FindHolder();
+  const SendActorRequest poll = Sent();
+  for (int i = 0; i < 16; ++i) {
+    Pass(500);
+    Reply({.address = poll.address, .request = {.id = kProgressId}}, "",
+          CallOutcome::kNoProcess);
+  }
+  Reply(poll, "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+}
+
 TEST_F(PollTest, ANewcomerWaitsForAPollThatBeginsAfterIt) {
   Watch(1);
   FindHolder();

@@ -108,6 +108,12 @@ enum class CallOutcome : uint8_t {
 // FORMAT: the digest of a kReplied or kRejected response. It is never 0.
 uint64_t DigestOfResponse(bool rejected, std::string_view text);
 
+// No request has this id. A response with it only shows that a large message is
+// advancing, and callers of every release take it as a sign of life.
+inline constexpr uint64_t kProgressId = UINT64_MAX;
+// A smaller message fits into one packet.
+inline constexpr size_t kLargeMessageBytes = 1 << 10;
+
 struct CallResponse {
   static constexpr std::string_view kName = "CallResponse";
   uint64_t id = 0;

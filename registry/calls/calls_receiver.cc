@@ -11,6 +11,7 @@ namespace {
 constexpr raft::Duration kForgotten = raft::Millis(300'000);
 constexpr size_t kProgramNameBytesMax = 64;
 constexpr raft::Duration kHelloWithin = raft::Millis(10'000);
+constexpr raft::Duration kProgressInterval = raft::Millis(500);
 // The limit for the text that explains why a server failed.
 constexpr size_t kFailureBytesMax = 10'000;
 // With so many unsent bytes, a connection's requests to actors must wait.
@@ -61,6 +62,16 @@ void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
   if (found == connections_.end() || finished_) return;
   Connection* connection = found->second.get();
   connection->decoder.Feed(bytes);
+  // The caller's ping waits behind these bytes.
+  if (!connection->program.empty() &&
+      connection->decoder.buffered_bytes() >= kLargeMessageBytes) {
+    if (connection->report_at <= now_) {
+      Respond(connection,
+              {.id = kProgressId, .outcome = CallOutcome::kNoProcess});
+    }
+    connection->report_at =
+        std::min(connection->report_at, now_ + kProgressInterval);
+  }
   while (true) {
     raft::Frame frame;
     const auto result = connection->decoder.Next(&frame);
@@ -152,6 +163,7 @@ void CallsReceiver::Answer(const CallTicket& ticket, CallOutcome outcome,
 
 void CallsReceiver::Respond(Connection* connection,
                             const CallResponse& response) {
+  connection->report_at = raft::Time::Never();
   raft::AppendFrame(raft::FrameType::kClientResponse,
                     EncodeCallResponse(response), &connection->out);
 }

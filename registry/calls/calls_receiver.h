@@ -107,6 +107,8 @@ class CallsReceiver : public TransportHandler {
     size_t unsent = 0;    // in the transport, at the end of the last turn
     raft::Time progress;  // when `unsent` last shrank or was small
     bool congested = false;
+    // Set when bytes arrive, and cleared by any response.
+    raft::Time report_at = raft::Time::Never();
   };
   struct Program {
     uint64_t newest = 0;  // of its connections

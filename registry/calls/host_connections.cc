@@ -67,7 +67,16 @@ void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
   while (connections_.contains(id)) {
     raft::Frame frame;
     const auto result = connections_.at(id)->decoder.Next(&frame);
-    if (result == raft::FrameDecoder::Result::kNeedMore) return;
+    if (result == raft::FrameDecoder::Result::kNeedMore) {
+      const Connection& connection = *connections_.at(id);
+      if (connection.hello_received &&
+          connection.decoder.buffered_bytes() >= kLargeMessageBytes) {
+        happened_(MessageAnswered{.address = connection.address,
+                                  .message = MessageId(kProgressId),
+                                  .outcome = CallOutcome::kNoProcess});
+      }
+      return;
+    }
     if (result == raft::FrameDecoder::Result::kBad || !OnFrame(id, frame)) {
       transport_->Close(id);
       return OnClosed(id);

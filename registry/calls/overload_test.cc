@@ -1,8 +1,11 @@
-// A server with too many calls, and a caller that reads too slowly.
+// A server with too many calls, a caller that reads too slowly, and a slow
+// link.
 #include <string>
+#include <variant>
 
 #include "gtest/gtest.h"
 #include "registry/calls/calls_receiver.h"
+#include "registry/calls/host_connections.h"
 #include "registry/calls/mailbox.h"
 
 namespace raregistry::registry {
@@ -66,6 +69,53 @@ TEST(ReceiverOverloadTest, ClosesOnlyAConnectionThatIsNotRead) {
     EXPECT_EQ(receiver.TakeCongestion(),
               std::vector({CallerCongested{id, reads}}));
   }
+}
+
+struct PacketTransport : Transport {
+  ConnectionId Connect(const std::string& /*address*/) override {
+    return ConnectionId(1);
+  }
+  size_t Send(ConnectionId /*id*/, std::string bytes) override {
+    return unsent.append(bytes).size();
+  }
+  void Close(ConnectionId /*id*/) override {}
+  std::string TakePacket() {
+    std::string packet = unsent.substr(0, 1'400);
+    unsent.erase(0, packet.size());
+    return packet;
+  }
+  std::string unsent;
+};
+
+TEST(SlowCallTest, TheHostIsNeverSilentWhileBytesMoveInEitherDirection) {
+  PacketTransport up;
+  PacketTransport down;
+  const ConnectionId id(1);
+  raft::Time now;
+  raft::Time heard;
+  std::string reply;
+  HostConnections caller("p", &up, [&](const CallsEvent& event) {
+    heard = now;
+    if (const auto* got = std::get_if<MessageAnswered>(&event))
+      reply = got->text;
+  });
+  CallsReceiver host(&down, now, [&](const auto& ticket, const auto& request) {
+    host.Answer(ticket, CallOutcome::kReplied, request.text);
+  });
+  caller.Perform(OpenHost{"a"});
+  caller.OnOpened(id);
+  host.OnAccepted(id, Listener::kClient);
+  const std::string text(100'000, 'x');
+  caller.Send("a", {.id = 1, .process = {SessionId(1), 1}, .text = text});
+  caller.OnTurnEnd();
+  while (!up.unsent.empty() || !down.unsent.empty()) {
+    host.OnTime(now = now + raft::Millis(100));
+    if (!up.unsent.empty()) host.OnBytes(id, up.TakePacket());
+    host.OnTurnEnd();
+    if (!down.unsent.empty()) caller.OnBytes(id, down.TakePacket());
+    ASSERT_LT(now - heard, CallsOptions().silence);
+  }
+  EXPECT_EQ(reply, text);
 }
 
 }  // namespace
