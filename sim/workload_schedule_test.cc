@@ -14,7 +14,9 @@ namespace {
 
 std::vector<std::string> WorkloadsAndTheMix() {
   std::vector<std::string> names = {"mixed"};
-  for (const auto& [name, kind] : WorkloadKinds()) names.push_back(name);
+  for (const auto& [name, kind] : WorkloadKinds()) {
+    if (!kind.alone) names.push_back(name);
+  }
   return names;
 }
 

@@ -277,6 +277,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   AddWorkload(std::string(only), &draws, &scenario);
   while (scenario.workloads.empty()) {
     for (const auto& kind : WorkloadKinds()) {
+      if (kind.second.alone) continue;
       if (!draws.Chance(kind.first == "actors" ? 450'000 : 220'000)) continue;
       TryEdit(&scenario,
               [&](Scenario* to) { AddWorkload(kind.first, &draws, to); });
@@ -296,6 +297,21 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   return scenario;
 }
 
+std::optional<Scenario> DrawSlowSite(const SeedOptions& options) {
+  Draws draws(options.seed, Stream::kShape, 63);
+  const bool distant = options.profile == Profile::kDistant;
+  if ((!distant && options.profile != Profile::kAll) ||
+      !draws.Chance(distant ? 100'000 : 20'000)) {
+    return std::nullopt;
+  }
+  Scenario scenario = DrawCluster(options, /*usual_nodes=*/3);
+  scenario.plan.faults.clear();
+  scenario.plan.lingering.clear();
+  scenario.config.segment_bytes = 1 << 20;
+  AddWorkload("slow_site", &draws, &scenario);
+  return scenario;
+}
+
 std::string PairName(std::string_view workload, const FaultFamily& family) {
   return std::string(workload).append("+").append(family.name);
 }
@@ -306,6 +322,7 @@ std::vector<std::string> AllowedPairs() {
   for (const FaultFamily& family : FaultFamilies()) {
     if (!family.ends_cluster()) pairs.push_back(PairName("protocol", family));
     for (const auto& [name, kind] : WorkloadKinds()) {
+      if (kind.alone) continue;
       bool allowed = false;
       for (uint64_t seed = 1; seed <= 20 && !allowed; ++seed) {
         Scenario alone =

@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_SIM_SCENARIO_MIXED_H_
 #define RAREGISTRY_SIM_SCENARIO_MIXED_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,9 @@ const std::vector<FaultFamily>& FaultFamilies();
 bool IsAllowed(const Scenario& scenario);
 // With `only`, it draws no other workload, except those that are needed.
 Scenario DrawMixed(const SeedOptions& options, std::string_view only = "");
+// For a few seeds of `mixed`, returns a run of the workload `slow_site`
+// instead.
+std::optional<Scenario> DrawSlowSite(const SeedOptions& options);
 
 // The name of the counter for a workload under a fault family. The protocol
 // clients count as the workload "protocol".

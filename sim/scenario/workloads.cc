@@ -224,6 +224,11 @@ std::string WhyInvalidWorkloads(const Scenario& scenario) {
   for (const WorkloadSpec& spec : scenario.workloads) {
     const std::string why = WhyInvalidWorkload(scenario, spec);
     if (!why.empty()) return "workload " + spec.name + ": " + why;
+    if (KindOf(spec).alone &&
+        (scenario.workloads.size() > 1 || !scenario.plan.faults.empty() ||
+         !scenario.plan.lingering.empty())) {
+      return "workload " + spec.name + " allows no fault and no other workload";
+    }
   }
   for (const TimedFault& timed : scenario.plan.faults) {
     if (NeedsRejoin(timed.fault) &&

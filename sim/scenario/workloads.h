@@ -41,6 +41,8 @@ struct WorkloadKind {
   // Operators that restrict `anonymous` leave these writable.
   std::vector<std::string> registries = {};
   std::string needs = {};  // another workload
+  // Its rules hold only without faults and without other workloads.
+  bool alone = false;
   Property<uint32_t> processes = Always(1U);
   Property<uint32_t> sessions = Always(1U);  // that may be open at the end
   // Whether its rules hold while the nodes' clocks exceed the declared error.

@@ -213,6 +213,9 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
 Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
   CHECK_EQ(std::ranges::count(Worlds(), world), 1);
   if (world == kClusterWorld) return DrawScenario(options);
+  if (world == kMixedWorld) {
+    if (auto slow = DrawSlowSite(options)) return *std::move(slow);
+  }
   Scenario scenario = DrawWithWorkloads(world, options);
   DrawExtremes(world, options, &scenario);
   return scenario;

@@ -159,6 +159,10 @@ size_t SimNetwork::Send(Process process, ConnectionId id, std::string bytes) {
   sender->queued_bytes += bytes.size();
   if (connections_[connection].listener == Listener::kPeer) {
     SendFrames(connection, side, std::move(bytes));
+  } else if (processes_[process].slow) {
+    uplink_.Add(id, bytes);
+  } else if (processes_[From(connections_[connection], 1 - side)].slow) {
+    downlink_.Add(id, bytes);
   } else {
     SendStream(connection, side, std::move(bytes));
   }

@@ -49,6 +49,7 @@
 #include "raft/base/fields.h"
 #include "registry/protocol/transport.h"
 #include "sim/world/scheduler.h"
+#include "sim/world/shared_link.h"
 
 namespace raregistry::sim {
 
@@ -155,6 +156,10 @@ class SimNetwork {
   // Adds to the delay between sites. Process p is at site p % sites, or, if
   // `sites` is 0, at a site of its own.
   void SetDistance(uint32_t sites, int64_t one_way_us);
+  // Puts a client behind the slow link that all such clients share. That link
+  // carries bytes, in each direction, only when it is told to.
+  void MoveToSlowSite(Process process) { processes_[process].slow = true; }
+  void CarrySlowLink(int64_t bytes);
   void SetProfile(Process from, Process to, const LinkProfile& profile);
   // Blocks of one direction add up: each needs its own Unblock.
   void AddBlock(Process from, Process to, Block block);
@@ -246,6 +251,7 @@ class SimNetwork {
   struct ProcessState {
     bool up = false;
     bool machine_on = true;
+    bool slow = false;
   };
   struct Door {
     Process process = 0;
@@ -301,6 +307,8 @@ class SimNetwork {
   std::vector<ProcessState> processes_;
   std::vector<std::unique_ptr<Endpoint>> endpoints_;
   std::vector<Link> links_;  // from * processes + to
+  SharedLink uplink_;
+  SharedLink downlink_;
   std::map<std::string, Door> doors_;
   std::vector<Connection> connections_;
   std::vector<Flight> flights_;

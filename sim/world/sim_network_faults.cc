@@ -58,6 +58,19 @@ void SimNetwork::SetProfile(Process from, Process to,
   if (before > 0 && (after == 0 || after > before)) Reflow(from, to);
 }
 
+void SimNetwork::CarrySlowLink(int64_t bytes) {
+  const auto send = [this](registry::ConnectionId id, std::string packet) {
+    const auto connection = static_cast<uint32_t>((id.value() - 1) / 2);
+    const auto side = static_cast<int>((id.value() - 1) % 2);
+    const bool open =
+        connections_[connection].sides[side].state == State::kOpen;
+    if (open) SendStream(connection, side, std::move(packet));
+    return open;
+  };
+  uplink_.Carry(bytes, send);
+  downlink_.Carry(bytes, send);
+}
+
 void SimNetwork::Reflow(Process from, Process to) {
   Link& link = LinkOf(from, to);
   const Instant now = scheduler_->now();
