@@ -8,7 +8,7 @@ namespace {
 
 constexpr raft::Duration kLinkScanInterval = raft::Millis(100);
 constexpr raft::Duration kRedialDelayMax = raft::Millis(500);
-constexpr raft::Duration kSlowResponse = raft::Millis(20);
+constexpr int64_t kSaturatedUs = 100'000;
 // A failure that is older than this says nothing about the host.
 constexpr raft::Duration kAvoidFor = raft::Millis(3'000);
 
@@ -67,15 +67,17 @@ bool HostLinks::OnHeard(const std::string& address, raft::Time now) {
   return std::exchange(link.state, State::kOpen) != State::kOpen;
 }
 
-// A fast link that is always busy must not hide an actor that hangs.
+// Responses on a link with spare capacity must not hide an actor that hangs.
 void HostLinks::OnBytes(const std::string& address, bool complete,
                         raft::Time now) {
   const auto found = links_.find(address);
   if (found == links_.end()) return;
   Link& link = found->second;
-  const raft::Time since = link.receiving_since.value_or(now);
-  if (now - since >= kSlowResponse) link.advanced_at = now;
-  link.receiving_since = complete ? std::nullopt : std::optional(since);
+  const int64_t elapsed = (now - link.since).value();
+  const bool inside = std::exchange(link.receiving, !complete);
+  link.busy_us = std::clamp<int64_t>(
+      link.busy_us + (inside ? elapsed : -elapsed), 0, 2 * kSaturatedUs);
+  if (link.busy_us >= kSaturatedUs) link.advanced_at = now;
 }
 
 std::optional<raft::Time> HostLinks::AdvancedAt(
@@ -89,7 +91,8 @@ void HostLinks::OnClosed(const std::string& address, raft::Time now) {
   if (found == links_.end()) return;
   Link& link = found->second;
   link.state = State::kClosed;
-  link.receiving_since = link.advanced_at = std::nullopt;
+  link.receiving = false;
+  link.advanced_at.reset();
   link.since = link.last_failure = now;
   if (link.failures++ == 0) link.first_failure = now;
   due_ = std::min(due_, now);

@@ -37,9 +37,10 @@ class HostLinks {
   // The connection has opened or delivered a response. Returns whether this
   // ends a wait for the host.
   bool OnHeard(const std::string& address, raft::Time now);
-  // Bytes of a response have arrived, which may be its last ones.
+  // Bytes of a response have arrived, which may be its last ones. OnHeard
+  // follows.
   void OnBytes(const std::string& address, bool complete, raft::Time now);
-  // When part of a slow response last arrived.
+  // When bytes last arrived on a link that was saturated with responses.
   std::optional<raft::Time> AdvancedAt(const std::string& address) const;
   void OnClosed(const std::string& address, raft::Time now);
   void OnChecked(const std::string& address, raft::Time now);
@@ -63,8 +64,10 @@ class HostLinks {
     uint32_t failures = 0;  // since the last response
     raft::Time first_failure;
     raft::Time last_failure;
-    raft::Time check_at;  // Never() while a check is outstanding
-    std::optional<raft::Time> receiving_since;  // an incomplete response
+    raft::Time check_at;     // Never() while a check is outstanding
+    bool receiving = false;  // a response is incomplete
+    int64_t busy_us =
+        0;  // recent time inside responses, less that between them
     std::optional<raft::Time> advanced_at;
     RouteId checked;
     std::set<RouteId> routes;

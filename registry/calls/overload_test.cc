@@ -96,8 +96,9 @@ TEST(SlowCallTest, TheHostIsNeverSilentWhileBytesMoveInEitherDirection) {
   std::string reply;
   HostConnections caller("p", &up, [&](const CallsEvent& event) {
     heard = now;
-    if (const auto* got = std::get_if<MessageAnswered>(&event))
+    if (const auto* got = std::get_if<MessageAnswered>(&event)) {
       reply = got->text;
+    }
   });
   CallsReceiver host(&down, now, [&](const auto& ticket, const auto& request) {
     host.Answer(ticket, CallOutcome::kReplied, request.text);

@@ -142,11 +142,11 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
     if (IsOfLeaderCheck(event.link)) OnLeaderNamed(event, effects);
     return;
   }
+  const bool download = std::exchange(lane->receiving_since, {}).has_value();
   const auto it = lane->outstanding.find(event.response.id);
   if (it == lane->outstanding.end()) return;
   Outstanding attempt = it->second;
-  // The time of a download is no distance.
-  if (std::exchange(lane->receiving, false)) attempt.probes = false;
+  if (download) attempt.probes = false;  // Its time is no distance.
   lane->outstanding.erase(it);
   if (options_.is_program) {
     lane->awaited.erase({attempt.sent + attempt.waits, event.response.id});
@@ -180,7 +180,11 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     lane->answered |=
         !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&
         !std::holds_alternative<MembersAttempt>(attempt.asker);
-    if (attempt.probes) round_trip_.Add(now_ - attempt.sent);
+    if (attempt.probes && attempt.mark.in_flight > ByteWindow::kSmallBytes) {
+      round_trip_.AddUpperBound(now_ - attempt.sent);
+    } else if (attempt.probes) {
+      round_trip_.Add(now_ - attempt.sent);
+    }
     if (lane->window != UINT32_MAX) {
       lane->window = std::min(lane->window + 1, WindowMax());
     }

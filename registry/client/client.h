@@ -205,7 +205,7 @@ class Client {
     absl::btree_set<CallId> others;  // but commands
     ByteWindow bytes;
     raft::Time last_answer;  // or part of one
-    bool receiving = false;  // a large response is incomplete
+    std::optional<raft::Time> receiving_since;  // an incomplete response
     // A large transfer has advanced, and counts as stalled only from then on.
     raft::Time advancing_until;
     bool answered = false;  // a call was answered over this link
@@ -327,7 +327,8 @@ class Client {
             ClientEffects* effects);
   // Appends a request to *effects. The caller fills in its body.
   ClientRequest& BeginRequest(LaneState* lane, Asker asker,
-                              raft::Duration waits, ClientEffects* effects);
+                              raft::Duration waits, int64_t command_bytes,
+                              ClientEffects* effects);
   bool Wanted(const LaneState& lane) const;
   raft::Time SilenceLimit(const LaneState& lane) const;
   raft::Time IdleUntil(const LaneState& lane) const;
@@ -405,6 +406,7 @@ class Client {
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
   RoundTrip round_trip_;
+  raft::Time congested_until_;     // a response has been arriving slowly
   std::map<CallId, Call> calls_;  // a B-tree would keep moving the large values
   absl::btree_set<std::pair<raft::Time, CallId>> deadlines_;
   // Calls that are asked again then, and hold up no other until then.

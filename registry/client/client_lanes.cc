@@ -85,7 +85,10 @@ raft::Duration Client::StallLimit() const {
 void Client::OnEvent(const BytesArrived& event, ClientEffects* /*effects*/) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
-  lane->receiving = true;
+  lane->receiving_since = lane->receiving_since.value_or(now_);
+  if (now_ - *lane->receiving_since >= kQueueTime) {
+    congested_until_ = now_ + StallLimit();
+  }
   lane->last_answer = now_;
   lane->advancing_until = now_ + StallLimit();
 }
@@ -94,20 +97,18 @@ void Client::OnEvent(const BytesArrived& event, ClientEffects* /*effects*/) {
 // takes a third of the lease, an eighth is left for the window.
 void Client::MeasureLink(LaneState* lane, const Outstanding& attempt,
                          const ClientResponse& response) {
-  if (const auto* reply = std::get_if<CommandReply>(&response.body)) {
-    lane->bytes.OnReply(*reply);
+  const bool measures = attempt.waits == raft::Duration(0) &&
+                        !std::holds_alternative<Failure>(response.body);
+  if (measures) {
+    const int64_t lease = ShortestLease().value();
+    const int64_t trip = std::min(round_trip_.estimate().value(), lease / 6);
+    const int64_t queue = std::min(trip + kQueueTime.value(), lease / 8);
+    lane->bytes.Adapt(attempt.mark, attempt.sent, now_,
+                      raft::Duration(trip + queue));
   }
-  if (!lane->bytes.Confirm(attempt.mark, now_) ||
-      attempt.waits > raft::Duration(0) ||
-      std::holds_alternative<Failure>(response.body)) {
-    return;
-  }
-  const int64_t lease = ShortestLease().value();
-  const int64_t distance = std::min(round_trip_.estimate().value(), lease / 6);
-  const int64_t queue = std::min(distance + kQueueTime.value(), lease / 8);
-  lane->bytes.Adapt(attempt.mark, now_ - attempt.sent,
-                    raft::Duration(distance + queue));
-  if (attempt.mark.in_flight >= ByteWindow::kBytesMin) {
+  const bool advanced = lane->bytes.OnResponse(
+      attempt.mark, std::get_if<CommandReply>(&response.body));
+  if (measures && advanced && attempt.mark.in_flight >= ByteWindow::kBytesMin) {
     lane->advancing_until = now_ + StallLimit();
   }
 }
@@ -123,23 +124,25 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
       std::min(limit, std::max(options_.attempt_timeout, options_.deadline));
   // No byte arrives during an upload. The leader check still finds the
   // successor of a frozen leader.
-  if (const raft::Duration upload = lane.bytes.UploadTime(); upload > limit) {
-    const raft::Duration third(ShortestLease().value() / 3);
-    limit = std::max(limit, std::min(upload, third));
+  raft::Duration upload = lane.bytes.UploadTime();
+  if (upload > limit) {
+    upload = std::min(upload, raft::Duration(ShortestLease().value() / 3));
+    limit = std::max(limit, upload);
   }
-  if (lane.receiving) limit = std::max(limit, StallLimit());
   const Outstanding& oldest = lane.outstanding.begin()->second;
   raft::Time end =
       lane.awaited.empty()
           ? std::max(oldest.sent, lane.last_answer) + oldest.waits + limit
           : std::max(lane.awaited.begin()->first, lane.last_answer) + limit;
+  // All connections of the program share the congested path.
+  end = std::max(end, std::min(congested_until_, end + StallLimit()));
   // A message between members can be lost while later messages arrive. Its
   // request would otherwise occupy the window forever.
   if (lane.detour.has_value()) {
     const raft::Time due = lane.awaited.empty() ? oldest.sent + oldest.waits
                                                 : lane.awaited.begin()->first;
-    end = std::min(end,
-                   due + std::max(options_.attempt_timeout, options_.deadline));
+    end = std::min(end, due + std::max({options_.attempt_timeout,
+                                        options_.deadline, upload}));
   }
   if (&lane != &lanes_[0]) return end;
   // A dead link must not cost the session. Keep-alives alone are so urgent:
@@ -199,8 +202,9 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
 
 void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
   EndDetour(lane, effects);
-  lane->known = lane->stale = lane->receiving = false;
-  lane->bytes = {};
+  lane->known = lane->stale = false;
+  lane->receiving_since.reset();
+  lane->bytes.OnLinkClosed();
   const auto cut = std::move(lane->outstanding);
   lane->outstanding.clear();
   lane->awaited.clear();
@@ -434,10 +438,10 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
     CHECK_LE(command->acknowledged, command->sequence);
     CHECK_LT(command->sequence - command->acknowledged, kReplyWindow);
     encoded = EncodeCommand(*command);
-    lane->bytes.OnCommand(std::ssize(encoded), now_);
   }
-  ClientRequest& request = BeginRequest(
-      lane, id, PatienceOf(std::get_if<ReadRequest>(&call.body)), effects);
+  ClientRequest& request =
+      BeginRequest(lane, id, PatienceOf(std::get_if<ReadRequest>(&call.body)),
+                   std::ssize(encoded), effects);
   call.request = request.id;
   std::visit(
       [&]<typename Kind>(const Kind& body) {
@@ -473,18 +477,17 @@ void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
 
 void Client::Emit(LaneState* lane, Asker asker,
                   decltype(ClientRequest::body) body, ClientEffects* effects) {
-  BeginRequest(lane, asker, raft::Duration(0), effects).body = std::move(body);
+  BeginRequest(lane, asker, raft::Duration(0), /*command_bytes=*/0, effects)
+      .body = std::move(body);
 }
 
 ClientRequest& Client::BeginRequest(LaneState* lane, Asker asker,
-                                    raft::Duration waits,
+                                    raft::Duration waits, int64_t command_bytes,
                                     ClientEffects* effects) {
   const uint64_t request = ++last_request_;
-  const ByteWindow::Mark mark = lane->bytes.mark();
-  // A keep-alive bypasses the member's queues, so it also counts under load,
-  // unless it waits behind much of this client's own data.
+  const ByteWindow::Mark mark = lane->bytes.OnRequest(command_bytes, now_);
+  // A keep-alive bypasses the member's queues, so it also counts under load.
   const bool probes = waits == raft::Duration(0) &&
-                      mark.in_flight < ByteWindow::kBytesMin * 3 / 2 &&
                       (lane->outstanding.size() == lane->patient ||
                        std::holds_alternative<KeepAliveAttempt>(asker));
   lane->outstanding.try_emplace(lane->outstanding.end(), request,

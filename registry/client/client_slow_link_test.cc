@@ -74,13 +74,42 @@ TEST(SlowLinkTest, ASlowDiskDoesNotNarrowTheWindow) {
   EXPECT_LT(TimeOf({.bytes_per_ms = 125'000, .disk_ms = 400}), 5 * 400);
 }
 
-TEST(SlowLinkTest, LargeRepliesNarrowTheWindow) {
+TEST(SlowLinkTest, OnlyItsArrivalReleasesALargeReply) {
   ByteWindow window;
-  const CommandReply large{.previous = std::string(60'000, 'v')};
-  window.OnReply(large);
-  window.OnReply(large);
-  window.OnCommand(/*bytes=*/50, Time(0));
+  const CommandReply large{.previous = std::string(64 << 10, 'v')};
+  window.OnResponse(window.OnRequest(50, Time(0)), &large);
+  window.OnLinkClosed();
+  const ByteWindow::Mark command = window.OnRequest(50, Time(0));
+  window.OnResponse(window.OnRequest(0, Time(0)), nullptr);  // a keep-alive
   EXPECT_FALSE(window.open());
+  window.OnResponse(command, &large);
+  EXPECT_TRUE(window.open());
+}
+
+TEST(SlowLinkTest, SmallWritesDoNotKeepAWideWindowOpen) {
+  ByteWindow window;
+  Time now(0);
+  const auto stays_open = [&](int64_t bytes) {
+    now = now + Millis(1'000);
+    const ByteWindow::Mark mark = window.OnRequest(bytes, now);
+    const bool open = window.open();
+    window.Adapt(mark, now, now + Millis(1), Millis(250));
+    window.OnResponse(mark, nullptr);
+    return open;
+  };
+  EXPECT_FALSE(stays_open(200'000));
+  EXPECT_TRUE(stays_open(200'000));
+  for (int second = 0; second < 10; ++second) stays_open(50);
+  EXPECT_FALSE(stays_open(30'000));
+}
+
+TEST(SlowLinkTest, AFastLinkThatStopsInsideAResponseIsLeftAsUsual) {
+  Hand hand;
+  hand.OpenSessionNow();
+  hand.Start(1, Get("k"));
+  hand.Step(BytesArrived{hand.link});
+  hand.RunTo(hand.now + Options().attempt_timeout);
+  EXPECT_EQ(hand.closes.size(), 1U);
 }
 
 TEST(SlowLinkTest, ArrivingBytesPostponeOnlyExtendableDeadlines) {

@@ -18,6 +18,8 @@ class RoundTrip {
     last_ = sample;
     sampled_ = true;
   }
+  // For a response that has waited behind this client's own data.
+  void AddUpperBound(raft::Duration sample) { Add(std::min(last_, sample)); }
   raft::Duration estimate() const { return estimate_; }
   // The factor that gives a window of requests about the same rate at any
   // distance. The default window times the maximum is below kReplyWindow.
