@@ -9,6 +9,7 @@
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
 #include "registry/actors/deliveries.h"
+#include "registry/actors/work_requests.h"
 
 namespace raregistry::registry {
 namespace {
@@ -153,6 +154,50 @@ TEST(DeliveryThreadsTest, ADistantHostFetchesAheadWhatItRunsDuringAFetch) {
   // A delivery would wait too long behind a slow handler.
   for (int i = 0; i < 2; ++i) threads.NoteRun(raft::Millis(3'000), at(4'000));
   EXPECT_EQ(threads.Room(1, at(3'680)), 0U);
+}
+
+class HostClockTest : public HostingPartTest {
+ protected:
+  // The leader responds after `wait_ms`, and the host reads the response
+  // `delay_ms` later. Returns whether the request was a long poll.
+  bool Poll(int64_t wait_ms, int64_t delay_ms) {
+    requests_.Ask(type_, 1, &env_);
+    const bool is_long =
+        Take<ClusterRequest>().at(0).deadline > env_.now + kChangesWaitMax;
+    env_.now = env_.now + raft::Millis(wait_ms);
+    CallResult page =
+        ReadReply{.messages = MessagePage{.now = env_.now + offset_}};
+    env_.now = env_.now + raft::Millis(delay_ms);
+    requests_.OnDue(&type_, &page, &env_);
+    return is_long;
+  }
+
+  WorkRequests requests_;
+  raft::Duration offset_ = raft::Millis(1'000'000);
+};
+
+TEST_F(HostClockTest, LateResponsesDoNotSetItBack) {
+  Poll(5, 0);
+  for (const bool is_long : {true, false, true}) {
+    EXPECT_EQ(Poll(5, 1'800), is_long);
+    EXPECT_EQ(env_.clock_offset, offset_);
+  }
+}
+
+TEST_F(HostClockTest, ALateFirstResponseIsCorrected) {
+  Poll(5, 1'800);
+  EXPECT_FALSE(Poll(5, 0));
+  EXPECT_EQ(env_.clock_offset, offset_);
+}
+
+TEST_F(HostClockTest, FollowsAClusterTimeThatWentBack) {
+  Poll(5, 0);
+  offset_ = raft::Millis(990'000);
+  EXPECT_TRUE(Poll(30'000, 0));
+  EXPECT_FALSE(Poll(5, 0));
+  EXPECT_EQ(env_.clock_offset, offset_);
+  EXPECT_TRUE(Poll(30'000, 100));
+  EXPECT_TRUE(Poll(30'000, 0));
 }
 
 TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {

@@ -13,6 +13,25 @@ constexpr raft::Duration kRefusedTakePause = raft::Millis(1'000);
 // actors away, and interrupt their calls.
 constexpr raft::Duration kPollInterval = raft::Millis(200);
 constexpr raft::Duration kPollWait = raft::Millis(5);
+constexpr raft::Duration kClockLagMax = raft::Millis(250);
+
+// The leader read `time` between `asked_at` and now. A response that waited in
+// the socket of a paused host looks as if the clock had gone back, so a slow
+// response lowers the offset only as far as it proves. Returns false if the
+// offset is in doubt.
+bool SetClockOffset(ClusterTime time, raft::Time asked_at,
+                    ActorEnvironment* env) {
+  const raft::Duration lowest = time - env->now;
+  const raft::Duration before = std::exchange(env->clock_offset, lowest);
+  if (env->now - asked_at <= kClockLagMax ||
+      env->options.library < kSchedulingSince) {
+    return true;
+  }
+  if (before == raft::Duration(0)) return false;
+  if (before <= lowest + kClockLagMax.value()) return true;
+  env->clock_offset = std::min(before, time - asked_at);
+  return false;
+}
 
 }  // namespace
 
@@ -73,11 +92,13 @@ std::vector<DueActor>* WorkRequests::OnDue(HostedType* type, CallResult* result,
     return nullptr;
   }
   MessagePage& page = *reply->messages;
-  answered_ = true;
+  // A request that does not wait settles a doubt. One is enough, because every
+  // response can be late on a slow link.
+  const bool confirms = !answered_ && env->clock_offset != raft::Duration(0);
+  answered_ = SetClockOffset(page.now, sent_at_, env) || confirms;
   if (round_trip_ == raft::Duration(0)) {
     round_trip_ = std::min(env->now - sent_at_, kUselessOfferPause);
   }
-  env->clock_offset = page.now - env->now;
   env->cluster_version = std::max(env->cluster_version, page.version);
   cluster_full_ = page.cluster_full;
   if (std::exchange(one_host_, page.one_host) && !page.one_host) {

@@ -47,7 +47,7 @@ class WorkRequests {
   bool asking_ = false;
   bool own_only_ = false;
   bool polled_ = false;
-  bool answered_ = false;  // its last request
+  bool answered_ = false;  // its last request, with a usable time
   bool cluster_full_ = false;
   bool one_host_ = false;
   raft::Time ask_at_;
