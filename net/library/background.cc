@@ -21,83 +21,6 @@ using net::SimulationEvent;
 using registry::HeldId;
 using registry::ViewId;
 
-bool BackgroundQueue::Post(std::function<void(Background*)> work) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (loop_ == nullptr) return false;
-  loop_->Post([this, work = std::move(work)] { work(background_); });
-  return true;
-}
-
-// mutex_ is held until the wake-up is posted. Otherwise a second thread could
-// add its message and post the end of the program first.
-template <typename Add>
-bool BackgroundQueue::AddMessage(Add add) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (loop_ == nullptr) return false;
-  bool first = false;
-  {
-    const std::lock_guard<std::mutex> adding(messages_mutex_);
-    first = messages_.answers.empty() && messages_.calls.empty() &&
-            messages_.actor_tasks.empty();
-    add();
-  }
-  if (first) loop_->Post([this] { TakeMessages(); });
-  return true;
-}
-
-bool BackgroundQueue::Call(registry::StartMessage start, Told told) {
-  return AddMessage(
-      [&] { messages_.calls.emplace_back(std::move(start), std::move(told)); });
-}
-
-bool BackgroundQueue::Answer(registry::MessageRun run) {
-  return AddMessage([&] { messages_.answers.push_back(std::move(run)); });
-}
-
-bool BackgroundQueue::Complete(ActorTaskDone done) {
-  return AddMessage([&] { messages_.actor_tasks.push_back(std::move(done)); });
-}
-
-void BackgroundQueue::TakeMessages() {
-  {
-    const std::lock_guard<std::mutex> lock(messages_mutex_);
-    std::swap(taken_, messages_);
-  }
-  for (registry::MessageRun& run : taken_.answers) {
-    background_->Do(std::move(run));
-  }
-  for (ActorTaskDone& done : taken_.actor_tasks) {
-    std::visit([this](auto& run) { background_->Do(std::move(run)); }, done);
-  }
-  for (auto& [start, told] : taken_.calls) {
-    background_->Call(std::move(start), std::move(told));
-  }
-  taken_.answers.clear();
-  taken_.actor_tasks.clear();
-  taken_.calls.clear();
-  // The next messages use the same memory, unless these were a burst.
-  if (taken_.answers.capacity() + taken_.calls.capacity() +
-          taken_.actor_tasks.capacity() >
-      kKeptMax) {
-    taken_ = {};
-  }
-}
-
-std::string BackgroundQueue::trouble() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return trouble_;
-}
-
-void BackgroundQueue::set_trouble(std::string trouble) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  trouble_ = std::move(trouble);
-}
-
-void BackgroundQueue::Close() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  loop_ = nullptr;
-}
-
 namespace {
 
 // The application keeps a quarter of a high limit on descriptors for itself.
@@ -139,7 +62,7 @@ Background::Background(const registry::ProgramOptions& options,
                        std::function<std::string()> secret, Report report)
     : listen_(std::move(listen)),
       report_(std::move(report)),
-      queue_(std::make_shared<BackgroundQueue>(&loop_, this)),
+      queue_(std::make_shared<BackgroundQueue>(&loop_, this, options.calls)),
       to_cluster_(OpenGateToCluster(tls)),
       policy_(tls.policy),
       programs_(
@@ -167,6 +90,7 @@ void Background::Run() {
     SeeTrouble();
     SeeLeaseEnd();
     if (link_.program().ended()) break;
+    queue_->BeginSlice();
     loop_.Turn(lease_ends_);
   }
   queue_->Close();
@@ -392,16 +316,18 @@ void Background::On(const registry::RequestCompleted& answered) {
 
 // ---------------------------------------------------------------- messages
 
-void Background::Call(registry::StartMessage start, Told told) {
+void Background::Call(registry::StartMessage start,
+                      BackgroundQueue::Caller caller) {
   start.message = registry::MessageId(++last_message_);
-  messages_.emplace(start.message, std::move(told));
+  messages_.emplace(start.message, std::move(caller));
   link_.Do(std::move(start));
 }
 
 void Background::On(registry::MessageDone done) {
   net::AddTlsFailure(programs_.get(), &done);
   const auto found = messages_.find(done.message);
-  done_.emplace_back(std::move(found->second), std::move(done));
+  found->second.place.Release();
+  done_.emplace_back(std::move(found->second.told), std::move(done));
   messages_.erase(found);
   if (done_.size() == kBatchMax) HandOver();
 }

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,6 +17,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
+#include "net/library/background_queue.h"
 #include "net/library/held_state.h"
 #include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
@@ -36,55 +36,7 @@ namespace raregistry {
 inline namespace v1 {
 namespace internal {
 
-class Background;
-
 using CallerNames = std::vector<std::string>;
-
-// A queue through which other threads pass work to the background thread, until
-// that thread exits.
-class BackgroundQueue {
- public:
-  using Told = std::function<void(const registry::MessageDone&)>;
-
-  BackgroundQueue(net::EventLoop* loop, Background* behind)
-      : loop_(loop), background_(behind) {}
-  // These return false if the thread has exited, so that the work will never
-  // run.
-  bool Post(std::function<void(Background*)> work);
-  // Messages are frequent, so they are batched: all that arrive before the
-  // thread runs share one wake-up and one task.
-  bool Call(registry::StartMessage start, Told told);
-  bool Answer(registry::MessageRun run);
-  bool Complete(ActorTaskDone done);
-  void Close();
-
-  // Why no member of the cluster is reachable. Empty if a member is.
-  std::string trouble() const;
-  void set_trouble(std::string trouble);
-
- private:
-  struct Messages {
-    std::vector<registry::MessageRun> answers;
-    std::vector<ActorTaskDone> actor_tasks;
-    std::vector<std::pair<registry::StartMessage, Told>> calls;
-  };
-  // The most message slots that are kept.
-  static constexpr size_t kKeptMax = 1024;
-
-  template <typename Add>
-  bool AddMessage(Add add);
-  void TakeMessages();
-
-  mutable std::mutex mutex_;
-  std::string trouble_;
-  net::EventLoop* loop_;  // nullptr: closed
-  Background* const background_;
-  // Separate from mutex_, so that the woken thread does not block on the thread
-  // that woke it.
-  std::mutex messages_mutex_;
-  Messages messages_;
-  Messages taken_;  // the background thread's own
-};
 
 // A program's watch callback and the thread that runs it. The callback is not
 // called after `ended` is set, and is destroyed when its last call returns.
@@ -146,7 +98,7 @@ class Background {
   void Subscribe(registry::Subscribe event,
                  std::shared_ptr<SubscriptionState> state);
   void Unsubscribe(registry::SubscriptionId id);
-  void Call(registry::StartMessage start, Told told);
+  void Call(registry::StartMessage start, BackgroundQueue::Caller caller);
   void Watch(registry::WatchNames watch, std::shared_ptr<ViewState> state,
              std::shared_ptr<Watcher> watcher);
   void EndWatch(registry::ViewId view);
@@ -244,7 +196,7 @@ class Background {
   uint64_t last_question_ = 0;
   absl::btree_map<registry::QuestionId, Question> questions_;
   uint64_t last_message_ = 0;
-  absl::btree_map<registry::MessageId, Told> messages_;
+  absl::btree_map<registry::MessageId, BackgroundQueue::Caller> messages_;
   // Until HandOver: answered calls, and the server of each new message.
   std::vector<std::pair<Told, registry::MessageDone>> done_;
   std::vector<registry::HeldId> with_mail_;

@@ -313,9 +313,7 @@ void Core::Update(const HeldState& state, HeldId held, registry::Value value) {
   if (Answer wrong = CheckValue(state.name(), value); wrong.code != Code::kOk) {
     return Report(wrong);
   }
-  Post([held, value = std::move(value)](Background* background) {
-    background->Do(registry::UpdateName{held, value});
-  });
+  if (queue_ != nullptr) queue_->Update(held, std::move(value));
 }
 
 void Core::GiveBack(HeldId held) {
@@ -393,6 +391,11 @@ Answer Core::Lookup(const NameText& name) {
              &OfLookup);
 }
 
+registry::Failure Core::TooManyRequests() {
+  return {registry::Error::kUnavailable,
+          "this client has too many pending requests"};
+}
+
 void Core::LookupThen(const NameText& name, Each then) {
   const auto finish =
       [this, name,
@@ -403,9 +406,14 @@ void Core::LookupThen(const NameText& name, Each then) {
   Answer wrong = invalid_.code != Code::kOk ? invalid_ : CheckName(name);
   if (wrong.code != Code::kOk) return finish(std::move(wrong));
   const registry::ReadOperation read(registry::Lookup{name.registry, name.key});
-  if (!AskFor(name, read, [finish, name](const registry::CallResult& result) {
-        finish(OfLookup(name, result));
-      })) {
+  const auto place = open_requests_.Admit(name.key.size());
+  if (!place.has_value()) return finish(OfLookup(name, TooManyRequests()));
+  if (!AskFor(name, read,
+              [finish, name, place](const registry::CallResult& result) {
+                place->Release();
+                finish(OfLookup(name, result));
+              })) {
+    place->Release();
     finish(TheClientHasEnded());
   }
 }

@@ -24,6 +24,7 @@
 #include "net/library/hosted_actors.h"
 #include "net/library/hosted_server.h"
 #include "net/library/memory_cluster.h"
+#include "net/library/open_requests.h"
 #include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "net/library/settings.h"
@@ -164,6 +165,7 @@ class Core {
   template <typename Request>
   registry::CallResult Await(Request request);
   registry::CallResult Store(registry::StoreMessage store);
+  static registry::Failure TooManyRequests();
   void Report(const Answer& what);
   // At the end of Close. Returns false after that.
   bool DoLater(std::function<void()> work);
@@ -214,6 +216,8 @@ class Core {
   Threads threads_{"rareg-server"};  // for servers and reply callbacks
   Threads actor_threads_{"rareg-actor"};
   HeldObjects held_objects_;
+  // For LookupThen and SendThen. The program's threads limit blocking requests.
+  OpenRequests open_requests_{100'000, 256 << 20};
   std::atomic<bool> reported_dropped_call_ = false;
   const std::shared_ptr<ServerThreads> server_threads_ =
       std::make_shared<ServerThreads>(&threads_, settings_.max_server_threads);

@@ -112,13 +112,18 @@ void Core::StoreMessageThen(registry::SendToActor send, Each then) {
                      : CheckSend(send, RunningActor::InDurableHandler());
   if (wrong.code != Code::kOk) return finish(std::move(wrong));
   const registry::SendToActor about{send.registry, send.key, send.method};
-  const auto answered = [finish, about](const registry::CallResult& result) {
+  const auto place = open_requests_.Admit(send.request.size());
+  if (!place.has_value()) return finish(OfSend(about, TooManyRequests()));
+  const auto answered = [finish, about,
+                         place](const registry::CallResult& result) {
+    place->Release();
     finish(OfSend(about, result));
   };
   if (!Post(
           [answered, store = registry::StoreMessage{.send = std::move(send),
                                                     .deadline = Deadline()}](
               Background* background) { background->Ask(store, answered); })) {
+    place->Release();
     finish(TheClientHasEnded());
   }
 }

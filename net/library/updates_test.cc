@@ -38,6 +38,15 @@ class UpdatesTest : public testing::Test {
   raregistry::UniqueRegistry names_ = cluster_.Unique("names");
 };
 
+TEST_F(UpdatesTest, ALookupFindsTheLastValueOfABurst) {
+  Held held = names_.Hold("n", 0);
+  for (int value = 1; value <= 60'000; ++value) {
+    held.Update(value);
+    if (value % 20'000 != 0) continue;
+    EXPECT_EQ(names_.Lookup("n")->value, Value(value));
+  }
+}
+
 TEST_F(UpdatesTest, ThreadsLoseNoUpdateAndGetDifferentResults) {
   const Held held = names_.Hold("n", 0);
   Client other(ToServer());
