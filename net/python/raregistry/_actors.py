@@ -97,12 +97,12 @@ class ActorCalls:
     def _send(
         self, request: Request, identity: Parameters, deadline: float
     ) -> Steps[Reply]:
-        def attempt() -> Request:
-            left = (deadline - self._clock.now) * _SHARE_OF_TIMEOUT
+        def attempt(end: float) -> Request:
+            left = (end - self._clock.now) * _SHARE_OF_TIMEOUT
             where = {**request.parameters, **identity}
             where["timeout"] = call_timeout(left)
             return dataclasses.replace(
                 request, parameters=where, has_receipt=bool(identity)
             )
 
-        return (yield from self._nodes.relay(attempt, deadline))
+        return (yield from self._nodes.relay(request, attempt, deadline))

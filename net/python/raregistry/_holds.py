@@ -13,15 +13,16 @@ from typing import Callable, Optional
 
 from raregistry._answers import AlreadyRegistered, Error, LockTimeout, Lost, NoSpace
 from raregistry._answers import OutcomeUnknown, Registration, Unavailable, Value
-from raregistry._answers import to_registration, unknown_outcome
+from raregistry._answers import to_bytes, to_registration, unknown_outcome
 from raregistry._nodes import LONG_POLL, Nodes
 from raregistry._requests import Parameters, Reply, Request, duration
 from raregistry._requests import lookup_request, value_request
-from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
+from raregistry._sessions import REMOVALS_SINCE, RETRY_PAUSE, Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Ticket, Wait
 
 _CLAIMS_MAX = 3  # for one call of `hold`
 _CHECKS_PER_RENEWAL = 100
+_CHECKED_BYTES_PER_RENEWAL = 64 * 1024  # on a slow link
 _LOSSES = ("not_found", "not_owner", "already_registered", "conflict")  # of an update
 
 
@@ -352,7 +353,7 @@ class Holds:
         self._granted += 1
         try:
             while True:
-                rounds = 1 + self._granted // _CHECKS_PER_RENEWAL
+                rounds = self._renewals_per_check(hold, session)
                 due = clock.now + rounds * self._sessions.lease / 3
                 while True:
                     if session.ended or (hold.is_lock and not hold.valid(clock.now)):
@@ -376,6 +377,14 @@ class Holds:
             self._granted -= 1
             hold.granted = None
             hold.changed.notify()
+
+    def _renewals_per_check(self, hold: Hold, session: Session) -> int:
+        """A check returns the value, so checks alone could fill a slow link."""
+        rounds = 1 + self._granted // _CHECKS_PER_RENEWAL
+        if self._nodes.window.slow and session.cluster_version >= REMOVALS_SINCE:
+            size = self._granted * len(to_bytes(hold.value))
+            rounds += size // _CHECKED_BYTES_PER_RENEWAL
+        return rounds
 
     def _check(self, hold: Hold, claim: Claim) -> Steps[bool]:
         """Looks the name up, to find its removal or a late change of its value."""

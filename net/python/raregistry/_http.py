@@ -53,6 +53,8 @@ class ResponseReader:
         self._closed = False
         self._delivered = False
         self._steps = self._read()
+        self.received = 0  # bytes of the body of a successful response
+        self.missing = 0  # bytes of the body, or of its current chunk
         self.finished = False
         self.reusable = False  # the connection can carry another request
 
@@ -132,7 +134,9 @@ class ResponseReader:
             part = self._buffer[:size]
             del self._buffer[:size]
             self._body += part
-            size -= len(part)
+            self.missing = size = size - len(part)
+            if self._status == 200:
+                self.received += len(part)
             if not size:
                 return
             yield from self._more()

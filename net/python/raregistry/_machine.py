@@ -49,7 +49,7 @@ class Machine:
         identity: Parameters,
     ) -> None:
         self.scheduler = Scheduler()
-        self.nodes = Nodes(self.scheduler, addresses, timeout)
+        self.nodes = Nodes(self.scheduler, addresses, timeout, lease)
         self.sessions = Sessions(self.nodes, lease, secret_prefix, identity)
         self.holds = Holds(self.nodes, self.sessions)
         self.counters = Counters(self.nodes, self.sessions)
@@ -92,6 +92,8 @@ class Machine:
         self.scheduler.spawn(self._await_sessions(timeout), done)
 
     def run(self, now: float) -> list[Effect]:
+        self.scheduler.now = now
+        self.nodes.note_arrivals()
         self.scheduler.run(now)
         effects, self.nodes.effects = self.nodes.effects, []
         return effects

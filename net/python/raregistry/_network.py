@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import os
 import selectors
 import socket
 import ssl
 import struct
+import termios
 import threading
 import weakref
 from collections.abc import Generator, Sequence
@@ -29,6 +31,7 @@ _READ, _WRITE, _RESOLVED = selectors.EVENT_READ, selectors.EVENT_WRITE, 0
 _IDLE_MAX = 64  # connections to one node, unless they are fresh
 _FRESH_SECONDS = 1.0  # no peer is expected to close an idle connection so soon
 _IDLE_SECONDS = 20.0  # less than the idle timeouts of nodes and common proxies
+_UPLOAD_POLL = 0.01  # seconds; no socket event reports an acknowledgment
 _RESET = struct.pack("ii", 1, 0)  # SO_LINGER with a time of zero
 
 # `fork` takes this lock, so a child can find every socket that it must close. Calls of
@@ -62,6 +65,7 @@ class _Connection:
         self.events = 0  # for which it is registered
         self.connecting: Optional[Address] = None
         self.local = False
+        self.unwritten = 0  # bytes of the request
         self.exchange: Optional[Exchange] = None
         self.steps: Optional[_Io[bool]] = None
 
@@ -79,6 +83,7 @@ class Network:
         self._busy: dict[Exchange, _Connection] = {}
         self._idle: list[dict[_Connection, float]] = [{} for _ in endpoints]
         self._resolving: dict[_Connection, None] = {}
+        self._uploads: dict[Exchange, _Connection] = {}
         self._now = 0.0
         # poll(2) has no limit on descriptor numbers, and no state to share in a fork.
         self._selector = selectors.PollSelector()
@@ -107,6 +112,8 @@ class Network:
 
     def poll(self, seconds: float) -> None:
         """Waits for socket events or the waker, and reports to the exchanges."""
+        if self._uploads:
+            seconds = min(seconds, _UPLOAD_POLL)
         for key, _ in self._selector.select(seconds):
             if key.data is None:
                 os.read(key.fd, 65536)
@@ -114,6 +121,12 @@ class Network:
                 self._advance(key.data)
         for connection in tuple(self._resolving):
             self._advance(connection)
+        for exchange, connection in tuple(self._uploads.items()):
+            link = connection.socket if exchange in self._busy else None
+            if link is not None:
+                exchange.on_acknowledged(connection.unwritten + _unacknowledged(link))
+            if link is None or not exchange.unacknowledged:
+                del self._uploads[exchange]
 
     def close(self) -> None:
         """Closes all sockets. In a forked child, the parent's stay usable."""
@@ -215,17 +228,23 @@ class Network:
         message = encode_request(request, str(endpoint), endpoint.prefix, secret)
         data = memoryview(message)
         exchange.on_sending()
+        connection.unwritten = len(data)
+        if exchange.unacknowledged:
+            self._uploads[exchange] = connection
         while data:
             try:
                 sent = yield from _retry(lambda: link.send(data[:65536]), _WRITE)
             except (BrokenPipeError, ConnectionResetError):
                 break  # the node may have refused the request before reading all of it
             data = data[sent:]
+            connection.unwritten = len(data)
         reader = ResponseReader(request)
         while not reader.finished:
             if not (isinstance(link, ssl.SSLSocket) and link.pending()):
                 yield _READ
             response = reader.feed((yield from _retry(lambda: link.recv(65536), _READ)))
+            exchange.on_acknowledged(len(data))
+            exchange.on_receiving(reader.received, reader.missing)
             if response is not None:
                 exchange.on_response(response)
         if exchange.open:
@@ -277,6 +296,15 @@ class Network:
             raise OSError(code, os.strerror(code))
         connection.connecting = None
         return link
+
+
+def _unacknowledged(link: socket.socket) -> int:
+    """The bytes in the socket's send queue, or 0 if the system does not tell."""
+    try:
+        count = fcntl.ioctl(link.fileno(), termios.TIOCOUTQ, bytes(4))
+    except OSError:
+        return 0
+    return int(struct.unpack("i", count)[0])
 
 
 def _is_quiet(link: socket.socket) -> bool:

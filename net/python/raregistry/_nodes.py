@@ -2,7 +2,8 @@
 
 Requests go to the current node. When an attempt fails, or is overdue after a fraction
 of the timeout, the next node becomes current and gets another attempt. An overdue
-attempt stays open, so a cluster that is merely slow still gets its full timeout.
+attempt stays open, so a cluster that is merely slow still gets its full timeout. An
+attempt whose bytes are still arriving is not overdue.
 """
 
 from __future__ import annotations
@@ -14,11 +15,13 @@ from raregistry._answers import Error, OutcomeUnknown, Unavailable, unknown_outc
 from raregistry._requests import PROBE, Abort, Effect, Exchange, Reply, Request
 from raregistry._requests import Response, Send, classify
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal, Steps, Task, Ticket, Wait
+from raregistry._window import Window
 
 LONG_POLL = 30.0  # the longest wait that one request asks for
 _PAUSE = 0.05  # after the first round in which every node failed; it then doubles
 _PAUSE_MAX = 0.4
 _PROBE_INTERVAL_MIN = 0.25
+_HORIZON_MIN = 0.25
 _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
@@ -27,7 +30,11 @@ _NOT_RELAYED = "this node did not relay the call: "
 
 class Nodes:
     def __init__(
-        self, scheduler: Scheduler, addresses: Sequence[str], timeout: float
+        self,
+        scheduler: Scheduler,
+        addresses: Sequence[str],
+        timeout: float,
+        lease: float,
     ) -> None:
         self.scheduler = scheduler
         self.addresses = addresses
@@ -38,7 +45,9 @@ class Nodes:
         self.current = 0
         self.responded = [-NEVER] * len(addresses)
         self.silent = [-NEVER] * len(addresses)  # when an attempt was last overdue
-        self.progress = -NEVER  # when the cluster last decided a request
+        self.progress = -NEVER  # when the cluster last sent all or part of a decision
+        self.window = Window(scheduler, max(_HORIZON_MIN, min(timeout / 5, lease / 10)))
+        self._arrivals: dict[Exchange, int] = {}
         # Each kind of request has its own limit, which bounds the number of sockets
         # and keeps a flood of one kind from delaying renewals and releases.
         self.requests = Gate(32)
@@ -63,9 +72,10 @@ class Nodes:
         """
         with (gate or self.requests).ticket() as ticket:
             deadline = yield from self.admission(ticket)
-            if isinstance(request, Request) and not request.repeatable:
-                yield from self._find_responsive_node(deadline)
-            retries = _Retries(self, request, patience or self.patience)
+            in_window = gate not in (self.checks, self.releases)
+            if isinstance(request, Request) and in_window:
+                deadline = yield from self._prepare(request, deadline)
+            retries = _Retries(self, request, patience or self.patience, in_window)
             return (yield from retries.run(deadline))
 
     def renew(
@@ -83,13 +93,16 @@ class Nodes:
             deadline = yield from self.admission(ticket)
             return (yield from _Renewal(self, request, patience, adopt).run(deadline))
 
-    def relay(self, build: Callable[[], Request], deadline: float) -> Steps[Reply]:
+    def relay(
+        self, request: Request, build: Callable[[float], Request], deadline: float
+    ) -> Steps[Reply]:
         """Like `send`, for an actor call that has passed its gate.
 
-        `build` returns a new request for each attempt.
+        `build` takes the deadline, and returns a new request for each attempt.
         """
-        yield from self._find_responsive_node(deadline)
-        return (yield from _ActorCall(self, build, self.patience).run(deadline))
+        end = yield from self._prepare(request, deadline)
+        retries = _ActorCall(self, lambda: build(end), self.patience, in_window=True)
+        return (yield from retries.run(end))
 
     def poll(self, build: Callable[[float], Request], end: float) -> Steps[Reply]:
         """Sends a request that waits at the node, at most until `end`.
@@ -127,8 +140,19 @@ class Nodes:
                 return deadline
             yield Wait(deadline, ticket)
 
+    def note_arrivals(self) -> None:
+        """Takes the progress that the network has reported since the last call."""
+        for exchange, count in self._arrivals.items():
+            exchange.advanced = self.scheduler.now
+            if exchange.received and not exchange.request.stream:
+                self.progress = self.scheduler.now
+                exchange.overdue = False
+            self.window.on_progress(exchange, count)
+        self._arrivals.clear()
+
     def start(self, node: int, request: Request, signal: Signal) -> Exchange:
         exchange = Exchange(node, request, self.scheduler.now, signal)
+        exchange.arrivals = self._arrivals
         self.effects.append(Send(exchange))
         may_take_long = request.wait > self.patience or request.has_receipt
         if may_take_long and len(self.addresses) > 1:
@@ -142,6 +166,7 @@ class Nodes:
         if exchange.open:
             exchange.open = False
             self.effects.append(Abort(exchange, orderly))
+        self.window.remove(exchange)
         waiting = self._waiting[exchange.node]
         waiting.pop(exchange, None)
         if not waiting and exchange.node in self._monitors:
@@ -172,8 +197,35 @@ class Nodes:
             self.silent[node] = clock.now
             self.leave(node)
             for exchange in self._waiting[node]:
-                exchange.overdue = True
-                exchange.signal.notify()
+                # The probe may be queued behind the bytes of this exchange.
+                if result is not None or exchange.advanced <= probe.started:
+                    exchange.overdue = True
+                    exchange.signal.notify()
+
+    def _prepare(self, request: Request, deadline: float) -> Steps[float]:
+        """Waits until the request may be sent, and returns its new deadline.
+
+        As at a gate, the wait for the window counts only while nothing arrives.
+        """
+        clock, window = self.scheduler, self.window
+        turn = window.turns.enter() if window.applies_to(request) else None
+        try:
+            while turn is not None and not (turn.admitted and window.has_room(request)):
+                if turn.admitted:
+                    until = min(deadline, clock.now + window.moment)
+                    yield Wait(until, window.changed)
+                else:
+                    yield Wait(deadline, turn)
+                heard = max(self.progress, window.advanced)
+                deadline = max(deadline, heard + self.timeout)
+                if clock.now >= deadline:
+                    raise Unavailable("the cluster did not respond to earlier requests")
+            if not request.repeatable:
+                yield from self._find_responsive_node(deadline)
+            return deadline
+        finally:
+            if turn is not None:
+                window.turns.leave(turn)
 
     def _find_responsive_node(self, deadline: float) -> Steps[None]:
         """A request that can be sent only once must not go to a frozen node."""
@@ -193,7 +245,9 @@ class _Retries:
         nodes: Nodes,
         request: Union[Request, Callable[[], Request]],
         patience: float,
+        in_window: bool = False,
     ) -> None:
+        self._in_window = in_window
         self._nodes = nodes
         self._clock = nodes.scheduler
         self._request = request
@@ -208,11 +262,16 @@ class _Retries:
     def run(self, deadline: float) -> Steps[Reply]:
         try:
             deadline += self._attempt().request.wait
+            first_deadline = deadline  # a page that keeps breaking off must fail
             while True:
                 yield Wait(min(deadline, self._next_attempt()), self._signal)
                 reply = self._collect()
                 if reply is not None:
                     return reply
+                self._drop_second_responses()
+                for one in self._open:
+                    if one.request.page and one.started < first_deadline:
+                        deadline = max(deadline, one.advanced + self._nodes.timeout)
                 if self._clock.now >= deadline:
                     raise self._give_up()
                 if self._clock.now >= self._next_attempt():
@@ -222,14 +281,26 @@ class _Retries:
                 self._abandon(exchange)
 
     def _next_attempt(self) -> float:
-        if not self._open or self._open[-1].overdue:
-            return self._not_before
-        return self._due(self._open[-1])
+        due = self._not_before
+        if self._open and not self._open[-1].overdue:
+            due = self._due(self._open[-1])
+        for exchange in self._open:
+            due = max(due, exchange.advanced + self._patience)
+        return due
 
     def _due(self, exchange: Exchange) -> float:
         if exchange.sent and not exchange.request.repeatable:
             return NEVER
-        return exchange.started + exchange.request.wait + self._patience
+        expected = exchange.started + exchange.request.wait
+        return max(expected, exchange.advanced) + self._patience
+
+    def _drop_second_responses(self) -> None:
+        """Of the responses that are arriving, only the most complete continues."""
+        recently = self._clock.now - self._patience
+        active = [one for one in self._open if one.received and one.advanced > recently]
+        for exchange in sorted(active, key=lambda one: one.received)[:-1]:
+            self._open.remove(exchange)
+            self._abandon(exchange)
 
     def _attempt(self) -> Exchange:
         nodes = self._nodes
@@ -243,6 +314,8 @@ class _Retries:
         ):
             self._abandon(self._open.pop(0))
         self._open.append(nodes.start(nodes.current, self._build(), self._signal))
+        if self._in_window and not self._open[-1].request.stream:
+            nodes.window.add(self._open[-1])
         return self._open[-1]
 
     def _build(self) -> Request:
@@ -256,6 +329,7 @@ class _Retries:
         nodes, now = self._nodes, self._clock.now
         for exchange in tuple(self._open):
             if exchange.result is None:
+                nodes.window.share_progress(exchange)
                 if not exchange.overdue and now >= self._due(exchange):
                     exchange.overdue = True
                     nodes.silent[exchange.node] = now
@@ -275,6 +349,8 @@ class _Retries:
     def _decided(self, reply: Reply) -> Reply:
         if reply.exchange.request is not PROBE:
             self._nodes.progress = self._clock.now
+            if self._nodes.window.slow:  # the link made it late, and not the node
+                self._nodes.current = reply.exchange.node
         while self._open:
             self._abandon(self._open.pop())
         reply.doubtful = self._doubtful

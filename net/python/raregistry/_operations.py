@@ -81,7 +81,8 @@ class Page:
 
 
 def list_page(nodes: Nodes, where: Parameters) -> Steps[Page]:
-    fields = (yield from nodes.send(lookup_request(where))).accepted()
+    request = dataclasses.replace(lookup_request(where), page=True)
+    fields = (yield from nodes.send(request)).accepted()
     found = [
         to_registration(one["key"], one["registration"])
         for one in fields["registrations"]
@@ -194,7 +195,9 @@ class Watch:
 
     def _request(self, after: int, seconds: float) -> Request:
         where: Parameters = {**self._where, "after": after, "wait": duration(seconds)}
-        return Request("GET", "/v1/changes", where, expects="changes", wait=seconds)
+        return Request(
+            "GET", "/v1/changes", where, expects="changes", wait=seconds, page=True
+        )
 
     def _follow(self, nodes: Nodes, after: int) -> Steps[Sequence[Change]]:
         reply = yield from nodes.poll(lambda left: self._request(after, left), NEVER)

@@ -30,7 +30,8 @@ def load(nodes: Nodes, name: Parameters) -> Steps[Record]:
 
 
 def list_page(nodes: Nodes, where: Parameters) -> Steps[Page]:
-    reply = yield from nodes.send(Request("GET", _PATH, where, expects="records"))
+    request = Request("GET", _PATH, where, expects="records", page=True)
+    reply = yield from nodes.send(request)
     if reply.refused("not_found", "registry"):
         return Page([], False)
     records = [to_record(one) for one in reply.accepted()["records"]]

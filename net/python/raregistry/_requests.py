@@ -8,9 +8,10 @@ from typing import Optional, Union
 
 from raregistry._answers import Error, Json, NoSpace, OutcomeUnknown, Unavailable
 from raregistry._answers import Value, to_bytes, to_error
-from raregistry._tasks import Signal
+from raregistry._tasks import NEVER, Signal
 
 Parameters = dict[str, Union[str, int]]
+LARGE = 2048  # bytes; the progress of a smaller body is not tracked
 _CALL_TIMEOUT_MAX = 60  # the limit of the nodes
 
 
@@ -27,6 +28,7 @@ class Request:
     has_receipt: bool = False  # so it can be repeated after the loss of its node
     stream: bool = False  # the connection stays open after the first line of the body
     events: bool = False  # a stream that only reads, and whose whole body matters
+    page: bool = False  # the node chooses its size, so it times out only in silence
 
     @property
     def writes(self) -> bool:
@@ -57,10 +59,33 @@ class Exchange:
         self.open = True  # false once the network has finished with it
         self.overdue = False
         self.unread = bytearray()  # of a stream of events
+        # The progress of large bodies, in bytes.
+        self.unacknowledged = len(request.body) if len(request.body) >= LARGE else 0
+        self.received = 0
+        self.missing = 0  # as far as the response has announced them
+        # The machine collects the bytes here, and then notes the time.
+        self.arrivals: dict[Exchange, int] = {}
+        self.advanced = -NEVER
+        self.response_began = NEVER
 
     def on_sending(self) -> None:
         """From now on the request may reach the node."""
         self.sent = True
+
+    def on_acknowledged(self, left: int) -> None:
+        """The peer has received the request, except for `left` bytes."""
+        if left < self.unacknowledged:
+            self._note_arrival(self.unacknowledged - left)
+            self.unacknowledged = left
+
+    def on_receiving(self, received: int, missing: int) -> None:
+        """`received` bytes of the response's body have arrived in all."""
+        if received > self.received and received + missing >= LARGE:
+            self._note_arrival(received - self.received)
+            self.received, self.missing = received, missing
+
+    def _note_arrival(self, count: int) -> None:
+        self.arrivals[self] = self.arrivals.get(self, 0) + count
 
     def on_response(self, response: Response) -> None:
         self.result = response

@@ -23,7 +23,7 @@ from raregistry._requests import Exchange, Parameters, Reply, Request, duration
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Wait
 
 _PROCESSES_SINCE = 4  # a cluster version
-_REMOVALS_SINCE = 6
+REMOVALS_SINCE = 6
 _LEASE_TRUSTED = 0.95  # the rest allows for clocks that run at different rates
 _STREAMS_MAX = 256  # further sessions of holds rely on their lease alone
 _UNANSWERED_KEPT = 8  # stream attempts, when a later one is confirmed
@@ -254,7 +254,7 @@ class Sessions:
                 return self.end(session)
             session.used = session.users > 0
             request = self._request(session.path, opens=False, stream=False)
-            if version >= _REMOVALS_SINCE and session.purpose is not Purpose.COUNTERS:
+            if version >= REMOVALS_SINCE and session.purpose is not Purpose.COUNTERS:
                 known = session.removals_known or session.number
                 request.parameters["removed_after"] = known
             reply = yield from self._keep_alive(session, request)

@@ -106,6 +106,18 @@ class ReuseTest(NodeTest):
     def test_a_call_reuses_only_a_fresh_connection(self):
         self.assertEqual([self.call(now) for now in (0, 0.9, 1.8, 5)], [1, 1, 1, 2])
 
+    def test_the_progress_of_large_bodies_is_reported(self):
+        self.node.script.append({"filler": "x" * 200_000})
+        exchange = Exchange(0, Request("PUT", "/", body=bytes(300_000)), 0, Signal())
+        self.network.perform([Send(exchange)], 0)
+        missing = set()
+        while exchange.open:
+            self.network.poll(PATIENCE)
+            missing.add(exchange.missing)
+        self.assertGreater(len(missing), 2)
+        total = 300_000 + len(exchange.result.body)
+        self.assertEqual(exchange.arrivals, {exchange: total})
+
     def test_bursts_share_their_connections(self):
         self.assertEqual([self.call(0, 100), self.call(0.5, 100)], [100, 100])
         self.network.perform([], 5)

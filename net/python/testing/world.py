@@ -100,7 +100,7 @@ class World:
         if self._fault():  # the request is lost
             return
         link.arrival = self.now + self._delay()
-        self.at(link.arrival, lambda: self._arrive(link))
+        self.at(link.arrival, lambda: self._upload(link))
         soon = self.now + self._latency()
         if self._fault():  # the connection breaks, but the request still arrives
             self.at(soon, lambda: self._fail(link))
@@ -142,6 +142,10 @@ class World:
         if self.now < thaw:
             self.at(thaw, event)
         return self.now < thaw
+
+    def _upload(self, link: Link) -> None:
+        """The link has unlimited bandwidth."""
+        self._arrive(link)
 
     def _arrive(self, link: Link) -> None:
         if self._postponed(link, lambda: self._arrive(link)):
