@@ -34,6 +34,8 @@ NameSet OptionsThatNoSeedSets() {
       "release",
       // Only replays of releases before 1.5 read it.
       "limits.freed_per_turn",
+      // The rule `grace` demands this wait. Only replays lower it.
+      "limits.holder_wait_us",
       // Replica overwrites it with `versions`.
       "storage.understands",
   };

@@ -34,7 +34,8 @@ bool LeadersCommit(const Scenario& scenario) {
   return std::ranges::none_of(
       scenario.plan.faults, [](const TimedFault& timed) {
         return std::holds_alternative<Partition>(timed.fault) ||
-               std::holds_alternative<Isolate>(timed.fault);
+               std::holds_alternative<Isolate>(timed.fault) ||
+               std::holds_alternative<SidecarRestart>(timed.fault);
       });
 }
 

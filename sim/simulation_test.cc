@@ -194,6 +194,7 @@ TEST(SimulationTest, EveryFaultAloneIsSurvived) {
       ClientPause{1, 900'000},
       Depose{leader, 300'000},
       Isolate{.victim = leader, .length_us = 900'000},
+      SidecarRestart{leader, 900'000},
       Topology{leader, CutsOf(Shape::kChain, 3, &draws),
                SimNetwork::Block::kLose, 900'000},
       Flap{leader, Way::kOut, SimNetwork::Block::kHold, 300'000, 100'000,

@@ -4,6 +4,11 @@
 #include <utility>
 
 namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kExtraWaitMax = raft::Millis(2'000);
+
+}  // namespace
 
 void EndedLives::Note(const std::string& life, bool ended, raft::Time now) {
   std::erase_if(evidence_, [&](const Evidence& one) {
@@ -15,13 +20,37 @@ void EndedLives::Note(const std::string& life, bool ended, raft::Time now) {
   finished_ = false;
 }
 
+// Distance and the back-off of clients both grow with the time that the
+// election took, so the wait grows by that time.
+raft::Time EndedLives::WaitEnd(const Leases& leases) const {
+  raft::Time end;
+  if (wait_ == raft::Duration(0)) return end;
+  for (const Evidence& one : evidence_) {
+    if (one.until <= leases.leading_since()) continue;
+    const raft::Time noted(one.until.micros() - kEvidenceLasts.value());
+    const raft::Time start = std::max(noted, leases.leading_since());
+    end = std::max(end, start + wait_ + std::min(start - noted, kExtraWaitMax));
+  }
+  return end;
+}
+
+// Evidence that was valid at the election outlasts the wait.
+bool EndedLives::IsValid(const Evidence& evidence, const Leases& leases,
+                         raft::Time now) const {
+  if (wait_ == raft::Duration(0)) return now < evidence.until;
+  return leases.leading_since() < evidence.until &&
+         now < evidence.until + kEvidenceLasts;
+}
+
 bool EndedLives::IsDue(const Leases& leases, raft::Time now) const {
-  return !evidence_.empty() && now < evidence_.back().until &&
-         (!finished_ || leadership_ != leases.leading_since());
+  return !evidence_.empty() && IsValid(evidence_.back(), leases, now) &&
+         (!finished_ || leadership_ != leases.leading_since()) &&
+         now >= WaitEnd(leases);
 }
 
 std::vector<SessionId> EndedLives::Take(const StateMachine& state,
-                                        const Leases& leases, raft::Time now,
+                                        const Leases& leases,
+                                        const Links& links, raft::Time now,
                                         size_t page_items) {
   std::vector<SessionId> ended;
   if (!IsDue(leases, now)) return ended;
@@ -35,10 +64,12 @@ std::vector<SessionId> EndedLives::Take(const StateMachine& state,
   for (const SessionInfo& info : page.sessions) {
     cursor_ = info.session;
     const auto applies = [&](const Evidence& one) {
-      return one.life == info.life && now < one.until;
+      return one.life == info.life && IsValid(one, leases, now);
     };
-    if (std::ranges::any_of(evidence_, applies) &&
-        !leases.HeardAsLeader(info.session)) {
+    // Links also knows the keep-alives from before the leader's first entry.
+    const bool heard = leases.HeardAsLeader(info.session) ||
+                       (wait_ > raft::Duration(0) && links.Has(info.session));
+    if (!heard && std::ranges::any_of(evidence_, applies)) {
       ended.push_back(info.session);
     }
   }

@@ -80,6 +80,7 @@ class Links {
   void Refused(const std::vector<SessionId>& sessions, raft::Time at);
   raft::Time NextDeadline() const;
 
+  bool Has(SessionId session) const { return links_.contains(session); }
   size_t size() const { return links_.size(); }
   // For checkers, which know the bound of each container.
   size_t connections() const { return by_connection_.size(); }

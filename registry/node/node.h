@@ -409,7 +409,7 @@ class Node {
   StateMachine state_;
   Leases leases_;
   Links links_;
-  EndedLives ended_lives_;
+  EndedLives ended_lives_{config_.limits.holder_wait_us};
   RemovalLog removals_;
   raft::Time now_;
   TurnBudget budget_{config_.limits.work_per_turn};

@@ -98,6 +98,10 @@ struct Limits {
   // A snapshot may take even larger slices once so many bytes of the Raft log
   // have been applied since it began; see SliceBytes and IsOutrun. 0: never.
   uint64_t snapshot_surge_bytes = 4 * kSnapshotEveryBytes;
+  // The least time that the holders of a program get to contact a leader, when
+  // their program seems to have been killed; see EndedLives. With 0, they are
+  // not sent to that leader either (HolderConnections).
+  uint64_t holder_wait_us = 500'000;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant
   // that bounds the items of one step or one list.
@@ -131,7 +135,7 @@ struct Limits {
            sync_stall_us <= 1'000'000 && work_per_turn <= kWorkPerTurn &&
            in(request_bytes, kRequestBytesMax) &&
            in(snapshot_copy_bytes, kSnapshotCopyBytesMax) && page_items >= 1 &&
-           batch_items >= 1;
+           batch_items >= 1 && holder_wait_us <= 1'000'000;
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
@@ -142,7 +146,7 @@ struct Limits {
                     catch_up_bytes, sync_spacing_us, sync_stall_us,
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
-                    page_items, batch_items)
+                    holder_wait_us, page_items, batch_items)
 };
 
 struct NodeConfig {

@@ -49,7 +49,7 @@ void Node::ProposeNews() {
       if (leases_.EndNow(session)) news.closed.push_back(session);
     }
     for (const SessionId session : ended_lives_.Take(
-             state_, leases_, now_, limits().Batch(kKeysPageMax))) {
+             state_, leases_, links_, now_, limits().Batch(kKeysPageMax))) {
       if (leases_.EndNow(session)) news.closed.push_back(session);
     }
   }

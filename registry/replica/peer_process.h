@@ -29,6 +29,7 @@ class PeerProcess {
     if (!life_.empty()) until_ = now + kRefusalWithin;
     return !life_.empty();
   }
+  bool embedded() const { return !life_.empty(); }
   // A process has responded at the peer's address.
   void OnReached() { until_ = raft::Time(); }
   // TCP has refused a dial. Returns the life that has ended, if any.

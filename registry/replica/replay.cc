@@ -83,6 +83,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.limits.work_per_turn = 0;
   options.limits.snapshot_syncs = 0;
   options.limits.snapshot_surge_bytes = 0;
+  options.limits.holder_wait_us = 0;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
   if (header.has_limits()) TakeLimits(header.limits(), &options);

@@ -58,6 +58,25 @@ void ReplicaConnections::CloseClients() {
   for (const ConnectionId id : clients) Drop(id);
 }
 
+void ReplicaConnections::CloseHoldersAtRisk() {
+  if (holders_.empty() || options_->limits.holder_wait_us == 0 ||
+      replica_->halted()) {
+    return;
+  }
+  HolderConnections::View view{
+      .leads = replica_->consensus().role() == raft::Role::kLeader,
+      .embedded = !options_->life.empty()};
+  for (const raft::Member& member : replica_->members().members) {
+    const bool votes = member.after == raft::Standing::kVoter;
+    view.voters += votes ? 1 : 0;
+    const Peer* peer = FindPeer(member.node);
+    if (peer == nullptr || peer->ready) continue;
+    view.lost_voters += votes ? 1 : 0;
+    view.lost_embedded_peer |= peer->process.embedded();
+  }
+  for (const ConnectionId id : holders_.TakeToClose(view)) Drop(id);
+}
+
 void ReplicaConnections::Halt() {
   connections_.clear();
   tunnels_.clear();
@@ -238,6 +257,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   if (door == Kind::kClient) {
     clients_ -= greeted ? 1 : 0;
     output_.OnClosed(id);
+    holders_.OnClosed(id);
     StopForwarding(id);
     if (greeted) replica_->Step(ClientClosed{id, ended});
   } else if (peer == nullptr) {

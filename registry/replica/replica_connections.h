@@ -37,6 +37,7 @@
 #include "registry/ports/trace.h"
 #include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
+#include "registry/replica/holder_connections.h"
 #include "registry/replica/output_meter.h"
 #include "registry/replica/peer_process.h"
 #include "registry/replica/replica_core.h"
@@ -136,6 +137,7 @@ class ReplicaConnections {
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
       sent_to_clients_, tunnels_, remote_clients_, output_, clients_);
+    if (f.layout() >= 2) f(holders_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -257,6 +259,7 @@ class ReplicaConnections {
   void QueueHello(ConnectionId id, Connection* connection,
                   raft::Refusal refusal = raft::Refusal::kNone,
                   const raft::EnrollmentResponse& enrollment = {});
+  void CloseHoldersAtRisk();
   void Drop(ConnectionId id);
   void Lost(ConnectionId id, bool ended = false);
   Peer* FindPeer(raft::NodeId node);
@@ -344,6 +347,7 @@ class ReplicaConnections {
   size_t sent_to_clients_ = 0;  // bytes since their queues were last added up
   size_t clients_ = 0;          // whose hello was accepted
   OutputMeter output_{*options_};
+  HolderConnections holders_;
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

@@ -158,6 +158,8 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
       Refuse(id, raft::FrameError::kUndecodable);
     } else if (received.request.forward_term == raft::Term() ||
                !Forward(id, received.request, frame.payload)) {
+      holders_.OnRequest(received,
+                         replica_->consensus().role() == raft::Role::kLeader);
       replica_->Step(event);
     }
   } else {
@@ -430,6 +432,7 @@ void ReplicaConnections::SendQueued() {
     }
   }
   sending_.clear();
+  CloseHoldersAtRisk();
   // Closing a forwarded client has queued a message for the leader.
   if (!with_output_.empty()) SendQueued();
 }

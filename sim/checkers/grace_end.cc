@@ -1,6 +1,7 @@
 #include "sim/checkers/grace_end.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -12,6 +13,8 @@
 
 namespace raregistry::sim {
 namespace {
+
+constexpr raft::Duration kHolderWait = raft::Millis(500);
 
 // A deposed leader may still have a session that has ended, of unknown life.
 bool MayHaveLife(const registry::StateMachine& committed,
@@ -78,13 +81,17 @@ void GraceEnd::OnProposed(uint32_t node, raft::Term term,
                           bool closed, Violations* violations,
                           const registry::StateMachine* committed) {
   View& view = views_[node];
+  std::set<std::string> awaited;
+  for (const auto& [life, since] : view.killed) {
+    if (since + kHolderWait <= view.now) awaited.insert(life);
+  }
   for (const registry::SessionId session : ends) {
     const auto found = view.heard.find(session);
     const bool is_due = found != view.heard.end() &&
                         found->second.due.has_value() &&
                         *found->second.due <= view.now;
     if (closed && !is_due && committed != nullptr &&
-        MayHaveLife(*committed, session, view.killed)) {
+        MayHaveLife(*committed, session, awaited)) {
       ++closed_with_nodes_;
     } else if (closed && !is_due) {
       violations->Add(Violation::Kind::kSafety, "grace",

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -23,7 +22,8 @@ namespace raregistry::sim {
 // session's newest connection, and then sees that connection end. That leader
 // must propose the end of the session when the grace period expires, neither
 // earlier nor later. No other node may propose such an end, unless it has seen
-// that the program was killed together with its embedded node.
+// that the program was killed together with its embedded node, and has given
+// that program half a second to prove otherwise.
 class GraceEnd {
  public:
   explicit GraceEnd(uint32_t nodes);
@@ -35,7 +35,7 @@ class GraceEnd {
                  std::optional<raft::Term> leads_in);
   void OnEnded(uint32_t node, registry::ConnectionId connection);
   void OnPeerKilled(uint32_t node, const std::string& life) {
-    views_[node].killed.insert(life);
+    views_[node].killed.emplace(life, views_[node].now);
   }
   // The node has proposed the end of these sessions. `closed` means that a
   // closed connection is the cause. `committed` tells the lives of sessions.
@@ -69,7 +69,7 @@ class GraceEnd {
     std::optional<raft::Term> leads_in;
     bool judged = false;
     std::map<registry::SessionId, Heard> heard;
-    std::set<std::string> killed;  // lives
+    std::map<std::string, raft::Time> killed;  // lives, and since when
   };
   std::vector<View> views_;
   uint64_t closed_with_nodes_ = 0;

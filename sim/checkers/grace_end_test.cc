@@ -61,10 +61,15 @@ TEST_F(GraceEndTest, WhichIsEndedOnce) {
 
 TEST_F(GraceEndTest, AKilledPeerExcusesOnlyTheSessionsOfItsLife) {
   grace.OnPeerKilled(0, "another");
+  grace.OnTick(0, raft::Time(100'000'000));
   Violations wrong;
   grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &wrong, &state);
   EXPECT_FALSE(wrong.empty());
   grace.OnPeerKilled(0, "life");
+  Violations early;
+  grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &early, &state);
+  EXPECT_FALSE(early.empty());
+  grace.OnTick(0, raft::Time(100'500'000));
   grace.OnProposed(0, kTerm, {kClient}, /*closed=*/true, &violations, &state);
   EXPECT_TRUE(violations.empty());
 }

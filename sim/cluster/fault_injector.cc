@@ -428,6 +428,16 @@ void FaultInjector::Do(const Isolate& fault) {
   Cut(std::move(active), fault.length_us);
 }
 
+void FaultInjector::Do(const SidecarRestart& fault) {
+  const uint32_t node = Resolve(fault.victim);
+  Active active{.refused = LinksOf(1U << node, Way::kBoth)};
+  for (const auto& [from, to] : active.refused) {
+    network_->ChangeRefusals(from, to, 1);
+  }
+  network_->EndPeerConnections(node);
+  Cut(std::move(active), fault.length_us);
+}
+
 void FaultInjector::Do(const Clog& fault) {
   Active active{.blocked = {{fault.from, fault.to}}};
   network_->AddBlock(fault.from, fault.to, active.block);

@@ -144,6 +144,7 @@ class FaultInjector {
   void Do(const WipeDisk& fault);
   void Do(const CloneNode& fault);
   void Do(const Isolate& fault);
+  void Do(const SidecarRestart& fault);
   void Do(const LoseCluster&) {}  // The driver passes it to its operator.
 
   const FaultPlan plan_;

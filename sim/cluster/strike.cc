@@ -108,8 +108,8 @@ bool SharesSetting(const Fault& a, const Fault& b) {
 
 bool NeedsLivingVictim(const Fault& fault) {
   return IsFaultOf<SlowNode, SlowDisk, DiskFull, DiskReadOnly, ClockRate,
-                   WildClock, CoarseClock, LateTimers, Isolate, Flap,
-                   NodeWeather, Depose, CrashLoop>(fault);
+                   WildClock, CoarseClock, LateTimers, Isolate, SidecarRestart,
+                   Flap, NodeWeather, Depose, CrashLoop>(fault);
 }
 
 std::string WhyRedirected(const Fault& fault, Cluster* cluster,

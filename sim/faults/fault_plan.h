@@ -255,7 +255,7 @@ struct Fault
                    LateTimers, TimerStorm, ClientClock, SlowReader, ClientsAway,
                    ClientHop, DiskFailure, DiskFull, DiskReadOnly, DamageDisk,
                    PathStall, CleanStop, ReplaceDisk, ChangeRelease, WipeDisk,
-                   CloneNode, LoseCluster, Isolate> {
+                   CloneNode, LoseCluster, Isolate, SidecarRestart> {
   RAREGISTRY_DECLARE_VARIANT(Fault);
 };
 

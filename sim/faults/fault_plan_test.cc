@@ -40,9 +40,9 @@ TEST(FaultPlanTest, RisesInTimeAndEndsBeforeTheHeal) {
   }
 }
 
-// All but CleanStop, which only Profile::kMembership draws, Isolate, and the
-// three that need a workload.
-constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 5;
+// All but CleanStop, which only Profile::kMembership draws, Isolate,
+// SidecarRestart, and the three that need a workload.
+constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 6;
 
 // Swarm: every class is on in some seeds and off in others. The rarest are on in
 // one of 16.

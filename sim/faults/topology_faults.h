@@ -39,6 +39,18 @@ struct Isolate {
   RAREGISTRY_FIELDS(victim, peer, way, length_us)
 };
 
+// A proxy that carries only a node's peer connections restarts. They end in
+// order, and dials are refused meanwhile, so the node looks killed to its
+// peers. Only scenario files have this fault: if another fault delays an
+// embedding program at that moment, the program may lose its names.
+struct SidecarRestart {
+  static constexpr std::string_view kName = "SidecarRestart";
+  Victim victim;
+  int64_t length_us = 0;
+  bool operator==(const SidecarRestart&) const = default;
+  RAREGISTRY_FIELDS(victim, length_us)
+};
+
 // Graphs with a name. Position 0 is the one that matters.
 enum class Shape : uint8_t {
   kIsolateOne = 0,  // 0 alone, the others whole

@@ -155,10 +155,10 @@ void AppendFaults(const std::vector<std::string_view>& names,
                   std::vector<Fault>* faults) {
   if constexpr (kIndex < std::variant_size_v<Fault>) {
     using T = std::variant_alternative_t<kIndex, Fault>;
-    // These faults need a workload.
-    constexpr bool kAlone = !std::is_same_v<T, WipeDisk> &&
-                            !std::is_same_v<T, CloneNode> &&
-                            !std::is_same_v<T, LoseCluster>;
+    // These faults need a workload, or must not meet other faults.
+    constexpr bool kAlone =
+        !std::is_same_v<T, WipeDisk> && !std::is_same_v<T, CloneNode> &&
+        !std::is_same_v<T, LoseCluster> && !std::is_same_v<T, SidecarRestart>;
     if ((names.empty() && kAlone) ||
         std::find(names.begin(), names.end(), T::kName) != names.end()) {
       faults->push_back(T());

@@ -152,6 +152,8 @@ class SimNetwork {
   void PowerOff(Process process);
   // Resets the connections that the process has dialed.
   void ResetDialed(Process process);
+  // Its peers see what KillProcess shows them, but the process lives on.
+  void EndPeerConnections(Process process);
 
   // Adds to the delay between sites. Process p is at site p % sites, or, if
   // `sites` is 0, at a site of its own.

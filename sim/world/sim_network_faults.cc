@@ -38,6 +38,18 @@ void SimNetwork::ResetDialed(Process process) {
   }
 }
 
+void SimNetwork::EndPeerConnections(Process process) {
+  for (uint32_t i = 0; i < connections_.size(); ++i) {
+    if (connections_[i].listener != registry::Listener::kPeer) continue;
+    for (int side = 0; side < 2; ++side) {
+      const Side& own = connections_[i].sides[side];
+      if (own.process != process || own.state == State::kGone) continue;
+      Close(process, IdOf(i, side), /*ended=*/true);
+      TellClosed(i, side);
+    }
+  }
+}
+
 void SimNetwork::SetDistance(uint32_t sites, int64_t one_way_us) {
   for (Process from = 0; from < processes_.size(); ++from) {
     for (Process to = 0; to < processes_.size(); ++to) {

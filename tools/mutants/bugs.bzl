@@ -522,6 +522,7 @@ BUGS = [
     _bug("mixed/heard_life_counts_as_ended", "//registry/node:ended_lives.cc", "grace"),
     _bug("mixed/history_of_a_lagging_node", "//registry/node:watch_service.cc",
          "history_is_complete"),
+    _bug("mixed/holder_gets_no_time", "//registry/node:ended_lives.cc", "grace"),
     _bug("mixed/leader_check_keeps_its_link", "//registry/client:client_leader_check.cc",
          "probes_end"),
     _bug("mixed/window_ignores_bytes", "//registry/client:client_lanes.cc",

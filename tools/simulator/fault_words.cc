@@ -231,6 +231,9 @@ class FaultWords {
         Who(f.victim),
         f.peer ? Who(*f.peer) : "the other nodes and the clients", f.way));
   }
+  std::string operator()(const sim::SidecarRestart& f) const {
+    return For("the proxy between " + Who(f.victim) + " and its peers is down");
+  }
   std::string operator()(const sim::Topology& f) const {
     const std::string cuts = Cuts(f);
     return cuts.empty() ? kNoLinkCut : For(cuts) + FateWords(f.block);

@@ -53,6 +53,9 @@ constexpr std::pair<std::string_view, const char*> kFaultExamples[] = {
     {"Isolate victim=n2 length=1s",
      "The node is cut off from all nodes and clients, or only from the node "
      "`peer`."},
+    {"SidecarRestart victim=leader length=1s",
+     "A proxy in front of the node closes and refuses its peer connections. "
+     "Clients still reach the node."},
     {"Topology cuts=n1>n2,n3>n1 length=1s",
      "The listed directions are cut. `first` is needed only if `cuts` is a bit "
      "mask."},

@@ -69,7 +69,33 @@ TEST_F(EndedLifeTest, ASessionThatTheLeaderHasHeardStays) {
   const size_t next = FailOver();
   ASSERT_EQ(world_.KeepAlive(next, killed_), Error::kOk);
   world_.Step(next, PeerLife{"killed", /*ended=*/true});
-  world_.Run(raft::Millis(100));
+  world_.Run(raft::Millis(1'000));
+  EXPECT_TRUE(IsOpen(next, killed_));
+}
+
+TEST_F(EndedLifeTest, AHolderGetsHalfASecond) {
+  const SessionId heard = Open("killed");
+  const size_t next = FailOver();
+  world_.Step(next, PeerLife{"killed", /*ended=*/true});
+  world_.Run(raft::Millis(490));
+  EXPECT_EQ(world_.KeepAlive(next, heard), Error::kOk);
+  world_.Run(raft::Millis(50));
+  EXPECT_TRUE(IsOpen(next, heard));
+  EXPECT_FALSE(IsOpen(next, killed_));
+}
+
+TEST_F(EndedLifeTest, AKeepAliveBeforeTheLeadersFirstEntryCounts) {
+  TellFollowers(/*ended=*/true);
+  const size_t next = (first_ + 1) % 3;
+  world_.Step(first_, raft::TransferLeadership{NodeHarness::Id(next)});
+  world_.Flush(first_);
+  while (world_.node(next).raft().role() != raft::Role::kLeader) {
+    ASSERT_TRUE(world_.Deliver());
+  }
+  ASSERT_FALSE(world_.node(next).leases().leading());
+  world_.Ask(next,
+             KeepAliveRequest{.session = killed_, .grace = raft::Duration(0)});
+  world_.Run(raft::Millis(2'000));
   EXPECT_TRUE(IsOpen(next, killed_));
 }
 
