@@ -36,6 +36,8 @@ NameSet OptionsThatNoSeedSets() {
       "limits.freed_per_turn",
       // The rule `grace` demands this wait. Only replays lower it.
       "limits.holder_wait_us",
+      // Only the scenario output_reserve fits it to small queues.
+      "limits.reserved_response_bytes",
       // Replica overwrites it with `versions`.
       "storage.understands",
   };

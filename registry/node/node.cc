@@ -93,6 +93,7 @@ void Node::Step(const Event& event, Effects* effects) {
             if (output.connection == ConnectionId()) return;
             watches_.Pause(output.connection, output.full);
           },
+          [&](const OutputReserve& reserve) { backlog_.OnReserve(reserve); },
           [&](const raft::Flush&) { OnFlush(effects); },
           [&](const raft::TransferLeadership& transfer) {
             RequestTransfer({.connection = kSelf, .to = transfer.to}, effects);

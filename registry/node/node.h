@@ -127,6 +127,7 @@ class Node {
     if (state_.snapshotting() && OutrunsSnapshot(command_bytes)) return false;
     return legacy_scheduling() ||
            load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
+                         backlog_.reserve_open(),
                          config_.raft.limits.uncommitted_bytes);
   }
 

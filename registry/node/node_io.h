@@ -145,6 +145,15 @@ struct OutputFull {
   RAREGISTRY_FIELDS(connection, full)
 };
 
+// The queues of all clients together are full, but their reserve has room for
+// ordinary requests, or that is no longer so.
+struct OutputReserve {
+  static constexpr std::string_view kName = "OutputReserve";
+  bool open = false;
+  bool operator==(const OutputReserve&) const = default;
+  RAREGISTRY_FIELDS(open)
+};
+
 // raft::TransferLeadership: the host itself hands over before it stops. There
 // is no answer to it; whether it was done, Node::raft() shows.
 struct Event
@@ -155,7 +164,7 @@ struct Event
                    RoomTried, StateMarksReceived, raft::Founded,
                    raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
                    raft::ChangeMembers, raft::PeerUnenrolled, ClockReading,
-                   OutputFull, PeerLife> {
+                   OutputFull, PeerLife, OutputReserve> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 

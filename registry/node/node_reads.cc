@@ -113,6 +113,10 @@ void Node::Respond(const WaitingRead& read, Job job, Effects* effects) {
   budget_.Spend(
       job, *skipping + WorkOfSearch(operation, reply) + WorkOfResponse(reply),
       cause);
+  if (job == Job::kScans && backlog_.output_full() &&
+      BytesOfResponse(reply) > limits().reserved_response_bytes) {
+    return backlog_.Hold(read);
+  }
   Answer(read.connection, read.request, std::move(reply), effects);
 }
 

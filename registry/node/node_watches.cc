@@ -14,6 +14,7 @@ WatchService::Context Node::WatchContext(Effects* effects) {
           .now = now_,
           .unused_memory = UnusedMemory(),
           .output_full = backlog_.output_full(),
+          .reserve_open = backlog_.reserve_open(),
           .stalled = IsStalledFollower(),
           .budget = budget_,
           .accounts_seen = accounts_seen_,

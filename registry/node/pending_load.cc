@@ -127,12 +127,14 @@ void PendingLoad::Remove(const Share& share) {
 }
 
 bool PendingLoad::HasRoom(size_t payload_bytes, uint64_t apply_work,
-                          bool output_full,
+                          bool output_full, bool reserve_open,
                           uint64_t uncommitted_bytes_max) const {
   // A reply may repeat the command's value, and the previous value too.
-  if (output_full && payload_bytes > kLargeCommandBytes) return false;
+  if (output_full && !reserve_open && payload_bytes > kLargeCommandBytes) {
+    return false;
+  }
   if (work_ == 0) return true;
-  if (output_full && work_ >= apply_work / 4) return false;
+  if (output_full && work_ >= apply_work / (reserve_open ? 1 : 4)) return false;
   return work_ / kPendingTurnsMax < std::max(apply_work, kItemWork) &&
          (payload_bytes <= kSmallCommandBytes ||
           payload_bytes_ + payload_bytes <= uncommitted_bytes_max / 2);

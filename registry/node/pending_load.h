@@ -67,9 +67,10 @@ class PendingLoad {
   // Whether one more command would keep the wait of all later ones short, and
   // leave room in the Raft log for small commands. `apply_work` is what a turn
   // may apply. While the clients' queues are full, there is room only for few
-  // commands, because their replies cannot wait.
+  // commands, because their replies cannot wait. Without the reserve of those
+  // queues, the commands must also be short.
   bool HasRoom(size_t payload_bytes, uint64_t apply_work, bool output_full,
-               uint64_t uncommitted_bytes_max) const;
+               bool reserve_open, uint64_t uncommitted_bytes_max) const;
   uint64_t record_growth() const { return record_growth_; }
   uint64_t BytesFor(Recipient to) const;
   uint64_t BytesInQueueOf(Recipient to, const ActorMessage& like) const;

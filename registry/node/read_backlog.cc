@@ -12,6 +12,12 @@ void ReadBacklog::Add(Read read) {
   unsorted_.Push(connection, std::move(read), bytes);
 }
 
+void ReadBacklog::Hold(Read read) {
+  const ConnectionId connection = read.connection;
+  const uint64_t bytes = read.bytes;
+  held_.Push(connection, std::move(read), bytes);
+}
+
 std::optional<std::pair<ReadBacklog::Read, Job>> ReadBacklog::Take(
     const StateMachine& state, uint64_t batch_items, TurnBudget* budget) {
   while (unsorted_.ready() && budget->Has(Job::kReads)) {
@@ -25,9 +31,14 @@ std::optional<std::pair<ReadBacklog::Read, Job>> ReadBacklog::Take(
     const uint64_t bytes = read.bytes;
     large_.Push(connection, std::move(read), bytes);
   }
-  if (!large_.ready() || output_full_ || !budget->Has(Job::kScans)) {
-    return std::nullopt;
+  if (!budget->Has(Job::kScans)) return std::nullopt;
+  if (HeldIsReady()) {
+    held_next_ = !held_next_;
+    if (held_next_ || !LargeIsReady()) {
+      return std::pair(held_.Pop(), Job::kScans);
+    }
   }
+  if (!LargeIsReady()) return std::nullopt;
   return std::pair(large_.Pop(), Job::kScans);
 }
 
@@ -38,11 +49,13 @@ void ReadBacklog::OnOutput(const OutputFull& output) {
   }
   unsorted_.Pause(output.connection, output.full);
   large_.Pause(output.connection, output.full);
+  held_.Pause(output.connection, output.full);
 }
 
 void ReadBacklog::Drop(ConnectionId connection) {
   unsorted_.Drop(connection);
   large_.Drop(connection);
+  held_.Drop(connection);
 }
 
 }  // namespace raregistry::registry

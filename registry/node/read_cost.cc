@@ -99,6 +99,36 @@ uint64_t BytesOf(const T& value) {
   }
 }
 
+struct ResponseSize {
+  uint64_t items = 0;
+  uint64_t bytes = 0;
+};
+
+ResponseSize MeasureResponse(const ReadReply& reply) {
+  uint64_t items = 1 + reply.registrations.size() + reply.registries.size() +
+                   reply.changes.size() + reply.sessions.size() +
+                   reply.hosts.size() + reply.identities.size();
+  uint64_t bytes = 0;
+  for (const Registration& one : reply.registrations) {
+    bytes += TextBytesOf(one.value);
+  }
+  for (const std::string& key : reply.keys) bytes += 2 * kStepWork + key.size();
+  for (const RegistrationChange& change : reply.changes) {
+    bytes += change.key.size() + TextBytesOf(change.registration.value) +
+             (change.before ? TextBytesOf(*change.before) : 0);
+  }
+  for (const AccountInfo& account : reply.accounts) {
+    items += 1 + account.grants.size();
+  }
+  if (reply.messages.has_value()) {
+    items += reply.messages->messages.size();
+    for (const ActorMessage& message : reply.messages->messages) {
+      bytes += MessageStore::BytesOf("", message);
+    }
+  }
+  return {items, bytes};
+}
+
 }  // namespace
 
 uint64_t HeapBytesOf(const ReadOperation& operation) {
@@ -177,29 +207,14 @@ std::optional<uint64_t> WorkOfSkipping(const StateMachine& state,
   return 4 * kStepWork * (survey.live + survey.ended);
 }
 
+uint64_t BytesOfResponse(const ReadReply& reply) {
+  const ResponseSize size = MeasureResponse(reply);
+  return kRegistrationBytes / 2 * size.items + size.bytes;
+}
+
 uint64_t WorkOfResponse(const ReadReply& reply) {
-  uint64_t items = 1 + reply.registrations.size() + reply.registries.size() +
-                   reply.changes.size() + reply.sessions.size() +
-                   reply.hosts.size() + reply.identities.size();
-  uint64_t bytes = 0;
-  for (const Registration& one : reply.registrations) {
-    bytes += TextBytesOf(one.value);
-  }
-  for (const std::string& key : reply.keys) bytes += 2 * kStepWork + key.size();
-  for (const RegistrationChange& change : reply.changes) {
-    bytes += change.key.size() + TextBytesOf(change.registration.value) +
-             (change.before ? TextBytesOf(*change.before) : 0);
-  }
-  for (const AccountInfo& account : reply.accounts) {
-    items += 1 + account.grants.size();
-  }
-  if (reply.messages.has_value()) {
-    items += reply.messages->messages.size();
-    for (const ActorMessage& message : reply.messages->messages) {
-      bytes += MessageStore::BytesOf("", message);
-    }
-  }
-  return WorkOf(items, 2 * bytes);
+  const ResponseSize size = MeasureResponse(reply);
+  return WorkOf(size.items, 2 * size.bytes);
 }
 
 uint64_t WorkOfSearch(const ReadOperation& operation, const ReadReply& reply) {

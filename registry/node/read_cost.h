@@ -27,6 +27,8 @@ std::optional<uint64_t> WorkOfSkipping(const StateMachine& state,
                                        const ReadOperation& operation,
                                        uint64_t batch_items);
 
+// An estimate of its encoded size.
+uint64_t BytesOfResponse(const ReadReply& reply);
 // The work of building and encoding a response.
 uint64_t WorkOfResponse(const ReadReply& reply);
 // The work of a read that its response does not show.

@@ -18,7 +18,8 @@ constexpr raft::Duration kHistoryPatience = raft::Millis(500);
 // A connection with so many watches gets only half of the reserve, and none.
 constexpr size_t kFewWatches = 4;
 constexpr size_t kManyWatches = 256;
-// While the clients' queues are full, only such responses are sent.
+// While the clients' queues and their reserve are full, only such responses
+// are sent.
 constexpr size_t kShortResponseBytes = 4 << 10;
 
 uint64_t BytesOfChanges(const ReadReply& reply) {
@@ -159,7 +160,10 @@ WatchService::Response WatchService::AnswerChangesOrWait(
   const Changes& asked = watcher.asked;
   const WorkCause cause{watcher.connection, SessionId(), Changes::kName};
   const bool full = context.output_full;
-  if (full) bytes_max = std::min(bytes_max, kShortResponseBytes);
+  const size_t reserved =
+      context.reserve_open ? context.config.limits.reserved_response_bytes : 0;
+  const size_t short_bytes = std::max(kShortResponseBytes, reserved / 2);
+  if (full) bytes_max = std::min(bytes_max, short_bytes);
   const std::optional<Revision> registry =
       context.state.CreatedOf(asked.registry);
   ReadReply reply;
@@ -199,7 +203,7 @@ WatchService::Response WatchService::AnswerChangesOrWait(
   const bool answers = changed ? watcher.ready_at <= context.now
                                : watcher.until <= context.now ||
                                      (!missing && reply.error != Error::kOk);
-  if (answers && full && BytesOfChanges(reply) > 2 * kShortResponseBytes) {
+  if (answers && full && BytesOfChanges(reply) > 2 * short_bytes) {
     watchers_.Hold(std::move(watcher));
     return std::nullopt;
   }

@@ -30,6 +30,7 @@ class WatchService {
     raft::Time now;
     uint64_t unused_memory;  // that waiting requests may borrow
     bool output_full;        // Clients have many unread responses.
+    bool reserve_open;       // See OutputReserve.
     bool stalled;            // The node is a follower that cannot keep up.
 
     TurnBudget& budget;

@@ -30,7 +30,9 @@ OutputMeter::OutputMeter(const ReplicaOptions& options)
                  ? UINT64_MAX
                  : std::min({kNotedBytes, one_max_, all_max_ / 4})),
       few_queues_(options.limits.Batch(kFewQueues)),
-      patience_(options.frame_timeout) {}
+      patience_(options.frame_timeout),
+      has_reserve_(options.limits.reserved_response_bytes > 0 &&
+                   options.limits.reserved_response_bytes <= all_max_ / 2) {}
 
 void OutputMeter::OnQueued(ConnectionId connection, uint64_t bytes,
                            raft::Time now) {
@@ -89,13 +91,18 @@ std::vector<ConnectionId> OutputMeter::FindStuck(raft::Time now) const {
   return stuck;
 }
 
+// When all clients together have too much, slow readers must stay out of the
+// reserve. Without a reserve, only those above their share pause.
+uint64_t OutputMeter::PauseThreshold() const {
+  if (total_ <= all_max_) return one_max_;
+  const uint64_t least = std::min(noted_, one_max_);
+  return has_reserve_ ? least
+                      : std::clamp(all_max_ / queues_.size(), least, one_max_);
+}
+
 std::vector<OutputFull> OutputMeter::TakeChanges(raft::Time now) {
   std::vector<OutputFull> changes;
-  // When all clients together have too much, those above their share pause.
-  const uint64_t most = total_ > all_max_
-                            ? std::clamp(all_max_ / queues_.size(),
-                                         std::min(noted_, one_max_), one_max_)
-                            : one_max_;
+  const uint64_t most = PauseThreshold();
   for (auto next = queues_.begin();
        next != queues_.end() && polled_at_ == now;) {
     auto& [id, queue] = *next++;
@@ -113,6 +120,13 @@ std::vector<OutputFull> OutputMeter::TakeChanges(raft::Time now) {
   }
   if (!changes.empty()) moved_at_ = now;
   return changes;
+}
+
+std::optional<OutputReserve> OutputMeter::TakeReserveChange() {
+  const bool open =
+      has_reserve_ && total_ > all_max_ && total_ - all_max_ <= all_max_ / 2;
+  if (std::exchange(reserve_open_, open) == open) return std::nullopt;
+  return OutputReserve{open};
 }
 
 raft::Time OutputMeter::NextDeadline() const {

@@ -402,6 +402,7 @@ void ReplicaConnections::PollClientQueues() {
   for (const OutputFull& change : output_.TakeChanges(now)) {
     replica_->Step(change);
   }
+  if (const auto change = output_.TakeReserveChange()) replica_->Step(*change);
 }
 
 void ReplicaConnections::SendQueued() {

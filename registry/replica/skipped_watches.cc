@@ -158,7 +158,9 @@ void SkippedWatches::OnStep(const Event& event, const Effects& effects) {
     }
   } else if (const auto* closed = std::get_if<ClientClosed>(&event)) {
     OnClosed(closed->connection);
-  } else if (std::holds_alternative<OutputFull>(event) && HasSkipped()) {
+  } else if ((std::holds_alternative<OutputFull>(event) ||
+              std::holds_alternative<OutputReserve>(event)) &&
+             HasSkipped()) {
     AllowShifts();  // A skipped watch may have been held back until now.
   }
   // A skipped watch may occupy a place that was free in the recorded node. That

@@ -375,6 +375,7 @@ TEST(ReplicaQueuesTest, ClientsThatDoNotReadHoldUpOthersOnlyBriefly) {
   ReplicaHarness cluster(1);
   ReplicaOptions options = cluster.Options(0);
   options.all_client_queues_bytes_max = 1'000'000;
+  options.limits.reserved_response_bytes = 50'000;  // less than a lookup
   ASSERT_TRUE(cluster.Boot(0, options).ok());
   cluster.Leader();
   Outsider* reader = cluster.Client(0);
@@ -404,6 +405,45 @@ TEST(ReplicaQueuesTest, ClientsThatDoNotReadHoldUpOthersOnlyBriefly) {
   EXPECT_EQ(ReplicaHarness::TakeResponses(reader).size(), 40u);
   EXPECT_FALSE(little->closed);
   EXPECT_FALSE(reader->closed);
+}
+
+TEST(ReplicaQueuesTest, SlowReadersLeaveAReserveForOrdinaryRequests) {
+  ReplicaHarness cluster(1);
+  ReplicaOptions options = cluster.Options(0);
+  options.all_client_queues_bytes_max = 1'000'000;
+  ASSERT_TRUE(cluster.Boot(0, options).ok());
+  cluster.Leader();
+  Outsider* local = cluster.Client(0);
+  const SessionId session = cluster.Do(local, OpenPermanent()).session;
+  const std::string value(60'000, 'v');
+  cluster.Do(local, In(session, 1, CreateRegistry{"r"}));
+  const Revision first =
+      cluster.Do(local, In(session, 2, Register{"r", "k", value})).revision;
+  const ReadRequest lookup{Lookup{"r", "k"}};
+  const auto is_answered = [&](Outsider* client, const ReadRequest& read) {
+    cluster.Write(client, ReplicaHarness::RequestFrame(0, read));
+    cluster.Run(Millis(1));
+    return !ReplicaHarness::TakeResponses(client).empty();
+  };
+  std::vector<Outsider*> slow;
+  const auto add_slow_reader = [&] {
+    slow.push_back(cluster.Client(0));
+    cluster.Clog(slow.back()->id, true);
+    for (int i = 0; i < 12; ++i) is_answered(slow.back(), lookup);
+  };
+  add_slow_reader();  // fills the queues
+  add_slow_reader();  // gets only one response from the reserve
+  EXPECT_EQ(cluster.Do(local, In(session, 3, Register{"r", "l", value})).error,
+            Error::kOk);
+  EXPECT_FALSE(is_answered(local, {List{"r"}}));
+  EXPECT_TRUE(is_answered(local, lookup));
+  EXPECT_TRUE(is_answered(local, {Changes{.registry = "r", .after = first}}));
+  for (int i = 0; i < 3; ++i) add_slow_reader();  // The reserve is bounded.
+  EXPECT_FALSE(is_answered(local, lookup));
+  for (Outsider* reader : slow) cluster.Clog(reader->id, false);
+  cluster.Run(Millis(100));
+  EXPECT_EQ(ReplicaHarness::TakeResponses(local).size(), 2u);
+  EXPECT_EQ(cluster.Counter(0, "clients_overrun"), 0u);
 }
 
 TEST(ReplicaQueuesTest, ABurstOfCommandsSlowsOnlyItsSenders) {
