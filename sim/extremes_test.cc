@@ -38,6 +38,8 @@ NameSet OptionsThatNoSeedSets() {
       "limits.holder_wait_us",
       // Only the scenario output_reserve fits it to small queues.
       "limits.reserved_response_bytes",
+      // Seeds with a tiny `snapshot_copy_bytes` can reach the default.
+      "limits.snapshot_attempts",
       // Replica overwrites it with `versions`.
       "storage.understands",
   };

@@ -91,6 +91,17 @@ void Backups::OnSnapshot(std::optional<raft::EntryId> taken, Effects* effects) {
   }
 }
 
+// A client would retry after a Failure, but passes a ReadReply to its caller.
+void Backups::OnDiskTooSlow(Effects* effects) {
+  const ReadReply reply{
+      .error = Error::kUnavailable,
+      .detail =
+          "the disk is too slow to finish a snapshot at this rate of writes"};
+  for (const WaitingBackup& backup : std::exchange(waiting_, {})) {
+    AnswerBackup(backup.connection, backup.request, reply, effects);
+  }
+}
+
 void Backups::Drop(ConnectionId connection) {
   std::erase_if(waiting_, [&](const WaitingBackup& backup) {
     return backup.connection == connection;

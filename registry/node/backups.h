@@ -31,6 +31,8 @@ class Backups {
               Effects* effects);
   // A snapshot is durable. nullopt: it could not be written.
   void OnSnapshot(std::optional<raft::EntryId> taken, Effects* effects);
+  // Fails the backups that wait for a snapshot.
+  void OnDiskTooSlow(Effects* effects);
   void Drop(ConnectionId connection);
 
   bool NeedSnapshot() const { return !waiting_.empty(); }

@@ -317,7 +317,8 @@ raft::Time Node::NextDeadline() const {
        watches_.NextDeadline(config_.raft.election),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
-      {deadline, snapshots_.NextDeadline(), due_.NextDeadline(),
+      {deadline, snapshots_.NextDeadline(), SnapshotHoldEnd(),
+       due_.NextDeadline(),
        transfers_.empty() ? raft::Time::Never() : transfers_until_,
        changes_.empty() ? raft::Time::Never() : changes_.front().until});
 }

@@ -386,6 +386,8 @@ class Node {
            state_.snapshot_backlog() > config_.limits.snapshot_copy_bytes;
   }
   bool OutrunsSnapshot(size_t command_bytes) const;
+  // Never() unless all new commands wait for the snapshot now.
+  raft::Time SnapshotHoldEnd() const;
   void BeginSnapshotIfDue(Effects* effects);
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);

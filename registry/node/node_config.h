@@ -105,6 +105,9 @@ struct Limits {
   // The largest response that may use the reserve of the clients' queues; see
   // OutputMeter. 0: there is no reserve.
   uint64_t reserved_response_bytes = 64 << 10;
+  // After so many abandoned snapshots in a row, a leader fails the waiting
+  // backups. New commands wait for the last of these attempts. 0: neither.
+  uint64_t snapshot_attempts = 3;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant
   // that bounds the items of one step or one list.
@@ -149,8 +152,8 @@ struct Limits {
                     catch_up_bytes, sync_spacing_us, sync_stall_us,
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
-                    holder_wait_us, reserved_response_bytes, page_items,
-                    batch_items)
+                    holder_wait_us, reserved_response_bytes, snapshot_attempts,
+                    page_items, batch_items)
 };
 
 struct NodeConfig {

@@ -44,6 +44,9 @@ void Node::GoOnWithSnapshot(Effects* effects) {
   }
   if (snapshots_.IsStuck(now_)) {
     ++counters_.snapshots_abandoned;
+    if (snapshots_.IsLastAttempt(config_.limits, is_leader())) {
+      backups_.OnDiskTooSlow(effects);
+    }
     snapshots_.OnAbandoned(config_.limits, &state_);
     effects->emplace_back(AbandonSnapshot{});
   } else if (snapshots_.NextDeadline() <= now_) {
@@ -55,9 +58,17 @@ void Node::GoOnWithSnapshot(Effects* effects) {
   }
 }
 
+raft::Time Node::SnapshotHoldEnd() const {
+  if (!state_.snapshotting() || !is_leader()) return raft::Time::Never();
+  const raft::Time end = snapshots_.HoldsCommandsUntil(
+      config_, state_.snapshot_backlog() + load_.CopiedBytes());
+  return end > now_ ? end : raft::Time::Never();
+}
+
 // The Raft log stays in memory until the snapshot is finished, so large
 // commands wait for a snapshot that lags. They do not wait for a hung disk.
 bool Node::OutrunsSnapshot(size_t command_bytes) const {
+  if (SnapshotHoldEnd() != raft::Time::Never()) return true;
   return command_bytes > limits().snapshot_slice_bytes / 4 && is_leader() &&
          now_ < snapshots_.slice_begun_at() + config_.raft.election &&
          IsOutrun(limits(), snapshots_.Progress(limits()), UnusedMemory());

@@ -140,6 +140,10 @@ bool PendingLoad::HasRoom(size_t payload_bytes, uint64_t apply_work,
           payload_bytes_ + payload_bytes <= uncommitted_bytes_max / 2);
 }
 
+uint64_t PendingLoad::CopiedBytes() const {
+  return work_ / WorkOf(0, kCopiesOfAByte);
+}
+
 uint64_t PendingLoad::BytesAt(uint64_t hash) const {
   const auto found = message_bytes_.find(hash);
   return found == message_bytes_.end() ? 0 : found->second;

@@ -71,6 +71,8 @@ class PendingLoad {
   // queues, the commands must also be short.
   bool HasRoom(size_t payload_bytes, uint64_t apply_work, bool output_full,
                bool reserve_open, uint64_t uncommitted_bytes_max) const;
+  // An estimate of the old values that the commands copy for a snapshot.
+  uint64_t CopiedBytes() const;
   uint64_t record_growth() const { return record_growth_; }
   uint64_t BytesFor(Recipient to) const;
   uint64_t BytesInQueueOf(Recipient to, const ActorMessage& like) const;

@@ -5,6 +5,14 @@
 #include <utility>
 
 namespace raregistry::registry {
+namespace {
+
+constexpr uint32_t kFollowerDoublingsMax = 8;
+// The election timeouts for which commands wait for one slice. With the
+// defaults, that is half of a client's timeout.
+constexpr int64_t kHoldTimeouts = 8;
+
+}  // namespace
 
 uint64_t SnapshotTaker::DueAt(const Limits& limits) const {
   const uint64_t usual = limits.snapshot_bytes;
@@ -116,8 +124,27 @@ void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
   } else if (abandon_at_ == raft::Time::Never()) {
     // A leader answers no keep-alive meanwhile.
     abandon_at_ = now + raft::Duration(config.raft.election.value() << std::min(
-                                           abandoned_, leads ? 1U : 8U));
+                                           abandoned_,
+                                           leads ? 1U : kFollowerDoublingsMax));
   }
+}
+
+// A leader then starts over with impatient attempts, so that a hung disk does
+// not hold up the commands during every snapshot.
+bool SnapshotTaker::IsLastAttempt(const Limits& limits, bool leads) const {
+  if (limits.snapshot_attempts == 0) return false;
+  return leads ? (abandoned_ + 1) % limits.snapshot_attempts == 0
+               : abandoned_ >= kFollowerDoublingsMax;
+}
+
+raft::Time SnapshotTaker::HoldsCommandsUntil(const NodeConfig& config,
+                                             uint64_t bytes) const {
+  if (bytes <= config.limits.snapshot_copy_bytes / 2 ||
+      !IsLastAttempt(config.limits, /*leads=*/true)) {
+    return raft::Time();
+  }
+  return slice_begun_at_ +
+         raft::Duration(kHoldTimeouts * config.raft.election.value());
 }
 
 void SnapshotTaker::OnAbandoned(const Limits& limits, StateMachine* state) {

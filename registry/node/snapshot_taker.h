@@ -62,6 +62,12 @@ class SnapshotTaker {
   // Whether one slice has held up the state for so long that a later snapshot
   // is the lesser harm.
   bool IsStuck(raft::Time now) const { return now >= abandon_at_; }
+  // Until when a leader lets new commands wait before the Raft log, where they
+  // delay no read or keep-alive. `bytes` includes the copies that the commands
+  // in the log may cause.
+  raft::Time HoldsCommandsUntil(const NodeConfig& config, uint64_t bytes) const;
+  // Whether no later attempt would be more patient than the current one.
+  bool IsLastAttempt(const Limits& limits, bool leads) const;
   // When TakeSlice is due, or IsStuck becomes true.
   raft::Time NextDeadline() const { return std::min(slice_at_, abandon_at_); }
 

@@ -161,6 +161,67 @@ TEST(NodeBudget, WritesWaitForASnapshotButNotForever) {
   EXPECT_EQ(world.node(0).snapshots_abandoned(), 1u);
 }
 
+// A backup waits, while a client overwrites large records whenever Intake
+// would let it.
+class SlowSnapshotTest : public testing::Test {
+ protected:
+  SlowSnapshotTest() {
+    for (int i = 0; i < kRecords; ++i) world_.Do(0, NextSave());
+    backup_ = world_.Ask(0, ReadRequest{Backup{}});
+    world_.Settle();
+  }
+  Command NextSave() {
+    const int number = saves_++;
+    return world_.Next(
+        SaveRecord{"r", std::to_string(number % kRecords), Revision(),
+                   std::string(20'000, 'v') + std::to_string(number)});
+  }
+  void WriteFor(int milliseconds) {
+    for (int passed = 0; passed < milliseconds; passed += 20) {
+      if (leader().HasRoomFor(100) && leader().load().commands == 0) {
+        world_.Ask(0, NextSave());
+      }
+      world_.Run(raft::Millis(20));
+    }
+  }
+  void AbandonTwice() {
+    for (int i = 0; i < 500 && leader().snapshots_abandoned() < 2; ++i) {
+      WriteFor(20);
+    }
+  }
+  const Node& leader() { return world_.node(0); }
+
+  static constexpr int kRecords = 20;
+  BudgetedNode world_{{.snapshot_copy_bytes = 100'000}};
+  int saves_ = 0;
+  uint64_t backup_ = 0;
+};
+
+TEST_F(SlowSnapshotTest, TheThirdAttemptOutlastsStallsAndAnswersKeepAlives) {
+  AbandonTwice();
+  for (int slice = 0; leader().raft().snapshot() == raft::EntryId(); ++slice) {
+    ASSERT_LT(slice, 100);
+    WriteFor(slice % 8 == 0 ? 1'500 : 60);
+    ASSERT_EQ(leader().snapshots_abandoned(), 2u);
+    EXPECT_EQ(world_.KeepAlive(0, world_.session()), Error::kOk);
+    world_.Step(0, SnapshotWritten{world_.slices().back().snapshot});
+  }
+  EXPECT_TRUE(leader().HasRoomFor(100));
+}
+
+TEST_F(SlowSnapshotTest, AHungDiskFailsTheBackupAndWritesContinue) {
+  AbandonTwice();
+  WriteFor(2'000);
+  EXPECT_FALSE(world_.answered(backup_));
+  EXPECT_LE(leader().NextDeadline(), world_.now() + raft::Millis(500));
+  WriteFor(2'000);
+  const auto reply = world_.As<ReadReply>(backup_);
+  EXPECT_EQ(reply.error, Error::kUnavailable);
+  EXPECT_TRUE(reply.detail.starts_with("the disk is too slow"));
+  EXPECT_FALSE(world_.state().snapshotting());
+  EXPECT_TRUE(leader().HasRoomFor(100));
+}
+
 TEST(NodeBudget, ALargeProcessIsFreedInStepsAndMayRegisterMeanwhile) {
   BudgetedNode world({.work_per_turn = 80'000});
   for (int i = 0; i < 200; ++i) {
