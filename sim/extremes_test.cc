@@ -40,6 +40,8 @@ NameSet OptionsThatNoSeedSets() {
       "limits.reserved_response_bytes",
       // Seeds with a tiny `snapshot_copy_bytes` can reach the default.
       "limits.snapshot_attempts",
+      // A small value would hide corrupt lengths. Only replays change it.
+      "limits.frame_progress_bytes",
       // Replica overwrites it with `versions`.
       "storage.understands",
   };

@@ -108,6 +108,9 @@ struct Limits {
   // After so many abandoned snapshots in a row, a leader fails the waiting
   // backups. New commands wait for the last of these attempts. 0: neither.
   uint64_t snapshot_attempts = 3;
+  // ReplicaOptions::frame_timeout starts again with each so many bytes of a
+  // frame. The heartbeats behind a corrupt length are far fewer. 0: never.
+  uint64_t frame_progress_bytes = 16 << 10;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant
   // that bounds the items of one step or one list.
@@ -153,7 +156,7 @@ struct Limits {
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
                     holder_wait_us, reserved_response_bytes, snapshot_attempts,
-                    page_items, batch_items)
+                    frame_progress_bytes, page_items, batch_items)
 };
 
 struct NodeConfig {

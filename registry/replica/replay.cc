@@ -86,6 +86,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.limits.holder_wait_us = 0;
   options.limits.reserved_response_bytes = 0;
   options.limits.snapshot_attempts = 0;
+  options.limits.frame_progress_bytes = 0;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
   if (header.has_limits()) TakeLimits(header.limits(), &options);

@@ -46,13 +46,17 @@ void ReplicaConnections::OnBytes(ConnectionId id, std::string_view bytes) {
       IsLongHelloWithNames(bytes)) {
     decoder->set_frame_bytes_max(raft::kFrameBytesMax);
   }
+  const size_t buffered = decoder->buffered_bytes();
   decoder->Feed(bytes);
   raft::Frame frame;
   bool ended = false;  // a frame; what is left over is another one
   while (true) {
     const raft::FrameDecoder::Result result = decoder->Next(&frame);
     if (result == raft::FrameDecoder::Result::kNeedMore) {
-      WaitForRest(id, &found->second, ended);
+      const uint64_t step = options_->limits.frame_progress_bytes;
+      const bool advanced =
+          step > 0 && decoder->buffered_bytes() / step > buffered / step;
+      WaitForRest(id, &found->second, ended || advanced);
       return;
     }
     if (result == raft::FrameDecoder::Result::kBad) {

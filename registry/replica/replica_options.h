@@ -86,8 +86,8 @@ struct ReplicaOptions {
   // --seed=821368 --profile=net at 26da6fb):
   //   The leader n1 receives nothing, and a frame from n3 to n2 gets such a
   //   length. No election succeeds, because n2 does not see n3's messages.
-  // An intact frame that takes that long also delays the heartbeats after it,
-  // so an election would follow anyway.
+  // A large frame on a slow link gets more time while it advances; see
+  // Limits::frame_progress_bytes.
   raft::Duration frame_timeout = raft::Millis(5000);
   // The memory for the state and a second copy of it, in bytes, which is
   // reported to the other members. 0 means no limit. See MemoryLimits.

@@ -42,6 +42,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_holder_wait_us(options.limits.holder_wait_us);
   told->set_reserved_response_bytes(options.limits.reserved_response_bytes);
   told->set_snapshot_attempts(options.limits.snapshot_attempts);
+  told->set_frame_progress_bytes(options.limits.frame_progress_bytes);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);
@@ -78,6 +79,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   options->limits.holder_wait_us = told.holder_wait_us();
   options->limits.reserved_response_bytes = told.reserved_response_bytes();
   options->limits.snapshot_attempts = told.snapshot_attempts();
+  options->limits.frame_progress_bytes = told.frame_progress_bytes();
   options->limits.catch_up_bytes = told.catch_up_bytes();
   options->limits.sync_spacing_us = told.sync_spacing_us();
   options->limits.sync_stall_us = told.sync_stall_us();

@@ -133,6 +133,24 @@ TEST_F(DiallingTest, AFrameThatDoesNotEndIsGivenUp) {
   EXPECT_EQ(world.Counter(0, "frames_refused.stalled"), 1u);
 }
 
+TEST_F(DiallingTest, ALargeFrameIsAwaitedWhileItAdvances) {
+  Boot();
+  Outsider* slow = DialAs(1, 7);
+  const std::string frame = ReplicaHarness::Frame(raft::FrameType::kPeer,
+                                                  std::string(256 << 10, 'x'));
+  for (size_t at = 0; at < 200'000; at += 5'000) {
+    world.Write(slow, frame.substr(at, 5'000));
+    world.Run(Millis(100));
+  }
+  EXPECT_FALSE(slow->closed);
+  // Heartbeats behind a corrupt length are no progress.
+  for (int i = 0; i < 14; ++i) {
+    world.Write(slow, ReplicaHarness::PeerFrame(raft::Heartbeat{}));
+    world.Run(Millis(50));
+  }
+  EXPECT_TRUE(slow->closed);
+}
+
 TEST_F(DiallingTest, BacksOffWhenNobodyAnswers) {
   Boot();
   EXPECT_EQ(world.dials("peer1"), 2u);  // and once again at once
