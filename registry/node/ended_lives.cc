@@ -11,8 +11,10 @@ constexpr raft::Duration kExtraWaitMax = raft::Millis(2'000);
 }  // namespace
 
 void EndedLives::Note(const std::string& life, bool ended, raft::Time now) {
+  const raft::Duration extra =
+      wait_ > raft::Duration(0) ? kEvidenceLasts : raft::Duration(0);
   std::erase_if(evidence_, [&](const Evidence& one) {
-    return one.life == life || one.until <= now;
+    return one.life == life || one.until + extra <= now;
   });
   if (!ended) return;
   evidence_.push_back({life, now + kEvidenceLasts});

@@ -194,7 +194,7 @@ void EmbeddedPeerIsKilled(World* world, int size) {
   }
   world->Measure();
   world->StopFollower();
-  world->LetPass(raft::Millis(100));
+  world->LetPass(raft::Millis(700));  // The leader first waits for the holders.
 }
 
 // Large records each change one byte during a backup.
