@@ -165,10 +165,8 @@ TEST(SimulationTest, ALeaderThatStopsHandsOver) {
 
 TEST(SimulationTest, EveryFaultAloneIsSurvived) {
   const Victim leader{Victim::kLeader};
-  LinkProfile storm;
+  LinkProfile storm{.split = 500'000, .corrupt = 5'000};
   storm.drop = storm.duplicate = storm.reorder = 100'000;
-  storm.corrupt = 5'000;
-  storm.split = 500'000;
   Draws draws(1, Stream::kFaults);
   const std::vector<Fault> faults = {
       Crash{

@@ -219,9 +219,19 @@ TEST(NameWorldTest, ProgramsDieTogetherWithTheirNodes) {
   for (const char* name :
        {"embedded_killed", "embedded_lost_power", "embedded_leaders",
         "embedded_paused", "embedded_stopped", "embedded_taken_over",
-        "embedded_restarted", "embedded_sessions_closed", "names_gone_found"}) {
+        "embedded_restarted", "names_gone_found"}) {
     EXPECT_GT(sums[name], 0u) << name;
   }
+}
+
+// Most drawn leases expire before a new leader has waited for their holders.
+TEST(NameWorldTest, TheSessionOfAKilledLeadersProgramIsClosed) {
+  const auto file = ReadKept(std::string(kKeptScenarios) +
+                             "embedded_leader_is_killed.scenario");
+  ASSERT_TRUE(file.ok()) << file.status();
+  Sums sums;
+  RunWell(file->scenario, &sums);
+  EXPECT_GT(sums["embedded_sessions_closed"], 0u);
 }
 
 // The rule learns_of_removal applies only while nothing has a fault.
