@@ -239,11 +239,11 @@ void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
 }
 
 void ActorCalls::OnLink(MessageAnswered&& event, Env* env) {
-  const bool resumed = links_.OnHeard(event.address, env->now);
   if (polls()) {
     links_.OnBytes(event.address, event.message != MessageId(kProgressId),
                    env->now);
   }
+  const bool resumed = links_.OnHeard(event.address, env->now);
   const auto found = attempts_.find(event.message.value());
   if (found != attempts_.end() &&
       routes_.at(found->second.route).at.address == event.address) {
@@ -432,10 +432,10 @@ void ActorCalls::OnTick(Env* env) {
     const bool overslept =
         deadline > before && env->now - deadline >= kOverslept;
     if (overslept && calls_.at(number).attempt != 0) continue;
-    // A poll's response may be the slow one, or wait behind it.
+    // The response to a poll or its activation may wait behind other bytes.
     const Call& call = calls_.at(number);
     const auto advanced = links_.AdvancedAt(routes_.at(call.route).at.address);
-    if (call.attempt != 0 && advanced.has_value() &&
+    if (advanced.has_value() &&
         env->now < *advanced + env->options.poll_timeout) {
       SetDeadline(number, *advanced + env->options.poll_timeout);
       continue;
