@@ -103,10 +103,15 @@ uint64_t OutputMeter::PauseThreshold() const {
 std::vector<OutputFull> OutputMeter::TakeChanges(raft::Time now) {
   std::vector<OutputFull> changes;
   const uint64_t most = PauseThreshold();
+  // Otherwise a total near the limit would pause and resume all slow readers in
+  // every other turn.
+  const bool stay_paused = has_reserve_ && total_ > all_max_ - all_max_ / 4;
   for (auto next = queues_.begin();
        next != queues_.end() && polled_at_ == now;) {
     auto& [id, queue] = *next++;
-    if (const bool full = queue.bytes > most; full != queue.paused) {
+    const bool full = queue.bytes > most ||
+                      (stay_paused && queue.paused && queue.bytes > noted_);
+    if (full != queue.paused) {
       queue.paused = full;
       paused_ += full ? 1 : -1;
       changes.push_back({id, full});
