@@ -184,8 +184,8 @@ struct SessionLost {
   bool operator==(const SessionLost&) const = default;
   RAREGISTRY_FIELDS(session)
 };
-// The endpoints lead to another cluster now, whose revisions begin anew. Told
-// after each SessionLost that follows from it.
+// The endpoints now lead to another cluster, whose revisions start over. The
+// client emits this after all SessionLost effects that the change causes.
 struct ClusterReplaced {
   static constexpr std::string_view kName = "ClusterReplaced";
   bool operator==(const ClusterReplaced&) const = default;
