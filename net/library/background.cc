@@ -89,7 +89,7 @@ void Background::Run() {
     HandOver();
     SeeTrouble();
     SeeLeaseEnd();
-    if (link_.program().ended()) break;
+    if (link_.ended()) break;
     queue_->BeginSlice();
     loop_.Turn(lease_ends_);
   }

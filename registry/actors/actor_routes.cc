@@ -345,6 +345,11 @@ void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
                               Env* env) {
   Route* route = &routes_.at(id);
   if (response.outcome == CallOutcome::kReplied) {
+    if (links_.AdvancedAt(route->at.address) == env->now) {
+      for (const uint64_t poll : route->waiting) {
+        SetDeadline(poll, env->now + env->options.poll_timeout);
+      }
+    }
     // This lookup also checks the caller's permission for the key.
     LeaveHost(id, route);
     route->phase = Phase::kLookingUp;

@@ -20,6 +20,8 @@ namespace raregistry::registry {
 // programs reject each other's hello.
 inline constexpr uint32_t kCallsMagic = 0x43524152;
 inline constexpr uint32_t kCallsVersion = 1;
+// A program with this `version_max` echoes probes at once (PacedStream).
+inline constexpr uint32_t kEchoingCallsVersion = 2;
 // The size limit of a message or a reply, so that each fits into one frame.
 inline constexpr size_t kMessageBytesMax = 1'000'000;
 
@@ -111,6 +113,10 @@ uint64_t DigestOfResponse(bool rejected, std::string_view text);
 // No request has this id. A response with it only shows that a large message is
 // advancing, and callers of every release take it as a sign of life.
 inline constexpr uint64_t kProgressId = UINT64_MAX;
+// The ids of PacedStream's probes and their echoes. A caller's probe is a
+// request. A host's probe is a response, and its echo is a request.
+inline constexpr uint64_t kCallerProbeId = UINT64_MAX - 1;
+inline constexpr uint64_t kHostProbeId = UINT64_MAX - 2;
 // A smaller message fits into one packet.
 inline constexpr size_t kLargeMessageBytes = 1 << 10;
 

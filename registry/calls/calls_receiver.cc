@@ -22,6 +22,10 @@ constexpr raft::Duration kCongestionPoll = raft::Millis(5);
 constexpr raft::Duration kUnreadTimeMax = raft::Millis(30'000);
 constexpr size_t kUnreadBytesMax = 1 << 30;
 
+std::string EncodeSignOfLife(uint64_t id) {
+  return EncodeCallResponse({.id = id, .outcome = CallOutcome::kNoProcess});
+}
+
 }  // namespace
 
 CallsReceiver::CallsReceiver(Transport* transport, raft::Time now,
@@ -65,6 +69,7 @@ void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
   // The caller's ping waits behind these bytes.
   if (!connection->program.empty() &&
       connection->decoder.buffered_bytes() >= kLargeMessageBytes) {
+    slow_transfer_ |= connection->stream.OnPartOfFrame(now_);
     if (connection->report_at <= now_) {
       Respond(connection,
               {.id = kProgressId, .outcome = CallOutcome::kNoProcess});
@@ -76,6 +81,7 @@ void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
     raft::Frame frame;
     const auto result = connection->decoder.Next(&frame);
     if (result == raft::FrameDecoder::Result::kNeedMore) return;
+    connection->stream.OnEndOfFrame();
     if (result == raft::FrameDecoder::Result::kBad ||
         !OnFrame(id, connection, frame)) {
       return Close(id);
@@ -94,7 +100,9 @@ bool CallsReceiver::OnFrame(ConnectionId id, Connection* connection,
       !DecodeCallRequest(frame.payload, &request)) {
     return false;
   }
-  if (request.process.session == SessionId()) {  // a liveness probe
+  if (request.id == kHostProbeId) {
+    slow_transfer_ |= connection->stream.OnEcho(now_);
+  } else if (request.process.session == SessionId()) {  // a liveness probe
     Respond(connection, {.id = request.id, .outcome = CallOutcome::kNoProcess});
   } else {
     const CallTicket ticket{id, request.id};
@@ -122,10 +130,15 @@ bool CallsReceiver::OnHello(ConnectionId id, Connection* connection,
   if (connections_.contains(older)) Close(older);
   connection->program = std::move(hello.program);
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
-  raft::AppendFrame(
+  connection->stream.AddUrgent(
       raft::FrameType::kHello,
-      EncodeCallsHello({.cluster = cluster_, .program = identity_}),
-      &connection->out);
+      EncodeCallsHello({.version_max = kEchoingCallsVersion,
+                        .cluster = cluster_,
+                        .program = identity_}));
+  if (hello.version_max >= kEchoingCallsVersion) {
+    connection->stream.SetProbe(raft::FrameType::kClientResponse,
+                                EncodeSignOfLife(kHostProbeId));
+  }
   return true;
 }
 
@@ -163,9 +176,24 @@ void CallsReceiver::Answer(const CallTicket& ticket, CallOutcome outcome,
 
 void CallsReceiver::Respond(Connection* connection,
                             const CallResponse& response) {
-  connection->report_at = raft::Time::Never();
-  raft::AppendFrame(raft::FrameType::kClientResponse,
-                    EncodeCallResponse(response), &connection->out);
+  const std::string payload = EncodeCallResponse(response);
+  if (response.id == kProgressId || response.id == kCallerProbeId) {
+    connection->stream.AddUrgent(raft::FrameType::kClientResponse, payload);
+  } else {
+    connection->stream.Add(raft::FrameType::kClientResponse, payload);
+  }
+}
+
+void CallsReceiver::StopPacing() {
+  for (const auto& [id, connection] : connections_) {
+    connection->stream.StopPacing();
+  }
+}
+
+bool CallsReceiver::AwaitsEcho() const {
+  return std::ranges::any_of(connections_, [](const auto& entry) {
+    return entry.second->stream.awaits_echo();
+  });
 }
 
 void CallsReceiver::Finish() {
@@ -180,11 +208,21 @@ void CallsReceiver::OnTurnEnd() {
   std::vector<ConnectionId> full;
   poll_at_ = raft::Time::Never();
   for (const auto& [id, connection] : connections_) {
-    if (connection->out.empty() && !connection->congested) continue;
-    const size_t offered = connection->unsent + connection->out.size();
-    const size_t unsent = connection->unsent =
-        transport_->Send(id, std::exchange(connection->out, {}));
-    if (!connection->congested || unsent < offered) connection->progress = now_;
+    PacedStream& stream = connection->stream;
+    if (stream.empty() && !connection->congested) continue;
+    std::string batch = stream.Take(now_);
+    if (!batch.empty()) connection->report_at = raft::Time::Never();
+    // The caller learns that the pause before the next response is the link's.
+    if (!batch.empty() && !stream.empty()) {
+      raft::AppendFrame(raft::FrameType::kClientResponse,
+                        EncodeSignOfLife(kProgressId), &batch);
+    }
+    const size_t offered = connection->unsent + batch.size();
+    connection->unsent = transport_->Send(id, std::move(batch));
+    if (!connection->congested || connection->unsent < offered) {
+      connection->progress = now_;
+    }
+    const size_t unsent = connection->unsent + stream.waiting_bytes();
     const bool congested = unsent > kCongestedBytes;
     if (std::exchange(connection->congested, congested) != congested) {
       congestion_.push_back({id, congested});

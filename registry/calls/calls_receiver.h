@@ -27,6 +27,7 @@
 #include "raft/base/types.h"
 #include "raft/wire/frame.h"
 #include "registry/calls/calls_codec.h"
+#include "registry/calls/paced_stream.h"
 #include "registry/protocol/transport.h"
 
 namespace raregistry::registry {
@@ -81,6 +82,10 @@ class CallsReceiver : public TransportHandler {
   // Stops reading, and sends kClosing to all callers. Every message that has
   // begun must have been answered.
   void Finish();
+  // The program exits, so all responses go to the transport in this turn.
+  void StopPacing();
+  // After Finish, this stays true until those callers have disconnected.
+  bool AwaitsEcho() const;
 
   void OnTime(raft::Time now);
   void OnAccepted(ConnectionId connection, Listener listener) override;
@@ -92,6 +97,8 @@ class CallsReceiver : public TransportHandler {
   std::vector<CallerCongested> TakeCongestion() {
     return std::exchange(congestion_, {});
   }
+  // Whether a transfer has advanced slowly since the last call.
+  bool TakeSlowTransfer() { return std::exchange(slow_transfer_, false); }
   raft::Time NextDeadline() const;
   // The total size of the containers: at most a few entries for each
   // connection, and one for each program that disconnected recently.
@@ -103,7 +110,7 @@ class CallsReceiver : public TransportHandler {
   struct Connection {
     std::string program;  // empty: it has not said hello
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
-    std::string out;      // frames of this turn
+    PacedStream stream;
     size_t unsent = 0;    // in the transport, at the end of the last turn
     raft::Time progress;  // when `unsent` last shrank or was small
     bool congested = false;
@@ -129,6 +136,7 @@ class CallsReceiver : public TransportHandler {
   raft::ClusterId cluster_;
   std::string identity_;
   bool finished_ = false;
+  bool slow_transfer_ = false;
   std::vector<CallerCongested> congestion_;
   raft::Time poll_at_ = raft::Time::Never();
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;

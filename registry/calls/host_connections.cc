@@ -40,24 +40,24 @@ void HostConnections::Perform(SendMessage send) {
 
 void HostConnections::Send(const std::string& address,
                            const CallRequest& request) {
-  raft::AppendFrame(raft::FrameType::kClientRequest, EncodeCallRequest(request),
-                    OutputOf(by_address_.at(address)));
+  OutputOf(by_address_.at(address))
+      .Add(raft::FrameType::kClientRequest, EncodeCallRequest(request));
 }
 
-std::string* HostConnections::OutputOf(ConnectionId id) {
-  std::string& out = connections_.at(id)->out;
-  if (out.empty()) with_output_.push_back(id);
-  return &out;
+PacedStream& HostConnections::OutputOf(ConnectionId id) {
+  Connection& connection = *connections_.at(id);
+  if (!std::exchange(connection.has_output, true)) with_output_.push_back(id);
+  return connection.stream;
 }
 
 void HostConnections::OnOpened(ConnectionId id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  raft::AppendFrame(
-      raft::FrameType::kHello,
-      EncodeCallsHello(
-          {.cluster = cluster_, .program = program_, .connection = ++dialled_}),
-      OutputOf(id));
+  OutputOf(id).AddUrgent(raft::FrameType::kHello,
+                         EncodeCallsHello({.version_max = kEchoingCallsVersion,
+                                           .cluster = cluster_,
+                                           .program = program_,
+                                           .connection = ++dialled_}));
 }
 
 void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
@@ -68,9 +68,10 @@ void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
     raft::Frame frame;
     const auto result = connections_.at(id)->decoder.Next(&frame);
     if (result == raft::FrameDecoder::Result::kNeedMore) {
-      const Connection& connection = *connections_.at(id);
+      Connection& connection = *connections_.at(id);
       if (connection.hello_received &&
           connection.decoder.buffered_bytes() >= kLargeMessageBytes) {
+        slow_transfer_ |= connection.stream.OnPartOfFrame(now_);
         happened_(MessageAnswered{.address = connection.address,
                                   .message = MessageId(kProgressId),
                                   .outcome = CallOutcome::kNoProcess});
@@ -95,6 +96,10 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
       return false;
     }
     connection.hello_received = true;
+    if (hello.version_max >= kEchoingCallsVersion) {
+      connection.stream.SetProbe(raft::FrameType::kClientRequest,
+                                 EncodeCallRequest({.id = kCallerProbeId}));
+    }
     connection.decoder.set_frame_bytes_max(raft::kFrameBytesMax);
     happened_(HostOpened{address, std::move(hello.program)});
     return true;
@@ -103,6 +108,15 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
   if (frame.type != raft::FrameType::kClientResponse ||
       !DecodeCallResponse(frame.payload, &response)) {
     return false;
+  }
+  connection.stream.OnEndOfFrame();
+  if (response.id == kHostProbeId) {
+    OutputOf(id).AddUrgent(raft::FrameType::kClientRequest,
+                           EncodeCallRequest({.id = kHostProbeId}));
+    return true;
+  }
+  if (response.id == kCallerProbeId) {
+    slow_transfer_ |= OutputOf(id).OnEcho(now_);
   }
   if (response.outcome == CallOutcome::kClosing) {
     Perform(CloseHost{address});
@@ -129,7 +143,9 @@ void HostConnections::OnTurnEnd() {
   for (const ConnectionId id : with_output_) {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
-    transport_->Send(id, std::exchange(found->second->out, {}));
+    found->second->has_output = false;
+    std::string batch = found->second->stream.Take(now_);
+    if (!batch.empty()) transport_->Send(id, std::move(batch));
   }
   with_output_.clear();
 }

@@ -10,12 +10,14 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "raft/base/types.h"
 #include "raft/wire/frame.h"
 #include "registry/calls/calls.h"
+#include "registry/calls/paced_stream.h"
 #include "registry/protocol/transport.h"
 
 namespace raregistry::registry {
@@ -38,12 +40,15 @@ class HostConnections {
   void Perform(SendMessage send);
   void Send(const std::string& address, const CallRequest& request);
 
+  void OnTime(raft::Time now) { now_ = now; }
   // These ignore connections that this object does not own.
   void OnOpened(ConnectionId id);
   void OnBytes(ConnectionId id, std::string_view bytes);
   void OnClosed(ConnectionId id, bool refused = false);
   // Hands each connection at most one batch of frames.
   void OnTurnEnd();
+  // Whether a transfer has advanced slowly since the last call.
+  bool TakeSlowTransfer() { return std::exchange(slow_transfer_, false); }
 
   bool Owns(ConnectionId id) const { return connections_.contains(id); }
   size_t entries() const { return connections_.size() + by_address_.size(); }
@@ -53,16 +58,19 @@ class HostConnections {
     std::string address;
     bool hello_received = false;
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
-    std::string out;  // frames of this turn
+    PacedStream stream;
+    bool has_output = false;  // it is in `with_output_`
   };
 
   bool OnFrame(ConnectionId id, const raft::Frame& frame);
-  std::string* OutputOf(ConnectionId id);
+  PacedStream& OutputOf(ConnectionId id);
 
   const std::string program_;
   Transport* const transport_;
   const Happened happened_;
   raft::ClusterId cluster_;
+  raft::Time now_;
+  bool slow_transfer_ = false;
   uint64_t dialled_ = 0;
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;
   absl::btree_map<std::string, ConnectionId> by_address_;

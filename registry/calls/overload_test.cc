@@ -97,7 +97,7 @@ TEST(SlowCallTest, TheHostIsNeverSilentWhileBytesMoveInEitherDirection) {
   HostConnections caller("p", &up, [&](const CallsEvent& event) {
     heard = now;
     if (const auto* got = std::get_if<MessageAnswered>(&event)) {
-      reply = got->text;
+      reply += got->text;
     }
   });
   CallsReceiver host(&down, now, [&](const auto& ticket, const auto& request) {

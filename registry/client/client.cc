@@ -153,7 +153,9 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
     if (attempt.waits > raft::Duration(0)) --lane->patient;
   }
   lane->last_answer = now_;
-  if (IsGraceLane(*lane)) return OnGraceResponse(event.response, effects);
+  if (IsGraceLane(*lane)) {
+    return OnGraceResponse(attempt, event.response, effects);
+  }
   if (attempt.mark.in_flight > 0) MeasureLink(lane, attempt, event.response);
   if (ForgotSecret(lane, event.response)) {
     // Asked again over a link that says the secret anew.

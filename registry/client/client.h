@@ -395,7 +395,9 @@ class Client {
                      ClientEffects* effects);
   void DialGraceLink(const std::string& address, ClientEffects* effects);
   void TellGrace(const SessionState& session, ClientEffects* effects);
-  void OnGraceResponse(const ClientResponse& response, ClientEffects* effects);
+  void BypassResponses(ClientEffects* effects);
+  void OnGraceResponse(const Outstanding& attempt,
+                       const ClientResponse& response, ClientEffects* effects);
   void OnGraceLinkClosed();
 
   ClientOptions options_;
@@ -406,7 +408,9 @@ class Client {
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
   RoundTrip round_trip_;
-  raft::Time congested_until_;     // a response has been arriving slowly
+  raft::Time bypass_at_;          // the earliest time for BypassResponses
+  raft::Time congested_until_;    // a response has been arriving slowly
+  raft::Time slow_calls_until_;   // likewise, a call between programs
   std::map<CallId, Call> calls_;  // a B-tree would keep moving the large values
   absl::btree_set<std::pair<raft::Time, CallId>> deadlines_;
   // Calls that are asked again then, and hold up no other until then.

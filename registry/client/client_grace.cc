@@ -16,7 +16,7 @@
 // begins to count the grace, and a leader before release 1.3 stops only when it
 // hears the session on a newer connection. So a link that was used once is
 // always replaced, and a session whose grace is no shorter than its lease never
-// uses it: that grace promises a single holder, whatever a proxy does.
+// states it here: that grace promises a single holder, whatever a proxy does.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -110,12 +110,53 @@ void Client::TellGrace(const SessionState& session, ClientEffects* effects) {
        effects);
 }
 
+// No window can foresee that small commands get large responses. A keep-alive
+// that waits behind those is repeated on this link, and renews the lease there.
+void Client::BypassResponses(ClientEffects* effects) {
+  if (!options_.is_program || now_ < bypass_at_ ||
+      command_lane().detour.has_value()) {
+    return;
+  }
+  LaneState& lane = lanes_.back();
+  const raft::Duration pause(ShortestLease().value() / 12);
+  for (const SessionState& session : sessions_) {
+    if (!session.keep_alive_outstanding ||
+        now_ < session.keep_alive_sent + pause ||
+        now_ < session.lease_start + KeepAliveInterval(session)) {
+      continue;
+    }
+    if (lane.route.link() == LinkId()) {
+      bypass_at_ = now_ + pause;
+      lane.route.OnAnswered();  // Allows hints again.
+      return DialGraceLink(command_lane().route.address(), effects);
+    }
+    if (!lane.route.Ready(now_)) return;
+    bypass_at_ = now_ + pause;
+    KeepAliveRequest copy{.session = session.id,
+                          .removed_after = session.removals_known};
+    if (HasGrace(session) && EndsEarly(*session.grace, options_)) {
+      copy.grace = session.grace;
+    }
+    Emit(&lane, KeepAliveAttempt{session.id}, copy, effects);
+  }
+}
+
 // Behind a load balancer, the address of the command link may lead to another
 // node this time.
-void Client::OnGraceResponse(const ClientResponse& response,
+void Client::OnGraceResponse(const Outstanding& attempt,
+                             const ClientResponse& response,
                              ClientEffects* effects) {
   LaneState& lane = lanes_.back();
   const auto* failure = std::get_if<Failure>(&response.body);
+  const auto* reply = std::get_if<KeepAliveReply>(&response.body);
+  SessionState* session =
+      SessionOf(std::get<KeepAliveAttempt>(attempt.asker).session);
+  // Removals must be handled in order with the responses on the command link.
+  if (session != nullptr && reply != nullptr && reply->error == Error::kOk &&
+      (!reply->removals.has_value() ||
+       (!reply->removals->incomplete && reply->removals->processes.empty()))) {
+    session->lease_start = std::max(session->lease_start, attempt.sent);
+  }
   if (failure == nullptr) {
     lane.answered = true;
   } else if (failure->error == Error::kNotLeader) {

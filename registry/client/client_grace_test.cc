@@ -71,6 +71,19 @@ TEST_F(GraceLinkTest, AQuietProgramHasOneConnection) {
   EXPECT_EQ(hand_.dials.size(), 1u);
 }
 
+TEST_F(GraceLinkTest, ItRenewsALeaseWhoseKeepAliveWaitsBehindResponses) {
+  Begin(std::nullopt);
+  LinkId opened = commands_;
+  while (hand_.now < Time(0) + Millis(30'000)) {
+    hand_.RunTo(hand_.now + Millis(100));
+    hand_.Step(BytesArrived{commands_});
+    if (std::exchange(opened, hand_.link) != hand_.link) hand_.Open();
+    if (opened != commands_) AnswerOn(opened);
+    ASSERT_GT(hand_.client.session_valid_until(), hand_.now);
+  }
+  EXPECT_EQ(hand_.dials.size(), 2U);
+}
+
 TEST_F(GraceLinkTest, ASessionWithoutAGraceHasOneConnection) {
   Begin(std::nullopt);
   Write(20);

@@ -92,6 +92,7 @@ struct ResponseReceived {
   RAREGISTRY_FIELDS(link, response)
 };
 // Part of a large response has arrived.
+// Without a link, a transfer to or from another program has advanced slowly.
 struct BytesArrived {
   static constexpr std::string_view kName = "BytesArrived";
   LinkId link;

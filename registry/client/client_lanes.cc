@@ -82,7 +82,8 @@ raft::Duration Client::StallLimit() const {
   return raft::Duration(5 * options_.attempt_timeout.value());
 }
 
-void Client::OnEvent(const BytesArrived& event, ClientEffects* /*effects*/) {
+void Client::OnEvent(const BytesArrived& event, ClientEffects* effects) {
+  if (event.link == LinkId()) slow_calls_until_ = now_ + StallLimit();
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
   lane->receiving_since = lane->receiving_since.value_or(now_);
@@ -91,6 +92,7 @@ void Client::OnEvent(const BytesArrived& event, ClientEffects* /*effects*/) {
   }
   lane->last_answer = now_;
   lane->advancing_until = now_ + StallLimit();
+  if (lane == &command_lane()) BypassResponses(effects);
 }
 
 // A keep-alive waits for the window and for one more command. If that command
@@ -135,7 +137,11 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
           ? std::max(oldest.sent, lane.last_answer) + oldest.waits + limit
           : std::max(lane.awaited.begin()->first, lane.last_answer) + limit;
   // All connections of the program share the congested path.
-  end = std::max(end, std::min(congested_until_, end + StallLimit()));
+  // A slow call may be the other program's fault, so it excuses only the link
+  // on which the leader check detects a frozen node.
+  const raft::Time excused = std::max(
+      congested_until_, &lane == lanes_.data() ? slow_calls_until_ : end);
+  end = std::max(end, std::min(excused, end + StallLimit()));
   // A message between members can be lost while later messages arrive. Its
   // request would otherwise occupy the window forever.
   if (lane.detour.has_value()) {

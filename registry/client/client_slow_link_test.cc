@@ -112,6 +112,15 @@ TEST(SlowLinkTest, AFastLinkThatStopsInsideAResponseIsLeftAsUsual) {
   EXPECT_EQ(hand.closes.size(), 1U);
 }
 
+TEST(SlowLinkTest, ASlowCallToAnotherProgramExcusesALateResponse) {
+  Hand hand;
+  hand.OpenSessionNow();
+  hand.Start(1, Get("k"));
+  hand.Step(BytesArrived{});
+  hand.RunTo(hand.now + Millis(3'000));
+  EXPECT_TRUE(hand.closes.empty());
+}
+
 TEST(SlowLinkTest, ArrivingBytesPostponeOnlyExtendableDeadlines) {
   Hand hand;
   hand.OpenSessionNow();

@@ -100,7 +100,7 @@ void Program::OnEvent(LinkClosed event, ProgramEffects* effects) {
 }
 void Program::OnEvent(BytesArrived event, ProgramEffects* effects) {
   ToClient(event, effects);
-  if (event.link != client_.list_link()) return;
+  if (event.link == LinkId() || event.link != client_.list_link()) return;
   ViewsEffects wanted;
   views_.OnProgress(now_, &wanted);
   OnViews(std::move(wanted), effects);

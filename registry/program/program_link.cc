@@ -11,6 +11,7 @@ ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
                          raft::Time now, Told told)
     : told_(std::move(told)),
       transport_(transport),
+      now_(now),
       program_(options, now),
       members_(program_.client().options(), transport,
                [this](ClientEvent&& event) {
@@ -79,6 +80,7 @@ HostConnections& ProgramLink::ConnectionsOf(ActorChannel channel) {
         HostIdentityOf(program_.client().options().nonce) + "/" +
             std::to_string(actor_hosts_.size()),
         transport_, forward));
+    actor_hosts_.back()->OnTime(now_);
   }
   return *actor_hosts_[static_cast<size_t>(channel)];
 }
@@ -101,6 +103,8 @@ void ProgramLink::Do(ProgramEvent event) {
 void ProgramLink::Step(ProgramEvent event) {
   if (std::holds_alternative<HostActors>(event)) {
     receiver_.set_identity(HostIdentityOf(program_.client().options().nonce));
+  } else if (const auto* end = std::get_if<EndProgram>(&event)) {
+    end_by_ = end->deadline;
   }
   effects_.clear();
   if (observer_) {
@@ -137,9 +141,9 @@ void ProgramLink::Perform(ProgramEffect* effect) {
   } else {
     // The callers of its servers hear that nothing was begun of what has no
     // answer, unless something was.
-    if (std::holds_alternative<ProgramEnded>(*effect) &&
-        program_.running() == 0) {
-      receiver_.Finish();
+    if (std::holds_alternative<ProgramEnded>(*effect)) {
+      receiver_.StopPacing();
+      if (program_.running() == 0) receiver_.Finish();
     }
     told_(std::move(*effect));
   }
@@ -150,6 +154,9 @@ void ProgramLink::Perform(ProgramEffect* effect) {
 void ProgramLink::OnTime(raft::Time now) {
   hosts_.set_cluster(members_.cluster());
   receiver_.set_cluster(members_.cluster());
+  now_ = std::max(now_, now);
+  hosts_.OnTime(now_);
+  for (const auto& hosts : actor_hosts_) hosts->OnTime(now_);
   receiver_.OnTime(now);
   Do(raft::Tick{now});
   for (const CallerCongested& change : receiver_.TakeCongestion()) Do(change);
@@ -191,6 +198,9 @@ void ProgramLink::OnRefused(ConnectionId connection) {
 }
 
 void ProgramLink::OnTurnEnd() {
+  bool slow = hosts_.TakeSlowTransfer();
+  for (const auto& hosts : actor_hosts_) slow |= hosts->TakeSlowTransfer();
+  if (receiver_.TakeSlowTransfer() || slow) Do(BytesArrived{});
   members_.OnTurnEnd();
   hosts_.OnTurnEnd();
   for (const auto& hosts : actor_hosts_) hosts->OnTurnEnd();
@@ -198,7 +208,9 @@ void ProgramLink::OnTurnEnd() {
 }
 
 raft::Time ProgramLink::NextDeadline() const {
-  return std::min(program_.NextDeadline(), receiver_.NextDeadline());
+  const bool lingers = program_.ended() && !ended();
+  return std::min(lingers ? end_by_ : program_.NextDeadline(),
+                  receiver_.NextDeadline());
 }
 
 }  // namespace raregistry::registry

@@ -51,6 +51,11 @@ class ProgramLink : public TransportHandler {
   void OnTurnEnd();
   raft::Time NextDeadline() const;
 
+  // Whether the host may close the transport. An echo that reached a closed
+  // socket would make the kernel discard the responses that it still holds.
+  bool ended() const {
+    return program_.ended() && (now_ >= end_by_ || !receiver_.AwaitsEcho());
+  }
   const Program& program() const { return program_; }
   // 0 until a member has said hello.
   raft::ClusterId cluster() const { return members_.cluster(); }
@@ -79,6 +84,8 @@ class ProgramLink : public TransportHandler {
 
   const Told told_;
   Transport* const transport_;
+  raft::Time now_;
+  raft::Time end_by_;
   Program program_;
   MemberConnections members_;
   HostConnections hosts_;

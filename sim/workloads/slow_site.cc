@@ -1,6 +1,8 @@
 // The workload `slow_site`. Programs with default settings share a slow link.
 // Each takes a lock, and then loads a view while it writes large values.
-//   slow_link_keeps_names  no lease lapses, and every write completes
+// With `calls`, it calls a server near the cluster instead, with large requests
+// and responses, and the router's queue has no limit.
+//   slow_link_keeps_names  no lease lapses, and every request completes
 //   slow_link_loads_views  a view loads in a time proportional to its size
 #include <memory>
 #include <optional>
@@ -32,12 +34,17 @@ constexpr int64_t kSiteViewDueUs = 3 * kSiteViewMs * kMillisecond;
 struct SlowSite {
   int64_t bytes_per_ms = 0;  // one program's share
   int64_t value_ms = 0;      // the time of one value at that rate
+  bool calls = false;
+  Process server = 0;
   bool catalog_ready = false;
+  bool server_ready = false;
+
+  int64_t value_bytes() const { return value_ms * bytes_per_ms; }
 };
 
 class SiteProgram : public SimulatedClient {
  public:
-  SiteProgram(ClientContext* context, Process process, const SlowSite* site)
+  SiteProgram(ClientContext* context, Process process, SlowSite* site)
       : context_(context),
         process_(process),
         site_(site),
@@ -55,9 +62,13 @@ class SiteProgram : public SimulatedClient {
   void OnEvent(const SimEvent& event) override {
     if (event.kind == SimEvent::Kind::kClient) {
       Start();
-      context_->network->CarrySlowLink(site_->bytes_per_ms * kSiteTickUs /
-                                       kMillisecond);
-      if (link_ == nullptr && site_->catalog_ready) Begin();
+      if (!serves()) {
+        context_->network->CarrySlowLink(
+            site_->bytes_per_ms * kSiteTickUs / kMillisecond,
+            site_->calls ? SIZE_MAX : 0);
+      }
+      const bool may_begin = serves() || !site_->calls || site_->server_ready;
+      if (link_ == nullptr && site_->catalog_ready && may_begin) Begin();
       if (locked_) Check();
     } else if (turns_.OnEvent(event)) {
       RunTurn();
@@ -66,11 +77,13 @@ class SiteProgram : public SimulatedClient {
   void Rest() override {}
   Finding Unsettled() override {
     if (view_due_) return {"slow_link_loads_views", "a view is still loading"};
-    if (!site_->catalog_ready || (locked_ && held_ == asked_)) return {};
-    return {"slow_link_keeps_names", "a program still waits for its names"};
+    if (!site_->catalog_ready || (locked_ && done_ == asked_)) return {};
+    return {"slow_link_keeps_names", "a program still waits for a response"};
   }
 
  private:
+  bool serves() const { return process_ == site_->server; }
+
   void Begin() {
     registry::ProgramOptions options;
     options.client = registry::WithLeaderCheck(
@@ -79,7 +92,7 @@ class SiteProgram : public SimulatedClient {
          .seed = raft::Mix(context_->seed, process_)});
     turns_.NewLife();
     context_->network->StartProcess(process_);
-    context_->network->MoveToSlowSite(process_);
+    if (!serves()) context_->network->MoveToSlowSite(process_);
     link_ = std::make_unique<registry::ProgramLink>(
         options, context_->network->transport(process_), turns_.Read(),
         [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
@@ -107,7 +120,31 @@ class SiteProgram : public SimulatedClient {
         .key = std::to_string(process_) + "/" + std::to_string(asked_),
         .value = std::string(bytes, 'v'),
         .deadline = raft::Time::Never(),
-        .lock = lock});
+        .lock = lock && !serves(),
+        .serves = serves()});
+  }
+
+  void Call(int64_t bytes) {
+    link_->Do(registry::StartMessage{
+        .message = registry::MessageId(++asked_),
+        .registry = kSiteNames,
+        .key = std::to_string(site_->server) + "/1",
+        .text = std::string(bytes, 'c'),
+        .deadline = turns_.Read() + raft::Millis(4 * kSiteWriteMs)});
+  }
+
+  // Half of the calls have a large request, and half have a large response.
+  void FillLink() {
+    if (!site_->calls) {
+      view_due_ = context_->scheduler->now() + kSiteViewDueUs;
+      link_->Do(registry::WatchNames{registry::ViewId(1), kSiteCatalog});
+    }
+    for (int64_t ms = 0; ms < kSiteWriteMs; ms += site_->value_ms) {
+      site_->calls ? Call(1) : Hold(site_->value_bytes(), /*lock=*/false);
+    }
+    for (uint64_t left = site_->calls ? asked_ - 1 : 0; left > 0; --left) {
+      Call(site_->value_bytes());
+    }
   }
 
   void OnEffect(const registry::ProgramEffect& effect) {
@@ -116,13 +153,22 @@ class SiteProgram : public SimulatedClient {
     } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
       Report("slow_link_keeps_names", "has lost a name: " + lost->detail);
     } else if (std::holds_alternative<registry::NameHeld>(effect)) {
-      ++held_;
-      if (std::exchange(locked_, true)) return;
-      view_due_ = context_->scheduler->now() + kSiteViewDueUs;
-      link_->Do(registry::WatchNames{registry::ViewId(1), kSiteCatalog});
-      for (int64_t ms = 0; ms < kSiteWriteMs; ms += site_->value_ms) {
-        Hold(site_->value_ms * site_->bytes_per_ms, /*lock=*/false);
-      }
+      ++done_;
+      site_->server_ready |= serves();
+      if (!std::exchange(locked_, true) && !serves()) FillLink();
+    } else if (std::holds_alternative<registry::Listen>(effect)) {
+      const std::string address = "site-server:1";
+      context_->network->Listen(process_, registry::Listener::kClient, address);
+      link_->Do(registry::Listening{.address = address});
+    } else if (const auto* run = std::get_if<registry::RunMessage>(&effect)) {
+      const int64_t bytes = run->text.size() == 1 ? site_->value_bytes() : 1;
+      link_->Do(registry::MessageRun{.held = run->held,
+                                     .ticket = run->ticket,
+                                     .text = std::string(bytes, 'r')});
+    } else if (const auto* call = std::get_if<registry::MessageDone>(&effect)) {
+      ++done_;
+      if (call->error == registry::Error::kOk) return;
+      Report("slow_link_keeps_names", "has a call that failed: " + call->text);
     }
   }
 
@@ -144,26 +190,29 @@ class SiteProgram : public SimulatedClient {
 
   ClientContext* const context_;
   const Process process_;
-  const SlowSite* const site_;
+  SlowSite* const site_;
   Turns turns_;
   std::unique_ptr<registry::ProgramLink> link_;
   std::vector<NetworkInput> inbox_;
   bool locked_ = false;
   uint64_t asked_ = 0;
-  uint64_t held_ = 0;
+  uint64_t done_ = 0;
   std::optional<Instant> view_due_;
 };
 
 class SlowSiteWorkload : public ProgramWorkload {
  public:
   SlowSiteWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
-      : site_{spec.Get("kbit_each") / 8, spec.Get("value_ms")},
+      : site_{spec.Get("kbit_each") / 8, spec.Get("value_ms"),
+              spec.Get("calls") != 0, first + spec.Get("programs") + 1},
         publisher_(host->Add(first,
                              std::make_unique<RequestProgram>(
                                  host, first, raft::Duration(0),
                                  [this](Draws* /*draws*/) { CreateCatalog(); }),
                              /*spared=*/true)) {
-    for (uint32_t i = 1; i <= spec.Get("programs"); ++i) {
+    // The first window for calls has four times the size of that for writes.
+    if (site_.calls) site_.bytes_per_ms *= 4;
+    for (uint32_t i = 1; i <= spec.Get("programs") + spec.Get("calls"); ++i) {
       host->Add(first + i,
                 std::make_unique<SiteProgram>(host, first + i, &site_));
     }
@@ -213,10 +262,14 @@ const bool kSlowSiteWorkload = RegisterWorkload(
     {
         .options = {{"programs", 2, 20, 1, 4},
                     {"kbit_each", 200, 500, 160, 400},
-                    {"value_ms", 500, 1'000, 200, 1'000}},
+                    {"value_ms", 500, 1'000, 200, 1'000},
+                    {.name = "calls", .drawn_apart = true}},
         .registries = {kSiteCatalog, kSiteNames},
         .alone = true,
-        .processes = [](auto&, auto& spec) { return 1 + spec.Get("programs"); },
+        .processes =
+            [](auto&, auto& spec) {
+              return 1 + spec.Get("programs") + spec.Get("calls");
+            },
         .why_invalid =
             [](auto&, auto& spec) {
               return spec.Get("kbit_each") >= 160 && spec.Get("value_ms") >= 50

@@ -1,5 +1,5 @@
 // SharedLink is one direction of a slow link. The streams that cross it take
-// turns, one packet at a time.
+// turns, one packet at a time, to enter a router's queue.
 #ifndef RAREGISTRY_SIM_WORLD_SHARED_LINK_H_
 #define RAREGISTRY_SIM_WORLD_SHARED_LINK_H_
 
@@ -26,24 +26,30 @@ class SharedLink {
   }
 
   // Passes about `bytes` to `send(stream, packet)`, which returns false if the
-  // stream is closed.
+  // stream is closed. The router's queue holds `queue_packets` more.
   template <typename Send>
-  void Carry(int64_t bytes, const Send& send) {
+  void Carry(int64_t bytes, size_t queue_packets, const Send& send) {
     credit_ = std::min<int64_t>(credit_, 0) + bytes;
-    while (credit_ > 0 && !waiting_.empty()) {
-      auto next = waiting_.upper_bound(last_);
-      if (next == waiting_.end()) next = waiting_.begin();
-      last_ = next->first;
-      std::string packet = std::move(next->second.front());
-      next->second.pop_front();
+    while (credit_ > 0 && !(waiting_.empty() && queue_.empty())) {
+      while (!waiting_.empty() && queue_.size() <= queue_packets) Enqueue();
+      auto [stream, packet] = std::move(queue_.front());
+      queue_.pop_front();
       credit_ -= std::ssize(packet);
-      if (!send(last_, std::move(packet)) || next->second.empty()) {
-        waiting_.erase(next);
-      }
+      if (!send(stream, std::move(packet))) waiting_.erase(stream);
     }
   }
 
  private:
+  void Enqueue() {
+    auto next = waiting_.upper_bound(last_);
+    if (next == waiting_.end()) next = waiting_.begin();
+    last_ = next->first;
+    queue_.emplace_back(last_, std::move(next->second.front()));
+    next->second.pop_front();
+    if (next->second.empty()) waiting_.erase(next);
+  }
+
+  std::deque<std::pair<registry::ConnectionId, std::string>> queue_;
   std::map<registry::ConnectionId, std::deque<std::string>> waiting_;
   registry::ConnectionId last_;
   int64_t credit_ = 0;

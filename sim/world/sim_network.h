@@ -161,7 +161,7 @@ class SimNetwork {
   // Puts a client behind the slow link that all such clients share. That link
   // carries bytes, in each direction, only when it is told to.
   void MoveToSlowSite(Process process) { processes_[process].slow = true; }
-  void CarrySlowLink(int64_t bytes);
+  void CarrySlowLink(int64_t bytes, size_t queue_packets);
   void SetProfile(Process from, Process to, const LinkProfile& profile);
   // Blocks of one direction add up: each needs its own Unblock.
   void AddBlock(Process from, Process to, Block block);

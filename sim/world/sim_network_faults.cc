@@ -70,7 +70,7 @@ void SimNetwork::SetProfile(Process from, Process to,
   if (before > 0 && (after == 0 || after > before)) Reflow(from, to);
 }
 
-void SimNetwork::CarrySlowLink(int64_t bytes) {
+void SimNetwork::CarrySlowLink(int64_t bytes, size_t queue_packets) {
   const auto send = [this](registry::ConnectionId id, std::string packet) {
     const auto connection = static_cast<uint32_t>((id.value() - 1) / 2);
     const auto side = static_cast<int>((id.value() - 1) % 2);
@@ -79,8 +79,8 @@ void SimNetwork::CarrySlowLink(int64_t bytes) {
     if (open) SendStream(connection, side, std::move(packet));
     return open;
   };
-  uplink_.Carry(bytes, send);
-  downlink_.Carry(bytes, send);
+  uplink_.Carry(bytes, queue_packets, send);
+  downlink_.Carry(bytes, queue_packets, send);
 }
 
 void SimNetwork::Reflow(Process from, Process to) {

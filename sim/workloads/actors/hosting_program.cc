@@ -138,7 +138,7 @@ void HostingProgram::RunTurn() {
   }
   if (!run_.exit_by.has_value()) UpdateHosts();
   link->OnTurnEnd();
-  if (link->program().ended()) {
+  if (link->ended()) {
     if (!run_.deadlines.empty()) Late("exits with a call that has no result");
     ++counts_.exits;
     Die(/*down_us=*/1'000);

@@ -1,0 +1,92 @@
+#include "registry/calls/paced_stream.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "registry/client/byte_window.h"
+
+namespace raregistry::registry {
+namespace {
+
+// For this long, plus a round trip, frames may queue in the network.
+constexpr int64_t kPacedQueueUs = 250'000;
+// A longer round trip is probably the queue that other streams have built.
+constexpr int64_t kPacedTripMaxUs = 500'000;
+
+}  // namespace
+
+void PacedStream::SetProbe(raft::FrameType type, std::string_view payload) {
+  raft::AppendFrame(type, payload, &probe_);
+}
+
+void PacedStream::Add(raft::FrameType type, std::string_view payload) {
+  raft::AppendFrame(type, payload, &frames_);
+  const int64_t end = sent_ + static_cast<int64_t>(waiting_bytes());
+  if (end - (ends_.empty() ? sent_ : ends_.back()) >= ByteWindow::kSmallBytes) {
+    ends_.push_back(end);
+  }
+}
+
+std::string PacedStream::Take(raft::Time now) {
+  std::string batch = std::exchange(urgent_, {});
+  const int64_t all = sent_ + static_cast<int64_t>(waiting_bytes());
+  if (sent_ == confirmed_) unconfirmed_since_ = now;
+  if (probe_.empty() ||
+      (2 * (all - probed_) < limit_ && all - confirmed_ <= limit_)) {
+    ends_.clear();
+    AppendFrames(waiting_bytes(), &batch);
+    return batch;
+  }
+  // The first probe precedes the frames, so that it measures the distance.
+  if (!round_trip_.has_value() && probes_.empty()) AppendProbe(now, &batch);
+  while (true) {
+    if (2 * (sent_ - probed_) >= limit_) AppendProbe(now, &batch);
+    if (sent_ == all || sent_ - confirmed_ >= limit_) return batch;
+    AppendFrames((ends_.empty() ? all : ends_.front()) - sent_, &batch);
+    if (!ends_.empty()) ends_.pop_front();
+  }
+}
+
+void PacedStream::AppendProbe(raft::Time now, std::string* batch) {
+  batch->append(probe_);
+  probes_.push_back({now, sent_, sent_ - confirmed_, unconfirmed_since_});
+  probed_ = sent_;
+}
+
+void PacedStream::AppendFrames(size_t bytes, std::string* batch) {
+  sent_ += static_cast<int64_t>(bytes);
+  if (batch->empty() && bytes == frames_.size()) return batch->swap(frames_);
+  batch->append(frames_, taken_, bytes);
+  taken_ += bytes;
+  if (2 * taken_ >= frames_.size()) {
+    frames_.substr(std::exchange(taken_, 0)).swap(frames_);
+  }
+}
+
+// The limit moves toward what the link delivers within the target. It grows by
+// no more than the confirmed bytes, because a rate limiter lets a first burst
+// pass at full speed.
+bool PacedStream::OnEcho(raft::Time now) {
+  if (probes_.empty()) return false;
+  const Probe probe = probes_.front();
+  probes_.pop_front();
+  const raft::Duration took = now - probe.sent;
+  round_trip_ = std::min(took, round_trip_.value_or(took));
+  const int64_t target =
+      2 * std::min(round_trip_->value(), kPacedTripMaxUs) + kPacedQueueUs;
+  const int64_t elapsed = std::max<int64_t>((now - probe.since).value(), 1);
+  const int64_t fits = probe.in_flight * target / elapsed;
+  limit_ = took.value() > target
+               ? std::clamp(fits, ByteWindow::kBytesMin, limit_)
+               : std::clamp(fits, limit_, limit_ + probe.end - confirmed_);
+  confirmed_ = probe.end;
+  unconfirmed_since_ = now;
+  return took.value() > 2 * kPacedQueueUs;
+}
+
+bool PacedStream::OnPartOfFrame(raft::Time now) {
+  receiving_since_ = receiving_since_.value_or(now);
+  return (now - *receiving_since_).value() >= kPacedQueueUs;
+}
+
+}  // namespace raregistry::registry
