@@ -1,6 +1,7 @@
 // How a client copes with frozen, full and distant members.
 #include <algorithm>
 #include <string>
+#include <string_view>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -116,6 +117,56 @@ TEST(FrozenFollowerTest, TheLeaderCheckContinuesDuringADetour) {
   hand.RunTo(Time(0) + Millis(390));
   name_leader(2, 2);
   EXPECT_EQ(hand.dials.back().address, "next:9");
+}
+
+// Refuses every dial for `length`, and returns their number.
+size_t RefuseDials(Hand* hand, raft::Duration length) {
+  const Time end = hand->now + length;
+  const size_t before = hand->dials.size();
+  for (hand->Cut(); hand->now < end; hand->Cut()) {
+    hand->TickTo(std::min(end, hand->client.NextDeadline()));
+  }
+  return hand->dials.size() - before;
+}
+
+// A client without a session, whose only call has failed in a long outage.
+class AfterOutageTest : public testing::Test {
+ protected:
+  AfterOutageTest() {
+    hand_.Start(1, Get("k"));
+    RefuseDials(&hand_, Millis(5'000));
+    EXPECT_EQ(hand_.ResultOf(1), Error::kUnavailable);
+  }
+
+  Hand hand_{{.endpoints = Options().endpoints,
+              .open_session = false,
+              .learn_members = false}};
+};
+
+TEST_F(AfterOutageTest, AClientThatKeepsCallingKeepsItsBackOff) {
+  hand_.Start(2, Get("k"));
+  EXPECT_LE(RefuseDials(&hand_, Millis(4'000)), 8U);
+}
+
+TEST_F(AfterOutageTest, AClientThatHasRestedTriesAllMembersQuickly) {
+  hand_.RunTo(hand_.now + Millis(2'000));
+  hand_.Start(2, Get("k"));
+  EXPECT_GE(RefuseDials(&hand_, Millis(40)), 3U);
+}
+
+TEST_F(AfterOutageTest, ARestOnAnOpenLinkCountsToo) {
+  // The link opens after the deadline of the call that needed it.
+  hand_.Start(2, Get("k"), hand_.now + Millis(1'001));
+  hand_.RunTo(hand_.now + Millis(1'001));
+  hand_.Open();
+  hand_.RunTo(hand_.now + Millis(2'000));
+  hand_.Start(3, Get("k"));
+  ASSERT_EQ(hand_.requests.size(), 1U);
+  for (const std::string_view detail : {kNotMember, std::string_view()}) {
+    Hand hand = hand_;
+    hand.AnswerAll({Error::kNotLeader, std::string(detail)});
+    EXPECT_LE(hand.client.NextDeadline(), hand.now + Options().backoff_min);
+  }
 }
 
 TEST(FullMemberTest, ItsLimitIsNamedAlthoughAnotherMemberFailsLater) {

@@ -7,6 +7,24 @@
 #include "raft/base/digest.h"
 
 namespace raregistry::registry {
+namespace {
+
+// Whether a back-off that has grown to `ceiling` should start over, because the
+// route has needed no new attempt after `since`. Without this:
+//   1. A client's calls fail during an outage, and its back-off grows.
+//   2. The cluster recovers while the client has nothing to send.
+//   3. The next call first tries members that are down or were removed. It
+//      waits for the longest back-off after each, and misses its deadline.
+// A short back-off costs a call little, and is kept.
+bool IsStaleBackoff(raft::Duration ceiling, raft::Duration backoff_max,
+                    raft::Time since, raft::Time now) {
+  constexpr raft::Duration kShort = raft::Millis(250);
+  constexpr raft::Duration kRestMin = raft::Millis(1000);
+  return std::min(ceiling, backoff_max) > kShort &&
+         now - since >= std::max(backoff_max, kRestMin);
+}
+
+}  // namespace
 
 ClientRoute::ClientRoute(Options options) : options_(std::move(options)) {
   CHECK(!options_.endpoints.empty());
@@ -52,6 +70,9 @@ std::optional<OpenLink> ClientRoute::Dial(raft::Time now, LinkId link) {
     return OpenLink{link, endpoints[place]};
   }
   if (state_ != State::kIdle || now < due_) return std::nullopt;
+  if (IsStaleBackoff(BackoffCeiling(), options_.backoff_max, due_, now)) {
+    failures_ = 0;
+  }
   from_learned_ = false;
   spares_dialed_ = 0;
   spare_at_ = raft::Time::Never();
@@ -165,6 +186,9 @@ void ClientRoute::OnLost(raft::Time now, bool dead) {
   if (dead) {
     dead_ = address_;
     dead_until_ = now + options_.dial_timeout;
+  } else if (IsStaleBackoff(BackoffCeiling(), options_.backoff_max,
+                            std::max(due_, dialed_at_ + dial_took_), now)) {
+    failures_ = 0;
   }
   state_ = State::kIdle;
   link_ = LinkId();
@@ -192,6 +216,10 @@ bool ClientRoute::OnRefused(raft::Time now) {
     dead_.clear();
     hints_ = 0;
     return true;
+  }
+  if (IsStaleBackoff(BackoffCeiling(), options_.backoff_max,
+                     dialed_at_ + dial_took_, now)) {
+    failures_ = 0;
   }
   due_ = now + NextBackoff();
   return false;
