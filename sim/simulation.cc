@@ -231,7 +231,7 @@ SimulationResult World::Result() {
   result.operations = workload_.effects().operations;
   result.leaders = checker_.leaders();
   result.unsynced_bytes_lost = cluster_.disk_effects().bytes_lost;
-  result.committed = checker_.committed().value();
+  result.committed = checker_.entries_committed();
   result.linearizability_unknown = unknown_;
   result.probes = cluster_.probes();
   result.points_passed = points_passed_;

@@ -102,6 +102,9 @@ class ClusterChecker {
 
   uint64_t closed_with_nodes() const { return grace_.closed_with_nodes(); }
   raft::Index committed() const { return committed_.last() + origin_; }
+  // The number of entries that the run has committed. This is not an index,
+  // because a recovery makes the index jump.
+  uint64_t entries_committed() const;
   const CommittedLog& committed_log() const { return committed_; }
   const DurableLog& disk(uint32_t node) const { return nodes_.at(node).disk; }
   const registry::StateMachine& state() const { return agreement_.state(); }
@@ -185,6 +188,7 @@ class ClusterChecker {
   ApplyWitness* const witness_;  // may be nullptr
   uint64_t origin_ = 0;
   uint64_t earlier_leaders_ = 0;
+  uint64_t earlier_entries_ = 0;
   CommittedLog committed_;
   raft::Membership members_;
   raft::Index members_index_;

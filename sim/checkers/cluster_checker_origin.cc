@@ -1,5 +1,6 @@
 // Where the log that ClusterChecker follows begins.
 #include <memory>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -13,17 +14,23 @@ void ClusterChecker::Restart(registry::StateMachine state, raft::Term term) {
   Violations* const violations = violations_;
   ApplyWitness* const witness = witness_;
   LeaderClocks clocks = std::move(leader_clocks_);
-  const auto counts = std::pair(leaders(), configurations_);
+  const auto counts =
+      std::tuple(leaders(), configurations_, entries_committed());
   std::destroy_at(this);
   std::construct_at(this, nodes, violations, witness);
   leader_clocks_ = std::move(clocks);
-  std::tie(earlier_leaders_, configurations_) = counts;
+  std::tie(earlier_leaders_, configurations_, earlier_entries_) = counts;
   if (state.applied() == raft::Index(0)) return;
   origin_ = state.applied().value() - 1;
   committed_.OnCommitted(0, raft::Index(1), {term, origin_}, term, 0, 0,
                          violations_);
   owners_.StartFrom(state);
   agreement_.StartFrom(std::move(state));
+}
+
+uint64_t ClusterChecker::entries_committed() const {
+  // After a recovery, the first position stands for the restored state.
+  return earlier_entries_ + committed_.last().value() - (origin_ > 0 ? 1 : 0);
 }
 
 bool ClusterChecker::StartLog(raft::EntryId base,

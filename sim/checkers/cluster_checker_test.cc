@@ -174,5 +174,19 @@ TEST_F(ClusterCheckerTest, AnUncountedMemberMayDropACommittedEntry) {
   }
 }
 
+TEST_F(ClusterCheckerTest, TheJumpOfARecoveryIsNotCountedAsEntries) {
+  Stand(0, {0, 1, 2});
+  Write(0);
+  Talk({0, 1, 2});
+  ASSERT_EQ(checker_.entries_committed(), 2U);
+  for (const uint64_t index : {1'000U, 2'000U}) {
+    registry::StateMachine state;
+    for (uint64_t i = 1; i <= index; ++i) state.ApplyNoop(raft::Index(i));
+    checker_.Restart(std::move(state), raft::Term(2));
+    EXPECT_EQ(checker_.committed(), raft::Index(index));
+    EXPECT_EQ(checker_.entries_committed(), 2U);
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::sim
