@@ -41,7 +41,8 @@ struct CloseLink {
 // not come back together). Only an answer, not an accepted connection, ends
 // the growth: a member that accepts and closes is not hammered. Dials without
 // an answer between them are therefore bounded by backoff_min / 2 apart, hints
-// by kHintsMax in a row.
+// by kHintsMax in a row. A long back-off also starts over once the route has
+// needed no attempt for a second, or for backoff_max if that is longer.
 //
 // A frozen member accepts a connection and says nothing. A slow dial is
 // therefore joined by *spare* dials to the other endpoints, and the first link
