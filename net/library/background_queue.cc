@@ -25,8 +25,6 @@ BackgroundQueue::BackgroundQueue(net::EventLoop* loop, Background* behind,
 bool BackgroundQueue::Post(Work work) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (loop_ == nullptr) return false;
-  // The work may write a name's value, and a later update must not overtake it.
-  replaceable_.clear();
   PostLocked(std::move(work));
   return true;
 }

@@ -43,8 +43,12 @@ class BackgroundQueue {
   // These return false if the thread has exited, so that the work will never
   // run.
   bool Post(Work work);
-  // While many updates are queued, this replaces the name's queued value.
+  // While many updates are queued, this replaces the name's queued value. The
+  // new value then overtakes other work. That is safe because every other write
+  // of a name's value blocks its caller until the write has left this queue.
   bool Update(registry::HeldId held, registry::Value value);
+  // At most kSliceMax, plus one for each name.
+  size_t queued_updates() const { return queued_updates_; }
   // Messages are frequent, so they are batched: all that arrive before the
   // thread runs share one wake-up and one task. A call beyond the limits is
   // refused through `told`, on the calling thread.
@@ -91,7 +95,7 @@ class BackgroundQueue {
   OpenRequests actor_calls_;
   const std::string too_many_actor_calls_;
   std::atomic<size_t> queued_updates_ = 0;
-  // Guarded by mutex_. No other work was posted after these updates.
+  // Guarded by mutex_. Each is the last queued update of its name.
   std::map<registry::HeldId, std::shared_ptr<registry::Value>> replaceable_;
 
   // Only the background thread uses these.

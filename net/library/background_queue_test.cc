@@ -62,6 +62,15 @@ TEST_F(BackgroundQueueTest, RunsABurstInOrderOverSeveralTurns) {
   EXPECT_EQ(run, posted);
 }
 
+TEST_F(BackgroundQueueTest, MergesUpdatesThatAlternateWithOtherWork) {
+  constexpr size_t kNames = 3;
+  for (size_t i = 0; i < 5 * BackgroundQueue::kSliceMax; ++i) {
+    queue_.Update(registry::HeldId(1 + i % kNames), std::to_string(i));
+    queue_.Post([](Background*) {});
+  }
+  EXPECT_EQ(queue_.queued_updates(), BackgroundQueue::kSliceMax + kNames);
+}
+
 TEST(OpenRequestsTest, AReleasedPlaceIsFreeAgain) {
   OpenRequests open(8, 80);
   for (int round = 0; round < 10; ++round) {
