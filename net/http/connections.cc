@@ -20,8 +20,6 @@ constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
 // How long a closing connection waits for the client to close its side.
 constexpr raft::Duration kLinger = raft::Millis(2'000);
-// A `hold` is lost when its client acknowledges nothing for this long.
-constexpr unsigned kHeldSilenceMs = 3'000;
 // A client with this much unread output gets no more until it has read it.
 constexpr size_t kUnreadMax = 64 << 10;
 constexpr raft::Duration kUnreadPause = raft::Millis(20);
@@ -246,13 +244,17 @@ void HttpConnections::RefuseAndClose(Connection* connection,
 
 // No client may take the end of a `hold` for success. So its last chunk never
 // comes; and HTTP/1.0, which has no chunks, gets a reset.
-void HttpConnections::BeginStream(RequestId id, registry::StreamKind kind,
-                                  const HttpResponse& first) {
-  Connection* connection = Find(id);
+void HttpConnections::BeginStream(const registry::BeginStream& stream) {
+  Connection* connection = Find(stream.request);
   if (connection == nullptr) return;
-  const bool holds = kind == registry::StreamKind::kHold;
+  const HttpResponse& first = stream.first;
+  const bool holds = stream.kind == registry::StreamKind::kHold;
   connection->state = holds ? State::kHolding : State::kEvents;
-  if (holds) transport_->GiveUpAfter(connection->id, kHeldSilenceMs);
+  if (stream.silence_max.has_value()) {
+    transport_->GiveUpAfter(
+        connection->id,
+        static_cast<unsigned>(stream.silence_max->value() / 1'000));
+  }
   if (holds && connection->http_1_0) transport_->ResetOnClose(connection->id);
   std::string bytes = EncodeStreamHead(first, Sender(), connection->chunked());
   if (!first.body.empty()) {

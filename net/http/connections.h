@@ -62,8 +62,7 @@ class HttpConnections {
   // These write the response. They ignore a request that is finished or lost.
   void Respond(RequestId id, const registry::HttpResponse& response);
   void RespondAndClose(RequestId id, const registry::HttpResponse& response);
-  void BeginStream(RequestId id, registry::StreamKind kind,
-                   const registry::HttpResponse& first);
+  void BeginStream(const registry::BeginStream& stream);
   // Returns false if the reader is behind. OnReaderCaughtUp then follows.
   bool SendStreamPart(RequestId id, std::string bytes);
   void EndStream(RequestId id);

@@ -113,7 +113,7 @@ void DispatcherHost::Perform(registry::BeginStream& effect) {
   if (effect.kind == registry::StreamKind::kHold) {
     metrics_->Count(effect.first.status, std::nullopt);
   }
-  connections_->BeginStream(effect.request, effect.kind, effect.first);
+  connections_->BeginStream(effect);
 }
 
 void DispatcherHost::Perform(registry::SendStreamPart& effect) {

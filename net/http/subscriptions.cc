@@ -100,7 +100,7 @@ void HttpSubscriptions::PerformEffects() {
       }
     } else if (const auto* head = std::get_if<registry::BeginStream>(&effect)) {
       metrics_->Count(head->first.status, std::nullopt);
-      connections_->BeginStream(head->request, head->kind, head->first);
+      connections_->BeginStream(*head);
     } else if (const auto* end = std::get_if<registry::EndStream>(&effect)) {
       connections_->EndStream(end->request);
     } else {

@@ -128,8 +128,8 @@ void RequestDispatcher::OnExchangeResult(HttpRequestId id,
   if (request.streaming) {
     effects_.emplace_back(EndStream{id});
   } else if (auto successor = exchange.TakeSuccessor()) {
-    effects_.emplace_back(
-        BeginStream{id, StreamKind::kHold, *std::move(response)});
+    effects_.emplace_back(BeginStream{
+        id, StreamKind::kHold, *std::move(response), successor->silence_max()});
     request.exchange = std::move(successor);
     request.streaming = true;
     return Advance(id, &request, now);

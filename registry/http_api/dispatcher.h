@@ -58,6 +58,9 @@ struct BeginStream {
   HttpRequestId request;
   StreamKind kind = StreamKind::kEvents;
   HttpResponse first;
+  // The connection counts as lost when the client's machine acknowledges
+  // nothing for this long. nullopt: the limit of all connections applies.
+  std::optional<raft::Duration> silence_max;
 };
 BeginStream BeginEventStream(HttpRequestId id);
 struct SendStreamPart {

@@ -51,6 +51,10 @@ class HttpExchange {
   virtual bool holds() const { return false; }
   // After the response to a successful `hold`: the exchange that continues it.
   virtual std::unique_ptr<HttpExchange> TakeSuccessor() { return nullptr; }
+  // For such a successor: see BeginStream::silence_max.
+  virtual std::optional<raft::Duration> silence_max() const {
+    return std::nullopt;
+  }
   // The client has closed its sending side. It may still read the response, or
   // it may be dead.
   virtual void OnHalfClose() {}

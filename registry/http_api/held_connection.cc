@@ -9,6 +9,11 @@ namespace {
 // Proxies close a connection that is silent for much longer.
 constexpr raft::Duration kNewlineInterval = raft::Millis(10'000);
 constexpr raft::Duration kHoldRetry = raft::Millis(200);
+constexpr raft::Duration kHoldSilenceMin = raft::Millis(3'000);
+constexpr raft::Duration kHoldSilenceMax = raft::Millis(10'000);
+// If the node renews the session, only an unacknowledged newline reveals a dead
+// machine. Together with kHoldSilenceMax, this gives the documented 13 s.
+constexpr raft::Duration kUnnamedIntervalMax(kHoldSilenceMax.value() / 3);
 
 }  // namespace
 
@@ -56,7 +61,15 @@ HeldConnection::HeldConnection(SessionRequest request,
 
 void HeldConnection::ScheduleRound(raft::Time now) {
   renews_ = !request_.named;
-  when_ = std::max(now, lease_.renewed.value_or(now) + lease_.Interval());
+  raft::Duration interval = lease_.Interval();
+  if (!request_.named) interval = std::min(interval, kUnnamedIntervalMax);
+  when_ = std::max(now, lease_.renewed.value_or(now) + interval);
+}
+
+std::optional<raft::Duration> HeldConnection::silence_max() const {
+  const raft::Duration ttl = lease_.ttl.value_or(raft::Duration(0));
+  if (ttl == raft::Duration(0)) return kHoldSilenceMax;
+  return std::clamp(ttl, kHoldSilenceMin, kHoldSilenceMax);
 }
 
 CallBody HeldConnection::next() const {

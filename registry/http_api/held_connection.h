@@ -74,6 +74,7 @@ class HeldConnection : public HttpExchange {
   std::string TakeParts() override { return std::exchange(parts_, {}); }
   raft::Time expires() const override { return lease_.ValidUntil(); }
   bool holds() const override { return true; }
+  std::optional<raft::Duration> silence_max() const override;
   std::optional<Cleanup> CleanupAfter(ExchangeEnd end) const override;
 
  private:

@@ -24,6 +24,7 @@ class TwoNodes : private RequestEntropy {
     int status = 0;  // 0: no response yet
     std::string body;
     bool ended = false;  // of a stream
+    std::optional<raft::Duration> silence_max;
   };
 
   explicit TwoNodes(raft::Version version = raft::kNewestVersion) {
@@ -126,6 +127,7 @@ class TwoNodes : private RequestEntropy {
       exchanges_[sent->request] = {sent->response.status, sent->response.body};
     } else if (const auto* begun = std::get_if<BeginStream>(&effect)) {
       exchanges_[begun->request] = {begun->first.status, begun->first.body};
+      exchanges_[begun->request].silence_max = begun->silence_max;
     } else if (const auto* end = std::get_if<EndStream>(&effect)) {
       exchanges_[end->request].ended = true;
     }
@@ -206,6 +208,30 @@ TEST(WritesTest, RepeatedPutWritesNothing) {
     EXPECT_EQ(cluster.Ask("PUT", put, "a").status, 200);
     EXPECT_EQ(cluster.revision(), before);
   }
+}
+
+TEST(WritesTest, AHoldToleratesSilenceForItsLease) {
+  for (const char* target :
+       {"names/r/k?create=unique&hold", "sessions/ann-session?hold"}) {
+    for (const auto& [ttl, ms] : {std::pair("&ttl=1s", 3'000),
+                                  {"&ttl=7s", 7'000},
+                                  {"", 10'000},
+                                  {"&ttl=60s", 10'000}}) {
+      TwoNodes cluster;
+      const HttpRequestId hold = cluster.Start("PUT", With(target, ttl));
+      EXPECT_EQ(cluster.at(hold).silence_max, raft::Millis(ms))
+          << target << ttl;
+    }
+  }
+}
+
+// Each renewal is followed by a newline, which probes the client's machine.
+TEST(WritesTest, ALongLeaseDoesNotDelayTheProbesOfAnUnnamedHold) {
+  TwoNodes cluster;
+  cluster.Start("PUT", "names/r/k?create=unique&hold&ttl=60s");
+  const uint64_t before = cluster.renewals();
+  for (int i = 0; i < 3; ++i) cluster.RunWaits(3'334);
+  EXPECT_EQ(cluster.renewals(), before + 3);
 }
 
 TEST(WritesTest, RefusedHoldKeepsTheOtherNamesOfItsSession) {
