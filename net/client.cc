@@ -47,6 +47,23 @@ Reply Folded(registry::CallResult result) {
   return reply;
 }
 
+// Passes a completion to `start`, and waits until it is called.
+template <typename Start>
+registry::CallResult AwaitResult(Start start) {
+  std::mutex mutex;
+  std::condition_variable answered;
+  std::optional<registry::CallResult> result;
+  start([&](const registry::CallResult& answer) {
+    // Notified under the lock: once the waiter has it, all this is gone.
+    const std::lock_guard<std::mutex> lock(mutex);
+    result = answer;
+    answered.notify_one();
+  });
+  std::unique_lock<std::mutex> lock(mutex);
+  answered.wait(lock, [&] { return result.has_value(); });
+  return *std::move(result);
+}
+
 }  // namespace
 
 registry::ClientOptions WithEntropy(registry::ClientOptions options) {
@@ -90,17 +107,30 @@ AsyncClient::AsyncClient(EventLoop* loop, registry::ClientOptions options,
 
 AsyncClient::~AsyncClient() { *alive_ = false; }
 
-void AsyncClient::Start(registry::CallBody body, Done done,
-                        std::optional<raft::Duration> timeout) {
+registry::CallId AsyncClient::AddCall(Done done) {
   // Between turns its clock stands at the last one: a call after a pause would
   // be sent in the past, and its link given up as one that does not answer.
   if (!in_turn_) link_.OnTime(Now());
   const registry::CallId call(++last_call_);
   calls_.emplace(call.value(), std::move(done));
+  return call;
+}
+
+void AsyncClient::Start(registry::CallBody body, Done done,
+                        std::optional<raft::Duration> timeout) {
+  const registry::CallId call = AddCall(std::move(done));
   std::optional<raft::Time> deadline;
   if (!timeout.has_value()) timeout = link_.client().options().deadline;
   deadline = Now() + *timeout;
   link_.Call(call, std::move(body), deadline);
+  WakeOutsideOfTurns();
+}
+
+void AsyncClient::StartTransfer(registry::CallBody body, Done done) {
+  link_.Call({.call = AddCall(std::move(done)),
+              .body = std::move(body),
+              .deadline = Now() + client().options().deadline,
+              .extendable = true});
   WakeOutsideOfTurns();
 }
 
@@ -180,21 +210,24 @@ void BlockingClient::Start(registry::CallBody body, AsyncClient::Done done,
 
 registry::CallResult BlockingClient::Call(
     registry::CallBody body, std::optional<raft::Duration> timeout) {
-  std::mutex mutex;
-  std::condition_variable answered;
-  std::optional<registry::CallResult> result;
-  Start(
-      std::move(body),
-      [&](const registry::CallResult& answer) {
-        // Notified under the lock: once the waiter has it, all this is gone.
-        const std::lock_guard<std::mutex> lock(mutex);
-        result = answer;
-        answered.notify_one();
-      },
-      timeout);
-  std::unique_lock<std::mutex> lock(mutex);
-  answered.wait(lock, [&] { return result.has_value(); });
-  return *std::move(result);
+  return AwaitResult([&](AsyncClient::Done done) {
+    Start(std::move(body), std::move(done), timeout);
+  });
+}
+
+void BlockingClient::StartTransfer(registry::CallBody body,
+                                   AsyncClient::Done done) {
+  impl_->loop.Post([impl = impl_.get(), body = std::move(body),
+                    done = std::move(done)]() mutable {
+    impl->client.StartTransfer(std::move(body), std::move(done));
+  });
+}
+
+registry::ReadReply BlockingClient::ReadTransfer(
+    registry::ReadOperation operation) {
+  return Folded<registry::ReadReply>(AwaitResult([&](AsyncClient::Done done) {
+    StartTransfer(std::move(operation), std::move(done));
+  }));
 }
 
 registry::CommandReply BlockingClient::Do(

@@ -62,6 +62,9 @@ class AsyncClient {
   // from now; without one, ClientOptions::deadline does.
   void Start(registry::CallBody body, Done done,
              std::optional<raft::Duration> timeout = std::nullopt);
+  // Like Start without a timeout, but the deadline is postponed while large
+  // transfers advance on the connection (StartCall::extendable).
+  void StartTransfer(registry::CallBody body, Done done);
   // Answers what is unfinished, in a later turn, and stops.
   void Close();
 
@@ -87,6 +90,7 @@ class AsyncClient {
    private:
     AsyncClient* const client_;
   };
+  registry::CallId AddCall(Done done);
   void WakeOutsideOfTurns();
 
   EventLoop* const loop_;
@@ -139,6 +143,10 @@ class BlockingClient {
   // not block.
   void Start(registry::CallBody body, AsyncClient::Done done,
              std::optional<raft::Duration> timeout = std::nullopt);
+
+  // Like Start and Read, with the deadline of AsyncClient::StartTransfer.
+  void StartTransfer(registry::CallBody body, AsyncClient::Done done);
+  registry::ReadReply ReadTransfer(registry::ReadOperation operation);
 
   // 0 before the session is opened and after it is lost or ended.
   registry::SessionId session() const;

@@ -35,6 +35,8 @@ void ClientLink::Call(CallId call, CallBody body,
   Step(ClientEvent(std::in_place_type<StartCall>, InPlace{start}));
 }
 
+void ClientLink::Call(StartCall start) { Step(std::move(start)); }
+
 void ClientLink::Close() { Step(CloseClient{}); }
 
 void ClientLink::OnTime(raft::Time now) {

@@ -49,6 +49,7 @@ class ClientLink : public TransportHandler {
   // from a later turn. `deadline` is absolute.
   void Call(CallId call, CallBody body,
             std::optional<raft::Time> deadline = std::nullopt);
+  void Call(StartCall start);
   // Begins a session of a client that has none (client.h, WantSession). Once.
   void Want(const WantSession& session);
   // Answers every unfinished call and closes (client.h, CloseClient).

@@ -29,11 +29,13 @@ constexpr uint32_t kDeletionsInFlight = 256;
 void StartRecordWrite(net::AsyncClient* client, RecordWrite write,
                       const net::AsyncClient::Done& done) {
   registry::CallBody next = write.next();
-  client->Start(std::move(next), [client, write = std::move(write),
-                                  done](const CallResult& result) mutable {
-    if (auto reply = write.Take(result)) return done(*reply);
-    StartRecordWrite(client, std::move(write), done);
-  });
+  client->StartTransfer(std::move(next),
+                        [client, write = std::move(write),
+                         done](const CallResult& result) mutable {
+                          if (auto reply = write.Take(result))
+                            return done(*reply);
+                          StartRecordWrite(client, std::move(write), done);
+                        });
 }
 
 registry::SaveRecord SaveOf(const ImportLine& entry,
@@ -56,7 +58,8 @@ void SaveImported(net::AsyncClient* client, const ImportLine& entry,
     const registry::Registration& holder = *reply.current;
     if (holder.pid.session == client->client().session()) {
       // The file has both a name and a record with this key.
-      client->Start(registry::Operation(SaveOf(entry, holder.revision)), done);
+      client->StartTransfer(registry::Operation(SaveOf(entry, holder.revision)),
+                            done);
     } else if (force &&
                IsActorEntry(kinds, entry.registry, entry.key, holder.value)) {
       StartRecordWrite(
@@ -65,7 +68,7 @@ void SaveImported(net::AsyncClient* client, const ImportLine& entry,
       done(result);
     }
   };
-  client->Start(registry::Operation(SaveOf(entry)), on_saved);
+  client->StartTransfer(registry::Operation(SaveOf(entry)), on_saved);
 }
 
 // Deletes one page of keys at a time. A held name does not stop the deletion,
@@ -264,7 +267,7 @@ void ImportRecord(net::AsyncClient* client, const ImportLine& entry,
   const registry::ListRecords read{
       .registry = entry.registry,
       .range = registry::KeyRange::OfKey(entry.key)};
-  client->Start(registry::ReadOperation(read), on_read);
+  client->StartTransfer(registry::ReadOperation(read), on_read);
 }
 
 int DeleteRecords(const Invocation& ctl, const std::string& prefix, bool force,

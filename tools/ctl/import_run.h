@@ -46,6 +46,7 @@ class Import {
   using Line = NumberedLine;
   static constexpr size_t kShownMax = 20;  // refused lines, as text
   static constexpr raft::Duration kTimeout = raft::Millis(30'000);
+  static constexpr raft::Duration kTurnMax = raft::Millis(100);
 
   static registry::ClientOptions Options(const Invocation& ctl) {
     registry::ClientOptions options = ctl.WriteOptions(raft::Duration(0));
@@ -58,7 +59,7 @@ class Import {
     fseeko(file_.get(), begin_, SEEK_SET);
     return file_.get();
   }
-  // `timeout` as in AsyncClient::Start.
+  // Without `timeout`, the call lasts as long as its transfer advances.
   registry::CallResult Call(
       registry::CallBody body,
       std::optional<raft::Duration> timeout = std::nullopt);
@@ -67,6 +68,7 @@ class Import {
   std::optional<int> CheckRepeats();
   int RefuseTwoValues(size_t line, size_t again);
   std::optional<int> CreateMissing();
+  bool WasSuspended(const PendingLine& line) const;
   void RegisterAll();
   absl::Status ReadToDo(Line* line);
   void ReadAhead(size_t lines);
@@ -132,9 +134,10 @@ class Import {
   std::optional<ImportReader> reader_;
   LineQueue lines_;
   ImportStop stop_;
-  size_t read_ = 0;       // entries
-  absl::Status changed_;  // it is no longer what was checked
-  size_t next_ = 0;       // of todo_
+  raft::Time previous_turn_;  // when it began
+  size_t read_ = 0;           // entries
+  absl::Status changed_;      // it is no longer what was checked
+  size_t next_ = 0;           // of todo_
   size_t done_ = 0;
   size_t registered_ = 0;
   size_t saved_ = 0;    // records

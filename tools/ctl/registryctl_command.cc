@@ -363,7 +363,9 @@ registry::ReadReply Invocation::Read(
     const registry::ReadOperation& operation) const {
   while (true) {
     const raft::Time begun = net::Now();
-    registry::ReadReply reply = client->Read(operation);
+    registry::ReadReply reply = given_timeout().has_value()
+                                    ? client->Read(operation)
+                                    : client->ReadTransfer(operation);
     if (reply.error != Error::kUnavailable || !StoodStill(begun)) return reply;
   }
 }

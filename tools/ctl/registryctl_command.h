@@ -113,7 +113,8 @@ class Invocation {
   registry::ClientOptions WriteOptions(raft::Duration ttl,
                                        bool is_operator = true) const;
 
-  // Asks, and asks again if this process stood still meanwhile.
+  // Asks, and asks again if this process stood still meanwhile. Without
+  // --timeout, a response may take as long as its bytes keep arriving.
   registry::ReadReply Read(net::BlockingClient* client,
                            const registry::ReadOperation& operation) const;
   // Reads the page of `list` at `cursor`, and advances the cursor.

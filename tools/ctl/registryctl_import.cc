@@ -33,9 +33,12 @@ using registry::RegistryKind;
 CallResult Import::Call(registry::CallBody body,
                         std::optional<raft::Duration> timeout) {
   std::optional<CallResult> answer;
-  client_.Start(
-      std::move(body), [&](const CallResult& result) { answer = result; },
-      timeout);
+  const auto done = [&](const CallResult& result) { answer = result; };
+  if (timeout.has_value()) {
+    client_.Start(std::move(body), done, timeout);
+  } else {
+    client_.StartTransfer(std::move(body), done);
+  }
   loop_.RunUntil([&] { return answer.has_value(); });
   return *std::move(answer);
 }
@@ -219,7 +222,7 @@ void Import::Begin(PendingLine* line, raft::Time now) {
   }
   window_.KeepSmall();
   // A duplicate registry would take it once more.
-  client_.Start(
+  client_.StartTransfer(
       registry::ReadOperation(registry::Lookup{entry.registry, entry.key}),
       [this, line](const CallResult& result) {
         const auto* reply = std::get_if<ReadReply>(&result);
@@ -247,14 +250,22 @@ void Import::Register(PendingLine* line) {
   registry::Operation operation = registry::Register{
       .registry = entry.registry, .key = entry.key, .value = entry.value};
   // std::function stores two words without an allocation.
-  client_.Start(std::move(operation), [this, line](const CallResult& result) {
-    OnRegistered(line, result);
-  });
+  client_.StartTransfer(
+      std::move(operation),
+      [this, line](const CallResult& result) { OnRegistered(line, result); });
 }
 
 void Import::CountThere(const registry::Registration& there) {
   const bool own = there.pid.session == client_.client().session();
   ++(own ? registered_ : already_there_);
+}
+
+// A late timeout alone proves nothing, because its deadline may have been
+// postponed. A suspension also stretches the last two turns.
+bool Import::WasSuspended(const PendingLine& line) const {
+  return Invocation::StoodStill(line.begun, ctl_.timeout(kTimeout)) &&
+         Invocation::StoodStill(previous_turn_,
+                                raft::Duration(2 * kTurnMax.value()));
 }
 
 void Import::OnRegistered(PendingLine* line, const CallResult& result) {
@@ -269,8 +280,7 @@ void Import::OnRegistered(PendingLine* line, const CallResult& result) {
                  {.begun = line->begun,
                   .detail = DetailOf(result),
                   .may_duplicate = unknown && !IsUnique(line->source),
-                  .suspended = Invocation::StoodStill(
-                      line->begun, ctl_.timeout(kTimeout))})) {
+                  .suspended = WasSuspended(*line)})) {
     Begin(line, now);  // safe: see the top of this file
     return;
   }
@@ -309,6 +319,7 @@ void Import::RegisterAll() {
   }
   loop_.OnSignals({SIGINT, SIGTERM}, [this](int) { stop_.OnSignal(); });
   started_ = net::Now();
+  raft::Time turn = started_;
   reader_.emplace(FromTheBeginning(), integers_);
   while (true) {
     // The file is parsed while the cluster works on a full window.
@@ -318,7 +329,8 @@ void Import::RegisterAll() {
     } else if (done_ == next_) {
       break;
     }
-    loop_.Turn(net::Now() + raft::Millis(100));
+    previous_turn_ = std::exchange(turn, net::Now());
+    loop_.Turn(turn + kTurnMax);
     ShowProgress(/*last=*/false);
   }
   if (todo_ > 0) ShowProgress(/*last=*/true);

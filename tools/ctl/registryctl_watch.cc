@@ -132,11 +132,11 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
   registry::ChangeCursor cursor{.after = after};
   while (!ReaderHasGone() && OutputStillWorks()) {
     const ReadReply reply =
-        client.Read(registry::Changes{.registry = ctl.word(0),
-                                      .range = range,
-                                      .after = cursor.after,
-                                      .skip = cursor.skip,
-                                      .wait = wait});
+        client.ReadTransfer(registry::Changes{.registry = ctl.word(0),
+                                              .range = range,
+                                              .after = cursor.after,
+                                              .skip = cursor.skip,
+                                              .wait = wait});
     if (reply.error == Error::kUnavailable) continue;
     if (reply.error == Error::kCompacted) {
       return ctl.Report(

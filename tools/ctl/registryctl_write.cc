@@ -45,20 +45,21 @@ CommandReply UnregisterAll(const Invocation& ctl, const std::string& prefix) {
     std::mutex mutex;
     std::latch answered(static_cast<std::ptrdiff_t>(keys.size()));
     for (const std::string& key : keys) {
-      client.Start(registry::Operation(registry::Unregister{
-                       .registry = ctl.word(0), .key = key, .any_owner = true}),
-                   [&](const registry::CallResult& result) {
-                     const auto* reply = std::get_if<CommandReply>(&result);
-                     const Error error = registry::ErrorOf(result);
-                     const std::lock_guard lock(mutex);
-                     if (reply != nullptr && error == Error::kOk) {
-                       sum.removed += reply->removed;
-                       sum.revision = std::max(sum.revision, reply->revision);
-                     } else if (error != Error::kNotFound) {  // it is gone
-                       sum.error = error;
-                     }
-                     answered.count_down();
-                   });
+      client.StartTransfer(
+          registry::Operation(registry::Unregister{
+              .registry = ctl.word(0), .key = key, .any_owner = true}),
+          [&](const registry::CallResult& result) {
+            const auto* reply = std::get_if<CommandReply>(&result);
+            const Error error = registry::ErrorOf(result);
+            const std::lock_guard lock(mutex);
+            if (reply != nullptr && error == Error::kOk) {
+              sum.removed += reply->removed;
+              sum.revision = std::max(sum.revision, reply->revision);
+            } else if (error != Error::kNotFound) {  // it is gone
+              sum.error = error;
+            }
+            answered.count_down();
+          });
     }
     answered.wait();
   }
