@@ -111,12 +111,17 @@ class Nodes:
         sleeps here and then sends a request that does not wait.
         """
         clock = self.scheduler
+
+        def attempt() -> Request:
+            return build(max(0.0, end - clock.now))
+
         if self._long_polls.free:
             end = min(end, clock.now + LONG_POLL)
             with self._long_polls.ticket():
-                retries = _Retries(
-                    self, lambda: build(max(0.0, end - clock.now)), self.patience
-                )
+                request = attempt()
+                if request.page:  # a watch that is behind gets its page at once
+                    yield from self._prepare(request, clock.now + self.timeout)
+                retries = _Retries(self, attempt, self.patience, in_window=request.page)
                 return (yield from retries.run(clock.now + self.timeout))
         self._short_polls += 1
         try:

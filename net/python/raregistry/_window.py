@@ -6,21 +6,24 @@ would wait behind it in the routers' queues.
 
 The window is what the link has delivered in the last `horizon` seconds, plus a
 constant. It always admits one request. The size of a response is guessed from earlier
-responses. That guess counts only while the link is slow, because a response may also
-be waiting for a disk or a handler.
+responses. That guess counts in full only while the link is slow, because a response may
+also be waiting for a disk or a handler. A read counts as large until a response has
+shown otherwise, which limits the first burst.
 """
 
 from __future__ import annotations
 
 import collections
 
-from raregistry._requests import LARGE, Exchange, Request
+from raregistry._requests import LARGE, Exchange, Request, Response
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal
 
 _EXTRA_BYTES = 256 * 1024
+_EXTRA_BYTES_FOR_READS = 128 * 1024
 _EXTRA_BYTES_IF_SLOW = 32 * 1024
 _SLOW_SECONDS = 60.0  # after a transfer has taken longer than the horizon
 _KINDS_MAX = 1024
+_READ_BYTES = 64 * 1024  # the first guess, and the highest unless the link is slow
 
 
 class Window:
@@ -36,6 +39,7 @@ class Window:
         self._delivered = 0  # the sum of `_deliveries`
         self._slow_until = -NEVER
         self._response_sizes: dict[object, int] = {}
+        self._latest_reads: dict[tuple[str, bool], int] = {}  # sizes, by path and page
 
     def applies_to(self, request: Request) -> bool:
         return len(request.body) >= LARGE or self._expected(request) >= LARGE
@@ -45,7 +49,9 @@ class Window:
         receiving = any(one.missing for one in self._open)
         load = sum(self._load(one, receiving) for one in self._open)
         size = len(request.body) + self._expected(request)
-        extra = _EXTRA_BYTES_IF_SLOW if self.slow else _EXTRA_BYTES
+        extra = _EXTRA_BYTES_FOR_READS if _is_read(request) else _EXTRA_BYTES
+        if self.slow:
+            extra = _EXTRA_BYTES_IF_SLOW
         if not load or load + size <= self._delivered + extra:
             return True
         if self.slow:  # transfers may look quick only because of the window
@@ -59,9 +65,16 @@ class Window:
         if exchange not in self._open:
             return
         del self._open[exchange]
+        if exchange.received:  # the next response may not have begun yet
+            for other in self._open:
+                if other.started >= exchange.started and self._is_queued(other):
+                    other.advanced = max(other.advanced, exchange.advanced)
         self.changed.notify()
+        request = exchange.request
+        if _is_read(request) and isinstance(exchange.result, Response):
+            self._latest_reads[request.path, request.page] = exchange.received
         if self._response_sizes and exchange.result and not exchange.received:
-            self._note_size(exchange.request, 0)
+            self._note_size(request, 0)
 
     def on_progress(self, exchange: Exchange, count: int) -> None:
         """`count` more bytes of the request or of its response have arrived."""
@@ -82,7 +95,7 @@ class Window:
     def share_progress(self, exchange: Exchange) -> None:
         """A large transfer may be queued behind earlier transfers. Later transfers do
         not count, because they could hide a lost request forever."""
-        if self.slow and exchange in self._open and self._outstanding(exchange):
+        if exchange in self._open and self._is_queued(exchange):
             for other in self._open:
                 if other.started <= exchange.started:
                     exchange.advanced = max(exchange.advanced, other.advanced)
@@ -91,19 +104,32 @@ class Window:
     def slow(self) -> bool:
         return self._clock.now < self._slow_until
 
+    def _shares_progress(self, exchange: Exchange) -> bool:
+        return self.slow or _is_read(exchange.request)
+
+    def _is_queued(self, exchange: Exchange) -> bool:
+        return self._shares_progress(exchange) and self._outstanding(exchange) > 0
+
     def _expected(self, request: Request) -> int:
-        if not self.slow or request.wait:
+        if request.wait and not request.page:
             return 0
-        return self._response_sizes.get(_kind(request), 0)
+        if self.slow and (size := self._response_sizes.get(_kind(request))):
+            return size
+        if not _is_read(request):
+            return 0
+        # On a slow link, a read that has never been large must not wait for others.
+        latest = self._latest_reads.get((request.path, request.page), _READ_BYTES)
+        return 0 if self.slow else min(latest, _READ_BYTES)
 
     def _load(self, exchange: Exchange, receiving: bool) -> int:
-        """Neither a dead node nor a slow handler may keep the link idle."""
+        """No dead node, slow handler or quiet watch may keep the link idle."""
         now = self._clock.now
-        advanced = self.advanced if self.slow else exchange.advanced
+        shares = self._shares_progress(exchange)
+        advanced = self.advanced if shares else exchange.advanced
         if now >= max(exchange.started, advanced) + 2 * self.horizon:
             return 0
-        is_call = exchange.request.path == "/v1/calls"
-        if is_call and not receiving and now >= exchange.started + self.moment:
+        waits = exchange.request.wait or exchange.request.path == "/v1/calls"
+        if waits and not receiving and now >= exchange.started + self.moment:
             return exchange.unacknowledged
         return self._outstanding(exchange)
 
@@ -123,6 +149,11 @@ class Window:
         oldest = self._clock.now - self.horizon
         while self._deliveries and self._deliveries[0][0] < oldest:
             self._delivered -= self._deliveries.popleft()[1]
+
+
+def _is_read(request: Request) -> bool:
+    """Whether the request is a read to which the node responds at once."""
+    return request.method == "GET" and not (request.wait or request.stream)
 
 
 def _kind(request: Request) -> object:

@@ -33,6 +33,13 @@ def page(machine: Machine) -> Steps[Any]:
     return list_page(machine.nodes, {"size": PAGE})
 
 
+def poll(machine: Machine) -> Steps[Any]:
+    def build(wait: float) -> Request:
+        return Request("GET", "/", {"size": 4 * VALUE}, wait=wait, page=True)
+
+    return machine.nodes.poll(build, math.inf)
+
+
 class Site:
     def __init__(self, rate: float = MBIT, seed: int = 0) -> None:
         self.rate = rate
@@ -101,6 +108,25 @@ class SlowLinkTest(unittest.TestCase):
         self.assert_carries(site, page, 10, PAGE)
         self.assert_carries(site, transfer(down=VALUE), 1, VALUE)
         self.assert_carries(site, transfer(down=VALUE), 100, VALUE)
+
+    def test_the_first_burst_of_reads(self) -> None:
+        for site in sites():
+            self.assert_carries(site, transfer(down=VALUE), 100, VALUE)
+
+    def test_the_first_burst_of_pages(self) -> None:
+        self.assert_carries(Site(), page, 12, PAGE)
+
+    def test_one_small_response_ends_the_limit_on_reads(self) -> None:
+        site = Site()
+        window, read = site.client.machine.nodes.window, Request("GET", "/")
+        self.assertTrue(window.applies_to(read))
+        site.run(1, transfer(down=10))
+        self.assertFalse(window.applies_to(read))
+
+    def test_watches_that_are_behind_take_turns(self) -> None:
+        site = Site()
+        self.assert_carries(site, poll, 1, 4 * VALUE)
+        self.assert_carries(site, poll, 30, 4 * VALUE)
 
     def test_checks_of_large_values_leave_room(self) -> None:
         site = Site()
