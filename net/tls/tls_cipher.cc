@@ -16,7 +16,19 @@ namespace raregistry::net {
 namespace {
 
 // One record of TLS has 16 KiB at most.
-constexpr size_t kRecordBytesMax = 16 << 10;
+constexpr uint32_t kRecordBytesMax = 16 << 10;
+
+// The receiver sees nothing of a record until all of it has arrived, so it
+// could take a slow link for a dead one. A long transfer therefore begins with
+// small records. A client that has seen those arrive slowly waits longer for
+// the rest.
+uint32_t FirstRecordLimit(std::span<const iovec> buffers) {
+  constexpr size_t kLongTransferBytes = 64 << 10;
+  constexpr uint32_t kSmallRecordBytes = 2 << 10;
+  size_t bytes = 0;
+  for (const iovec& buffer : buffers) bytes += buffer.iov_len;
+  return bytes >= kLongTransferBytes ? kSmallRecordBytes : kRecordBytesMax;
+}
 
 int DescriptorOf(BIO* bio) {
   return *static_cast<const int*>(BIO_get_data(bio));
@@ -116,6 +128,7 @@ Transfer TlsCipher::Receive(char* bytes, size_t size) {
 }
 
 Transfer TlsCipher::Send(std::span<const iovec> buffers) {
+  if (record_limit_ == 0) record_limit_ = FirstRecordLimit(buffers);
   size_t sent = 0;
   size_t of_front = 0;  // bytes of the first buffer that are sent
   while (true) {
@@ -123,16 +136,19 @@ Transfer TlsCipher::Send(std::span<const iovec> buffers) {
       buffers = buffers.subspan(1);
       of_front = 0;
     }
-    if (buffers.empty()) break;
+    if (buffers.empty()) {
+      record_limit_ = 0;
+      break;
+    }
     // Small buffers go into one record. After a record for which there was no
     // room OpenSSL wants the same bytes again, which are still the first ones.
     record_.clear();
     for (const iovec& buffer : buffers) {
       const size_t skip = &buffer == buffers.data() ? of_front : 0;
       const size_t size =
-          std::min(buffer.iov_len - skip, kRecordBytesMax - record_.size());
+          std::min(buffer.iov_len - skip, record_limit_ - record_.size());
       record_.append(static_cast<const char*>(buffer.iov_base) + skip, size);
-      if (record_.size() == kRecordBytesMax) break;
+      if (record_.size() == record_limit_) break;
     }
     size_t taken = 0;
     ERR_clear_error();
@@ -144,6 +160,7 @@ Transfer TlsCipher::Send(std::span<const iovec> buffers) {
       return {.result = why};
     }
     sent += taken;
+    record_limit_ = std::min(2 * record_limit_, kRecordBytesMax);
     while (taken > 0) {
       const size_t here = std::min(taken, buffers[0].iov_len - of_front);
       taken -= here;

@@ -4,6 +4,7 @@
 
 #include <openssl/ssl.h>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>
@@ -56,7 +57,8 @@ class TlsCipher : public Cipher {
   Refused refused_;
   // A socket reports a reset only once, and an orderly end afterward.
   bool broken_ = false;
-  std::string record_;  // what is encrypted together
+  uint32_t record_limit_ = 0;  // for the next record; 0 after all was sent
+  std::string record_;         // what is encrypted together
 };
 
 }  // namespace raregistry::net
