@@ -62,6 +62,10 @@ bool Socket::GiveUpAfter(unsigned ms) {
                    static_cast<int>(ms));
 }
 
+void Socket::LimitUnsent(int bytes) {
+  SetOption(descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
+}
+
 bool Socket::Prepare(unsigned unacknowledged_ms_max) {
   // The handler's own timers detect a peer whose machine has died. TCP
   // keep-alive probes detect clients that vanish while they are idle.

@@ -68,6 +68,9 @@ class Socket {
   bool Prepare(unsigned unacknowledged_ms_max);
   // Drops the connection if sent bytes stay unacknowledged for `ms`.
   bool GiveUpAfter(unsigned ms);
+  // Send takes no more while the kernel has `bytes` that it has not sent yet.
+  // Bytes in flight do not count.
+  void LimitUnsent(int bytes);
 
   Transfer Receive(char* bytes, size_t size);
   Transfer Send(std::span<const iovec> buffers);

@@ -274,6 +274,11 @@ void TcpTransport::Impl::GiveUpAfter(ConnectionId id, unsigned ms) {
   if (found != connections_.end()) found->second->socket.GiveUpAfter(ms);
 }
 
+void TcpTransport::Impl::LimitUnsent(ConnectionId id, int bytes) {
+  const auto found = connections_.find(id.value());
+  if (found != connections_.end()) found->second->socket.LimitUnsent(bytes);
+}
+
 void TcpTransport::Impl::ResetOnClose(ConnectionId id) {
   const auto found = connections_.find(id.value());
   if (found != connections_.end()) found->second->socket.ResetOnClose();
@@ -403,6 +408,10 @@ void TcpTransport::SetGates(const Gates& gates) { impl_->SetGates(gates); }
 
 void TcpTransport::GiveUpAfter(ConnectionId connection, unsigned ms) {
   impl_->GiveUpAfter(connection, ms);
+}
+
+void TcpTransport::LimitUnsent(ConnectionId connection, int bytes) {
+  impl_->LimitUnsent(connection, bytes);
 }
 
 void TcpTransport::FinishSending(ConnectionId connection) {

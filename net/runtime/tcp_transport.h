@@ -128,6 +128,8 @@ class TcpTransport : public registry::Transport {
   void SetGates(const Gates& gates);
   // Another bound than TcpOptions::unacknowledged_ms_max, for one connection.
   void GiveUpAfter(registry::ConnectionId connection, unsigned ms);
+  // See Socket::LimitUnsent. The rest stays in the queue that Send reports.
+  void LimitUnsent(registry::ConnectionId connection, int bytes);
   // Ends the stream to the other side after all bytes of Send. The connection
   // still receives, because a close with unread input causes a reset, which can
   // discard those bytes. OnClosed follows when the other side has ended too.

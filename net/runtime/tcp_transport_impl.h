@@ -51,6 +51,7 @@ class TcpTransport::Impl : public Participant,
   std::vector<std::string> NamesOf(registry::ConnectionId id) const;
   std::optional<std::string> SecretFor(registry::ConnectionId id) const;
   void GiveUpAfter(registry::ConnectionId id, unsigned ms);
+  void LimitUnsent(registry::ConnectionId id, int bytes);
   std::vector<std::string> ListensAt(registry::Listener listener) const;
   absl::Status Start(TurnHandler* handler);
   void Shutdown();

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -94,7 +95,9 @@ class ServedReplica : public TurnHandler {
     replica_->OnAccepted(connection, listener);
   }
   void OnOpened(registry::ConnectionId connection) override {
-    if (listening_) replica_->OnOpened(connection);
+    if (!listening_) return;
+    guarded_->LimitUnsent(connection, registry::PeerOutput::kKernelBytesMin);
+    replica_->OnOpened(connection);
   }
   void OnBytes(registry::ConnectionId connection,
                std::string_view bytes) override {
@@ -127,6 +130,7 @@ class ServedReplica : public TurnHandler {
       Disconnect(connection);
     }
     replica_->OnTurnEnd();
+    LimitKernelQueues();
     health_->OnTurnEnd(turn_begun_);
     if (on_ready_) {
       const bool ready = leader().valid() && !health_->Behind() &&
@@ -160,6 +164,19 @@ class ServedReplica : public TurnHandler {
   }
 
  private:
+  void LimitKernelQueues() {
+    const auto& outputs = replica_->peer_outputs();
+    std::erase_if(kernel_bytes_, [&](const auto& entry) {
+      return !outputs.contains(entry.first);
+    });
+    for (const auto& [id, output] : outputs) {
+      const int bytes = output.KernelBytes();
+      if (std::exchange(kernel_bytes_[id], bytes) != bytes) {
+        guarded_->LimitUnsent(id, bytes);
+      }
+    }
+  }
+
   // How often the figures for load balancers and Prometheus are refreshed.
   static constexpr raft::Duration kTellEvery = raft::Millis(1'000);
   static constexpr raft::Duration kTellAtMostEvery = raft::Millis(20);
@@ -259,6 +276,7 @@ class ServedReplica : public TurnHandler {
   const std::unique_ptr<ServerGates>* gates_ = nullptr;
   bool config_current_ = true;
   TcpTransport* guarded_ = nullptr;
+  std::map<registry::ConnectionId, int> kernel_bytes_;  // as last set
   PeerGuard peers_;
   const TcpTransport* transport_ = nullptr;
   HiddenSecrets secrets_;

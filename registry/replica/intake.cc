@@ -1,5 +1,6 @@
 #include "registry/replica/intake.h"
 
+#include <algorithm>
 #include <variant>
 
 namespace raregistry::registry {
@@ -27,7 +28,8 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
       command == nullptr ? others_.ready() : HasCommandFor(node);
   if (!others_first && !queue.Has(received.connection) &&
       !queue.paused(received.connection) && node.TakesRequests() &&
-      (command == nullptr || node.HasRoomFor(size))) {
+      (command == nullptr || (link_room_ > 0 && node.HasRoomFor(size)))) {
+    if (command != nullptr) UseLinkRoom(received);
     return Verdict::kPass;
   }
   const uint64_t limit = node.limits().request_bytes;
@@ -43,9 +45,16 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
 }
 
 bool Intake::HasCommandFor(const Node& node) const {
-  if (!commands_.ready()) return false;
+  if (!commands_.ready() || link_room_ == 0) return false;
   const auto& body = commands_.front().request.body;
   return node.HasRoomFor(std::get<CommandRequest>(body).command.size());
+}
+
+void Intake::UseLinkRoom(const ClientReceived& received) {
+  const uint64_t bytes =
+      std::get<CommandRequest>(received.request.body).command.size() +
+      raft::kEntryOverheadBytes;
+  link_room_ -= std::min(link_room_, bytes);
 }
 
 // The two queues take turns.
@@ -54,6 +63,7 @@ std::optional<ClientReceived> Intake::Take(const Node& node) {
   const bool has_command = HasCommandFor(node);
   command_next_ = !command_next_;
   if (has_command && (command_next_ || !others_.ready())) {
+    UseLinkRoom(commands_.front());
     return commands_.Pop();
   }
   if (others_.ready()) return others_.Pop();

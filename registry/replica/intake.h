@@ -1,6 +1,6 @@
 // Intake holds the commands and status requests for which the node has no room
-// yet, in its turn or in its Raft log. Keep-alives and reads pass it by,
-// because their arrival costs little.
+// yet, in its turn, in its Raft log or on the links to its followers.
+// Keep-alives and reads pass it by, because their arrival costs little.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_INTAKE_H_
 #define RAREGISTRY_REGISTRY_REPLICA_INTAKE_H_
 
@@ -24,6 +24,11 @@ class Intake {
   bool IsReady(const Node& node) const {
     return others_.ready() || HasCommandFor(node);
   }
+  // Limits the bytes of further commands. Any room admits one command. On a
+  // slow link, commands thus wait here, where clients take turns and a retry
+  // replaces its original, rather than in the Raft log.
+  void SetLinkRoom(uint64_t bytes) { link_room_ = bytes; }
+  bool WaitsForLinks() const { return link_room_ == 0 && commands_.ready(); }
   // A short command can have a long response, so the commands of a client with
   // many unread responses wait.
   void OnOutput(const OutputFull& output);
@@ -41,6 +46,7 @@ class Intake {
 
  private:
   bool HasCommandFor(const Node& node) const;
+  void UseLinkRoom(const ClientReceived& received);
 
   FairQueue<ClientReceived> commands_;
   // An operator needs these most when nothing commits.
@@ -48,6 +54,7 @@ class Intake {
   bool command_next_ = false;
   uint64_t queued_ = 0;  // requests, ever
   uint64_t refused_ = 0;
+  uint64_t link_room_ = UINT64_MAX;  // set again right after a checkpoint
 };
 
 }  // namespace raregistry::registry

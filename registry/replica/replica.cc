@@ -335,6 +335,8 @@ void Replica::OnTime(raft::Time now) {
   now_ = std::max(now_, now);
   Step(raft::Tick{now_});
   connections_.OnTime();
+  for (const auto& read : connections_.PollPeers()) disk_.Do(read);
+  intake_.SetLinkRoom(connections_.RoomForCommands());
 }
 
 void Replica::OnAccepted(ConnectionId connection, Listener listener) {
@@ -391,6 +393,7 @@ void Replica::EndTurn() {
   // The disk first: its thread can begin while we talk to the network.
   disk_.Submit();
   connections_.SendQueued();
+  intake_.SetLinkRoom(connections_.RoomForCommands());
   const raft::Raft& raft = node_.raft();
   trace_.Turn(raft.role(), raft.term(), raft.commit(), raft.last_index());
 }
@@ -450,6 +453,7 @@ raft::Time Replica::NextDeadline() const {
   const raft::Time hand_over =
       HandingOver() ? hand_over_until_ : raft::Time::Never();
   return std::min({node_.NextDeadline(), connections_.NextDeadline(),
+                   connections_.NextPoll(intake_.WaitsForLinks()),
                    founding_.NextDeadline(), disk_.NextDeadline(), hand_over});
 }
 
@@ -512,7 +516,9 @@ void Replica::Perform(Effect* effect) {
           [this](raft::MembersChanged&) { members_changed_ = true; },
           [this](WriteSnapshot& write) { disk_.Do(std::move(write)); },
           [this](AbandonSnapshot& abandon) { disk_.Do(abandon); },
-          [this](raft::ReadSnapshot& read) { disk_.Do(read); },
+          [this](raft::ReadSnapshot& read) {
+            if (!connections_.Postpone(read)) disk_.Do(read);
+          },
           [this](raft::StoreSnapshot& store) { disk_.Store(std::move(store)); },
           [this](ReleaseLog& release) { disk_.Release(release); },
           [this](SendStateMarks& send) { connections_.QueueToPeer(send); },

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -133,6 +134,10 @@ class Replica : public TransportHandler, private ReplicaCore {
   absl::Status RecordHalt(raft::storage::Vfs* vfs) const;
 
   const Node& node() const { return node_; }
+  // The host applies PeerOutput::KernelBytes to these connections.
+  const std::map<ConnectionId, PeerOutput>& peer_outputs() const {
+    return connections_.peer_outputs();
+  }
   // The nodes that were refused since the last call, once for each reason.
   std::vector<RefusedPeer> TakeRefused() { return connections_.TakeRefused(); }
   MovedMembers TakeMoved() { return connections_.TakeMoved(); }

@@ -79,6 +79,8 @@ void ReplicaConnections::CloseHoldersAtRisk() {
 
 void ReplicaConnections::Halt() {
   connections_.clear();
+  peer_outputs_.clear();
+  snapshot_reads_.clear();
   tunnels_.clear();
   remote_clients_.clear();
   with_output_.clear();
@@ -254,6 +256,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   Peer* peer = found->second.peer;
   SetDeadline(id, &found->second, raft::Time::Never());
   connections_.erase(found);
+  peer_outputs_.erase(id);
   if (door == Kind::kClient) {
     clients_ -= greeted ? 1 : 0;
     output_.OnClosed(id);

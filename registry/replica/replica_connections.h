@@ -39,6 +39,7 @@
 #include "registry/protocol/protocol.h"
 #include "registry/replica/holder_connections.h"
 #include "registry/replica/output_meter.h"
+#include "registry/replica/peer_output.h"
 #include "registry/replica/peer_process.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_founding.h"
@@ -106,6 +107,18 @@ class ReplicaConnections {
   // For a reply that the host extends.
   void QueueToClient(Reply* reply, const std::function<void()>& extend);
 
+  // --- Slow links to peers; see PeerOutput.
+  // Returns true if the read has to wait, until PollPeers returns it.
+  bool Postpone(const raft::ReadSnapshot& read);
+  // Call this after OnTime, and begin a turn at NextPoll at the latest.
+  std::vector<raft::ReadSnapshot> PollPeers();
+  raft::Time NextPoll(bool commands_wait) const;
+  // The bytes of commands that the links to a majority can take now.
+  uint64_t RoomForCommands();
+  const std::map<ConnectionId, PeerOutput>& peer_outputs() const {
+    return peer_outputs_;
+  }
+
   std::vector<RefusedPeer> TakeRefused();
   MovedMembers TakeMoved();
 
@@ -137,7 +150,7 @@ class ReplicaConnections {
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
       sent_to_clients_, tunnels_, remote_clients_, output_, clients_);
-    if (f.layout() >= 2) f(holders_);
+    if (f.layout() >= 2) f(holders_, peer_outputs_, snapshot_reads_);
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -309,6 +322,15 @@ class ReplicaConnections {
   bool IsIntact(raft::NodeId node, const Tunnel& tunnel);
   void CloseBrokenTunnels();
 
+  // replica_pacing.cc: slow links between nodes.
+  void OnFrameAdvanced(ConnectionId id, Peer* peer);
+  PeerOutput* OutputOf(ConnectionId id);
+  size_t BytesWaitingFor(const Peer& peer);
+  void QueueOrHold(ConnectionId id, Connection* connection, ConnectionId flow,
+                   size_t begin, size_t host_bytes = 0);
+  bool HasRoomForPiece(raft::NodeId to);
+  void ReleaseHeldFrames();
+
   // replica_frames.cc: bytes in, bytes out.
   void WaitForRest(ConnectionId id, Connection* connection, bool anew);
   bool TellBrowser(ConnectionId id, Connection* connection,
@@ -323,7 +345,7 @@ class ReplicaConnections {
   void Refuse(ConnectionId id, raft::FrameError error);
   Connection* WayTo(const Peer* peer);
   void FrameQueued(ConnectionId id, Connection* connection);
-  size_t Send(ConnectionId id, std::string bytes);
+  size_t Send(ConnectionId id, std::string bytes, size_t host_bytes = 0);
   void LimitClientQueues();
   void PollClientQueues();
 
@@ -348,6 +370,9 @@ class ReplicaConnections {
   size_t clients_ = 0;          // whose hello was accepted
   OutputMeter output_{*options_};
   HolderConnections holders_;
+  // Only for the dialed connections that have had much output at once.
+  std::map<ConnectionId, PeerOutput> peer_outputs_;
+  std::map<raft::NodeId, raft::ReadSnapshot> snapshot_reads_;  // postponed
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

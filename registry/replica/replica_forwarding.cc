@@ -23,6 +23,11 @@ namespace {
 // Leaves room for the other fields of a Forwarded message.
 constexpr size_t kForwardedBytesMax = raft::kFramePayloadBytesMax - 32;
 
+// A peer's client can have the same ID as a client of this node.
+ConnectionId ResponseFlow(ConnectionId client) {
+  return ConnectionId(~client.value());
+}
+
 }  // namespace
 
 bool ReplicaConnections::CanTunnelTo(const Peer* peer) const {
@@ -46,7 +51,7 @@ bool ReplicaConnections::IsQueueFullerThan(const Peer& peer, size_t quarters) {
   const size_t limit = options_->peer_queue_bytes_max / 4 * quarters;
   Connection& connection = connections_.at(peer.dialled);
   if (connection.queued > limit) connection.queued = Send(peer.dialled, "");
-  return connection.queued + connection.own_bytes() > limit;
+  return BytesWaitingFor(peer) > limit;
 }
 
 // If the message cannot be sent, the tunnel breaks at the end of the turn.
@@ -63,8 +68,15 @@ void ReplicaConnections::QueueForwarded(raft::NodeId to,
   const size_t begin = raft::BeginFrame(&connection->out);
   EncodeForwarded(message, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kForwarded, &connection->out);
-  connection->host_bytes += host_bytes;
-  FrameQueued(peer->dialled, connection);
+  const ConnectionId flow = message.kind < Forwarded::Kind::kResponse
+                                ? message.client
+                                : ResponseFlow(message.client);
+  // The client repeats the requests that still wait here.
+  PeerOutput* output = OutputOf(peer->dialled);
+  if (output != nullptr && message.kind == Forwarded::Kind::kClose) {
+    output->Drop(flow);
+  }
+  QueueOrHold(peer->dialled, connection, flow, begin, host_bytes);
 }
 
 ReplicaConnections::Tunnel& ReplicaConnections::TunnelTo(const Peer& peer) {
@@ -163,6 +175,8 @@ void ReplicaConnections::OnRemoteClient(const Peer& peer, Forwarded message) {
   }
   if (message.kind != Forwarded::Kind::kClose) {
     QueueForwarded(peer.node, {Forwarded::Kind::kReset, message.client});
+  } else if (PeerOutput* output = OutputOf(peer.dialled)) {
+    output->Drop(ResponseFlow(message.client));
   }
   if (!open) return;
   const ConnectionId id = known->second;

@@ -3,6 +3,7 @@
 #include <initializer_list>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "raft/base/check.h"
@@ -54,9 +55,11 @@ void ReplicaConnections::OnBytes(ConnectionId id, std::string_view bytes) {
     const raft::FrameDecoder::Result result = decoder->Next(&frame);
     if (result == raft::FrameDecoder::Result::kNeedMore) {
       const uint64_t step = options_->limits.frame_progress_bytes;
-      const bool advanced =
-          step > 0 && decoder->buffered_bytes() / step > buffered / step;
-      WaitForRest(id, &found->second, ended || advanced);
+      const auto passed = [&](uint64_t unit) {
+        return unit > 0 && decoder->buffered_bytes() / unit > buffered / unit;
+      };
+      WaitForRest(id, &found->second, ended || passed(step));
+      if (passed(step / 4)) OnFrameAdvanced(id, found->second.peer);
       return;
     }
     if (result == raft::FrameDecoder::Result::kBad) {
@@ -252,8 +255,7 @@ ReplicaConnections::Connection* ReplicaConnections::WayTo(const Peer* peer) {
     // Has the network taken any of it since?
     connection->queued = Send(peer->dialled, "");
   }
-  if (connection->queued + connection->own_bytes() >
-      options_->peer_queue_bytes_max) {
+  if (BytesWaitingFor(*peer) > options_->peer_queue_bytes_max) {
     ++counters_.peer_messages_dropped;
     ++counters_.peer_queues_full;
     return nullptr;
@@ -278,6 +280,9 @@ void ReplicaConnections::QueueToPeer(const raft::Send& send) {
   const size_t begin = raft::BeginFrame(&connection->out);
   raft::EncodeMessage(send.message, &connection->out);
   raft::EndFrame(begin, raft::FrameType::kPeer, &connection->out);
+  if (std::holds_alternative<raft::AppendRequest>(send.message)) {
+    return QueueOrHold(peer->dialled, connection, PeerOutput::kAppends, begin);
+  }
   FrameQueued(peer->dialled, connection);
 }
 
@@ -356,14 +361,24 @@ void ReplicaConnections::QueueToClient(Reply* reply,
 
 void ReplicaConnections::FrameQueued(ConnectionId id, Connection* connection) {
   ++counters_.frames_out;
+  const uint64_t step = options_->limits.frame_progress_bytes;
+  if (connection->kind == Kind::kDialled && step > 0 &&
+      connection->queued + connection->own_bytes() >= step) {
+    peer_outputs_.try_emplace(id, 2 * step, connection->queued);
+  }
   if (connection->has_output) return;
   connection->has_output = true;
   with_output_.push_back(id);
 }
 
-size_t ReplicaConnections::Send(ConnectionId id, std::string bytes) {
+size_t ReplicaConnections::Send(ConnectionId id, std::string bytes,
+                                size_t host_bytes) {
+  const size_t added = bytes.size() - host_bytes;
   const size_t queued = transport_->Send(id, std::move(bytes));
   trace_->Queued(queued);
+  if (PeerOutput* output = OutputOf(id)) {
+    output->OnSent(added, queued, replica_->now());
+  }
   return queued;
 }
 
@@ -412,6 +427,7 @@ void ReplicaConnections::PollClientQueues() {
 void ReplicaConnections::SendQueued() {
   CloseBrokenTunnels();
   LimitClientQueues();
+  ReleaseHeldFrames();
   sending_.swap(with_output_);
   for (const ConnectionId id : sending_) {
     const auto found = connections_.find(id);
@@ -422,9 +438,9 @@ void ReplicaConnections::SendQueued() {
       if (connection->kind == Kind::kClient) {
         sent_to_clients_ += connection->own_bytes();
       }
-      connection->host_bytes = 0;
       connection->queued =
-          Send(id, std::exchange(connection->out, std::string()));
+          Send(id, std::exchange(connection->out, std::string()),
+               std::exchange(connection->host_bytes, 0));
       if (connection->kind == Kind::kClient) {
         output_.OnQueued(id, connection->queued, replica_->now());
       }

@@ -87,7 +87,8 @@ struct ReplicaOptions {
   //   The leader n1 receives nothing, and a frame from n3 to n2 gets such a
   //   length. No election succeeds, because n2 does not see n3's messages.
   // A large frame on a slow link gets more time while it advances; see
-  // Limits::frame_progress_bytes.
+  // Limits::frame_progress_bytes. That limit also sizes the smallest window of
+  // a PeerOutput, and 0 turns all of replica_pacing.cc off.
   raft::Duration frame_timeout = raft::Millis(5000);
   // The memory for the state and a second copy of it, in bytes, which is
   // reported to the other members. 0 means no limit. See MemoryLimits.

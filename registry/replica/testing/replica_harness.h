@@ -283,6 +283,8 @@ class ReplicaHarness {
   void Clog(ConnectionId id, bool clogged) {
     clogged ? (void)clogged_.insert(id) : (void)clogged_.erase(id);
   }
+  // Limits each connection between replicas, from now on.
+  std::optional<size_t> peer_bytes_per_second;
   uint64_t Counter(size_t i, std::string_view name) {
     for (const auto& [counter, value] : replica(i).Status().counters) {
       if (counter == name) return value;
@@ -323,6 +325,7 @@ class ReplicaHarness {
     constexpr int64_t kStep = 5'000;
     for (int64_t passed = 0; passed < length.value(); passed += kStep) {
       now_ = now_ + raft::Duration(std::min(kStep, length.value() - passed));
+      Carry(peer_bytes_per_second.value_or(0) * kStep / 1'000'000);
       Settle();
     }
   }
@@ -447,6 +450,7 @@ class ReplicaHarness {
     Outsider* outsider = nullptr;
     size_t host = 0;
     ConnectionId id;
+    std::string unsent;  // with peer_bytes_per_second
   };
   struct Host : public Transport {
     Host(ReplicaHarness* owner, size_t self) : owner(owner), self(self) {}
@@ -530,10 +534,20 @@ class ReplicaHarness {
     if (clogged_.contains(id)) return queued_[id] += bytes.size();
     if (end->second.outsider != nullptr) {
       end->second.outsider->received += bytes;
+    } else if (peer_bytes_per_second.has_value()) {
+      return end->second.unsent.append(bytes).size();
     } else {
       DeliverBytes(end->second.host, end->second.id, std::move(bytes));
     }
     return 0;
+  }
+  void Carry(size_t bytes) {
+    for (const auto& host : hosts_) {
+      for (auto& [id, end] : host->open) {
+        DeliverBytes(end.host, end.id, end.unsent.substr(0, bytes));
+        end.unsent.erase(0, bytes);
+      }
+    }
   }
   void BreakOther(const End& end) {
     if (end.outsider != nullptr) {

@@ -1,0 +1,58 @@
+#include "registry/replica/peer_output.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace raregistry::registry {
+namespace {
+
+constexpr raft::Duration kRatePeriod = raft::Millis(50);
+constexpr raft::Duration kCongestionLasts = raft::Millis(2'000);
+constexpr raft::Duration kPeerPollMin = raft::Millis(1);
+
+}  // namespace
+
+void PeerOutput::OnSent(uint64_t added, uint64_t queued, raft::Time now) {
+  if (now >= period_end_) {
+    taken_before_ = now < period_end_ + kRatePeriod ? taken_ : 0;
+    taken_ = 0;
+    period_end_ = now + kRatePeriod;
+  }
+  if (queued < queued_ + added) {
+    taken_ += queued_ + added - queued;
+    advanced_at_ = now;
+  }
+  queued_ = queued;
+  sent_at_ = now;
+  polled_ = added == 0;
+  if (polled_ && queued > 0 && !HasRoom(held_bytes())) {
+    congested_until_ = now + kCongestionLasts;
+  }
+}
+
+// The transport writes after the turn, so a fast link is free again at once. A
+// link that does not advance is polled less and less often.
+raft::Time PeerOutput::NextPoll() const {
+  if (!polled_) return sent_at_;
+  const raft::Duration pause((sent_at_ - advanced_at_).value() / 8);
+  return sent_at_ + std::clamp(pause, kPeerPollMin, kRatePeriod);
+}
+
+uint64_t PeerOutput::RoomForEntries(raft::Time now) const {
+  if (now >= congested_until_) return UINT64_MAX;
+  return window() - std::min(window(), queued_ + held_bytes());
+}
+
+void PeerOutput::Hold(ConnectionId flow, Frame frame) {
+  const uint64_t bytes = frame.bytes.size() - frame.host_bytes;
+  held_.Push(flow, std::move(frame), bytes);
+}
+
+std::optional<PeerOutput::Frame> PeerOutput::Take(uint64_t unsent) {
+  if (!holds() || !HasRoom(unsent)) return std::nullopt;
+  return held_.Pop();
+}
+
+void PeerOutput::Drop(ConnectionId flow) { held_.Drop(flow); }
+
+}  // namespace raregistry::registry

@@ -1,0 +1,159 @@
+// Slow links between nodes: what waits for a PeerOutput, and what an unfinished
+// frame says about its sender.
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "registry/replica/replica_connections.h"
+
+namespace raregistry::registry {
+
+// Heartbeats and their replies cannot overtake a frame, so its arriving bytes
+// stand in for them. Otherwise:
+//   1. An append needs longer than an election timeout, and n1 steps down.
+//   2. The next leader sends the same append, and steps down too.
+// The substitutes have no commit index and no round, so they commit nothing and
+// confirm no read or keep-alive.
+void ReplicaConnections::OnFrameAdvanced(ConnectionId id, Peer* peer) {
+  const raft::Duration silence(options_->election.value() / 4);
+  if (peer == nullptr || peer->accepted != id ||
+      replica_->now() < peer->spoke_at + silence ||
+      !founding_->MayTalk(peer->node, peer->introduction)) {
+    return;
+  }
+  const raft::Raft& raft = replica_->consensus();
+  const auto known =
+      std::ranges::find(raft.peers(), peer->node, &raft::Peer::id);
+  raft::Receive receive{.from = peer->node,
+                        .versions = connections_.at(id).versions};
+  if (raft.leader() == peer->node) {
+    receive.message = raft::Heartbeat{.term = raft.term(),
+                                      .leader_commit = raft.committable(),
+                                      .stalled = raft.StalledMembers()};
+  } else if (raft.role() == raft::Role::kLeader &&
+             known != raft.peers().end() && known->follower.answered) {
+    receive.message =
+        raft::HeartbeatReply{.term = raft.term(),
+                             .low_on_space = !known->follower.has_space,
+                             .stalled = known->follower.stalled};
+  } else {
+    return;
+  }
+  PeerSpeaks(peer);
+  replica_->Step(std::move(receive));
+}
+
+PeerOutput* ReplicaConnections::OutputOf(ConnectionId id) {
+  const auto found = peer_outputs_.find(id);
+  return found == peer_outputs_.end() ? nullptr : &found->second;
+}
+
+size_t ReplicaConnections::BytesWaitingFor(const Peer& peer) {
+  const Connection& connection = connections_.at(peer.dialled);
+  const PeerOutput* output = OutputOf(peer.dialled);
+  return connection.queued + connection.own_bytes() +
+         (output == nullptr ? 0 : output->held_bytes());
+}
+
+// The frame is the end of the connection's `out`, from `begin` on.
+void ReplicaConnections::QueueOrHold(ConnectionId id, Connection* connection,
+                                     ConnectionId flow, size_t begin,
+                                     size_t host_bytes) {
+  PeerOutput* output = OutputOf(id);
+  if (output == nullptr ||
+      (!output->holds() && output->HasRoom(begin - connection->host_bytes))) {
+    connection->host_bytes += host_bytes;
+    return FrameQueued(id, connection);
+  }
+  output->Hold(flow, {connection->out.substr(begin), host_bytes});
+  connection->out.resize(begin);
+}
+
+bool ReplicaConnections::HasRoomForPiece(raft::NodeId to) {
+  const Peer* peer = FindPeer(to);
+  const PeerOutput* output =
+      peer == nullptr ? nullptr : OutputOf(peer->dialled);
+  return output == nullptr ||
+         output->HasRoom(connections_.at(peer->dialled).own_bytes());
+}
+
+// The read waits instead of its piece, because Raft takes a piece for lost when
+// a heartbeat has overtaken it.
+bool ReplicaConnections::Postpone(const raft::ReadSnapshot& read) {
+  snapshot_reads_.erase(read.to);
+  if (HasRoomForPiece(read.to)) return false;
+  snapshot_reads_.emplace(read.to, read);
+  return true;
+}
+
+std::vector<raft::ReadSnapshot> ReplicaConnections::PollPeers() {
+  for (const auto& [id, output] : peer_outputs_) {
+    if (output.IsBusy()) connections_.at(id).queued = Send(id, "");
+  }
+  std::vector<raft::ReadSnapshot> reads;
+  for (const auto& [to, read] : snapshot_reads_) {
+    if (HasRoomForPiece(to)) reads.push_back(read);
+  }
+  for (const raft::ReadSnapshot& read : reads) snapshot_reads_.erase(read.to);
+  return reads;
+}
+
+void ReplicaConnections::ReleaseHeldFrames() {
+  for (auto& [id, output] : peer_outputs_) {
+    if (!output.holds()) continue;
+    // Outdated appends would delay the next election and its first entry.
+    if (replica_->consensus().role() != raft::Role::kLeader) {
+      output.Drop(PeerOutput::kAppends);
+    }
+    Connection* connection = &connections_.at(id);
+    while (const auto frame = output.Take(connection->own_bytes())) {
+      connection->out += frame->bytes;
+      connection->host_bytes += frame->host_bytes;
+      FrameQueued(id, connection);
+    }
+  }
+}
+
+raft::Time ReplicaConnections::NextPoll(bool commands_wait) const {
+  raft::Time next = raft::Time::Never();
+  const bool others_wait = commands_wait || !snapshot_reads_.empty();
+  for (const auto& [id, output] : peer_outputs_) {
+    if (output.holds() || (others_wait && output.IsBusy())) {
+      next = std::min(next, output.NextPoll());
+    }
+  }
+  return next;
+}
+
+// A minority of slow or frozen followers does not delay commands.
+uint64_t ReplicaConnections::RoomForCommands() {
+  const raft::Raft& raft = replica_->consensus();
+  const raft::Time now = replica_->now();
+  const auto is_fast = [now](const auto& entry) {
+    return entry.second.RoomForEntries(now) == UINT64_MAX;
+  };
+  if (raft.role() != raft::Role::kLeader ||
+      std::ranges::all_of(peer_outputs_, is_fast)) {
+    return UINT64_MAX;
+  }
+  std::array<uint64_t, raft::kVotersMax> rooms = {};
+  size_t voters = 0;
+  for (const raft::Member& member : raft.members().members) {
+    if (member.after != raft::Standing::kVoter) continue;
+    uint64_t& room = rooms.at(voters++);
+    const Peer* peer = FindPeer(member.node);
+    if (member.node == self_) {
+      room = UINT64_MAX;
+    } else if (peer != nullptr && peer->ready) {
+      const PeerOutput* output = OutputOf(peer->dialled);
+      room = output == nullptr ? UINT64_MAX : output->RoomForEntries(now);
+    }
+  }
+  std::ranges::sort(rooms, std::greater());
+  return rooms[voters / 2];
+}
+
+}  // namespace raregistry::registry
