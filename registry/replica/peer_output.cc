@@ -22,9 +22,11 @@ void PeerOutput::OnSent(uint64_t added, uint64_t queued, raft::Time now) {
     taken_ += queued_ + added - queued;
     advanced_at_ = now;
   }
+  // A heartbeat to a frozen peer is no reason to poll again at once.
+  const bool stuck = polled_ && queued_ > 0 && queued == queued_ + added;
   queued_ = queued;
   sent_at_ = now;
-  polled_ = added == 0;
+  polled_ = added == 0 || stuck;
   if (polled_ && queued > 0 && !HasRoom(held_bytes())) {
     congested_until_ = now + kCongestionLasts;
   }

@@ -150,7 +150,9 @@ class ReplicaConnections {
     f(peers_, connections_, of_peers, with_output_, deadlines_, counters_,
       refused_, refused_why_, doubted_, other_token_, wrong_port_, memory_,
       sent_to_clients_, tunnels_, remote_clients_, output_, clients_);
-    if (f.layout() >= 2) f(holders_, peer_outputs_, snapshot_reads_);
+    if (f.layout() >= 2) {
+      f(holders_, peer_outputs_, snapshot_reads_, raft_heard_at_);
+    }
     if (!F::kReads) return;
     for (const auto& [id, node] : of_peers) {
       connections_[id].peer = FindPeer(node);
@@ -373,6 +375,9 @@ class ReplicaConnections {
   // Only for the dialed connections that have had much output at once.
   std::map<ConnectionId, PeerOutput> peer_outputs_;
   std::map<raft::NodeId, raft::ReadSnapshot> snapshot_reads_;  // postponed
+  // When Raft last heard from each peer. Never() after a request for a vote,
+  // whose sender neither leads nor follows.
+  std::map<raft::NodeId, raft::Time> raft_heard_at_;
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

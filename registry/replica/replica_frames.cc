@@ -155,6 +155,12 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
     }
   } else if (connection->kind == Kind::kAcceptedPeer &&
              frame.type == raft::FrameType::kForwarded) {
+    // Many frames of moderate size delay a heartbeat as one large frame does.
+    const uint64_t moderate = options_->limits.frame_progress_bytes / 32;
+    if (moderate > 0 && frame.payload.size() >= moderate) {
+      OnFrameAdvanced(id, connection->peer);
+    }
+    if (!connections_.contains(id)) return;
     OnForwarded(id, *connection->peer, frame.payload);
   } else if (connection->kind == Kind::kClient &&
              frame.type == raft::FrameType::kClientRequest) {
@@ -187,6 +193,12 @@ void ReplicaConnections::OnPeerMessage(ConnectionId id, Connection* connection,
     return Refuse(id, raft::FrameError::kStranger);
   }
   if (founding_->MayTalk(peer.node, peer.introduction)) {
+    if (options_->limits.frame_progress_bytes > 0) {
+      const bool stands =
+          std::holds_alternative<raft::VoteRequest>(receive.message);
+      raft_heard_at_[peer.node] =
+          stands ? raft::Time::Never() : replica_->now();
+    }
     replica_->Step(std::move(receive));
   } else if (peer.introduction.stage == raft::Stage::kFounder &&
              founding_->introduction().stage == raft::Stage::kMember &&

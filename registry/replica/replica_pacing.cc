@@ -20,7 +20,7 @@ namespace raregistry::registry {
 void ReplicaConnections::OnFrameAdvanced(ConnectionId id, Peer* peer) {
   const raft::Duration silence(options_->election.value() / 4);
   if (peer == nullptr || peer->accepted != id ||
-      replica_->now() < peer->spoke_at + silence ||
+      replica_->now() - raft_heard_at_[peer->node] < silence ||
       !founding_->MayTalk(peer->node, peer->introduction)) {
     return;
   }
@@ -43,6 +43,7 @@ void ReplicaConnections::OnFrameAdvanced(ConnectionId id, Peer* peer) {
     return;
   }
   PeerSpeaks(peer);
+  raft_heard_at_[peer->node] = replica_->now();
   replica_->Step(std::move(receive));
 }
 

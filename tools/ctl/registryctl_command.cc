@@ -361,11 +361,13 @@ bool Invocation::StoodStill(raft::Time begun, raft::Duration timeout) {
 registry::ReadReply Invocation::Read(
     net::BlockingClient* client,
     const registry::ReadOperation& operation) const {
-  while (true) {
+  for (int repeats = 0;; ++repeats) {
     const raft::Time begun = net::Now();
     registry::ReadReply reply = given_timeout().has_value()
                                     ? client->Read(operation)
                                     : client->ReadTransfer(operation);
+    // A transfer that advances and then stalls looks like a suspension.
+    if (repeats == 2 && !given_timeout().has_value()) return reply;
     if (reply.error != Error::kUnavailable || !StoodStill(begun)) return reply;
   }
 }

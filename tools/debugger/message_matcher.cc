@@ -40,7 +40,8 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
   Counts& counts = counts_[place.member];
   if (const auto* receive = std::get_if<raft::Receive>(&event)) {
     links_[{receive->from, place.member}].received.push_back(
-        {Fingerprint(receive->message), counts.received++, place, at});
+        {Fingerprint(receive->message), counts.received++, place, at,
+         std::holds_alternative<raft::AppendRequest>(receive->message)});
     const auto note = [&](const auto* beat) {
       if (beat == nullptr) return;
       heartbeats_[place.member].try_emplace({beat->term, beat->round}, at);
@@ -56,24 +57,29 @@ void MessageMatcher::OnStep(const Place& place, raft::Time at,
   }
 }
 
-// Messages get lost, but none overtakes another.
+// Messages get lost, and only an append can be overtaken.
 template <typename F>
 void MessageMatcher::ForEachArrived(const Link& link, F&& f) {
   std::unordered_map<uint64_t, std::vector<size_t>> places;
   for (size_t i = link.sent.size(); i > 0; --i) {
     places[link.sent[i - 1].digest].push_back(i - 1);
   }
-  size_t next = 0;
+  size_t next_append = 0;
+  size_t next_other = 0;
   for (const Letter& received : link.received) {
     const auto found = places.find(received.digest);
     if (found == places.end()) continue;
     std::vector<size_t>& rest = found->second;  // the first one is the last
+    const bool overtaken =
+        received.append && !rest.empty() && rest.front() < next_other;
+    const size_t next = overtaken ? next_append : next_other;
     while (!rest.empty() && rest.back() < next) rest.pop_back();
     while (rest.size() > 1 && link.sent[rest.back()].at < received.earliest) {
       rest.pop_back();
     }
     if (rest.empty() || link.sent[rest.back()].at > received.latest) continue;
-    next = rest.back() + 1;
+    next_other = std::max(next_other, rest.back() + 1);
+    if (received.append) next_append = rest.back() + 1;
     f(link.sent[rest.back()], received);
   }
 }

@@ -57,6 +57,7 @@ class MessageMatcher {
     size_t number = 0;  // among those of its member
     Place place;
     raft::Time at;
+    bool append = false;  // of a received message
     // For a received message: when it can have been sent, by the sender's
     // clock.
     raft::Time earliest{INT64_MIN};

@@ -117,6 +117,8 @@ class Window:
             return size
         if not _is_read(request):
             return 0
+        if request.page and (request.path, True) not in self._latest_reads:
+            return _READ_BYTES
         # On a slow link, a read that has never been large must not wait for others.
         latest = self._latest_reads.get((request.path, request.page), _READ_BYTES)
         return 0 if self.slow else min(latest, _READ_BYTES)

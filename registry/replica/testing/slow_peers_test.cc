@@ -186,6 +186,16 @@ TEST_F(SlowPeersTest, AForwardedRequestMayOutlastTheElectionTimeout) {
   EXPECT_EQ(Successes(writer), 1U);
 }
 
+TEST_F(SlowPeersTest, ManySmallForwardedRequestsKeepTheLeader) {
+  Start();
+  UseForwarding();
+  world.Kill((leader + 2) % 3);
+  world.peer_bytes_per_second = kTwoMegabits / 4;
+  WriteValues(100, 3'000);
+  ExpectRenewals(3);
+  EXPECT_EQ(Successes(writer), 100U);
+}
+
 TEST_F(SlowPeersTest, AFrameThatStopsIsNoSignOfLife) {
   Start();
   world.peer_bytes_per_second = kTwoMegabits;
