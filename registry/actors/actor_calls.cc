@@ -61,13 +61,20 @@ void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
 }
 
 uint64_t ActorCalls::StartPoll(StartMessage&& start, uint64_t digest,
-                               uint32_t crashes, Env* env) {
+                               bool renews, Crashes crashes, Env* env) {
   const uint64_t number = Add(std::move(start), env);
   if (number == 0) return 0;
   Call& call = calls_.at(number);
   call.digest = digest;
+  call.renews = renews;
   call.crashes = crashes;
-  Pump(call.route, env);
+  const RouteId id = call.route;
+  Route& route = routes_.at(id);
+  route.cut_off |= crashes.suspect != SessionId();
+  if (crashes.suspect != SessionId() && route.phase == Phase::kLocated) {
+    CountCrashes(&route, route.at.process.session, env);
+  }
+  Pump(id, env);
   return number;
 }
 
@@ -100,7 +107,7 @@ uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
         problem->error == Error::kUnavailable) {
       problem->error = Error::kOutcomeUnknown;
     }
-    Report({start.message, problem->error, problem->detail}, 0, env);
+    Report({start.message, problem->error, problem->detail}, {}, env);
     return 0;
   }
   const RouteId id = RouteOf(start, env);
@@ -124,7 +131,7 @@ uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
   return number;
 }
 
-void ActorCalls::Report(MessageDone done, uint32_t crashes, Env* env) {
+void ActorCalls::Report(MessageDone done, Crashes crashes, Env* env) {
   if (!polls()) return env->Emit(std::move(done));
   poll_results_.push_back({.done = std::move(done), .crashes = crashes});
 }
@@ -154,19 +161,20 @@ void ActorCalls::Pump(RouteId id, Env* env) {
              links_.Attach(route->at.address, id, env)) {
     route->activation = ++last_number_;
     attempts_.emplace(route->activation, Attempt{id});
-    // A full host makes room for a repeated request, which a poll must not
-    // cause: two watched actors would displace each other forever.
+    // For a retry, a full host with library 1.5 stops even a watched actor. Two
+    // watched actors would then displace each other forever.
     const bool full = route->full.contains(route->at.process);
     const bool insists = polls() ? !full : full || route->full.empty();
+    ActorHeader header{.activate = route->key,
+                       .method = calls_.at(*route->waiting.begin()).method,
+                       .retry = route->all_hosts_refused && insists,
+                       .founding = env->sessions.founding};
+    // Asking all hosts of a large fleet could outlast the poll.
+    const bool no_room = route->all_hosts_refused || route->full.size() >= 3;
+    if (polls() && no_room) header.poll.emplace();
     env->Emit(SendActorRequest{
         route->at.address,
-        {.id = route->activation,
-         .process = route->at.process,
-         .actor =
-             ActorHeader{.activate = route->key,
-                         .method = calls_.at(*route->waiting.begin()).method,
-                         .retry = route->all_hosts_refused && insists,
-                         .founding = env->sessions.founding}},
+        {route->activation, route->at.process, "", std::move(header)},
         links_.channel()});
   }
 }
@@ -211,7 +219,8 @@ void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
     call.founding = env->sessions.founding;
   }
   call.attempt = ++last_number_;
-  call.cut_off = SessionId();
+  // The address may lead to the restarted host, while its old session lives.
+  if (!polls()) call.crashes.suspect = SessionId();
   attempts_.emplace_hint(attempts_.end(), call.attempt,
                          Attempt{call.route, number});
   route->sent.insert(route->waiting.extract(number));
@@ -305,7 +314,9 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
 void ActorCalls::OnPollOutcome(Attempt attempt, CallOutcome outcome,
                                std::string text, Env* env) {
   const bool had_digest = calls_.at(attempt.call).digest != 0;
+  if (calls_.at(attempt.call).renews) calls_.at(attempt.call).crashes = {};
   EndAttempt(attempt.call, /*in_doubt=*/false, *env);
+  calls_.at(attempt.call).crashes.suspect = SessionId();
   routes_.at(attempt.route).failures = 0;
   if (outcome == CallOutcome::kFailed) text = kNotWatchable;
   const bool threw = outcome == CallOutcome::kRejected &&
@@ -327,6 +338,7 @@ void ActorCalls::EndAttempt(uint64_t number, bool in_doubt, const Env& env) {
   Call& call = calls_.at(number);
   if (call.attempt == 0) return;
   attempts_.erase(std::exchange(call.attempt, 0));
+  call.renews = false;
   call.in_doubt |= in_doubt && !polls();
   if (std::exchange(call.digest, 0) != 0) {
     SetDeadline(number,

@@ -39,11 +39,19 @@ class ActorCalls {
 
   // The instance for polls numbers its requests from here.
   static constexpr uint64_t kFirstOfPolls = uint64_t{1} << 62;
+  // The hosts that have died during the attempts of a call, or during the
+  // consecutive polls of a topic.
+  struct Crashes {
+    uint32_t count = 0;
+    SessionId suspect;  // a host whose connection has closed, and may be alive
+    bool parked = false;   // the suspect held a poll that `renews`
+    uint32_t excused = 0;  // deaths of such hosts, which `count` omits
+  };
   struct PollResult {
     MessageDone done;
     bool unchanged = false;
     bool had_digest = false;  // in the attempt that got the response
-    uint32_t crashes = 0;
+    Crashes crashes;
   };
 
   explicit ActorCalls(ActorChannel channel = ActorChannel::kCalls)
@@ -53,9 +61,14 @@ class ActorCalls {
   // A call that `delays_exit` does not wait for a host to appear.
   void Start(StartMessage&& start, Env* env, bool delays_exit = false);
   // `start` is relayed. The time for which a host holds the poll extends its
-  // deadline. Returns the number for AbandonPoll.
-  uint64_t StartPoll(StartMessage&& start, uint64_t digest, uint32_t crashes,
-                     Env* env);
+  // deadline. `renews` says that the previous poll got a response. Returns the
+  // number for AbandonPoll.
+  uint64_t StartPoll(StartMessage&& start, uint64_t digest, bool renews,
+                     Crashes crashes, Env* env);
+  // Whether the death of the poll's host would count as a crash.
+  bool IsRetrying(uint64_t poll) const {
+    return calls_.contains(poll) && !calls_.at(poll).renews;
+  }
   // Ignores a poll that has finished.
   void AbandonPoll(uint64_t number, Env* env);
   std::vector<PollResult> TakePollResults() {
@@ -97,9 +110,9 @@ class ActorCalls {
     uint64_t attempt = 0;   // 0: none is outstanding
     bool in_doubt = false;  // an attempt has ended with an unknown result
     SessionId relayed_for;  // if set, that session owns the slot and sequence
-    SessionId cut_off;  // the host whose connection closed during its attempt
-    uint32_t crashes = 0;
+    Crashes crashes;
     uint64_t digest = 0;  // of a poll, until an attempt ends
+    bool renews = false;  // likewise
   };
   enum class Phase : uint8_t {
     kLookingUp,   // or pausing before the lookup
@@ -118,7 +131,7 @@ class ActorCalls {
     ProcessAt at;
     raft::Time located;
     std::optional<Shedding> shedding;  // when its attempts have ended
-    bool cut_off = false;              // one of its calls is
+    bool cut_off = false;              // one of its calls has a suspect
     uint8_t without_address = 0;       // consecutive lookups
     bool all_hosts_refused = false;    // to activate the actor
     std::set<Pid> full;  // hosts that may make room, which beats a broken one
@@ -163,7 +176,7 @@ class ActorCalls {
   void SetDeadline(uint64_t number, raft::Time deadline);
   void OnPollOutcome(Attempt attempt, CallOutcome outcome, std::string text,
                      Env* env);
-  void Report(MessageDone done, uint32_t crashes, Env* env);
+  void Report(MessageDone done, Crashes crashes, Env* env);
   void Pump(RouteId id, Env* env);
   void SendWaiting(RouteId id, Route* route, bool has_turn, Env* env);
   void OnOutcome(Attempt attempt, CallOutcome outcome, std::string text,

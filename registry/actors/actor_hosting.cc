@@ -52,7 +52,8 @@ HostedActor ActorHosting::FindAt(ActivationId id, BatchStatus::Stage stage) {
   return actor && batches_.status(id).stage == stage ? actor : HostedActor();
 }
 
-// Once all hosts have refused, a full host stops an idle actor.
+// Once all hosts have refused, a full host stops an idle actor. A subscriber
+// displaces no watched actor, which would come straight back.
 void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
                             const CallTicket& ticket, Env* env) {
   const std::string& key = header.activate;
@@ -70,8 +71,10 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
   const bool has_method =
       load.FindMethod(header.method) != HostLoad::kUnknownMethod;
   std::string why = condition.WhyRefused(header, has_method, env->now);
+  const bool watches =
+      header.poll.has_value() && env->options.library >= kSchedulingSince;
   if (why.empty() && keys.size() >= settings.max_active &&
-      !(header.retry && EvictIdleActor(host, env))) {
+      !((header.retry || watches) && EvictIdleActor(host, env, watches))) {
     why = absl::StrCat(std::string(kNoRoom), " (max_active is ",
                        settings.max_active, ")");
   }
@@ -395,9 +398,12 @@ Activations::Predicate ActorHosting::MayMakeRoom(raft::Time now) {
   };
 }
 
-bool ActorHosting::EvictIdleActor(ActorHostId host, Env* env) {
-  const auto* idle =
-      activations_.FindEvictable(host, MayMakeRoom(env->now), *env);
+bool ActorHosting::EvictIdleActor(ActorHostId host, Env* env, bool unwatched) {
+  const auto may_stop =
+      [&, is_idle = MayMakeRoom(env->now)](const Activation& actor) {
+        return is_idle(actor) && !(unwatched && polls_.IsWatched(actor.id));
+      };
+  const auto* idle = activations_.FindEvictable(host, may_stop, *env);
   if (idle == nullptr) return false;
   Stop(idle->id, ActorStopReason::kIdle, env);
   return true;

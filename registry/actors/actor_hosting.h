@@ -102,7 +102,7 @@ class ActorHosting {
   void StopAll(ActorHostId host, ActorStopReason reason, Env* env);
   bool IsIdle(const Activation& actor);
   Activations::Predicate MayMakeRoom(raft::Time now);
-  bool EvictIdleActor(ActorHostId host, Env* env);
+  bool EvictIdleActor(ActorHostId host, Env* env, bool unwatched = false);
   void ReleaseBlockedActors(const HandlersSeen& seen, Env* env);
 
   std::map<ActorHostId, HostedType> types_;

@@ -220,19 +220,26 @@ void ActorCalls::OnNoAddress(RouteId id, Route* route, Env* env) {
 // A host counts as crashed if it dropped the connection and lost the actor. A
 // call cannot know whether it was the cause.
 void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
-  if (!std::exchange(route->cut_off, false)) return;
+  if (!route->cut_off) return;
+  route->cut_off = !route->sent.empty();
   for (auto next = route->waiting.begin(); next != route->waiting.end();) {
     const uint64_t number = *next++;
     Call& call = calls_.at(number);
-    if (call.cut_off == SessionId()) continue;
-    if (call.cut_off == holder) {
+    if (call.crashes.suspect == SessionId()) continue;
+    if (call.crashes.suspect == holder) {
       route->cut_off = true;
       continue;
     }
-    call.cut_off = SessionId();
-    if (++call.crashes != env->options.host_crashes_max) continue;
+    call.crashes.suspect = SessionId();
+    // If a parked poll's handler has crashed the host, it will crash the next
+    // one too, and that counts.
+    if (call.crashes.parked) {
+      ++call.crashes.excused;
+      continue;
+    }
+    if (++call.crashes.count != env->options.host_crashes_max) continue;
     Fail(number, Error::kOutcomeUnknown,
-         absl::StrCat("its host has crashed ", call.crashes,
+         absl::StrCat("its host has crashed ", call.crashes.count,
                       " times during the call, which may be the cause"),
          env);
   }
@@ -377,7 +384,9 @@ void ActorCalls::OnLink(const HostClosed& event, Env* env) {
     if (event.nothing_begun || route.sent.empty()) continue;
     route.cut_off = true;
     for (const uint64_t number : route.sent) {
-      calls_.at(number).cut_off = route.at.process.session;
+      Call& call = calls_.at(number);
+      call.crashes.suspect = route.at.process.session;
+      call.crashes.parked = call.renews;
     }
   }
   OnLinkLost(event.address, !event.nothing_begun, env);

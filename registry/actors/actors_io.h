@@ -129,6 +129,9 @@ struct Subscribe {
   std::string key;
   std::string method;
   std::string request;
+  // The same subscriber's subscription with its previous request, whose
+  // Unsubscribe follows.
+  SubscriptionId replaces = {};
   bool operator==(const Subscribe&) const = default;
   RAREGISTRY_FIELDS(subscription, type, key, method, request)
 };

@@ -211,7 +211,7 @@ bool IsHandlersOwnFailure(std::string_view text) {
   };
   constexpr std::array<std::string_view, 7> kOthers = {
       kCannotSend,
-      "there is no method \"",
+      kNoSuchMethod,
       "the call is malformed",
       "the request cannot be decoded",
       "the response cannot be encoded",

@@ -29,6 +29,8 @@ class ActorObject {
 BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object);
 void ExecuteStop(const RunStop& stop, ActorObject* object);
 
+inline constexpr std::string_view kNoSuchMethod = "there is no method \"";
+
 // Whether the text of a rejected call is the application's, not the library's.
 bool IsHandlersOwnFailure(std::string_view text);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "raft/base/digest.h"
 
 namespace raregistry::registry {
 namespace {
@@ -17,18 +18,36 @@ constexpr raft::Duration kWaitScanInterval = raft::Millis(100);
 constexpr raft::Duration kPollWaitMax = raft::Millis(60'000);
 constexpr raft::Duration kRenewalInterval = raft::Millis(1'000);
 constexpr raft::Duration kWatchedAfterLastPoll = raft::Millis(2'000);
+// A response that includes the time differs in every run. Without a change or a
+// new subscriber, its read runs only this often.
+constexpr raft::Duration kUnchangedRerunInterval = raft::Millis(1'000);
+// A newcomer can take a subscriber's place between two of its polls. That
+// subscriber may then exceed the limit, and a large excess locks newcomers out.
+constexpr size_t kCrowdedRequests = 2 * kWatchedRequestsMax;
+constexpr size_t kServedRequestsMax = 4 * kWatchedRequestsMax;
+constexpr raft::Duration kCrowdedFor = raft::Millis(3'000);
+
+uint64_t PollFingerprint(const std::pair<std::string, std::string>& read,
+                         uint64_t response) {
+  raft::Digest digest;
+  digest.AddText(read.first);
+  digest.AddText(read.second);
+  return raft::Mix(digest.value(), response);
+}
 
 }  // namespace
 
 std::string ParkedPolls::WhyRefused(ActivationId id, const Reads::key_type& key,
-                                    const CallTicket& ticket,
+                                    const CallTicket& ticket, bool served,
                                     const Env& env) const {
   if (congested_.contains(ticket.connection)) {
     return std::string(kCallerCongested);
   }
   const auto actor = watched_.find(id);
   if (actor != watched_.end() &&
-      actor->second.reads.size() >= kWatchedRequestsMax &&
+      (actor->second.reads.size() >=
+           (served ? kServedRequestsMax : kWatchedRequestsMax) ||
+       (!served && env.now < actor->second.crowded_until)) &&
       !actor->second.reads.contains(key)) {
     return absl::StrCat("the actor is already watched with ",
                         kWatchedRequestsMax,
@@ -50,7 +69,8 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
                        std::string(kNotWatchable));
   }
   Reads::key_type key(std::move(header.method), std::move(text));
-  if (std::string why = WhyRefused(actor->id, key, ticket, *env);
+  if (std::string why =
+          WhyRefused(actor->id, key, ticket, header.poll->digest != 0, *env);
       !why.empty()) {
     load.NoteRefused(method);
     RenewIfFull(actor->id, env->now);
@@ -64,12 +84,23 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
     read.turn = ++last_read_;
     bytes_ += kActorOverheadBytes + entry->first.second.size();
   }
+  if (watched.reads.size() >= kCrowdedRequests) {
+    watched.crowded_until = env->now + kCrowdedFor;
+  }
+  const auto recent =
+      watched.recent.find(PollFingerprint(entry->first, header.poll->digest));
+  const raft::Time due =
+      recent == watched.recent.end() ? raft::Time() : recent->second;
+  read.not_before = read.stale ? std::min(read.not_before, due) : due;
   read.method = method;
   read.stale = true;
   read.urgent |= header.poll->digest == 0;
   const Poll poll{ticket, header.poll->digest,
                   env->now + std::clamp(header.poll->wait, raft::Duration(0),
                                         kPollWaitMax)};
+  if (poll.wait_ends < due) {
+    watched.next_expiry = std::min(watched.next_expiry, poll.wait_ends);
+  }
   if (read.polls.insert_or_assign(header.session, poll).second) {
     bytes_ += kActorOverheadBytes;
   }
@@ -98,7 +129,11 @@ void ParkedPolls::RenewIfFull(ActivationId id, raft::Time now) {
 void ParkedPolls::OnChange(ActivationId id) {
   const auto found = watched_.find(id);
   if (found == watched_.end()) return;
-  for (auto& [key, read] : found->second.reads) read.stale = true;
+  found->second.recent.clear();
+  for (auto& [key, read] : found->second.reads) {
+    read.stale = read.changed = true;
+    read.not_before = raft::Time();
+  }
   Schedule(id, &found->second);
 }
 
@@ -111,6 +146,16 @@ void ParkedPolls::OnReads(Env* env) {
   for (const AnswerMessage& answer : std::exchange(env->own_answers, {})) {
     OnRead(answer, env);
   }
+}
+
+void ParkedPolls::NoteResponse(Actor* actor, uint64_t fingerprint,
+                               raft::Time now) {
+  if (actor->next_pruning <= now) {
+    actor->next_pruning = now + kUnchangedRerunInterval;
+    std::erase_if(actor->recent,
+                  [&](const auto& one) { return one.second <= now; });
+  }
+  actor->recent[fingerprint] = now + kUnchangedRerunInterval;
 }
 
 void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
@@ -126,6 +171,9 @@ void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
   const bool rejected = answer.outcome == CallOutcome::kRejected;
   const bool ran = rejected || answer.outcome == CallOutcome::kReplied;
   const uint64_t digest = DigestOfResponse(rejected, answer.text);
+  if (ran && !read.changed) {
+    NoteResponse(&actor, PollFingerprint(entry->first, digest), env->now);
+  }
   for (auto next = read.polls.begin(); next != read.polls.end();) {
     const auto current = next++;
     const Poll& poll = current->second;
@@ -179,7 +227,8 @@ void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
   for (auto entry = watched.reads.begin(); entry != watched.reads.end();
        ++entry) {
     const Read& read = entry->second;
-    if (read.stale && read.number == 0 && (read.urgent || may_rerun)) {
+    if (read.stale && read.number == 0 &&
+        (read.urgent || (may_rerun && read.not_before <= env->now))) {
       due.push_back(entry);
     }
   }
@@ -201,7 +250,7 @@ void ParkedPolls::Queue(HostedActor actor, Reads::iterator entry,
                         CallQueues* calls, Env* env) {
   Read& read = entry->second;
   read.number = read.turn = ++last_read_;
-  read.stale = read.urgent = false;
+  read.stale = read.urgent = read.changed = false;
   for (auto& [session, poll] : read.polls) poll.covered = true;
   actor_of_read_.emplace(read.number, actor->id);
   calls->Add(actor, {Env::kOwnConnection, read.number},
@@ -221,7 +270,8 @@ void ParkedPolls::EndWaits(Actor* actor, Env* env) {
   for (auto next = actor->reads.begin(); next != actor->reads.end();) {
     const auto entry = next++;
     Read& read = entry->second;
-    if (read.stale || read.number != 0) continue;
+    const bool is_due = read.stale && read.not_before <= env->now;
+    if (is_due || read.number != 0) continue;
     const size_t ended = std::erase_if(read.polls, [&](const auto& one) {
       const Poll& poll = one.second;
       if (poll.wait_ends <= env->now) {
@@ -253,7 +303,9 @@ void ParkedPolls::Schedule(ActivationId id, Actor* actor) {
   for (const auto& [key, read] : actor->reads) {
     if (actor->queued_time >= kQueuedReadTime) break;
     if (!read.stale || read.number != 0) continue;
-    due = std::min(due, read.urgent ? raft::Time() : actor->next_rerun);
+    due = std::min(due, read.urgent
+                            ? raft::Time()
+                            : std::max(actor->next_rerun, read.not_before));
   }
   if (due == actor->due) return;
   due_.erase({std::exchange(actor->due, due), id});

@@ -58,12 +58,14 @@ class ParkedPolls {
     bool covered = false;  // a read was queued after it had arrived
   };
   struct Read {
-    size_t method = 0;    // see HostLoad::FindMethod
-    uint64_t number = 0;  // 0: it is neither queued nor running
-    uint64_t turn = 0;    // the lowest is queued first
-    raft::Duration time;  // its share of Actor::queued_time
-    bool stale = false;   // a poll or a change has come since it was queued
-    bool urgent = false;  // one of those polls has no digest
+    size_t method = 0;      // see HostLoad::FindMethod
+    uint64_t number = 0;    // 0: it is neither queued nor running
+    uint64_t turn = 0;      // the lowest is queued first
+    raft::Duration time;    // its share of Actor::queued_time
+    bool stale = false;     // a poll or a change has come since it was queued
+    bool urgent = false;    // one of those polls has no digest
+    bool changed = false;   // a change has come since then
+    raft::Time not_before;  // until then, all polls have a recent response
     std::map<SessionId, Poll> polls;
   };
   using Reads = std::map<std::pair<std::string, std::string>, Read>;
@@ -74,12 +76,18 @@ class ParkedPolls {
     raft::Time next_expiry = raft::Time::Never();  // of a wait or of this entry
     raft::Time last_poll;                          // when it still had one
     raft::Time next_renewal;
+    raft::Time crowded_until;  // it admits no new subscribers until then
+    // Until when each response since the last change counts as recent.
+    std::map<uint64_t, raft::Time> recent;  // by PollFingerprint
+    raft::Time next_pruning;                // of `recent`
     raft::Duration queued_time;  // expected, of its queued and running reads
     raft::Time due = raft::Time::Never();  // its entry in due_
   };
 
   std::string WhyRefused(ActivationId id, const Reads::key_type& key,
-                         const CallTicket& ticket, const Env& env) const;
+                         const CallTicket& ticket, bool served,
+                         const Env& env) const;
+  static void NoteResponse(Actor* actor, uint64_t fingerprint, raft::Time now);
   void RenewIfFull(ActivationId id, raft::Time now);
   void OnRead(const AnswerMessage& answer, Env* env);
   void Queue(HostedActor actor, Reads::iterator entry, CallQueues* calls,

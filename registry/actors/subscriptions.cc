@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "raft/base/digest.h"
+#include "registry/actors/batch_execution.h"
 
 namespace raregistry::registry {
 namespace {
@@ -18,6 +19,13 @@ constexpr int64_t kPauseUsPerSubscriber = 150;
 constexpr raft::Duration kCrowdPollInterval = raft::Millis(70);
 constexpr raft::Duration kPollBackoffMax = raft::Millis(1'000);
 constexpr uint32_t kPollBackoffSkips = 4;  // the first pause is 16 ms
+// A missing method is awaited for about five minutes. The retries keep a
+// volatile actor on the host that lacks the method, so they must end.
+constexpr uint32_t kMissingMethodRetries = 300;
+// A handler may crash only in its second run, when its poll is parked. After so
+// many such deaths in a row, growing pauses let the hosts restart.
+constexpr uint32_t kExcusedDeathsMax = 3;
+constexpr uint32_t kCrashPauseDoublings = 5;
 
 }  // namespace
 
@@ -29,12 +37,22 @@ void Subscriptions::Add(Subscribe&& subscribe, Env* env) {
   const uint64_t id = entry->second;
   Topic& topic = topics_[id];
   if (is_new) topic.target = entry->first;
+  if (is_new && subscribers_.contains(subscribe.replaces)) {
+    const Topic& old = topics_.at(subscribers_.at(subscribe.replaces).topic);
+    topic.responded = old.responded;
+    topic.crashes.excused = old.crashes.excused;
+    topic.paused_for = old.paused_for;
+  }
   topic.subscribers.emplace(last_number_, subscribe.subscription);
   subscribers_[subscribe.subscription] = {id, last_number_};
   // A poll for earlier newcomers is never interrupted, or a steady stream of
-  // newcomers would get nothing.
+  // newcomers would get nothing. Nor is a retry, whose crashes would be
+  // forgotten.
   const bool serves_newcomers = topic.poll != 0 && topic.covered > topic.served;
-  if (!serves_newcomers && topic.failures == 0) Poll(id, &topic, env);
+  if (!serves_newcomers && topic.failures == 0 &&
+      !polls_.IsRetrying(topic.poll)) {
+    Poll(id, &topic, env);
+  }
 }
 
 void Subscriptions::Remove(SubscriptionId id, Env* env) {
@@ -73,7 +91,8 @@ void Subscriptions::Poll(uint64_t id, Topic* topic, Env* env) {
        .deadline = env->now + env->options.poll_timeout,
        .method = target.method,
        .relayed = identity},
-      topic->has_newcomer() ? 0 : topic->digest, topic->crashes, env);
+      topic->has_newcomer() ? 0 : topic->digest,
+      /*renews=*/topic->responded && topic->failures == 0, topic->crashes, env);
   polls_.AbandonPoll(std::exchange(topic->poll, poll), env);
 }
 
@@ -108,6 +127,12 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
   if (found == topics_.end()) return;
   Topic& topic = found->second;
   topic.poll = 0;
+  // The only hosts that have the method may be restarting.
+  if (topic.responded && topic.failures < kMissingMethodRetries &&
+      result.done.error == Error::kInvalid &&
+      result.done.text.starts_with(kNoSuchMethod)) {
+    result.done.error = Error::kUnavailable;
+  }
   const Error error = result.done.error;
   if (error == Error::kOk || result.done.from_handler) {
     return OnResponse(id, std::move(result), env);
@@ -119,19 +144,38 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
     }
     return End(id, std::move(result.done), env);
   }
-  topic.served = 0;
   topic.crashes = result.crashes;
+  Wait(id, std::move(result.done),
+       RetryDelay(topic.failures + 1 + kPollBackoffSkips, kPollBackoffMax),
+       env);
+}
+
+void Subscriptions::Wait(uint64_t id, MessageDone why, raft::Duration pause,
+                         Env* env) {
+  Topic& topic = topics_.at(id);
+  topic.served = 0;
+  ++topic.failures;
   Tell(topic, std::exchange(topic.waiting, last_number_), last_number_,
-       SubscriptionChanged::Kind::kWaiting, std::move(result.done), env);
-  const raft::Duration pause =
-      RetryDelay(++topic.failures + kPollBackoffSkips, kPollBackoffMax);
+       SubscriptionChanged::Kind::kWaiting, std::move(why), env);
   PollAt(id, &topic, env->now + pause, env);
 }
 
 void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
                                Env* env) {
   Topic& topic = topics_.at(id);
-  topic.failures = topic.crashes = 0;
+  topic.failures = 0;
+  topic.responded = true;
+  const uint32_t deaths = result.crashes.excused;
+  topic.crashes = {.excused = deaths};
+  if (deaths > std::exchange(topic.paused_for, deaths) &&
+      deaths >= kExcusedDeathsMax) {
+    const uint32_t doublings =
+        std::min(deaths - kExcusedDeathsMax, kCrashPauseDoublings);
+    return Wait(id,
+                {.error = Error::kUnavailable,
+                 .text = "the actor's hosts keep crashing"},
+                raft::Millis(int64_t{1'000} << doublings), env);
+  }
   topic.waiting = 0;
   const auto audience = static_cast<int64_t>(topic.subscribers.size());
   raft::Duration interval =

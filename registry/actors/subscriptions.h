@@ -64,8 +64,11 @@ class Subscriptions {
     uint64_t poll = 0;     // 0: none is outstanding
     raft::Time polled;     // when the last poll began
     raft::Time paused_until = raft::Time::Never();
-    uint32_t failures = 0;  // since the last response
-    uint32_t crashes = 0;
+    bool responded = false;  // possibly to the subscriber's previous request
+    uint32_t failures = 0;   // since the last response
+    // A lost majority can delay the verdict on a host beyond a poll's timeout.
+    ActorCalls::Crashes crashes;
+    uint32_t paused_for = 0;  // `crashes.excused` at the last response
 
     bool has_newcomer() const { return subscribers.rbegin()->first > served; }
   };
@@ -78,6 +81,7 @@ class Subscriptions {
   void PollAt(uint64_t id, Topic* topic, raft::Time time, Env* env);
   void OnResult(ActorCalls::PollResult result, Env* env);
   void OnResponse(uint64_t id, ActorCalls::PollResult result, Env* env);
+  void Wait(uint64_t id, MessageDone why, raft::Duration pause, Env* env);
   // Tells the subscribers with numbers in (after, through].
   static void Tell(const Topic& topic, uint64_t after, uint64_t through,
                    SubscriptionChanged::Kind kind, MessageDone result,

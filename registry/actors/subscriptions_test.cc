@@ -45,12 +45,13 @@ class PollTest : public testing::Test {
   }
 
   // The hosting side.
-  void Activate(bool durable) {
+  void Activate(bool durable, uint64_t max_active = 100) {
     hosting_.AddHost({.host = ActorHostId(1),
                       .type = "rooms",
                       .durable = durable,
                       .reads = {"get"},
-                      .idle = raft::Millis(1),
+                      .idle = raft::Millis(max_active == 1 ? 60'000 : 1),
+                      .max_active = max_active,
                       .methods = {"add"}});
     hosting_.OnHostList(ActorHostId(1), {}, {}, &env_);
     hosting_.Activate(ActorHostId(1), {"r"}, {}, &env_);
@@ -104,6 +105,22 @@ class PollTest : public testing::Test {
         MessageAnswered{sent.address, MessageId(sent.request.id), outcome,
                         text},
         &env_);
+  }
+  // The actor moves to a new host with the number `crash`.
+  void Kill(const SendActorRequest& sent, int crash) {
+    Registration next = holder_;
+    subscriptions_.polls().OnLink(HostClosed{sent.address}, &env_);
+    next.pid.session = SessionId(10 + crash);
+    const std::string address = std::to_string(crash);
+    const ReadReply moved{.registrations = {next},
+                          .hosts = {{next.pid.session, address}}};
+    for (int round = 0; round < 4; ++round) {
+      Pass(100);
+      for (const ClusterRequest& request : Take<ClusterRequest>()) {
+        subscriptions_.polls().OnResponse({request.tag, moved}, &env_);
+      }
+    }
+    subscriptions_.polls().OnLink(HostOpened{address}, &env_);
   }
   std::vector<uint64_t> Told(Kind kind) {
     std::vector<uint64_t> told;
@@ -205,30 +222,121 @@ TEST_F(PollTest, TheCurrentResponseFollowsARefusal) {
 TEST_F(PollTest, OnlyConsecutiveCrashesEndASubscription) {
   Watch(1);
   FindHolder();
-  Registration next = holder_;
-  for (int crash = 1; crash <= 5; ++crash) {
+  for (int crash = 1; crash <= 6; ++crash) {
     SCOPED_TRACE(crash);
     SendActorRequest sent = Sent();
-    if (crash == 3) {
+    if (crash == 3) {  // The next poll is parked, so this crash does not count.
       Reply(sent, "x");
       EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
       Pass(10);
       sent = Sent();
     }
-    subscriptions_.polls().OnLink(HostClosed{sent.address}, &env_);
-    next.pid.session = SessionId(10 + crash);
-    const std::string address = std::to_string(crash);
-    const ReadReply moved{.registrations = {next},
-                          .hosts = {{next.pid.session, address}}};
-    for (int round = 0; round < 4; ++round) {
+    Kill(sent, crash);
+    EXPECT_EQ(Told(Kind::kEnded), crash == 6 ? Subscribers{1} : Subscribers{});
+  }
+}
+
+TEST_F(PollTest, RepeatedDeathsDuringParkedPollsCauseAPause) {
+  env_.options.host_crashes_max = 1;
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  for (int crash = 1; crash <= 3; ++crash) {
+    Pass(10);
+    Kill(Sent(), crash);
+    Reply(Sent(), "x");
+    EXPECT_EQ(Told(Kind::kWaiting).size(), crash == 3 ? 1U : 0U);
+  }
+}
+
+TEST_F(PollTest, AKillDuringAChangeOfTheRequestDoesNotCount) {
+  env_.options.host_crashes_max = 1;
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  subscriptions_.Add(
+      {SubscriptionId(2), "rooms", "r", "get", "after x", SubscriptionId(1)},
+      &env_);
+  subscriptions_.Remove(SubscriptionId(1), &env_);
+  Kill(Sent(), 1);
+  Reply(Sent(), "y");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{2});
+}
+
+// With embedded nodes, the crash itself may cost the majority.
+TEST_F(PollTest, ACrashCountsAlthoughNoLookupSucceedsForLong) {
+  env_.options.host_crashes_max = 1;
+  Watch(1);
+  FindHolder();
+  subscriptions_.polls().OnLink(HostClosed{Sent().address}, &env_);
+  const auto respond_for_long = [&](const CallResult& result) {
+    for (int round = 0; round < 200; ++round) {
       Pass(100);
       for (const ClusterRequest& request : Take<ClusterRequest>()) {
-        subscriptions_.polls().OnResponse({request.tag, moved}, &env_);
+        subscriptions_.polls().OnResponse({request.tag, result}, &env_);
       }
     }
-    EXPECT_EQ(Told(Kind::kEnded), crash == 5 ? Subscribers{1} : Subscribers{});
-    subscriptions_.polls().OnLink(HostOpened{address}, &env_);
+  };
+  respond_for_long(Failure{Error::kUnavailable});
+  EXPECT_EQ(Told(Kind::kWaiting), Subscribers{1});
+  respond_for_long(ReadReply{});
+  EXPECT_EQ(Told(Kind::kEnded), Subscribers{1});
+}
+
+TEST_F(PollTest, AMethodThatHasRespondedIsAwaited) {
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  Pass(10);
+  Reply(Sent(), "there is no method \"get\"", CallOutcome::kRejected);
+  EXPECT_EQ(Told(Kind::kWaiting), Subscribers{1});
+  Pass(100);
+  Reply(Sent(), "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+}
+
+TEST_F(PollTest, WithoutAChangeAReadRunsOncePerSecond) {
+  Activate(/*durable=*/false);
+  Receive(1, "get", PollHeader());
+  Run("time 1");
+  Take<AnswerMessage>();
+  Receive(1, "get", Having("time 1"));
+  Pass(999);
+  EXPECT_TRUE(Take<RunBatch>().empty());
+  Pass(1);
+  Run("time 2");
+  EXPECT_EQ(Take<AnswerMessage>().at(0).text, "time 2");
+  Receive(2, "add", std::nullopt);
+  Run("");
+  Receive(1, "get", Having("time 2"));
+  Pass(20);
+  EXPECT_EQ(Run("time 3"), 1U);
+}
+
+TEST_F(PollTest, ASubscriberDisplacesOnlyAnUnwatchedActor) {
+  Activate(/*durable=*/true, /*max_active=*/1);
+  Receive(1, "get", PollHeader());
+  Run("x");
+  hosting_.OnResponse(Respond(ReadReply{.registrations = {holder_}}), &env_);
+  for (const size_t stops : {0, 1}) {
+    Take<AnswerMessage>();
+    hosting_.Activate(ActorHostId(1), {.activate = "s", .poll = PollHeader()},
+                      {}, &env_);
+    EXPECT_EQ(Take<RunStop>().size(), stops);
+    Pass(2'000);
   }
+}
+
+TEST_F(PollTest, NewcomersDoNotTakeThePlaceOfASubscriber) {
+  Activate(/*durable=*/false);
+  for (uint64_t i = 1; i <= kWatchedRequestsMax; ++i) {
+    Receive(i, "get", PollHeader(), std::to_string(i));
+  }
+  Receive(1'000, "get", Having("x"));
+  EXPECT_TRUE(Take<AnswerMessage>().empty());
 }
 
 TEST_F(PollTest, EqualPollsShareARead) {

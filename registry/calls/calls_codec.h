@@ -51,7 +51,7 @@ struct PollHeader {
 struct ActorHeader {
   // If not empty, the request asks the addressed host to activate this key.
   // Then `method` is that of the first waiting call, and `retry` says that all
-  // hosts have refused.
+  // hosts have refused. With `poll`, a subscriber has found no room.
   std::string activate;
   std::string method;
   bool retry = false;  // an earlier attempt may have run

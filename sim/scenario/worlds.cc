@@ -139,6 +139,7 @@ Scenario DrawMessages(const SeedOptions& options, bool subscriptions) {
     if (spec.name != "actors") continue;
     spec.Set("messages", 1);
     spec.Set("subscriptions", subscriptions ? 1 : 0);
+    if (subscriptions && draws.Chance(200'000)) spec.Set("full_hosts", 1);
   }
   if (options.profile == Profile::kHealthy) scenario.plan.faults.clear();
   return scenario;

@@ -27,6 +27,7 @@ class ActorsWorkload : public ProgramWorkload {
                   .nested = spec.Has("nested"),
                   .messages = spec.Has("messages"),
                   .subscriptions = spec.Has("subscriptions"),
+                  .full_hosts = spec.Has("full_hosts"),
                   .accounts = host->scenario.config.accounts,
                   .memory = host->scenario.config.bounds.memory,
                   .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
@@ -126,6 +127,8 @@ const bool kActorsWorkload = RegisterWorkload(
                  .max = 1'000,
                  .most_drawn = 0,
                  .drawn_apart = true},
+                // The durable actors do not all fit, and only one is watched.
+                {.name = "full_hosts", .most_drawn = 0, .drawn_apart = true},
             },
         .registries = {kDurableType, kDurableHosts, kVolatileType,
                        kVolatileHosts, kJobs},

@@ -374,6 +374,10 @@ BUGS = [
          "parked_is_current"),
     _bug("subscriptions/message_reruns_no_read", "//registry/actors:actor_hosting.cc",
          "parked_is_current"),
+    _bug("subscriptions/parked_poll_is_blamed", "//registry/actors:actor_routes.cc",
+         "watch_ends_for_cause"),
+    _bug("subscriptions/subscriber_makes_no_room", "//registry/actors:actor_hosting.cc",
+         "watch_catches_up"),
     _bug("subscriptions/poll_not_confirmed", "//registry/actors:call_queues.cc",
          "watch_linearizable"),
 

@@ -32,6 +32,7 @@ struct HostingOptions {
   bool nested = false;
   bool messages = false;
   bool subscriptions = false;
+  bool full_hosts = false;
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
   std::vector<registry::Grant> other_grants;  // that other workloads need

@@ -58,6 +58,9 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   options.calls.silence = distance.Timeout(options.calls.silence);
   // Simulated reads rarely finish in the same turn.
   if (client.seed % 2 == 0) actors.confirm_interval = raft::Millis(100);
+  if (context_->options.subscriptions && client.seed % 3 == 0) {
+    actors.host_crashes_max = 1;
+  }
   if (context_->options.batch_items > 0) {
     actors.batch_items = context_->options.batch_items;
   }
@@ -103,6 +106,10 @@ void HostingProgram::UpdateHosts() {
           world_->distance.Timeout(raft::Millis(draws.Between(20, 500)));
     }
     if (host.limited) event.max_active = 1 + draws.Below(2);
+    if (durable && context_->options.full_hosts) {
+      host.limited = true;
+      event.max_active = process_ == context_->options.first_program ? 2 : 1;
+    }
     if (event.move_volatile) event.batches_max = 2;
     if (durable && context_->options.messages) {
       event.methods.insert(event.methods.end(), {kStubborn, kPoison});

@@ -22,7 +22,8 @@ Subscribers::Subscribers(HostingContext* context, registry::ProgramLink* link,
       link_(link),
       name_(options.client.nonce),
       lease_(options.client.session_ttl),
-      parks_polls_(options.actors.library >= registry::kSchedulingSince) {}
+      parks_polls_(options.actors.library >= registry::kSchedulingSince),
+      crashes_max_(options.actors.host_crashes_max) {}
 
 // Replacing a subscription by one with another request is what a chat does.
 void Subscribers::Act(Draws* draws) {
@@ -35,8 +36,8 @@ void Subscribers::Act(Draws* draws) {
   }
   if (!leaving.has_value() || draws->Chance(500'000)) {
     const char* type = draws->Chance(850'000) ? kDurableType : kVolatileType;
-    const std::string key =
-        ActorKey(draws->Below(1 + draws->Below(kActorKeys)));
+    const uint64_t keys = context_->options.full_hosts ? 1 : kActorKeys;
+    const std::string key = ActorKey(draws->Below(1 + draws->Below(keys)));
     const uint64_t what = draws->Below(20);
     const char* method = what == 0 ? kAppend : kGet;
     if (what == 1) method = kUnknownMethod;
@@ -69,7 +70,7 @@ void Subscribers::Observe(const registry::ProgramEvent& event,
       for (const auto id : changed->subscriptions) OnChanged(*changed, id);
     } else if (const auto* send =
                    std::get_if<registry::SendActorRequest>(&effect)) {
-      CheckPoll(send->request);
+      CheckPoll(*send);
     }
   }
   if (parks_polls_) CheckHosting(event, effects);
@@ -83,12 +84,24 @@ void Subscribers::OnEvent(const registry::ProgramEvent& event) {
   } else if (const auto* received =
                  std::get_if<registry::ResponseReceived>(&event)) {
     OnResponse(received->response);
+  } else if (const auto* link = std::get_if<registry::ActorLinkEvent>(&event)) {
+    if (link->channel == registry::ActorChannel::kPolls) OnPollLink(*link);
   } else if (const auto* call =
                  std::get_if<registry::ActorRequestReceived>(&event)) {
     const auto& poll = call->request.actor->poll;
     if (!poll.has_value() || !parks_polls_) return;
+    if (!call->request.actor->activate.empty()) return;
     held_[{call->ticket.connection, call->ticket.id}] = {
         std::stoull(call->request.text), poll->digest, call->request.process};
+  }
+}
+
+void Subscribers::OnPollLink(const registry::ActorLinkEvent& event) {
+  if (const auto* got = std::get_if<registry::MessageAnswered>(&event.what)) {
+    fresh_[got->address].erase(got->message.value());
+  } else if (const auto* end = std::get_if<registry::HostClosed>(&event.what)) {
+    for (const auto& [id, request] : fresh_[end->address]) ++cut_off_[request];
+    fresh_.erase(end->address);
   }
 }
 
@@ -129,7 +142,10 @@ void Subscribers::OnChanged(const registry::SubscriptionChanged& changed,
   } else {
     ++counts.ends;
     const bool may_deny = context_->options.accounts;
+    const bool blamed = error == registry::Error::kUnavailable &&
+                        changed.result.text != registry::kProgramEnds;
     if ((error == registry::Error::kInvalid && reads) ||
+        (blamed && cut_off_[subscriber.request] < crashes_max_) ||
         (error == registry::Error::kPermissionDenied && !may_deny)) {
       Fail("watch_ends_for_cause",
            "loses a subscription: " + changed.result.text);
@@ -159,8 +175,13 @@ void Subscribers::CheckResponse(Subscriber* subscriber,
   subscriber->version = version - all.begin();
 }
 
-void Subscribers::CheckPoll(const registry::CallRequest& poll) {
+void Subscribers::CheckPoll(const registry::SendActorRequest& send) {
+  const registry::CallRequest& poll = send.request;
   if (!poll.actor.has_value() || !poll.actor->poll.has_value()) return;
+  if (!poll.actor->activate.empty()) return;
+  if (poll.actor->poll->digest == 0) {
+    fresh_[send.address][poll.id] = std::stoull(poll.text);
+  }
   if (now_ + poll.actor->poll->wait <= looked_up_[poll.process] + lease_) {
     return;
   }

@@ -4,8 +4,8 @@
 //                         last, and the first includes all that was committed
 //                         before the subscription began
 //   watch_ends_for_cause  a Write method gives no response, a Read method ends
-//                         only by a denial, crashes or the exit, and nothing
-//                         follows the end
+//                         only by a denial, crashes during fresh polls or the
+//                         exit, and nothing follows the end
 //   watch_rechecks        a poll's wait ends within a lease of its lookup
 //   watch_writes_nothing  no poll runs as a write, unless its host has library
 //                         1.4, and a watched actor does not stop as idle
@@ -60,7 +60,8 @@ class Subscribers {
   void OnChanged(const registry::SubscriptionChanged& changed,
                  registry::SubscriptionId id);
   void CheckResponse(Subscriber* subscriber, const std::string& response);
-  void CheckPoll(const registry::CallRequest& poll);
+  void OnPollLink(const registry::ActorLinkEvent& event);
+  void CheckPoll(const registry::SendActorRequest& send);
   void CheckParked(const HeldPoll& poll);
   void CheckHosting(const registry::ProgramEvent& event,
                     const registry::ProgramEffects& effects);
@@ -71,10 +72,14 @@ class Subscribers {
   const std::string name_;
   const raft::Duration lease_;
   const bool parks_polls_;
+  const uint64_t crashes_max_;
   raft::Time now_;
   uint64_t last_id_ = 0;
   std::map<registry::SubscriptionId, Subscriber> subscribers_;
   std::map<registry::Pid, raft::Time> looked_up_;
+  // The requests of the unanswered polls without a digest, by address and id.
+  std::map<std::string, std::map<uint64_t, uint64_t>> fresh_;
+  std::map<uint64_t, uint64_t> cut_off_;  // counts such polls, by request
   std::map<Ticket, HeldPoll> held_;
   std::map<std::string, size_t> saved_;  // the newest version of each key
 };
