@@ -146,6 +146,19 @@ void Client::OnLeaderNamed(const ResponseReceived& event,
       linked != members.end() ? linked->node : check_.first_named.second;
   if (status->leader == suspect && suspect.valid()) {
     check_.followed = std::max(check_.followed, status->term);
+    // Slow links to its followers may delay the leader's confirmations. Its
+    // status needs none, and shows whether this client's own link works.
+    const raft::Time late =
+        since + raft::Duration(options_.attempt_timeout.value() / 3);
+    const auto is_awaited = [this](const SessionState& session) {
+      return session.keep_alive_outstanding &&
+             now_ < session.lease_start + session.ttl;
+    };
+    if (!detour.has_value() && now_ >= late &&
+        command_lane().outstanding.rbegin()->second.sent < late &&
+        std::ranges::any_of(sessions_, is_awaited)) {
+      Emit(&command_lane(), KeepAliveAttempt{}, StatusRequest{}, effects);
+    }
   }
   // Such a request cannot be repeated, and may itself have changed the leader.
   const auto is_about_cluster = [](const auto& call) {

@@ -94,6 +94,24 @@ TEST_F(LeaderCheckTest, ASlowLeaderKeepsItsRequests) {
   EXPECT_EQ(hand.ResultOf(1), Error::kOk);
 }
 
+TEST_F(LeaderCheckTest, ALeaderThatConfirmsSlowlyKeepsItsClient) {
+  const raft::NodeId node{1, 1};
+  StatusReply status{.term = raft::Term(1)};
+  status.leader = node;
+  status.members.push_back({.node = node, .client_address = leader});
+  opened = leader_link;
+  while (hand.now < Time(0) + Millis(8'000)) {
+    hand.RunTo(hand.now + Millis(10));
+    if (std::exchange(opened, hand.link) != hand.link) hand.Open();
+    for (const ClientRequest& request : std::exchange(hand.requests, {})) {
+      if (!std::holds_alternative<StatusRequest>(request.body)) continue;
+      hand.Step(ResponseReceived{leader_link, {request.id, status}});
+      hand.Answer(request, status);
+    }
+  }
+  EXPECT_EQ(std::ranges::count(hand.closes, leader_link), 0);
+}
+
 TEST_F(LeaderCheckTest, AnOutdatedMemberDoesNotSendTheClientBack) {
   RunWithLeader(leader, raft::Term(6), hand.now + Millis(400));
   RunWithLeader(Follower(), raft::Term(5), hand.now + Millis(400));
