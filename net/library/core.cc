@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/library/closed_completion.h"
 #include "net/library/endpoints.h"
 #include "net/library/guarded.h"
 #include "net/library/protobuf_check.h"
@@ -225,14 +226,19 @@ void Core::RunCallback(const char* what, NameText about, Each then,
     // What the function has captured ends here. On the background thread, a
     // destructor that asks the cluster would wait for itself.
     const Each function = std::exchange(*then, nullptr);
-    Guard(what, about, [&] { function(*result); });
+    Complete(what, about, *result, function);
   });
 }
 
-void Core::Guard(const char* what, const NameText& about,
-                 const std::function<void()>& function) {
+void Core::Complete(const char* what, const NameText& about,
+                    const Answer& result, const Each& then) {
+  std::optional<ClosedCompletion> closed;
+  const auto refusal =
+      closed_ ? closed.emplace().Begin(what, about, result) : nullptr;
+  const Answer& passed = refusal != nullptr ? *refusal : result;
   CallGuarded(
-      what, about, [this](const Answer& thrown) { Report(thrown); }, function);
+      what, about, [this](const Answer& thrown) { Report(thrown); },
+      [&] { then(passed); });
 }
 
 std::shared_ptr<HeldState> Core::Hold(const NameText& name,

@@ -151,9 +151,11 @@ class Core {
     RunCallback(what, std::move(about), std::move(then),
                 std::make_shared<const Answer>(std::move(result)));
   }
-  // See CallGuarded.
-  void Guard(const char* what, const NameText& about,
-             const std::function<void()>& function);
+  // Passes `result` to a callback, as CallGuarded does. A closed client may
+  // pass another result; see RestartCount.
+  void Complete(const char* what, const NameText& about, const Answer& result,
+                const Each& then);
+  bool closing() const { return closing_; }
 
   // Cancels all waits for names and changes, lets running callbacks finish,
   // releases all names and stops the threads. Blocked and later calls fail.
@@ -225,7 +227,7 @@ class Core {
   std::vector<std::shared_ptr<HostedActors>> hosts_;  // guarded by mutex_
   // Guarded by mutex_; runs after threads_ ends.
   std::vector<std::function<void()>> late_;
-  bool closed_ = false;  // guarded by mutex_
+  std::atomic<bool> closed_ = false;  // set under mutex_
   std::atomic<bool> closing_ = false;
   std::atomic<bool> functions_run_ = true;  // until Close has waited for them
   std::unique_ptr<Background> background_;

@@ -174,7 +174,7 @@ void Core::CallThen(const NameText& name, std::string_view text,
     RunCallback([this, call] {
       // As in RunCallback, what the function has captured ends here.
       const Each function = std::move(call->then);
-      Guard("CallThen", call->name, [&] { function(call->answer); });
+      Complete("CallThen", call->name, call->answer, function);
     });
   };
   if (following->answer.code != Code::kOk) return finish(following);
@@ -187,7 +187,8 @@ void Core::CallThen(const NameText& name, std::string_view text,
             finish(following);
           },
           method)) {
-    following->then(TheClientHasEnded());
+    following->answer = TheClientHasEnded();
+    finish(following);
   }
 }
 

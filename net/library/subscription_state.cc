@@ -110,14 +110,24 @@ void SubscriptionState::Dispatch(std::unique_lock<std::mutex> lock) {
   }
 }
 
-void SubscriptionState::RunThen(Callback then, Delivery delivery) {
-  core_->RunCallback([self = shared_from_this(), delivery = std::move(delivery),
-                      then = std::make_shared<Callback>(
-                          std::move(then))]() mutable {
-    // As in Core::RunCallback, what the function has captured ends here.
-    const Callback function = std::exchange(*then, nullptr);
-    self->core_->Guard("NextThen", self->name_, [&] { function(&delivery); });
+void SubscriptionState::Deliver(const char* what, const Callback& callback,
+                                Delivery* delivery) {
+  core_->Complete(what, name_, *delivery->result, [&](const Answer& result) {
+    if (&result != delivery->result.get()) {
+      delivery->result = std::make_shared<const Answer>(result);
+    }
+    callback(delivery);
   });
+}
+
+void SubscriptionState::RunThen(Callback then, Delivery delivery) {
+  core_->RunCallback(
+      [self = shared_from_this(), delivery = std::move(delivery),
+       then = std::make_shared<Callback>(std::move(then))]() mutable {
+        // As in Core::RunCallback, what the function has captured ends here.
+        const Callback function = std::exchange(*then, nullptr);
+        self->Deliver("NextThen", function, &delivery);
+      });
 }
 
 // Runs one call, so that a busy subscriber lets the others take their turns.
@@ -128,7 +138,7 @@ void SubscriptionState::RunEach() {
   delivery.result = delivery.last ? end_ : std::exchange(latest_, nullptr);
   if (!canceled_) {
     lock.unlock();
-    core_->Guard("Watch", name_, [&] { each_(&delivery); });
+    Deliver("Watch", each_, &delivery);
     lock.lock();
   }
   running_ = false;

@@ -63,6 +63,8 @@ class SubscriptionState
   void Dispatch(std::unique_lock<std::mutex> lock);
   void RunEach();
   void RunThen(Callback then, Delivery delivery);
+  // Runs without the lock.
+  void Deliver(const char* what, const Callback& callback, Delivery* delivery);
   // Requires the lock.
   void End(std::shared_ptr<const Answer> why);
 

@@ -242,5 +242,36 @@ TEST_F(SubscriptionsTest, AsioRunsTheHandlersAndCancelsWaits) {
       Has(responses_.Take().error(), Code::kOutcomeUnknown, "canceled"));
 }
 
+Detached Retry(Actors actors, Channel<Error>* errors) {
+  Error error{.code = Code::kUnavailable};
+  while (error.code == Code::kUnavailable) {
+    error = (co_await AsyncCall(actors, "k", "get", "")).error();
+  }
+  errors->Put(error);
+}
+
+asio::awaitable<void> RetryOnLoop(Actors actors, Channel<Error>* errors) {
+  Error error{.code = Code::kUnavailable};
+  while (error.code == Code::kUnavailable) {
+    error = co_await AsyncSend(actors, "k", "add", "", asio::use_awaitable);
+  }
+  errors->Put(error);
+}
+
+TEST_F(SubscriptionsTest, RetryingCoroutinesEndWithTheirClient) {
+  asio::io_context loop;
+  std::optional<Client> client(
+      Options{.endpoints = ServerForTests().endpoint()});
+  const Actors actors(*client, "notes");
+  Retry(actors, &errors_);
+  client.reset();
+  Retry(actors, &errors_);
+  asio::co_spawn(loop, RetryOnLoop(actors, &errors_), asio::detached);
+  loop.run();
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_TRUE(Has(errors_.Take(), Code::kInvalid, "100 times"));
+  }
+}
+
 }  // namespace
 }  // namespace raregistry

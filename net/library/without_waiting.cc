@@ -44,6 +44,10 @@ void DeliverError(const SubscriptionState::Callback& callback, Answer error) {
 
 }  // namespace
 
+bool IsClientClosed(const Registry* registry) noexcept {
+  return CheckHandle(registry).code != Code::kOk || registry->core->closing();
+}
+
 Held* BeginHold(Registry* registry, std::string_view key, Data value,
                 bool lock) noexcept {
   if (CheckHandle(registry).code != Code::kOk) {

@@ -494,6 +494,8 @@ class Actors {
   // - kUnavailable: Nothing was discarded.
   // - kOutcomeUnknown: The message may have been discarded, or may still be.
   [[nodiscard]] Error Cancel(std::string_view key, uint64_t id) const;
+  // Like UniqueRegistry::client_closed.
+  bool client_closed() const;
 
  private:
   std::shared_ptr<internal::Registry> registry_;

@@ -493,6 +493,10 @@ inline void Actors::CallThen(std::string_view key, std::string_view method,
                           std::make_shared<internal::Then>(std::move(then)));
 }
 
+inline bool Actors::client_closed() const {
+  return internal::IsClientClosed(registry_.get());
+}
+
 inline Error ActorHost::error() const {
   return internal::ToError(
       internal::Own(internal::ErrorOfHost(host_.get())).get());

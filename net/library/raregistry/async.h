@@ -35,6 +35,8 @@
 
 namespace raregistry {
 inline namespace v1 {
+// Object files from release 1.5 have these functions with other return types.
+inline namespace async2 {
 
 // Actors::Call.
 template <typename Request, typename Response, typename Token = Await>
@@ -121,6 +123,7 @@ auto AsyncWait(const Held& held, Token&& token = {}) {
 template <typename Token = Await>
 void AsyncWait(const Held&& held, Token&& token = {}) = delete;
 
+}  // namespace async2
 }  // namespace v1
 }  // namespace raregistry
 

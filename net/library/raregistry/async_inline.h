@@ -50,37 +50,56 @@ struct NextCanceler {
 // The result may arrive before `start` returns. Whichever of the two is later
 // continues the coroutine.
 template <typename T, typename Start>
-class [[nodiscard]] Awaiter {
+class [[nodiscard]] CallbackAwaiter {
  public:
-  explicit Awaiter(Start start) : start_(std::move(start)) {}
+  explicit CallbackAwaiter(Start start) : start_(std::move(start)) {}
   // Some coroutine types move an awaiter before they await it.
-  Awaiter(Awaiter&& other) noexcept : start_(std::move(other.start_)) {}
+  CallbackAwaiter(CallbackAwaiter&& other) noexcept
+      : start_(std::move(other.start_)) {}
 
   // NOLINTBEGIN(readability-identifier-naming): the language fixes these names
   bool await_ready() const { return false; }
   bool await_suspend(std::coroutine_handle<> coroutine) {
     start_([this, coroutine](T value) {
       result_.emplace(std::move(value));
+      depth_ = CompletionDepth();
       if (one_done_.exchange(true)) coroutine.resume();
     });
-    return !one_done_.exchange(true);
+    if (!one_done_.exchange(true)) return true;
+    if (depth_ != 1) return false;
+    // The client is closed, and no other completion encloses this one. The
+    // coroutine continues inside it, so that the library can count its retries.
+    ContinueCompletion(1, &Resume, coroutine.address());
+    return true;
   }
   T await_resume() { return *std::move(result_); }
   // NOLINTEND(readability-identifier-naming)
 
  private:
+  static void Resume(void* coroutine) {
+    std::coroutine_handle<>::from_address(coroutine).resume();
+  }
+
   Start start_;
+  int depth_ = 0;
   std::optional<T> result_;
   std::atomic<bool> one_done_ = false;
 };
 
 template <typename T, typename Start, typename Cancel>
-Awaiter<T, Start> Async(Start start, Cancel /*if_canceled*/, Await /*token*/) {
-  return Awaiter<T, Start>(std::move(start));
+CallbackAwaiter<T, Start> Async(Start start, Cancel /*if_canceled*/,
+                                Await /*token*/) {
+  return CallbackAwaiter<T, Start>(std::move(start));
 }
 
 #ifdef RAREGISTRY_ASIO_NAMESPACE
 namespace io = RAREGISTRY_ASIO_NAMESPACE;
+
+template <typename F>
+void ContinueCompletion(int depth, F function) {
+  ContinueCompletion(
+      depth, [](void* erased) { (*static_cast<F*>(erased))(); }, &function);
+}
 
 // The first of the result and the cancellation completes the operation.
 template <typename T, typename Handler>
@@ -94,9 +113,10 @@ class PendingHandler {
     if (completed_.exchange(true)) return;
     const auto work = std::move(work_);
     io::post(work.get_executor(), [handler = std::move(handler_),
-                                   value = std::move(value)]() mutable {
+                                   value = std::move(value),
+                                   depth = CompletionDepth()]() mutable {
       io::get_associated_cancellation_slot(handler).clear();
-      std::move(handler)(std::move(value));
+      ContinueCompletion(depth, [&] { std::move(handler)(std::move(value)); });
     });
   }
 

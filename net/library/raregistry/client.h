@@ -313,6 +313,9 @@ class UniqueRegistry {
   // name. The messages from one thread to one server may be lost, but are never
   // reordered.
   Error Send(std::string_view key, std::string_view message) const;
+  // Returns whether ~Client has begun, or the Client belongs to a parent
+  // process. Stop retrying after kUnavailable once this is true.
+  bool client_closed() const;
 
  private:
   friend class Client;
@@ -352,6 +355,7 @@ class DuplicateRegistry {
   // Returns each key once, however many holders it has.
   Result<std::vector<std::string>> Keys(std::string_view prefix = {}) const;
   // These functions behave like those of UniqueRegistry.
+  bool client_closed() const;
   Held BeginHold(std::string_view key, Value value = {}) const;
   void LookupThen(
       std::string_view key,
@@ -469,6 +473,9 @@ struct Options {
 // A connection to a cluster. Objects that a Client has returned may outlive it,
 // but their calls then fail with kUnavailable. In a forked child, all calls
 // through the parent's Client fail with kUnavailable too.
+// UniqueRegistry::client_closed tells these cases from an outage. If a
+// destroyed Client's callbacks restart an asynchronous operation 100 times in a
+// row, the operation fails with kInvalid.
 class Client {
  public:
   // Does not wait for the cluster, and cannot fail.

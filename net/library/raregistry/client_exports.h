@@ -75,6 +75,12 @@ void Close(Client* client) noexcept;
 Registry* OpenRegistry(Client* client, std::string_view name,
                        bool unique) noexcept;
 void Close(Registry* registry) noexcept;
+bool IsClientClosed(const Registry* registry) noexcept;
+// How many completions of a closed client have led to the calling code.
+int CompletionDepth() noexcept;
+// Calls `function` as a part of such a completion, and passes on its
+// exceptions.
+void ContinueCompletion(int depth, void (*function)(void*), void* context);
 
 Held* Hold(Registry* registry, std::string_view key, Data value) noexcept;
 void GiveBack(Held* held) noexcept;

@@ -109,6 +109,13 @@ void LookupThen(Registry* registry, std::string_view key,
 }
 }  // namespace internal
 
+inline bool UniqueRegistry::client_closed() const {
+  return internal::IsClientClosed(registry_.get());
+}
+inline bool DuplicateRegistry::client_closed() const {
+  return internal::IsClientClosed(registry_.get());
+}
+
 inline Held UniqueRegistry::Hold(std::string_view key, Value value) const {
   return Held(internal::HoldShared(registry_.get(), key, value));
 }

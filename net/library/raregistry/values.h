@@ -73,7 +73,8 @@ enum class Code {
   // The request cannot succeed, for example because a key is too long, a value
   // is not an integer, or the registry is of the other kind.
   kInvalid,
-  // The request certainly had no effect. Try again later.
+  // The request certainly had no effect. Try again later, unless the registry
+  // or Actors object says client_closed().
   kUnavailable,
   // The request may or may not have taken effect. It may also still take effect
   // when the network recovers.

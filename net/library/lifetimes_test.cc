@@ -1,0 +1,87 @@
+// How callbacks and handles end, and what the program is told about it.
+#include <raregistry/actors.h>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <latch>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "net/library/actors_for_tests.h"
+#include "net/library/restart_count.h"
+#include "net/library/server_for_tests.h"
+
+namespace raregistry {
+namespace {
+
+class LifetimesTest : public testing::Test {
+ protected:
+  Options Reporting() {
+    Options options = InMemory();
+    options.report = reports_.Sink();
+    return options;
+  }
+
+  Channel<Error> reports_;
+  Channel<Error> errors_;
+  std::optional<Client> client_{Reporting()};
+  Actors actors_{*client_, "notes"};
+  UniqueRegistry names_ = client_->Unique("names");
+};
+
+TEST(RestartCountTest, CountsNestingAndRepetitionButNoFanOut) {
+  internal::RestartCount nested;
+  internal::RestartCount repeated;
+  internal::RestartCount fan_out;
+  for (int i = 0; i < 200; ++i) {
+    EXPECT_EQ(nested.Begin(std::to_string(i)), i >= 100);
+    EXPECT_EQ(repeated.Begin("same"), i >= 100);
+    repeated.set_depth(1);
+    EXPECT_FALSE(fan_out.Begin(std::to_string(i)));
+    fan_out.set_depth(1);
+  }
+}
+
+TEST_F(LifetimesTest, OnlyEndlessRetriesOfAClosedClientGetAnotherCode) {
+  auto watch = actors_.Watch("k", "get");
+  const Held held = names_.Hold("k");
+  EXPECT_FALSE(actors_.client_closed() || names_.client_closed());
+  client_.reset();
+  EXPECT_TRUE(actors_.client_closed() && names_.client_closed());
+
+  std::function<void(Error)> then;
+  const auto pass = [&](const auto& result) { then(result.error()); };
+  const std::vector<std::function<void()>> starts = {
+      [&] { actors_.CallThen("k", "get", "", pass); },
+      [&] { actors_.SendThen("k", "add", "", then); },
+      [&] { static_cast<void>(actors_.Watch("k", "get", "", pass)); },
+      [&] { names_.CallThen("k", "", pass); },
+      [&] { names_.LookupThen("k", pass); },
+      [&] { watch.NextThen(pass); },
+      [&] { held.WaitThen(then); }};
+  for (const auto& start : starts) {
+    int restarts = 0;
+    then = [&](const Error& error) {
+      if (error.code != Code::kUnavailable) return errors_.Put(error);
+      ++restarts;
+      start();
+    };
+    start();
+    EXPECT_EQ(restarts, 100);
+    EXPECT_TRUE(Has(errors_.Take(), Code::kInvalid, "client_closed()"));
+    then = errors_.Sink();
+    for (int i = 0; i < 200; ++i) {
+      start();
+      ASSERT_TRUE(Has(errors_.Take(), Code::kUnavailable));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace raregistry

@@ -1,0 +1,43 @@
+// RestartCount detects an operation that a closed client's completions restart
+// without end. It is pure, and lives as long as the outermost completion.
+//
+// A closed client completes each operation inside the call that starts it. A
+// retrying callback therefore nests completions. A retrying coroutine instead
+// starts the same operation repeatedly inside one completion.
+#ifndef RAREGISTRY_NET_LIBRARY_RESTART_COUNT_H_
+#define RAREGISTRY_NET_LIBRARY_RESTART_COUNT_H_
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+class RestartCount {
+ public:
+  static constexpr int kRestartsMax = 100;
+
+  // A completion begins. Returns whether its operation has reached the limit.
+  bool Begin(const std::string& operation) {
+    int& starts = starts_[operation];
+    const int restarts = std::max(depth_++, starts);
+    if (starts < kRestartsMax) ++starts;
+    return restarts >= kRestartsMax;
+  }
+  // The number of completions that have led to the running code.
+  int depth() const { return depth_; }
+  // Ends a completion, or continues one that began elsewhere.
+  void set_depth(int depth) { depth_ = depth; }
+
+ private:
+  int depth_ = 0;
+  std::map<std::string, int> starts_;
+};
+
+}  // namespace internal
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RESTART_COUNT_H_
