@@ -171,6 +171,12 @@ void Close(ActorHost* host) noexcept {
   delete host;
 }
 
+bool CancelAndWait(ActorHost* host) noexcept {
+  if (!IsUsableHost(host)) return true;
+  const ActorHost copy = *host;  // A handler may destroy it.
+  return copy.core->EndHost(copy.actors);
+}
+
 const Answer* ErrorOfHost(const ActorHost* host) noexcept {
   if (host == nullptr) {
     return Give(Problem(Code::kNotFound,

@@ -210,6 +210,17 @@ void GiveBack(Held* held) noexcept {
   delete held;
 }
 
+// Each CancelAndWait copies its handle, which a callback may destroy.
+bool CancelAndWait(Held* held) noexcept {
+  if (held == nullptr || held->core == nullptr) return true;
+  if (held->core->InForkedChild()) return true;
+  const Held copy = *held;
+  copy.core->held_objects().Remove(copy.state.get());
+  copy.state->Cancel();
+  if (copy.id != registry::HeldId()) copy.core->GiveBack(copy.id);
+  return copy.state->callbacks()->Wait();
+}
+
 bool IsHeld(const Held* held) noexcept {
   if (held == nullptr || held->core == nullptr) return false;
   return !held->core->InForkedChild() && held->state->IsHeld();
@@ -525,6 +536,15 @@ void EndWatch(View* view) noexcept {
     view->core->EndWatch(view->watch);
   }
   delete view;
+}
+
+bool CancelAndWait(View* view) noexcept {
+  if (view == nullptr || view->core == nullptr) return true;
+  if (InForkedChild(*view)) return true;
+  const View copy = *view;
+  copy.state->Cancel();
+  copy.core->EndWatch(copy.watch);
+  return copy.state->WaitForCallback();
 }
 
 const Answer* Seen(const View* view, std::string_view key,

@@ -99,8 +99,10 @@ Core::Core(Settings settings)
     sigset_t all;
     sigfillset(&all);
     thread_ =
-        StartThread("rareg-client", all,
-                    [background = background_.get()] { background->Run(); });
+        StartThread("rareg-client", all, [background = background_.get()] {
+          const CallbackScope scope(&CallbackScope::kEveryHandle);
+          background->Run();
+        });
   } catch (const std::exception&) {
     // Out of descriptors, say: told below.
   }
@@ -215,19 +217,24 @@ bool Core::DoLater(std::function<void()> work) {
   return !closed_;
 }
 
-void Core::RunCallback(const std::function<void()>& work) {
-  if (!threads_.RunShort(work) && !DoLater(work)) work();
+void Core::RunCallback(const std::function<void()>& work, Callbacks* of) {
+  if (threads_.RunShort(work)) return;
+  if (closed_) return work();
+  const std::function<void()> later = of == nullptr ? work : of->Offer(work);
+  if (!DoLater(later)) later();
 }
 
 void Core::RunCallback(const char* what, NameText about, Each then,
-                       std::shared_ptr<const Answer> result) {
-  RunCallback([this, what, about = std::move(about), result = std::move(result),
+                       Answer result, Callbacks* of) {
+  auto work = [this, what, about = std::move(about),
+               result = std::make_shared<const Answer>(std::move(result)),
                then = std::make_shared<Each>(std::move(then))] {
     // What the function has captured ends here. On the background thread, a
     // destructor that asks the cluster would wait for itself.
     const Each function = std::exchange(*then, nullptr);
     Complete(what, about, *result, function);
-  });
+  };
+  RunCallback(std::move(work), of);
 }
 
 void Core::Complete(const char* what, const NameText& about,
@@ -277,9 +284,11 @@ std::shared_ptr<HeldState> Core::BeginHold(const NameText& name,
 
 void Core::WaitThen(const std::shared_ptr<HeldState>& state, Each then) {
   const bool waits =
-      state->WaitThen([this, name = state->name(),
-                       then = std::move(then)](const Answer& result) mutable {
-        RunCallback("WaitThen", name, std::exchange(then, nullptr), result);
+      state->WaitThen([this, name = state->name(), of = state->callbacks(),
+                       then = state->callbacks()->Track(std::move(then))](
+                          const Answer& result) mutable {
+        RunCallback("WaitThen", name, std::exchange(then, nullptr), result,
+                    of.get());
       });
   if (!waits || state->token() == 0) return;
   Post([state](Background* background) { background->AwaitLease(state); });
@@ -451,8 +460,8 @@ std::shared_ptr<ViewState> Core::Watch(const NameText& name,
   *watch = ++last_watch_;
   std::shared_ptr<Watcher> watcher;
   if (each != nullptr) {
-    watcher = std::make_shared<Watcher>(workers_.Add(), name, std::move(each),
-                                        std::nullopt);
+    watcher = std::make_shared<Watcher>(
+        workers_.Add(), name, state->Track(std::move(each)), std::nullopt);
   }
   registry::WatchNames names{.view = registry::ViewId(*watch),
                              .registry = name.registry,

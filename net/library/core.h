@@ -110,8 +110,9 @@ class Core {
   Answer CancelMessage(const NameText& name, registry::ActorMessageId id);
   std::shared_ptr<HostedActors> Host(HostSettings settings);
   Answer Drain(HostedActors& host, int64_t timeout_ms);
-  // Drains the host, and waits for its handlers and hooks.
-  void EndHost(const std::shared_ptr<HostedActors>& host);
+  // Drains the host, and waits for its handlers and hooks. Returns false
+  // without waiting if that would deadlock.
+  bool EndHost(const std::shared_ptr<HostedActors>& host);
 
   // These wait for the result. They require that invalid() is kOk.
   registry::CallResult Exchange(registry::AskAboutName ask);
@@ -143,14 +144,10 @@ class Core {
   // Runs `work` on the background thread; false once the client has ended.
   bool Post(std::function<void(Background*)> work);
   // These run a callback of the program on the pool. Once the pool has ended,
-  // Close runs it, and after that the calling thread does.
-  void RunCallback(const std::function<void()>& work);
-  void RunCallback(const char* what, NameText about, Each then,
-                   std::shared_ptr<const Answer> result);
-  void RunCallback(const char* what, NameText about, Each then, Answer result) {
-    RunCallback(what, std::move(about), std::move(then),
-                std::make_shared<const Answer>(std::move(result)));
-  }
+  // Close or a wait for `of` runs it, and after that the calling thread does.
+  void RunCallback(const std::function<void()>& work, Callbacks* of = nullptr);
+  void RunCallback(const char* what, NameText about, Each then, Answer result,
+                   Callbacks* of = nullptr);
   // Passes `result` to a callback, as CallGuarded does. A closed client may
   // pass another result; see RestartCount.
   void Complete(const char* what, const NameText& about, const Answer& result,

@@ -163,9 +163,11 @@ Answer Core::Drain(HostedActors& host, int64_t timeout_ms) {
   return StillDraining(host.type(), host.state(), Trouble());
 }
 
-void Core::EndHost(const std::shared_ptr<HostedActors>& host) {
-  const bool drained = Drain(*host, INT64_MAX).code == Code::kOk;
-  if (host->RunsOnThisThread()) return;  // Close finishes the host
+bool Core::EndHost(const std::shared_ptr<HostedActors>& host) {
+  const CallbackWait wait(host.get());
+  const bool waits = wait.allowed() && !host->RunsOnThisThread();
+  const bool drained = Drain(*host, waits ? INT64_MAX : 0).code == Code::kOk;
+  if (!waits) return false;  // Close finishes the host
   if (!drained && host->busy()) {
     Report(Problem(Code::kWaiting,
                    "The destructor of raregistry::ActorHost is waiting for a "
@@ -175,6 +177,7 @@ void Core::EndHost(const std::shared_ptr<HostedActors>& host) {
   host->Finish();
   const std::lock_guard lock(mutex_);
   std::erase(hosts_, host);
+  return true;
 }
 
 void Core::FinishHosts() {

@@ -80,6 +80,7 @@ std::shared_ptr<HeldState> Core::Start(const NameText& name, bool waits,
     state->Over(std::move(wrong));
     return state;
   }
+  plan.function.ticket = state->callbacks()->NewTicket();
   *held = registry::HeldId(++last_held_);
   const registry::HoldName hold{
       .held = *held,

@@ -51,13 +51,23 @@ bool HeldState::EndWaits() {
 }
 
 void HeldState::CancelWaits() {
+  FailWaits(std::unique_lock(mutex_), "destroyed");
+}
+
+void HeldState::Cancel() {
   std::unique_lock<std::mutex> lock(mutex_);
+  over_ = Problem(Code::kNotFound,
+                  QuotedName(name_) + " has been released by CancelAndWait.");
+  FailWaits(std::move(lock), "canceled");
+}
+
+void HeldState::FailWaits(std::unique_lock<std::mutex> lock, const char* how) {
   const std::vector<Then> waits = std::exchange(waits_, {});
   lock.unlock();
   for (const Then& then : waits) {
     then(Problem(
         Code::kUnavailable,
-        "The Held object for " + QuotedName(name_) + " has been destroyed."));
+        "The Held object for " + QuotedName(name_) + " has been " + how + "."));
   }
 }
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/library/callbacks.h"
 #include "net/library/condition.h"
 #include "net/library/result.h"
 
@@ -34,6 +35,7 @@ class HeldState {
 
   const NameText& name() const { return name_; }
   HeldFor use() const { return use_; }
+  const std::shared_ptr<Callbacks>& callbacks() const { return callbacks_; }
   void Won(std::shared_ptr<const SessionClock> session, uint64_t token);
   // Another program holds the name now, and this program waits in the queue.
   void Queued();
@@ -46,6 +48,8 @@ class HeldState {
   // Ends those waits if they are over. Returns whether one remains.
   bool EndWaits();
   void CancelWaits();
+  // Like CancelWaits, for a Held that still exists. Later waits get kNotFound.
+  void Cancel();
 
   bool IsHeld() const;
   // `trouble` says why no member is reachable, or is empty.
@@ -54,9 +58,11 @@ class HeldState {
 
  private:
   bool IsHeldUnderLock() const;
+  void FailWaits(std::unique_lock<std::mutex> lock, const char* how);
 
   const NameText name_;
   const HeldFor use_;
+  const std::shared_ptr<Callbacks> callbacks_ = std::make_shared<Callbacks>();
   mutable std::mutex mutex_;
   Condition decided_;
   std::shared_ptr<const SessionClock> session_;  // of the registration

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "net/library/actor_errors.h"
+#include "net/library/callbacks.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/simulation_events.h"
 #include "registry/actors/batch_execution.h"
@@ -46,6 +47,7 @@ class HostedActors::Task {
 
   void Run() {
     if (taken_.exchange(true)) return;
+    const CallbackScope scope(host_.get());
     running_actor = std::visit([](auto& work) { return work.process; }, work_);
     const auto* batch = std::get_if<registry::RunBatch>(&work_);
     ActorTaskDone done =

@@ -123,6 +123,7 @@ void HostedServer::Wake(std::unique_lock<std::mutex> lock) {
   }
   lock.lock();
   working_ = false;
+  LackThread(*next);
 }
 
 void HostedServer::WakeInTurn() {
@@ -132,9 +133,16 @@ void HostedServer::WakeInTurn() {
     job_ = threads_->Queue([self = shared_from_this()] { self->Work(); },
                            IsStop(*next));
     working_ = job_ != 0;
+    if (!working_) LackThread(*next);
   } else if (IsStop(*next)) {
     threads_->MarkStop(job_);
   }
+}
+
+// A callback starts a server during ~Client, and then waits for its end. No
+// thread disposes of that server until the callback has returned.
+void HostedServer::LackThread(Action next) {
+  if (next == Action::kDispose) function_.ticket = nullptr;
 }
 
 void HostedServer::Work() {
@@ -157,6 +165,7 @@ void HostedServer::Work() {
 }
 
 void HostedServer::Perform(const Step& step) {
+  const CallbackScope scope(function_.ticket.get());
   switch (step.action) {
     case Action::kStart:
       return Start(step);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/library/callbacks.h"
 #include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "registry/calls/calls_receiver.h"
@@ -73,6 +74,8 @@ struct ServerFunction {
   bool is_plain = false;  // it was not given as a ServerSpec
   std::function<void(const ServerEvent&)> on_start;  // may be empty
   std::function<void(const ServerEvent&)> on_stop;   // may be empty
+  // This is the last member, so that an assignment releases it last.
+  Callbacks::Ticket ticket;
 };
 
 // All arguments of Start or Standby.
@@ -124,7 +127,8 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   using Step = registry::ServerLife::Step;
 
   void Wake(std::unique_lock<std::mutex> lock);
-  void WakeInTurn();  // under the lock
+  void WakeInTurn();                                   // under the lock
+  void LackThread(registry::ServerLife::Action next);  // under the lock
   void Work();
   // These run without the lock.
   void Perform(const Step& step);

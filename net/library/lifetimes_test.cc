@@ -16,6 +16,7 @@
 #include "net/library/actors_for_tests.h"
 #include "net/library/restart_count.h"
 #include "net/library/server_for_tests.h"
+#include "net/library/wait_graph.h"
 
 namespace raregistry {
 namespace {
@@ -81,6 +82,37 @@ TEST_F(LifetimesTest, OnlyEndlessRetriesOfAClosedClientGetAnotherCode) {
       ASSERT_TRUE(Has(errors_.Take(), Code::kUnavailable));
     }
   }
+}
+
+TEST(WaitGraphTest, RefusesOnlyTheWaitThatClosesACycle) {
+  const int a = 1, b = 2, c = 3, d = 4;
+  internal::WaitGraph graph;
+  EXPECT_FALSE(graph.Add({&b, &a}, &a));
+  EXPECT_TRUE(graph.Add({&a}, &b));
+  EXPECT_TRUE(graph.Add({&a}, &b)) << "from a second thread";
+  EXPECT_TRUE(graph.Add({&b}, &c));
+  EXPECT_TRUE(graph.Add({&d}, &a));
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_FALSE(graph.Add({&c}, &a));
+    graph.Remove({&a}, &b);
+  }
+  EXPECT_TRUE(graph.Add({&c}, &a));
+}
+
+TEST_F(LifetimesTest, ACallbackThatOwnsItsHandleDoesNotWaitForItself) {
+  struct Owner {
+    ~Owner() { waited->Put(watch.CancelAndWait()); }
+    Channel<bool>* waited = nullptr;
+    Subscription<std::string> watch;
+  };
+  Channel<bool> waited;
+  auto owner = std::make_shared<Owner>();
+  owner->waited = &waited;
+  owner->watch = actors_.Watch("k", "get");
+  owner->watch.NextThen([owner](const auto&) {});
+  owner = nullptr;
+  const ActorHost host = actors_.Host(Notes());
+  EXPECT_FALSE(waited.Take());
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ SubscriptionState::SubscriptionState(Core* core, Watched watched, Callback each)
       method_(std::move(watched.method)),
       has_each_(each != nullptr),
       request_(std::move(watched.request)),
-      each_(std::move(each)) {}
+      each_(callbacks_->Track(std::move(each))) {}
 
 void SubscriptionState::Begin() { Subscribe(std::unique_lock(mutex_)); }
 
@@ -45,7 +45,16 @@ void SubscriptionState::Put(registry::SubscriptionId id,
 }
 
 void SubscriptionState::NextThen(Callback then) {
+  then = callbacks_->Track(std::move(then));
   std::unique_lock lock(mutex_);
+  if (canceled_) {
+    // A retry after kUnavailable would keep CancelAndWait from returning.
+    lock.unlock();
+    return RunThen(
+        std::move(then),
+        {std::make_shared<const Answer>(
+            Problem(Code::kNotFound, "The subscription has been canceled."))});
+  }
   if (!has_each_ && then_ == nullptr) {
     then_ = std::move(then);
     return Dispatch(std::move(lock));
@@ -106,7 +115,8 @@ void SubscriptionState::Dispatch(std::unique_lock<std::mutex> lock) {
   } else if (each_ != nullptr) {
     running_ = true;
     lock.unlock();
-    core_->RunCallback([self = shared_from_this()] { self->RunEach(); });
+    core_->RunCallback([self = shared_from_this()] { self->RunEach(); },
+                       callbacks_.get());
   }
 }
 
@@ -127,7 +137,8 @@ void SubscriptionState::RunThen(Callback then, Delivery delivery) {
         // As in Core::RunCallback, what the function has captured ends here.
         const Callback function = std::exchange(*then, nullptr);
         self->Deliver("NextThen", function, &delivery);
-      });
+      },
+      callbacks_.get());
 }
 
 // Runs one call, so that a busy subscriber lets the others take their turns.

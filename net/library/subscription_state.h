@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "net/library/callbacks.h"
 #include "net/library/result.h"
 #include "registry/actors/actors_io.h"
 
@@ -56,6 +57,7 @@ class SubscriptionState
   void NextThen(Callback then);
   void CancelNext();
   void Cancel();
+  bool WaitForCallbacks() { return callbacks_->Wait(); }
 
  private:
   // Each of these releases the lock.
@@ -72,6 +74,7 @@ class SubscriptionState
   const NameText name_;
   const std::string method_;
   const bool has_each_;
+  const std::shared_ptr<Callbacks> callbacks_ = std::make_shared<Callbacks>();
   std::mutex mutex_;
   std::string request_;
   registry::SubscriptionId id_;  // of `request_`

@@ -46,6 +46,25 @@ void ViewState::Over(Answer why) {
   changed_.notify_all();
 }
 
+ViewState::Each ViewState::Track(Each each) {
+  auto owned = std::make_shared<Each>(callbacks_->Track(std::move(each)));
+  each_ = owned;
+  return [this, owned = std::move(owned)](const Answer& change) {
+    std::unique_lock<std::mutex> lock(mutex_);
+    const Each function = *owned;
+    lock.unlock();
+    if (function != nullptr) function(change);
+  };
+}
+
+void ViewState::Cancel() {
+  Over(Problem(Code::kNotFound, "The View of " + QuotedRegistry(registry_) +
+                                    " has been canceled."));
+  Each unused;  // Its destructor may call the library.
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (const auto owned = each_.lock()) unused.swap(*owned);
+}
+
 std::vector<Answer::Entry> ViewState::Seen(std::string_view key,
                                            bool exact) const {
   std::vector<std::pair<std::string, registry::Registration>> found;

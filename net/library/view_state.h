@@ -5,12 +5,15 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "net/library/callbacks.h"
 #include "net/library/condition.h"
 #include "net/library/result.h"
 #include "raft/base/types.h"
@@ -55,14 +58,23 @@ class ViewState {
   void Release() { released_ = true; }
   bool released() const { return released_; }
 
+  using Each = std::function<void(const Answer&)>;
+  // Returns a function that owns and calls `each` until Cancel. This object
+  // must exist during the calls.
+  Each Track(Each each);
+  void Cancel();
+  bool WaitForCallback() { return callbacks_->Wait(); }
+
  private:
   bool IsCurrentUnderLock() const;
 
   const std::string registry_;
   const bool unique_;
   const raft::Duration lease_;
+  const std::shared_ptr<Callbacks> callbacks_ = std::make_shared<Callbacks>();
   mutable std::mutex mutex_;
   Condition changed_;
+  std::weak_ptr<Each> each_;  // mutex_ guards the function
   registry::View::Registrations registrations_;
   registry::IdentityTable identities_;
   uint64_t news_ = 0;           // the number of updates so far

@@ -166,6 +166,16 @@ void CancelNext(Subscription* subscription) noexcept {
   }
 }
 
+bool CancelAndWait(Subscription* subscription) noexcept {
+  if (subscription == nullptr || subscription->state == nullptr ||
+      subscription->core->InForkedChild()) {
+    return true;
+  }
+  const Subscription copy = *subscription;  // A callback may destroy it.
+  copy.state->Cancel();
+  return copy.state->WaitForCallbacks();
+}
+
 void Close(Subscription* subscription) noexcept {
   if (subscription->state != nullptr) {
     if (subscription->core->InForkedChild()) return;

@@ -320,7 +320,8 @@ class [[nodiscard]] ActorHost {
   ActorHost(ActorHost&&) noexcept = default;
   ActorHost& operator=(ActorHost&&) noexcept = default;
   // Calls Drain, and then waits for running handlers and hooks. From a handler
-  // or hook of this host, the destructor and Drain do not wait.
+  // or hook of this host, the destructor and Drain do not wait. Nor does the
+  // destructor wait where CancelAndWait would return false.
   ~ActorHost() = default;
 
   // The code is kOk while the host accepts activations, and kWaiting while the
@@ -339,6 +340,9 @@ class [[nodiscard]] ActorHost {
   // batch. Calls that have not started go to other hosts. Returns kUnavailable
   // if the timeout expires first; the drain then continues.
   Error Drain(Timeout timeout = {});
+  // Drains and waits as the destructor does, and returns whether it could wait.
+  // client.h gives the rules.
+  bool CancelAndWait();
 
  private:
   friend class Actors;
@@ -355,6 +359,12 @@ class [[nodiscard]] Subscription {
   // Cancels the subscription without waiting. A running callback finishes, and
   // a pending `then` gets kUnavailable.
   ~Subscription() = default;
+
+  // Cancels as the destructor does, and waits until the callback or a pending
+  // `then` has returned. A later `then` gets kNotFound. Returns false without
+  // waiting if it would wait for itself, directly or through a cycle of such
+  // calls. The caller must hold no mutex that the callback takes.
+  bool CancelAndWait();
 
   // Calls `then` once, with the latest result that no earlier `then` has got,
   // as soon as there is one. After the end, every `then` gets its reason. Only

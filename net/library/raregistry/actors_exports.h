@@ -74,6 +74,7 @@ void Close(ActorHost* host) noexcept;
 // These functions accept nullptr for an ActorHost that hosts nothing. Each
 // `timeout` is in milliseconds, and INT64_MAX selects Options::timeout.
 const Answer* ErrorOfHost(const ActorHost* host) noexcept;
+bool CancelAndWait(ActorHost* host) noexcept;
 size_t ActiveActorsOf(const ActorHost* host) noexcept;
 const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept;
 // These pass each method's name, and its numbers in the order of MethodStats.
@@ -134,6 +135,8 @@ void NextThen(Subscription* subscription, void (*then)(void*, Delivery*),
               std::shared_ptr<void> context) noexcept;
 // Gives a waiting `then` an error. No result is lost.
 void CancelNext(Subscription* subscription) noexcept;
+// Accepts nullptr.
+bool CancelAndWait(Subscription* subscription) noexcept;
 void Close(Subscription* subscription) noexcept;
 
 // The Answer lists records as registrations with a key, a value and a revision.

@@ -502,6 +502,10 @@ inline Error ActorHost::error() const {
       internal::Own(internal::ErrorOfHost(host_.get())).get());
 }
 
+inline bool ActorHost::CancelAndWait() {
+  return internal::CancelAndWait(host_.get());
+}
+
 inline size_t ActorHost::active() const {
   return internal::ActiveActorsOf(host_.get());
 }

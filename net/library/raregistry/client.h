@@ -42,6 +42,12 @@
 // before the Client, or capture the variables by value, as in
 // `[balance = 0](raregistry::Message message) mutable { ... }`.
 //
+// An object whose callbacks use `this` calls CancelAndWait on its Held, View,
+// Subscription or ActorHost first in its destructor. After the result true, no
+// callback of that handle is running or will run. If the call would wait for
+// itself, directly or through a cycle of such calls, it only cancels and
+// returns false. The caller must hold no mutex that the callbacks take.
+//
 // Include only this header. values.h defines Value, Registration, Error and
 // Result, and server.h defines the arguments of Start and Standby.
 // For actors and records, include <raregistry/actors.h> instead.
@@ -138,6 +144,10 @@ class [[nodiscard]] Held {
   // - The code of error(): The name is lost. A missing permission also causes
   //   the loss of the name.
   [[nodiscard]] Error UpdateAndWait(Value value, Timeout timeout = {});
+  // Releases the name as the destructor does. Then waits for each pending
+  // `then` and until the server has stopped and been destroyed, but not for the
+  // cluster. error() becomes kNotFound. The top of this file gives the rules.
+  bool CancelAndWait();
 
  private:
   friend class UniqueRegistry;
@@ -169,10 +179,14 @@ class [[nodiscard]] View {
   Error error() const;
   // Waits for a change that no earlier Next has reported, or until current()
   // changes. The first call waits for the initial list. Returns false if no
-  // more changes will arrive because the Client was destroyed.
+  // more changes will arrive; error() gives the reason.
   bool Next();
   // Like Next, but also returns true when `timeout` expires.
   bool NextWithin(std::chrono::milliseconds timeout);
+  // Stops the watch for all copies, and waits for a running callback, which the
+  // destructor does not. The contents remain readable, and error() becomes
+  // kNotFound. The top of this file gives the rules.
+  bool CancelAndWait();
 
  private:
   friend class UniqueRegistry;
@@ -270,7 +284,8 @@ class UniqueRegistry {
              std::function<void(const Change&)> each) const;
   // Calls `ended` once, when this registration is removed. If it has been
   // removed already, `ended` is called immediately, and the reason may be
-  // kUnknown.
+  // kUnknown. A monitor cannot be canceled, so an object that may be destroyed
+  // before the Client should use Watch.
   void Monitor(const Registration& registration,
                std::function<void(const Change&)> ended) const;
   // Runs one instance of `server` in the cluster. Fails if the name is taken.

@@ -93,6 +93,7 @@ Held* BeginHold(Registry* registry, std::string_view key, Data value,
 // These functions accept nullptr for a Held that holds no name.
 void WaitThen(const Held* held, void (*then)(void*, const Answer*),
               std::shared_ptr<void> context) noexcept;
+bool CancelAndWait(Held* held) noexcept;
 bool IsHeld(const Held* held) noexcept;
 const Answer* ErrorOf(const Held* held) noexcept;
 uint64_t TokenOf(const Held* held) noexcept;
@@ -125,6 +126,7 @@ void MonitorHolder(Registry* registry, std::string_view key, Data value,
                    void (*ended)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept;
 void EndWatch(View* view) noexcept;
+bool CancelAndWait(View* view) noexcept;
 // Returns the registrations whose keys begin with `key`, or equal `key` if
 // `exact` is true.
 const Answer* Seen(const View* view, std::string_view key, bool exact) noexcept;

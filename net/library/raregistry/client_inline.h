@@ -63,6 +63,9 @@ inline void Held::WaitThen(std::function<void(Error)> then) const& {
   internal::WaitThen(held_.get(), &internal::TellError,
                      std::make_shared<internal::ErrorThen>(std::move(then)));
 }
+inline bool Held::CancelAndWait() {
+  return internal::CancelAndWait(held_.get());
+}
 inline uint64_t Held::token() const { return internal::TokenOf(held_.get()); }
 inline void Held::Update(Value value) {
   const std::string text = value.text();
@@ -298,6 +301,9 @@ inline std::vector<Registration> View::List(std::string_view prefix) const {
 inline std::vector<Registration> View::Lookup(std::string_view key) const {
   return internal::AllOf(
       internal::Own(internal::Seen(view_.get(), key, /*exact=*/true)));
+}
+inline bool View::CancelAndWait() {
+  return internal::CancelAndWait(view_.get());
 }
 inline bool View::current() const { return internal::IsCurrent(view_.get()); }
 inline bool View::Next() { return internal::WaitForNews(view_.get()); }

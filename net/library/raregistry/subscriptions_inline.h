@@ -93,6 +93,11 @@ std::shared_ptr<Subscription> SubscribeShared(Registry* registry,
 }  // namespace internal
 
 template <typename Response>
+bool Subscription<Response>::CancelAndWait() {
+  return internal::CancelAndWait(subscription_.get());
+}
+
+template <typename Response>
 void Subscription<Response>::NextThen(
     std::function<void(Result<Response>)> then) & {
   using Function = decltype(then);

@@ -4,7 +4,9 @@
 #include <raregistry/actors.h>
 #include <raregistry/simulation.h>
 
+#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -235,6 +237,103 @@ TEST(LibraryTest, TheEndOfAClientWaitsForItsServersAndCallbacks) {
       sleep_for(milliseconds(world.Random(400)));
     }
     EXPECT_EQ(unfinished, 0);
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+// One handle of each kind. Each calls `callback` once, with its number.
+class Handles {
+ public:
+  static constexpr int kCount = 4;
+
+  Handles(Client& cluster, const std::function<void(int)>& callback) {
+    const UniqueRegistry names = cluster.Unique("names");
+    const Actors watched(cluster, "watched");
+    const Actors hooked(cluster, "hooked");
+    auto type = DurableActor<string>().Read(
+        "get", [](auto& state, auto&) { return state; });
+    watched_ = watched.Host(type);
+    subscription_ =
+        watched.Watch("k", "get", "", [=](const auto&) { callback(0); });
+    name_ = names.Hold("name");
+    view_ = names.Watch("name", [=](auto&) { callback(1); });
+    server_ = names.Start(
+        "server", ServerSpec{.server = [](const Message&) { return ""; },
+                             .on_start = [=](auto&) { callback(2); }});
+    host_ = hooked.Host(type.OnStart([=](auto&, auto&) { callback(3); }));
+    hooked.CallThen("k", "get", "", [](const auto&) {});
+  }
+
+  bool CancelAndWait(int number) {
+    return number == 0   ? subscription_.CancelAndWait()
+           : number == 1 ? view_->CancelAndWait()
+           : number == 2 ? server_.CancelAndWait()
+                         : host_.CancelAndWait();
+  }
+
+ private:
+  ActorHost watched_;
+  Held name_;
+  Subscription<string> subscription_;
+  std::optional<View> view_;
+  Held server_;
+  ActorHost host_;
+};
+
+TEST(LibraryTest, CancelAndWaitRefusesOneWaitOfEachCycle) {
+  const Report report = Explore(kInterleavings, [](World& world) {
+    // The waits form four, two or one cycle.
+    const int cycles = 4 >> world.Random(3);
+    int begun = 0;
+    int refused = 0;
+    std::set<int> finished;
+    const auto meet = [&] {
+      for (++begun; begun <= Handles::kCount;) {
+        sleep_for(milliseconds(10));
+      }
+    };
+    Client cluster({.max_server_threads = world.Random(2)});
+    Handles handles(cluster, [&](int number) {
+      meet();
+      const int next = (number + cycles) % Handles::kCount;
+      const bool waited = handles.CancelAndWait(next);
+      EXPECT_EQ(finished.contains(next), waited);
+      refused += waited ? 0 : 1;
+      sleep_for(milliseconds(100));
+      finished.insert(number);
+    });
+    meet();
+    for (int number = 0; number < Handles::kCount; ++number) {
+      EXPECT_TRUE(handles.CancelAndWait(number));
+      EXPECT_TRUE(finished.contains(number));
+    }
+    EXPECT_EQ(refused, cycles);
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(LibraryTest, ACallbackCanCancelAndWaitWhileItsClientEnds) {
+  const Report report = Explore(kInterleavings, [](World& world) {
+    int completed = 0;
+    const auto count = [&](const auto&) { ++completed; };
+    {
+      Client cluster({.max_server_threads = world.Random(2)});
+      const UniqueRegistry names = cluster.Unique("names");
+      const Actors actors(cluster, "unhosted");
+      // An empty key fails at once.
+      names.LookupThen("", [&, names, actors](const auto&) {
+        auto watch = actors.Watch("k", "get");
+        watch.NextThen(count);
+        sleep_for(milliseconds(100));
+        Held server = names.Standby("k", [](const Message&) { return ""; });
+        server.WaitThen(count);
+        server.WaitThen(
+            [&](const Error&) { EXPECT_FALSE(server.CancelAndWait()); });
+        EXPECT_TRUE(watch.CancelAndWait() && server.CancelAndWait());
+        EXPECT_EQ(completed, 2);
+      });
+    }
+    EXPECT_EQ(completed, 2);
   });
   EXPECT_TRUE(report) << report;
 }
