@@ -91,7 +91,8 @@ void Background::Run() {
     SeeLeaseEnd();
     if (link_.ended()) break;
     queue_->BeginSlice();
-    loop_.Turn(lease_ends_);
+    loop_.Turn(std::min(lease_ends_, alarms_.NextDeadline()));
+    if (!alarms_.empty()) alarms_.RunDue(net::Now());
   }
   queue_->Close();
   loop_.Turn(net::Now());
@@ -216,12 +217,17 @@ void Background::On(const registry::SessionSeen& seen) {
   }
   session.clock->store(seen.valid_until.micros());
   if (seen.of_locks) TellServers(seen.session, seen.valid_until);
-  std::erase_if(awaiting_lease_,
-                [](auto& state) { return !state->EndWaits(); });
+  std::erase_if(awaiting_lease_, [this](auto& state) {
+    if (state->EndWaits()) return false;
+    awaiting_lease_index_.erase(state.get());
+    return true;
+  });
 }
 
 void Background::AwaitLease(std::shared_ptr<HeldState> state) {
-  if (state->EndWaits()) awaiting_lease_.push_back(std::move(state));
+  if (state->EndWaits() && awaiting_lease_index_.insert(state.get()).second) {
+    awaiting_lease_.push_back(std::move(state));
+  }
 }
 
 void Background::On(const registry::NameHeld& held) {

@@ -11,12 +11,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
+#include "net/library/alarms.h"
 #include "net/library/background_queue.h"
 #include "net/library/held_state.h"
 #include "net/library/hosted_actors.h"
@@ -87,6 +89,7 @@ class Background {
   void Release(registry::HeldId held);
   // A renewed lease makes a name held again without any event about the name.
   void AwaitLease(std::shared_ptr<HeldState> state);
+  Alarms& alarms() { return alarms_; }
   void Do(registry::ProgramEvent event) { link_.Do(std::move(event)); }
   void Ask(registry::AskAboutName ask, Answered answered);
   void Ask(registry::ConfirmUpdate update, Answered answered);
@@ -191,6 +194,8 @@ class Background {
   absl::btree_map<registry::SubscriptionId, std::shared_ptr<SubscriptionState>>
       subscriptions_;
   std::vector<std::shared_ptr<HeldState>> awaiting_lease_;
+  std::set<const HeldState*> awaiting_lease_index_;
+  Alarms alarms_;
   // A cache, because reading a certificate costs more than a call.
   absl::btree_map<registry::ConnectionId, Admission> admissions_;
   uint64_t last_question_ = 0;

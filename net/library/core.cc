@@ -282,11 +282,12 @@ std::shared_ptr<HeldState> Core::BeginHold(const NameText& name,
               held, /*blocks=*/false);
 }
 
-void Core::WaitThen(const std::shared_ptr<HeldState>& state, Each then) {
-  const bool waits =
-      state->WaitThen([this, name = state->name(), of = state->callbacks(),
-                       then = state->callbacks()->Track(std::move(then))](
-                          const Answer& result) mutable {
+void Core::WaitThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
+                    Each then) {
+  const bool waits = state->WaitThen(
+      wait, [this, name = state->name(), of = state->callbacks(),
+             then = state->callbacks()->Track(std::move(then))](
+                const Answer& result) mutable {
         RunCallback("WaitThen", name, std::exchange(then, nullptr), result,
                     of.get());
       });
@@ -346,17 +347,20 @@ Answer Core::Ask(const NameText& name, registry::CallBody body,
   const auto answered = [waiter](const auto& result) {
     waiter->Answer(result);
   };
-  if (!AskFor(name, std::move(body), answered)) return TheClientHasEnded();
+  if (!AskFor(name, std::move(body), Deadline(), answered)) {
+    return TheClientHasEnded();
+  }
   return to_answer(name, waiter->Wait());
 }
 
 bool Core::AskFor(const NameText& name, registry::CallBody body,
-                  Background::Answered answered, bool all_holders) {
+                  raft::Time deadline, Background::Answered answered,
+                  bool all_holders) {
   const registry::AskAboutName ask{.registry = name.registry,
                                    .kind = KindOf(name),
                                    .key = name.key,
                                    .body = std::move(body),
-                                   .deadline = Deadline(),
+                                   .deadline = deadline,
                                    .from_stop = HostedServer::Stopping(),
                                    .all_holders = all_holders};
   return Post([ask, answered = std::move(answered)](Background* background) {
@@ -411,7 +415,7 @@ registry::Failure Core::TooManyRequests() {
           "this client has too many pending requests"};
 }
 
-void Core::LookupThen(const NameText& name, Each then) {
+void Core::LookupThen(const NameText& name, int64_t timeout_ms, Each then) {
   const auto finish =
       [this, name,
        then = std::make_shared<Each>(std::move(then))](Answer result) {
@@ -423,7 +427,7 @@ void Core::LookupThen(const NameText& name, Each then) {
   const registry::ReadOperation read(registry::Lookup{name.registry, name.key});
   const auto place = open_requests_.Admit(name.key.size());
   if (!place.has_value()) return finish(OfLookup(name, TooManyRequests()));
-  if (!AskFor(name, read,
+  if (!AskFor(name, read, DeadlineAfter(timeout_ms),
               [finish, name, place](const registry::CallResult& result) {
                 place->Release();
                 finish(OfLookup(name, result));

@@ -65,7 +65,9 @@ class Core {
   std::shared_ptr<HeldState> BeginHold(const NameText& name,
                                        const registry::Value& value, bool lock,
                                        registry::HeldId* held);
-  void WaitThen(const std::shared_ptr<HeldState>& state, Each then);
+  uint64_t NewWaitId() { return ++last_wait_; }
+  void WaitThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
+                Each then);
   // With `waits`, the server waits in the background until the name is free.
   std::shared_ptr<HeldState> Start(const NameText& name, bool waits,
                                    ServerPlan plan, registry::HeldId* held);
@@ -74,7 +76,7 @@ class Core {
   void GiveBack(registry::HeldId held);
   HeldObjects& held_objects() { return held_objects_; }
   Answer Lookup(const NameText& name);
-  void LookupThen(const NameText& name, Each then);
+  void LookupThen(const NameText& name, int64_t timeout_ms, Each then);
   Answer Add(const NameText& name, int64_t difference);
 
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings. With 0 or
@@ -102,7 +104,8 @@ class Core {
   std::vector<registry::MethodCounts> CountsOf(const HostedActors& host);
   Answer StoreMessage(const registry::SendToActor& send);
   // Without `then`, a failure is reported.
-  void StoreMessageThen(registry::SendToActor send, Each then);
+  void StoreMessageThen(registry::SendToActor send, int64_t timeout_ms,
+                        Each then);
   registry::SubscriptionId NewSubscriptionId() {
     return registry::SubscriptionId(++last_watch_);
   }
@@ -143,6 +146,8 @@ class Core {
 
   // Runs `work` on the background thread; false once the client has ended.
   bool Post(std::function<void(Background*)> work);
+  // Null if the client could not start.
+  const std::shared_ptr<BackgroundQueue>& queue() const { return queue_; }
   // These run a callback of the program on the pool. Once the pool has ended,
   // Close or a wait for `of` runs it, and after that the calling thread does.
   void RunCallback(const std::function<void()>& work, Callbacks* of = nullptr);
@@ -188,7 +193,8 @@ class Core {
   };
   // False once the client has ended.
   bool AskFor(const NameText& name, registry::CallBody body,
-              Background::Answered answered, bool all_holders = false);
+              raft::Time deadline, Background::Answered answered,
+              bool all_holders = false);
   bool StartCall(const NameText& name, std::string_view text,
                  raft::Time deadline, CallerDoes does,
                  std::optional<registry::ProcessAt> only,
@@ -207,6 +213,7 @@ class Core {
   Answer invalid_;        // why no call can work, if so
   std::atomic<uint64_t> last_held_ = 0;
   std::atomic<uint64_t> last_watch_ = 0;
+  std::atomic<uint64_t> last_wait_ = 0;
   std::atomic<uint64_t> last_host_ = 0;
   // Set if the cluster runs in this program.
   std::shared_ptr<MemoryCluster> memory_;

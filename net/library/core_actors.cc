@@ -96,7 +96,8 @@ Answer Core::StoreMessage(const registry::SendToActor& send) {
                 Store({.send = send, .deadline = DeadlineOfWait(INT64_MAX)}));
 }
 
-void Core::StoreMessageThen(registry::SendToActor send, Each then) {
+void Core::StoreMessageThen(registry::SendToActor send, int64_t timeout_ms,
+                            Each then) {
   const auto finish =
       [this, name = NameText{send.registry, send.key},
        then = std::make_shared<Each>(std::move(then))](Answer result) {
@@ -121,7 +122,8 @@ void Core::StoreMessageThen(registry::SendToActor send, Each then) {
   };
   if (!Post(
           [answered, store = registry::StoreMessage{.send = std::move(send),
-                                                    .deadline = Deadline()}](
+                                                    .deadline = DeadlineAfter(
+                                                        timeout_ms)}](
               Background* background) { background->Ask(store, answered); })) {
     place->Release();
     finish(TheClientHasEnded());

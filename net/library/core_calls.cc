@@ -331,7 +331,7 @@ Answer Core::LookupServers(const NameText& name,
   if (!AskFor(
           name,
           registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-          [waiter](const auto& result) { waiter->Answer(result); },
+          Deadline(), [waiter](const auto& result) { waiter->Answer(result); },
           /*all_holders=*/true)) {
     return TheClientHasEnded();
   }

@@ -32,11 +32,18 @@ void HeldState::Over(Answer why) {
   EndWaits();
 }
 
-bool HeldState::WaitThen(Then then) {
+bool HeldState::WaitThen(uint64_t wait, Then then) {
   std::unique_lock<std::mutex> lock(mutex_);
-  waits_.push_back(std::move(then));
+  waits_.emplace(wait, std::move(then));
   lock.unlock();
   return EndWaits();
+}
+
+void HeldState::EndWait(uint64_t wait, const Answer& why) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  const auto then = waits_.extract(wait);
+  lock.unlock();
+  if (!then.empty()) then.mapped()(why);
 }
 
 bool HeldState::EndWaits() {
@@ -44,9 +51,9 @@ bool HeldState::EndWaits() {
   if (waits_.empty()) return false;
   if (!over_.has_value() && !IsHeldUnderLock()) return true;
   const Answer result = over_.value_or(Answer());
-  const std::vector<Then> waits = std::exchange(waits_, {});
+  const auto waits = std::exchange(waits_, {});
   lock.unlock();
-  for (const Then& then : waits) then(result);
+  for (const auto& [wait, then] : waits) then(result);
   return false;
 }
 
@@ -62,9 +69,9 @@ void HeldState::Cancel() {
 }
 
 void HeldState::FailWaits(std::unique_lock<std::mutex> lock, const char* how) {
-  const std::vector<Then> waits = std::exchange(waits_, {});
+  const auto waits = std::exchange(waits_, {});
   lock.unlock();
-  for (const Then& then : waits) {
+  for (const auto& [wait, then] : waits) {
     then(Problem(
         Code::kUnavailable,
         "The Held object for " + QuotedName(name_) + " has been " + how + "."));

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -13,7 +14,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "net/library/callbacks.h"
 #include "net/library/condition.h"
@@ -44,7 +44,9 @@ class HeldState {
   void WaitUntilDecided();
   bool IsDecided() const;
   // Calls `then` once the name is held or lost. Returns whether it must wait.
-  bool WaitThen(Then then);
+  bool WaitThen(uint64_t wait, Then then);
+  // Ends one wait with `why`, unless it has ended already.
+  void EndWait(uint64_t wait, const Answer& why);
   // Ends those waits if they are over. Returns whether one remains.
   bool EndWaits();
   void CancelWaits();
@@ -69,7 +71,7 @@ class HeldState {
   uint64_t token_ = 0;
   bool queued_ = false;  // queued again since it held the name
   std::optional<Answer> over_;
-  std::vector<Then> waits_;
+  std::map<uint64_t, Then> waits_;
 };
 
 // The states of a client's existing Held objects in unique registries.

@@ -44,7 +44,7 @@ void SubscriptionState::Put(registry::SubscriptionId id,
   Dispatch(std::move(lock));
 }
 
-void SubscriptionState::NextThen(Callback then) {
+void SubscriptionState::NextThen(uint64_t wait, Callback then) {
   then = callbacks_->Track(std::move(then));
   std::unique_lock lock(mutex_);
   if (canceled_) {
@@ -57,6 +57,7 @@ void SubscriptionState::NextThen(Callback then) {
   }
   if (!has_each_ && then_ == nullptr) {
     then_ = std::move(then);
+    wait_ = wait;
     return Dispatch(std::move(lock));
   }
   lock.unlock();
@@ -67,16 +68,23 @@ void SubscriptionState::NextThen(Callback then) {
           {std::make_shared<const Answer>(Problem(Code::kInvalid, why))});
 }
 
-void SubscriptionState::CancelNext() {
+void SubscriptionState::EndWait(uint64_t wait, const Answer& why) {
   std::unique_lock lock(mutex_);
+  if (then_ == nullptr || (wait != 0 && wait != wait_)) return;
   Callback then = std::exchange(then_, nullptr);
   lock.unlock();
-  if (then == nullptr) return;
-  RunThen(std::move(then), {std::make_shared<const Answer>(Problem(
-                               Code::kWaiting, "The wait was canceled."))});
+  RunThen(std::move(then), {std::make_shared<const Answer>(why)});
+}
+
+void SubscriptionState::PutBack(const Delivery& unused) {
+  std::unique_lock lock(mutex_);
+  if (unused.number != deliveries_ || latest_ != nullptr) return;
+  latest_ = unused.result;
+  Dispatch(std::move(lock));
 }
 
 void SubscriptionState::End(std::shared_ptr<const Answer> why) {
+  ++deliveries_;
   latest_ = nullptr;
   if (std::exchange(end_, std::move(why)) != nullptr) return;
   core_->Post([id = id_](Background* thread) { thread->Unsubscribe(id); });
@@ -108,10 +116,15 @@ void SubscriptionState::Cancel() {
 void SubscriptionState::Dispatch(std::unique_lock<std::mutex> lock) {
   if (running_ || (latest_ == nullptr && end_ == nullptr)) return;
   if (then_ != nullptr) {
-    auto result = latest_ != nullptr ? std::exchange(latest_, nullptr) : end_;
+    ++deliveries_;
+    Delivery delivery{.result = end_, .of = this};
+    if (latest_ != nullptr) {
+      delivery.result = std::exchange(latest_, nullptr);
+      delivery.number = deliveries_;
+    }
     Callback then = std::exchange(then_, nullptr);
     lock.unlock();
-    RunThen(std::move(then), {std::move(result), this});
+    RunThen(std::move(then), std::move(delivery));
   } else if (each_ != nullptr) {
     running_ = true;
     lock.unlock();

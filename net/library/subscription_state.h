@@ -27,6 +27,7 @@ struct Delivery {
   SubscriptionState* of = nullptr;  // may be null if `result` is an error
   bool last = false;
   std::optional<std::string> request = {};  // the next one
+  uint64_t number = 0;  // for PutBack; 0 if the result cannot be put back
 };
 
 // Thread-safe.
@@ -54,8 +55,12 @@ class SubscriptionState
   // Ends the subscription for a failure in the program. Returns the last
   // result.
   std::shared_ptr<const Answer> Fail(std::string_view failure);
-  void NextThen(Callback then);
-  void CancelNext();
+  void NextThen(uint64_t wait, Callback then);
+  // Ends that NextThen with `why`, if it still waits. 0 stands for any wait.
+  void EndWait(uint64_t wait, const Answer& why);
+  // Offers a result again that its receiver has not used, unless a newer result
+  // exists or has been delivered.
+  void PutBack(const Delivery& unused);
   void Cancel();
   bool WaitForCallbacks() { return callbacks_->Wait(); }
 
@@ -81,6 +86,8 @@ class SubscriptionState
   Callback each_;                // empty once it has got the last result
   bool running_ = false;         // RunEach owns `each_`
   Callback then_;
+  uint64_t wait_ = 0;        // of `then_`
+  uint64_t deliveries_ = 0;  // Only the last delivery can be put back.
   std::shared_ptr<const Answer> latest_;  // null once it has been taken
   std::shared_ptr<const Answer> end_;
   bool canceled_ = false;

@@ -9,9 +9,12 @@
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/io_context.hpp>
+#include <asio/system_executor.hpp>
 #include <asio/use_awaitable.hpp>
+#include <chrono>
 #include <coroutine>
 #include <exception>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -25,6 +28,22 @@
 #include "net/library/server_for_tests.h"
 
 namespace raregistry {
+
+struct Note {
+  std::string text;
+};
+template <>
+struct Codec<Note> {
+  static bool Encode(const Note& note, std::string* bytes) {
+    *bytes = note.text;
+    return true;
+  }
+  static bool Decode(std::string_view bytes, Note* note) {
+    note->text = bytes;
+    return true;
+  }
+};
+
 namespace {
 
 class SubscriptionsTest : public testing::Test {
@@ -271,6 +290,110 @@ TEST_F(SubscriptionsTest, RetryingCoroutinesEndWithTheirClient) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(Has(errors_.Take(), Code::kInvalid, "100 times"));
   }
+}
+
+TEST_F(SubscriptionsTest, ALateCancellationPutsBackOnlyTheNewestResult) {
+  const ActorHost host = actors_.Host(Notes());
+  auto watch = actors_.Watch("k", "get");
+  EXPECT_TRUE(Next(watch));
+  for (const bool overtaken : {false, true}) {
+    asio::cancellation_signal cancel;
+    asio::io_context loop;
+    AsyncNext(watch,
+              asio::bind_cancellation_slot(
+                  cancel.slot(), asio::bind_executor(loop, responses_.Sink())));
+    ASSERT_TRUE(actors_.Call("k", "add", "a"));
+    // Another wait is refused until the first one has taken the result.
+    const auto try_next = [&] {
+      AsyncNextWithin(
+          std::chrono::milliseconds(0), watch,
+          asio::bind_executor(asio::system_executor(), responses_.Sink()));
+      return responses_.Take();
+    };
+    PollUntil([&] { return try_next().error().code == Code::kWaiting; });
+    if (overtaken) {
+      ASSERT_TRUE(actors_.Call("k", "add", "b"));
+      EXPECT_EQ(TextOf(Next(watch)), "aab");
+    }
+    cancel.emit(asio::cancellation_type::terminal);
+    loop.run();
+    EXPECT_TRUE(Has(responses_.Take().error(), Code::kWaiting, "canceled"));
+    EXPECT_EQ(TextOf(try_next()),
+              overtaken ? "error: The wait timed out." : "a");
+  }
+}
+
+TEST_F(SubscriptionsTest, ACanceledWaitForALockRetainsNothing) {
+  // Even a moved-from handler keeps its reference.
+  struct Handler {
+    void operator()(const Error& error) const { errors->Put(error); }
+    const std::shared_ptr<Channel<Error>> errors;
+  };
+  const auto errors = std::make_shared<Channel<Error>>();
+  Held first = cluster_.Unique("locks").Lock("k");
+  const Held second = cluster_.Unique("locks").BeginLock("k");
+  second.WaitThen(errors_.Sink());
+  asio::cancellation_signal cancel;
+  AsyncWait(second,
+            asio::bind_cancellation_slot(
+                cancel.slot(),
+                asio::bind_executor(asio::system_executor(), Handler{errors})));
+  cancel.emit(asio::cancellation_type::terminal);
+  EXPECT_TRUE(Has(errors->Take(), Code::kWaiting, "canceled"));
+  EXPECT_TRUE(cancel.slot().has_handler()) << "another thread changed the slot";
+  PollUntil([&] { return errors.use_count() == 1; });
+  first = {};
+  EXPECT_TRUE(Has(errors_.Take(), Code::kOk));
+}
+
+template <typename Handler>
+using WithSlot =
+    asio::cancellation_slot_binder<Handler, asio::cancellation_slot>;
+static_assert(internal::kLacksExecutor<internal::ErrorThen>);
+static_assert(internal::kLacksExecutor<WithSlot<internal::ErrorThen>>);
+static_assert(
+    !internal::kLacksExecutor<WithSlot<asio::detail::detached_handler>>);
+static_assert(
+    !internal::kLacksExecutor<WithSlot<
+        asio::executor_binder<internal::ErrorThen, asio::system_executor>>>);
+
+Detached TimeOutEachOperation(Client* client, Channel<Error>* errors) {
+  const std::chrono::milliseconds limit(5);
+  const Actors actors(*client, "notes");
+  const UniqueRegistry names = client->Unique("names");
+  auto watch = actors.Watch("k", "get");
+  const Held held = names.BeginLock("lock");
+  errors->Put(
+      (co_await AsyncCallWithin(limit, actors, "k", "get", "")).error());
+  errors->Put((co_await AsyncCallWithin(limit, names, "k", "")).error());
+  errors->Put((co_await AsyncLookupWithin(limit, names, "k")).error());
+  errors->Put(co_await AsyncSendWithin(limit, actors, "k", "add", ""));
+  errors->Put((co_await AsyncNextWithin(limit, watch)).error());
+  errors->Put(co_await AsyncWaitWithin(limit, held));
+}
+
+TEST_F(SubscriptionsTest, EachOperationHasATimeout) {
+  Client client({.endpoints = ServerForTests().endpoint(),
+                 .timeout = std::chrono::hours(1)});
+  TimeOutEachOperation(&client, &errors_);
+  for (int i = 0; i < 6; ++i) {
+    EXPECT_TRUE(
+        Has(errors_.Take(), i < 4 ? Code::kUnavailable : Code::kWaiting));
+  }
+}
+
+// The form that async.h recommends for g++ 12.
+Detached AddNote(Actors actors, std::string text, Responses* responses) {
+  constexpr Method<Note, std::string> kAdd{"add"};
+  const Note note{.text = std::move(text)};
+  responses->Put(co_await AsyncCall(actors, "k", kAdd, note));
+}
+
+TEST_F(SubscriptionsTest, ACoroutineCanPassANamedStruct) {
+  const ActorHost host = actors_.Host(Notes());
+  const std::string text(100, 'x');
+  AddNote(actors_, text, &responses_);
+  EXPECT_EQ(TextOf(responses_.Take()), text);
 }
 
 }  // namespace

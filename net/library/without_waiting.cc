@@ -1,7 +1,8 @@
 // The exported functions for subscriptions and for event loops. None of them
-// waits for the cluster.
+// waits for the cluster, and only CancelAndWait blocks.
 #include <raregistry/actors.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -42,6 +43,38 @@ void DeliverError(const SubscriptionState::Callback& callback, Answer error) {
   callback(&delivery);
 }
 
+Answer WaitWasCanceled() {
+  return Problem(Code::kWaiting, "The wait was canceled.");
+}
+
+// Starts a wait of a HeldState or SubscriptionState through `start`, and
+// returns its ID. The wait's alarm exists only as long as its callback.
+template <typename Handle, typename Then, typename Start>
+uint64_t StartWait(const Handle& handle, int64_t timeout, Then then,
+                   Start start) {
+  // The callback may destroy the handle before `start` returns.
+  const auto core = handle.core;
+  const auto state = handle.state;
+  const uint64_t wait = core->NewWaitId();
+  if (timeout == INT64_MAX || core->queue() == nullptr) {
+    start(*core, state, wait, std::move(then));
+    return wait;
+  }
+  const Alarms::Key key(core->DeadlineAfter(timeout), wait);
+  const std::shared_ptr<void> alarm(nullptr, [key,
+                                              queue = core->queue()](void*) {
+    queue->Post([key](Background* thread) { thread->alarms().Remove(key); });
+  });
+  start(*core, state, wait,
+        [alarm, then = std::move(then)](const auto& result) { then(result); });
+  core->Post([key, state](Background* thread) {
+    thread->alarms().Add(key, [wait = key.second, state] {
+      state->EndWait(wait, Problem(Code::kWaiting, "The wait timed out."));
+    });
+  });
+  return wait;
+}
+
 }  // namespace
 
 bool IsClientClosed(const Registry* registry) noexcept {
@@ -63,28 +96,56 @@ Held* BeginHold(Registry* registry, std::string_view key, Data value,
 
 void WaitThen(const Held* held, void (*then)(void*, const Answer*),
               std::shared_ptr<void> context) noexcept {
+  WaitThenFor(held, INT64_MAX, then, std::move(context));
+}
+
+uint64_t WaitThenFor(const Held* held, int64_t timeout,
+                     void (*then)(void*, const Answer*),
+                     std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   if (held != nullptr && held->core != nullptr &&
       !held->core->InForkedChild()) {
-    return held->core->WaitThen(held->state, std::move(each));
+    return StartWait(*held, timeout, std::move(each),
+                     std::mem_fn(&Core::WaitThen));
   }
   const std::unique_ptr<const Answer> why(ErrorOf(held));
   each(*why);
+  return 0;
+}
+
+void CancelWait(const Held* held, uint64_t wait) noexcept {
+  if (wait == 0 || held->core->InForkedChild()) return;
+  held->state->EndWait(wait, WaitWasCanceled());
 }
 
 void LookupThen(Registry* registry, std::string_view key,
                 void (*then)(void*, const Answer*),
                 std::shared_ptr<void> context) noexcept {
+  LookupThenFor(registry, key, INT64_MAX, then, std::move(context));
+}
+
+void LookupThenFor(Registry* registry, std::string_view key, int64_t timeout,
+                   void (*then)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   const Answer wrong = CheckHandle(registry);
   if (wrong.code != Code::kOk) return each(wrong);
-  registry->core->LookupThen(NameOf(registry, key), std::move(each));
+  registry->core->LookupThen(NameOf(registry, key), timeout, std::move(each));
 }
 
 void SendToActorThen(Registry* registry, std::string_view key,
                      std::string_view method, std::string_view request,
                      int64_t delay, void (*then)(void*, const Answer*),
                      std::shared_ptr<void> context) noexcept {
+  SendToActorThenFor(registry, key, method, request, delay, INT64_MAX, then,
+                     std::move(context));
+}
+
+void SendToActorThenFor(Registry* registry, std::string_view key,
+                        std::string_view method, std::string_view request,
+                        int64_t delay, int64_t timeout,
+                        void (*then)(void*, const Answer*),
+                        std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   if (const Answer wrong = CheckHandle(registry); wrong.code != Code::kOk) {
     if (each != nullptr) each(wrong);
@@ -95,7 +156,7 @@ void SendToActorThen(Registry* registry, std::string_view key,
                                     .method = std::string(method),
                                     .request = std::string(request),
                                     .delay = DelayOf(delay)},
-                                   std::move(each));
+                                   timeout, std::move(each));
 }
 
 const Answer* AnswerOf(const Delivery* delivery) noexcept {
@@ -146,6 +207,12 @@ Subscription* Subscribe(Registry* registry, std::string_view key,
 
 void NextThen(Subscription* subscription, void (*then)(void*, Delivery*),
               std::shared_ptr<void> context) noexcept {
+  NextThenFor(subscription, INT64_MAX, then, std::move(context));
+}
+
+uint64_t NextThenFor(Subscription* subscription, int64_t timeout,
+                     void (*then)(void*, Delivery*),
+                     std::shared_ptr<void> context) noexcept {
   SubscriptionState::Callback callback = ReceiverOf(then, std::move(context));
   if (subscription == nullptr) {
     DeliverError(
@@ -156,13 +223,32 @@ void NextThen(Subscription* subscription, void (*then)(void*, Delivery*),
   } else if (subscription->core->InForkedChild()) {
     DeliverError(callback, InAForkedChild());
   } else {
-    subscription->state->NextThen(std::move(callback));
+    return StartWait(*subscription, timeout, std::move(callback),
+                     [](Core&, const auto& state, uint64_t wait, auto next) {
+                       state->NextThen(wait, std::move(next));
+                     });
   }
+  return 0;
+}
+
+void CancelWait(Subscription* subscription, uint64_t wait) noexcept {
+  if (wait == 0 || subscription->core->InForkedChild()) return;
+  subscription->state->EndWait(wait, WaitWasCanceled());
+}
+
+std::shared_ptr<const Delivery> KeepDelivery(
+    const Delivery* delivery) noexcept {
+  if (delivery->number == 0 || delivery->last) return nullptr;
+  return std::make_shared<const Delivery>(*delivery);
+}
+
+void PutBack(Subscription* subscription, const Delivery* kept) noexcept {
+  if (!subscription->core->InForkedChild()) subscription->state->PutBack(*kept);
 }
 
 void CancelNext(Subscription* subscription) noexcept {
   if (subscription->state != nullptr && !subscription->core->InForkedChild()) {
-    subscription->state->CancelNext();
+    subscription->state->EndWait(0, WaitWasCanceled());
   }
 }
 

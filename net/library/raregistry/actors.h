@@ -41,7 +41,6 @@ namespace internal {
 struct ActorHost;
 struct Invocation;
 struct Subscription;
-struct NextCanceler;
 struct Handler {
   std::string method;
   bool read_only;
@@ -373,7 +372,7 @@ class [[nodiscard]] Subscription {
 
  private:
   friend class Actors;
-  friend struct internal::NextCanceler;
+  friend struct internal::AsyncStart;
   std::shared_ptr<internal::Subscription> subscription_;
 };
 
@@ -508,6 +507,7 @@ class Actors {
   bool client_closed() const;
 
  private:
+  friend struct internal::AsyncStart;
   std::shared_ptr<internal::Registry> registry_;
 };
 

@@ -112,6 +112,11 @@ void SendToActorThen(Registry* registry, std::string_view key,
                      std::string_view method, std::string_view request,
                      int64_t delay, void (*then)(void*, const Answer*),
                      std::shared_ptr<void> context) noexcept;
+void SendToActorThenFor(Registry* registry, std::string_view key,
+                        std::string_view method, std::string_view request,
+                        int64_t delay, int64_t timeout,
+                        void (*then)(void*, const Answer*),
+                        std::shared_ptr<void> context) noexcept;
 const Answer* CancelMessage(Registry* registry, std::string_view key,
                             uint64_t id) noexcept;
 
@@ -133,6 +138,15 @@ Subscription* Subscribe(Registry* registry, std::string_view key,
 // Accepts nullptr for a Subscription that watches nothing.
 void NextThen(Subscription* subscription, void (*then)(void*, Delivery*),
               std::shared_ptr<void> context) noexcept;
+// These two work like WaitThenFor and its CancelWait.
+uint64_t NextThenFor(Subscription* subscription, int64_t timeout,
+                     void (*then)(void*, Delivery*),
+                     std::shared_ptr<void> context) noexcept;
+void CancelWait(Subscription* subscription, uint64_t wait) noexcept;
+// Returns a copy for PutBack, or null if discarding the result loses nothing.
+std::shared_ptr<const Delivery> KeepDelivery(const Delivery* delivery) noexcept;
+// Leaves an unused result to the next `then`, unless there is a newer result.
+void PutBack(Subscription* subscription, const Delivery* kept) noexcept;
 // Gives a waiting `then` an error. No result is lost.
 void CancelNext(Subscription* subscription) noexcept;
 // Accepts nullptr.

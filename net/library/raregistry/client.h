@@ -84,6 +84,7 @@ inline namespace v1 {
 
 // These types are defined inside the library.
 namespace internal {
+struct AsyncStart;
 struct Client;
 struct Held;
 struct Registry;
@@ -153,6 +154,7 @@ class [[nodiscard]] Held {
   friend class UniqueRegistry;
   friend class DuplicateRegistry;
   friend class Records;
+  friend struct internal::AsyncStart;
   explicit Held(std::shared_ptr<internal::Held> held) noexcept
       : held_(std::move(held)) {}
 
@@ -335,6 +337,7 @@ class UniqueRegistry {
  private:
   friend class Client;
   friend class DuplicateRegistry;
+  friend struct internal::AsyncStart;
   explicit UniqueRegistry(std::shared_ptr<internal::Registry> registry)
       : registry_(std::move(registry)) {}
 
@@ -406,6 +409,7 @@ class DuplicateRegistry {
 
  private:
   friend class Client;
+  friend struct internal::AsyncStart;
   explicit DuplicateRegistry(std::shared_ptr<internal::Registry> registry)
       : registry_(std::move(registry)) {}
 

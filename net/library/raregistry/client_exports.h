@@ -98,11 +98,22 @@ bool IsHeld(const Held* held) noexcept;
 const Answer* ErrorOf(const Held* held) noexcept;
 uint64_t TokenOf(const Held* held) noexcept;
 void Update(Held* held, Data value) noexcept;
+// Returns the ID of the wait. `timeout` is in milliseconds, and INT64_MAX means
+// no limit.
+uint64_t WaitThenFor(const Held* held, int64_t timeout,
+                     void (*then)(void*, const Answer*),
+                     std::shared_ptr<void> context) noexcept;
+// Gives `then` kWaiting, if it still waits.
+void CancelWait(const Held* held, uint64_t wait) noexcept;
 
 const Answer* Lookup(Registry* registry, std::string_view key) noexcept;
 void LookupThen(Registry* registry, std::string_view key,
                 void (*then)(void*, const Answer*),
                 std::shared_ptr<void> context) noexcept;
+// `timeout` works as in Wait.
+void LookupThenFor(Registry* registry, std::string_view key, int64_t timeout,
+                   void (*then)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept;
 const Answer* Add(Registry* registry, std::string_view key,
                   int64_t difference) noexcept;
 

@@ -91,7 +91,7 @@ inline std::shared_ptr<Held> BeginShared(Registry* registry,
 // `T` is a Registration, or a list of them.
 template <typename T>
 void LookupThen(Registry* registry, std::string_view key,
-                std::function<void(Result<T>)> then) {
+                std::function<void(Result<T>)> then, Timeout timeout = {}) {
   using Function = decltype(then);
   if (!then) return;
   const auto tell = [](void* erased, const Answer* answer) {
@@ -108,7 +108,8 @@ void LookupThen(Registry* registry, std::string_view key,
       function(std::move(all));
     }
   };
-  LookupThen(registry, key, +tell, std::make_shared<Function>(std::move(then)));
+  LookupThenFor(registry, key, Milliseconds(timeout), +tell,
+                std::make_shared<Function>(std::move(then)));
 }
 }  // namespace internal
 

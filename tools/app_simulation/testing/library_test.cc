@@ -1,7 +1,7 @@
 // The client library's threads and Member, under faults. RAREGISTRY_SEEDS runs
 // more seeds. tools/mutants/library plants bugs that these tests must find.
 #include <gtest/gtest.h>
-#include <raregistry/actors.h>
+#include <raregistry/async.h>
 #include <raregistry/simulation.h>
 
 #include <functional>
@@ -334,6 +334,22 @@ TEST(LibraryTest, ACallbackCanCancelAndWaitWhileItsClientEnds) {
       });
     }
     EXPECT_EQ(completed, 2);
+  });
+  EXPECT_TRUE(report) << report;
+}
+
+TEST(LibraryTest, TheTimeoutOfAWaitFollowsTheSimulatedClock) {
+  const Report report = Explore({.nodes = 1, .seeds = 2}, [](World&) {
+    std::optional<Code> code;
+    Client cluster;
+    const Held first = cluster.Unique("locks").Lock("k");
+    const Held second = cluster.Unique("locks").BeginLock("k");
+    raregistry::internal::AsyncStart::Wait(
+        second, seconds(2), [&](const Error& error) { code = error.code; });
+    sleep_for(milliseconds(1'800));
+    EXPECT_FALSE(code.has_value());
+    sleep_for(milliseconds(400));
+    EXPECT_TRUE(code == Code::kWaiting);
   });
   EXPECT_TRUE(report) << report;
 }
