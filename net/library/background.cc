@@ -107,6 +107,7 @@ void Background::SeeTrouble() {
   if (client.IsConnected()) {
     if (std::exchange(in_trouble_, false)) queue_->set_trouble("");
   } else if (std::string trouble = client.trouble(); !trouble.empty()) {
+    ReportStaleWatchers();
     in_trouble_ = true;
     if (to_cluster_ != nullptr && !to_cluster_->trouble().empty()) {
       trouble = to_cluster_->trouble();

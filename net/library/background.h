@@ -157,6 +157,8 @@ class Background {
   void ReportRunningElsewhere(const std::shared_ptr<HeldState>& state,
                               const registry::Registration& holder,
                               const registry::ProgramIdentity& identity);
+  void ReportIfStale(const Watching& watching);
+  void ReportStaleWatchers();
   void TellWatcher(registry::ViewId view, const Watching& watching,
                    const registry::ViewUpdate& news);
   Admission AdmissionOf(registry::ConnectionId connection);
@@ -175,6 +177,8 @@ class Background {
   const std::string listen_;
   const Report report_;
   raft::Time report_watch_limit_at_;  // the earliest time to do so again
+  raft::Time report_stale_at_;        // likewise
+  raft::Time check_watchers_at_;      // while no node is reachable
   net::EventLoop loop_;
   const std::shared_ptr<BackgroundQueue> queue_;
   const std::shared_ptr<net::TlsGate> to_cluster_;  // null: plaintext

@@ -93,6 +93,34 @@ void Background::On(const registry::RegistrationGone& gone) {
   watcher->worker->Retire();
 }
 
+// The callback of a Watch or Monitor cannot be told of an outage. One report a
+// minute stands for all of them.
+void Background::ReportIfStale(const Watching& watching) {
+  if (watching.watcher == nullptr || net::Now() < report_stale_at_ ||
+      watching.state->IsCurrent()) {
+    return;
+  }
+  report_stale_at_ = net::Now() + raft::Millis(60'000);
+  const Watcher& watcher = *watching.watcher;
+  report_(CallbackIsStale(
+      FunctionText(watcher.monitored.has_value() ? "Monitor" : "Watch",
+                   watcher.about),
+      link_.program().client().trouble()));
+}
+
+// A watch that begins while no node is reachable has no request that could
+// fail. So all watches are checked after each lease without a connection.
+void Background::ReportStaleWatchers() {
+  const raft::Time now = net::Now();
+  if (in_trouble_ && now < check_watchers_at_) return;
+  check_watchers_at_ = now + link_.program().client().options().session_ttl;
+  if (!in_trouble_) return;
+  for (const auto& [id, watching] : views_) {
+    if (now < report_stale_at_) break;
+    ReportIfStale(watching);
+  }
+}
+
 // One report a minute stands for all watches that cannot become current.
 void Background::On(const registry::ViewHindered& hindered) {
   constexpr int kRestartsTolerated = 2;
@@ -103,6 +131,9 @@ void Background::On(const registry::ViewHindered& hindered) {
       hindered.why.detail.starts_with(registry::kTooManyWatches);
   const bool overtaken = hindered.why.error == registry::Error::kCompacted &&
                          state.Overtaken() > kRestartsTolerated;
+  if (!refused && hindered.why.error == registry::Error::kUnavailable) {
+    ReportIfStale(found->second);
+  }
   if ((!refused && !overtaken) || net::Now() < report_watch_limit_at_) return;
   report_watch_limit_at_ = net::Now() + raft::Millis(60'000);
   report_(refused ? TooManyWatches(state.registry(), hindered.why.detail)

@@ -211,6 +211,13 @@ void Core::Report(const Answer& what) {
   if (!worker_.Run(work)) DoLater(std::move(work));
 }
 
+// A limit on these threads could deadlock callbacks that wait for each other.
+void Core::ReportBlockedCallbacks() {
+  if (net::Now() < report_blocked_at_) return;
+  report_blocked_at_ = net::Now() + raft::Millis(60'000);
+  Report(ManyCallbacksBlock(Threads::kCrowd));
+}
+
 bool Core::DoLater(std::function<void()> work) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!closed_) late_.push_back(std::move(work));
@@ -299,6 +306,7 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
                                       registry::HoldName hold, HeldId* held,
                                       bool blocks) {
   const NameText& name = state->name();
+  if (!blocks) state->ReportFailureTo(std::bind_front(&Core::ReportEnd, this));
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, hold.value);
@@ -458,6 +466,7 @@ std::shared_ptr<ViewState> Core::Watch(const NameText& name,
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckRange(name.registry, range.from);
   if (wrong.code != Code::kOk) {
+    if (!once && !until_found) ReportEnd(wrong);  // List and Wait return it.
     state->Over(std::move(wrong));
     return state;
   }

@@ -157,6 +157,12 @@ class Core {
   // pass another result; see RestartCount.
   void Complete(const char* what, const NameText& about, const Answer& result,
                 const Each& then);
+  // Passes `what` to Options::report, on another thread.
+  void Report(const Answer& what);
+  // Reports why something has ended, unless the whole client is ending.
+  void ReportEnd(const Answer& why) {
+    if (!closing_) Report(why);
+  }
   bool closing() const { return closing_; }
 
   // Cancels all waits for names and changes, lets running callbacks finish,
@@ -170,7 +176,7 @@ class Core {
   registry::CallResult Await(Request request);
   registry::CallResult Store(registry::StoreMessage store);
   static registry::Failure TooManyRequests();
-  void Report(const Answer& what);
+  void ReportBlockedCallbacks();
   // At the end of Close. Returns false after that.
   bool DoLater(std::function<void()> work);
   std::shared_ptr<HeldState> Hold(std::shared_ptr<HeldState> state,
@@ -217,9 +223,11 @@ class Core {
   std::atomic<uint64_t> last_host_ = 0;
   // Set if the cluster runs in this program.
   std::shared_ptr<MemoryCluster> memory_;
-  Worker worker_;                    // for reports
-  Workers workers_;                  // for watch callbacks
-  Threads threads_{"rareg-server"};  // for servers and reply callbacks
+  Worker worker_;                 // for reports
+  Workers workers_;               // for watch callbacks
+  raft::Time report_blocked_at_;  // guarded by the lock of threads_
+  // For servers and reply callbacks.
+  Threads threads_{"rareg-server", [this] { ReportBlockedCallbacks(); }};
   Threads actor_threads_{"rareg-actor"};
   HeldObjects held_objects_;
   // For LookupThen and SendThen. The program's threads limit blocking requests.

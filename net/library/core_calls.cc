@@ -57,6 +57,7 @@ std::shared_ptr<HeldState> Core::Start(const NameText& name, bool waits,
                                        ServerPlan plan,
                                        registry::HeldId* held) {
   auto state = std::make_shared<HeldState>(name, HeldFor::kServing);
+  if (waits) state->ReportFailureTo(std::bind_front(&Core::ReportEnd, this));
   Answer wrong = invalid_;
   if (wrong.code == Code::kOk) wrong = CheckName(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, plan.value);

@@ -26,6 +26,9 @@ void HeldState::Queued() {
 
 void HeldState::Over(Answer why) {
   std::unique_lock<std::mutex> lock(mutex_);
+  if (report_failure_ && !over_.has_value() && token_ == 0 && waits_.empty()) {
+    report_failure_(why);
+  }
   if (!over_.has_value()) over_ = std::move(why);
   decided_.notify_all();
   lock.unlock();

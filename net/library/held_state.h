@@ -41,6 +41,10 @@ class HeldState {
   void Queued();
   // The name is lost permanently. Only the first reason is kept.
   void Over(Answer why);
+  // For a name for which no caller blocks. If it is lost before it was ever
+  // held, and no WaitThen is pending, `report` gets the reason. Call this
+  // first.
+  void ReportFailureTo(Then report) { report_failure_ = std::move(report); }
   void WaitUntilDecided();
   bool IsDecided() const;
   // Calls `then` once the name is held or lost. Returns whether it must wait.
@@ -72,6 +76,7 @@ class HeldState {
   bool queued_ = false;  // queued again since it held the name
   std::optional<Answer> over_;
   std::map<uint64_t, Then> waits_;
+  Then report_failure_;
 };
 
 // The states of a client's existing Held objects in unique registries.

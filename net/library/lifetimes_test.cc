@@ -1,15 +1,12 @@
 // How callbacks and handles end, and what the program is told about it.
 #include <raregistry/actors.h>
 
-#include <array>
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <latch>
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -113,6 +110,66 @@ TEST_F(LifetimesTest, ACallbackThatOwnsItsHandleDoesNotWaitForItself) {
   owner = nullptr;
   const ActorHost host = actors_.Host(Notes());
   EXPECT_FALSE(waited.Take());
+}
+
+TEST_F(LifetimesTest, EachFinalErrorOfASubscriptionIsReportedOnce) {
+  const ActorHost host = actors_.Host(Notes());
+  ASSERT_TRUE(actors_.Call("k", "add", "a"));
+  const auto ignore = [](const auto&) {};
+  const auto write = actors_.Watch("k", "add", "", ignore);
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "only a Read"));
+  const auto keyless = actors_.Watch("", "get");
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "empty"));
+  const auto mistyped =
+      actors_.Watch("k", Method<std::string, int>{"get"}, "", ignore);
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "cannot be decoded"));
+  actors_.Watch("k", "get").CancelAndWait();
+  const auto healthy = actors_.Watch("k", "get", "", ignore);
+  client_.reset();
+  reports_.Put({});
+  Error next = reports_.Take();
+  if (Has(next, Code::kWaiting, "destructor")) next = reports_.Take();
+  EXPECT_TRUE(Has(next, Code::kOk));
+}
+
+TEST_F(LifetimesTest, AFailureForWhichNobodyWaitsIsReported) {
+  const Held first = names_.Hold("k");
+  const Held returned = names_.Hold("");
+  EXPECT_FALSE(client_->Unique("").List());
+  const Held second = names_.BeginHold("k");
+  EXPECT_TRUE(Has(reports_.Take(), Code::kAlreadyRegistered));
+  const Held standby = client_->Duplicate("names").Standby(
+      "k", [](const Message& message) { return message.text; });
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "is unique"));
+  const View view = client_->Unique("").Watch();
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "is empty"));
+}
+
+TEST_F(LifetimesTest, AnOutageOfWatchesAndMonitorsIsReported) {
+  ServerForTests server;
+  const Options options{.endpoints = server.endpoint(),
+                        .lease = std::chrono::milliseconds(300),
+                        .report = reports_.Sink()};
+  const auto ignore = [](const Change&) {};
+  Client early(options);
+  View view = early.Unique("names").Watch("", ignore);
+  ASSERT_TRUE(view.Next());
+  server.Stop();
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "the Watch callback"));
+  Client late(options);
+  late.Unique("names").Monitor({.key = "k", .token = 1}, ignore);
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "the Monitor callback"));
+}
+
+TEST_F(LifetimesTest, ManyBlockedCallbacksAreReportedButNotLimited) {
+  constexpr int kCallbacks = 300;
+  std::latch all(kCallbacks + 1);
+  for (int i = 0; i < kCallbacks; ++i) {
+    names_.LookupThen("k", [&](const auto&) { all.arrive_and_wait(); });
+  }
+  EXPECT_TRUE(Has(reports_.Take(), Code::kWaiting, "256 callbacks"));
+  all.arrive_and_wait();
+  client_.reset();
 }
 
 }  // namespace

@@ -196,6 +196,21 @@ Answer TheEndWaitsFor(const std::string& what) {
                      ", which has not returned.");
 }
 
+Answer CallbackIsStale(const std::string& what, const std::string& trouble) {
+  return Problem(
+      Code::kWaiting,
+      "Changes are not reaching " + what + NoMember(trouble) +
+          " Other watches may be late too. The library keeps trying.");
+}
+
+Answer ManyCallbacksBlock(size_t count) {
+  return Problem(Code::kWaiting,
+                 "At least " + std::to_string(count) +
+                     " callbacks are running or blocked at once, and each uses "
+                     "a thread. Check whether they wait for a mutex or for "
+                     "I/O, and move that work to a queue.");
+}
+
 // `detail`: of the cluster's answer.
 Answer NobodyHolds(const NameText& name, std::string_view detail) {
   if (detail == "registry") {

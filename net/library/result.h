@@ -74,6 +74,8 @@ Answer TheClientHasEnded();
 // `what` describes the program's callback, for the message.
 Answer ThrewIt(const std::string& what, const std::string& thrown);
 Answer TheEndWaitsFor(const std::string& what);
+Answer CallbackIsStale(const std::string& what, const std::string& trouble);
+Answer ManyCallbacksBlock(size_t count);
 Answer InAForkedChild();
 // The error of a call whose LibraryWait was refused.
 inline constexpr std::string_view kTooManyWaits =

@@ -40,6 +40,7 @@ void SubscriptionState::Put(registry::SubscriptionId id,
                             std::shared_ptr<const Answer> result, bool last) {
   std::unique_lock lock(mutex_);
   if (id != id_ || end_ != nullptr) return;
+  if (last) core_->ReportEnd(*result);
   (last ? end_ : latest_) = std::move(result);
   Dispatch(std::move(lock));
 }
@@ -98,6 +99,7 @@ std::shared_ptr<const Answer> SubscriptionState::Fail(
                       .result = {.error = registry::Error::kInvalid,
                                  .text = std::string(failure)}}));
   std::unique_lock lock(mutex_);
+  if (end_ == nullptr) core_->ReportEnd(*why);
   End(why);
   Dispatch(std::move(lock));
   return why;

@@ -41,6 +41,8 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
 
   std::deque<std::function<void()>> short_ones;  // that wait
   size_t short_runners = 0;
+  size_t short_running = 0;
+  std::function<void()> crowded;
   uint64_t short_begun = 0;
   bool watched = false;  // a thread looks whether the short ones get on
 
@@ -106,7 +108,9 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
     std::unique_lock<std::mutex> lock(mutex);
     while (!short_ones.empty()) {
       ++short_begun;
+      if (++short_running == kCrowd && crowded != nullptr) crowded();
       RunFirst(&short_ones, &lock);
+      --short_running;
     }
     --short_runners;
   }
@@ -150,7 +154,9 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   }
 };
 
-Threads::Threads(const char* name) : state_(std::make_shared<State>()) {
+Threads::Threads(const char* name, std::function<void()> crowded)
+    : state_(std::make_shared<State>()) {
+  state_->crowded = std::move(crowded);
   state_->name = name;
   pthread_sigmask(SIG_SETMASK, nullptr, &state_->mask);
 }

@@ -8,6 +8,7 @@
 #ifndef RAREGISTRY_NET_LIBRARY_THREADS_H_
 #define RAREGISTRY_NET_LIBRARY_THREADS_H_
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 
@@ -18,8 +19,12 @@ namespace internal {
 // Thread-safe.
 class Threads {
  public:
+  static constexpr size_t kCrowd = 256;
+
   // The threads inherit the caller's signal mask. `name` has at most 15 bytes.
-  explicit Threads(const char* name);
+  // `crowded` is called under the pool's lock whenever the number of running
+  // short tasks rises to kCrowd.
+  explicit Threads(const char* name, std::function<void()> crowded = nullptr);
   ~Threads();  // calls Finish
   Threads(const Threads&) = delete;
   Threads& operator=(const Threads&) = delete;

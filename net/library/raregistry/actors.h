@@ -439,6 +439,7 @@ class Actors {
   // - kInvalid with Error::refusal: The handler threw.
   // Any other error is the last result: a missing permission, a method that is
   // no Read, a response that cannot be decoded, or Options::max_host_crashes.
+  // That error also goes to Options::report.
   //
   // `each` gets the results, one at a time. It takes a Result<Response>, and
   // optionally a Request&. If it changes that request, the next result is the

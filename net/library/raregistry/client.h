@@ -431,11 +431,13 @@ struct Options {
   // The timeout of every call that waits for the cluster. With 0, no such call
   // succeeds.
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
-  // Called with the reason when a name is lost permanently or a value is
-  // refused. It is not called for a name that the library registers again. A
-  // report with kWaiting is only a notice, for example that a ServerSpec
-  // without on_stop was replaced by a new instance and lost its state. If
-  // empty, reports go to std::cerr.
+  // Called with the reason when a name is lost permanently, a value is refused,
+  // or a subscription, view or monitor ends with an error. A failure of
+  // BeginHold, BeginLock or Standby is reported unless a WaitThen is pending.
+  // It is not called for a name that the library registers again. A report with
+  // kWaiting is only a notice: for example, an outage delays the callback of a
+  // View or Monitor, many callbacks are blocked, or a ServerSpec without
+  // on_stop was replaced and lost its state. If empty, reports go to std::cerr.
   std::function<void(const Error&)> report = {};
   // How long this program's names from Lock, Start and Standby stay registered
   // after its connection closes, as when the program is killed. If empty, they
