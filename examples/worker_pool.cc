@@ -22,6 +22,8 @@ int main(int argc, char** argv) {
   while (pool.Next()) {
     std::cout << "workers:";
     for (const auto& worker : pool.List()) std::cout << ' ' << worker.value;
-    std::cout << std::endl;
+    std::cout << (pool.current() ? "" : " (out of date)") << std::endl;
   }
+  std::cerr << pool.error() << '\n';
+  return 1;
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <iostream>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -47,19 +48,39 @@ inline raregistry::ActorHost HostRooms(raregistry::Client& cluster) {
   return raregistry::Actors(cluster, "rooms").Host(type);
 }
 
-// Shows the history and then each new line, while the result exists.
-inline raregistry::Subscription<Room> Join(
-    const raregistry::Actors& rooms, const std::string& room,
-    std::function<void(const Line&)> show) {
-  const auto each = [show = std::move(show)](
-                        const raregistry::Result<Room>& news, uint64_t& seen) {
-    for (int i = 0; news && i < news->lines_size(); ++i) {
-      seen = news->lines(i).number();  // This changes the request.
-      show(news->lines(i));
+// Shows the history and then each new line, for as long as it exists.
+class Screen {
+ public:
+  Screen(const raregistry::Actors& rooms, const std::string& room,
+         std::function<void(const Line&)> show)
+      : show_(std::move(show)),
+        subscription_(
+            rooms.Watch(room, kSince, 0,
+                        [this](const raregistry::Result<Room>& news,
+                               uint64_t& seen) { Update(news, seen); })) {}
+  // The callback uses this object, and ~Subscription would not wait for it.
+  ~Screen() { subscription_.CancelAndWait(); }
+
+ private:
+  void Update(const raregistry::Result<Room>& news, uint64_t& seen) {
+    if (!news) {
+      const raregistry::Error error = news.error();
+      const bool continues =
+          error.code == raregistry::Code::kWaiting || error.refusal.has_value();
+      std::cerr << (continues ? "Interrupted: " : "Disconnected: ") << error
+                << '\n';
+      return;
     }
-  };
-  return rooms.Watch(room, kSince, 0, each);
-}
+    for (const Line& line : news->lines()) {
+      seen = line.number();  // This changes the request.
+      show_(line);
+    }
+  }
+
+  const std::function<void(const Line&)> show_;
+  // This is the last member, because the callback can run at once.
+  raregistry::Subscription<Room> subscription_;
+};
 
 }  // namespace examples
 

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <string>
 #include <string_view>
@@ -34,7 +35,7 @@ void ShowsEachLineInOrder(raregistry::simulation::World& world) {
   world.Start("host2", ChatMain);
   raregistry::Client cluster({.lease = seconds(60), .max_host_crashes = 0});
   const raregistry::Actors rooms(cluster, "rooms");
-  const auto screen = Join(rooms, "lobby", [&rows](const Line& line) {
+  const Screen screen(rooms, "lobby", [&rows](const Line& line) {
     rows.push_back(line.text());
     EXPECT_EQ(line.number(), rows.size()) << "a line was skipped or repeated";
   });
@@ -64,9 +65,9 @@ void HundredScreens(raregistry::simulation::World& world) {
   world.Start("host", ChatMain);
   raregistry::Client cluster;
   const raregistry::Actors rooms(cluster, "rooms");
-  std::vector<raregistry::Subscription<Room>> screens(100);
-  for (auto& screen : screens) {
-    screen = Join(rooms, "lobby", [&shown](const Line&) { ++shown; });
+  std::list<Screen> screens;
+  while (screens.size() < 100) {
+    screens.emplace_back(rooms, "lobby", [&shown](const Line&) { ++shown; });
   }
   Line line;
   line.set_text(std::string(700, 'x'));
