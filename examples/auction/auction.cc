@@ -4,15 +4,17 @@
 #include <google/protobuf/util/json_util.h>
 #include <raregistry/async.h>
 
+#include <algorithm>
 #include <asio/co_spawn.hpp>
-#include <asio/detached.hpp>
 #include <asio/experimental/awaitable_operators.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/read.hpp>
 #include <asio/read_until.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/signal_set.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
@@ -22,6 +24,7 @@
 #include <sstream>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "examples/auction/lot.h"
 
@@ -35,13 +38,18 @@ using asio::ip::tcp;
 using asio::experimental::awaitable_operators::operator||;
 
 constexpr size_t kRequestBytesMax = 16 << 10;
+// Proxies close a silent connection, and the page gives it up too.
+constexpr std::chrono::seconds kHeartbeat(10);
+constexpr std::chrono::milliseconds kAcceptPause(100);
 constexpr const char* kPage =
 #include "examples/auction/index.inc"
     ;
 
+// Without X-Accel-Buffering, nginx would hold back the events of a stream.
 std::string Head(const std::string& status, const std::string& type) {
   return "HTTP/1.1 " + status + "\r\nContent-Type: " + type +
-         "; charset=utf-8\r\nConnection: close\r\n\r\n";
+         "; charset=utf-8\r\nCache-Control: no-store\r\n"
+         "X-Accel-Buffering: no\r\nConnection: close\r\n\r\n";
 }
 
 size_t BodyLength(const std::string& head) {
@@ -51,27 +59,46 @@ size_t BodyLength(const std::string& head) {
              : std::strtoul(std::strchr(found, ':') + 1, nullptr, 10);
 }
 
-std::string JsonOf(const Lot& lot) {
+std::string Event(const std::string& type, std::string data) {
+  std::replace_if(
+      data.begin(), data.end(), [](char c) { return c == '\n' || c == '\r'; },
+      ' ');
+  return "event: " + type + "\ndata: " + data + "\n\n";
+}
+
+std::string LotEvent(const Lot& lot) {
   std::string json;
-  static_cast<void>(google::protobuf::util::MessageToJsonString(lot, &json));
-  return json;
+  return google::protobuf::util::MessageToJsonString(lot, &json).ok()
+             ? Event("message", json)
+             : Event("refusal", "it cannot be converted to JSON");
 }
 
 // All viewers of a lot in this process share one poll. A slow viewer skips
 // states, and delays nobody.
 awaitable<void> Stream(raregistry::Actors lots, std::string lot,
                        tcp::socket* socket) {
-  std::string text = Head("200 OK", "text/event-stream") + "retry: 500\n\n";
+  std::string text = Head("200 OK", "text/event-stream");
   auto views = lots.Watch(lot, kShow, "");
+  asio::steady_timer heartbeat(socket->get_executor());
   while (true) {
     co_await asio::async_write(*socket, asio::buffer(text), use_awaitable);
-    const auto view = co_await AsyncNext(views, use_awaitable);
-    if (!view && view.error().code != raregistry::Code::kWaiting) {
-      co_return;
+    heartbeat.expires_after(kHeartbeat);
+    const auto first = co_await (AsyncNext(views, use_awaitable) ||
+                                 heartbeat.async_wait(use_awaitable));
+    if (first.index() == 1) {
+      text = Event("heartbeat", "");
+    } else if (const auto& view = std::get<0>(first); view) {
+      text = LotEvent(*view);
+    } else if (const raregistry::Error& error = view.error(); error.refusal) {
+      text = Event("refusal", *error.refusal);  // the handler threw
+    } else if (error.code == raregistry::Code::kWaiting) {
+      text = Event("waiting", error.message);
+    } else {
+      text = Event("end", error.message);
+      break;
     }
-    text =
-        view ? "data: " + JsonOf(*view) + "\n\n" : "event: waiting\ndata:\n\n";
   }
+  co_await asio::async_write(*socket, asio::buffer(text), use_awaitable);
 }
 
 awaitable<std::string> TakeBid(raregistry::Actors lots, std::string lot,
@@ -86,6 +113,10 @@ awaitable<std::string> TakeBid(raregistry::Actors lots, std::string lot,
     co_return Head("200 OK", "text/plain");
   }
   const raregistry::Error& error = placed.error();
+  if (error.code == raregistry::Code::kOutcomeUnknown) {
+    co_return Head("504 Gateway Timeout", "text/plain") +
+        "the bid was not confirmed; it is safe to repeat it";
+  }
   co_return Head(error.refusal ? "409 Conflict" : "503 Service Unavailable",
                  "text/plain") +
       error.refusal.value_or(error.message);
@@ -120,15 +151,37 @@ awaitable<void> Serve(raregistry::Actors lots, tcp::socket socket) {
   co_await asio::async_write(socket, asio::buffer(response), use_awaitable);
 }
 
+void OnServed(const std::exception_ptr& thrown) {
+  try {
+    if (thrown) {
+      std::rethrow_exception(thrown);
+    }
+  } catch (const asio::system_error&) {
+    return;  // The browser has left, or its request was too large.
+  } catch (const std::exception& error) {
+    std::cerr << "auction: a request failed: " << error.what() << '\n';
+  }
+}
+
 awaitable<void> Accept(raregistry::Actors lots, tcp::acceptor listener) {
+  asio::steady_timer pause(listener.get_executor());
+  asio::error_code failed;
   while (true) {
-    asio::error_code failed;
+    const asio::error_code previous = failed;
     tcp::socket socket = co_await listener.async_accept(
         asio::redirect_error(use_awaitable, failed));
     if (!failed) {
       asio::co_spawn(listener.get_executor(), Serve(lots, std::move(socket)),
-                     asio::detached);
+                     OnServed);
+      continue;
     }
+    if (failed != previous) {
+      std::cerr << "auction: cannot accept a connection: " + failed.message() +
+                       "; retrying\n";
+    }
+    // Without a free file descriptor, every attempt fails immediately.
+    pause.expires_after(kAcceptPause);
+    co_await pause.async_wait(use_awaitable);
   }
 }
 
@@ -142,7 +195,11 @@ void Run(uint16_t port) {
   const auto bills = HostBills(cluster);
   const auto lots = HostLots(cluster);
   asio::co_spawn(loop, Accept({cluster, "lots"}, std::move(listener)),
-                 asio::detached);
+                 [](const std::exception_ptr& thrown) {
+                   if (thrown) {
+                     std::rethrow_exception(thrown);  // out of run()
+                   }
+                 });
   loop.run();
 }
 

@@ -35,6 +35,9 @@ void ChargesTheLastBidOnce(raregistry::simulation::World& world) {
         if (lot) {
           EXPECT_GE(lot->best().price(), seen.best().price());
           seen = *lot;
+        } else {
+          EXPECT_EQ(lot.error().code, raregistry::Code::kWaiting)
+              << lot.error().message;
         }
       });
   Bid bid;

@@ -41,6 +41,7 @@ class Browser:
         program = skip.program(CHROMIUM)
         self.requests: list[tuple[str, str]] = []
         self.errors: list[str] = []
+        self._statuses: list[tuple[str, int]] = []
         self._profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         command = [program, *FLAGS, f"--user-data-dir={self._profile.name}"]
         # Chromium's sandbox refuses root, and needs namespaces. The pages are our own.
@@ -97,6 +98,8 @@ class Browser:
     def _record(self, event: str, data: Any) -> None:
         if event == "Network.requestWillBeSent":
             self.requests.append((data["request"]["method"], data["request"]["url"]))
+        elif event == "Network.responseReceived":
+            self._statuses.append((data["response"]["url"], data["response"]["status"]))
         elif event == "Runtime.exceptionThrown":
             self.errors.append(str(data["exceptionDetails"]))
         elif event == "Log.entryAdded" and data["entry"]["source"] == "security":
@@ -126,6 +129,13 @@ class Browser:
 
     def wait_for_text(self, selector: str, text: str) -> None:
         self.wait(f"{_visible(selector)}?.innerText.includes({json.dumps(text)})")
+
+    def wait_for_status(self, part: str, status: int) -> None:
+        """Waits until a request whose URL contains `part` has received `status`."""
+        deadline = time.monotonic() + TIMEOUT
+        while not any(part in url and got == status for url, got in self._statuses):
+            assert time.monotonic() < deadline, self._statuses
+            self.evaluate("new Promise(resolve => setTimeout(resolve, 100))")
 
     def click(self, selector: str) -> None:
         self.wait(f"(e => e && !e.disabled && !e.click())({_visible(selector)})")
