@@ -11,8 +11,32 @@
 #include <utility>
 
 namespace raregistry::tools::registryctl {
+namespace {
 
 constexpr std::chrono::seconds kRetryPause(5);
+
+// Like waitpid, but reports a command that seems to hang. It does not kill the
+// command, because half a reload can be worse than a late one.
+pid_t AwaitRunCommand(pid_t process, int* status) {
+  constexpr int kSlowSeconds = 30;
+  constexpr std::chrono::milliseconds kExitCheckInterval(10);
+  const auto slow_at =
+      std::chrono::steady_clock::now() + std::chrono::seconds(kSlowSeconds);
+  do {
+    std::this_thread::sleep_for(kExitCheckInterval);
+    const pid_t ended = waitpid(process, status, WNOHANG);
+    if (ended != 0) return ended;
+  } while (std::chrono::steady_clock::now() < slow_at);
+  std::fprintf(stderr,
+               "registryctl watch: --run: the command (process %d) is still "
+               "running after %d s; the next run waits for it\n",
+               process, kSlowSeconds);
+  const pid_t ended = waitpid(process, status, 0);
+  std::fputs("registryctl watch: --run: the slow command has ended\n", stderr);
+  return ended;
+}
+
+}  // namespace
 
 ChangeRunner::ChangeRunner(std::string command, raft::Duration spread,
                            bool retries)
@@ -70,7 +94,7 @@ bool ChangeRunner::RunOnce() const {
   if (failed != 0) {
     std::fprintf(stderr, "registryctl watch: --run: cannot start /bin/sh: %s\n",
                  std::strerror(failed));
-  } else if (waitpid(process, &status, 0) == process && status != 0) {
+  } else if (AwaitRunCommand(process, &status) == process && status != 0) {
     std::fprintf(
         stderr, "registryctl watch: --run: the command %s %d\n",
         WIFEXITED(status) ? "exited with code" : "was killed by signal",

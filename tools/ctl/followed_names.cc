@@ -8,6 +8,8 @@
 #include "net/tls/secrets.h"
 #include "net/tls/tls_gate.h"
 #include "raft/base/check.h"
+#include "registry/text/plain_detail.h"
+#include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -44,12 +46,22 @@ void FollowedNames::OnEffect(registry::ProgramEffect effect) {
                    "registryctl: changes may have been missed, because %s\n",
                    std::string(Explain(news->news->reload)).c_str());
     }
+    if (news->news.has_value()) {
+      listed_ = true;
+      std::fputs(notices_.OnUpdate().c_str(), stderr);
+    }
     overtaken_ = overtaken_ && news->listing;
     // A listing that only repeats itself must not keep a timeout from expiring.
     if (overtaken_ && !news->advanced) return;
     heard_.push_back({.news = std::move(news->news)});
   } else if (auto* hindered = std::get_if<registry::ViewHindered>(&effect)) {
-    if (hindered->why.error != registry::Error::kCompacted) {
+    const registry::Failure& why = hindered->why;
+    if (listed_ && ExitCodeOf(why.error) == kNoAnswer) {
+      const std::string cause =
+          Shown(registry::PlainDetail(why.error, why.detail));
+      std::fputs(notices_.OnFailure(cause).c_str(), stderr);
+    }
+    if (why.error != registry::Error::kCompacted) {
       heard_.push_back({.failure = std::move(hindered->why)});
     } else if (!std::exchange(overtaken_, true)) {
       std::fputs(

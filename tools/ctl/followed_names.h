@@ -11,10 +11,12 @@
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 #include "registry/program/program_link.h"
+#include "tools/ctl/outage_notices.h"
 
 namespace raregistry::tools::registryctl {
 
-// It has no thread, and talks to the cluster only during Next.
+// It has no thread, and talks to the cluster only during Next. After the first
+// list, it reports outages on standard error.
 class FollowedNames {
  public:
   // At most one of the two fields is set.
@@ -37,6 +39,8 @@ class FollowedNames {
 
   std::deque<Heard> heard_;
   bool overtaken_ = false;  // the current listing has had to start over
+  bool listed_ = false;
+  OutageNotices notices_;
   net::EventLoop loop_;
   net::TcpTransport transport_;
   registry::ProgramLink link_;

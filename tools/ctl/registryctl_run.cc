@@ -257,7 +257,10 @@ int RunWait(Invocation* ctl) {
       if (!not_found && ExitCodeOf(failure->error) == kRefused) {
         return ctl->Report(failure->error, failure->detail);
       }
-      if (!std::exchange(told, true)) SayStillWaiting(*ctl, *failure);
+      // After the first list, FollowedNames reports outages.
+      if ((not_found || !complete) && !std::exchange(told, true)) {
+        SayStillWaiting(*ctl, *failure);
+      }
     } else if (news.has_value()) {
       complete = true;
       missing = std::exchange(not_found, false);

@@ -105,6 +105,7 @@ class Guard {
       while (Reap()) {
         if (!ending_) ending_ = WhyEnd();
         if (ending_) End();
+        ReportLease();
         LookUpHolder();
         PublishRemainingProcess();
         Turn();
@@ -157,7 +158,10 @@ class Guard {
 
   void OnEffect(const registry::ProgramEffect& effect) {
     if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
-      if (seen->of_locks == command_.lock) valid_until_ = seen->valid_until;
+      if (seen->of_locks == command_.lock) {
+        valid_until_ = seen->valid_until;
+        leased_session_ = seen->session;
+      }
       if (seen->of_locks && seen->session != registry::SessionId()) {
         lock_sessions_.insert(seen->session);
       }
@@ -205,6 +209,7 @@ class Guard {
   // service may finish its work, as long as no other program holds the name. A
   // removed lock, however, is free for the next holder.
   void OnLost(const registry::NameLost& lost) {
+    given_up_ = true;
     if (!unique()) {
       return Tell(news_, GuardReport::Kind::kSays, 0,
                   Shown(command_.key) +
@@ -221,6 +226,19 @@ class Guard {
          Shown(command_.key) +
              " was unregistered by an operator; the command keeps running "
              "unless another program registers the name");
+  }
+
+  // The command of `run` outlasts its lease, but callers may no longer find it.
+  void ReportLease() {
+    if (command_.lock || ending_ || given_up_ || returned_) return;
+    const bool lapsed =
+        leased_session_ != session_ || net::Now() >= valid_until_;
+    if (std::exchange(lapsed_, lapsed) == lapsed) return;
+    Tell(news_, GuardReport::Kind::kSays, 0,
+         Shown(command_.key) +
+             (lapsed ? " may no longer be registered, because its lease could "
+                       "not be renewed; the command keeps running"
+                     : " is registered again"));
   }
 
   static std::string HolderText(const registry::Registration& holder,
@@ -447,7 +465,10 @@ class Guard {
   net::TcpTransport transport_;
   registry::ProgramLink link_;
   net::TurnAdapter<registry::ProgramLink> turns_;
-  std::string around_;  // the inherited value of RAREGISTRY_HELD
+  std::string around_;     // the inherited value of RAREGISTRY_HELD
+  bool given_up_ = false;  // the name will not be registered again
+  bool lapsed_ = false;    // as ReportLease last said
+  registry::SessionId leased_session_;  // to which valid_until_ applies
   raft::Time valid_until_;
   bool held_ = false;     // the name was held at some time
   bool removed_ = false;  // by an operator; the command continues
