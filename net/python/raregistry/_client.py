@@ -215,7 +215,9 @@ class Subscription(Iterator[AnyStr]):
     """Iterates over an actor's responses, until it or its client is closed.
 
     `next` raises Refused if the handler threw, and Unavailable or NotFound if the first
-    response is late; the subscription then continues. Other errors end it.
+    response is late; the subscription then continues. Other errors end it. If
+    Unavailable or NotFound does end it, as when the actor crashes its hosts, the
+    following `next` raises Invalid. Later outages are logged, and appear in `waiting`.
     """
 
     def __init__(self, core: SubscriptionCore) -> None:
@@ -437,7 +439,7 @@ class Registry:
 
         The watch runs until the client is closed, and resumes after an outage. If the
         cluster no longer remembers why a name was removed during the outage, the change
-        has the reason "unknown".
+        has the reason "unknown". An outage of more than about 30 s is logged.
         """
         watch = self._core.watch(prefix)
         while not watch.closed:

@@ -11,7 +11,7 @@ import weakref
 from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
-from raregistry import _arguments, _operations, _records, _subscriptions
+from raregistry import _arguments, _log, _operations, _records, _subscriptions
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
@@ -278,7 +278,8 @@ class RegistryCore:
         )
 
     def watch(self, prefix: str) -> WatchCore:
-        return WatchCore(self.runner, _operations.Watch(self._where(prefix=prefix)))
+        watch = _operations.Watch(self._where(prefix=prefix), _log.warn)
+        return WatchCore(self.runner, watch)
 
     def _where(self, **more: Union[Key, int]) -> Parameters:
         where: Parameters = {"registry": self._name}
@@ -321,7 +322,7 @@ class SubscriptionCore:
         self.runner = runner = client.runner
         self._as_text = as_text
         self._closings = runner.closings
-        self._state = state = _subscriptions.Subscription(request)
+        self._state = state = _subscriptions.Subscription(request, _log.warn)
         self.fill = Operation(lambda _: state.fill())
         call = Call(lambda machine: state.follow(machine.nodes), state.on_end)
 
@@ -419,4 +420,5 @@ class HeldCore:
         if not hold.ended:
             # After a pause, this thread can get here before the machine sees the loss.
             lost = self._lost or (hold.granted is not None and not hold.valid(now()))
+            lost &= hold.is_lock  # Another name can become valid again.
             self.runner.post(lambda machine: machine.holds.end(hold, lost))

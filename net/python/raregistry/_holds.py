@@ -70,7 +70,7 @@ class Hold:
         self.token = 0  # 0: not granted yet, or taken away
         self.granted: Optional[Claim] = None
         self.claim: Optional[Claim] = None  # the latest one
-        self.error: Optional[Error] = None  # why it ended before it was granted
+        self.error: Optional[Error] = None  # why it could not be registered
         self.ended = False
         self.settled = False  # it has ended, and its claims are withdrawn
         self.task: Optional[Task] = None
@@ -105,7 +105,7 @@ class Holds:
         self._names: dict[tuple[str, str], _Name] = {}
         self._granted = 0
         self.live: dict[Hold, None] = {}
-        self.on_lost_lock: Callable[[Hold], None] = lambda hold: None
+        self.on_lost: Callable[[Hold], None] = lambda hold: None
 
     def acquire(self, hold: Hold) -> Steps[None]:
         """Returns when the name is granted. Every other exit gives it up."""
@@ -136,8 +136,8 @@ class Holds:
 
     def end(self, hold: Hold, lost: bool = False) -> None:
         """Gives up the name or the queue position, in the background."""
-        if lost and hold.is_lock and not hold.ended:
-            self.on_lost_lock(hold)
+        if lost and not hold.ended:
+            self.on_lost(hold)
         hold.granted = None
         hold.ended = True
         self.live.pop(hold, None)
@@ -182,6 +182,7 @@ class Holds:
             self.end(hold, lost=True)
         except Error as error:
             hold.error = error
+            self.end(hold, lost=hold.token != 0)
         finally:
             self.end(hold)
             if name.granted is hold:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import logging
 import urllib.parse
 from collections.abc import Sequence
 from typing import Optional
@@ -12,6 +11,7 @@ from typing import Optional
 from raregistry._answers import Change, Json, NotFound, Registration, Unavailable
 from raregistry._answers import Invalid, to_registration, unknown_outcome
 from raregistry._nodes import Nodes
+from raregistry._outages import Outages, Warn
 from raregistry._requests import Parameters, Reply, Request, duration, lookup_request
 from raregistry._requests import call_timeout
 from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
@@ -169,7 +169,10 @@ class Counters:
 class Watch:
     """The position of one watch. Its changes always add up to a state that existed."""
 
-    def __init__(self, where: Parameters) -> None:
+    def __init__(self, where: Parameters, warn: Warn = lambda _: None) -> None:
+        place = f"{where['registry']}/{where.get('prefix', '')}"
+        self._outages = Outages(f"the watch of {place!r}", warn)
+        self._warn = warn
         self._where = where  # the registry and the prefix
         self._state: _State = {}
         self._after: Optional[int] = None  # None: the names must be listed
@@ -188,9 +191,12 @@ class Watch:
                     changes = yield from self._synchronize(nodes)
                 else:
                     changes = yield from self._follow(nodes, self._after)
+                if self._after is not None:
+                    self._outages.on_update()
                 if changes:
                     return changes
-            except Unavailable:
+            except Unavailable as error:
+                self._outages.on_failure(error)
                 yield from nodes.scheduler.sleep(RETRY_PAUSE)
 
     def _request(self, after: int, seconds: float) -> Request:
@@ -200,11 +206,11 @@ class Watch:
         )
 
     def _follow(self, nodes: Nodes, after: int) -> Steps[Sequence[Change]]:
-        reply = yield from nodes.poll(lambda left: self._request(after, left), NEVER)
+        # Only a request that does not wait shows promptly that an outage has ended.
+        end = nodes.scheduler.now if self._outages.stale else NEVER
+        reply = yield from nodes.poll(lambda left: self._request(after, left), end)
         if reply.refused("compacted"):
-            logging.getLogger("raregistry").warning(
-                "a watch lists its names again: %s", reply.refusal
-            )
+            self._warn(f"a watch lists its names again: {reply.refusal}")
         if reply.refused("compacted") or reply.refused("not_found"):
             self._after = None
             yield from nodes.scheduler.sleep(RETRY_PAUSE)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import logging
 import os
 import secrets
 import sys
@@ -18,8 +17,8 @@ import weakref
 from collections.abc import Sequence
 from typing import Callable, Optional
 
-from raregistry import _exit
-from raregistry._answers import Unavailable, hide_secrets
+from raregistry import _exit, _log
+from raregistry._answers import Unavailable
 from raregistry._endpoints import Credentials, Endpoint
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
@@ -157,7 +156,7 @@ class Runner:
         addresses = [str(endpoint) for endpoint in self._endpoints]
         prefix = secrets.token_hex(16)
         machine = Machine(addresses, self._lease, self.timeout, prefix, self._identity)
-        machine.holds.on_lost_lock = _log_lost_lock
+        machine.holds.on_lost = _log_loss
         return machine
 
     def _main(self) -> None:
@@ -178,7 +177,7 @@ class Runner:
         except BaseException as error:
             # Nothing renews the leases any more. The next call starts a new thread.
             for hold in tuple(machine.holds.live):
-                machine.holds.end(hold)
+                machine.holds.end(hold, lost=hold.token != 0)
                 hold.settled = True
             reason = f"the client's thread failed: {error!r}"
             for call in tuple(machine.calls):
@@ -234,23 +233,16 @@ def _sockets_locked_forever() -> bool:
     return False
 
 
-def _log_lost_lock(hold: Hold) -> None:
+def _log_loss(hold: Hold) -> None:
     cause = "its lease was not renewed in time, or its session ended"
     if not hold.token:
         cause = "its name was removed or can no longer be read"
-
-    def log() -> None:
-        logging.getLogger("raregistry").warning(
-            "the lock %r was lost, and another program may hold it now: %s",
-            hide_secrets("/".join(hold.place)),
-            cause,
-        )
-
-    # A log handler that blocks must not delay the renewal of other leases.
-    try:
-        _exit.start_thread(log, "raregistry-log", daemon=False)
-    except RuntimeError:
-        log()
+    if hold.error is not None:
+        cause = str(hold.error)
+    kind, place = "lock" if hold.is_lock else "name", "/".join(hold.place)
+    _log.warn(
+        f"the {kind} {place!r} was lost, and another program may hold it now: {cause}"
+    )
 
 
 _RUNNERS: weakref.WeakValueDictionary[int, Runner] = weakref.WeakValueDictionary()

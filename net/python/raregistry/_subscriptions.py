@@ -7,8 +7,10 @@ import json
 from collections.abc import Iterator
 from typing import Optional, Union
 
-from raregistry._answers import Error, Unavailable, to_error
+from raregistry._answers import Error, Invalid, NotFound, Unavailable, to_error
+from raregistry._machine import CLOSED
 from raregistry._nodes import Nodes
+from raregistry._outages import Outages, Warn
 from raregistry._requests import Exchange, Request
 from raregistry._tasks import NEVER, Signal, Steps, Wait
 
@@ -47,7 +49,9 @@ class EventReader:
 class Subscription:
     """Keeps only the latest result, so a slow reader skips results."""
 
-    def __init__(self, request: Request) -> None:
+    def __init__(self, request: Request, warn: Warn) -> None:
+        place = f"{request.parameters['registry']}/{request.parameters['key']}"
+        self._outages = Outages(f"the subscription to {place!r}", warn)
         self._request = request
         self._changed = Signal()
         self._last: Optional[tuple[bytes, bytes]] = None  # the last response's event
@@ -79,8 +83,13 @@ class Subscription:
     def fill(self) -> Steps[None]:
         """Waits until `taken` has a result, or raises the cause of the end."""
         while self._unread is None and self.taken is None:
-            if self._end is not None:
-                raise self._end
+            end = self._end
+            if isinstance(end, (Unavailable, NotFound)) and end.name != CLOSED:
+                # Readers continue after these errors, and would do so forever.
+                text = f"the subscription has ended: {end}"
+                self._end = Invalid(text, "invalid", detail=end.detail)
+            if end is not None:
+                raise end.with_traceback(None)
             yield Wait(NEVER, self._changed)
         if self._unread is not None:
             self.taken, self._unread = self._unread, None
@@ -114,6 +123,7 @@ class Subscription:
         elif name:
             return  # of a later release
         self.waiting = None
+        self._outages.on_update()
         if self._last != (name, data):
             self._last, self._unread = (name, data), result
             self._changed.notify()
@@ -123,4 +133,6 @@ class Subscription:
         if self._last is None and self.waiting is None:
             self._unread = error
             self._changed.notify()
+        elif self._last is not None:
+            self._outages.on_failure(error)
         self.waiting = error

@@ -16,7 +16,7 @@ import urllib.parse
 from unittest import mock
 
 import raregistry.aio
-from raregistry import Invalid, OutcomeUnknown, _core, _network
+from raregistry import Invalid, OutcomeUnknown, _core, _log, _network
 from raregistry._endpoints import Credentials, parse_endpoints
 from raregistry._requests import Exchange, Request, Send
 from raregistry._tasks import Signal
@@ -175,6 +175,34 @@ class ApiTest(NodeTest):
                 with self.names().locked("k"):
                     pass
             self.assertIn("'r/k' was lost", records.get(timeout=PATIENCE).message)
+
+    def test_warnings_share_a_thread_and_wait_for_no_handler(self):
+        records, texts = queue.Queue(), [str(number) for number in range(100)]
+        handler = logging.handlers.QueueHandler(records)
+        with mock.patch.object(logging.getLogger("raregistry"), "handlers", [handler]):
+            with handler.lock:
+                for text in texts:
+                    _log.warn(text)
+            logged = [records.get(timeout=PATIENCE) for _ in texts]
+        self.assertEqual([one.message for one in logged], texts)
+        self.assertEqual(len({one.thread for one in logged}), 1)
+
+    def test_a_callback_that_retries_after_close_makes_an_ordinary_call(self):
+        async def main():
+            client = raregistry.aio.Client(self.address, timeout=PATIENCE, lease=600)
+            names, retries = client.unique("r"), asyncio.Queue()
+            async with client:
+                await names.lock("k")
+                waiter = asyncio.create_task(names.lock("k"))
+                waiter.add_done_callback(
+                    lambda _: retries.put_nowait(asyncio.create_task(names.count()))
+                )
+                await asyncio.sleep(0)
+            async with client:
+                self.assertEqual(await (await retries.get()), 3)
+            self.assertEqual(waiter.exception().name, "closed")
+
+        asyncio.run(main())
 
     def test_asyncio_forms(self):
         async def check(names):

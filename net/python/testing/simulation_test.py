@@ -65,12 +65,12 @@ class ScheduleTest(unittest.TestCase):
         world.run(LEASE)
         self.assertIsNone(hold.granted)
 
-    def test_only_a_lost_lock_is_reported(self):
+    def test_only_a_lost_name_or_lock_is_reported(self):
         for version in (3, 4):
             world, lost = World(0, version), []
             client = Client(world, "client")
             holds = client.machine.holds
-            holds.on_lost_lock = lambda hold: lost.append(hold.key)
+            holds.on_lost = lambda hold: lost.append(hold.key)
             released = self.start(client, "released", 0)
             for key, wait in (("lock", 0), ("lock", 0), ("name", None)):
                 self.start(client, key, wait)
@@ -82,7 +82,7 @@ class ScheduleTest(unittest.TestCase):
             world.run(1)
             client.do(lambda: client.machine.close(1, lambda *_: None))
             world.run(LEASE)
-            self.assertEqual(lost, ["lock"])
+            self.assertCountEqual(lost, ["lock", "name"])
 
     def test_frozen_waiter_loses_its_lock_and_its_position(self):
         for version, leases in ((3, 2), (4, 1)):

@@ -1,0 +1,104 @@
+"""What watches, subscriptions and held names tell their owners, on virtual time."""
+
+import json
+import unittest
+from typing import Any
+
+from raregistry import Invalid, Unavailable
+from raregistry._holds import Hold
+from raregistry._machine import CLOSED, Call, Machine
+from raregistry._nodes import LONG_POLL
+from raregistry._operations import Watch
+from raregistry._requests import Parameters, Request, Response, Send
+from raregistry._subscriptions import Subscription
+from world import LEASE, TIMEOUT, Client, World
+
+
+class NamesTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.world = World(0, 6)
+        self.client = Client(self.world, "client")
+        self.reports: list[str] = []
+        self.client.machine.holds.on_lost = lambda hold: self.reports.append(hold.key)
+
+    def hold(self, client: Client, key: str) -> None:
+        hold = Hold("r", "unique", key, "", register_again=True)
+        call = Call(lambda machine: machine.holds.acquire(hold), lambda *_: None)
+        client.do(lambda: client.machine.start(call))
+        self.world.run(1)
+
+    def test_a_watch_reports_an_outage_and_its_end_once(self) -> None:
+        self.hold(Client(self.world, "other"), "name")
+        watch = Watch({"registry": "r", "prefix": "quiet"}, self.reports.append)
+        call = Call(lambda machine: watch.fill(machine.nodes), lambda *_: None)
+        self.client.do(lambda: self.client.machine.start(call))
+        self.world.run(2 * LONG_POLL)
+        self.assertEqual(self.reports, [])
+        self.world.outage_until = self.world.now + 5 * LONG_POLL
+        self.world.run(5 * LONG_POLL)
+        self.assertIn("the watch of 'r/quiet' is not current", self.reports.pop())
+        self.world.run(TIMEOUT)
+        self.assertEqual(self.reports, ["the watch of 'r/quiet' is current again"])
+
+    def test_a_name_is_reported_unless_it_is_registered_again(self) -> None:
+        for key in ("removed", "taken", "regained"):
+            self.hold(self.client, key)
+        self.world.cluster.force_out("removed")
+        self.world.run(LEASE)
+        self.client.paused_until = self.world.now + 3 * LEASE
+        self.world.run(2 * LEASE)
+        self.hold(Client(self.world, "other"), "taken")
+        self.world.run(3 * LEASE)
+        self.assertEqual(self.reports, ["removed", "taken"])
+
+
+class SubscriptionTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.reports: list[str] = []
+        self.machine = machine = Machine(["a"], LEASE, TIMEOUT, "secret", {})
+        where: Parameters = {"registry": "r", "key": "k"}
+        request = Request("POST", "/", where, expects=None, stream=True, events=True)
+        self.state = state = Subscription(request, self.reports.append)
+        machine.start(Call(lambda _: state.follow(machine.nodes), state.on_end))
+        (send,) = (one for one in machine.run(0) if isinstance(one, Send))
+        self.exchange = send.exchange
+        self.exchange.on_response(Response(200, b"data: 1\n\n"))
+        self.assertEqual(self.next(), b"1")
+
+    def receive(self, event: str) -> None:
+        problem = json.dumps({"error": "unavailable", "title": "the cause"})
+        data = problem if event else "1"
+        self.exchange.unread += f"event: {event}\ndata: {data}\n\n".encode()
+        self.exchange.signal.notify()
+        self.machine.run(0)
+
+    def next(self) -> Any:
+        errors: list[Any] = []
+        call = Call(lambda _: self.state.fill(), lambda _, error: errors.append(error))
+        self.machine.start(call)
+        self.machine.run(0)
+        taken, self.state.taken = self.state.taken, None
+        return errors[0] or taken
+
+    def test_an_outage_and_its_end_are_reported_once(self) -> None:
+        for event in ("waiting", "waiting", "", ""):
+            self.receive(event)
+        began, ended = self.reports
+        self.assertRegex(began, "'r/k' is not current.*the cause")
+        self.assertEqual(ended, "the subscription to 'r/k' is current again")
+
+    def test_the_end_invites_only_one_retry(self) -> None:
+        self.receive("end")
+        self.assertIs(type(self.next()), Unavailable)
+        for _ in range(2):
+            error = self.next()
+            self.assertIs(type(error), Invalid)
+            self.assertRegex(str(error), "has ended.*the cause")
+
+    def test_a_closed_subscription_stays_closed(self) -> None:
+        self.machine.close(1, lambda *_: None)
+        self.assertEqual([self.next().name, self.next().name], [CLOSED, CLOSED])
+
+
+if __name__ == "__main__":
+    unittest.main()
