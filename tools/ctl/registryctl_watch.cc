@@ -9,11 +9,13 @@
 #include "net/client.h"
 #include "registry/client/view.h"
 #include "registry/http_api/change_cursor.h"
+#include "registry/text/plain_detail.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
 #include "tools/ctl/address_file.h"
 #include "tools/ctl/change_runner.h"
 #include "tools/ctl/followed_names.h"
+#include "tools/ctl/outage_notices.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -130,6 +132,7 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
   const raft::Duration wait =
       std::min(kWatchWait, raft::Duration(ctl.timeout().value() / 2));
   registry::ChangeCursor cursor{.after = after};
+  OutageNotices notices;
   while (!ReaderHasGone() && OutputStillWorks()) {
     const ReadReply reply =
         client.ReadTransfer(registry::Changes{.registry = ctl.word(0),
@@ -137,7 +140,12 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
                                               .after = cursor.after,
                                               .skip = cursor.skip,
                                               .wait = wait});
-    if (reply.error == Error::kUnavailable) continue;
+    if (reply.error == Error::kUnavailable) {
+      const std::string cause =
+          Shown(registry::PlainDetail(reply.error, reply.detail));
+      std::fputs(notices.OnFailure(cause).c_str(), stderr);
+      continue;
+    }
     if (reply.error == Error::kCompacted) {
       return ctl.Report(
           reply.error,
@@ -149,6 +157,7 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
               "; `registryctl history` shows how far back it reaches");
     }
     if (reply.error != Error::kOk) return ctl.Report(reply);
+    std::fputs(notices.OnUpdate().c_str(), stderr);
     if (reply.changes.empty()) cursor.PassEmpty(reply);
     for (size_t i = 0; i < reply.changes.size(); ++i) {
       Print(reply.changes[i], reply.identities, ctl.json());

@@ -38,7 +38,7 @@ class OutagesTest(unittest.TestCase):
         hung = self.start("watch", "r", "--run=echo started; cat")
         holder = self.start("run", "r", "web", "a:1", "--", "cat")
         waiter = self.start("wait", "later", "web")
-        printers = [self.start("watch", "r")]
+        printers = [self.start("watch", "r"), self.start("watch", "r", "--after=0")]
         file = self.cluster.directory / "addresses"
         writer = self.start("watch", "r", f"--write={file}")
         self.expect("started", hung)
