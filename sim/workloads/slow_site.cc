@@ -23,6 +23,7 @@ namespace {
 
 constexpr char kSiteCatalog[] = "catalog";
 constexpr char kSiteNames[] = "site";
+constexpr char kSiteServer[] = "site-server:1";
 constexpr int64_t kSiteTickUs = 20'000;
 // At a program's share of the link, its writes take longer than its lease, and
 // its view takes longer than the timeout of a request.
@@ -157,9 +158,7 @@ class SiteProgram : public SimulatedClient {
       site_->server_ready |= serves();
       if (!std::exchange(locked_, true) && !serves()) FillLink();
     } else if (std::holds_alternative<registry::Listen>(effect)) {
-      const std::string address = "site-server:1";
-      context_->network->Listen(process_, registry::Listener::kClient, address);
-      link_->Do(registry::Listening{.address = address});
+      link_->Do(registry::Listening{.address = kSiteServer});
     } else if (const auto* run = std::get_if<registry::RunMessage>(&effect)) {
       const int64_t bytes = run->text.size() == 1 ? site_->value_bytes() : 1;
       link_->Do(registry::MessageRun{.held = run->held,
@@ -210,6 +209,8 @@ class SlowSiteWorkload : public ProgramWorkload {
                                  host, first, raft::Duration(0),
                                  [this](Draws* /*draws*/) { CreateCatalog(); }),
                              /*spared=*/true)) {
+    host->network->Listen(first + spec.Get("programs") + spec.Get("calls"),
+                          registry::Listener::kClient, kSiteServer);
     // The first window for calls has four times the size of that for writes.
     if (site_.calls) site_.bytes_per_ms *= 4;
     for (uint32_t i = 1; i <= spec.Get("programs") + spec.Get("calls"); ++i) {

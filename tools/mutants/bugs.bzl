@@ -529,6 +529,8 @@ BUGS = [
     _bug("mixed/holder_gets_no_time", "//registry/node:ended_lives.cc", "grace"),
     _bug("mixed/leader_check_keeps_its_link", "//registry/client:client_leader_check.cc",
          "probes_end"),
+    _bug("mixed/calls_are_not_paced", "//registry/calls:paced_stream.cc",
+         "slow_link_keeps_names", profile = "distant"),
     _bug("mixed/window_ignores_bytes", "//registry/client:client_lanes.cc",
          "slow_link_keeps_names", profile = "distant"),
     _bug("mixed/arriving_bytes_are_silence", "//registry/client:client_lanes.cc",

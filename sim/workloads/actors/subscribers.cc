@@ -42,17 +42,24 @@ void Subscribers::Act(Draws* draws) {
     const char* method = what == 0 ? kAppend : kGet;
     if (what == 1) method = kUnknownMethod;
     Subscribe(context_->history.RequestOfWatch(type, key, method,
-                                               /*variant=*/draws->Below(2)));
+                                               /*variant=*/draws->Below(2)),
+              leaving.value_or(registry::SubscriptionId()));
   }
   if (leaving.has_value()) link_->Do(registry::Unsubscribe{*leaving});
 }
 
-void Subscribers::Subscribe(uint64_t request) {
+void Subscribers::Subscribe(uint64_t request,
+                            registry::SubscriptionId leaving) {
   const CallHistory::Target target = context_->history.TargetOf(request);
+  const bool replaces =
+      subscribers_.contains(leaving) && target.method == kGet &&
+      context_->history.TargetOf(subscribers_.at(leaving).request).key ==
+          target.key;
   const registry::SubscriptionId id(++last_id_);
   subscribers_[id] = {request, target.summaries.size() - 1};
-  link_->Do(registry::Subscribe{id, target.type, target.key, target.method,
-                                std::to_string(request)});
+  link_->Do(registry::Subscribe{
+      id, target.type, target.key, target.method, std::to_string(request),
+      replaces ? leaving : registry::SubscriptionId()});
 }
 
 void Subscribers::UnsubscribeAll() {

@@ -54,7 +54,7 @@ class Subscribers {
   };
   using Ticket = std::pair<registry::ConnectionId, uint64_t>;
 
-  void Subscribe(uint64_t request);
+  void Subscribe(uint64_t request, registry::SubscriptionId leaving);
   void OnEvent(const registry::ProgramEvent& event);
   void OnResponse(const registry::ClientResponse& response);
   void OnChanged(const registry::SubscriptionChanged& changed,
