@@ -9,6 +9,7 @@
 
 #include "net/library/actor_code.h"
 #include "net/library/actor_metrics.h"
+#include "net/library/closed_completion.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
 #include "net/library/hosted_actors.h"
@@ -301,7 +302,9 @@ void CallActorThen(Registry* registry, std::string_view key,
   }
   Core::Each each = EachOf(then, std::move(context));
   if (registry == nullptr) return each(MovedFrom());
-  if (registry->core->InForkedChild()) return each(InAForkedChild());
+  if (registry->core->InForkedChild()) {
+    return CompleteUnusable(each, InAForkedChild());
+  }
   registry->core->CallThen(NameOf(registry, key), request, timeout,
                            std::move(each), std::string(method));
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "net/library/closed_completion.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
 #include "net/library/print.h"
@@ -455,7 +456,9 @@ void CallThenFor(Registry* registry, std::string_view key,
                  std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   if (registry == nullptr) return each(MovedFrom());
-  if (registry->core->InForkedChild()) return each(InAForkedChild());
+  if (registry->core->InForkedChild()) {
+    return CompleteUnusable(each, InAForkedChild());
+  }
   registry->core->CallThen(NameOf(registry, key), message, timeout,
                            std::move(each));
 }

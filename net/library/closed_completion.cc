@@ -38,6 +38,13 @@ std::shared_ptr<const Answer> ClosedCompletion::Begin(const char* what,
                           " times. Check client_closed() before you retry."));
 }
 
+void CompleteUnusable(const std::function<void(const Answer&)>& then,
+                      const Answer& why) {
+  ClosedCompletion closed;
+  const auto refusal = closed.Begin("an operation", {}, why);
+  then(refusal != nullptr ? *refusal : why);
+}
+
 int CompletionDepth() noexcept {
   return thread_restarts == nullptr ? 0 : thread_restarts->depth();
 }

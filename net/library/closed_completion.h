@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_NET_LIBRARY_CLOSED_COMPLETION_H_
 #define RAREGISTRY_NET_LIBRARY_CLOSED_COMPLETION_H_
 
+#include <functional>
 #include <memory>
 
 #include "net/library/restart_count.h"
@@ -28,6 +29,10 @@ class ClosedCompletion {
   RestartCount* const count_;
   const int depth_before_;
 };
+
+// Completes an operation of a handle that was moved from or inherited by fork.
+void CompleteUnusable(const std::function<void(const Answer&)>& then,
+                      const Answer& why);
 
 }  // namespace internal
 }  // namespace v1

@@ -168,6 +168,10 @@ Answer Core::Drain(HostedActors& host, int64_t timeout_ms) {
 bool Core::EndHost(const std::shared_ptr<HostedActors>& host) {
   const CallbackWait wait(host.get());
   const bool waits = wait.allowed() && !host->RunsOnThisThread();
+  if (host->state() >= ActorHostState::kStopped) {  // It may have finished.
+    const std::lock_guard lock(mutex_);
+    if (!closing_ && std::ranges::count(hosts_, host) == 0) return true;
+  }
   const bool drained = Drain(*host, waits ? INT64_MAX : 0).code == Code::kOk;
   if (!waits) return false;  // Close finishes the host
   if (!drained && host->busy()) {

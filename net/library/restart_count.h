@@ -18,9 +18,15 @@ namespace internal {
 class RestartCount {
  public:
   static constexpr int kRestartsMax = 100;
+  // Ends a loop that retries with a new key each time.
+  static constexpr size_t kOperationsMax = 100'000;
 
   // A completion begins. Returns whether its operation has reached the limit.
   bool Begin(const std::string& operation) {
+    if (starts_.size() >= kOperationsMax) {
+      ++depth_;
+      return true;
+    }
     int& starts = starts_[operation];
     const int restarts = std::max(depth_++, starts);
     if (starts < kRestartsMax) ++starts;

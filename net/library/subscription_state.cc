@@ -28,7 +28,7 @@ void SubscriptionState::Subscribe(std::unique_lock<std::mutex> lock) {
   const bool posted = core_->Post(
       [before, self = shared_from_this(),
        event = registry::Subscribe{id_, name_.registry, name_.key, method_,
-                                   request_}](Background* background) {
+                                   request_, before}](Background* background) {
         background->Subscribe(event, self);
         background->Unsubscribe(before);
       });

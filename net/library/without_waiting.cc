@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "net/library/closed_completion.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
 #include "net/library/subscription_state.h"
@@ -129,7 +130,7 @@ void LookupThenFor(Registry* registry, std::string_view key, int64_t timeout,
                    std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   const Answer wrong = CheckHandle(registry);
-  if (wrong.code != Code::kOk) return each(wrong);
+  if (wrong.code != Code::kOk) return CompleteUnusable(each, wrong);
   registry->core->LookupThen(NameOf(registry, key), timeout, std::move(each));
 }
 
@@ -148,7 +149,7 @@ void SendToActorThenFor(Registry* registry, std::string_view key,
                         std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
   if (const Answer wrong = CheckHandle(registry); wrong.code != Code::kOk) {
-    if (each != nullptr) each(wrong);
+    if (each != nullptr) CompleteUnusable(each, wrong);
     return;
   }
   registry->core->StoreMessageThen({.registry = registry->name,

@@ -29,7 +29,8 @@
 // A terminal cancellation ends only the wait. A call or message then reports
 // kOutcomeUnknown, and may still take effect. A lock stays queued. If AsyncNext
 // is canceled before its handler runs, it reports kWaiting, and the next one
-// gets the result.
+// gets the result. In a chain of several `||`, put AsyncNext last, because Asio
+// can discard the result of an inner pair after its handlers have run.
 //
 // g++ 12 miscompiles a struct in braces inside a co_await expression, such as
 // `{.who = who}`: its strings are freed twice. Give the request a name:

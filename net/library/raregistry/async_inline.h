@@ -9,6 +9,7 @@
 #include <atomic>
 #include <coroutine>
 #include <cstdint>
+#include <cstdio>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -139,8 +140,17 @@ class [[nodiscard]] CallbackAwaiter {
   // NOLINTEND(readability-identifier-naming)
 
  private:
-  static void Resume(void* coroutine) {
+  // An exception that left await_suspend would unwind the coroutine twice.
+  static void Resume(void* coroutine) noexcept {
+#ifdef __cpp_exceptions
+    try {
+      std::coroutine_handle<>::from_address(coroutine).resume();
+    } catch (...) {
+      std::fputs("raregistry: a coroutine threw after ~Client\n", stderr);
+    }
+#else
     std::coroutine_handle<>::from_address(coroutine).resume();
+#endif
   }
 
   Start start_;

@@ -22,6 +22,8 @@ template <typename Handler>
 HandlerWithoutExecutor() {}
 
 #pragma GCC diagnostic push
+// clang does not lower an explicit -Werror=... to a warning in one step.
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #pragma GCC diagnostic warning "-Wdeprecated-declarations"
 template <typename Handler>
 void WarnOfMissingExecutor() {
