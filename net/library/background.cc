@@ -85,6 +85,7 @@ Background::Background(const registry::ProgramOptions& options,
 
 // Requests that were queued before the queue closed still get a response.
 void Background::Run() {
+  const CallbackScope scope(&CallbackScope::kEveryHandle);
   while (true) {
     HandOver();
     SeeTrouble();

@@ -99,10 +99,8 @@ Core::Core(Settings settings)
     sigset_t all;
     sigfillset(&all);
     thread_ =
-        StartThread("rareg-client", all, [background = background_.get()] {
-          const CallbackScope scope(&CallbackScope::kEveryHandle);
-          background->Run();
-        });
+        StartThread("rareg-client", all,
+                    [background = background_.get()] { background->Run(); });
   } catch (const std::exception&) {
     // Out of descriptors, say: told below.
   }
