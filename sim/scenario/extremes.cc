@@ -79,6 +79,14 @@ void DrawLittleRoomForClients(Draws draws, Profile profile,
   Bounds& bounds = scenario->config.bounds;
   const bool heavy = HasHeavyLoad(*scenario);
   bounds.all_client_queues_bytes = (heavy ? 16'000 : 250) << draws.Below(4);
+  // A node evicts clients unless the responses of one turn fit. After a
+  // recovery, each revision and session in them takes 8 bytes instead of 2.
+  if (std::ranges::any_of(scenario->plan.faults, [](const TimedFault& timed) {
+        return std::holds_alternative<LoseCluster>(timed.fault);
+      })) {
+    bounds.all_client_queues_bytes =
+        std::max<uint64_t>(bounds.all_client_queues_bytes, 500);
+  }
   if (!scenario->workloads.empty()) return;
   bounds.client_queue_bytes =
       std::min<uint64_t>(bounds.client_queue_bytes, 4'000);
