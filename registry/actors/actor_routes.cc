@@ -18,9 +18,6 @@ constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
 // lookups take about half a second.
 constexpr uint8_t kLookupsWithoutAddress = 9;
 constexpr char kNoHosts[] = "no program hosts this type";
-constexpr char kNoHostAddress[] =
-    "the cluster gave no address for the actor's host; a caller needs the "
-    "permission `call` on the type and on TYPE.hosts";
 
 }  // namespace
 

@@ -285,6 +285,25 @@ TEST_F(PollTest, ACrashCountsAlthoughNoLookupSucceedsForLong) {
   EXPECT_EQ(Told(Kind::kEnded), Subscribers{1});
 }
 
+TEST_F(PollTest, AHostMayLackItsAddressForALease) {
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  Pass(10);
+  Reply(Sent(), "", CallOutcome::kNoProcess);
+  for (const Subscribers& ended : {Subscribers{}, Subscribers{1}}) {
+    for (int round = 0; round < 400; ++round) {
+      Pass(10);
+      for (const ClusterRequest& request : Take<ClusterRequest>()) {
+        subscriptions_.polls().OnResponse(
+            {request.tag, ReadReply{.registrations = {holder_}}}, &env_);
+      }
+    }
+    EXPECT_EQ(Told(Kind::kEnded), ended);
+  }
+}
+
 TEST_F(PollTest, AMethodThatHasRespondedIsAwaited) {
   Watch(1);
   FindHolder();

@@ -51,6 +51,11 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
     if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
     client = registry::WithLeaderCheck(client);
   }
+  // Older hosts make no room for subscribers.
+  if (context_->options.full_hosts &&
+      process_ == context_->options.first_program) {
+    actors.library = raft::kNewestVersion;
+  }
   const Distance& distance = world_->distance;
   distance.Adapt(&client);
   actors.lease = distance.Lease(actors.lease);

@@ -245,6 +245,11 @@ std::string Subscribers::WhyBehind() const {
   for (const auto& [id, subscriber] : subscribers_) {
     const CallHistory::Target target =
         context_->history.TargetOf(subscriber.request);
+    const registry::Lookup holder{target.type, target.key};
+    if (context_->options.full_hosts &&
+        context_->world->state().Read(holder).registrations.empty()) {
+      return name_ + " watches the inactive " + target.key;
+    }
     if (target.type == kDurableType
             ? subscriber.response != target.summaries.back()
             : !subscriber.response.has_value()) {
