@@ -3,6 +3,7 @@
 // requests stay where they are until a successor is known, so a leader that is
 // only slow sees none of them twice.
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,6 +19,11 @@ namespace {
 constexpr int64_t kLeaderChecksPerSilence = 16;
 // A leader with a slow disk is silent again and again.
 constexpr raft::Duration kLeaderCheckLingers = raft::Millis(5'000);
+
+constexpr auto kAwaitsRenewal = [](raft::Time now, const auto& session) {
+  return session.keep_alive_outstanding &&
+         now < session.lease_start + session.ttl;
+};
 
 }  // namespace
 
@@ -150,13 +156,12 @@ void Client::OnLeaderNamed(const ResponseReceived& event,
     // status needs none, and shows whether this client's own link works.
     const raft::Time late =
         since + raft::Duration(options_.attempt_timeout.value() / 3);
-    const auto is_awaited = [this](const SessionState& session) {
-      return session.keep_alive_outstanding &&
-             now_ < session.lease_start + session.ttl;
-    };
-    if (!detour.has_value() && now_ >= late &&
-        command_lane().outstanding.rbegin()->second.sent < late &&
-        std::ranges::any_of(sessions_, is_awaited)) {
+    const Outstanding& last = command_lane().outstanding.rbegin()->second;
+    const auto* probe = std::get_if<KeepAliveAttempt>(&last.asker);
+    const bool asked =
+        probe != nullptr && probe->session == SessionId() && last.sent >= late;
+    if (!detour.has_value() && now_ >= late && !asked &&
+        std::ranges::any_of(sessions_, std::bind_front(kAwaitsRenewal, now_))) {
       Emit(&command_lane(), KeepAliveAttempt{}, StatusRequest{}, effects);
     }
   }

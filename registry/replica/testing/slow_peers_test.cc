@@ -192,7 +192,7 @@ TEST_F(SlowPeersTest, ManySmallForwardedRequestsKeepTheLeader) {
   world.Kill((leader + 2) % 3);
   world.peer_bytes_per_second = kTwoMegabits / 4;
   WriteValues(100, 3'000);
-  ExpectRenewals(3);
+  ExpectRenewals(4);  // The appends and responses need 10 s.
   EXPECT_EQ(Successes(writer), 100U);
 }
 
