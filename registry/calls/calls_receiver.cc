@@ -12,6 +12,8 @@ constexpr raft::Duration kForgotten = raft::Millis(300'000);
 constexpr size_t kProgramNameBytesMax = 64;
 constexpr raft::Duration kHelloWithin = raft::Millis(10'000);
 constexpr raft::Duration kProgressInterval = raft::Millis(500);
+// A supported link carries a message within a third of the default lease.
+constexpr raft::Duration kEchoTimeMax = raft::Millis(3'500);
 // The limit for the text that explains why a server failed.
 constexpr size_t kFailureBytesMax = 10'000;
 // With so many unsent bytes, a connection's requests to actors must wait.
@@ -63,8 +65,10 @@ void CallsReceiver::OnOpened(ConnectionId) {}  // it only accepts connections
 
 void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
   const auto found = connections_.find(id);
-  if (found == connections_.end() || finished_) return;
+  if (found == connections_.end()) return;
   Connection* connection = found->second.get();
+  connection->heard_after_finish = finished_;
+  if (finished_) return;
   connection->decoder.Feed(bytes);
   // The caller's ping waits behind these bytes.
   if (!connection->program.empty() &&
@@ -190,10 +194,15 @@ void CallsReceiver::StopPacing() {
   }
 }
 
-bool CallsReceiver::AwaitsEcho() const {
-  return std::ranges::any_of(connections_, [](const auto& entry) {
-    return entry.second->stream.awaits_echo();
-  });
+raft::Time CallsReceiver::AwaitsEchoUntil() const {
+  raft::Time until;
+  for (const auto& [id, connection] : connections_) {
+    const auto probed = connection->stream.oldest_probe();
+    if (!probed.has_value()) continue;
+    if (connection->heard_after_finish) return raft::Time::Never();
+    until = std::max(until, *probed + kEchoTimeMax);
+  }
+  return until;
 }
 
 void CallsReceiver::Finish() {

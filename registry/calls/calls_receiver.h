@@ -84,8 +84,9 @@ class CallsReceiver : public TransportHandler {
   void Finish();
   // The program exits, so all responses go to the transport in this turn.
   void StopPacing();
-  // After Finish, this stays true until those callers have disconnected.
-  bool AwaitsEcho() const;
+  // Until when an exiting program should wait for its callers. One that echoes
+  // after Finish is awaited until it disconnects.
+  raft::Time AwaitsEchoUntil() const;
 
   void OnTime(raft::Time now);
   void OnAccepted(ConnectionId connection, Listener listener) override;
@@ -114,6 +115,7 @@ class CallsReceiver : public TransportHandler {
     size_t unsent = 0;    // in the transport, at the end of the last turn
     raft::Time progress;  // when `unsent` last shrank or was small
     bool congested = false;
+    bool heard_after_finish = false;
     // Set when bytes arrive, and cleared by any response.
     raft::Time report_at = raft::Time::Never();
   };

@@ -50,6 +50,11 @@ PacedStream& HostConnections::OutputOf(ConnectionId id) {
   return connection.stream;
 }
 
+void HostConnections::StopPacing() {
+  paces_ = false;
+  for (const auto& [id, connection] : connections_) OutputOf(id).StopPacing();
+}
+
 void HostConnections::OnOpened(ConnectionId id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
@@ -96,7 +101,7 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
       return false;
     }
     connection.hello_received = true;
-    if (hello.version_max >= kEchoingCallsVersion) {
+    if (paces_ && hello.version_max >= kEchoingCallsVersion) {
       connection.stream.SetProbe(raft::FrameType::kClientRequest,
                                  EncodeCallRequest({.id = kCallerProbeId}));
     }

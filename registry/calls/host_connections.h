@@ -40,6 +40,9 @@ class HostConnections {
   void Perform(SendMessage send);
   void Send(const std::string& address, const CallRequest& request);
 
+  // The program exits, so its last messages matter more than its lease.
+  void StopPacing();
+
   void OnTime(raft::Time now) { now_ = now; }
   // These ignore connections that this object does not own.
   void OnOpened(ConnectionId id);
@@ -70,6 +73,7 @@ class HostConnections {
   const Happened happened_;
   raft::ClusterId cluster_;
   raft::Time now_;
+  bool paces_ = true;
   bool slow_transfer_ = false;
   uint64_t dialled_ = 0;
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;

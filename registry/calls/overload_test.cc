@@ -117,6 +117,20 @@ TEST(SlowCallTest, TheHostIsNeverSilentWhileBytesMoveInEitherDirection) {
     ASSERT_LT(now - heard, CallsOptions().silence);
   }
   EXPECT_EQ(reply, text);
+
+  // The caller has not echoed the host's probes yet.
+  host.Finish();
+  EXPECT_LT(host.AwaitsEchoUntil(), now) << "a silent caller delays the exit";
+  caller.OnTurnEnd();
+  host.OnBytes(id, up.TakePacket());
+  EXPECT_EQ(host.AwaitsEchoUntil(), raft::Time::Never());
+
+  for (uint64_t i = 2; i <= 4; ++i) caller.Send("a", {.id = i, .text = text});
+  caller.OnTurnEnd();
+  EXPECT_LT(up.unsent.size(), 2 * text.size());
+  caller.StopPacing();
+  caller.OnTurnEnd();
+  EXPECT_GT(up.unsent.size(), 3 * text.size());
 }
 
 }  // namespace

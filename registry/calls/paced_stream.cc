@@ -12,6 +12,9 @@ namespace {
 constexpr int64_t kPacedQueueUs = 250'000;
 // A longer round trip is probably the queue that other streams have built.
 constexpr int64_t kPacedTripMaxUs = 500'000;
+// TCP's own slow start needs up to five round trips for so many bytes.
+constexpr int64_t kSlowStartBytes = 192 << 10;
+constexpr int64_t kDistantTripUs = 20'000;
 
 }  // namespace
 
@@ -63,22 +66,25 @@ void PacedStream::AppendFrames(size_t bytes, std::string* batch) {
   }
 }
 
-// The limit moves toward what the link delivers within the target. It grows by
-// no more than the confirmed bytes, because a rate limiter lets a first burst
-// pass at full speed.
+// The limit moves toward what the link delivers within the target. It grows
+// gradually, because a rate limiter lets a first burst pass at full speed. At a
+// distance, it must stay ahead of TCP's window.
 bool PacedStream::OnEcho(raft::Time now) {
   if (probes_.empty()) return false;
   const Probe probe = probes_.front();
   probes_.pop_front();
   const raft::Duration took = now - probe.sent;
   round_trip_ = std::min(took, round_trip_.value_or(took));
+  const int64_t trip = std::min(round_trip_->value(), kPacedTripMaxUs);
   const int64_t target =
-      2 * std::min(round_trip_->value(), kPacedTripMaxUs) + kPacedQueueUs;
+      (confirmed_ < kSlowStartBytes ? 5 : 2) * trip + kPacedQueueUs;
+  const int64_t growth =
+      (trip >= kDistantTripUs ? 3 : 1) * (probe.end - confirmed_);
   const int64_t elapsed = std::max<int64_t>((now - probe.since).value(), 1);
   const int64_t fits = probe.in_flight * target / elapsed;
   limit_ = took.value() > target
                ? std::clamp(fits, ByteWindow::kBytesMin, limit_)
-               : std::clamp(fits, limit_, limit_ + probe.end - confirmed_);
+               : std::clamp(fits, limit_, limit_ + growth);
   confirmed_ = probe.end;
   unconfirmed_since_ = now;
   return took.value() > 2 * kPacedQueueUs;

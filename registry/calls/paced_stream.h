@@ -31,7 +31,10 @@ class PacedStream {
   // Returns what may be sent now. An open window admits a frame of any size.
   std::string Take(raft::Time now);
   bool empty() const { return urgent_.empty() && frames_.empty(); }
-  bool awaits_echo() const { return !probes_.empty(); }
+  // When the first probe without an echo was sent.
+  std::optional<raft::Time> oldest_probe() const {
+    return probes_.empty() ? std::nullopt : std::optional(probes_.front().sent);
+  }
   size_t waiting_bytes() const { return frames_.size() - taken_; }
 
   // These return whether they have shown the link to be congested.

@@ -105,6 +105,8 @@ void ProgramLink::Step(ProgramEvent event) {
     receiver_.set_identity(HostIdentityOf(program_.client().options().nonce));
   } else if (const auto* end = std::get_if<EndProgram>(&event)) {
     end_by_ = end->deadline;
+    hosts_.StopPacing();
+    for (const auto& hosts : actor_hosts_) hosts->StopPacing();
   }
   effects_.clear();
   if (observer_) {
@@ -207,9 +209,13 @@ void ProgramLink::OnTurnEnd() {
   receiver_.OnTurnEnd();
 }
 
+raft::Time ProgramLink::LingerUntil() const {
+  return std::min(end_by_, receiver_.AwaitsEchoUntil());
+}
+
 raft::Time ProgramLink::NextDeadline() const {
   const bool lingers = program_.ended() && !ended();
-  return std::min(lingers ? end_by_ : program_.NextDeadline(),
+  return std::min(lingers ? LingerUntil() : program_.NextDeadline(),
                   receiver_.NextDeadline());
 }
 

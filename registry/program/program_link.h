@@ -53,9 +53,7 @@ class ProgramLink : public TransportHandler {
 
   // Whether the host may close the transport. An echo that reached a closed
   // socket would make the kernel discard the responses that it still holds.
-  bool ended() const {
-    return program_.ended() && (now_ >= end_by_ || !receiver_.AwaitsEcho());
-  }
+  bool ended() const { return program_.ended() && now_ >= LingerUntil(); }
   const Program& program() const { return program_; }
   // 0 until a member has said hello.
   raft::ClusterId cluster() const { return members_.cluster(); }
@@ -77,6 +75,7 @@ class ProgramLink : public TransportHandler {
   void SetActorAdmission(ActorAdmission admission);
 
  private:
+  raft::Time LingerUntil() const;
   void Step(ProgramEvent event);
   void Perform(ProgramEffect* effect);
   void OnRequest(const CallTicket& ticket, CallRequest&& request);
