@@ -221,7 +221,8 @@ class ActorCalls {
                              Env* env);
   void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);
   void OnNoAddress(RouteId id, Route* route, Env* env);
-  void CountCrashes(Route* route, SessionId holder, Env* env);
+  // Returns whether it has excused a death.
+  bool CountCrashes(Route* route, SessionId holder, Env* env);
   void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
   void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
   void CheckLink(const std::string& address, Env* env);

@@ -17,6 +17,8 @@ constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
 // A host whose session was just replaced has no address for a moment. So many
 // lookups take about half a second.
 constexpr uint8_t kLookupsWithoutAddress = 9;
+// By then, a parked poll's handler has run again without crashing its host.
+constexpr raft::Duration kSurvivedRerun = raft::Millis(1'500);
 constexpr char kNoHosts[] = "no program hosts this type";
 
 }  // namespace
@@ -182,12 +184,17 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   const ReadReply* reply = ReplyOrRetry(id, result, env);
   if (reply == nullptr) return;
   Route* route = &routes_.at(id);
-  CountCrashes(route,
-               reply->registrations.empty()
-                   ? SessionId()
-                   : reply->registrations.front().pid.session,
-               env);
+  const bool excused = CountCrashes(
+      route,
+      reply->registrations.empty() ? SessionId()
+                                   : reply->registrations.front().pid.session,
+      env);
   if (route->waiting.empty()) return EraseRoute(id);
+  // Hosts are often killed together, and the next death would be final.
+  if (excused && env->options.host_crashes_max == 1) {
+    pauses_.emplace(env->now + kRelocateDelayMax, id.value());
+    return;
+  }
   if (reply->registrations.empty()) return ChooseHost(id, route, env);
   const Registration& holder = reply->registrations.front();
   // An ordinary server would ignore the ActorHeader, and execute every retry.
@@ -201,6 +208,16 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   std::string address = HostAddressIn(*reply, holder.pid.session);
   if (!address.empty()) {
     return Locate(id, route, {holder.pid, std::move(address)}, env);
+  }
+  // A session that is not listed as a host yet shows nothing about permissions.
+  const Type& type = types_.at(route->type);
+  const HostList& hosts = type.list.hosts();
+  if (env->now < type.listed + env->options.lease && !hosts.empty() &&
+      std::ranges::all_of(hosts, [&](const ListedHost& host) {
+        return !host.address.empty() &&
+               host.process.session != holder.pid.session;
+      })) {
+    route->without_address = 0;
   }
   OnNoAddress(id, route, env);
 }
@@ -216,8 +233,9 @@ void ActorCalls::OnNoAddress(RouteId id, Route* route, Env* env) {
 
 // A host counts as crashed if it dropped the connection and lost the actor. A
 // call cannot know whether it was the cause.
-void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
-  if (!route->cut_off) return;
+bool ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
+  if (!route->cut_off) return false;
+  bool excused = false;
   route->cut_off = !route->sent.empty();
   for (auto next = route->waiting.begin(); next != route->waiting.end();) {
     const uint64_t number = *next++;
@@ -232,6 +250,7 @@ void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
     // one too, and that counts.
     if (call.crashes.parked) {
       ++call.crashes.excused;
+      excused = true;
       continue;
     }
     if (++call.crashes.count != env->options.host_crashes_max) continue;
@@ -240,6 +259,7 @@ void ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
                       " times during the call, which may be the cause"),
          env);
   }
+  return excused;
 }
 
 void ActorCalls::ReadHostList(const std::string& name, Type* type, Env* env) {
@@ -384,6 +404,9 @@ void ActorCalls::OnLink(const HostClosed& event, Env* env) {
       Call& call = calls_.at(number);
       call.crashes.suspect = route.at.process.session;
       call.crashes.parked = call.renews;
+      if (call.renews && env->now - call.started >= kSurvivedRerun) {
+        call.crashes.excused = 0;
+      }
     }
   }
   OnLinkLost(event.address, !event.nothing_begun, env);

@@ -114,7 +114,7 @@ class PollTest : public testing::Test {
     const std::string address = std::to_string(crash);
     const ReadReply moved{.registrations = {next},
                           .hosts = {{next.pid.session, address}}};
-    for (int round = 0; round < 4; ++round) {
+    for (int round = 0; round < 6; ++round) {
       Pass(100);
       for (const ClusterRequest& request : Take<ClusterRequest>()) {
         subscriptions_.polls().OnResponse({request.tag, moved}, &env_);
@@ -247,6 +247,22 @@ TEST_F(PollTest, RepeatedDeathsDuringParkedPollsCauseAPause) {
     Kill(Sent(), crash);
     Reply(Sent(), "x");
     EXPECT_EQ(Told(Kind::kWaiting).size(), crash == 3 ? 1U : 0U);
+  }
+}
+
+TEST_F(PollTest, DeathsThatAreSecondsApartCauseNoPause) {
+  env_.calls.silence = raft::Millis(5'000);
+  Watch(1);
+  FindHolder();
+  Reply(Sent(), "x");
+  Told(Kind::kResponse);
+  for (int crash = 1; crash <= 5; ++crash) {
+    Pass(10);
+    const SendActorRequest parked = Sent();
+    Pass(2'000);
+    Kill(parked, crash);
+    Reply(Sent(), "x");
+    EXPECT_EQ(Told(Kind::kWaiting), Subscribers{});
   }
 }
 
