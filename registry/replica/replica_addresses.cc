@@ -160,7 +160,13 @@ bool ReplicaConnections::HasOtherOwner(const Peer& peer) const {
   const bool leads = replica_->consensus().role() == raft::Role::kLeader;
   return std::ranges::any_of(peers_, [&](const auto& entry) {
     const Peer& other = entry.second;
-    return other.ready && other.address == peer.address &&
+    // A half-open connection keeps a replaced member as a guest. Its dials must
+    // not displace those to its successor either, which are not ready yet.
+    const bool succeeds = options_->limits.frame_progress_bytes > 0 &&
+                          peer.guest && !other.guest &&
+                          other.node.slot == peer.node.slot &&
+                          other.node.incarnation > peer.node.incarnation;
+    return (other.ready || succeeds) && other.address == peer.address &&
            other.spoke_at > peer.spoke_at &&
            (!leads || replica_->now() - other.spoke_at < PeerPatience());
   });
