@@ -245,6 +245,12 @@ std::string Subscribers::WhyBehind() const {
   for (const auto& [id, subscriber] : subscribers_) {
     const CallHistory::Target target =
         context_->history.TargetOf(subscriber.request);
+    // A host with library 1.4 notices a watched Write method only by saving.
+    // Until the cluster has messages, it refuses a save that sends one.
+    if (target.method == kAppend && context_->options.messages &&
+        context_->world->state().version() < registry::kMessagesSince) {
+      continue;
+    }
     const registry::Lookup holder{target.type, target.key};
     if (context_->options.full_hosts &&
         context_->world->state().Read(holder).registrations.empty()) {
