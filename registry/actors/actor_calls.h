@@ -33,10 +33,6 @@
 
 namespace raregistry::registry {
 
-inline constexpr char kNoHostAddress[] =
-    "the cluster gave no address for the actor's host; a caller needs the "
-    "permission `call` on the type and on TYPE.hosts";
-
 class ActorCalls {
  public:
   using Env = ActorEnvironment;

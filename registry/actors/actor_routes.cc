@@ -20,6 +20,23 @@ constexpr uint8_t kLookupsWithoutAddress = 9;
 // By then, a parked poll's handler has run again without crashing its host.
 constexpr raft::Duration kSurvivedRerun = raft::Millis(1'500);
 constexpr char kNoHosts[] = "no program hosts this type";
+constexpr char kNoHostAddress[] =
+    "the cluster gave no address for the actor's host; a caller needs the "
+    "permission `call` on the type and on TYPE.hosts";
+
+bool HasAddress(const ListedHost& host) { return !host.address.empty(); }
+
+// A queued command can take a name in a host's next session, which has no
+// address yet. So a missing address shows a denial only if an earlier host list
+// had that address, or hid all addresses. The sessions of volatile actors are
+// never listed, so the list cannot excuse them.
+bool ShowsDenial(const HostList& hosts, SessionId holder) {
+  if (std::ranges::none_of(hosts, HasAddress)) return !hosts.empty();
+  if (!HasDurableHost(hosts)) return true;
+  return std::ranges::any_of(hosts, [&](const ListedHost& host) {
+    return host.process.session == holder && HasAddress(host);
+  });
+}
 
 }  // namespace
 
@@ -209,14 +226,16 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   if (!address.empty()) {
     return Locate(id, route, {holder.pid, std::move(address)}, env);
   }
-  // A session that is not listed as a host yet shows nothing about permissions.
-  const Type& type = types_.at(route->type);
-  const HostList& hosts = type.list.hosts();
-  if (env->now < type.listed + env->options.lease && !hosts.empty() &&
-      std::ranges::all_of(hosts, [&](const ListedHost& host) {
-        return !host.address.empty() &&
-               host.process.session != holder.pid.session;
-      })) {
+  // The host list is read before the last lookup, which decides.
+  Type& type = types_.at(route->type);
+  if (route->without_address == kLookupsWithoutAddress - 2) {
+    type.list.StartOver();
+    type.listing.push_back(id);
+    if (type.listing.size() == 1) ReadHostList(route->type, &type, env);
+    return;
+  }
+  if (route->without_address == kLookupsWithoutAddress - 1 &&
+      !ShowsDenial(type.list.hosts(), holder.pid.session)) {
     route->without_address = 0;
   }
   OnNoAddress(id, route, env);
@@ -283,8 +302,18 @@ void ActorCalls::OnHostList(uint64_t request, const CallResult& result,
   const std::vector<RouteId> waiting = std::exchange(type.listing, {});
   if (type.routes.empty()) types_.erase(name);
   for (const RouteId id : waiting) {
-    if (ReplyOrRetry(id, result, env) != nullptr) {
-      ChooseHost(id, &routes_.at(id), env);
+    Route* route = FindRoute(id);
+    if (route == nullptr) continue;
+    const bool lacks_address = route->phase == Phase::kLookingUp;
+    if (lacks_address && ErrorOf(result) == Error::kPermissionDenied) {
+      FailWaiting(id, {Error::kPermissionDenied, kNoHostAddress}, env);
+      continue;
+    }
+    if (ReplyOrRetry(id, result, env) == nullptr) continue;
+    if (lacks_address) {
+      OnNoAddress(id, route, env);
+    } else {
+      ChooseHost(id, route, env);
     }
   }
 }
@@ -356,11 +385,12 @@ void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,
     }
     if (route->waiting.empty()) return EraseRoute(id);
   } else if (route->tried.empty()) {
-    if (hosts.front().address.empty()) {
+    const auto known = std::ranges::find_if(hosts, HasAddress);
+    if (known == hosts.end()) {
       route->phase = Phase::kLookingUp;
       return OnNoAddress(id, route, env);
     }
-    route->trouble = std::string(kHostUnreachable) + hosts.front().address;
+    route->trouble = std::string(kHostUnreachable) + known->address;
   }
   Relocate(id, route, env);
 }

@@ -91,7 +91,7 @@ void Subscriptions::Poll(uint64_t id, Topic* topic, Env* env) {
        .deadline = env->now + env->options.poll_timeout,
        .method = target.method,
        .relayed = identity},
-      topic->has_newcomer() || topic->failures > 0 ? 0 : topic->digest,
+      topic->has_newcomer() ? 0 : topic->digest,
       /*renews=*/topic->responded && topic->failures == 0, topic->crashes, env);
   polls_.AbandonPoll(std::exchange(topic->poll, poll), env);
 }
@@ -137,16 +137,6 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
   if (error == Error::kOk || result.done.from_handler) {
     return OnResponse(id, std::move(result), env);
   }
-  // A host that froze just after replacing its session has no address either,
-  // until its lease ends.
-  if (topic.responded && result.done.text == kNoHostAddress &&
-      error == Error::kPermissionDenied) {
-    topic.denied_at = std::min(topic.denied_at,
-                               env->now + env->options.lease + kPollBackoffMax);
-    topic.crashes = result.crashes;
-    ++topic.failures;
-    if (env->now < topic.denied_at) return Poll(id, &topic, env);
-  }
   if (error != Error::kUnavailable && error != Error::kNotFound) {
     // The outcome of a read does not matter. Its hosts have crashed too often.
     if (error == Error::kOutcomeUnknown) {
@@ -175,7 +165,6 @@ void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
   Topic& topic = topics_.at(id);
   topic.failures = 0;
   topic.responded = true;
-  topic.denied_at = raft::Time::Never();
   const uint32_t deaths = result.crashes.excused;
   topic.crashes = {.excused = deaths};
   if (deaths > std::exchange(topic.paused_for, deaths) &&

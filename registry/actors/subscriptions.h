@@ -68,7 +68,6 @@ class Subscriptions {
     uint32_t failures = 0;   // since the last response
     // A lost majority can delay the verdict on a host beyond a poll's timeout.
     ActorCalls::Crashes crashes;
-    raft::Time denied_at = raft::Time::Never();  // if no address appears
     uint32_t paused_for = 0;  // `crashes.excused` at the last response
 
     bool has_newcomer() const { return subscribers.rbegin()->first > served; }

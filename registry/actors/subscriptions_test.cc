@@ -301,22 +301,41 @@ TEST_F(PollTest, ACrashCountsAlthoughNoLookupSucceedsForLong) {
   EXPECT_EQ(Told(Kind::kEnded), Subscribers{1});
 }
 
-TEST_F(PollTest, AHostMayLackItsAddressForALease) {
-  Watch(1);
-  FindHolder();
-  Reply(Sent(), "x");
-  Told(Kind::kResponse);
-  Pass(10);
-  Reply(Sent(), "", CallOutcome::kNoProcess);
-  for (const Subscribers& ended : {Subscribers{}, Subscribers{1}}) {
-    for (int round = 0; round < 400; ++round) {
+TEST_F(PollTest, OnlyTheHostListShowsThatAMissingAddressIsADenial) {
+  const auto entry = [&](uint64_t session, const char* value) {
+    Registration host = holder_;
+    host.pid.session = SessionId(session);
+    host.value = std::string(value);
+    return host;
+  };
+  const Registration own = entry(3, "a durable");
+  const Registration other = entry(4, "b durable");
+  const std::pair<CallResult, bool> cases[] = {
+      {ReadReply{}, false},
+      {ReadReply{.registrations = {other}, .hosts = {{SessionId(4), "b"}}},
+       false},
+      {ReadReply{.registrations = {own, other}, .hosts = {{SessionId(4), "b"}}},
+       false},
+      {ReadReply{.registrations = {own}, .hosts = {{SessionId(3), "a"}}}, true},
+      {ReadReply{.registrations = {entry(4, "b volatile")},
+                 .hosts = {{SessionId(4), "b"}}},
+       true},
+      {ReadReply{.registrations = {own, other}}, true},
+      {Failure{Error::kPermissionDenied}, true}};
+  const CallResult found = ReadReply{.registrations = {holder_}};
+  for (const auto& [list, denied] : cases) {
+    Watch(1);
+    for (int round = 0; round < (denied ? 60 : 400); ++round) {
       Pass(10);
       for (const ClusterRequest& request : Take<ClusterRequest>()) {
-        subscriptions_.polls().OnResponse(
-            {request.tag, ReadReply{.registrations = {holder_}}}, &env_);
+        const bool lists =
+            request.tag.purpose == ActorEnvironment::Purpose::kListHosts;
+        subscriptions_.polls().OnResponse({request.tag, lists ? list : found},
+                                          &env_);
       }
     }
-    EXPECT_EQ(Told(Kind::kEnded), ended);
+    EXPECT_EQ(Told(Kind::kEnded), denied ? Subscribers{1} : Subscribers{});
+    subscriptions_.Remove(SubscriptionId(1), &env_);
   }
 }
 
