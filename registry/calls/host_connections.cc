@@ -114,7 +114,10 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
       !DecodeCallResponse(frame.payload, &response)) {
     return false;
   }
-  connection.stream.OnEndOfFrame();
+  // After a report of progress, the host has more to send or receive. Behind a
+  // shared queue, frames can arrive quickly, but with long pauses.
+  slow_transfer_ |= connection.stream.OnPartOfFrame(now_);
+  if (response.id != kProgressId) connection.stream.OnEndOfFrame();
   if (response.id == kHostProbeId) {
     OutputOf(id).AddUrgent(raft::FrameType::kClientRequest,
                            EncodeCallRequest({.id = kHostProbeId}));

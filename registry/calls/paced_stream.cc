@@ -8,12 +8,13 @@
 namespace raregistry::registry {
 namespace {
 
-// For this long, plus a round trip, frames may queue in the network.
+// For this long, frames may queue in the network.
 constexpr int64_t kPacedQueueUs = 250'000;
 // A longer round trip is probably the queue that other streams have built.
-constexpr int64_t kPacedTripMaxUs = 500'000;
+constexpr int64_t kPacedTripMaxUs = 750'000;
 // TCP's own slow start needs up to five round trips for so many bytes.
 constexpr int64_t kSlowStartBytes = 192 << 10;
+constexpr int64_t kSlowStartMaxUs = 1'000'000;
 constexpr int64_t kDistantTripUs = 20'000;
 
 }  // namespace
@@ -77,14 +78,19 @@ bool PacedStream::OnEcho(raft::Time now) {
   round_trip_ = std::min(took, round_trip_.value_or(took));
   const int64_t trip = std::min(round_trip_->value(), kPacedTripMaxUs);
   const int64_t target =
-      (confirmed_ < kSlowStartBytes ? 5 : 2) * trip + kPacedQueueUs;
-  const int64_t growth =
-      (trip >= kDistantTripUs ? 3 : 1) * (probe.end - confirmed_);
+      kPacedQueueUs + (confirmed_ < kSlowStartBytes
+                           ? std::min(5 * trip, kSlowStartMaxUs)
+                           : trip);
+  const bool far_and_free =
+      trip >= kDistantTripUs &&
+      took.value() < trip + std::min(trip, kPacedQueueUs) / 4;
+  const int64_t haste = far_and_free ? 3 : 1;
+  const int64_t growth = haste * (probe.end - confirmed_);
   const int64_t elapsed = std::max<int64_t>((now - probe.since).value(), 1);
   const int64_t fits = probe.in_flight * target / elapsed;
   limit_ = took.value() > target
                ? std::clamp(fits, ByteWindow::kBytesMin, limit_)
-               : std::clamp(fits, limit_, limit_ + growth);
+               : std::clamp(haste * fits, limit_, limit_ + growth);
   confirmed_ = probe.end;
   unconfirmed_since_ = now;
   return took.value() > 2 * kPacedQueueUs;

@@ -119,6 +119,10 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
   if (lane.outstanding.empty() || IsGraceLane(lane)) return raft::Time::Never();
   raft::Duration limit(options_.attempt_timeout.value()
                        << std::min(lane.silences, kPatienceDoublingsMax));
+  // Round trips this long come from queues, whose length varies widely.
+  if (round_trip_.estimate() >= raft::Duration(2 * kQueueTime.value())) {
+    limit = std::max(limit, raft::Duration(4 * round_trip_.estimate().value()));
+  }
   // A limit beyond the deadline of a call only delays the next attempt:
   //   five members, attempt_timeout 0.8 s, two silences before; n5 loses power
   //   every call waits 3.2 s for n5, and then for the dials to two dead members
@@ -151,6 +155,14 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
                                         options_.deadline, upload}));
   }
   if (&lane != &lanes_[0]) return end;
+  // If no other member responds either, other programs may be filling the path,
+  // and a new connection would need several slow round trips. So keep-alives
+  // get their whole interval.
+  if (check_.link != LinkId() && !lane.detour.has_value() &&
+      check_.first_named.first != LeaderSilentSince() &&
+      std::ranges::any_of(sessions_, &SessionState::keep_alive_outstanding)) {
+    end = end + StallLimit();
+  }
   // A dead link must not cost the session. Keep-alives alone are so urgent:
   // they wait for no disk. A command may take longer than a third of a short
   // lease, and would not be done sooner by sending it to one member after

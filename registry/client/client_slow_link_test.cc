@@ -121,6 +121,16 @@ TEST(SlowLinkTest, ASlowCallToAnotherProgramExcusesALateResponse) {
   EXPECT_TRUE(hand.closes.empty());
 }
 
+TEST(SlowLinkTest, AQuietClientWaitsWhileNoOtherMemberRespondsEither) {
+  Hand hand(WithLeaderCheck(Options()));
+  hand.OpenSessionNow();
+  const LinkId link = hand.link;
+  hand.RunTo(Time(0) + Millis(5'900));
+  EXPECT_EQ(std::ranges::count(hand.closes, link), 0);
+  hand.RunTo(Time(0) + Millis(6'000));
+  EXPECT_EQ(std::ranges::count(hand.closes, link), 1);
+}
+
 TEST(SlowLinkTest, ArrivingBytesPostponeOnlyExtendableDeadlines) {
   Hand hand;
   hand.OpenSessionNow();
