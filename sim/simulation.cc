@@ -39,6 +39,26 @@ bool LeadersCommit(const Scenario& scenario) {
       });
 }
 
+// Before version 6, a node retries a split vote within 14 ms at any distance,
+// and doubles that limit with each campaign. Two such nodes keep colliding
+// until it reaches two round trips, where later releases start. Returns the
+// duration of those campaigns.
+int64_t OldSplitVotesUs(const Cluster& cluster, int64_t round_trip_us) {
+  uint32_t old_nodes = 0;
+  for (uint32_t node = 0; node < cluster.size(); ++node) {
+    if (!cluster.up(node)) continue;
+    const raft::Config& config = cluster.replica(node)->node().raft().config();
+    old_nodes += config.versions.understands < raft::Version(6);
+  }
+  if (old_nodes < 2) return 0;
+  const int64_t campaign_us = 2 * round_trip_us;
+  int64_t total_us = 0;
+  for (int64_t retry_us = 14'000; retry_us < campaign_us; retry_us *= 2) {
+    total_us += campaign_us + retry_us;
+  }
+  return total_us;
+}
+
 }  // namespace
 
 void World::SchedulePhases() {
@@ -343,7 +363,11 @@ bool World::PutOff() {
   const int64_t heal_us = scenario_.plan.heal_at_us;
   const int64_t calm_us = std::min(network_.last_duplicate().value(),
                                    heal_us + SimNetwork::kDuplicateLateUs);
-  const Instant due(calm_us + scenario_.LeaderDueUs() - heal_us);
+  Instant due(calm_us + scenario_.LeaderDueUs() - heal_us);
+  if (due <= scheduler_.now() && !sick_is_needed_) {
+    due = std::max(due, Instant(scenario_.LeaderDueUs())) +
+          OldSplitVotesUs(cluster_, scenario_.config.distance.round_trip_us);
+  }
   if (due <= scheduler_.now()) return false;
   put_off_us_ = due.value() - scenario_.LeaderDueUs();
   scheduler_.At(due, {SimEvent::Kind::kPhase, 0, kLeaderDue});
