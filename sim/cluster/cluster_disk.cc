@@ -1,9 +1,11 @@
 // What becomes of a node whose disk fails or is damaged; the fault model is in
 // cluster.h, what damage is allowed in fault_budget.h.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "raft/storage/format/disk_record.h"
 #include "raft/storage/format/snapshot_format.h"
 #include "raft/storage/snapshot_store.h"
 #include "raft/storage/storage.h"
@@ -45,6 +47,27 @@ bool GrowsWhileItRuns(const std::string& what, uint64_t records_before,
                       uint64_t records_after) {
   return records_after < records_before ||
          what.find(raft::storage::kReceivedSnapshot) != std::string::npos;
+}
+
+// Whether the set of founders on this disk would survive a power loss.
+bool HoldsFounders(SimDisk disk) {
+  disk.set_hook(nullptr);
+  disk.ForgetErrors();
+  disk.Crash(0, SimDisk::Loss::kEverything);
+  const auto record = raft::storage::ReadDiskRecord(&disk, kDataDir);
+  return record.ok() && !record->founders.empty();
+}
+
+// An old release later than 1.0 founds its cluster during the run. It needs
+// each founder until another node has stored the set of founders.
+template <typename Nodes>
+bool OldFoundingNeeds(uint32_t founder, const ClusterOptions& options,
+                      const Nodes& nodes) {
+  return options.old_release &&
+         options.old_versions.understands > raft::kFirstVersion &&
+         std::ranges::none_of(nodes, [&](const auto& other) {
+           return other != nodes[founder] && HoldsFounders(other->disk);
+         });
 }
 
 }  // namespace
@@ -202,7 +225,10 @@ Deviation Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
             what);
     return {};
   }
-  if (!budget_.Allows(copy(node), damage, copies)) {
+  const bool stops_founding =
+      !damage.after.has_value() && checker_->committed() == raft::Index(0) &&
+      node < first_voters() && OldFoundingNeeds(node, options_, nodes_);
+  if (!budget_.Allows(copy(node), damage, copies) || stops_founding) {
     ++effects_.damage_withheld;
     return {kCopyIsNeeded};
   }
