@@ -542,7 +542,10 @@ void World::CheckAtEnd() {
   const uint64_t upsets =
       injector_.upsets() + cluster_.effects().transfers_begun -
       transfers_at_heal_ + checker_.configurations() - configurations_at_heal_;
-  Demand(terms <= kTermsPerUpset * upsets || sick_is_needed_, "livelock",
+  const int64_t trip = scenario_.config.distance.round_trip_us;
+  const uint64_t splits = OldSplitVotesUs(cluster_, trip) / (2 * trip + 1);
+  Demand(terms <= kTermsPerUpset * upsets + splits || sick_is_needed_,
+         "livelock",
          std::to_string(terms) + " terms were begun after " +
              std::to_string(upsets) + " upsets since the heal");
   const std::string unanswered = ClientsRun() ? workload_.Unanswered() : "";
