@@ -32,8 +32,9 @@ void StartRecordWrite(net::AsyncClient* client, RecordWrite write,
   client->StartTransfer(std::move(next),
                         [client, write = std::move(write),
                          done](const CallResult& result) mutable {
-                          if (auto reply = write.Take(result))
+                          if (auto reply = write.Take(result)) {
                             return done(*reply);
+                          }
                           StartRecordWrite(client, std::move(write), done);
                         });
 }

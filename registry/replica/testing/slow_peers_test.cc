@@ -169,8 +169,9 @@ TEST_F(SlowPeersTest, AKeepAliveOvertakesForwardedResponses) {
   UseForwarding();
   world.peer_bytes_per_second = kTwoMegabits;
   // Each refusal contains the holder's value.
-  for (int i = 0; i < 60; ++i)
+  for (int i = 0; i < 60; ++i) {
     Submit(&writer, Register{"r", "0", "v", /*process=*/7});
+  }
   world.Run(raft::Millis(200));
   ExpectRenewals(3);
   EXPECT_GT(writer.link->received.size(), 60U * 30'000);
