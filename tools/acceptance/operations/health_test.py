@@ -65,11 +65,19 @@ class HealthTest(unittest.TestCase):
         )
         self.cluster.ctl("import", "-", "--create=unique", text="\n".join(lines))
 
+    def write_until_log_is_released(self):
+        """Snapshots can lag, and a node needs one only once the log is gone."""
+        self.register_names(5000)
+        statuses = (self.cluster.get("/v1/status", node) for node in "12")
+        return all(status["counters"]["log_releases"] for status in statuses)
+
     def check_return_over_slow_link(self, more, size):
         self.start(more)
         cluster = self.cluster
         cluster.end("3")
         self.register_names(size)
+        if more:
+            until(self.write_until_log_is_released)
         (port,) = free_ports(1)
         link = SlowLink(cluster.peers["3"], port)
         self.addCleanup(link.close)
