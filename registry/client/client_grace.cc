@@ -3,16 +3,16 @@
 //
 // The kernel resets the connection of a killed process if a response is unread,
 // and a reset is no death (registry/node/links.h). The command link of a busy
-// program often has unread responses. The grace link carries nothing but a copy
-// of each keep-alive that has a grace, so it almost never has any.
+// program often has unread responses. The grace link carries nothing but copies
+// of keep-alives, so it almost never has any.
 //
 // The leader watches the newest connection on which it has heard a session. The
 // client therefore dials the grace link after the leader has answered on the
 // command link, and again whenever the command link is the newer one. That
 // needs nothing from the node, and works with every release that knows a grace.
 //
-// The lease follows the answered keep-alives of the command link, which also
-// limit how often this link is dialled. If a proxy closes this link, the leader
+// Except in BypassResponses, keep-alives on the command link renew the lease,
+// and limit the dials of this link. If a proxy closes this link, the leader
 // begins to count the grace, and a leader before release 1.3 stops only when it
 // hears the session on a newer connection. So a link that was used once is
 // always replaced, and a session whose grace is no shorter than its lease never

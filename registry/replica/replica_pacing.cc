@@ -11,11 +11,11 @@
 
 namespace raregistry::registry {
 
-// Heartbeats and their replies cannot overtake a frame, so its arriving bytes
-// stand in for them. Otherwise:
+// Heartbeats and their replies cannot overtake a frame, so the node counts the
+// frame's arriving bytes as a heartbeat or a reply. Without this rule:
 //   1. An append needs longer than an election timeout, and n1 steps down.
 //   2. The next leader sends the same append, and steps down too.
-// The substitutes have no commit index and no round, so they commit nothing and
+// These messages have no commit index and no round, so they commit nothing and
 // confirm no read or keep-alive.
 void ReplicaConnections::OnFrameAdvanced(ConnectionId id, Peer* peer) {
   const raft::Duration silence(options_->election.value() / 4);
