@@ -43,7 +43,7 @@ ClientRoute MakeRoute(const ClientOptions& options, uint64_t lane) {
 }  // namespace
 
 Client::Client(ClientOptions options, raft::Time now)
-    : options_(std::move(options)), now_(now) {
+    : options_(std::move(options)), now_(now), check_(options_) {
   CHECK_GT(options_.in_flight_max, 0u);
   CHECK_LT(options_.in_flight_max, kReplyWindow);
   CHECK_GT(options_.attempt_timeout.value(), 0);
@@ -92,7 +92,8 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
   UnparkDue(effects);
   ExpireCalls(effects);
   ExpireLinks(effects);
-  if (!closed_ && LeaderCheckDue() <= now_) CheckLeader(effects);
+  if (closed_) return;
+  check_.OnTick(LeaderLink(), &last_link_, &last_request_, effects);
 }
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
@@ -116,7 +117,7 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
-  if (IsOfLeaderCheck(event.link)) OnLeaderCheckClosed(event.link, effects);
+  check_.OnClosed(LeaderLink(), event.link, effects);
   for (LaneState& one : lanes_) one.route.OnSpareClosed(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
@@ -139,7 +140,7 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
 void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) {
-    if (IsOfLeaderCheck(event.link)) OnLeaderNamed(event, effects);
+    if (check_.Owns(event.link)) OnLeaderNamed(event, effects);
     return;
   }
   const bool download = std::exchange(lane->receiving_since, {}).has_value();
@@ -305,7 +306,7 @@ void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
 
 void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
   closed_ = true;
-  CloseLeaderCheck(effects);
+  check_.Close(effects);
   while (!calls_.empty()) {
     GiveUp(calls_.begin()->first, Error::kUnavailable, "the client was closed",
            effects);
@@ -561,7 +562,7 @@ size_t Client::entries() const {
 
 raft::Time Client::NextDeadline() const {
   if (closed_) return raft::Time::Never();
-  raft::Time next = std::min(MembersDue(), LeaderCheckDue());
+  raft::Time next = std::min(MembersDue(), check_.NextDeadline(LeaderLink()));
   for (const SessionState& session : sessions_) {
     next = std::min(next, KeepAliveDue(session));
   }

@@ -41,6 +41,7 @@
 #include "registry/client/client_io.h"
 #include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
+#include "registry/client/leader_check.h"
 #include "registry/client/round_trip.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
@@ -173,26 +174,6 @@ class Client {
     std::string hint;  // empty: the next endpoint
   };
 
-  struct Detour {  // See client_detour.cc.
-    raft::Term term;
-    std::string leader;  // its address
-    LinkId probe;        // 0: none is being dialed
-    raft::Time probe_at;
-  };
-
-  struct LeaderCheck {  // See client_leader_check.cc.
-    LinkId link;        // to another member; 0: none
-    // To members that were asked before, and have not responded yet.
-    std::vector<LinkId> earlier;
-    bool idle = false;  // `link` is open, and has answered
-    raft::Time next;    // the earliest time for the next step
-    raft::Time close_at = raft::Time::Never();
-    size_t dials = 0;
-    // The first leader that was named during the silence since this time.
-    std::pair<raft::Time, raft::NodeId> first_named;
-    raft::Term followed;  // the last term whose leader the client moved to
-  };
-
   // One link at a time, what is outstanding on it, and what waits for it.
   // Request ids rise, so the first outstanding one is the oldest.
   struct LaneState {
@@ -316,6 +297,8 @@ class Client {
   void AskForMembers(ClientEffects* effects);
   void OnMembers(const ClientResponse& response);
   raft::Time MembersDue() const;
+  LeaderCheck::Leader LeaderLink() const;
+  void OnLeaderNamed(const ResponseReceived& event, ClientEffects* effects);
   void PumpCalls(LaneState* lane, ClientEffects* effects);
   // nullptr: none. The pointer is valid until a queue changes.
   const CallId* NextToSend(const LaneState& lane) const;
@@ -330,6 +313,7 @@ class Client {
                               raft::Duration waits, int64_t command_bytes,
                               ClientEffects* effects);
   bool Wanted(const LaneState& lane) const;
+  static raft::Time FirstDue(const LaneState& lane);
   raft::Time SilenceLimit(const LaneState& lane) const;
   raft::Time IdleUntil(const LaneState& lane) const;
   LaneState* LaneOf(LinkId link);
@@ -344,17 +328,6 @@ class Client {
   void LeaveDetour(LaneState* lane, const std::string& address) const;
   LaneState* TakeProbe(LinkId link);
   void OnProbeOpened(const LinkOpened& event, ClientEffects* effects);
-
-  // client_leader_check.cc: finding the successor of a silent leader.
-  raft::Time LeaderSilentSince() const;
-  raft::Time LeaderCheckDue() const;
-  void CheckLeader(ClientEffects* effects);
-  bool IsOfLeaderCheck(LinkId link) const;
-  raft::Duration LeaderCheckPatience() const;
-  void AskWhoLeads(LinkId link, ClientEffects* effects);
-  void OnLeaderNamed(const ResponseReceived& event, ClientEffects* effects);
-  void OnLeaderCheckClosed(LinkId link, ClientEffects* effects);
-  void CloseLeaderCheck(ClientEffects* effects);
 
   // client_session.cc: the session's life.
   static bool Leased(const SessionState& session) {

@@ -84,9 +84,9 @@ Client::LaneState* Client::TakeProbe(LinkId link) {
 }
 
 void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
-  if (IsOfLeaderCheck(event.link)) {
-    return event.founding == founding_ ? AskWhoLeads(event.link, effects)
-                                       : CloseLeaderCheck(effects);
+  if (check_.Owns(event.link)) {
+    if (event.founding != founding_) return check_.Close(effects);
+    return check_.Ask(LeaderLink(), event.link, ++last_request_, effects);
   }
   LaneState* lane = TakeProbe(event.link);
   if (lane == nullptr) return;

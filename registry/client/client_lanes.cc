@@ -115,6 +115,13 @@ void Client::MeasureLink(LaneState* lane, const Outstanding& attempt,
   }
 }
 
+// The earliest time at which the member owes a response.
+raft::Time Client::FirstDue(const LaneState& lane) {
+  if (!lane.awaited.empty()) return lane.awaited.begin()->first;
+  const Outstanding& oldest = lane.outstanding.begin()->second;
+  return oldest.sent + oldest.waits;
+}
+
 raft::Time Client::SilenceLimit(const LaneState& lane) const {
   if (lane.outstanding.empty() || IsGraceLane(lane)) return raft::Time::Never();
   raft::Duration limit(options_.attempt_timeout.value()
@@ -149,17 +156,14 @@ raft::Time Client::SilenceLimit(const LaneState& lane) const {
   // A message between members can be lost while later messages arrive. Its
   // request would otherwise occupy the window forever.
   if (lane.detour.has_value()) {
-    const raft::Time due = lane.awaited.empty() ? oldest.sent + oldest.waits
-                                                : lane.awaited.begin()->first;
-    end = std::min(end, due + std::max({options_.attempt_timeout,
-                                        options_.deadline, upload}));
+    end = std::min(end, FirstDue(lane) + std::max({options_.attempt_timeout,
+                                                   options_.deadline, upload}));
   }
   if (&lane != &lanes_[0]) return end;
   // If no other member responds either, other programs may be filling the path,
   // and a new connection would need several slow round trips. So keep-alives
   // get their whole interval.
-  if (check_.link != LinkId() && !lane.detour.has_value() &&
-      check_.first_named.first != LeaderSilentSince() &&
+  if (!lane.detour.has_value() && check_.IsUnanswered(LeaderLink()) &&
       std::ranges::any_of(sessions_, &SessionState::keep_alive_outstanding)) {
     end = end + StallLimit();
   }

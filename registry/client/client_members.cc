@@ -130,4 +130,53 @@ void Client::OnMembers(const ClientResponse& response) {
   for (LaneState& lane : lanes_) lane.route.Learn(addresses);
 }
 
+LeaderCheck::Leader Client::LeaderLink() const {
+  const LaneState& lane = lanes_[0];
+  const raft::Time since = lane.outstanding.empty()
+                               ? raft::Time::Never()
+                               : std::max(lane.last_answer, FirstDue(lane));
+  return {now_,       since,      lane.known, round_trip_.estimate(),
+          lane.route, lane.detour};
+}
+
+void Client::OnLeaderNamed(const ResponseReceived& event,
+                           ClientEffects* effects) {
+  const auto* status = std::get_if<StatusReply>(&event.response.body);
+  if (status == nullptr) return;  // The next step tries another member.
+  const LeaderCheck::Leader leader = LeaderLink();
+  const auto verdict = check_.OnStatus(leader, event.link, *status, effects);
+  if (verdict.still_leads && !leader.detour.has_value()) {
+    // Slow links to its followers may delay the leader's confirmations. Its
+    // status needs none, and shows whether this client's own link works.
+    const raft::Time late =
+        leader.waiting_since +
+        raft::Duration(options_.attempt_timeout.value() / 3);
+    const Outstanding& last = command_lane().outstanding.rbegin()->second;
+    const auto* probe = std::get_if<KeepAliveAttempt>(&last.asker);
+    const bool asked =
+        probe != nullptr && probe->session == SessionId() && last.sent >= late;
+    const auto renews = [this](const SessionState& one) {
+      return one.keep_alive_outstanding && now_ < one.lease_start + one.ttl;
+    };
+    if (now_ >= late && !asked && std::ranges::any_of(sessions_, renews)) {
+      Emit(&command_lane(), KeepAliveAttempt{}, StatusRequest{}, effects);
+    }
+  }
+  // Such a request cannot be repeated, and may itself have changed the leader.
+  const auto stays = [](const auto& call) {
+    return call.second.maybe_done && IsAboutCluster(call.second.body);
+  };
+  if (verdict.successor.empty() || std::ranges::any_of(calls_, stays)) return;
+  check_.OnFollowed(status->term);
+  check_.Close(effects);
+  const std::string silent = leader.route.address();
+  trouble_ = silent + " does not answer";
+  for (LaneState& lane : lanes_) {
+    if (lane.route.link() != LinkId() && lane.route.address() == silent &&
+        !IsGraceLane(lane)) {
+      DropLink(&lane, verdict.successor, effects);
+    }
+  }
+}
+
 }  // namespace raregistry::registry

@@ -177,6 +177,13 @@ class ClientRoute {
   uint64_t backoffs_ = 0;  // ever: the jitter's counter
 };
 
+struct Detour {  // See client_detour.cc.
+  raft::Term term;
+  std::string leader;  // its address
+  LinkId probe;        // 0: none is being dialed
+  raft::Time probe_at;
+};
+
 }  // namespace raregistry::registry
 
 #endif  // RAREGISTRY_REGISTRY_CLIENT_CLIENT_ROUTE_H_

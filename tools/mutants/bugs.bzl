@@ -527,7 +527,7 @@ BUGS = [
     _bug("mixed/history_of_a_lagging_node", "//registry/node:watch_service.cc",
          "history_is_complete"),
     _bug("mixed/holder_gets_no_time", "//registry/node:ended_lives.cc", "grace"),
-    _bug("mixed/leader_check_keeps_its_link", "//registry/client:client_leader_check.cc",
+    _bug("mixed/leader_check_keeps_its_link", "//registry/client:leader_check.cc",
          "probes_end"),
     _bug("mixed/calls_are_not_paced", "//registry/calls:paced_stream.cc",
          "slow_link_keeps_names", profile = "distant"),
