@@ -73,7 +73,7 @@ Background::Background(const registry::ProgramOptions& options,
                                     .programs = programs_},
                           .secret = std::move(secret)}),
       link_(options, &transport_, net::Now(),
-            [this](registry::ProgramEffect effect) {
+            [this](registry::ProgramEffect&& effect) {
               OnEffect(std::move(effect));
             }),
       turns_(&link_) {
@@ -119,7 +119,7 @@ void Background::SeeTrouble() {
 
 // ------------------------------------------------------------------- names
 
-void Background::Hold(const registry::HoldName& hold,
+void Background::Hold(registry::HoldName hold,
                       std::shared_ptr<HeldState> state) {
   if (hold.kind == registry::RegistryKind::kUnique) {
     net::TellSimulation(hold.lock ? SimulationEvent::kLockWanted
@@ -127,7 +127,7 @@ void Background::Hold(const registry::HoldName& hold,
                         hold.held.value());
   }
   held_.emplace(hold.held, std::move(state));
-  link_.Do(hold);
+  link_.Do(std::move(hold));
 }
 
 void Background::Start(const registry::HoldName& hold,
@@ -284,42 +284,43 @@ void Background::ReportRunningElsewhere(
     const registry::Registration& holder,
     const registry::ProgramIdentity& identity) {
   const NameText& name = state->name();
-  Ask({.registry = name.registry,
-       .kind = KindOf(name),
-       .key = name.key,
-       .body =
-           registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-       .deadline = net::Now() + raft::Millis(1'000)},
-      [state, holder, identity](const registry::CallResult& result) {
-        std::string host;
-        if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
-          for (const registry::Host& one : reply->hosts) {
-            if (one.session == holder.pid.session) host = one.address;
-          }
-        }
-        state->Over(RunsElsewhere(state->name(), holder, identity, host));
-      });
+  Ask({registry::AskAboutName{.registry = name.registry,
+                              .kind = KindOf(name),
+                              .key = name.key,
+                              .body = registry::ReadOperation(
+                                  registry::Lookup{name.registry, name.key}),
+                              .deadline = net::Now() + raft::Millis(1'000)},
+       [state, holder, identity](const registry::CallResult& result) {
+         std::string host;
+         if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
+           for (const registry::Host& one : reply->hosts) {
+             if (one.session == holder.pid.session) host = one.address;
+           }
+         }
+         state->Over(RunsElsewhere(state->name(), holder, identity, host));
+       }});
 }
 
-void Background::Ask(registry::AskAboutName ask, Answered answered) {
-  ask.question = registry::QuestionId(++last_question_);
-  const bool writes = std::holds_alternative<registry::Operation>(ask.body);
-  questions_.emplace(ask.question, Question{std::move(answered), writes});
-  link_.Do(std::move(ask));
+void Background::Ask(BackgroundQueue::Request&& request) {
+  const auto* ask = std::get_if<registry::AskAboutName>(&request.event);
+  const bool writes =
+      ask == nullptr || std::holds_alternative<registry::Operation>(ask->body);
+  const registry::QuestionId id(++last_question_);
+  questions_.try_emplace(questions_.end(), id,
+                         Question{std::move(request.answered), writes});
+  const auto start = [&](auto& event) {
+    event.question = id;
+    link_.Do(std::move(event));
+  };
+  std::visit(start, request.event);
 }
 
-void Background::Ask(registry::ConfirmUpdate update, Answered answered) {
-  update.question = registry::QuestionId(++last_question_);
-  questions_.emplace(update.question,
-                     Question{std::move(answered), /*writes=*/true});
-  link_.Do(std::move(update));
-}
-
-void Background::On(const registry::RequestCompleted& answered) {
+void Background::On(registry::RequestCompleted&& answered) {
   const auto found = questions_.find(answered.question);
-  const Answered answer = std::move(found->second.answered);
+  completed_.emplace_back(std::move(found->second.answered),
+                          std::move(answered.result));
   questions_.erase(found);
-  answer(answered.result);
+  if (completed_.size() == kBatchMax) HandOver();
 }
 
 // ---------------------------------------------------------------- messages
@@ -384,6 +385,8 @@ void Background::HandOver() {
   for (const auto& [id, host] : actor_hosts_) host->HandOver();
   for (const auto& [told, done] : done_) told(done);
   done_.clear();
+  for (auto& [answered, result] : completed_) answered(std::move(result));
+  completed_.clear();
 }
 
 void Background::On(const registry::TakeBack& back) {
@@ -487,7 +490,7 @@ void Background::On(const registry::ProgramLeaves&) {
   }
 }
 
-void Background::OnEffect(registry::ProgramEffect effect) {
+void Background::OnEffect(registry::ProgramEffect&& effect) {
   std::visit(
       [this](auto& e) {
         if constexpr (requires { this->On(std::move(e)); }) On(std::move(e));

@@ -60,7 +60,7 @@ struct Watcher {
 
 class Background {
  public:
-  using Answered = std::function<void(const registry::CallResult&)>;
+  using Answered = BackgroundQueue::Answered;
   using Told = BackgroundQueue::Told;
   using Report = std::function<void(const Answer&)>;
   struct Tls {
@@ -83,18 +83,18 @@ class Background {
 
   // ---- These run on the background thread. Other threads post them.
 
-  void Hold(const registry::HoldName& hold, std::shared_ptr<HeldState> state);
+  void Hold(registry::HoldName hold, std::shared_ptr<HeldState> state);
   void Start(const registry::HoldName& hold, std::shared_ptr<HeldState> state,
              ServerFunction function, std::shared_ptr<ServerThreads> threads);
   void Release(registry::HeldId held);
   // A renewed lease makes a name held again without any event about the name.
   void AwaitLease(std::shared_ptr<HeldState> state);
   Alarms& alarms() { return alarms_; }
-  void Do(registry::ProgramEvent event) { link_.Do(std::move(event)); }
-  void Ask(registry::AskAboutName ask, Answered answered);
-  void Ask(registry::ConfirmUpdate update, Answered answered);
-  void Ask(registry::SaveOwnRecord save, Answered answered);
-  void Ask(registry::StoreMessage store, Answered answered);
+  template <typename Event>
+  void Do(Event&& event) {
+    link_.Do(std::forward<Event>(event));
+  }
+  void Ask(BackgroundQueue::Request&& request);
   void Host(registry::HostActors event, std::shared_ptr<HostedActors> host);
   std::vector<registry::MethodCounts> CountsOf(
       registry::ActorHostId host) const;
@@ -129,12 +129,12 @@ class Background {
     std::shared_ptr<Watcher> watcher;  // or nullptr
   };
 
-  void OnEffect(registry::ProgramEffect effect);
+  void OnEffect(registry::ProgramEffect&& effect);
   void On(const registry::SessionSeen& seen);
   void On(const registry::NameHeld& held);
   void On(const registry::NameLost& lost);
   void On(const registry::NameQueued& queued);
-  void On(const registry::RequestCompleted& answered);
+  void On(registry::RequestCompleted&& answered);
   void On(registry::MessageDone done);
   void On(registry::RunMessage message);
   void On(const registry::TakeBack& back);
@@ -208,6 +208,7 @@ class Background {
   absl::btree_map<registry::MessageId, BackgroundQueue::Caller> messages_;
   // Until HandOver: answered calls, and the server of each new message.
   std::vector<std::pair<Told, registry::MessageDone>> done_;
+  std::vector<std::pair<Answered, registry::CallResult>> completed_;
   std::vector<registry::HeldId> with_mail_;
   absl::btree_map<registry::ViewId, Watching> views_;
   // Servers that may still be running, although their names are released.

@@ -88,20 +88,6 @@ std::vector<registry::MethodCounts> Background::CountsOf(
   return actors->CountsOf(host);
 }
 
-void Background::Ask(registry::SaveOwnRecord save, Answered answered) {
-  save.question = registry::QuestionId(++last_question_);
-  questions_.emplace(save.question,
-                     Question{std::move(answered), /*writes=*/true});
-  link_.Do(std::move(save));
-}
-
-void Background::Ask(registry::StoreMessage store, Answered answered) {
-  store.question = registry::QuestionId(++last_question_);
-  questions_.emplace(store.question,
-                     Question{std::move(answered), /*writes=*/true});
-  link_.Do(std::move(store));
-}
-
 }  // namespace internal
 }  // namespace v1
 }  // namespace raregistry

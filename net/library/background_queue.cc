@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/library/background.h"
+#include "registry/client/in_place.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -22,11 +23,32 @@ BackgroundQueue::BackgroundQueue(net::EventLoop* loop, Background* behind,
                        limits.messages_max, " calls and ",
                        limits.bytes_max >> 20, " MiB)")) {}
 
-bool BackgroundQueue::Post(Work work) {
+template <typename Kind>
+bool BackgroundQueue::Add(Kind&& item) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (loop_ == nullptr) return false;
-  PostLocked(std::move(work));
+  AddLocked(std::forward<Kind>(item));
   return true;
+}
+
+// All items that arrive before the thread runs share one wake-up.
+template <typename Kind>
+void BackgroundQueue::AddLocked(Kind&& item) {
+  std::unique_lock<std::mutex> lock(items_mutex_);
+  items_.emplace_back(std::forward<Kind>(item));
+  if (items_.size() > 1) return;
+  lock.unlock();
+  loop_->Post([this] { TakeItems(); });
+}
+
+bool BackgroundQueue::Post(Work work) { return Add(std::move(work)); }
+
+void BackgroundQueue::Ask(Request&& request) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (loop_ != nullptr) return AddLocked(std::move(request));
+  lock.unlock();
+  request.answered(registry::Failure{registry::Error::kUnavailable,
+                                     std::string(registry::kProgramEnds)});
 }
 
 bool BackgroundQueue::Update(registry::HeldId held, registry::Value value) {
@@ -39,7 +61,7 @@ bool BackgroundQueue::Update(registry::HeldId held, registry::Value value) {
   const auto latest = std::make_shared<registry::Value>(std::move(value));
   const bool replaceable = ++queued_updates_ > kSliceMax;
   if (replaceable) replaceable_.emplace(held, latest);
-  PostLocked([this, held, latest, replaceable](Background* background) {
+  AddLocked<Work>([this, held, latest, replaceable](Background* background) {
     --queued_updates_;
     if (replaceable) {
       const std::lock_guard<std::mutex> taking(mutex_);
@@ -47,19 +69,6 @@ bool BackgroundQueue::Update(registry::HeldId held, registry::Value value) {
     }
     background->Do(registry::UpdateName{held, std::move(*latest)});
   });
-  return true;
-}
-
-void BackgroundQueue::PostLocked(Work work) {
-  loop_->Post([this, work = std::move(work)]() mutable {
-    if (JoinSlice()) return work(background_);
-    backlog_.push_back(std::move(work));
-  });
-}
-
-bool BackgroundQueue::JoinSlice() {
-  if (slice_left_ == 0 || !backlog_.empty()) return false;
-  --slice_left_;
   return true;
 }
 
@@ -77,23 +86,6 @@ void BackgroundQueue::PostBacklog() {
       backlog_.pop_front();
     }
   });
-}
-
-// mutex_ is held until the wake-up is posted. Otherwise a second thread could
-// add its message and post the end of the program first.
-template <typename Add>
-bool BackgroundQueue::AddMessage(Add add) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (loop_ == nullptr) return false;
-  bool first = false;
-  {
-    const std::lock_guard<std::mutex> adding(messages_mutex_);
-    first = messages_.answers.empty() && messages_.calls.empty() &&
-            messages_.actor_tasks.empty();
-    add();
-  }
-  if (first) loop_->Post([this] { TakeMessages(); });
-  return true;
 }
 
 // ActorCalls later refuses a call in the reserve if its actor has other calls.
@@ -116,51 +108,51 @@ bool BackgroundQueue::Call(registry::StartMessage start, Told told) {
                       : std::string(registry::kOverloaded)});
     return true;
   }
-  const bool added = AddMessage([&] {
-    messages_.calls.emplace_back(std::move(start),
-                                 Caller{std::move(told), *place});
-  });
+  const bool added =
+      Add(QueuedCall(std::move(start), Caller{std::move(told), *place}));
   if (!added) place->Release();
   return added;
 }
 
 bool BackgroundQueue::Answer(registry::MessageRun run) {
-  return AddMessage([&] { messages_.answers.push_back(std::move(run)); });
+  return Add(std::move(run));
 }
 
 bool BackgroundQueue::Complete(ActorTaskDone done) {
-  return AddMessage([&] { messages_.actor_tasks.push_back(std::move(done)); });
+  return Add(std::move(done));
 }
 
-void BackgroundQueue::TakeMessages() {
+void BackgroundQueue::TakeItems() {
   {
-    const std::lock_guard<std::mutex> lock(messages_mutex_);
-    std::swap(taken_, messages_);
+    const std::lock_guard<std::mutex> lock(items_mutex_);
+    taken_.swap(items_);
   }
-  for (registry::MessageRun& run : taken_.answers) {
-    background_->Do(std::move(run));
-  }
-  for (ActorTaskDone& done : taken_.actor_tasks) {
-    std::visit([this](auto& run) { background_->Do(std::move(run)); }, done);
-  }
-  for (auto& call : taken_.calls) {
-    if (JoinSlice()) {
-      background_->Call(std::move(call.first), std::move(call.second));
-      continue;
+  for (Item& item : taken_) {
+    // The results of handlers never wait for a slice.
+    if (auto* run = std::get_if<registry::MessageRun>(&item)) {
+      background_->Do(std::move(*run));
+    } else if (auto* done = std::get_if<ActorTaskDone>(&item)) {
+      std::visit([this](auto& one) { background_->Do(std::move(one)); }, *done);
+    } else if (slice_left_ > 0 && backlog_.empty()) {
+      --slice_left_;
+      Run(item);
+    } else if (auto* work = std::get_if<Work>(&item)) {
+      backlog_.push_back(std::move(*work));
+    } else {
+      backlog_.emplace_back(
+          [this, kept = std::move(item)](Background*) mutable { Run(kept); });
     }
-    backlog_.emplace_back(
-        [call = std::move(call)](Background* background) mutable {
-          background->Call(std::move(call.first), std::move(call.second));
-        });
   }
-  taken_.answers.clear();
-  taken_.actor_tasks.clear();
-  taken_.calls.clear();
-  // The next messages use the same memory, unless these were a burst.
-  if (taken_.answers.capacity() + taken_.calls.capacity() +
-          taken_.actor_tasks.capacity() >
-      kKeptMax) {
-    taken_ = {};
+  registry::ClearForReuse(&taken_);
+}
+
+void BackgroundQueue::Run(Item& item) {
+  if (auto* request = std::get_if<Request>(&item)) {
+    background_->Ask(std::move(*request));
+  } else if (auto* call = std::get_if<QueuedCall>(&item)) {
+    background_->Call(std::move(call->first), std::move(call->second));
+  } else {
+    std::get<Work>(item)(background_);
   }
 }
 

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "net/library/hosted_actors.h"
@@ -36,10 +37,19 @@ class BackgroundQueue {
     Told told;
     OpenRequests::Place place;
   };
+  using Answered = std::function<void(registry::CallResult&&)>;
+  struct Request {
+    std::variant<registry::AskAboutName, registry::ConfirmUpdate,
+                 registry::SaveOwnRecord, registry::StoreMessage>
+        event;
+    Answered answered;  // called once, on the background thread
+  };
   static constexpr size_t kSliceMax = 1024;
 
   BackgroundQueue(net::EventLoop* loop, Background* behind,
                   const registry::CallsOptions& limits);
+  // If the thread has exited, the request fails on the calling thread.
+  void Ask(Request&& request);
   // These return false if the thread has exited, so that the work will never
   // run.
   bool Post(Work work);
@@ -49,9 +59,7 @@ class BackgroundQueue {
   bool Update(registry::HeldId held, registry::Value value);
   // At most kSliceMax, plus one for each name.
   size_t queued_updates() const { return queued_updates_; }
-  // Messages are frequent, so they are batched: all that arrive before the
-  // thread runs share one wake-up and one task. A call beyond the limits is
-  // refused through `told`, on the calling thread.
+  // A call beyond the limits is refused through `told`, on the calling thread.
   bool Call(registry::StartMessage start, Told told);
   bool Answer(registry::MessageRun run);
   bool Complete(ActorTaskDone done);
@@ -66,21 +74,18 @@ class BackgroundQueue {
   void set_trouble(std::string trouble);
 
  private:
-  struct Messages {
-    std::vector<registry::MessageRun> answers;
-    std::vector<ActorTaskDone> actor_tasks;
-    std::vector<std::pair<registry::StartMessage, Caller>> calls;
-  };
-  // The most message slots that are kept.
-  static constexpr size_t kKeptMax = 1024;
+  using QueuedCall = std::pair<registry::StartMessage, Caller>;
+  // The frequent kinds of work need no closure, which would be allocated.
+  using Item = std::variant<Work, Request, QueuedCall, registry::MessageRun,
+                            ActorTaskDone>;
 
-  template <typename Add>
-  bool AddMessage(Add add);
-  void TakeMessages();
+  template <typename Kind>
+  bool Add(Kind&& item);
+  template <typename Kind>
+  void AddLocked(Kind&& item);
+  void TakeItems();
+  void Run(Item& item);
   std::optional<OpenRequests::Place> Admit(const registry::StartMessage& start);
-  void PostLocked(Work work);
-  // Counts a piece of work toward this turn's slice, unless the work must wait.
-  bool JoinSlice();
   void PostBacklog();
 
   mutable std::mutex mutex_;
@@ -89,8 +94,8 @@ class BackgroundQueue {
   Background* const background_;
   // Separate from mutex_, so that the woken thread does not block on the thread
   // that woke it.
-  std::mutex messages_mutex_;
-  Messages messages_;
+  std::mutex items_mutex_;
+  std::vector<Item> items_;
   OpenRequests server_calls_;
   OpenRequests actor_calls_;
   const std::string too_many_actor_calls_;
@@ -99,7 +104,7 @@ class BackgroundQueue {
   std::map<registry::HeldId, std::shared_ptr<registry::Value>> replaceable_;
 
   // Only the background thread uses these.
-  Messages taken_;
+  std::vector<Item> taken_;
   size_t slice_left_ = kSliceMax;
   std::deque<Work> backlog_;
 };

@@ -231,15 +231,19 @@ void Core::RunCallback(const std::function<void()>& work, Callbacks* of) {
 
 void Core::RunCallback(const char* what, NameText about, Each then,
                        Answer result, Callbacks* of) {
-  auto work = [this, what, about = std::move(about),
-               result = std::make_shared<const Answer>(std::move(result)),
-               then = std::make_shared<Each>(std::move(then))] {
+  RunCallback(new Completion{what, std::move(about), std::move(then),
+                             std::move(result)},
+              of);
+}
+
+void Core::RunCallback(Completion* completion, Callbacks* of) {
+  const auto work = [this, completion] {
     // What the function has captured ends here. On the background thread, a
     // destructor that asks the cluster would wait for itself.
-    const Each function = std::exchange(*then, nullptr);
-    Complete(what, about, *result, function);
+    const std::unique_ptr<Completion> own(completion);
+    Complete(own->what, own->about, own->result, own->then);
   };
-  RunCallback(std::move(work), of);
+  RunCallback(work, of);
 }
 
 void Core::Complete(const char* what, const NameText& about,
@@ -305,8 +309,7 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
                                       bool blocks) {
   const NameText& name = state->name();
   if (!blocks) state->ReportFailureTo(std::bind_front(&Core::ReportEnd, this));
-  Answer wrong = invalid_;
-  if (wrong.code == Code::kOk) wrong = CheckName(name);
+  Answer wrong = Check(name);
   if (wrong.code == Code::kOk) wrong = CheckValue(name, hold.value);
   std::optional<LibraryWait> waiting;
   if (wrong.code == Code::kOk && blocks && waiting.emplace().refused()) {
@@ -321,8 +324,8 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
   hold.registry = name.registry;
   hold.kind = KindOf(name);
   hold.key = name.key;
-  if (!Post([hold, state](Background* background) {
-        background->Hold(hold, state);
+  if (!Post([hold = std::move(hold), state](Background* background) mutable {
+        background->Hold(std::move(hold), state);
       })) {
     state->Over(TheClientHasEnded());
   } else if (blocks) {
@@ -342,78 +345,45 @@ void Core::GiveBack(HeldId held) {
   Post([held](Background* background) { background->Release(held); });
 }
 
-Answer Core::Ask(const NameText& name, registry::CallBody body,
-                 Answer (*to_answer)(const NameText&,
-                                     const registry::CallResult&)) {
+Answer Core::Check(const NameText& name) const {
   if (invalid_.code != Code::kOk) return invalid_;
-  if (Answer wrong = CheckName(name); wrong.code != Code::kOk) return wrong;
-  const LibraryWait waiting;
-  if (waiting.refused()) return TooManyWaits();
-  const auto waiter = std::make_shared<Waiter>();
-  const auto answered = [waiter](const auto& result) {
-    waiter->Answer(result);
-  };
-  if (!AskFor(name, std::move(body), Deadline(), answered)) {
-    return TheClientHasEnded();
-  }
-  return to_answer(name, waiter->Wait());
+  return CheckName(name);
 }
 
-bool Core::AskFor(const NameText& name, registry::CallBody body,
-                  raft::Time deadline, Background::Answered answered,
-                  bool all_holders) {
-  const registry::AskAboutName ask{.registry = name.registry,
-                                   .kind = KindOf(name),
-                                   .key = name.key,
-                                   .body = std::move(body),
-                                   .deadline = deadline,
-                                   .from_stop = HostedServer::Stopping(),
-                                   .all_holders = all_holders};
-  return Post([ask, answered = std::move(answered)](Background* background) {
-    background->Ask(ask, answered);
-  });
+registry::AskAboutName Core::LookupOf(const NameText& name,
+                                      raft::Time deadline) {
+  return {
+      .registry = name.registry,
+      .kind = KindOf(name),
+      .key = name.key,
+      .body = registry::CallBody(std::in_place_type<registry::ReadOperation>,
+                                 registry::Lookup{name.registry, name.key}),
+      .deadline = deadline,
+      .from_stop = HostedServer::Stopping()};
 }
 
-template <typename Request>
-registry::CallResult Core::Await(Request request) {
+registry::CallResult Core::Await(BackgroundQueue::Request&& request) {
   const LibraryWait waiting;
   if (waiting.refused()) {
     return registry::Failure{registry::Error::kUnavailable,
                              std::string(kTooManyWaits)};
   }
   const auto waiter = std::make_shared<Waiter>();
-  if (!Post([request = std::move(request), waiter](Background* background) {
-        background->Ask(request, [waiter](const registry::CallResult& result) {
-          waiter->Answer(result);
-        });
-      })) {
-    return registry::Failure{registry::Error::kUnavailable,
-                             std::string(registry::kProgramEnds)};
-  }
+  request.answered = [waiter](registry::CallResult&& result) {
+    waiter->Answer(std::move(result));
+  };
+  queue_->Ask(std::move(request));
   return waiter->Wait();
 }
 
 registry::CallResult Core::Exchange(registry::AskAboutName ask) {
   ask.from_stop = HostedServer::Stopping();
-  return Await(std::move(ask));
-}
-
-registry::CallResult Core::Confirm(registry::ConfirmUpdate update) {
-  return Await(std::move(update));
-}
-
-registry::CallResult Core::Save(registry::SaveOwnRecord save) {
-  return Await(std::move(save));
-}
-
-registry::CallResult Core::Store(registry::StoreMessage store) {
-  return Await(std::move(store));
+  return Await({std::move(ask)});
 }
 
 Answer Core::Lookup(const NameText& name) {
-  return Ask(name,
-             registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-             &OfLookup);
+  if (Answer wrong = Check(name); wrong.code != Code::kOk) return wrong;
+  return OfLookup(name, Await({LookupOf(name, Deadline())}));
 }
 
 registry::Failure Core::TooManyRequests() {
@@ -421,36 +391,29 @@ registry::Failure Core::TooManyRequests() {
           "this client has too many pending requests"};
 }
 
-void Core::LookupThen(const NameText& name, int64_t timeout_ms, Each then) {
-  const auto finish =
-      [this, name,
-       then = std::make_shared<Each>(std::move(then))](Answer result) {
-        RunCallback("LookupThen", name, std::exchange(*then, nullptr),
-                    std::move(result));
-      };
-  Answer wrong = invalid_.code != Code::kOk ? invalid_ : CheckName(name);
-  if (wrong.code != Code::kOk) return finish(std::move(wrong));
-  const registry::ReadOperation read(registry::Lookup{name.registry, name.key});
-  const auto place = open_requests_.Admit(name.key.size());
-  if (!place.has_value()) return finish(OfLookup(name, TooManyRequests()));
-  if (!AskFor(name, read, DeadlineAfter(timeout_ms),
-              [finish, name, place](const registry::CallResult& result) {
-                place->Release();
-                finish(OfLookup(name, result));
-              })) {
-    place->Release();
-    finish(TheClientHasEnded());
-  }
+void Core::LookupThen(NameText name, int64_t timeout_ms, Each then) {
+  auto* lookup = new Completion{"LookupThen", std::move(name), std::move(then)};
+  lookup->result = Check(lookup->about);
+  if (lookup->result.code != Code::kOk) return RunCallback(lookup);
+  const auto finish = [this, lookup](registry::CallResult&& result) {
+    if (lookup->place.has_value()) lookup->place->Release();
+    lookup->result = OfLookup(lookup->about, std::move(result));
+    RunCallback(lookup);
+  };
+  lookup->place = open_requests_.Admit(lookup->about.key.size());
+  if (!lookup->place.has_value()) return finish(TooManyRequests());
+  queue_->Ask({LookupOf(lookup->about, DeadlineAfter(timeout_ms)), finish});
 }
 
 Answer Core::Add(const NameText& name, int64_t difference) {
-  return Ask(name,
-             registry::Operation(
-                 registry::UpdateValue{.registry = name.registry,
-                                       .key = name.key,
-                                       .change = registry::AddValue{difference},
-                                       .any_owner = true}),
-             &OfAdd);
+  if (Answer wrong = Check(name); wrong.code != Code::kOk) return wrong;
+  registry::AskAboutName ask = LookupOf(name, Deadline());
+  ask.body = registry::Operation(
+      registry::UpdateValue{.registry = name.registry,
+                            .key = name.key,
+                            .change = registry::AddValue{difference},
+                            .any_owner = true});
+  return OfAdd(name, Await({std::move(ask)}));
 }
 
 // ------------------------------------------------------------------- views
@@ -491,8 +454,7 @@ std::shared_ptr<ViewState> Core::Watch(const NameText& name,
 
 void Core::Monitor(const NameText& name, const Answer::Entry& registration,
                    Each ended) {
-  Answer wrong = invalid_;
-  if (wrong.code == Code::kOk) wrong = CheckName(name);
+  Answer wrong = Check(name);
   if (wrong.code != Code::kOk) return Report(wrong);
   auto state = std::make_shared<ViewState>(name.registry, name.unique,
                                            raft::Millis(settings_.lease_ms));

@@ -76,7 +76,7 @@ class Core {
   void GiveBack(registry::HeldId held);
   HeldObjects& held_objects() { return held_objects_; }
   Answer Lookup(const NameText& name);
-  void LookupThen(const NameText& name, int64_t timeout_ms, Each then);
+  void LookupThen(NameText name, int64_t timeout_ms, Each then);
   Answer Add(const NameText& name, int64_t difference);
 
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings. With 0 or
@@ -118,9 +118,8 @@ class Core {
   bool EndHost(const std::shared_ptr<HostedActors>& host);
 
   // These wait for the result. They require that invalid() is kOk.
+  registry::CallResult Await(BackgroundQueue::Request&& request);
   registry::CallResult Exchange(registry::AskAboutName ask);
-  registry::CallResult Confirm(registry::ConfirmUpdate update);
-  registry::CallResult Save(registry::SaveOwnRecord save);
   // kOk, or why no call can work.
   const Answer& invalid() const { return invalid_; }
   // A `timeout_ms` of INT64_MAX selects the timeout of the settings.
@@ -170,11 +169,19 @@ class Core {
   void Close();
 
  private:
-  Answer Ask(const NameText& name, registry::CallBody body,
-             Answer (*to_answer)(const NameText&, const registry::CallResult&));
-  template <typename Request>
-  registry::CallResult Await(Request request);
-  registry::CallResult Store(registry::StoreMessage store);
+  // A callback of the program, from the start of its request until it has run.
+  struct Completion {
+    const char* what;
+    NameText about;
+    Each then;
+    Answer result;
+    std::optional<OpenRequests::Place> place;
+  };
+  // Takes ownership. A closure that holds a plain pointer is not allocated.
+  void RunCallback(Completion* completion, Callbacks* of = nullptr);
+  Answer Check(const NameText& name) const;
+  static registry::AskAboutName LookupOf(const NameText& name,
+                                         raft::Time deadline);
   static registry::Failure TooManyRequests();
   void ReportBlockedCallbacks();
   // At the end of Close. Returns false after that.
@@ -198,9 +205,6 @@ class Core {
     kForget,  // may exit; the message is still delivered
   };
   // False once the client has ended.
-  bool AskFor(const NameText& name, registry::CallBody body,
-              raft::Time deadline, Background::Answered answered,
-              bool all_holders = false);
   bool StartCall(const NameText& name, std::string_view text,
                  raft::Time deadline, CallerDoes does,
                  std::optional<registry::ProcessAt> only,

@@ -93,7 +93,8 @@ Answer Core::StoreMessage(const registry::SendToActor& send) {
   Answer wrong = CheckSend(send, RunningActor::InDurableHandler());
   if (wrong.code != Code::kOk) return wrong;
   return OfSend(send,
-                Store({.send = send, .deadline = DeadlineOfWait(INT64_MAX)}));
+                Await({registry::StoreMessage{
+                    .send = send, .deadline = DeadlineOfWait(INT64_MAX)}}));
 }
 
 void Core::StoreMessageThen(registry::SendToActor send, int64_t timeout_ms,
@@ -120,14 +121,9 @@ void Core::StoreMessageThen(registry::SendToActor send, int64_t timeout_ms,
     place->Release();
     finish(OfSend(about, result));
   };
-  if (!Post(
-          [answered, store = registry::StoreMessage{.send = std::move(send),
-                                                    .deadline = DeadlineAfter(
-                                                        timeout_ms)}](
-              Background* background) { background->Ask(store, answered); })) {
-    place->Release();
-    finish(TheClientHasEnded());
-  }
+  queue_->Ask({registry::StoreMessage{.send = std::move(send),
+                                      .deadline = DeadlineAfter(timeout_ms)},
+               answered});
 }
 
 Answer Core::CancelMessage(const NameText& name, registry::ActorMessageId id) {

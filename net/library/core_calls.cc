@@ -326,17 +326,9 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
 
 Answer Core::LookupServers(const NameText& name,
                            std::vector<registry::ProcessAt>* holders) {
-  const LibraryWait waiting;
-  if (waiting.refused()) return TooManyWaits();
-  const auto waiter = std::make_shared<Waiter>();
-  if (!AskFor(
-          name,
-          registry::ReadOperation(registry::Lookup{name.registry, name.key}),
-          Deadline(), [waiter](const auto& result) { waiter->Answer(result); },
-          /*all_holders=*/true)) {
-    return TheClientHasEnded();
-  }
-  const registry::CallResult result = waiter->Wait();
+  registry::AskAboutName ask = LookupOf(name, Deadline());
+  ask.all_holders = true;
+  registry::CallResult result = Await({std::move(ask)});
   if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
     if (reply->hosts.size() >= kOtherDescriptors &&
         reply->hosts.size() + kOtherDescriptors > net::DescriptorLimit()) {
@@ -347,7 +339,7 @@ Answer Core::LookupServers(const NameText& name,
           {one.pid, registry::HostAddressIn(*reply, one.pid.session)});
     }
   }
-  return OfLookup(name, result);
+  return OfLookup(name, std::move(result));
 }
 
 }  // namespace internal

@@ -136,11 +136,12 @@ const Answer* StoreRecord(Registry* registry, std::string_view key,
   }
   const registry::CallResult result =
       token == 0 ? SaveUnderFreeName(*registry, key, value)
-                 : core.Save({.registry = name.registry,
-                              .key = name.key,
-                              .token = registry::Revision(token),
-                              .value = std::string(value),
-                              .deadline = core.DeadlineAfter(INT64_MAX)});
+                 : core.Await({registry::SaveOwnRecord{
+                       .registry = name.registry,
+                       .key = name.key,
+                       .token = registry::Revision(token),
+                       .value = std::string(value),
+                       .deadline = core.DeadlineAfter(INT64_MAX)}});
   return Give(OfRecordSave(name, token, result));
 }
 

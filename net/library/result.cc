@@ -423,9 +423,9 @@ Answer WhyFailed(const NameText& name, const std::string& what,
   return Common(name, what, registry::ErrorOf(result), DetailOf(result));
 }
 
-Answer OfLookup(const NameText& name, const registry::CallResult& result) {
+Answer OfLookup(const NameText& name, registry::CallResult&& result) {
   const Error error = registry::ErrorOf(result);
-  const auto* reply = std::get_if<registry::ReadReply>(&result);
+  auto* reply = std::get_if<registry::ReadReply>(&result);
   if (error == Error::kNotFound) {
     return name.unique ? NobodyHolds(name, DetailOf(result)) : Answer();
   }
@@ -434,9 +434,9 @@ Answer OfLookup(const NameText& name, const registry::CallResult& result) {
                   DetailOf(result));
   }
   Answer answer;
-  for (const registry::Registration& one : reply->registrations) {
-    answer.entries.push_back(
-        ToEntry(name.key, one, IdentityOf(reply->identities, one.pid.session)));
+  for (registry::Registration& one : reply->registrations) {
+    const auto& identity = IdentityOf(reply->identities, one.pid.session);
+    answer.entries.push_back(ToEntry(name.key, std::move(one), identity));
   }
   return answer;
 }

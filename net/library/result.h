@@ -122,7 +122,7 @@ Answer WhyFailed(const NameText& name, const std::string& what,
                  const registry::CallResult& result);
 
 // These convert the result of a request.
-Answer OfLookup(const NameText& name, const registry::CallResult& result);
+Answer OfLookup(const NameText& name, registry::CallResult&& result);
 Answer OfAdd(const NameText& name, const registry::CallResult& result);
 // The server's reply becomes Answer::message.
 Answer OfCall(const NameText& name, const registry::MessageDone& done);

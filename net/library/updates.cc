@@ -133,7 +133,7 @@ const Answer* UpdateAndWait(Held* held, Data value, int64_t timeout) noexcept {
   Answer wrong = CheckValue(held->state->name(), update.value);
   if (wrong.code != Code::kOk) return Give(std::move(wrong));
   return Give(
-      OfConfirmation(*held->state, held->core->Confirm(std::move(update))));
+      OfConfirmation(*held->state, held->core->Await({std::move(update)})));
 }
 
 }  // namespace internal

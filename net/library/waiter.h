@@ -25,9 +25,9 @@ class WaiterFor {
   ~WaiterFor() { sem_destroy(&ready_); }
 
   // Only the first result counts.
-  void Answer(const T& result) {
+  void Answer(T result) {
     if (answered_.exchange(true)) return;
-    result_ = result;
+    result_ = std::move(result);
     sem_post(&ready_);
   }
   // Call this once.

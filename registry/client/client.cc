@@ -85,6 +85,16 @@ void Client::Step(ClientEvent&& event, ClientEffects* effects) {
   Pump(effects);
 }
 
+void Client::Step(StartCall&& event, ClientEffects* effects) {
+  OnEvent(std::move(event), effects);
+  Pump(effects);
+}
+
+void Client::Step(ResponseReceived&& event, ClientEffects* effects) {
+  OnEvent(std::move(event), effects);
+  Pump(effects);
+}
+
 // ---------------------------------------------------------------- events
 
 void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {

@@ -60,6 +60,9 @@ class Client {
   // mutator.
   void Step(ClientEvent&& event, ClientEffects* effects);
   void Step(const ClientEvent& event, ClientEffects* effects);  // copies it
+  // The two frequent events need not be moved into a variant first.
+  void Step(StartCall&& event, ClientEffects* effects);
+  void Step(ResponseReceived&& event, ClientEffects* effects);
 
   // When the host must Step(Tick) next at the latest.
   raft::Time NextDeadline() const;

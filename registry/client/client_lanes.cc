@@ -295,8 +295,8 @@ void Client::Pump(ClientEffects* effects) {
       const std::string hint = lane.leave->hint;
       DropLink(&lane, hint, effects);
     }
-    const bool dials = !lane.route.Ready(now_) || lane.route.has_spares();
-    if (dials) Dial(&lane, effects);
+    const bool dials = !lane.route.Ready(now_) && Wanted(lane);
+    if (dials || lane.route.has_spares()) Dial(&lane, effects);
     if (!lane.route.Ready(now_) || lane.leave.has_value()) continue;
     if (&lane == &lanes_[0]) PumpSessions(effects);
     PumpCalls(&lane, effects);

@@ -6,6 +6,8 @@
 #ifndef RAREGISTRY_REGISTRY_CLIENT_IN_PLACE_H_
 #define RAREGISTRY_REGISTRY_CLIENT_IN_PLACE_H_
 
+#include <vector>
+
 namespace raregistry::registry {
 
 // Pass InPlace{make} to emplace(). The result of make() becomes the element.
@@ -25,6 +27,13 @@ auto DefaultInPlace() {
     T value;
     return value;
   }};
+}
+
+// Keeps the memory for the next elements, unless these were a burst.
+template <typename T>
+void ClearForReuse(std::vector<T>* elements) {
+  elements->clear();
+  if (elements->capacity() > 1024) *elements = std::vector<T>();
 }
 
 }  // namespace raregistry::registry

@@ -94,15 +94,25 @@ void Names::StartOrWait(QuestionId id, NameEffects* effects) {
 // A member serves a lookup in the same way for both kinds of registry. The
 // client therefore checks the kind first, and repeats the check periodically,
 // because the registry may have been replaced.
+bool Names::NeedsKind(const AskAboutName& ask) const {
+  const auto standing = standing_.find(ask.registry);
+  return DependsOnKind(ask) &&
+         (standing == standing_.end() || standing->second.kind != ask.kind ||
+          now_ - standing->second.seen >= kStands);
+}
+
+bool Names::IsPlainRead(const AskAboutName& ask) const {
+  return std::holds_alternative<ReadOperation>(ask.body) && !ask.all_holders &&
+         !ask.key.empty() && !NeedsKind(ask) &&
+         (unsettled_.empty() ||
+          BarrierOf({ask.registry, ask.key}, /*released_only=*/false).empty());
+}
+
 void Names::StartQuestion(QuestionId id, NameEffects* effects) {
   Question& question = questions_.at(id);
   const AskAboutName& ask = question.ask;
-  const auto standing = standing_.find(ask.registry);
   question.started = true;
-  question.asks_kind =
-      DependsOnKind(ask) &&
-      (standing == standing_.end() || standing->second.kind != ask.kind ||
-       now_ - standing->second.seen >= kStands);
+  question.asks_kind = NeedsKind(ask);
   const CallId call(++last_call_);
   calls_.emplace(call, id);
   effects->push_back(

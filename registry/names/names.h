@@ -74,6 +74,9 @@ class Names {
   size_t entries() const;
   // Whether the process with this number holds or may get one of these names.
   bool MayHoldAs(uint64_t process) const;
+  // Whether the request is a single read that waits for no write of this
+  // program and for no check of the kind, so that it can bypass this machine.
+  bool IsPlainRead(const AskAboutName& ask) const;
   // A call id for another user of the same Client. The ids must come from one
   // sequence, because the Client sends waiting calls in the order of their ids.
   CallId TakeCall() { return CallId(++last_call_); }
@@ -213,6 +216,7 @@ class Names {
   void Conclude(SessionId session, bool ended, NameEffects* effects);
 
   // name_questions.cc: requests about names, and the operations they wait for.
+  bool NeedsKind(const AskAboutName& ask) const;
   void StartQuestion(QuestionId id, NameEffects* effects);
   void OnKind(QuestionId id, const CallResult& result, NameEffects* effects);
   void OnHolders(QuestionId id, CallResult result, NameEffects* effects);
@@ -238,7 +242,7 @@ class Names {
   absl::btree_map<Key, absl::btree_set<HeldId>> by_key_;
   // Includes all names for which IsUnsettled holds.
   absl::btree_set<HeldId> unsettled_;
-  absl::btree_map<QuestionId, Question> questions_;
+  std::map<QuestionId, Question> questions_;
   std::map<QuestionId, Gathering> gatherings_;
   // Names and requests that wait for a name under this key.
   absl::btree_map<Key, std::vector<std::variant<HeldId, QuestionId>>> waiting_;

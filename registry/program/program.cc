@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/client/in_place.h"
 
 namespace raregistry::registry {
 namespace {
@@ -51,7 +52,7 @@ Program::Program(ProgramOptions options, raft::Time now)
 
 // After the end the host is still refused what it asks for: a caller may have
 // begun just before it was told.
-void Program::Step(ProgramEvent event, ProgramEffects* effects) {
+void Program::Step(ProgramEvent&& event, ProgramEffects* effects) {
   if (stage_ == Stage::kEnded && !IsOfHost(event)) return;
   std::visit([&](auto& e) { OnEvent(std::move(e), effects); }, event);
   Settle(effects);
@@ -105,26 +106,16 @@ void Program::OnEvent(BytesArrived event, ProgramEffects* effects) {
   views_.OnProgress(now_, &wanted);
   OnViews(std::move(wanted), effects);
 }
-void Program::OnEvent(ResponseReceived event, ProgramEffects* effects) {
+void Program::OnEvent(ResponseReceived&& event, ProgramEffects* effects) {
   ToClient(std::move(event), effects);
 }
 
-void Program::ToClient(ClientEvent&& event, ProgramEffects* effects) {
-  const auto* start = std::get_if<StartCall>(&event);
-  std::optional<CallId> started;
-  if (start != nullptr) started = start->call;
-  ClientEffects wanted;
-  client_.Step(std::move(event), &wanted);
-  for (ClientEffect& effect : wanted) {
+void Program::OnClientEffects(CallId started, ProgramEffects* effects) {
+  for (ClientEffect& effect : client_effects_) {
     if (auto* done = std::get_if<CallDone>(&effect)) {
-      const bool at_once = done->call == started;
-      if (at_once) {
-        refused_.push_back(std::move(*done));
-      } else {
-        answers_.push_back(std::move(*done));
-      }
+      (done->call == started ? refused_ : answers_).push_back(std::move(*done));
     } else if (auto* send = std::get_if<SendRequest>(&effect)) {
-      effects->push_back(std::move(*send));
+      effects->emplace_back(std::move(*send));
     } else if (auto* open = std::get_if<OpenLink>(&effect)) {
       effects->push_back(std::move(*open));
     } else if (const auto* close = std::get_if<CloseLink>(&effect)) {
@@ -136,21 +127,25 @@ void Program::ToClient(ClientEvent&& event, ProgramEffects* effects) {
     }
     // Sessions are looked at: SeeSessions.
   }
+  ClearForReuse(&client_effects_);
 }
 
 // Sessions come first, so that a response which arrives with the end of its
 // session is handled after that end.
 void Program::Settle(ProgramEffects* effects) {
-  while (true) {
+  for (size_t delivered = 0;;) {
     if (stage_ < Stage::kLeaves) SeeSessions(effects);
+    if (delivered == delivering_.size()) {
+      ClearForReuse(&delivering_);
+      delivering_.swap(answers_);
+      delivered = 0;
+    }
     if (!for_names_.empty()) {
       const NameEvent event = std::move(for_names_.front());
       for_names_.pop_front();
       if (stage_ < Stage::kLeaves) ToNames(event, effects);
-    } else if (!answers_.empty()) {
-      CallDone done = std::move(answers_.front());
-      answers_.pop_front();
-      Deliver(std::move(done), effects);
+    } else if (!delivering_.empty()) {
+      Deliver(std::move(delivering_[delivered++]), effects);
     } else {
       break;
     }
@@ -158,7 +153,7 @@ void Program::Settle(ProgramEffects* effects) {
   if (stage_ >= Stage::kSends) ContinueExit(effects);
 }
 
-void Program::Deliver(CallDone done, ProgramEffects* effects) {
+void Program::Deliver(CallDone&& done, ProgramEffects* effects) {
   if (const auto* read = std::get_if<ReadReply>(&done.result)) {
     views_.Saw(read->revision);
   } else if (const auto* written = std::get_if<CommandReply>(&done.result)) {
@@ -171,7 +166,14 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
   }
   const OwnCall call = own->second;
   own_calls_.erase(own);
-  if (const auto* view = std::get_if<ViewId>(&call)) {
+  if (const auto* plain = std::get_if<PlainRead>(&call)) {
+    if (stage_ >= Stage::kLeaves) return;
+    if (auto* reply = std::get_if<ReadReply>(&done.result)) {
+      reply->registrations = WithoutReplaced(std::move(reply->registrations));
+    }
+    effects->emplace_back(
+        RequestCompleted{plain->question, std::move(done.result)});
+  } else if (const auto* view = std::get_if<ViewId>(&call)) {
     view_calls_.erase(*view);
     ViewsEffects wanted;
     views_.OnAnswer(*view, std::move(done.result), &wanted);
@@ -204,10 +206,10 @@ void Program::Deliver(CallDone done, ProgramEffects* effects) {
   }
 }
 
-CallId Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
+CallId Program::StartOwn(OwnCall call, CallBody&& body, raft::Time deadline,
                          uint32_t session, ProgramEffects* effects) {
   const CallId id = names_.TakeCall();
-  own_calls_.emplace(id, call);
+  own_calls_.try_emplace(own_calls_.end(), id, call);
   // No caller has chosen these deadlines. An eviction's evidence gets stale.
   const auto* tag = std::get_if<RequestTag>(&call);
   const bool extendable =
@@ -218,25 +220,26 @@ CallId Program::StartOwn(OwnCall call, CallBody body, raft::Time deadline,
                      .deadline = deadline,
                      .session = session,
                      .extendable = extendable},
-           effects);
+           effects, id);
   return id;
 }
 
 // ------------------------------------------------------------------- names
 
 void Program::ToNames(const NameEvent& event, ProgramEffects* effects) {
-  NameEffects wanted;
-  names_.Step(event, &wanted);
-  for (NameEffect& effect : wanted) OnNameEffect(std::move(effect), effects);
+  names_.Step(event, &name_effects_);
+  for (NameEffect& one : name_effects_) OnNameEffect(std::move(one), effects);
+  ClearForReuse(&name_effects_);
 }
 
-void Program::OnNameEffect(NameEffect effect, ProgramEffects* effects) {
+void Program::OnNameEffect(NameEffect&& effect, ProgramEffects* effects) {
   if (auto* start = std::get_if<StartCall>(&effect)) {
     if (std::holds_alternative<Operation>(start->body)) {
       start->session = names_.OfLock(start->call) ? 1 : 0;
       WantSessionFor(start->session, effects);
     }
-    ToClient(std::move(*start), effects);
+    const CallId started = start->call;
+    ToClient(std::move(*start), effects, started);
   } else if (const auto* cancel = std::get_if<CancelRead>(&effect)) {
     ToClient(*cancel, effects);
   } else if (auto* lost = std::get_if<NameLost>(&effect)) {
@@ -266,7 +269,7 @@ void Program::AddTrouble(std::string* detail) const {
   }
 }
 
-void Program::OnQuestionAnswered(RequestCompleted answer,
+void Program::OnQuestionAnswered(RequestCompleted&& answer,
                                  ProgramEffects* effects) {
   if (answer.question.value() <= kOwnQuestions) {
     if (auto* failure = std::get_if<Failure>(&answer.result)) {
@@ -291,7 +294,7 @@ void Program::OnQuestionAnswered(RequestCompleted answer,
   }
 }
 
-void Program::OnEvent(HoldName event, ProgramEffects* effects) {
+void Program::OnEvent(HoldName&& event, ProgramEffects* effects) {
   const bool waits = event.serves || (event.lock && event.waits);
   if (stage_ >= Stage::kSends || (stage_ == Stage::kEnds && waits)) {
     effects->push_back(
@@ -304,7 +307,7 @@ void Program::OnEvent(HoldName event, ProgramEffects* effects) {
     if (!std::exchange(serves_, true)) AskToListen(effects);
     WantSessionFor(1, effects);
   }
-  ToNames(event, effects);
+  ToNames(std::move(event), effects);
 }
 
 void Program::OnEvent(UpdateName event, ProgramEffects* effects) {
@@ -329,12 +332,15 @@ void Program::OnEvent(ProgramJudged event, ProgramEffects* effects) {
   if (stage_ < Stage::kLeaves) ToNames(event, effects);
 }
 
-void Program::OnEvent(AskAboutName event, ProgramEffects* effects) {
+void Program::OnEvent(AskAboutName&& event, ProgramEffects* effects) {
   if (stage_ >= Stage::kSends) {
     effects->push_back(RequestCompleted{event.question, TheProgramEnds()});
-    return;
+  } else if (names_.IsPlainRead(event)) {
+    StartOwn(PlainRead{event.question}, std::move(event.body), event.deadline,
+             0, effects);
+  } else {
+    ToNames(std::move(event), effects);
   }
-  ToNames(event, effects);
 }
 
 // ------------------------------------------------------------------- views

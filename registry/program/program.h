@@ -61,7 +61,7 @@ class Program {
 
   // Applies one event and appends what must happen next, in order. The only
   // mutator.
-  void Step(ProgramEvent event, ProgramEffects* effects);
+  void Step(ProgramEvent&& event, ProgramEffects* effects);
   // The latest time for the next Step(Tick).
   raft::Time NextDeadline() const;
 
@@ -94,8 +94,11 @@ class Program {
   // The calls that Program starts itself. All other calls belong to Names.
   struct EndOfSession {};
   struct HostOfSession {};
-  using OwnCall =
-      std::variant<ViewId, EndOfSession, HostOfSession, RequestTag, QuestionId>;
+  struct PlainRead {
+    QuestionId question;
+  };
+  using OwnCall = std::variant<ViewId, EndOfSession, HostOfSession, RequestTag,
+                               QuestionId, PlainRead>;
   // The address for incoming messages that the cluster has stored for a
   // session.
   struct HostKnown {
@@ -108,18 +111,18 @@ class Program {
   void OnEvent(LinkOpened event, ProgramEffects* effects);
   void OnEvent(BytesArrived event, ProgramEffects* effects);
   void OnEvent(LinkClosed event, ProgramEffects* effects);
-  void OnEvent(ResponseReceived event, ProgramEffects* effects);
+  void OnEvent(ResponseReceived&& event, ProgramEffects* effects);
   // Events from other programs.
   void OnEvent(HostOpened event, ProgramEffects* effects);
   void OnEvent(HostClosed event, ProgramEffects* effects);
   void OnEvent(MessageAnswered event, ProgramEffects* effects);
   void OnEvent(MessageReceived event, ProgramEffects* effects);
   // Events from the host.
-  void OnEvent(HoldName event, ProgramEffects* effects);
+  void OnEvent(HoldName&& event, ProgramEffects* effects);
   void OnEvent(UpdateName event, ProgramEffects* effects);
   void OnEvent(const ConfirmUpdate& event, ProgramEffects* effects);
   void OnEvent(ReleaseName event, ProgramEffects* effects);
-  void OnEvent(AskAboutName event, ProgramEffects* effects);
+  void OnEvent(AskAboutName&& event, ProgramEffects* effects);
   void OnEvent(ProgramJudged event, ProgramEffects* effects);
   void OnEvent(const WatchNames& event, ProgramEffects* effects);
   void OnEvent(TakeMore event, ProgramEffects* effects);
@@ -152,16 +155,21 @@ class Program {
   size_t ActorObjects() const;
 
   // program.cc: routing between the parts.
-  void ToClient(ClientEvent&& event, ProgramEffects* effects);
+  template <typename Event>
+  void ToClient(Event&& event, ProgramEffects* effects, CallId started = {}) {
+    client_.Step(std::forward<Event>(event), &client_effects_);
+    OnClientEffects(started, effects);
+  }
+  void OnClientEffects(CallId started, ProgramEffects* effects);
   void ToNames(const NameEvent& event, ProgramEffects* effects);
   void ToCalls(CallsEvent event, ProgramEffects* effects);
   void OnViews(ViewsEffects views, ProgramEffects* effects);
   void Settle(ProgramEffects* effects);
-  void Deliver(CallDone done, ProgramEffects* effects);
-  void OnNameEffect(NameEffect effect, ProgramEffects* effects);
-  void OnQuestionAnswered(RequestCompleted answer, ProgramEffects* effects);
+  void Deliver(CallDone&& done, ProgramEffects* effects);
+  void OnNameEffect(NameEffect&& effect, ProgramEffects* effects);
+  void OnQuestionAnswered(RequestCompleted&& answer, ProgramEffects* effects);
   void AddTrouble(std::string* detail) const;
-  CallId StartOwn(OwnCall call, CallBody body, raft::Time deadline,
+  CallId StartOwn(OwnCall call, CallBody&& body, raft::Time deadline,
                   uint32_t session, ProgramEffects* effects);
   QuestionId NextQuestion() {
     return QuestionId(kOwnQuestions + ++last_question_);
@@ -193,9 +201,12 @@ class Program {
   ActorEffects actor_effects_;  // reused between steps
   uint64_t last_question_ = 0;
 
-  CallsEffects calls_effects_;  // reused between steps to avoid allocations
+  CallsEffects calls_effects_;    // reused between steps to avoid allocations
+  ClientEffects client_effects_;  // likewise
+  NameEffects name_effects_;      // likewise
   // Responses from members that are not delivered yet. Empty between steps.
-  std::deque<CallDone> answers_;
+  std::vector<CallDone> answers_;
+  std::vector<CallDone> delivering_;  // the older ones
   // Events for Names that its own effects have caused. Empty between steps.
   std::deque<NameEvent> for_names_;
   // Calls that the client refused immediately. They are reported at the next

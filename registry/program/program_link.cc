@@ -6,6 +6,19 @@
 #include <variant>
 
 namespace raregistry::registry {
+namespace {
+
+// Converts the events of connections.
+auto PassTo(ProgramLink* link) {
+  const auto pass = [link]<typename Event>(Event& event) {
+    if constexpr (std::is_constructible_v<ProgramEvent, Event>) {
+      link->Do(std::move(event));
+    }
+  };
+  return [pass](auto&& event) { std::visit(pass, event); };
+}
+
+}  // namespace
 
 ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
                          raft::Time now, Told told)
@@ -13,28 +26,8 @@ ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
       transport_(transport),
       now_(now),
       program_(options, now),
-      members_(program_.client().options(), transport,
-               [this](ClientEvent&& event) {
-                 std::visit(
-                     [this](auto& e) {
-                       if constexpr (std::is_constructible_v<ProgramEvent,
-                                                             decltype(e)>) {
-                         Do(std::move(e));
-                       }
-                     },
-                     event);
-               }),
-      hosts_(options.client.nonce, transport,
-             [this](CallsEvent event) {
-               std::visit(
-                   [this](auto& e) {
-                     if constexpr (std::is_constructible_v<ProgramEvent,
-                                                           decltype(e)>) {
-                       Do(std::move(e));
-                     }
-                   },
-                   event);
-             }),
+      members_(program_.client().options(), transport, PassTo(this)),
+      hosts_(options.client.nonce, transport, PassTo(this)),
       receiver_(transport, now,
                 [this](const CallTicket& ticket, CallRequest request) {
                   OnRequest(ticket, std::move(request));
@@ -92,15 +85,13 @@ void ProgramLink::Do(ProgramEvent event) {
   }
   stepping_ = true;
   Step(std::move(event));
-  while (!waiting_.empty()) {
-    ProgramEvent next = std::move(waiting_.front());
-    waiting_.pop_front();
-    Step(std::move(next));
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    Step(std::move(waiting_.front()));
   }
   stepping_ = false;
 }
 
-void ProgramLink::Step(ProgramEvent event) {
+void ProgramLink::Step(ProgramEvent&& event) {
   if (std::holds_alternative<HostActors>(event)) {
     receiver_.set_identity(HostIdentityOf(program_.client().options().nonce));
   } else if (const auto* end = std::get_if<EndProgram>(&event)) {
@@ -110,7 +101,7 @@ void ProgramLink::Step(ProgramEvent event) {
   }
   effects_.clear();
   if (observer_) {
-    program_.Step(event, &effects_);
+    program_.Step(ProgramEvent(event), &effects_);
     observer_(event, effects_);
   } else {
     program_.Step(std::move(event), &effects_);

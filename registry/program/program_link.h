@@ -29,7 +29,7 @@ class ProgramLink : public TransportHandler {
  public:
   // Receives the effects that the host must handle: SessionSeen and those after
   // it in ProgramEffect. It may call Do, and must not destroy the link.
-  using Told = std::function<void(ProgramEffect)>;
+  using Told = std::function<void(ProgramEffect&&)>;
 
   // `transport` outlives the link, which is its only handler.
   ProgramLink(const ProgramOptions& options, Transport* transport,
@@ -76,7 +76,7 @@ class ProgramLink : public TransportHandler {
 
  private:
   raft::Time LingerUntil() const;
-  void Step(ProgramEvent event);
+  void Step(ProgramEvent&& event);
   void Perform(ProgramEffect* effect);
   void OnRequest(const CallTicket& ticket, CallRequest&& request);
   HostConnections& ConnectionsOf(ActorChannel channel);
