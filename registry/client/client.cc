@@ -199,7 +199,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
       round_trip_.Add(now_ - attempt.sent);
     }
     if (lane->window != UINT32_MAX) {
-      lane->window = std::min(lane->window + 1, WindowMax());
+      lane->window = std::min(lane->window + 1, WindowMax(*lane));
     }
   }
   if (failure == nullptr) cluster_heard_ = now_;

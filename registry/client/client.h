@@ -276,7 +276,7 @@ class Client {
   bool AllAreForeign(LaneState* lane);
   void CutOffAttempts(LaneState* lane, ClientEffects* effects);
   void NarrowWindow(LaneState* lane) const;
-  uint32_t WindowMax() const;
+  uint32_t WindowMax(const LaneState& lane) const;
   void MeasureLink(LaneState* lane, const Outstanding& attempt,
                    const ClientResponse& response);
   raft::Duration StallLimit() const;

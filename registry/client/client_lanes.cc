@@ -338,9 +338,12 @@ void Client::NarrowWindow(LaneState* lane) const {
   lane->window = std::max<uint32_t>(outstanding / 2, 1);
 }
 
-uint32_t Client::WindowMax() const {
-  return std::min<uint32_t>(options_.in_flight_max * pipeline(),
-                            kReplyWindow - 1);
+// More commands in flight share a sync. Only commands have a ByteWindow, which
+// keeps so many from filling a slow link.
+uint32_t Client::WindowMax(const LaneState& lane) const {
+  const bool commands = options_.is_program && &lane == lanes_.data();
+  const uint32_t factor = std::max(pipeline(), commands ? 8U : 1U);
+  return std::min<uint32_t>(options_.in_flight_max * factor, kReplyWindow - 1);
 }
 
 // Each link has its own limit, so that the requests on a dead link do not block

@@ -54,7 +54,8 @@ struct ClientOptions {
   uint64_t seed = 0;  // disperses clients: first endpoint and jitter
   // Requests outstanding at once on a link (reads and watches may have links of
   // their own); below kReplyWindow. Further calls wait. Fewer after links that
-  // broke before a call was answered, and more for a program at a distance.
+  // broke before a call was answered. A program sends more at a distance, and
+  // up to eight times as many commands anywhere.
   uint32_t in_flight_max = 64;
   // Calls that wait; one more is answered `unavailable` at once.
   uint32_t waiting_max = 4096;

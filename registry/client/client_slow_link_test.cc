@@ -17,12 +17,17 @@ struct Upload {
   int64_t disk_ms = 0;
   size_t value_bytes = 30'000;
   uint64_t count = 200;
+  bool by_program = false;
 };
 
 // Returns the simulated milliseconds. No command may be repeated, and the lease
 // must hold throughout.
 int64_t TimeOf(const Upload& upload) {
-  Hand hand;
+  ClientOptions options = Options();
+  options.is_program = upload.by_program;
+  options.open_session = !upload.by_program;
+  Hand hand(options);
+  if (upload.by_program) hand.Step(WantSession{.nonce = options.nonce});
   hand.OpenSessionNow();
   for (uint64_t call = 1; call <= upload.count; ++call) {
     const Register write{.registry = "r",
@@ -72,6 +77,17 @@ TEST(SlowLinkTest, AFastDistantLinkGetsAWideWindow) {
 
 TEST(SlowLinkTest, ASlowDiskDoesNotNarrowTheWindow) {
   EXPECT_LT(TimeOf({.bytes_per_ms = 125'000, .disk_ms = 400}), 5 * 400);
+}
+
+TEST(SlowLinkTest, AProgramsWideWindowStaysWithinTheBytesOfItsLink) {
+  Upload upload{.bytes_per_ms = 1'250'000,
+                .disk_ms = 3,
+                .value_bytes = 1'000,
+                .count = 4'000,
+                .by_program = true};
+  EXPECT_LT(TimeOf(upload), 20 * 4);  // 64 at a time would need 63 syncs.
+  upload.bytes_per_ms = 50;           // 512 at a time would outlast the lease.
+  EXPECT_LT(TimeOf(upload), 85'000);
 }
 
 TEST(SlowLinkTest, OnlyItsArrivalReleasesALargeReply) {
