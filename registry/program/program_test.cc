@@ -310,5 +310,27 @@ TEST_F(ProgramTest, EndsAfterWhatRunsAndIsRefusedFromThenOn) {
   EXPECT_EQ(Told<NameLost>()[0].detail, kProgramEnds);
 }
 
+TEST_F(ProgramTest, ALookupBypassesNamesUnlessItMustWait) {
+  StartServer();
+  uint64_t question = 0;
+  const auto bypasses = [&](const std::string& registry, const char* key) {
+    const size_t before = program_.names().entries();
+    program_.Step(AskAboutName{.question = QuestionId(++question),
+                               .registry = registry,
+                               .key = key,
+                               .body = ReadOperation(Lookup{registry, key}),
+                               .deadline = Time::Never()},
+                  &effects_);
+    return program_.names().entries() == before;
+  };
+  EXPECT_TRUE(bypasses("r", "k"));
+  EXPECT_FALSE(bypasses("of-unknown-kind", "k"));
+  program_.Step(UpdateName{kHeld, "new"}, &effects_);
+  EXPECT_FALSE(bypasses("r", "k"));
+  EXPECT_TRUE(bypasses("r", "other"));
+  Do(raft::Tick{Time(2)});
+  EXPECT_EQ(Told<RequestCompleted>().size(), question);
+}
+
 }  // namespace
 }  // namespace raregistry::registry
