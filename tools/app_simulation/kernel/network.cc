@@ -115,6 +115,7 @@ ssize_t Socket::Read(std::span<char> buffer) {
 }
 
 ssize_t Socket::Write(std::string_view bytes) {
+  const KernelScope scope;
   if (broken_ || output_ended_ || !connected()) {
     return error_ != 0 ? -TakeError() : connecting() ? -EAGAIN : -EPIPE;
   }
@@ -273,10 +274,11 @@ void Socket::Transmit(std::function<void()> arrive, int64_t delay) {
   const int64_t now = scheduler_->now();
   const bool slow =
       network_->FaultEnd(owner()->machine, remote_machine_, true) > now;
+  const int64_t longest = scheduler_->steady ? kLatencyMin : kLatencyMax;
   const int64_t due =
       now + delay +
       (slow ? scheduler_->draws().Between(kSlowLatencyMin, kSlowLatencyMax)
-            : scheduler_->draws().Between(kLatencyMin, kLatencyMax));
+            : scheduler_->draws().Between(kLatencyMin, longest));
   in_flight_.push_back({due, std::move(arrive)});
   if (in_flight_.size() == 1) {
     scheduler_->At(due, [this] { Deliver(); });

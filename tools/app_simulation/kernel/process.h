@@ -103,6 +103,7 @@ struct Thread {
   bool of_library = false;  // it never runs the application's code
   bool shared = false;      // a global variable has probably started it
   bool in_handler = false;
+  bool in_kernel = false;       // see KernelScope
   bool abandons_locks = false;  // a kill now releases the process's mutexes
 
   int locks = 0;

@@ -133,11 +133,13 @@ Thread* Scheduler::Find(pthread_t handle) {
 }
 
 void Scheduler::At(int64_t time, std::function<void()> event) {
+  const KernelScope scope;
   events_.emplace(time, std::move(event));
 }
 
 // Some event is always left, because a run has a time limit.
 Thread* Scheduler::PickThread() {
+  const KernelScope scope;
   while (true) {
     while (!events_.empty() && events_.begin()->first <= now_) {
       events_.extract(events_.begin()).mapped()();
@@ -203,6 +205,7 @@ bool Scheduler::Block(const void* key, const char* waits_for, int64_t until) {
 // Without a waiter this takes no draw. Whether libstdc++ makes such a call
 // depends on addresses.
 int Scheduler::Wake(const void* key, int most) {
+  const KernelScope scope;
   std::vector<Thread*> waiting;
   for (Thread* thread : live_) {
     if (thread->key == key && !thread->process->dead) {
@@ -243,7 +246,8 @@ void Scheduler::Step() {
 
 void Scheduler::Preempt(bool may_delay) {
   Step();
-  if (self->initializers > 0 || draws_.Below(preemption_period_) != 0) {
+  if (steady || self->initializers > 0 ||
+      draws_.Below(preemption_period_) != 0) {
     return;
   }
   const bool delays = may_delay && self->locks == 0 && draws_.Chance(250'000);

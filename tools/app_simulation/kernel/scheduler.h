@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/base/digest.h"
@@ -25,6 +26,24 @@ namespace raregistry::tools::app {
 extern constinit thread_local Thread* self
     __attribute__((tls_model("initial-exec")));
 
+// Marks frequent allocations of the simulation itself, so that a test can count
+// those of a program.
+class KernelScope {
+ public:
+  KernelScope()
+      : outermost_(self != nullptr && !std::exchange(self->in_kernel, true)) {}
+  KernelScope(const KernelScope&) = delete;
+  KernelScope& operator=(const KernelScope&) = delete;
+  ~KernelScope() {
+    if (outermost_) {
+      self->in_kernel = false;
+    }
+  }
+
+ private:
+  const bool outermost_;
+};
+
 // Waits on a real futex while it has the value 0, for at most `microseconds`.
 void AwaitFlag(std::atomic<int>* flag, int64_t microseconds = kNever);
 void RaiseFlag(std::atomic<int>* flag);
@@ -35,6 +54,9 @@ std::string Describe(const Thread& thread);
 class Scheduler {
  public:
   explicit Scheduler(uint64_t seed);
+
+  // Models an idle machine: no thread is preempted, and latency is constant.
+  bool steady = false;
 
   int64_t now() const { return now_; }
   // The draws restart at each instant, so that removing a fault changes little

@@ -405,6 +405,7 @@ INTERPOSE(ssize_t, sendto, int descriptor, const void* data, size_t size,
 
 INTERPOSE(ssize_t, sendmsg, int descriptor, const msghdr* message, int flags) {
   UNLESS_SIMULATED(sendmsg, descriptor, message, flags);
+  const KernelScope scope;
   std::string bytes;
   for (const iovec& part : std::span(message->msg_iov, message->msg_iovlen)) {
     bytes.append(static_cast<const char*>(part.iov_base), part.iov_len);
