@@ -3,18 +3,17 @@
 #include <time.h>
 
 #include <algorithm>
-#include <asio.hpp>
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "net/runtime/descriptors.h"
 #include "net/runtime/name_lookup.h"
 #include "net/runtime/ready_set.h"
+#include "net/runtime/signal_watch.h"
 #include "raft/base/check.h"
 
 namespace raregistry::net {
@@ -24,9 +23,10 @@ namespace {
 constexpr size_t kTurnBytesMax = 2 << 20;
 // The longest sleep, so that an unforeseen stall heals itself.
 constexpr raft::Duration kSleepMax = raft::Millis(1000);
-// See LookForMore.
-constexpr uint64_t kLoneEventsMin = 32;
-constexpr uint64_t kLookEvery = 8;
+// A sleep that ends this late was prolonged by more than rounding.
+constexpr raft::Duration kOverslept = raft::Millis(5);
+// The queue gives its memory back after a larger burst of posts.
+constexpr size_t kPostsKeptMax = 4096;
 
 }  // namespace
 
@@ -49,48 +49,39 @@ std::string_view Arena::Keep(size_t size) {
 struct EventLoop::Impl {
   explicit Impl(EventLoop* loop) : names(loop) {}
 
-  // One thread runs it; others only post.
-  asio::io_context io{1};
-  // Else asio would take "nothing to wait for" as the end.
-  asio::executor_work_guard<asio::io_context::executor_type> work{
-      io.get_executor()};
   Arena arena{kTurnBytesMax};
 
   struct SocketOwner {
     Participant* participant = nullptr;
     uint64_t key = 0;
   };
-  ReadySet sockets{io};
+  ReadySet sockets;
   absl::flat_hash_map<int, SocketOwner> socket_owners;  // by descriptor
-  bool sockets_open = false;
-  bool sockets_ready = false;
 
   std::vector<Participant*> participants;
   std::vector<Participant*> active;  // takes part in the next handlers' run
   bool in_handlers = false;
-  uint64_t lone_events = 0;  // since LookForMore last found something
+  // A turn swaps these with `active` and `posted`, to reuse their memory.
+  std::vector<Participant*> active_in_turn;
+  std::vector<std::function<void()>> posted_in_turn;
 
   std::mutex mutex;
   std::vector<std::function<void()>> posted;  // under mutex
-  bool wake_sent = false;                     // under mutex
+  // Set under mutex while nothing is posted, so the next Post sees it.
+  std::atomic<bool> sleeping = false;
   std::atomic<bool> stop = false;
 
-  std::unique_ptr<asio::signal_set> signals;
+  std::optional<SignalWatch> signals;
   std::function<void(int)> on_signal;
   NameLookup names;
 
-  std::vector<std::function<void()>> TakePosted() {
+  void TakePosted() {
     const std::lock_guard<std::mutex> lock(mutex);
-    wake_sent = false;
-    return std::exchange(posted, {});
-  }
-  bool HasPosted() {
-    const std::lock_guard<std::mutex> lock(mutex);
-    return !posted.empty();
-  }
-
-  void WaitForSockets() {
-    sockets.Wait([this] { sockets_ready = true; });
+    posted.swap(posted_in_turn);
+    if (!signals.has_value()) return;
+    while (const std::optional<int> number = signals->Take()) {
+      posted_in_turn.emplace_back([this, one = *number] { on_signal(one); });
+    }
   }
 
   raft::Time EarliestDeadline() const {
@@ -101,27 +92,15 @@ struct EventLoop::Impl {
     return earliest;
   }
 
-  // Lets asio collect what is ready, sleeping until `wake_by` for the first.
-  void Wait(raft::Time wake_by) {
-    if (active.empty() && !HasPosted()) {
-      const raft::Duration sleep = std::min(wake_by - Now(), kSleepMax);
-      if (sleep > raft::Duration(0)) {
-        io.run_one_for(std::chrono::microseconds(sleep.value()));
-        // Past a deadline all sockets are looked at: a caller that was paused
-        // has this one turn to find its reply.
-        if (Now() < wake_by) return LookForMore();
-      }
-    }
-    io.poll();
-  }
-
-  // After a sleep that ended in time. Under load this system call finds more,
-  // and the batch of the turn grows. Where events come one by one it only
-  // delays them, and is made rarely; what it would find ends the next sleep.
-  void LookForMore() {
-    ++lone_events;
-    if (lone_events > kLoneEventsMin && lone_events % kLookEvery != 0) return;
-    if (io.poll() > 0) lone_events = 0;
+  // Returns the milliseconds for which the next poll may sleep.
+  int BeginSleep(raft::Time wake_by) {
+    if (!active.empty()) return 0;
+    const raft::Duration sleep = std::min(wake_by - Now(), kSleepMax);
+    if (sleep <= raft::Duration(0)) return 0;
+    const std::lock_guard<std::mutex> lock(mutex);
+    if (!posted.empty()) return 0;
+    sleeping = true;
+    return static_cast<int>((sleep.value() + 999) / 1000);
   }
 
   void ActivateDue(raft::Time now, bool everyone) {
@@ -134,18 +113,7 @@ struct EventLoop::Impl {
   }
 };
 
-void EventLoop::WaitForSignal() {
-  impl_->signals->async_wait([this](const asio::error_code& error, int number) {
-    if (error) return;
-    Post([this, number] { impl_->on_signal(number); });
-    WaitForSignal();
-  });
-}
-
-EventLoop::EventLoop() {
-  ReserveStandardDescriptors();
-  impl_ = std::make_unique<Impl>(this);
-}
+EventLoop::EventLoop() : impl_(std::make_unique<Impl>(this)) {}
 
 EventLoop::~EventLoop() { CHECK(impl_->participants.empty()); }
 
@@ -160,19 +128,25 @@ void EventLoop::RunUntil(const std::function<bool()>& done) {
 void EventLoop::Turn(raft::Time wake_by) {
   Impl& loop = *impl_;
   CHECK(!loop.in_handlers);
-  loop.Wait(std::min(wake_by, loop.EarliestDeadline()));
+  wake_by = std::min(wake_by, loop.EarliestDeadline());
+  const int sleep_ms = loop.BeginSleep(wake_by);
+  Poll(sleep_ms);
+  // A caller that was paused as its sleep ended, until after its deadline, has
+  // only this turn to find the response that has arrived meanwhile.
+  if (sleep_ms > 0 && Now() - wake_by > kOverslept) Poll(0);
 
-  DispatchSocketEvents();
   loop.arena.Clear();
   for (size_t i = 0; i < loop.active.size(); ++i) {
     loop.active[i]->Read(&loop.arena);
   }
-  const std::vector<std::function<void()>> posted = loop.TakePosted();
+  loop.TakePosted();
+  std::vector<std::function<void()>>& posted = loop.posted_in_turn;
   const raft::Time now = Now();
   loop.ActivateDue(now, /*everyone=*/!posted.empty());
 
   // From here on, Activate collects for the next turn.
-  const std::vector<Participant*> active = std::exchange(loop.active, {});
+  std::vector<Participant*>& active = loop.active_in_turn;
+  active.swap(loop.active);
   for (Participant* participant : active) participant->active_ = false;
   loop.in_handlers = true;
   for (Participant* participant : active) participant->OnTime(now);
@@ -185,33 +159,36 @@ void EventLoop::Turn(raft::Time wake_by) {
     participant->deadline_ = participant->NextDeadline();
     if (participant->HasMore()) Activate(participant);
   }
+  active.clear();
+  posted.clear();
+  if (posted.capacity() > kPostsKeptMax) posted.shrink_to_fit();
 }
+
+void EventLoop::WakeAt(raft::Time time) { impl_->sockets.WakeAt(time); }
 
 void EventLoop::Post(std::function<void()> work) {
   Impl& loop = *impl_;
   {
     const std::lock_guard<std::mutex> lock(loop.mutex);
     loop.posted.push_back(std::move(work));
-    if (loop.wake_sent) return;
-    loop.wake_sent = true;
+    if (!loop.sleeping) return;
+    loop.sleeping = false;
   }
-  asio::post(loop.io, [] {});
+  loop.sockets.Wake();
 }
 
 void EventLoop::Stop() {
   impl_->stop.store(true);
-  asio::post(impl_->io, [] {});
+  impl_->sockets.Wake();
 }
 
 bool EventLoop::stopped() const { return impl_->stop.load(); }
 
 void EventLoop::OnSignals(const std::vector<int>& signals,
                           std::function<void(int)> on_signal) {
-  CHECK(impl_->signals == nullptr);
-  impl_->signals = std::make_unique<asio::signal_set>(impl_->io);
-  for (int number : signals) impl_->signals->add(number);
+  CHECK(!impl_->signals.has_value());
+  impl_->signals.emplace(signals, &impl_->sockets);
   impl_->on_signal = std::move(on_signal);
-  WaitForSignal();
 }
 
 void EventLoop::Add(Participant* participant) {
@@ -231,14 +208,6 @@ void EventLoop::Activate(Participant* participant) {
   impl_->active.push_back(participant);
 }
 
-absl::Status EventLoop::OpenSocketSet() {
-  if (impl_->sockets_open) return absl::OkStatus();
-  if (absl::Status opened = impl_->sockets.Open(); !opened.ok()) return opened;
-  impl_->sockets_open = true;
-  impl_->WaitForSockets();
-  return absl::OkStatus();
-}
-
 bool EventLoop::AddSocket(int descriptor, Participant* owner, uint64_t key) {
   if (!impl_->sockets.Add(descriptor, static_cast<uint64_t>(descriptor))) {
     return false;
@@ -252,19 +221,18 @@ void EventLoop::RemoveSocket(int descriptor) {
   impl_->socket_owners.erase(descriptor);
 }
 
-void EventLoop::DispatchSocketEvents() {
+void EventLoop::Poll(int timeout_ms) {
   Impl& loop = *impl_;
-  if (!std::exchange(loop.sockets_ready, false)) return;
-  for (const epoll_event& event : loop.sockets.Take()) {
+  const std::span<const epoll_event> events = loop.sockets.Take(timeout_ms);
+  loop.sleeping = false;
+  for (const epoll_event& event : events) {
     const auto [participant, key] =
         loop.socket_owners.at(static_cast<int>(event.data.u64));
     Activate(participant);
     participant->OnSocketEvent(key, event.events);
   }
-  loop.WaitForSockets();
 }
 
-asio::io_context& EventLoop::io() { return impl_->io; }
 NameLookup& EventLoop::names() { return impl_->names; }
 
 void LoopDoor::Post(std::function<void()> work) {

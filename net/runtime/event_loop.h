@@ -5,9 +5,8 @@
 // the clock; then per handler OnTime, what arrived, posted work (disk
 // completions), OnTurnEnd; then write each socket once. The clock is read after
 // the last socket, and stepped before those bytes: a node back from SIGSTOP
-// learns the time before it answers anything. One clock read, one disk job and
-// one write per socket in a turn: batches grow with the load. Where events come
-// one by one and no deadline has passed, a socket may be left to the next turn.
+// learns the time before it answers anything. One poll, one clock read, one
+// disk job and one write per socket in a turn: batches grow with the load.
 #ifndef RAREGISTRY_NET_RUNTIME_EVENT_LOOP_H_
 #define RAREGISTRY_NET_RUNTIME_EVENT_LOOP_H_
 
@@ -18,14 +17,11 @@
 #include <memory>
 #include <mutex>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "raft/base/types.h"
 #include "registry/protocol/transport.h"
-
-namespace asio {
-class io_context;
-}
 
 namespace raregistry::net {
 
@@ -120,6 +116,7 @@ class Participant {
 // Not thread-safe except Post and Stop.
 class EventLoop {
  public:
+  // Throws std::system_error if the process is out of descriptors.
   EventLoop();
   ~EventLoop();  // on the loop's thread; posted work that did not run is
                  // dropped
@@ -132,10 +129,14 @@ class EventLoop {
   void RunUntil(const std::function<bool()>& done);
   // One turn; sleeps until something is ready, a deadline passes, or `wake_by`.
   void Turn(raft::Time wake_by);
+  // Turn rounds its sleep up to a millisecond. This call ends the sleep exactly
+  // at `time`, if a descriptor is free for a timer. It replaces earlier calls.
+  void WakeAt(raft::Time time);
 
   // Runs `work` inside a turn, after what the sockets brought; every handler
-  // gets OnTime before and OnTurnEnd after it. Any thread; in order. Several
-  // posts before the loop comes round cost one wake-up.
+  // gets OnTime before and OnTurnEnd after it. Any thread; in order. Only the
+  // first post during a sleep makes a system call. The queue reuses its memory,
+  // so posting a closure of two pointers allocates nothing.
   void Post(std::function<void()> work);
 
   // Makes Run return after the current turn. Any thread.
@@ -154,18 +155,15 @@ class EventLoop {
   // one that follows without sleeping.
   void Activate(Participant* participant);
   // All participants share one ReadySet, so that a turn polls their sockets in
-  // one system call. AddSocket requires that OpenSocketSet has succeeded. A
-  // participant must remove its sockets before the turn after its own removal.
-  absl::Status OpenSocketSet();
+  // one system call. A participant must remove its sockets before the turn
+  // after its own removal. OnSocketEvent may remove only the reported socket.
   bool AddSocket(int descriptor, Participant* owner, uint64_t key);
   void RemoveSocket(int descriptor);
-  asio::io_context& io();
   NameLookup& names();
 
  private:
   struct Impl;
-  void WaitForSignal();
-  void DispatchSocketEvents();
+  void Poll(int timeout_ms);
   std::unique_ptr<Impl> impl_;
 };
 

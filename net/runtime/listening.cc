@@ -1,15 +1,13 @@
 #include "net/runtime/listening.h"
 
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <asio.hpp>
+#include <asio/io_context.hpp>
 #include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "net/runtime/descriptors.h"
 
 namespace raregistry::net {
 namespace {
@@ -31,8 +29,9 @@ Endpoints LoopbackEndpoints(uint16_t port) {
           {asio::ip::address_v6::loopback(), port}};
 }
 
-Endpoints Resolve(asio::io_context& io, const Address& address,
-                  tcp::resolver::flags flags, asio::error_code* error) {
+Endpoints Resolve(const Address& address, tcp::resolver::flags flags,
+                  asio::error_code* error) {
+  asio::io_context io;
   Endpoints found;
   for (const auto& entry : tcp::resolver(io).resolve(
            address.host, std::to_string(address.port),
@@ -46,11 +45,10 @@ Endpoints Resolve(asio::io_context& io, const Address& address,
 }
 
 // Resolves a host name to the endpoints on which this machine should listen.
-absl::StatusOr<Endpoints> LookUp(asio::io_context& io, const Address& address,
-                                 AddressFor purpose) {
+absl::StatusOr<Endpoints> LookUp(const Address& address, AddressFor purpose) {
   if (IsLocalhost(address.host)) return LoopbackEndpoints(address.port);
   asio::error_code error;
-  const Endpoints found = Resolve(io, address, {}, &error);
+  const Endpoints found = Resolve(address, {}, &error);
   const bool for_others = purpose == AddressFor::kDialling;
   if (for_others && error == asio::error::host_not_found) {
     return EveryEndpoint(address.port);
@@ -69,42 +67,36 @@ bool IsElsewhere(const asio::error_code& error) {
 }
 
 asio::error_code BindOne(const tcp::endpoint& endpoint, bool one_of_several,
-                         tcp::acceptor* acceptor) {
-  asio::error_code error;
-  // Asio's own sockets would stay open in child processes, which would keep the
-  // port after this process exits.
-  const int descriptor = NewDescriptor([&] {
-    return ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC,
-                    0);
-  });
-  if (descriptor < 0) {
-    return {errno, asio::error::get_system_category()};
-  }
-  acceptor->assign(endpoint.protocol(), descriptor, error);
-  if (error) ::close(descriptor);
-  // This option lets a restarted server bind its port immediately.
-  if (!error) acceptor->set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error && one_of_several && endpoint.address().is_v6()) {
-    acceptor->set_option(asio::ip::v6_only(true), error);
-  }
-  if (!error) acceptor->bind(endpoint, error);
-  return error;
+                         Socket* socket) {
+  *socket = Socket::Open(endpoint.protocol().family());
+  const auto enable = [socket](int level, int option) {
+    const int on = 1;
+    return setsockopt(socket->descriptor(), level, option, &on, sizeof(on)) ==
+           0;
+  };
+  const bool v6_only = one_of_several && endpoint.address().is_v6();
+  // SO_REUSEADDR lets a restarted server bind its port immediately.
+  const bool bound =
+      socket->is_open() && enable(SOL_SOCKET, SO_REUSEADDR) &&
+      (!v6_only || enable(IPPROTO_IPV6, IPV6_V6ONLY)) &&
+      ::bind(socket->descriptor(), endpoint.data(), endpoint.size()) == 0;
+  return bound ? asio::error_code() : LastSystemError();
 }
 
 // Binds those `endpoints` that are addresses of this machine. Returns the last
 // error if there is no such endpoint.
-asio::error_code BindEach(asio::io_context& io, const Endpoints& endpoints,
-                          std::vector<tcp::acceptor>* bound) {
+asio::error_code BindEach(const Endpoints& endpoints,
+                          std::vector<Socket>* bound) {
   asio::error_code elsewhere;
   for (int attempt = 1;; ++attempt) {
     bound->clear();
     bool again = false;
     for (tcp::endpoint endpoint : endpoints) {
       const bool picked = endpoint.port() == 0 && !bound->empty();
-      if (picked) endpoint.port(bound->front().local_endpoint().port());
-      tcp::acceptor acceptor(io);
+      if (picked) endpoint.port(OwnEnd(bound->front()).port());
+      Socket socket;
       const asio::error_code error =
-          BindOne(endpoint, endpoints.size() > 1, &acceptor);
+          BindOne(endpoint, endpoints.size() > 1, &socket);
       again = error == asio::error::address_in_use && picked;
       if (again) break;
       if (IsElsewhere(error)) {
@@ -112,7 +104,7 @@ asio::error_code BindEach(asio::io_context& io, const Endpoints& endpoints,
       } else if (error) {
         return error;
       } else {
-        bound->push_back(std::move(acceptor));
+        bound->push_back(std::move(socket));
       }
     }
     if (!again) return bound->empty() ? elsewhere : asio::error_code();
@@ -122,26 +114,36 @@ asio::error_code BindEach(asio::io_context& io, const Endpoints& endpoints,
 
 }  // namespace
 
-absl::StatusOr<std::vector<tcp::acceptor>> BindAll(asio::io_context& io,
-                                                   const Address& address,
-                                                   AddressFor purpose) {
-  std::vector<tcp::acceptor> bound;
+absl::StatusOr<std::vector<Socket>> BindAll(const Address& address,
+                                            AddressFor purpose) {
+  std::vector<Socket> bound;
   asio::error_code is_name;
   const Endpoints literal =
-      Resolve(io, address, tcp::resolver::numeric_host, &is_name);
+      Resolve(address, tcp::resolver::numeric_host, &is_name);
   asio::error_code error;
   if (!is_name) {
-    error = BindEach(io, literal, &bound);
+    error = BindEach(literal, &bound);
   } else {
-    const absl::StatusOr<Endpoints> found = LookUp(io, address, purpose);
+    const absl::StatusOr<Endpoints> found = LookUp(address, purpose);
     if (!found.ok()) return found.status();
-    error = BindEach(io, *found, &bound);
+    error = BindEach(*found, &bound);
     if (IsElsewhere(error) && purpose == AddressFor::kDialling) {
-      error = BindEach(io, EveryEndpoint(address.port), &bound);
+      error = BindEach(EveryEndpoint(address.port), &bound);
     }
   }
   if (error) return ToStatus(error, absl::StrCat("bind ", ToString(address)));
   return bound;
+}
+
+tcp::endpoint OwnEnd(const Socket& socket) {
+  tcp::endpoint own;
+  socklen_t size = own.capacity();
+  if (getsockname(socket.descriptor(), own.data(), &size) != 0) return {};
+  return own;
+}
+
+asio::error_code LastSystemError() {
+  return {errno, asio::error::get_system_category()};
 }
 
 absl::Status ToStatus(const asio::error_code& error, const std::string& what) {

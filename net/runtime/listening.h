@@ -2,7 +2,6 @@
 #ifndef RAREGISTRY_NET_RUNTIME_LISTENING_H_
 #define RAREGISTRY_NET_RUNTIME_LISTENING_H_
 
-#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <string>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "net/runtime/address.h"
+#include "net/runtime/socket.h"
 
 namespace raregistry::net {
 
@@ -26,9 +26,13 @@ namespace raregistry::net {
 // an error, so that a node never listens on more addresses than it should.
 //
 // Returns AlreadyExists if the port is in use, and Unknown for other failures.
-absl::StatusOr<std::vector<asio::ip::tcp::acceptor>> BindAll(
-    asio::io_context& io, const Address& address, AddressFor purpose);
+absl::StatusOr<std::vector<Socket>> BindAll(const Address& address,
+                                            AddressFor purpose);
 
+// The local address of `socket`. Its port is 0 on failure.
+asio::ip::tcp::endpoint OwnEnd(const Socket& socket);
+
+asio::error_code LastSystemError();
 absl::Status ToStatus(const asio::error_code& error, const std::string& what);
 
 }  // namespace raregistry::net

@@ -1,9 +1,7 @@
 // ReadySet is an edge-triggered epoll set that reports which sockets are ready.
 //
-// With Asio, each wait for a socket is a system call, so a message costs three
-// calls: receive, send and wait. Here each socket is registered only once, an
-// event-loop iteration polls all sockets in one call, and Asio waits for the
-// whole set as if it were one socket.
+// Each socket is registered only once, and a single system call both sleeps and
+// polls all sockets.
 //
 // An event reports a change: bytes have arrived, there is room to send again,
 // or the other side has closed. The event is not repeated. So the caller must
@@ -14,23 +12,22 @@
 
 #include <sys/epoll.h>
 
-#include <asio.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "raft/base/types.h"
 
 namespace raregistry::net {
 
 class ReadySet {
  public:
-  explicit ReadySet(asio::io_context& io) : set_(io) {}
-
-  // Call this first. Fails if the process is out of descriptors.
-  absl::Status Open();
+  // Throws std::system_error if the process is out of descriptors.
+  ReadySet();
+  ~ReadySet();
+  ReadySet(const ReadySet&) = delete;
+  ReadySet& operator=(const ReadySet&) = delete;
 
   // `key` comes back with the events of the socket. False when the system
   // allows no more watches.
@@ -39,23 +36,28 @@ class ReadySet {
   // process would keep causing events.
   void Remove(int descriptor);
 
-  // Calls `on_ready` once, from Asio, as soon as Take has events.
-  template <typename Handler>
-  void Wait(Handler on_ready) {
-    set_.async_wait(asio::posix::stream_descriptor::wait_read,
-                    [on_ready = std::move(on_ready)](
-                        const asio::error_code& error) mutable {
-                      if (!error) on_ready();
-                    });
-  }
-
   // Returns one event for each socket that has changed since the last call,
   // with its current flags (EPOLLIN, EPOLLOUT and so on). Valid until the next
-  // call.
-  std::span<const epoll_event> Take();
+  // call. Waits up to `timeout_ms` for an event, a wake-up or a signal.
+  std::span<const epoll_event> Take(int timeout_ms = 0);
+
+  // Ends the current or the next wait. Any thread or signal handler may call
+  // it.
+  void Wake() const;
+  // See EventLoop::WakeAt.
+  void WakeAt(raft::Time time);
 
  private:
-  asio::posix::stream_descriptor set_;
+  static constexpr uint64_t kWakeKey = UINT64_MAX;
+
+  // Lets `descriptor` end waits, and returns it. On failure, closes it and
+  // returns -1.
+  int Adopt(int descriptor);
+  bool Watch(int descriptor, uint64_t key, uint32_t flags);
+
+  const int set_;
+  int wake_up_ = -1;
+  int timer_ = -1;  // opened by the first WakeAt
   size_t size_ = 0;
   std::vector<epoll_event> events_;  // room for one of each socket
 };

@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <asio.hpp>
-#include <chrono>
 #include <cstdint>
 #include <set>
 #include <vector>
@@ -33,20 +31,7 @@ struct Pair {
 
 class ReadySetTest : public testing::Test {
  protected:
-  void SetUp() override { ASSERT_TRUE(set_.Open().ok()); }
-
-  // Lets Asio run what is ready, without sleeping.
-  bool IsCalled() {
-    called_ = false;
-    set_.Wait([this] { called_ = true; });
-    io_.restart();
-    io_.poll();
-    return called_;
-  }
-
-  bool called_ = false;
-  asio::io_context io_;
-  ReadySet set_{io_};
+  ReadySet set_;
 };
 
 TEST_F(ReadySetTest, AChangeIsToldOnce) {
@@ -90,18 +75,6 @@ TEST_F(ReadySetTest, ARemovedSocketIsSilentThoughACopyIsOpen) {
   pair.near.Close();
   pair.WriteFar();
   EXPECT_TRUE(set_.Take().empty());
-}
-
-TEST_F(ReadySetTest, AsioCallsWhenThereIsSomethingToTake) {
-  Pair pair;
-  ASSERT_TRUE(set_.Add(pair.near.descriptor(), 1));
-  EXPECT_TRUE(IsCalled());
-  EXPECT_TRUE(IsCalled()) << "nothing was taken, so a new wait ends at once";
-  set_.Take();
-  pair.WriteFar();
-  EXPECT_TRUE(IsCalled());
-  set_.Take();
-  EXPECT_FALSE(IsCalled());
 }
 
 }  // namespace

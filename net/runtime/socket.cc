@@ -5,6 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <asio/ip/tcp.hpp>
 #include <cerrno>
 #include <utility>
@@ -20,6 +22,28 @@ namespace {
 // occupying a connection that another client needs.
 constexpr int kKeepIdleSeconds = 30;
 constexpr int kKeepIntervalSeconds = 5;
+
+struct SocketOption {
+  int level;
+  int name;
+  int value;
+};
+
+// The handler's own timers detect a peer whose machine has died. TCP keep-alive
+// probes detect clients that vanish while they are idle.
+constexpr std::array<SocketOption, 4> kTuning = {{
+    {IPPROTO_TCP, TCP_NODELAY, 1},
+    {SOL_SOCKET, SO_KEEPALIVE, 1},
+    {IPPROTO_TCP, TCP_KEEPIDLE, kKeepIdleSeconds},
+    {IPPROTO_TCP, TCP_KEEPINTVL, kKeepIntervalSeconds},
+}};
+
+// Returns -1 on failure.
+int GetOption(int descriptor, int level, int option) {
+  int value = 0;
+  socklen_t size = sizeof(value);
+  return getsockopt(descriptor, level, option, &value, &size) == 0 ? value : -1;
+}
 
 bool SetOption(int descriptor, int level, int option, int value) {
   return setsockopt(descriptor, level, option, &value, sizeof(value)) == 0;
@@ -49,8 +73,14 @@ Socket& Socket::operator=(Socket&& other) noexcept {
   return *this;
 }
 
-// The socket is close-on-exec from the start. Otherwise a service's child
+// Every socket is close-on-exec from the start. Otherwise a service's child
 // process would keep the connection open after the service died.
+Socket Socket::Open(int family) {
+  return Socket(NewDescriptor([&] {
+    return ::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  }));
+}
+
 Socket Socket::Accept(int listener) {
   return Socket(NewDescriptor([&] {
     return accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -66,16 +96,19 @@ void Socket::LimitUnsent(int bytes) {
   SetOption(descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
 }
 
-bool Socket::Prepare(unsigned unacknowledged_ms_max) {
-  // The handler's own timers detect a peer whose machine has died. TCP
-  // keep-alive probes detect clients that vanish while they are idle.
-  return SetOption(descriptor_, IPPROTO_TCP, TCP_NODELAY, 1) &&
-         GiveUpAfter(unacknowledged_ms_max) &&
-         SetOption(descriptor_, SOL_SOCKET, SO_KEEPALIVE, 1) &&
-         SetOption(descriptor_, IPPROTO_TCP, TCP_KEEPIDLE, kKeepIdleSeconds) &&
-         SetOption(descriptor_, IPPROTO_TCP, TCP_KEEPINTVL,
-                   kKeepIntervalSeconds);
+bool Socket::Tune() {
+  return std::ranges::all_of(kTuning, [this](const SocketOption& option) {
+    return SetOption(descriptor_, option.level, option.name, option.value);
+  });
 }
+
+bool Socket::IsTuned() const {
+  return std::ranges::all_of(kTuning, [this](const SocketOption& option) {
+    return GetOption(descriptor_, option.level, option.name) == option.value;
+  });
+}
+
+int Socket::TakeError() { return GetOption(descriptor_, SOL_SOCKET, SO_ERROR); }
 
 Transfer Socket::Receive(char* bytes, size_t size) {
   if (cipher_ != nullptr) return cipher_->Receive(bytes, size);

@@ -1,4 +1,4 @@
-// Socket is a connected, non-blocking TCP socket. Each operation is a single
+// Socket is a non-blocking TCP socket. Each operation is a single
 // system call, without the bookkeeping that Asio adds to every operation and
 // wait.
 #ifndef RAREGISTRY_NET_RUNTIME_SOCKET_H_
@@ -55,6 +55,9 @@ class Socket {
   Socket& operator=(Socket&& other) noexcept;
   ~Socket() { Close(); }
 
+  // Creates an unconnected socket. On failure, the result is not open, and
+  // errno says why.
+  static Socket Open(int family);
   // Accepts a pending connection on the descriptor `listener`. If there is
   // none, the result is not open, and errno says why.
   static Socket Accept(int listener);
@@ -62,10 +65,12 @@ class Socket {
   bool is_open() const { return descriptor_ >= 0; }
   int descriptor() const { return descriptor_; }
 
-  // Disables the delay of small messages, and drops the connection if sent
-  // bytes stay unacknowledged for this long. Returns false if it is already
-  // broken.
-  bool Prepare(unsigned unacknowledged_ms_max);
+  // Disables the delay of small messages, and enables keep-alive probes.
+  // Returns false if the socket is already broken.
+  bool Tune();
+  bool IsTuned() const;
+  // Returns and clears the pending errno value, such as that of a failed dial.
+  int TakeError();
   // Drops the connection if sent bytes stay unacknowledged for `ms`.
   bool GiveUpAfter(unsigned ms);
   // Send takes no more while the kernel has `bytes` that it has not sent yet.

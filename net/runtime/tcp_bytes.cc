@@ -20,9 +20,16 @@ using registry::ConnectionId;
 // ---------------------------------------------------------------- reading
 
 void TcpTransport::Impl::OnSocketEvent(uint64_t key, uint32_t flags) {
+  if ((key & ListeningPort::kKeyBit) != 0) {
+    listening_ports_[key & ~ListeningPort::kKeyBit]->ready = true;
+    return;
+  }
   const auto found = connections_.find(key);
   if (found == connections_.end()) return;
   const ConnectionPtr& connection = found->second;
+  // The event that completes a dial may also report the first input.
+  if (connection->dialled.is_open()) OnDialEvent(connection, flags);
+  if (!connection->open) return;
   if ((flags & EPOLLOUT) != 0 &&
       std::exchange(connection->waits_to_write, false)) {
     MarkDirty(connection);
@@ -50,7 +57,7 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
 // connection, so it does not wait for the clients that send much.
 void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
-    if (listening->ready) AcceptFrom(listening.get());
+    if (listening->CanAccept()) AcceptFrom(listening.get());
   }
   const size_t whole = options_.read_bytes_per_turn;
   size_t most = options_.client_bytes_per_turn;
@@ -111,15 +118,27 @@ void TcpTransport::Impl::OnInputEnded(const ConnectionPtr& connection) {
 void TcpTransport::Impl::OnTime(raft::Time now) {
   in_turn_ = true;
   if (now >= judge_at_) JudgeAgain(now);
+  for (const std::unique_ptr<ListeningPort>& port : listening_ports_) {
+    if (now >= port->resumes_at) port->resumes_at = raft::Time::Never();
+  }
   handler_->OnTime(now);
+}
+
+raft::Time TcpTransport::Impl::NextDeadline() const {
+  raft::Time deadline = std::min(handler_->NextDeadline(), judge_at_);
+  for (const std::unique_ptr<ListeningPort>& port : listening_ports_) {
+    deadline = std::min(deadline, port->resumes_at);
+  }
+  return deadline;
 }
 
 void TcpTransport::Impl::Deliver() {
   // Handlers may cause new deliveries (a failed Connect): the next turn's.
-  const std::vector<Delivery> deliveries = std::exchange(deliveries_, {});
-  for (const Delivery& delivery : deliveries) {
+  delivering_.swap(deliveries_);
+  for (const Delivery& delivery : delivering_) {
     if (!delivery.connection->closed) DeliverOne(delivery);
   }
+  delivering_.clear();
 }
 
 void TcpTransport::Impl::DeliverOne(const Delivery& delivery) {
@@ -177,11 +196,11 @@ void TcpTransport::Impl::MarkDirty(const ConnectionPtr& connection) {
 
 void TcpTransport::Impl::Write() {
   in_turn_ = false;
-  const std::vector<ConnectionPtr> dirty = std::exchange(dirty_, {});
-  for (const ConnectionPtr& connection : dirty) {
+  for (const ConnectionPtr& connection : dirty_) {
     connection->in_dirty = false;
     if (connection->open) WriteTo(connection);
   }
+  dirty_.clear();
 }
 
 void TcpTransport::Impl::WriteTo(const ConnectionPtr& connection) {
@@ -212,7 +231,7 @@ bool TcpTransport::Impl::HasMore() const {
   return !readable_.empty() || !readable_clients_.empty() ||
          !busy_clients_.empty() || !deliveries_.empty() || !dirty_.empty() ||
          std::ranges::any_of(listening_ports_, [](const auto& listening) {
-           return listening->ready;
+           return listening->CanAccept();
          });
 }
 

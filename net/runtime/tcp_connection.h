@@ -2,15 +2,15 @@
 #ifndef RAREGISTRY_NET_RUNTIME_TCP_CONNECTION_H_
 #define RAREGISTRY_NET_RUNTIME_TCP_CONNECTION_H_
 
-#include <asio.hpp>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "net/runtime/inherited.h"
+#include "net/runtime/name_lookup.h"
 #include "net/runtime/output_queue.h"
 #include "net/runtime/socket.h"
 #include "registry/protocol/transport.h"
@@ -18,34 +18,25 @@
 namespace raregistry::net {
 
 struct ListeningPort {
-  ListeningPort(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
-                registry::Listener listener)
-      : acceptor(std::move(acceptor)), pause(io), listener(listener) {
-    CloseInForkedChild(this->acceptor.native_handle());
-  }
-  ~ListeningPort() { LeaveToForkedChild(acceptor.native_handle()); }
-  ListeningPort(const ListeningPort&) = delete;
-  ListeningPort& operator=(const ListeningPort&) = delete;
-  asio::ip::tcp::acceptor acceptor;
-  asio::steady_timer pause;
+  // Distinguishes the keys of ports from connection IDs in the event loop.
+  static constexpr uint64_t kKeyBit = uint64_t{1} << 63;
+
+  ListeningPort(Socket socket, registry::Listener listener)
+      : socket(std::move(socket)), listener(listener) {}
+  bool CanAccept() const { return ready && resumes_at == raft::Time::Never(); }
+
+  Socket socket;
   const registry::Listener listener;
-  size_t open = 0;     // accepted here and not closed
-  size_t refused = 0;  // refused for exceeding the limit
-  bool ready = false;
+  size_t open = 0;                // accepted here and not closed
+  size_t refused = 0;             // refused for exceeding the limit
+  bool watched = false;           // in the ReadySet
+  bool ready = false;             // connections may be waiting
+  bool passes_on_tuning = false;  // accepted sockets need no Socket::Tune
+  raft::Time resumes_at = raft::Time::Never();  // set after a failed accept
 };
 
 struct Connection {
-  Connection(asio::io_context& io, registry::ConnectionId id)
-      : id(id), dialled(io) {}
-  Connection(const Connection&) = delete;
-  Connection& operator=(const Connection&) = delete;
-  ~Connection() { StopDialling(); }
-  void StopDialling() {
-    if (!dialled.is_open()) return;
-    LeaveToForkedChild(dialled.native_handle());
-    asio::error_code ignored;
-    dialled.close(ignored);
-  }
+  explicit Connection(registry::ConnectionId id) : id(id) {}
 
   const registry::ConnectionId id;
   std::string address;      // dialled, for the gate
@@ -54,8 +45,11 @@ struct Connection {
   // Tells the gate that the handler has abandoned the connection. Null if the
   // connection has no gate.
   std::shared_ptr<std::atomic<bool>> given_up;
-  asio::ip::tcp::socket dialled;  // used until the connection is established
-  Socket socket;                  // used afterwards; in the ReadySet while open
+  NameLookup::Endpoints endpoints;  // to dial, in this order
+  size_t dials = 0;                 // how many of the endpoints have been tried
+  // Each of these sockets is in the ReadySet while it is open.
+  Socket dialled;  // used until the connection is established
+  Socket socket;   // used afterwards
   ListeningPort* listening = nullptr;  // the port that accepted it
   bool open = false;                   // bytes may flow
   bool closed = false;                 // the end: nothing is delivered any more

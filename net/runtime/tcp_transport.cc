@@ -1,19 +1,15 @@
 #include "net/runtime/tcp_transport.h"
 
+#include <sys/epoll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <asio.hpp>
 #include <cerrno>
-#include <chrono>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "net/runtime/descriptors.h"
-#include "net/runtime/inherited.h"
 #include "net/runtime/listening.h"
 #include "net/runtime/tcp_transport_impl.h"
 #include "raft/base/check.h"
@@ -29,7 +25,15 @@ using registry::Listener;
 constexpr int kAcceptsPerTurn = 64;
 // Wait after an accept that failed for lack of descriptors: the connection
 // stays in the queue, so that trying again at once would only spin.
-constexpr auto kAcceptPause = std::chrono::milliseconds(100);
+constexpr raft::Duration kAcceptPause = raft::Millis(100);
+
+// On Linux, an accepted socket inherits the options of its port. An emulated
+// kernel may differ, so a port's first connection is checked.
+bool TuneUnlessInherited(Socket* socket, ListeningPort* port) {
+  if (port == nullptr) return socket->Tune();
+  if (!port->passes_on_tuning) port->passes_on_tuning = socket->IsTuned();
+  return port->passes_on_tuning || socket->Tune();
+}
 
 }  // namespace
 
@@ -40,14 +44,13 @@ absl::StatusOr<std::string> TcpTransport::Impl::Bind(const std::string& text,
                                                      AddressFor purpose) {
   const absl::StatusOr<Address> address = ParseAddress(text);
   if (!address.ok()) return address.status();
-  absl::StatusOr<std::vector<tcp::acceptor>> bound =
-      BindAll(loop_->io(), *address, purpose);
+  absl::StatusOr<std::vector<Socket>> bound = BindAll(*address, purpose);
   if (!bound.ok()) return bound.status();
   Address taken = *address;
-  taken.port = bound->front().local_endpoint().port();
-  for (tcp::acceptor& acceptor : *bound) {
-    listening_ports_.push_back(std::make_unique<ListeningPort>(
-        loop_->io(), std::move(acceptor), listener));
+  taken.port = OwnEnd(bound->front()).port();
+  for (Socket& socket : *bound) {
+    listening_ports_.push_back(
+        std::make_unique<ListeningPort>(std::move(socket), listener));
   }
   return ToString(taken);
 }
@@ -57,7 +60,7 @@ std::vector<std::string> TcpTransport::Impl::ListensAt(
   std::vector<std::string> places;
   for (const std::unique_ptr<ListeningPort>& door : listening_ports_) {
     if (door->listener != listener) continue;
-    const tcp::endpoint at = door->acceptor.local_endpoint();
+    const tcp::endpoint at = OwnEnd(door->socket);
     places.push_back(
         ToString(Address{.host = at.address().to_string(), .port = at.port()}));
   }
@@ -67,23 +70,39 @@ std::vector<std::string> TcpTransport::Impl::ListensAt(
 absl::Status TcpTransport::Impl::Start(TurnHandler* handler) {
   CHECK(handler_ == nullptr);
   handler_ = handler;
-  if (absl::Status status = loop_->OpenSocketSet(); !status.ok()) return status;
-  for (const std::unique_ptr<ListeningPort>& door : listening_ports_) {
-    if (absl::Status status = Open(door.get()); !status.ok()) return status;
-  }
+  if (absl::Status status = OpenPorts(0); !status.ok()) return status;
   SetGates(gates_);
   loop_->Add(this);
   loop_->Activate(this);  // so that the handler hears the time
   return absl::OkStatus();
 }
 
-absl::Status TcpTransport::Impl::Open(ListeningPort* door) {
-  asio::error_code error;
-  door->acceptor.listen(asio::socket_base::max_listen_connections, error);
-  if (!error) door->acceptor.non_blocking(true, error);
-  if (error) return ToStatus(error, "listen");
-  WaitForAccept(door);
+// Listens on the ports from index `first` on. On failure, closes all of those.
+absl::Status TcpTransport::Impl::OpenPorts(size_t first) {
+  for (size_t i = first; i < listening_ports_.size(); ++i) {
+    ListeningPort& port = *listening_ports_[i];
+    const int socket = port.socket.descriptor();
+    port.socket.Tune();
+    port.watched = ::listen(socket, SOMAXCONN) == 0 &&
+                   loop_->AddSocket(socket, this, ListeningPort::kKeyBit | i);
+    if (port.watched) continue;
+    const asio::error_code error = LastSystemError();
+    ClosePorts(first);
+    return ToStatus(error, "listen");
+  }
   return absl::OkStatus();
+}
+
+void TcpTransport::Impl::ClosePorts(size_t first) {
+  for (; listening_ports_.size() > first; listening_ports_.pop_back()) {
+    ListeningPort& port = *listening_ports_.back();
+    if (port.watched) Unwatch(&port.socket).Close();
+  }
+}
+
+Socket TcpTransport::Impl::Unwatch(Socket* socket) {
+  loop_->RemoveSocket(socket->descriptor());
+  return std::move(*socket);
 }
 
 absl::StatusOr<std::string> TcpTransport::Impl::Listen(const std::string& text,
@@ -91,23 +110,8 @@ absl::StatusOr<std::string> TcpTransport::Impl::Listen(const std::string& text,
   const size_t before = listening_ports_.size();
   absl::StatusOr<std::string> taken =
       Bind(text, listener, AddressFor::kDialling);
-  for (size_t i = before; i < listening_ports_.size(); ++i) {
-    if (absl::Status status = Open(listening_ports_[i].get()); !status.ok()) {
-      listening_ports_.resize(before);
-      return status;
-    }
-  }
+  if (absl::Status status = OpenPorts(before); !status.ok()) return status;
   return taken;
-}
-
-void TcpTransport::Impl::WaitForAccept(ListeningPort* door) {
-  door->acceptor.async_wait(
-      tcp::acceptor::wait_read,
-      [self = shared_from_this(), door](const asio::error_code& error) {
-        if (error || self->shut_down_) return;  // the door may be gone
-        door->ready = true;
-        self->loop_->Activate(self.get());
-      });
 }
 
 // The bound is the listener's, however many addresses it has.
@@ -121,18 +125,16 @@ bool TcpTransport::Impl::IsFull(Listener listener) const {
 }
 
 void TcpTransport::Impl::AcceptFrom(ListeningPort* door) {
-  door->ready = false;
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
-    Socket socket = Socket::Accept(door->acceptor.native_handle());
+    Socket socket = Socket::Accept(door->socket.descriptor());
     if (!socket.is_open()) {
-      if (errno == EAGAIN) return WaitForAccept(door);
+      if (errno == EAGAIN) {
+        door->ready = false;
+        return;
+      }
       if (errno == ECONNABORTED || errno == EINTR) continue;
       ++counters_.accept_failed;
-      door->pause.expires_after(kAcceptPause);
-      door->pause.async_wait(
-          [self = shared_from_this(), door](const asio::error_code& error) {
-            if (!error && !self->shut_down_) self->WaitForAccept(door);
-          });
+      door->resumes_at = Now() + kAcceptPause;
       return;
     }
     if (door->listener == Listener::kClient &&
@@ -158,14 +160,13 @@ void TcpTransport::Impl::AcceptFrom(ListeningPort* door) {
       Entered(connection, std::move(socket));
     }
   }
-  WaitForAccept(door);
 }
 
 // --------------------------------------------------------------- dialling
 
 ConnectionPtr TcpTransport::Impl::NewConnection() {
   const ConnectionId id(++last_id_);
-  auto connection = std::make_shared<Connection>(loop_->io(), id);
+  auto connection = std::make_shared<Connection>(id);
   connections_.emplace(id.value(), connection);
   return connection;
 }
@@ -196,62 +197,68 @@ ConnectionId TcpTransport::Impl::Connect(const std::string& text,
   return connection->id;
 }
 
-// The first of them, from `next` on, where somebody listens.
-//
-// The socket is closed on exec from its first moment. Else a program that a
-// service has started would keep the connection open after the service died.
+// Connects to the first of `endpoints` that accepts the connection.
 void TcpTransport::Impl::Dial(const ConnectionPtr& connection,
-                              const NameLookup::Endpoints& endpoints,
-                              size_t next) {
-  if (next == endpoints.size()) {
-    ++counters_.dial_failed;
-    const bool refused = next > 0 && connection->refusals == next;
-    return Broke(connection,
-                 refused ? Delivery::Kind::kRefused : Delivery::Kind::kClosed);
-  }
-  const tcp::endpoint& endpoint = endpoints[next];
-  asio::error_code error;
-  connection->StopDialling();
-  const int socket = NewDescriptor([&] {
-    return ::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC,
-                    0);
-  });
-  if (socket < 0) return Dial(connection, endpoints, next + 1);
-  connection->dialled.assign(endpoint.protocol(), socket, error);
-  if (error) {
-    ::close(socket);
-    return Dial(connection, endpoints, next + 1);
-  }
-  CloseInForkedChild(socket);
-  connection->dialled.async_connect(
-      endpoint, [self = shared_from_this(), connection, endpoints,
-                 next](const asio::error_code& error) {
-        if (connection->closed) return;
-        if (error == asio::error::connection_refused) ++connection->refusals;
-        if (error) return self->Dial(connection, endpoints, next + 1);
-        Socket socket(connection->dialled.release());
-        if (Gate* gate = self->GateOf(*connection)) {
-          const Gate::Done done = self->PassTo(connection);
-          return gate->Dial(std::move(socket), connection->address,
-                            connection->given_up, done);
-        }
-        self->Entered(connection, std::move(socket));
-      });
+                              const NameLookup::Endpoints& endpoints) {
+  connection->endpoints = endpoints;
+  DialNext(connection);
 }
 
-void TcpTransport::Impl::Entered(const ConnectionPtr& connection,
-                                 Socket socket) {
+void TcpTransport::Impl::DialNext(const ConnectionPtr& connection) {
+  while (connection->dials < connection->endpoints.size()) {
+    const tcp::endpoint& to = connection->endpoints[connection->dials++];
+    Socket socket = Socket::Open(to.protocol().family());
+    if (!socket.is_open()) continue;
+    if (::connect(socket.descriptor(), to.data(), to.size()) != 0 &&
+        errno != EINPROGRESS) {
+      if (errno == ECONNREFUSED) ++connection->refusals;
+      continue;
+    }
+    if (loop_->AddSocket(socket.descriptor(), this, connection->id.value())) {
+      connection->dialled = std::move(socket);
+      return;
+    }
+  }
+  ++counters_.dial_failed;
+  const bool refused =
+      connection->dials > 0 && connection->refusals == connection->dials;
+  Broke(connection,
+        refused ? Delivery::Kind::kRefused : Delivery::Kind::kClosed);
+}
+
+// A socket has no event until its dial has succeeded or failed.
+void TcpTransport::Impl::OnDialEvent(const ConnectionPtr& connection,
+                                     uint32_t flags) {
+  if ((flags & (EPOLLERR | EPOLLHUP)) != 0) {
+    const int error = Unwatch(&connection->dialled).TakeError();
+    if (error == ECONNREFUSED) ++connection->refusals;
+    return DialNext(connection);
+  }
+  if (Gate* gate = GateOf(*connection)) {
+    const Gate::Done done = PassTo(connection);
+    return gate->Dial(Unwatch(&connection->dialled), connection->address,
+                      connection->given_up, done);
+  }
+  Entered(connection, std::move(connection->dialled), /*watched=*/true);
+}
+
+void TcpTransport::Impl::Entered(const ConnectionPtr& connection, Socket socket,
+                                 bool watched) {
   Tell({.kind = connection->listening == nullptr ? Delivery::Kind::kOpened
                                                  : Delivery::Kind::kAccepted,
         .connection = connection,
         .listener = connection->listening == nullptr
                         ? Listener::kPeer
                         : connection->listening->listener});
-  if (!socket.Prepare(options_.unacknowledged_ms_max) ||
+  if (!watched &&
       !loop_->AddSocket(socket.descriptor(), this, connection->id.value())) {
     return Broke(connection);
   }
   connection->socket = std::move(socket);
+  if (!TuneUnlessInherited(&connection->socket, connection->listening) ||
+      !connection->socket.GiveUpAfter(options_.unacknowledged_ms_max)) {
+    return Broke(connection);
+  }
   connection->open = true;
   // A cipher may have read ahead, of which no event will tell.
   if (connection->socket.cipher() != nullptr) MarkReadable(connection);
@@ -260,13 +267,8 @@ void TcpTransport::Impl::Entered(const ConnectionPtr& connection,
 std::string TcpTransport::Impl::OwnHost(ConnectionId id) const {
   const auto found = connections_.find(id.value());
   if (found == connections_.end() || !found->second->open) return "";
-  tcp::endpoint own;
-  socklen_t size = own.capacity();
-  if (getsockname(found->second->socket.descriptor(), own.data(), &size) != 0) {
-    return "";
-  }
-  own.resize(size);
-  return own.address().to_string();
+  const tcp::endpoint own = OwnEnd(found->second->socket);
+  return own.port() == 0 ? "" : own.address().to_string();
 }
 
 void TcpTransport::Impl::GiveUpAfter(ConnectionId id, unsigned ms) {
@@ -306,18 +308,10 @@ void TcpTransport::Impl::Forget(Connection* connection) {
     unproven_[connection->listening->listener].Remove(connection->id.value());
   }
   const bool resets = options_.resets && connection->listening == nullptr;
-  if (connection->socket.is_open()) {
-    loop_->RemoveSocket(connection->socket.descriptor());
-    if (resets) connection->socket.ResetOnClose();
-    connection->socket.Close();
-  } else {
-    asio::error_code ignored;
-    if (resets) {
-      // The other side may have answered already.
-      connection->dialled.set_option(asio::socket_base::linger(true, 0),
-                                     ignored);
-    }
-    connection->StopDialling();
+  for (Socket* socket : {&connection->dialled, &connection->socket}) {
+    if (!socket->is_open()) continue;
+    if (resets) socket->ResetOnClose();
+    Unwatch(socket).Close();
   }
   connections_.erase(connection->id.value());
 }
@@ -337,7 +331,7 @@ void TcpTransport::Impl::Shutdown() {
   const std::map<uint64_t, ConnectionPtr> ordered(connections_.begin(),
                                                   connections_.end());
   for (const auto& [id, connection] : ordered) Forget(connection.get());
-  listening_ports_.clear();
+  ClosePorts(0);
   readable_.clear();
   readable_clients_.clear();
   busy_clients_.clear();

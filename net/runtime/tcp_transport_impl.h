@@ -4,7 +4,6 @@
 #ifndef RAREGISTRY_NET_RUNTIME_TCP_TRANSPORT_IMPL_H_
 #define RAREGISTRY_NET_RUNTIME_TCP_TRANSPORT_IMPL_H_
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -71,22 +70,24 @@ class TcpTransport::Impl : public Participant,
   void OnTurnEnd() override { handler_->OnTurnEnd(); }
   void Write() override;
   bool HasMore() const override;
-  raft::Time NextDeadline() const override {
-    return std::min(handler_->NextDeadline(), judge_at_);
-  }
+  raft::Time NextDeadline() const override;
 
   const TcpCounters& counters() const { return counters_; }
   ListenerFigures FiguresOf(registry::Listener listener) const;
   size_t Unsent(registry::ConnectionId id) const;
 
  private:
-  absl::Status Open(ListeningPort* listening);
+  absl::Status OpenPorts(size_t first);
+  void ClosePorts(size_t first);
   bool IsFull(registry::Listener listener) const;
   void AcceptFrom(ListeningPort* listening);
-  void WaitForAccept(ListeningPort* listening);
   ConnectionPtr NewConnection();
   void Dial(const ConnectionPtr& connection,
-            const NameLookup::Endpoints& endpoints, size_t next = 0);
+            const NameLookup::Endpoints& endpoints);
+  void DialNext(const ConnectionPtr& connection);
+  void OnDialEvent(const ConnectionPtr& connection, uint32_t flags);
+  // Takes an open socket out of the ReadySet, and returns it.
+  Socket Unwatch(Socket* socket);
   // tcp_gates.cc
   Gate* GateOf(const Connection& connection) const;
   Gate::Done PassTo(const ConnectionPtr& connection);
@@ -96,7 +97,9 @@ class TcpTransport::Impl : public Participant,
   std::array<uint64_t, 4> Editions() const;
 
   // Reports the open connection to the handler, and starts reading from it.
-  void Entered(const ConnectionPtr& connection, Socket socket);
+  // A `watched` socket is already in the ReadySet.
+  void Entered(const ConnectionPtr& connection, Socket socket,
+               bool watched = false);
   // The connection has ended without a request from the handler. Queues the
   // event that reports this.
   void Broke(const ConnectionPtr& connection,
@@ -139,6 +142,7 @@ class TcpTransport::Impl : public Participant,
   std::deque<ConnectionPtr> busy_clients_;
   std::vector<ConnectionPtr> dirty_;  // have output to write
   std::vector<Delivery> deliveries_;
+  std::vector<Delivery> delivering_;  // a member, so that its memory is reused
   TcpCounters counters_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -412,21 +411,6 @@ TEST_F(TcpTransportTest, NobodyCanConnectBeforeStart) {
   EXPECT_FALSE(RawSocket(*address).connected());
   ASSERT_TRUE(late.Start(&handler).ok());
   EXPECT_TRUE(RawSocket(*address).connected());
-}
-
-TEST_F(TcpTransportTest, WithoutDescriptorsStartFails) {
-  Recorder handler;
-  EventLoop loop;  // only its first transport needs a descriptor to start
-  TcpTransport late(&loop);
-  rlimit before;
-  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
-  const rlimit none{.rlim_cur = 0, .rlim_max = before.rlim_max};
-  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
-  const absl::Status status = late.Start(&handler);
-  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
-  EXPECT_FALSE(status.ok());
-  EXPECT_NE(status.message().find("Too many open files"), std::string::npos)
-      << status;
 }
 
 TEST_F(TcpTransportTest, APortInUseIsNamed) {

@@ -17,9 +17,6 @@
 #include <sys/time.h>
 
 #include <algorithm>
-#include <asio/io_context.hpp>
-#include <asio/steady_timer.hpp>
-#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 #include <map>
@@ -171,7 +168,6 @@ class Load {
   const Settings settings_;
   const registry::Value value_;
   net::EventLoop loop_;
-  asio::steady_timer timer_{loop_.io()};
   raft::Time timer_due_;
   std::vector<Worker> workers_;
   std::string run_;  // makes names of this run unlike those of others
@@ -355,9 +351,7 @@ void Load::RunUntil(raft::Time time) {
     const raft::Time due = StartScheduled();
     // The loop itself rounds a sleep up to a millisecond.
     if (due != raft::Time::Never() && due != std::exchange(timer_due_, due)) {
-      timer_.expires_after(
-          std::chrono::microseconds((due - net::Now()).value()));
-      timer_.async_wait([](const asio::error_code&) {});
+      loop_.WakeAt(due);
     }
     loop_.Turn(std::min(time, due));
   }

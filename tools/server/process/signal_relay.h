@@ -22,22 +22,18 @@ class SignalRelay {
   SignalRelay() {
     loop_.OnSignals({SIGTERM, SIGINT, SIGHUP}, [this](int number) {
       (number == SIGHUP ? received_.hangup : received_.stop) = true;
-      idle_turns_ = 0;
     });
   }
 
   // The signals since the construction.
   Received Poll() {
-    // A signal takes one turn to be read, and one to be delivered.
-    for (idle_turns_ = 0; idle_turns_ < 3; ++idle_turns_)
-      loop_.Turn(net::Now());
+    loop_.Turn(net::Now());
     return received_;
   }
 
  private:
   net::EventLoop loop_;
   Received received_;
-  int idle_turns_ = 0;
 };
 
 }  // namespace raregistry::tools
