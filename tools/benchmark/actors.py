@@ -32,16 +32,16 @@ def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
 
     def activations() -> float:
         host.command("reset")
-        with cluster.app("actor_app", "load") as caller:
+        with cluster.library_app("load") as caller:
             return rate(caller, "pid", IN_FLIGHT, 0)
 
     def calls(method: str, in_flight: int) -> float:
-        with cluster.app("actor_app", "load") as caller:
+        with cluster.library_app("load") as caller:
             rate(caller, method, in_flight, 0)  # locates the actors
             return rate(caller, method, in_flight, settings.seconds)
 
     def small_writes() -> float:
-        with cluster.app("actor_app", "load") as caller:
+        with cluster.library_app("load") as caller:
             rate(caller, "fill", IN_FLIGHT, 0, SMALL)
             result = rate(caller, "fill", IN_FLIGHT, settings.seconds, SMALL)
             rate(caller, "fill", IN_FLIGHT, 0)
@@ -66,14 +66,14 @@ def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
         small = name("Durable writes", SMALL)
         candidates[small] = small_writes
         rows.append((writes, small))
-    with cluster.app("actor_app", "host") as host, contextlib.ExitStack() as stack:
+    with cluster.library_app("host") as host, contextlib.ExitStack() as stack:
         if settings.etcd:
             peer = Etcd(stack, settings)
             flags = {"update_keys": actors, "value_bytes": size}
             candidates[etcd] = lambda: peer.measure(IN_FLIGHT, 1, **flags).rate
             rows.append((writes, etcd))
         host.command("ready")
-        with cluster.app("actor_app", "load") as writer:
+        with cluster.library_app("load") as writer:
             rate(writer, "fill", IN_FLIGHT, 0)
         rates = dict(zip(candidates, alternate(settings.rounds, *candidates.values())))
     return [Comparison(a, rates[a], b, rates[b]) for a, b in rows]
@@ -82,8 +82,8 @@ def _rates(cluster: Deployment, actors: int, size: int) -> list[Comparison]:
 def _idle_cost(cluster: Deployment, actors: int, added: int, size: int) -> list[str]:
     """Measures growth, so that the host's buffers and thread pool cancel out."""
     with (
-        cluster.app("actor_app", "host") as host,
-        cluster.app("actor_app", "load") as caller,
+        cluster.library_app("host") as host,
+        cluster.library_app("load") as caller,
     ):
         status = f"{host.process.pid}/status"
 
@@ -145,8 +145,8 @@ def _overloaded(cluster: Deployment, handler_ms: int, factor: float) -> list[str
     seconds, timeout = (0.05, 1) if cluster.settings.smoke else (10, 5)
     capacity = 1_000 / handler_ms
     with (
-        cluster.app("actor_app", "host") as host,
-        cluster.app("actor_app", "load") as caller,
+        cluster.library_app("host") as host,
+        cluster.library_app("load") as caller,
     ):
 
         def latency_ms() -> float:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
 from benchmark import bystander, fleet, holders, interference, messages, scaling
-from benchmark import subscriptions, throughput
+from benchmark import library, subscriptions, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -27,8 +27,9 @@ class Section(NamedTuple):
 
 SECTIONS = {
     "machine": Section("Limits of the machine", machine.limits),
-    "writes": Section("Registrations", throughput.writes),
-    "lookups": Section("Lookups", throughput.lookups),
+    "library": Section("Through the library", library.paths, short_samples=True),
+    "writes": Section("The nodes' capacity for registrations", throughput.writes),
+    "lookups": Section("The nodes' capacity for lookups", throughput.lookups),
     "calls": Section("Calls by name", throughput.calls),
     "actors": Section("Actors", actors.durable),
     "overload": Section("An overloaded actor", actors.overload),
@@ -132,7 +133,7 @@ def parse(argv: list[str]) -> argparse.Namespace:
         args.sections = [one for name in names for one in GROUPS.get(name, [name])]
     if args.large and "large" not in args.sections:
         args.sections.append("large")
-    if args.baseline and "release" not in args.sections:
+    if args.baseline and args.only != "library" and "release" not in args.sections:
         args.sections.append("release")
     if "release" in args.sections and not args.baseline:
         parser.error("the section 'release' needs --baseline")
@@ -180,10 +181,11 @@ def _settings(args: argparse.Namespace) -> Settings:
 def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
-    programs = {"calls": "call_cost", "actors": "actor_app", "embedded": "app"}
-    for section in ("overload", "messages", "timers", "handlers", "subscribers"):
-        programs[section] = "actor_app"
-    for section in ("snapshots", "watches", "holders", "servers", "fleet"):
+    programs = {"calls": "call_cost", "embedded": "app"}
+    of_actors = ("actors", "overload", "messages", "timers", "handlers", "subscribers")
+    for section in ("library", "fleet", *of_actors):
+        programs[section] = "shared_actor_app"
+    for section in ("snapshots", "watches", "holders", "servers"):
         programs[section] = "benchmark_clients"
     programs["bystander"] = "cost_load"
     for section, program in programs.items():
@@ -229,13 +231,15 @@ def _print_method(settings: Settings, baseline: str | None) -> None:
         "Three nodes and the load generator share the cores and the disk, and "
         "communicate over loopback. Writes are durable, lookups are linearizable, and "
         f'values have {VALUE_BYTES} bytes. "64 × 16" means 64 connections with 16 '
-        "requests in flight each."
+        "requests in flight each. Such loads come from `loadgen`, which bypasses the "
+        "public library, so they show the nodes' capacity."
     )
     report.paragraph(
         f"The candidates of a comparison alternate in rounds: {settings.rounds} "
         f"in general, {settings.long_rounds} for bulk work and open loops. A sample "
-        f"lasts {settings.seconds:g} s, or half as long for a single client, TLS and "
-        "embedded nodes. Each figure is a median, followed by the minimum and maximum; "
+        f"lasts {settings.seconds:g} s, or half as long for the library, a single "
+        "client, TLS and embedded nodes. "
+        "Each figure is a median, followed by the minimum and maximum; "
         "a figure without a range is a single sample. Ratios are computed within each "
         "round, so their median can differ from the ratio of the medians."
     )

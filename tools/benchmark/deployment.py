@@ -5,6 +5,8 @@ import functools
 import json
 import math
 import os
+import pathlib
+import re
 import signal
 import subprocess
 import time
@@ -14,7 +16,7 @@ from typing import Any, NamedTuple, Self
 from benchmark import cpu, parsing, processes
 from benchmark.parsing import Sample
 from benchmark.processes import run, wait_for
-from benchmark.settings import SOURCES, VALUE_BYTES, Settings
+from benchmark.settings import SONAME, SOURCES, VALUE_BYTES, Settings
 from cluster import Cluster
 from ports import free_ports
 
@@ -61,6 +63,20 @@ class App(NamedTuple):
             processes.finish(self.process)
         return dict(json.loads(line))
 
+    def check_library(self, expected: pathlib.Path) -> None:
+        """LD_PRELOAD or an RPATH could silently select another build."""
+
+        def mapped() -> set[str]:
+            if self.process.poll() is not None:
+                processes.finish(self.process)
+            maps = pathlib.Path(f"/proc/{self.process.pid}/maps").read_text()
+            return set(re.findall(r"/.*/libraregistry\.so.*", maps))
+
+        if (found := wait_for("the library to load", mapped)) != {str(expected)}:
+            raise processes.BenchmarkError(
+                f"a client loaded {', '.join(found)} instead of {expected}"
+            )
+
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
@@ -78,7 +94,7 @@ class Deployment(Cluster):
         self.settings = settings
         self.client_env: dict[str, str] = {}
         self.imported = 0
-        self._baseline = settings.baseline if baseline else None
+        self._released_library = settings.baseline_library if baseline else None
         current = settings.program("registryd")
         self.registryd = str(settings.baseline) if baseline else current
         registryctl = settings.program("registryctl")
@@ -155,18 +171,26 @@ class Deployment(Cluster):
 
     @contextlib.contextmanager
     def app(self, program: str, *args: str, **variables: str) -> Iterator[App]:
-        """A baseline prefers the program that is beside its registryd."""
         argv = [self.settings.program(program), *args]
-        if self._baseline and self._baseline.with_name(program).exists():
-            argv[0] = str(self._baseline.with_name(program))
-        env = os.environ | variables | {"RAREGISTRY_ENDPOINTS": self.endpoints}
+        env = os.environ | {"RAREGISTRY_ENDPOINTS": self.endpoints} | variables
         with processes.spawn(argv, env=env, stdin=subprocess.PIPE) as process:
             yield App(process)
             if process.returncode is None:
                 processes.finish(process)
 
+    @contextlib.contextmanager
+    def library_app(self, mode: str, **variables: str) -> Iterator[App]:
+        """Runs actor_app on a shared library: a baseline's own, if it has one."""
+        library = (self._released_library or self.settings.library).resolve()
+        with contextlib.suppress(FileExistsError):
+            (self.directory / SONAME).symlink_to(library)
+        variables["LD_LIBRARY_PATH"] = str(self.directory)
+        with self.app("shared_actor_app", mode, **variables) as app:
+            app.check_library(library)
+            yield app
+
     def fleet_app(self) -> contextlib.AbstractContextManager[App]:
-        return self.app("benchmark_clients")
+        return self.library_app("services")
 
     def start_missing(self) -> None:
         missing = [node for node in self.initial_members if node not in self.nodes]

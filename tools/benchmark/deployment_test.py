@@ -1,13 +1,15 @@
 """Tests the behavior of nodes and of loadgen on which the benchmark's figures rest."""
 
+import dataclasses
 import os
 import pathlib
+import shutil
 import unittest
 
 from benchmark import holders
 from benchmark.deployment import REGISTRY, Deployment, Load
 from benchmark.processes import BenchmarkError, proc_bytes, wait_for
-from benchmark.settings import Settings
+from benchmark.settings import SONAME, Settings
 
 SETTINGS = Settings(
     binaries=pathlib.Path(os.environ.get("BIN", "tools")).absolute(),
@@ -70,6 +72,20 @@ class DeploymentTest(unittest.TestCase):
             with self.assertRaisesRegex(BenchmarkError, "an update failed: not_found"):
                 writer.command("updates", 100, 1, 0)
                 writer.command("latency")
+
+    def test_a_release_runs_on_its_own_library(self) -> None:
+        release = self.node.directory / "release"
+        (release / "lib").mkdir(parents=True)
+        (release / "registryd").symlink_to(SETTINGS.program("registryd"))
+        shutil.copy(SETTINGS.library, release / "lib" / SONAME)
+        settings = dataclasses.replace(SETTINGS, baseline=release / "registryd")
+        with (
+            Deployment(settings, size=1, baseline=True) as node,
+            node.library_app("names") as app,
+        ):
+            self.assertEqual(app.command("holds", 3, 2, 0)["calls"], 3)
+            with self.assertRaisesRegex(BenchmarkError, "loaded .*/release/lib/"):
+                app.check_library(SETTINGS.library.resolve())
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 // Registers names at an etcd leader over gRPC, and prints the result as loadgen does.
 // A registration is a transaction that creates a key with a lease if the key is absent.
-// With --fleet, it runs the fleet commands of tools/load/benchmark_clients.cc instead.
+// With --fleet, it runs the commands of tools/acceptance/actors/services.cc instead.
 package main
 
 import (
@@ -33,6 +33,8 @@ var (
 	duration    = flag.Duration("duration", time.Second, "length of the measurement")
 	rate        = flag.Float64("rate", 0, "scheduled requests per second; 0 is a closed loop")
 	updateKeys  = flag.Int("update_keys", 0, "read and rewrite this many keys instead of registering")
+	readKeys    = flag.Int("read_keys", 0, "read this many keys linearizably instead of registering")
+	follower    = flag.Bool("follower", false, "send the requests to a follower")
 	signal      = flag.Int("signal", 0, "send this to the leader, and measure the pause at a follower")
 	pids        = flag.String("pids", "", "process IDs in the order of the endpoints")
 	fleet       = flag.Bool("fleet", false, "read fleet commands from standard input")
@@ -77,7 +79,31 @@ func putIf(ctx context.Context, client pb.KVClient, put *pb.PutRequest, revision
 	return err
 }
 
+func readKey(n int) []byte { return []byte(fmt.Sprint("service-instance-", n)) }
+
+func exists(client pb.KVClient, n int) bool {
+	return len(must(client.Range(ctx, &pb.RangeRequest{Key: readKey(n)})).Kvs) == 1
+}
+
+func storeReadKeys(client pb.KVClient) {
+	var puts []*pb.RequestOp
+	for n := 0; n < *readKeys; n++ {
+		put := &pb.PutRequest{Key: readKey(n), Value: []byte(strings.Repeat("v", *valueBytes))}
+		puts = append(puts, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+		if len(puts) == 128 || n == *readKeys-1 { // etcd's limit for a transaction
+			must(client.Txn(ctx, &pb.TxnRequest{Success: puts}))
+			puts = nil
+		}
+	}
+}
+
 func request(id, n int, client pb.KVClient, lease int64, value []byte) error {
+	if *readKeys > 0 {
+		if !exists(client, (n**callers+id)%*readKeys) {
+			log.Fatal("a stored key is missing")
+		}
+		return nil
+	}
 	if *updateKeys > 0 {
 		own := (*updateKeys + *callers - 1) / *callers
 		put := &pb.PutRequest{Key: []byte(fmt.Sprintf("actor-%d-%d", id, n%own)), Value: value}
@@ -342,7 +368,7 @@ func main() {
 	leader := findLeader()
 	addresses := strings.Split(*endpoints, ",")
 	address := addresses[leader]
-	if *signal != 0 {
+	if *signal != 0 || *follower {
 		address = addresses[(leader+1)%len(addresses)]
 	}
 	var clients []pb.KVClient
@@ -358,6 +384,9 @@ func main() {
 		// RaRegistry keeps no old versions either. An empty etcd refuses this.
 		latest := must(clients[0].Range(ctx, &pb.RangeRequest{Key: []byte("actor")})).Header
 		clients[0].Compact(ctx, &pb.CompactionRequest{Revision: latest.Revision, Physical: true})
+	}
+	if *readKeys > 0 && !exists(clients[0], *readKeys-1) {
+		storeReadKeys(clients[0])
 	}
 	begin := time.Now().Add(*warmup)
 	if *signal != 0 {

@@ -43,7 +43,7 @@ Run = dict[str, Phase]
 
 
 class Fleet:
-    """Both drivers take the commands that benchmark_clients.cc describes."""
+    """Both drivers take the commands that actor_app's services.cc describes."""
 
     def __init__(self, cluster: Deployment | Etcd, apps: list[App]) -> None:
         self.cluster, self.apps = cluster, apps

@@ -28,8 +28,8 @@ def _bank(
 ) -> Iterator[Bank]:
     with (
         Deployment(settings, baseline=baseline) as cluster,
-        cluster.app("actor_app", "host", **variables) as host,
-        cluster.app("actor_app", "load") as caller,
+        cluster.library_app("host", **variables) as host,
+        cluster.library_app("load") as caller,
     ):
         host.command("ready")
         yield cluster, host, caller
@@ -37,8 +37,7 @@ def _bank(
 
 def _describe_release(settings: Settings) -> None:
     if settings.baseline:
-        own = settings.baseline.with_name("actor_app").exists()
-        library = "its own" if own else "the current"
+        library = "its own" if settings.baseline_library else "the current"
         report.paragraph(f"The release's host and caller use {library} library.")
 
 

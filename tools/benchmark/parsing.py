@@ -64,6 +64,12 @@ def redis_rate(output: str) -> float:
     return float(_groups(r'"GET","([\d.]+)"', output, "the rate of GET")[0])
 
 
+def redis_p50_us(output: str) -> float:
+    """The rate, the mean and the minimum precede the median in milliseconds."""
+    pattern = r'"GET"(?:,"[\d.]+"){3},"([\d.]+)"'
+    return 1_000 * float(_groups(pattern, output, "the median of GET")[0])
+
+
 def call_cost(output: str) -> tuple[cpu.Rate, cpu.Rate]:
     """Returns the rates of calls by name and of the echo."""
     rates = _groups(r"\((\d+) calls/s\).*\((\d+)/s\)", output, "the call rates")

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import math
 import os
 import pathlib
 import signal
@@ -197,18 +198,26 @@ class Redis:
                     if (response := responses.readline()) != b"+OK\r\n":
                         raise BenchmarkError(f"Redis refused a SET: {response!r}")
 
-    def _get(self, connections: int, in_flight: int, requests: float) -> float:
-        output, readings = cpu.run(
+    def _run(
+        self, connections: int, in_flight: int, requests: float
+    ) -> tuple[str, list[cpu.Reading]]:
+        return cpu.run(
             [self.pid],
             *(self.driver, "-h", "127.0.0.1", "-p", str(self.port), "--csv"),
             *("-t", "get", "-r", str(self.settings.keys), "-n", str(int(requests))),
             *("-c", str(connections), "-P", str(in_flight)),
         )
+
+    def p50_us(self) -> float:
+        return parsing.redis_p50_us(self._run(1, 1, 10_000 * self.settings.seconds)[0])
+
+    def _get(self, connections: int, in_flight: int, requests: float) -> float:
+        output, readings = self._run(connections, in_flight, requests)
         return cpu.Rate(parsing.redis_rate(output), cpu.cost(readings, requests))
 
     def rate(self, connections: int, in_flight: int) -> float:
         """redis-benchmark takes a request count, which the previous rate determines."""
         shape = connections, in_flight
-        last = self._last_rates.get(shape) or self._get(*shape, 10_000 * in_flight)
+        last = self._last_rates.get(shape) or self._get(*shape, 160 * math.prod(shape))
         self._last_rates[shape] = self._get(*shape, last * self.settings.seconds)
         return self._last_rates[shape]

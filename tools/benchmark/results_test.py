@@ -86,6 +86,10 @@ class ParsingTest(unittest.TestCase):
             with self.assertRaisesRegex(BenchmarkError, "requests failed"):
                 parsing.load_result(json.dumps(RESULT | change))
 
+    def test_redis_median(self) -> None:
+        output = '"GET","9000.00","0.300","0.016","0.250","0.400","0.500","0.600"'
+        self.assertEqual(parsing.redis_p50_us(output), 250)
+
     def test_redis_rate(self):
         output = '"test","rps","avg_latency_ms"\n"GET","96618.36","0.351"\n'
         self.assertEqual(parsing.redis_rate(output), 96618.36)

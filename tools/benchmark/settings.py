@@ -8,6 +8,7 @@ from typing import NamedTuple
 from benchmark.processes import BenchmarkError
 
 VALUE_BYTES = 64
+SONAME = "libraregistry.so.1"
 SOURCES = pathlib.Path(__file__).parent
 PROGRAM_DIRECTORIES = (".", "acceptance/member", "acceptance/actors", "cost", "load")
 
@@ -45,6 +46,17 @@ class Settings:
     def keys(self) -> int:
         """The number of names that a lookup load reads."""
         return min(10_000, self.names // 10)
+
+    @property
+    def library(self) -> pathlib.Path:
+        return pathlib.Path(self.program("package/libraregistry.so"))
+
+    @property
+    def baseline_library(self) -> pathlib.Path | None:
+        """The release's library is in `lib`, beside its registryd or one level up."""
+        directories = self.baseline.parents[:2] if self.baseline else ()
+        paths = (directory / "lib" / SONAME for directory in directories)
+        return next(filter(pathlib.Path.exists, paths), None)
 
     def program(self, name: str) -> str:
         for directory in PROGRAM_DIRECTORIES:

@@ -60,11 +60,13 @@ class SmokeTest(unittest.TestCase):
         skip.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 19)
+        self.assertEqual(len(sections), 20)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
         self.assertNotRegex(output, r"(?i)\b(target|met|missed)\b")
-        self.assert_rates_have_costs(output, at_least=19)
+        library = sections.pop(1)
+        self.assertEqual(len(re.findall(rf" \| {POSITIVE} \|\n", library)), 9)
+        self.assert_rates_have_costs("".join(sections), at_least=19)
         self.assertNotIn(self.directory, output)
 
     def assert_rates_have_costs(self, output: str, at_least: int) -> None:

@@ -61,7 +61,7 @@ def subscribers(settings: Settings) -> None:
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(Deployment(settings))
         host, writer, *programs = (
-            stack.enter_context(cluster.app("actor_app", mode))
+            stack.enter_context(cluster.library_app(mode))
             for mode in ["host", "load"] + ["watch"] * count
         )
         host.command("ready")

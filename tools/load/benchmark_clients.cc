@@ -13,15 +13,10 @@
 //   watch KEYS WIDE   watches each imported name, and WIDE times all names
 //   changes           counts the changes that the watches have received
 //   pages             lists the first pages of the imported names
-//   join FIRST N      starts N services of a fleet, numbered from FIRST
-//   replace I         replaces instance I of each service with a new client
-//   change            changes one value in each service
-//   lost              counts the instances that have newly lost their token
 #include <raregistry/client.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -30,7 +25,6 @@
 #include <functional>
 #include <iostream>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -205,105 +199,6 @@ class IdleHolders {
   std::vector<Held> held_;
 };
 
-// Services whose instances each hold a name and watch their service. A function
-// that changes names returns when every watch shows the change.
-class Fleet {
- public:
-  Figures Join(int64_t first, int64_t count) {
-    for (int64_t number = first; number < first + count; ++number) {
-      Service& service = services_.emplace_back();
-      service.prefix = absl::StrCat("fleet-", number, "/");
-      for (size_t i = 0; i < kInstances; ++i) Start(&service, i);
-    }
-    return AwaitWatches();
-  }
-  Figures Replace(size_t index) {
-    if (index >= kInstances) Fail("a service has no such instance");
-    for (Service& service : services_) Start(&service, index);
-    return AwaitWatches();
-  }
-  Figures ChangeValues() {
-    for (Service& service : services_) {
-      Instance& instance = *service.instances.front();
-      instance.held.Update(service.values[instance.key] = ++last_value_);
-    }
-    return AwaitWatches();
-  }
-  Figures Lost() {
-    Client reader({.timeout = kTimeout});
-    uint64_t lost = 0;
-    for (Service& service : services_) {
-      const auto names = reader.Unique(kRegistry).List(service.prefix);
-      if (!names) Fail(names.error().message);
-      std::map<std::string, uint64_t> tokens;
-      for (const Registration& name : *names) tokens[name.key] = name.token;
-      for (const auto& instance : service.instances) {
-        if (tokens[instance->key] == instance->token) continue;
-        lost += !std::exchange(instance->lost, true);
-      }
-    }
-    return {{"lost", lost}};
-  }
-
- private:
-  static constexpr size_t kInstances = 10;  // as in tools/benchmark/fleet.py
-
-  struct Instance {
-    Instance(const std::string& prefix, size_t index, int64_t value)
-        : key(absl::StrCat(prefix, index)),
-          held(client.Unique(kRegistry).Hold(key, value)),
-          view(client.Unique(kRegistry).Watch(prefix)),
-          token(held.token()) {
-      if (!held) Fail(held.error().message);
-    }
-
-    // Nobody reads standard error during the run, so reports could block.
-    Client client{{.timeout = kTimeout, .report = [](const Error&) {}}};
-    std::string key;
-    Held held;
-    View view;
-    uint64_t token;
-    bool lost = false;
-  };
-  struct Service {
-    std::string prefix;
-    std::map<std::string, int64_t> values;  // what every watch must show
-    std::array<std::unique_ptr<Instance>, kInstances> instances;
-  };
-
-  void Start(Service* service, size_t index) {
-    std::unique_ptr<Instance>& instance = service->instances.at(index);
-    instance.reset();
-    instance =
-        std::make_unique<Instance>(service->prefix, index, ++last_value_);
-    service->values[instance->key] = last_value_;
-  }
-  static std::map<std::string, int64_t> ValuesOf(const View& view) {
-    std::map<std::string, int64_t> values;
-    for (const Registration& name : view.List()) {
-      values[name.key] = name.value.number();
-    }
-    return values;
-  }
-  Figures AwaitWatches() {
-    const auto deadline = std::chrono::steady_clock::now() + kTimeout;
-    for (Service& service : services_) {
-      for (const auto& instance : service.instances) {
-        while (ValuesOf(instance->view) != service.values) {
-          if (std::chrono::steady_clock::now() > deadline) {
-            Fail("the watch of " + instance->key + " is not up to date");
-          }
-          instance->view.NextWithin(std::chrono::seconds(1));
-        }
-      }
-    }
-    return {};
-  }
-
-  int64_t last_value_ = 0;
-  std::deque<Service> services_;
-};
-
 Figures ListPages() {
   net::BlockingClient client(ProtocolOptions(false));
   registry::List list{.registry = kRegistry};
@@ -335,12 +230,6 @@ class Commands {
     if (command == "stop") return load_.Stop();
     if (command == "changes") return watches_.Changes();
     if (command == "pages") return ListPages();
-    if (command == "join") return JoinFleet();
-    if (command == "replace") {
-      return fleet_.Replace(static_cast<size_t>(NextArgument()));
-    }
-    if (command == "change") return fleet_.ChangeValues();
-    if (command == "lost") return fleet_.Lost();
     if (command != "watch") Fail("unknown command " + command);
     const int64_t keys = NextArgument();
     return watches_.Start(keys, NextArgument());
@@ -353,10 +242,6 @@ class Commands {
           Options{.timeout = kTimeout, .grace = std::chrono::milliseconds(0)});
     }
     return client_->Unique(kRegistry);
-  }
-  Figures JoinFleet() {
-    const int64_t first = NextArgument();
-    return fleet_.Join(first, NextArgument());
   }
   Figures Standby() {
     server_ = Servers().Standby(
@@ -409,7 +294,6 @@ class Commands {
 
   PacedLoad load_;
   IdleHolders holders_;
-  Fleet fleet_;
   Watches watches_;
   std::optional<net::BlockingClient> writer_;
   std::optional<Client> client_;

@@ -49,8 +49,12 @@ int main(int argc, char** argv) {
     raregistry::tools::RunRoomLoad();
   } else if (mode == "watch") {
     raregistry::tools::RunSubscribers();
+  } else if (mode == "names") {
+    raregistry::tools::RunNameLoad();
+  } else if (mode == "services") {
+    raregistry::tools::RunServices();
   } else {
-    std::cerr << "usage: actor_app host|check|load|watch\n";
+    std::cerr << "usage: actor_app host|check|load|watch|names|services\n";
     return 2;
   }
 }

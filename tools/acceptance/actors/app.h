@@ -15,6 +15,7 @@
 namespace raregistry::tools {
 
 inline constexpr char kRoomType[] = "rooms";
+inline constexpr char kRegistry[] = "s";  // as in tools/benchmark/deployment.py
 // This limit only ends a call that hangs.
 inline constexpr std::chrono::seconds kLongTimeout(60);
 
@@ -57,6 +58,8 @@ void RunRoomHost();
 void RunCheckingCaller();
 void RunRoomLoad();
 void RunSubscribers();
+void RunNameLoad();
+void RunServices();
 
 }  // namespace raregistry::tools
 

@@ -51,6 +51,7 @@ void RunRoomHost() {
   const Actors rooms(cluster, kRoomType);
   HostOptions options;
   options.threads = NumberFromEnvironment("THREADS", options.threads);
+  options.take_messages = NumberFromEnvironment("TAKE_MESSAGES", 1) != 0;
   ActorHost host = rooms.Host(RoomType(), options);
   const auto status = [&] {
     const auto heap = mallinfo2();
