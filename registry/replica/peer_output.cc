@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/base/limits.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -52,7 +54,14 @@ void PeerOutput::Hold(ConnectionId flow, Frame frame) {
 
 std::optional<PeerOutput::Frame> PeerOutput::Take(uint64_t unsent) {
   if (!holds() || !HasRoom(unsent)) return std::nullopt;
-  return held_.Pop();
+  const uint64_t before = held_.bytes();
+  Frame frame = held_.Pop();
+  if (frame.bytes.empty()) {
+    // The frame comes from a checkpoint, whose numbers may be corrupt.
+    frame.bytes.resize(std::min<uint64_t>(
+        before - held_.bytes() + frame.host_bytes, raft::kFrameBytesMax));
+  }
+  return frame;
 }
 
 void PeerOutput::Drop(ConnectionId flow) { held_.Drop(flow); }

@@ -25,6 +25,13 @@ class PeerOutput {
   struct Frame {
     std::string bytes;
     uint64_t host_bytes = 0;  // the part that a replay lacks
+
+    // Megabytes can wait for a frozen peer, so checkpoints omit the bytes. A
+    // replay needs only their number, which the queue stores.
+    template <typename F>
+    void EachField(F& f) {
+      f(host_bytes);
+    }
   };
   // The frames of a flow stay in order. Each forwarded client has its own flow.
   static constexpr ConnectionId kAppends{};

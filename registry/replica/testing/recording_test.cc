@@ -1,6 +1,7 @@
 // Recordings of the last turns, which begin in the middle of a member's life.
 #include "registry/replica/recording.h"
 
+#include <memory>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -146,6 +147,38 @@ TEST_F(RecordingTest, OmitsTheBytesOfABackup) {
   EXPECT_LE(saved->begin, incident);
   EXPECT_EQ(saved->end, world.now());
   Replay(trace.file);
+}
+
+TEST_F(RecordingTest, OmitsTheFramesThatWaitForASlowPeer) {
+  const size_t slow = (leader + 1) % 3;
+  world.Kill(slow);
+  world.Run(raft::Millis(2'000));
+  for (int i = 0; i < 70; ++i) {
+    Do(Register{"r", "large-" + std::to_string(i), std::string(4000, 'v')});
+  }
+  world.peer_bytes_per_second = 100'000;
+  Boot(slow);
+  const auto held_bytes = [](const Replica& replica) {
+    uint64_t bytes = 0;
+    for (const auto& [id, output] : replica.peer_outputs()) {
+      bytes += output.held_bytes();
+    }
+    return bytes;
+  };
+  world.Run(raft::Millis(500));
+  // These requests overwrite all earlier checkpoints.
+  for (int i = 0; i < 3'000; ++i) {
+    world.Ask<StatusReply>(client, StatusRequest{});
+  }
+  world.Run(raft::Millis(4'000));
+  const std::string file = Save(leader);
+  const std::unique_ptr<TraceRun> run = TraceRun::Begin(file).value();
+  EXPECT_GT(held_bytes(run->replica()), kRecorderBytesMin / 8);
+  while (run->Turn()) {
+  }
+  EXPECT_FALSE(run->diverged());
+  EXPECT_FALSE(run->Report().ends_early);
+  EXPECT_EQ(held_bytes(run->replica()), 0U);
 }
 
 TEST_F(RecordingTest, BeginsOnceALongRecoveredLogIsCommitted) {
