@@ -371,6 +371,7 @@ void Cluster::RunTurn(uint32_t node) {
       replica.HandOver(raft::kNobody);
     }
     if (options_.lead_after_snapshot && !healed_) HandOverAfterSnapshot(node);
+    if (running.recorder.has_value()) running.recorder->BeforeTurnEnd();
     replica.OnTurnEnd();
     goes_on =
         next < inbox.size() && !running.ports->blown() && !replica.halted();

@@ -15,13 +15,13 @@
 
 #include "absl/status/status.h"
 #include "registry/ports/ports.h"
-#include "registry/ports/recorder.h"
 #include "registry/recovery/rival_check.h"
 #include "registry/replica/replay_checks.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/secret_hider.h"
 #include "sim/cluster/addresses.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/node_recorder.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/disk/sim_disk_queue.h"
 #include "sim/world/turns.h"
@@ -118,29 +118,6 @@ class Cluster::Ports : public registry::Transport, public registry::DiskQueue {
   uint64_t cut_at_ = 0;
   bool blown_ = false;
   uint64_t suppressed_ = 0;
-};
-
-// A flight recorder that remembers the state in which its recording ends.
-class NodeRecorder : public registry::Recorder {
- public:
-  NodeRecorder(std::span<char> block,
-               const std::unique_ptr<registry::Replica>* replica)
-      : Recorder(block), replica_(replica) {}
-
-  // Call this before the replica is destroyed or the recording is saved.
-  void NoteEnd() {
-    if (kept().bytes > 0) end_ = (*replica_)->node().state().digest();
-  }
-  // An oversized record suspends the recorder until its next checkpoint.
-  void Skip() override {
-    NoteEnd();
-    Recorder::Skip();
-  }
-  registry::StateDigest end() const { return end_; }
-
- private:
-  const std::unique_ptr<registry::Replica>* const replica_;
-  registry::StateDigest end_;
 };
 
 struct Cluster::Node {

@@ -52,7 +52,7 @@ registry::TraceSink* Cluster::RecorderOf(uint32_t node) {
   booting.recorder.emplace(
       std::span(reinterpret_cast<char*>(booting.recorder_memory.data()),
                 registry::kRecorderBytesMin),
-      &booting.replica);
+      [&booting] { return booting.replica->node().state().digest(); });
   return &*booting.recorder;
 }
 
