@@ -157,14 +157,16 @@ struct Scenario {
 };
 
 // From the heal, or the last late copy, to a leader: this many of the longest
-// election timeouts.
+// election timeouts. Distant nodes before version 6 also get the time that
+// their repeated split votes take (OldSplitVotesUs in simulation.cc).
 inline constexpr int64_t kElectionsToLeader = 4;
 
 // How long a call that must be answered after the heal may take.
 inline constexpr int64_t kProgressUs = 3'000'000;
 
 // No livelock: terms begun after the heal, for each thing that began or ended
-// since and may have cost a leader (the heal itself among them).
+// since and may have cost a leader (the heal itself among them). The split
+// votes of distant nodes before version 6 are allowed in addition.
 inline constexpr uint64_t kTermsPerUpset = 4;
 
 // What a seed is made of beside itself.
