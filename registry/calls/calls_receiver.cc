@@ -69,6 +69,7 @@ void CallsReceiver::OnBytes(ConnectionId id, std::string_view bytes) {
   Connection* connection = found->second.get();
   connection->heard_after_finish = finished_;
   if (finished_) return;
+  connection->stream.OnBytes(now_);
   connection->decoder.Feed(bytes);
   // The caller's ping waits behind these bytes.
   if (!connection->program.empty() &&

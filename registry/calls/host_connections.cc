@@ -68,6 +68,7 @@ void HostConnections::OnOpened(ConnectionId id) {
 void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
+  found->second->stream.OnBytes(now_);
   found->second->decoder.Feed(bytes);
   while (connections_.contains(id)) {
     raft::Frame frame;

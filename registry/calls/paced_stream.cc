@@ -33,6 +33,7 @@ void PacedStream::Add(raft::FrameType type, std::string_view payload) {
 
 std::string PacedStream::Take(raft::Time now) {
   std::string batch = std::exchange(urgent_, {});
+  if (!greeted_at_.has_value() && !batch.empty()) greeted_at_ = now;
   const int64_t all = sent_ + static_cast<int64_t>(waiting_bytes());
   if (sent_ == confirmed_) unconfirmed_since_ = now;
   if (probe_.empty() ||
@@ -42,7 +43,7 @@ std::string PacedStream::Take(raft::Time now) {
     return batch;
   }
   // The first probe precedes the frames, so that it measures the distance.
-  if (!round_trip_.has_value() && probes_.empty()) AppendProbe(now, &batch);
+  if (probed_ == 0 && probes_.empty()) AppendProbe(now, &batch);
   while (true) {
     if (2 * (sent_ - probed_) >= limit_) AppendProbe(now, &batch);
     if (sent_ == all || sent_ - confirmed_ >= limit_) return batch;
@@ -64,6 +65,16 @@ void PacedStream::AppendFrames(size_t bytes, std::string* batch) {
   taken_ += bytes;
   if (2 * taken_ >= frames_.size()) {
     frames_.substr(std::exchange(taken_, 0)).swap(frames_);
+  }
+}
+
+// Probes alone can mistake a slow link for a fast, distant link:
+//   1. A caller sends large requests, and its echoes wait behind them.
+//   2. The echoes arrive together, so each has taken the shortest round trip.
+//   3. The host widens its window, and blocks the link for seconds.
+void PacedStream::OnBytes(raft::Time now) {
+  if (greeted_at_.has_value() && !round_trip_.has_value()) {
+    round_trip_ = now - *greeted_at_;
   }
 }
 

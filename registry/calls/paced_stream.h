@@ -37,6 +37,9 @@ class PacedStream {
   }
   size_t waiting_bytes() const { return frames_.size() - taken_; }
 
+  // Call this whenever bytes arrive. The first bytes after this side's hello
+  // measure the distance, before either side has filled the link.
+  void OnBytes(raft::Time now);
   // These return whether they have shown the link to be congested.
   bool OnEcho(raft::Time now);
   bool OnPartOfFrame(raft::Time now);
@@ -66,6 +69,7 @@ class PacedStream {
   raft::Time unconfirmed_since_;
   int64_t limit_ = 64 << 10;
   std::deque<Probe> probes_;
+  std::optional<raft::Time> greeted_at_;
   std::optional<raft::Duration> round_trip_;  // the shortest
   std::optional<raft::Time> receiving_since_;
 };

@@ -78,6 +78,27 @@ TEST(PacedStreamTest, WidensOnAFastDistantLink) {
   EXPECT_LT(TimesOf({125'000, 600}).total_ms, 8 * 600);
 }
 
+TEST(PacedStreamTest, EchoesBehindLargeRequestsAreNotDistance) {
+  const auto second_window = [](int64_t hello_ms) {
+    constexpr auto kType = raft::FrameType::kClientResponse;
+    PacedStream stream;
+    stream.SetProbe(kType, "probe");
+    stream.AddUrgent(raft::FrameType::kHello, "hello");
+    raft::Time now;
+    stream.Take(now);
+    now = now + raft::Millis(hello_ms);
+    stream.OnBytes(now);
+    for (int i = 0; i < 20; ++i) stream.Add(kType, std::string(60'000, 'x'));
+    stream.Take(now);
+    now = now + raft::Millis(700);
+    stream.OnBytes(now);
+    while (stream.oldest_probe().has_value()) stream.OnEcho(now);
+    return stream.Take(now).size();
+  };
+  EXPECT_LT(second_window(/*hello_ms=*/20), 130'000U);
+  EXPECT_GT(second_window(/*hello_ms=*/700), 400'000U);
+}
+
 TEST(PacedStreamTest, ReleasesEverythingAtExit) {
   PacedStream stream;
   stream.SetProbe(raft::FrameType::kClientResponse, "probe");
