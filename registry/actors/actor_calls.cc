@@ -460,6 +460,9 @@ void ActorCalls::OnTick(Env* env) {
     to_look_up_.emplace_back(pauses_.begin()->second);
     pauses_.erase(pauses_.begin());
   }
+  // The response to a ping may wait in a socket too.
+  const raft::Time due = links_.NextDeadline();
+  if (due > before && due <= env->now && env->now - due >= kOverslept) return;
   const HostLinks::Findings findings = links_.OnTick(env);
   for (const std::string& address : findings.to_check) CheckLink(address, env);
   for (const std::string& address : findings.lost) {

@@ -411,6 +411,24 @@ TEST_F(ActorsTest, SuspendedCallerReadsItsResponseBeforeItTimesOut) {
   EXPECT_EQ(Take<MessageDone>().at(0).error, Error::kOk);
 }
 
+TEST_F(ActorsTest, SuspendedCallerKeepsAHostThatHasAnsweredItsPing) {
+  calls_.Start({.message = MessageId(1),
+                .registry = "rooms",
+                .key = "r",
+                .deadline = env_.now + raft::Millis(60'000),
+                .method = "add"},
+               &env_);
+  FindHolder();
+  env_.now = env_.now + env_.calls.silence;
+  for (int i = 0; i < 2; ++i) calls_.OnTick(&env_);
+  const SendActorRequest ping = Take<SendActorRequest>().at(1);
+  env_.now = env_.now + raft::Millis(4'000);
+  calls_.OnTick(&env_);
+  Reply(ping, kNoProcess);
+  calls_.OnTick(&env_);
+  EXPECT_TRUE(Take<SetActorLink>().empty());
+}
+
 TEST_F(ActorsTest, ActorServesUntilTheDrainReachesIt) {
   Activate();
   for (int i = 0; i < 1'000; ++i) {

@@ -46,7 +46,11 @@ void Calls::OnEvent(const raft::Tick& event, CallsEffects* effects) {
     }
     next = deadlines_.upper_bound({deadline, id});
   }
-  if (look_at_ <= now_) LookAtPeers(effects);
+  // The response to a ping may wait in the socket too.
+  if (look_at_ <= before ||
+      (look_at_ <= now_ && now_ - look_at_ < kOverslept)) {
+    LookAtPeers(effects);
+  }
 }
 
 // Notifies the caller now. A later response only frees space in the window.

@@ -46,6 +46,10 @@ class Hand {
                       .deadline = Time() + Millis(deadline_ms),
                       .from = from});
   }
+  // After a long sleep, some deadlines take effect only in the second turn.
+  void SleepUntil(int64_t ms) {
+    for (int i = 0; i < 2; ++i) Step(raft::Tick{Time() + Millis(ms)});
+  }
   // Responds to the only outstanding lookup.
   void Found(uint64_t session, const std::string& address) {
     ASSERT_EQ(finds.size(), 1u);
@@ -128,6 +132,23 @@ TEST(CallsTest, ACallerThatWasPausedReadsItsRepliesFirst) {
   ASSERT_EQ(hand.told.size(), 2u);
   EXPECT_EQ(hand.told[0].text, "yes");
   EXPECT_EQ(hand.told[1].error, Error::kOutcomeUnknown);
+}
+
+TEST(CallsTest, ACallerThatWasPausedKeepsAHostThatHasAnsweredItsPing) {
+  for (const bool answered : {true, false}) {
+    Hand hand;
+    hand.Start(1, 60'000);
+    hand.Found(7, kHere);
+    hand.Step(HostOpened{kHere});
+    hand.SleepUntil(1'001);
+    ASSERT_EQ(hand.Sent(), 2);  // the message and a ping
+    const raft::Tick late{Time() + Millis(5'001)};
+    hand.Step(late);
+    if (answered) hand.Answer(0, CallOutcome::kNoProcess);
+    EXPECT_LE(hand.calls.NextDeadline(), late.now);
+    hand.Step(late);
+    EXPECT_EQ(hand.told.empty(), answered);
+  }
 }
 
 // The server that it went to has ended, but for this message, and since then
@@ -270,7 +291,7 @@ TEST(CallsTest, AProgramThatWasSilentIsAskedFirst) {
   hand.Start(2, 60'000);
   ASSERT_EQ(hand.sent.size(), 1u);
   EXPECT_EQ(std::exchange(hand.sent, {})[0].message, MessageId());
-  hand.Step(raft::Tick{Time() + Millis(5'000)});
+  hand.SleepUntil(5'000);
   // Given up; the name may have another holder.
   hand.Found(8, kThere);
   hand.Step(HostOpened{kThere});
@@ -299,7 +320,7 @@ TEST(CallsTest, AProgramThatSaysNoHelloIsGivenUp) {
   Hand hand;
   hand.Start(1);
   hand.Found(7, kHere);
-  hand.Step(raft::Tick{Time() + Millis(2'100)});
+  hand.SleepUntil(2'100);
   hand.Found(8, kThere);
   hand.Step(HostOpened{kThere});
   EXPECT_EQ(hand.Sent(), 1);
