@@ -1,5 +1,9 @@
 // The workload `actors`. Its programs host and call actors. actors/README.md
 // lists the rules.
+#include <algorithm>
+#include <map>
+#include <string>
+
 #include "sim/clients/program_workload.h"
 #include "sim/workloads/actors/application.h"
 #include "sim/workloads/actors/final_checks.h"
@@ -12,11 +16,15 @@ namespace {
 
 // Enough for two rounds of FinalChecks.
 constexpr int64_t kFinalChecksUs = 10'000'000;
+// Interrupted messages run one at a time, so at a distance a whole batch takes
+// over a minute. message_crashes_test.cc checks this limit for each message.
+constexpr int64_t kRoundTripsPerInterrupted = 8;
 
 class ActorsWorkload : public ProgramWorkload {
  public:
   ActorsWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
       : cluster_(host->cluster),
+        round_trip_us_(host->distance.round_trip_us),
         hosting_(host,
                  {.first_program = first,
                   .programs = spec.Get("programs"),
@@ -65,6 +73,7 @@ class ActorsWorkload : public ProgramWorkload {
     Finding finding = operator_ == nullptr ? Finding() : operator_->Unsettled();
     if (finding.checker == "never_lost") {
       checks_due_ = now + kFinalChecksUs;
+      CountInterrupted();
     }
     if (!finding.checker.empty()) {
       return finding;
@@ -80,10 +89,21 @@ class ActorsWorkload : public ProgramWorkload {
   // After a crash, a leader that misses a voter pauses deliveries for 30 s by a
   // clock that can go back 40 s.
   int64_t extra_patience_us() const override {
-    return hosting_.options.messages ? 80'000'000 : kFinalChecksUs;
+    if (!hosting_.options.messages) return kFinalChecksUs;
+    return 80'000'000 +
+           most_interrupted_ * kRoundTripsPerInterrupted * round_trip_us_;
   }
 
  private:
+  void CountInterrupted() {
+    if (round_trip_us_ == 0) return;
+    std::map<std::string, int64_t> counts;
+    for (const auto& [key, message] : hosting_.messages.Stored()) {
+      if (message.interruptions == 0) continue;
+      most_interrupted_ = std::max(most_interrupted_, ++counts[key]);
+    }
+  }
+
   std::vector<HostingProgram*> AddPrograms(WorkloadHost* host) {
     std::vector<HostingProgram*> programs;
     for (uint32_t i = 0; i < hosting_.options.programs; ++i) {
@@ -99,11 +119,13 @@ class ActorsWorkload : public ProgramWorkload {
   }
 
   Cluster* const cluster_;
+  const int64_t round_trip_us_;
   HostingContext hosting_;
   const std::vector<HostingProgram*> programs_;
   FinalChecks final_checks_{&hosting_, programs_};
   RecordOperator* operator_ = nullptr;
   Instant checks_due_;
+  int64_t most_interrupted_ = 0;  // messages of one actor, after the faults
 };
 
 const bool kActorsWorkload = RegisterWorkload(

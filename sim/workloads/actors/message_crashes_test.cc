@@ -55,6 +55,28 @@ class CrashScript : public ScriptTest {
   registry::MessageTotals totals_;
 };
 
+using NeverLost = CrashScript;
+
+TEST_F(NeverLost, AnInterruptedMessageTakesAtMostEightRoundTrips) {
+  constexpr int kRoundTripMs = 40;
+  constexpr int kMessages = 40;
+  scenario.config.distance.round_trip_us = int64_t{1'000} * kRoundTripMs;
+  int runs = 0;
+  handle = [&](Handler* handler) {
+    // The other messages form one batch while the first message runs.
+    if (++runs == 1) handler->ms = 1'000;
+    handler->crashes = runs == kMessages;
+  };
+  Play(30'000, [&](int ms) {
+    if (ms == 2'000) SendAt(ms, "k");
+    for (int i = 0; ms == 2'500 && i < kMessages; ++i) SendAt(ms, "k");
+  });
+  ASSERT_EQ(std::ssize(effects), 1 + kMessages);
+  const int each_ms = (effects.back().ms - effects[1].ms) / (kMessages - 1);
+  EXPECT_GE(each_ms, kRoundTripMs);
+  EXPECT_LE(each_ms, 8 * kRoundTripMs);
+}
+
 using CrashesBounded = CrashScript;
 
 TEST_F(CrashesBounded, AMessageIsParkedAndItsNeighborsRun) {
