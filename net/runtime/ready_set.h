@@ -46,6 +46,7 @@ class ReadySet {
   void Wake() const;
   // See EventLoop::WakeAt.
   void WakeAt(raft::Time time);
+  int descriptor() const { return set_; }
 
  private:
   static constexpr uint64_t kWakeKey = UINT64_MAX;
