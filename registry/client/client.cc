@@ -193,11 +193,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     lane->answered |=
         !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&
         !std::holds_alternative<MembersAttempt>(attempt.asker);
-    if (attempt.probes && attempt.mark.in_flight > ByteWindow::kSmallBytes) {
-      round_trip_.AddUpperBound(now_ - attempt.sent);
-    } else if (attempt.probes) {
-      round_trip_.Add(now_ - attempt.sent);
-    }
+    if (attempt.probes) MeasureRoundTrip(attempt);
     if (lane->window != UINT32_MAX) {
       lane->window = std::min(lane->window + 1, WindowMax(*lane));
     }

@@ -279,6 +279,7 @@ class Client {
   uint32_t WindowMax(const LaneState& lane) const;
   void MeasureLink(LaneState* lane, const Outstanding& attempt,
                    const ClientResponse& response);
+  void MeasureRoundTrip(const Outstanding& attempt);
   raft::Duration StallLimit() const;
   void Dial(LaneState* lane, ClientEffects* effects);
   // Whether the cluster, or this release of its leader, is too old for the

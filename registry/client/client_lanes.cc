@@ -115,6 +115,22 @@ void Client::MeasureLink(LaneState* lane, const Outstanding& attempt,
   }
 }
 
+void Client::MeasureRoundTrip(const Outstanding& attempt) {
+  // The leader may delay the renewal of an idle session, to share a round.
+  constexpr raft::Duration kRenewalDelayMax = raft::Millis(50);
+  const raft::Duration sample = now_ - attempt.sent;
+  const auto* alive = std::get_if<KeepAliveAttempt>(&attempt.asker);
+  const SessionState* session =
+      alive != nullptr ? SessionOf(alive->session) : nullptr;
+  if (attempt.mark.in_flight > ByteWindow::kSmallBytes) {
+    round_trip_.AddDelayed(sample, sample);
+  } else if (session != nullptr && session->unanswered.empty()) {
+    round_trip_.AddDelayed(sample, kRenewalDelayMax);
+  } else {
+    round_trip_.Add(sample);
+  }
+}
+
 // The earliest time at which the member owes a response.
 raft::Time Client::FirstDue(const LaneState& lane) {
   if (!lane.awaited.empty()) return lane.awaited.begin()->first;
@@ -339,9 +355,11 @@ void Client::NarrowWindow(LaneState* lane) const {
 }
 
 // More commands in flight share a sync. Only commands have a ByteWindow, which
-// keeps so many from filling a slow link.
+// keeps so many from filling a slow link. On a detour, a keep-alive could not
+// bypass their responses.
 uint32_t Client::WindowMax(const LaneState& lane) const {
-  const bool commands = options_.is_program && &lane == lanes_.data();
+  const bool commands =
+      options_.is_program && &lane == lanes_.data() && !lane.detour.has_value();
   const uint32_t factor = std::max(pipeline(), commands ? 8U : 1U);
   return std::min<uint32_t>(options_.in_flight_max * factor, kReplyWindow - 1);
 }

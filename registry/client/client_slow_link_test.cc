@@ -90,6 +90,23 @@ TEST(SlowLinkTest, AProgramsWideWindowStaysWithinTheBytesOfItsLink) {
   EXPECT_LT(TimeOf(upload), 85'000);
 }
 
+TEST(SlowLinkTest, ARenewalThatWaitsForASharedRoundIsNoDistance) {
+  ClientOptions options = Options();
+  options.is_program = true;
+  options.open_session = false;
+  Hand hand(options);
+  hand.Step(WantSession{.nonce = options.nonce});
+  hand.OpenSessionNow();
+  for (const int64_t delay_ms : {45, 45, 45, 200, 200}) {
+    EXPECT_EQ(hand.client.pipeline(), 1U);
+    hand.requests.clear();
+    while (hand.requests.empty()) hand.TickTo(hand.client.NextDeadline());
+    hand.TickTo(hand.now + Millis(delay_ms));
+    hand.Answer(hand.last(), KeepAliveReply{});
+  }
+  EXPECT_GT(hand.client.pipeline(), 1U);
+}
+
 TEST(SlowLinkTest, OnlyItsArrivalReleasesALargeReply) {
   ByteWindow window;
   const CommandReply large{.previous = std::string(64 << 10, 'v')};

@@ -18,8 +18,11 @@ class RoundTrip {
     last_ = sample;
     sampled_ = true;
   }
-  // For a response that has waited behind this client's own data.
-  void AddUpperBound(raft::Duration sample) { Add(std::min(last_, sample)); }
+  // For a response that may have waited for up to `delay` on its way.
+  void AddDelayed(raft::Duration sample, raft::Duration delay) {
+    Add(std::clamp(last_, raft::Duration(sample.value() - delay.value()),
+                   sample));
+  }
   raft::Duration estimate() const { return estimate_; }
   // The factor that gives a window of requests about the same rate at any
   // distance. The default window times the maximum is below kReplyWindow.
