@@ -46,6 +46,31 @@ TEST_F(ActorThreadsTest, TheBoundIsReachedAndNeverExceeded) {
   ExpectResponses(50);
 }
 
+TEST_F(ActorThreadsTest, MessagesKeepToTheirShareWhenTheyBecomeSlow) {
+  constexpr int kQuick = 150;
+  constexpr int kAll = 250;
+  std::atomic<int> begun = 0;
+  std::atomic<bool> blocked = true;
+  const auto work = [&](auto&, auto&) {
+    if (++begun > kQuick) PollUntil([&] { return !blocked; });
+  };
+  const auto start = [](auto&, auto&, WriteContext& context) {
+    for (int i = 0; i < kAll; ++i) {
+      context.Send("notes", std::to_string(i), "work", "");
+    }
+  };
+  const ActorHost host = actors_.Host(
+      Notes().Write("work", work).Write("start", start), {.threads = 4});
+  EXPECT_EQ(TextOf(actors_.Call("sender", "start")), "");
+  PollUntil([&] { return begun >= kQuick + 2; });
+  CallEach(kAll, "get");
+  ExpectResponses(kAll - 2);
+  EXPECT_EQ(begun, kQuick + 2);
+  blocked = false;
+  ExpectResponses(2);
+  PollUntil([&] { return begun >= kAll; });
+}
+
 TEST_F(ActorThreadsTest, IdleActorsHaveNoThreads) {
   const ActorHost host = actors_.Host(Notes());
   CallEach(2000, "get");

@@ -94,7 +94,9 @@ HostedActors::HostedActors(HostSettings settings, Threads* threads, Owner owner)
       owner_(std::move(owner)),
       threads_(std::make_shared<ServerThreads>(threads, settings.threads,
                                                kWaitingHandlersMax)),
-      code_(std::move(settings.code)) {}
+      code_(std::move(settings.code)) {
+  threads_->SetUrgentMax(settings.event.delivery_threads);
+}
 
 registry::Pid HostedActors::Running() { return running_actor; }
 

@@ -33,6 +33,12 @@ ServerThreads::ServerThreads(Threads* threads, size_t bound, size_t waiting_max)
   static_cast<void>(watched);
 }
 
+void ServerThreads::SetUrgentMax(size_t jobs) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  slots_.set_urgent_max(jobs);
+  Dispatch();
+}
+
 bool ServerThreads::RunsOnThisThread() const {
   return current_job.owner == this;
 }
@@ -68,9 +74,8 @@ void ServerThreads::QueueAll(std::vector<NewJob> all) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (drained_) return;
   for (NewJob& one : all) {
-    const Job job = slots_.Add();
+    const Job job = slots_.Add(one.is_urgent);
     if (one.is_stop) slots_.MarkStop(job);
-    if (one.is_urgent) slots_.MarkUrgent(job);
     work_.emplace(job, std::move(one.work));
   }
   Dispatch(/*is_short=*/all.size() > 1 && waiting_ == 0);
@@ -120,6 +125,8 @@ bool ServerThreads::MustYield() {
 
 void ServerThreads::Drain() {
   const size_t own = RunsOnThisThread() ? 1 : 0;
+  // Urgent jobs may be queued behind the caller's own.
+  if (own > 0) SetUrgentMax(SIZE_MAX);
   const LibraryWait waiting;
   std::unique_lock<std::mutex> lock(mutex_);
   finished_.wait(lock, [&] { return slots_.size() == own; });

@@ -34,6 +34,8 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
   // `waiting_max` limits the jobs that are in a LibraryWait.
   ServerThreads(Threads* threads, size_t bound, size_t waiting_max = SIZE_MAX);
 
+  // Limits the urgent jobs that have begun, also those in a LibraryWait.
+  void SetUrgentMax(size_t jobs);
   bool bounded() const { return bounded_; }
   bool RunsOnThisThread() const;
   bool HasJobs();

@@ -156,6 +156,7 @@ struct ActorResult {
   raft::Duration took;  // set by ExecuteBatch
   std::vector<OutgoingMessage> outgoing = {};
   bool ok() const { return status == Status::kOk; }
+  bool failed() const { return !ok() && status != Status::kSkipped; }
   bool operator==(const ActorResult&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -277,7 +278,8 @@ struct RunBatch {
   raft::Time begin_by = raft::Time::Never();  // no handler begins from then on
   std::vector<ActorRequest> requests;
   raft::Duration time = kBatchTime;
-  // Its requests are messages. It gets a thread before the waiting calls.
+  // Its requests are messages. It gets a thread before the waiting calls, but
+  // only while fewer than HostActors::delivery_threads deliveries are running.
   bool is_delivery() const { return requests.front().message != nullptr; }
   RAREGISTRY_FIELDS(host, activation, key, token, first, reload, requests)
 };

@@ -87,10 +87,6 @@ bool LeaveToPeers(const HostedType& type, MessagePage* page) {
   return std::erase_if(page->messages, leaves) > 0;
 }
 
-bool HasFailed(const ActorResult& result) {
-  return !result.ok() && result.status != ActorResult::Status::kSkipped;
-}
-
 }  // namespace
 
 // -------------------------------------------------------------------- taking
@@ -114,9 +110,19 @@ void Deliveries::OnVersion(const CallResult& result, Env* env) {
   }
 }
 
-// An actor that has begun calls meanwhile keeps the thread for its next turn.
 // A delivery behind a running call uses no room, so that slow calls delay no
 // other actor. Nor does one that has run, unless saves are piling up.
+size_t Deliveries::RoomOf(const Intake& intake, raft::Time now) {
+  const size_t without_room =
+      intake.behind_calls + std::min(intake.committing.size(), kTakenActorsMax);
+  const size_t open =
+      intake.open.size() - std::min(intake.open.size(), without_room);
+  const raft::Time recent =
+      now + raft::Duration(-intake.requests.fetch_time().value());
+  return intake.threads.Room(open, recent);
+}
+
+// An actor that has begun calls meanwhile keeps the thread for its next turn.
 void Deliveries::Settle(HostedType* type, const Context& context) {
   Intake& intake = intakes_.at(type->settings.host);
   for (ActivationId id; (id = intake.threads.Grant()) != ActivationId();) {
@@ -128,13 +134,8 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
     intake.requests.PauseForVersion(env.now);
     return AskForVersion(&env);
   }
-  const size_t without_room =
-      intake.behind_calls + std::min(intake.committing.size(), kTakenActorsMax);
-  const size_t open =
-      intake.open.size() - std::min(intake.open.size(), without_room);
-  const raft::Time recent =
-      env.now + raft::Duration(-intake.requests.fetch_time().value());
-  intake.requests.Ask(*type, intake.threads.Room(open, recent), &env);
+  intake.asked_ahead = intake.threads.quick();
+  intake.requests.Ask(*type, RoomOf(intake, env.now), &env);
 }
 
 std::vector<ActivationId> Deliveries::OnDue(
@@ -147,6 +148,9 @@ std::vector<ActivationId> Deliveries::OnDue(
   std::vector<ActivationId> leaving;
   bool useful = false;
   TakeMessages take{type->settings.type};
+  const size_t room = intake.asked_ahead && !intake.threads.quick()
+                          ? RoomOf(intake, env.now)
+                          : kTakenActorsMax;
   for (DueActor& due : *offer) {
     if (take.actors.size() == kTakenActorsMax) break;
     const bool advised = due.advice != DueActor::Advice::kTake;
@@ -160,7 +164,8 @@ std::vector<ActivationId> Deliveries::OnDue(
           HandOverOffered(type, due, context)) {
         leaving.emplace_back(due.holder.local);
       }
-    } else if (due.token == Revision() && intake.failed.erase(due.key) > 0) {
+    } else if ((!advised && take.actors.size() >= room) ||
+               (due.token == Revision() && intake.failed.erase(due.key) > 0)) {
       useful = true;
     } else {
       id = PrepareTaking(*type, due, make_room, context);
@@ -266,10 +271,14 @@ Deliveries::Next Deliveries::OnRead(HostedActor actor, CallResult* result,
   }
   delivery.moves = LeaveToPeers(*actor.type, &*reply->messages);
   for (ActorMessage& message : reply->messages->messages) {
+    delivery.interrupted |= message.crashes() > 0;
     delivery.messages.push_back(
         std::make_shared<const ActorMessage>(std::move(message)));
   }
   Intake& intake = intakes_.at(actor->host);
+  // It may crash this host too, and bring all that the host has fetched ahead
+  // closer to their last runs, which are slow.
+  if (delivery.interrupted) intake.threads.ForgetSpeed();
   intake.check_at = std::min(intake.check_at, context.env.now + kDeliverySweep);
   return Next::kAdvance;
 }
@@ -303,7 +312,12 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
     return false;
   }
   threads.NoteStart(context.env.now);
-  intakes_.at(actor->host).committing.erase(actor->id);
+  Intake& intake = intakes_.at(actor->host);
+  if (threads.HasQueue()) {
+    intake.check_at = std::min(intake.check_at,
+                               context.env.now + DeliveryThreads::kQueueTime);
+  }
+  intake.committing.erase(actor->id);
   delivery.stage = Stage::kRunning;
   delivered_last_.insert(actor->id);
   const HostLoad& load = actor.type->load;
@@ -338,9 +352,17 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
   intake.behind_calls = 0;
   intake.check_at =
       intake.open.empty() ? raft::Time::Never() : now + kDeliverySweep;
+  const bool has_queue = intake.threads.HasQueue();
+  if (has_queue) intake.check_at = now + DeliveryThreads::kQueueTime;
   for (auto next = intake.open.begin(); next != intake.open.end();) {
     const HostedActor actor{context.activations.Find(*next++), type};
     Delivery& delivery = deliveries_.at(actor->id.value());
+    // In the pool, it holds up its actor's calls, and no other host can get it.
+    // A batch reaches the pool only after its turn, so the second check counts.
+    if (has_queue && delivery.stage == Stage::kRunning &&
+        ++delivery.checks == 2) {
+      context.env.Emit(RecallBatch{actor->host, actor->id});
+    }
     if (delivery.stage != Stage::kWaiting) continue;
     const BatchStatus& status = context.batches.status(actor->id);
     if (status.stage == BatchStatus::Stage::kRunning) {
@@ -373,9 +395,16 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
                                    const Context& context) {
   Delivery& delivery = deliveries_.at(actor->id.value());
   delivery.stage = Stage::kWaiting;
-  delivery.since = context.env.now;
-  ThreadsOf(*actor.activation).Release(actor->id);
-  const bool has_run = context.batches.EndRun(actor, *run, context.env.now);
+  const Env& env = context.env;
+  Intake& intake = intakes_.at(actor->host);
+  DeliveryThreads& threads = intake.threads;
+  threads.Release(actor->id);
+  const bool has_run = context.batches.EndRun(actor, *run, env.now);
+  if (std::exchange(delivery.checks, 0) >= 2 && run->recalled) {
+    threads.ForgetSpeed();
+    return Next::kAdvance;
+  }
+  delivery.since = env.now;
   if (run->broken.has_value()) {
     Fail(actor, *run->broken, context);
     return Next::kNothing;
@@ -386,9 +415,14 @@ Deliveries::Next Deliveries::OnRun(HostedActor actor, BatchRun* run,
   }
   int64_t took_us = 0;
   for (const ActorResult& result : run->results) took_us += result.took.value();
-  ThreadsOf(*actor.activation)
-      .NoteRun(raft::Duration(took_us), context.env.now);
-  intakes_.at(actor->host).committing.insert(actor->id);
+  threads.NoteRun(raft::Duration(took_us), env.now);
+  // The time of the handlers omits the start hook.
+  const bool prompt =
+      env.now - context.batches.status(actor->id).last_start <
+      std::max(DeliveryThreads::kQueueTime, intake.requests.fetch_time());
+  threads.NoteSpeed(raft::Duration(took_us), prompt && !delivery.interrupted,
+                    env.Batch(kTakenActorsMax));
+  intake.committing.insert(actor->id);
   delivery.stage = Stage::kSaving;
   delivery.results = std::move(run->results);
   context.batches.QueueSave(actor->id, std::move(run->state));
@@ -405,7 +439,7 @@ MessageChanges Deliveries::ChangesOf(const Activation& actor) const {
   for (size_t i = 0; i < delivery.results.size(); ++i) {
     const ActorResult& result = delivery.results[i];
     const ActorMessageId id = delivery.messages[i]->id;
-    if (HasFailed(result)) {
+    if (result.failed()) {
       changes.failed.push_back({id, full ? "" : StoredError(result.text)});
     }
     if (!result.ok()) continue;
@@ -432,7 +466,7 @@ void Deliveries::NoteResults(HostedActor actor, const Context& context) {
     const ActorMessage& message = *delivery.messages[i];
     ActorResult noted{.took = result.took};
     // Nobody else sees why a message failed.
-    if (HasFailed(result)) {
+    if (result.failed()) {
       noted.status = ActorResult::Status::kThrew;
       noted.text = result.text + " (in message " +
                    std::to_string(message.id.value()) +
@@ -457,7 +491,7 @@ void Deliveries::OnSaved(HostedActor actor, const Context& context) {
   NoteResults(actor, context);
   if (delivery.singly && delivery.messages.size() > 1) {
     const SharedMessage first = delivery.messages.front();
-    const bool failed = HasFailed(delivery.results.front());
+    const bool failed = delivery.results.front().failed();
     AddTimersOf(delivery.results.front(), &delivery.changed_timers);
     std::erase_if(delivery.messages, [&](const SharedMessage& message) {
       return message == first || (failed && message->SharesQueueWith(*first));

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/node_hash_map.h"
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
@@ -99,15 +100,16 @@ class Deliveries {
   struct Intake {
     DeliveryThreads threads;
     WorkRequests requests;
-    std::vector<ActivationId> taking;   // as in the Take; 0: only closes
-    std::set<ActivationId> open;        // the actors that have a delivery
-    std::set<ActivationId> committing;  // of those
+    std::vector<ActivationId> taking;  // as in the Take; 0: only closes
+    std::set<ActivationId> open;       // the actors that have a delivery
+    absl::btree_set<ActivationId> committing;  // of those
     // The keys whose messages have all failed here. The host skips one offer of
     // each, which the leader then makes to another host.
     std::set<std::string> failed;
     size_t behind_calls = 0;  // of those, at the last check
     raft::Time check_at = raft::Time::Never();
-    bool blocked = false;  // its threads were, at the last check
+    bool blocked = false;      // its threads were, at the last check
+    bool asked_ahead = false;  // its last request counted on quick handlers
   };
   enum class Stage : uint8_t {
     kTaking,
@@ -123,6 +125,8 @@ class Deliveries {
     bool singly = false;  // the cluster has refused a batch of it
     bool moves = false;   // it leaves messages to a host that has their methods
     bool overdue = false;  // another host has room, if this one has no thread
+    bool interrupted = false;  // a host has crashed with one of its messages
+    int checks = 0;            // at which its batch may have waited in the pool
     std::vector<SharedMessage> messages;   // that are still taken
     std::set<std::string> changed_timers;  // by calls
     std::vector<ActorResult> results;      // of the first messages
@@ -131,6 +135,7 @@ class Deliveries {
   bool IsAt(const Activation& actor, Stage stage) const {
     return actor.pinned && deliveries_.at(actor.id.value()).stage == stage;
   }
+  static size_t RoomOf(const Intake& intake, raft::Time now);
   // Returns 0 if the host cannot take the actor now.
   ActivationId PrepareTaking(const HostedType& type, const DueActor& due,
                              const std::function<bool()>& make_room,
@@ -145,8 +150,9 @@ class Deliveries {
 
   std::map<ActorHostId, Intake> intakes_;
   absl::node_hash_map<uint64_t, Delivery> deliveries_;  // never iterated
-  std::set<ActivationId> delivered_last_;  // their last batch was of messages
-  raft::Time version_check_at_;            // Never while one is outstanding
+  absl::btree_set<ActivationId>
+      delivered_last_;           // their last batch was of messages
+  raft::Time version_check_at_;  // Never while one is outstanding
 };
 
 }  // namespace raregistry::registry

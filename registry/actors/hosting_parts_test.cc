@@ -142,6 +142,23 @@ TEST(DeliveryThreadsTest, HaveRoomForMoreDeliveriesOnlyIfTheyAreShort) {
   EXPECT_TRUE(threads.IsWaiting(ids[3]));
 }
 
+TEST(DeliveryThreadsTest, QueueAWholeOfferOnlyWhileHandlersAreQuick) {
+  DeliveryThreads threads(2);
+  for (const bool ordinary : {true, false, true}) {
+    EXPECT_FALSE(threads.quick());
+    threads.NoteSpeed(raft::Micros(10), ordinary, /*needed=*/2);
+  }
+  for (uint64_t id = 1; id <= kTakenActorsMax + 1; ++id) {
+    EXPECT_EQ(threads.Acquire(ActivationId(id)), id <= kTakenActorsMax);
+  }
+  EXPECT_EQ(threads.Room(kTakenActorsMax, {}), kTakenActorsMax);
+  EXPECT_EQ(threads.Room(kTakenActorsMax + 1, {}), 0U);
+  threads.Release(ActivationId(1));
+  threads.NoteSpeed(raft::Millis(1), /*ordinary=*/true, /*needed=*/2);
+  EXPECT_EQ(threads.Grant(), ActivationId());
+  EXPECT_EQ(threads.Room(kTakenActorsMax, {}), 0U);
+}
+
 TEST(DeliveryThreadsTest, ADistantHostFetchesAheadWhatItRunsDuringAFetch) {
   DeliveryThreads threads(1);
   const auto at = [](int ms) { return raft::Time() + raft::Millis(ms); };

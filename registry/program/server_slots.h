@@ -10,14 +10,17 @@
 //   - One reserve slot takes only stops, so that blocked servers cannot keep
 //     another server from stopping and releasing its name.
 //   - A job ends after its current step if another one waits, so none starves.
+//   - Urgent jobs begin first, but only `urgent_max` of them run or wait at
+//     once, so that they leave threads for the others.
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
+
+#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
 
 namespace raregistry::registry {
 
@@ -28,8 +31,10 @@ class ServerSlots {
 
   explicit ServerSlots(size_t bound) : bound_(bound) {}
 
-  Job Add() {
-    queued_.insert(++last_job_);
+  void set_urgent_max(size_t jobs) { urgent_max_ = jobs; }
+
+  Job Add(bool urgent = false) {
+    (urgent ? urgent_ : queued_).insert(++last_job_);
     return last_job_;
   }
   // The job's first step is a stop. Ignored if the job has begun.
@@ -37,17 +42,12 @@ class ServerSlots {
     if (queued_.contains(job)) stops_.insert(job);
   }
 
-  // The job begins before the unmarked ones. Ignored if it has begun.
-  void MarkUrgent(Job job) {
-    if (queued_.contains(job)) urgent_.insert(job);
-  }
-
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
     const bool reserve = active_ >= bound_;
-    const std::set<Job>& from = reserve           ? stops_
-                                : urgent_.empty() ? queued_
-                                                  : urgent_;
+    const bool urgent =
+        !reserve && !urgent_.empty() && urgent_begun_ < urgent_max_;
+    const Jobs& from = reserve ? stops_ : urgent ? urgent_ : queued_;
     if (from.empty() || (reserve && active_in_reserve_ > 0)) {
       return std::nullopt;
     }
@@ -55,7 +55,8 @@ class ServerSlots {
     queued_.erase(job);
     stops_.erase(job);
     urgent_.erase(job);
-    in_reserve_.emplace(job, reserve);
+    begun_.emplace(job, Begun{reserve, urgent});
+    if (urgent) ++urgent_begun_;
     ++CountOf(job);
     return job;
   }
@@ -64,28 +65,39 @@ class ServerSlots {
   void Wait(Job job) { --CountOf(job); }
   void Resume(Job job) { ++CountOf(job); }
   bool MustYield(Job job) const {
-    return in_reserve_.at(job) || active_ > bound_ || !queued_.empty();
+    return begun_.at(job).in_reserve || active_ > bound_ ||
+           size() > begun_.size();
   }
   void Finish(Job job) {
     --CountOf(job);
-    in_reserve_.erase(job);
+    if (begun_.extract(job).mapped().urgent) --urgent_begun_;
   }
 
   size_t bound() const { return bound_; }
   // The jobs that have not finished.
-  size_t size() const { return queued_.size() + in_reserve_.size(); }
+  size_t size() const {
+    return queued_.size() + urgent_.size() + begun_.size();
+  }
 
  private:
+  using Jobs = absl::btree_set<Job>;
+  struct Begun {
+    bool in_reserve = false;
+    bool urgent = false;
+  };
+
   size_t& CountOf(Job job) {
-    return in_reserve_.at(job) ? active_in_reserve_ : active_;
+    return begun_.at(job).in_reserve ? active_in_reserve_ : active_;
   }
 
   size_t bound_;
   Job last_job_ = 0;
-  std::set<Job> queued_;
-  std::set<Job> stops_;             // of those queued
-  std::set<Job> urgent_;            // likewise
-  std::map<Job, bool> in_reserve_;  // of each job that has begun
+  Jobs queued_;
+  Jobs stops_;   // of those queued
+  Jobs urgent_;  // a separate queue
+  absl::flat_hash_map<Job, Begun> begun_;
+  size_t urgent_max_ = SIZE_MAX;
+  size_t urgent_begun_ = 0;
   size_t active_ = 0;
   size_t active_in_reserve_ = 0;
 };

@@ -112,5 +112,21 @@ TEST(ServerSlotsTest, KeepsTheBoundAndTheOrderAndFinishesEveryJob) {
   EXPECT_GT(begun_in_reserve, 200u);
 }
 
+TEST(ServerSlotsTest, UrgentJobsBeginFirstButKeepToTheirShare) {
+  ServerSlots slots(3);
+  slots.set_urgent_max(1);
+  const ServerSlots::Job ordinary = slots.Add();
+  const ServerSlots::Job first = slots.Add(/*urgent=*/true);
+  const ServerSlots::Job second = slots.Add(/*urgent=*/true);
+  EXPECT_EQ(slots.Next(), first);
+  EXPECT_EQ(slots.Next(), ordinary);
+  slots.Wait(first);
+  EXPECT_FALSE(slots.Next().has_value());
+  EXPECT_EQ(slots.size(), 3U);
+  slots.Resume(first);
+  slots.Finish(first);
+  EXPECT_EQ(slots.Next(), second);
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -499,6 +499,8 @@ BUGS = [
     _bug("messages/refused_delivery_stays_open", "//registry/actors:deliveries.cc", "never_lost"),
     _bug("messages/requests_take_no_memory", "//registry/state:message_store.cc",
          "memory_is_counted"),
+    _bug("messages/queued_delivery_not_recalled", "//registry/actors:deliveries.cc",
+         test = "QuickMessages"),
     _bug("messages/retries_first", "//registry/node:due_requests.cc", test = "Isolation"),
     _bug("messages/retry_changes_due", "//registry/state:mailboxes.cc", "no_drift"),
     _bug("messages/refused_send_repeated", "//registry/program:pending_sends.cc",

@@ -165,6 +165,17 @@ registry::HandlersSeen HandlerThreads::Inspect(
   return seen;
 }
 
+bool HandlerThreads::HasThreadFor(const registry::RunBatch& batch) const {
+  const registry::HandlersSeen seen = Inspect(batch.host);
+  const size_t deliveries =
+      std::ranges::count_if(seen.running, [this](const auto& one) {
+        return activations_.at(one.activation).delivers;
+      });
+  return seen.has_free_thread &&
+         (!batch.is_delivery() ||
+          deliveries < delivery_threads_.at(batch.host));
+}
+
 raft::Time HandlerThreads::NextFreeThread(registry::ActorHostId host) const {
   for (const auto& [end, job] : jobs_) {
     const auto* run = std::get_if<registry::BatchRun>(&job);
@@ -181,12 +192,13 @@ void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
     jobs_.erase(jobs_.begin());
     thread_clock_ = now;
     if (const auto* batch = std::get_if<registry::RunBatch>(&job)) {
-      if (!Inspect(batch->host).has_free_thread) {
+      if (!HasThreadFor(*batch)) {
         const raft::Time retry = NextFreeThread(batch->host);
         jobs_.emplace(retry, std::move(job));
         continue;
       }
       activations_.at(batch->activation).since = now;
+      activations_.at(batch->activation).delivers = batch->is_delivery();
       registry::BatchRun run =
           ExecuteBatch(*batch, activations_.at(batch->activation).object.get());
       if (!crashed_) MaybeCall(*batch);

@@ -31,6 +31,9 @@ class HandlerThreads {
   HandlerThreads(HostingContext* context, Draws draws, NestedCall call);
   ~HandlerThreads();
 
+  void OnHost(const registry::HostActors& host) {
+    delivery_threads_[host.host] = host.delivery_threads;
+  }
   void Add(registry::RunBatch batch, raft::Time now);
   void Add(registry::RunStop stop, raft::Time now);
   void OnSession(const registry::SessionSeen& seen) {
@@ -58,6 +61,7 @@ class HandlerThreads {
     registry::ActorHostId host;
     std::unique_ptr<Object> object;
     bool busy = false;
+    bool delivers = false;  // its latest batch is of messages
     raft::Time since = {};  // of the batch that has a thread
     uint64_t awaited = 0;   // the nested call that blocks this thread
   };
@@ -67,6 +71,7 @@ class HandlerThreads {
   void Schedule(registry::ActivationId id, Job job, raft::Time now);
   void MaybeCall(const registry::RunBatch& batch);
   raft::Duration DrawDuration();
+  bool HasThreadFor(const registry::RunBatch& batch) const;
   raft::Time NextFreeThread(registry::ActorHostId host) const;
   void Fail(registry::ActivationId id, const std::string& text);
 
@@ -77,6 +82,7 @@ class HandlerThreads {
   const bool cannot_start_ = draws_.Chance(50'000);
   const bool has_new_method_ = draws_.Chance(500'000);
   std::map<registry::ActivationId, Activation> activations_;
+  std::map<registry::ActorHostId, size_t> delivery_threads_;
   std::multimap<raft::Time, Job> jobs_;
   raft::Time thread_clock_;      // as the running job sees it
   registry::SessionSeen lease_;  // of volatile actors

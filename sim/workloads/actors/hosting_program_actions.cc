@@ -126,6 +126,7 @@ void HostingProgram::UpdateHosts() {
         event.delivery_threads = 0;
       }
     }
+    run_.threads->OnHost(event);
     run_.link->Do(std::move(event));
   }
 }

@@ -1,5 +1,6 @@
 #include "sim/workloads/actors/message_script.h"
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <utility>
@@ -99,6 +100,7 @@ class MessageScript::Program : public SimulatedClient {
     registry::ActorHostId host;
     raft::Time since;
     registry::BatchRun run;
+    bool is_delivery = false;
   };
 
   std::string Address() const { return "c" + std::to_string(process_) + ":1"; }
@@ -144,9 +146,13 @@ class MessageScript::Program : public SimulatedClient {
       link_->Do(std::move(running_.extract(running_.begin()).mapped().run));
     }
     link_->OnTurnEnd();
-    for (; running_.size() < threads_ && !waiting_.empty();
-         waiting_.pop_front()) {
-      const registry::RunBatch& batch = waiting_.front();
+    for (auto next = waiting_.begin();
+         running_.size() < threads_ && next != waiting_.end();) {
+      const registry::RunBatch& batch = *next;
+      if (batch.is_delivery() && DeliveriesOf(batch.host) >= threads_ / 2) {
+        ++next;
+        continue;
+      }
       Object object;
       object.program = this;
       object.actor = {number_,
@@ -154,13 +160,20 @@ class MessageScript::Program : public SimulatedClient {
                       batch.key};
       object.clock = time();
       registry::BatchRun run = ExecuteBatch(batch, &object);
-      running_.emplace(object.clock,
-                       Running{batch.host, time(), std::move(run)});
+      running_.emplace(object.clock, Running{batch.host, time(), std::move(run),
+                                             batch.is_delivery()});
+      next = waiting_.erase(next);
     }
     if (std::exchange(crashed_, false)) return Crash();
     turns_.SetDeadline(std::min(
         link_->NextDeadline(),
         running_.empty() ? raft::Time::Never() : running_.begin()->first));
+  }
+
+  size_t DeliveriesOf(registry::ActorHostId host) const {
+    return std::ranges::count_if(running_, [host](const auto& one) {
+      return one.second.host == host && one.second.is_delivery;
+    });
   }
 
   bool EmbedsNode() const {
@@ -245,6 +258,9 @@ class MessageScript::Workload : public ProgramWorkload {
     if (const auto* send =
             std::get_if<registry::SendToActor>(&command->operation)) {
       requests_[registry::MessageIdAt(reply.revision, 0)] = send->request;
+    }
+    if (std::holds_alternative<registry::TakeMessages>(command->operation)) {
+      ++script->takes;
     }
     const auto* save = std::get_if<registry::SaveRecord>(&command->operation);
     if (save == nullptr) return;

@@ -69,6 +69,7 @@ class MessageScript {
   // The results.
   std::vector<Effect> effects;
   std::map<registry::Error, int> sends;
+  int takes = 0;
 
  private:
   class Program;
