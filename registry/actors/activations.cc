@@ -10,9 +10,9 @@ namespace {
 using Phase = Activation::Phase;
 
 // More registrations or releases at once would delay the saves of active
-// actors. At a distance, these two grow with the client's pipeline.
-constexpr size_t kRegisteringMax = 48;
-constexpr size_t kReleasingMax = 48;
+// actors. Together they leave a quarter of a nearby client's 512 commands.
+constexpr size_t kRegisteringMax = 192;
+constexpr size_t kReleasingMax = 192;
 // A drain pauses while so many actors wait for their stop hook or their
 // release.
 constexpr size_t kDrainWindow = 128;
@@ -77,7 +77,7 @@ void Activations::Join(Activation* actor, const CallTicket& ticket,
 
 void Activations::SendRegistrations(Env* env) {
   while (!to_register_.empty() &&
-         registering_ < env->Batch(kRegisteringMax) * env->sessions.pipeline) {
+         registering_ < env->InFlight(kRegisteringMax)) {
     Activation* actor = Find(to_register_.front());
     to_register_.pop_front();
     if (actor == nullptr) continue;
@@ -322,8 +322,7 @@ void Activations::ReleaseOrphan(const Pid& process, Env* env) {
 
 // The names of a session that has ended need no command.
 void Activations::SendReleases(Env* env) {
-  while (!to_release_.empty() &&
-         releasing_ < env->Batch(kReleasingMax) * env->sessions.pipeline) {
+  while (!to_release_.empty() && releasing_ < env->InFlight(kReleasingMax)) {
     Activation* actor = Find(to_release_.front());
     to_release_.pop_front();
     if (actor == nullptr || std::exchange(actor->release_sent, true)) continue;

@@ -438,7 +438,7 @@ TEST_F(ActorsTest, ActorServesUntilTheDrainReachesIt) {
     Answers();
   }
   hosting_.Drain(ActorHostId(1));
-  EXPECT_EQ(Take<ClusterRequest>().size(), 48u);
+  EXPECT_EQ(Take<ClusterRequest>().size(), 192u);
   EXPECT_FALSE(hosting_.HasStopped(ActorHostId(1)));
   Receive(1, 1);
   RunAndSave(CommandReply{});

@@ -97,7 +97,7 @@ TEST_F(LargeHostTest, ACalledActorIsReleasedFirstAndEveryActorOnce) {
   env_.sessions.pipeline = 15;
   LoseLease();
   std::vector<ClusterRequest> releases = RunStopHooks();
-  EXPECT_EQ(releases.size(), 720U);
+  EXPECT_EQ(releases.size(), 768U);
   Call(kActors);
   for (size_t i = 0; i < releases.size(); ++i) {
     hosting_.OnResponse({releases[i].tag, CommandReply{}}, &env_);
@@ -106,7 +106,7 @@ TEST_F(LargeHostTest, ACalledActorIsReleasedFirstAndEveryActorOnce) {
     }
   }
   ASSERT_EQ(releases.size(), kActors);
-  EXPECT_EQ(releases[720].tag.id, ProcessOf(kActors).local);
+  EXPECT_EQ(releases[768].tag.id, ProcessOf(kActors).local);
   EXPECT_TRUE(hosting_.activations().keys(kHost).empty());
 }
 
