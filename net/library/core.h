@@ -85,7 +85,7 @@ class Core {
   Answer Call(const NameText& name, std::string_view text, int64_t timeout_ms,
               const ActorMethod& method = {});
   // `then` is called once, on another thread.
-  void CallThen(const NameText& name, std::string_view text, int64_t timeout_ms,
+  void CallThen(NameText name, std::string_view text, int64_t timeout_ms,
                 Each then, const ActorMethod& method = {});
   // Does not wait, so it returns only the errors that are known immediately.
   Answer Send(const NameText& name, std::string_view text);

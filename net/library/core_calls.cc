@@ -115,10 +115,9 @@ raft::Time Core::DeadlineOfWait(int64_t timeout_ms) const {
 }
 
 Answer Core::CheckCall(const NameText& name, std::string_view text) const {
-  Answer wrong = invalid_;
-  if (wrong.code == Code::kOk) wrong = CheckName(name);
-  if (wrong.code == Code::kOk) wrong = CheckMessage(name, text);
-  return wrong;
+  if (invalid_.code != Code::kOk) return invalid_;
+  if (Answer wrong = CheckName(name); wrong.code != Code::kOk) return wrong;
+  return CheckMessage(name, text);
 }
 
 bool Core::StartCall(const NameText& name, std::string_view text,
@@ -162,35 +161,33 @@ Answer Core::Call(const NameText& name, std::string_view text,
   return OfAnyCall(name, method, waiter->Wait());
 }
 
-void Core::CallThen(const NameText& name, std::string_view text,
-                    int64_t timeout_ms, Each then, const ActorMethod& method) {
+void Core::CallThen(NameText name, std::string_view text, int64_t timeout_ms,
+                    Each then, const ActorMethod& method) {
   struct Following {
     NameText name;
     ActorMethod method;
     Each then;
     Answer answer;
+
+    // Is called exactly once. The callback's thread deletes this object, so
+    // that closures hold only pointers, and need no allocation.
+    void Finish(Core* core, Answer&& result) {
+      answer = std::move(result);
+      core->RunCallback([this, core] {
+        const std::unique_ptr<Following> owned(this);
+        core->Complete("CallThen", name, answer, then);
+      });
+    }
   };
-  const auto following = std::make_shared<Following>(
-      Following{name, method, std::move(then), CheckCall(name, text)});
-  const auto finish = [this](const std::shared_ptr<Following>& call) {
-    RunCallback([this, call] {
-      // As in RunCallback, what the function has captured ends here.
-      const Each function = std::move(call->then);
-      Complete("CallThen", call->name, call->answer, function);
-    });
+  Answer wrong = CheckCall(name, text);
+  auto* call = new Following{std::move(name), method, std::move(then)};
+  if (wrong.code != Code::kOk) return call->Finish(this, std::move(wrong));
+  const auto told = [this, call](const MessageDone& done) {
+    call->Finish(this, OfAnyCall(call->name, call->method, done));
   };
-  if (following->answer.code != Code::kOk) return finish(following);
-  if (!StartCall(
-          name, text, DeadlineAfter(timeout_ms), CallerDoes::kGoOn,
-          std::nullopt,
-          [following, finish](const MessageDone& done) {
-            following->answer =
-                OfAnyCall(following->name, following->method, done);
-            finish(following);
-          },
-          method)) {
-    following->answer = TheClientHasEnded();
-    finish(following);
+  if (!StartCall(call->name, text, DeadlineAfter(timeout_ms), CallerDoes::kGoOn,
+                 std::nullopt, told, method)) {
+    call->Finish(this, TheClientHasEnded());
   }
 }
 

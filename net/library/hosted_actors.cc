@@ -27,7 +27,7 @@ thread_local registry::Pid running_actor;
 // Reports its completion exactly once, even if no thread could run it.
 class HostedActors::Task {
  public:
-  Task(std::shared_ptr<HostedActors> host, Work work, Lease lease)
+  Task(std::shared_ptr<HostedActors> host, Work&& work, Lease lease)
       : host_(std::move(host)),
         activation_(std::visit([](auto& one) { return one.activation; }, work)),
         work_(std::move(work)),
@@ -111,8 +111,8 @@ void HostedActors::Add(Work work, Lease lease) {
     prune_at_ = 2 * tasks_.size() + 1;
   }
   tasks_.push_back(task);
-  added_.push_back(
-      {[task = std::move(task)] { task->Run(); }, is_stop, is_delivery});
+  added_.push_back({[run = task.get()] { run->Run(); }, is_stop, is_delivery,
+                    std::move(task)});
 }
 
 void HostedActors::HandOver() {

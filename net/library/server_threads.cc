@@ -64,7 +64,7 @@ ServerThreads::Job ServerThreads::Queue(std::function<void()> work,
   if (drained_) return 0;
   const Job job = slots_.Add();
   if (is_stop) slots_.MarkStop(job);
-  work_.emplace(job, std::move(work));
+  work_.emplace(job, NewJob{std::move(work)});
   Dispatch();
   return work_.contains(job) ? job : 0;
 }
@@ -76,7 +76,7 @@ void ServerThreads::QueueAll(std::vector<NewJob> all) {
   for (NewJob& one : all) {
     const Job job = slots_.Add(one.is_urgent);
     if (one.is_stop) slots_.MarkStop(job);
-    work_.emplace(job, std::move(one.work));
+    work_.emplace(job, std::move(one));
   }
   Dispatch(/*is_short=*/all.size() > 1 && waiting_ == 0);
 }
@@ -105,11 +105,11 @@ void ServerThreads::Dispatch(bool is_short) {
 void ServerThreads::RunFrom(Job first) {
   std::unique_lock<std::mutex> lock(mutex_);
   for (Job job = first; job != 0; job = slots_.Next().value_or(0)) {
-    std::function<void()> work = std::move(work_.extract(job).mapped());
+    NewJob taken = std::move(work_.extract(job).mapped());
     lock.unlock();
     current_job = {.owner = this, .job = job};
-    work();
-    work = nullptr;
+    taken.work();
+    taken = {};
     current_job = {};
     lock.lock();
     slots_.Finish(job);

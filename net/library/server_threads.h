@@ -8,11 +8,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "net/library/threads.h"
 #include "registry/program/server_slots.h"
 
@@ -28,6 +28,8 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
     std::function<void()> work;
     bool is_stop = false;
     bool is_urgent = false;
+    // Lives as long as `work`, which would allocate if it captured this.
+    std::shared_ptr<void> data = nullptr;
   };
 
   // `threads` is used until Drain returns. A `bound` of 0 means no limit.
@@ -73,7 +75,7 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
   std::mutex mutex_;
   std::condition_variable finished_;  // signaled when a job finishes
   registry::ServerSlots slots_;
-  std::map<Job, std::function<void()>> work_;  // that no thread has taken
+  absl::flat_hash_map<Job, NewJob> work_;  // that no thread has taken
   size_t waiting_ = 0;
   bool drained_ = false;
 };

@@ -437,9 +437,12 @@ void ActorCalls::Expire(uint64_t number, Env* env) {
 void ActorCalls::OnTick(Env* env) {
   std::vector<RouteId> changed;
   const raft::Time before = std::exchange(last_tick_, env->now);
+  std::pair<raft::Time, uint64_t> due;
   for (auto next = deadlines_.begin();
-       next != deadlines_.end() && next->first <= env->now;) {
-    const auto [deadline, number] = *next++;
+       next != deadlines_.end() && next->first <= env->now;
+       next = deadlines_.upper_bound(due)) {
+    due = *next;
+    const auto [deadline, number] = due;
     // A program that was suspended first reads the responses in its sockets.
     const bool overslept =
         deadline > before && env->now - deadline >= kOverslept;
@@ -461,8 +464,8 @@ void ActorCalls::OnTick(Env* env) {
     pauses_.erase(pauses_.begin());
   }
   // The response to a ping may wait in a socket too.
-  const raft::Time due = links_.NextDeadline();
-  if (due > before && due <= env->now && env->now - due >= kOverslept) return;
+  const raft::Time at = links_.NextDeadline();
+  if (at > before && at <= env->now && env->now - at >= kOverslept) return;
   const HostLinks::Findings findings = links_.OnTick(env);
   for (const std::string& address : findings.to_check) CheckLink(address, env);
   for (const std::string& address : findings.lost) {

@@ -26,6 +26,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "registry/actors/actor_environment.h"
 #include "registry/actors/call_slots.h"
 #include "registry/actors/host_links.h"
@@ -230,8 +232,8 @@ class ActorCalls {
   Sequence last_sequence_;
   size_t bytes_ = 0;
   std::map<uint64_t, Call> calls_;
-  std::set<std::pair<raft::Time, uint64_t>> deadlines_;
-  std::map<uint64_t, Attempt> attempts_;
+  absl::btree_set<std::pair<raft::Time, uint64_t>> deadlines_;
+  absl::btree_map<uint64_t, Attempt> attempts_;
   std::map<RouteId, Route> routes_;
   RouteId eviction_cursor_;
   std::map<std::string, Type> types_;

@@ -12,7 +12,7 @@ void ActorEnvironment::Read(RequestTag tag, ReadOperation read,
 }
 
 void ActorEnvironment::Write(RequestTag tag, uint32_t session,
-                             Operation command, raft::Time deadline) {
+                             Operation&& command, raft::Time deadline) {
   Emit(ClusterRequest{tag, std::move(command), deadline, session});
 }
 

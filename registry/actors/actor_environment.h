@@ -37,7 +37,7 @@ struct ActorEnvironment {
   void Emit(ActorEffect&& effect);
   void Read(RequestTag tag, ReadOperation read,
             raft::Duration timeout = kRequestTimeout);
-  void Write(RequestTag tag, uint32_t session, Operation command,
+  void Write(RequestTag tag, uint32_t session, Operation&& command,
              raft::Time deadline = raft::Time::Never());
   void Answer(const CallTicket& ticket, CallOutcome outcome,
               std::string text = {});

@@ -58,9 +58,8 @@ ActivationId Batches::NextDeferred(const HostedType& type) {
 
 // Handlers that wait for one hung actor would otherwise keep all other actors
 // from starting. More calls of their methods would only wait too.
-const std::list<ActivationId>* Batches::OnHandlersSeen(const HostedType& type,
-                                                       const HandlersSeen& seen,
-                                                       raft::Time now) {
+const std::deque<ActivationId>* Batches::OnHandlersSeen(
+    const HostedType& type, const HandlersSeen& seen, raft::Time now) {
   Host& host = hosts_.at(seen.host);
   host.blocking.clear();
   if (!seen.has_free_thread || host.running < type.settings.batches_max) {

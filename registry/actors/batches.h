@@ -12,12 +12,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <list>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/node_hash_map.h"
 #include "registry/actors/hosted_actor.h"
 
@@ -46,9 +47,9 @@ class Batches {
   // Returns a deferred actor whose turn it is, or 0.
   ActivationId NextDeferred(const HostedType& type);
   // Returns the deferred actors, if they may now pass blocked handlers.
-  const std::list<ActivationId>* OnHandlersSeen(const HostedType& type,
-                                                const HandlersSeen& seen,
-                                                raft::Time now);
+  const std::deque<ActivationId>* OnHandlersSeen(const HostedType& type,
+                                                 const HandlersSeen& seen,
+                                                 raft::Time now);
 
   // The caller adds the requests, and emits the result.
   RunBatch BeginRun(HostedActor actor, Env* env);
@@ -86,9 +87,9 @@ class Batches {
  private:
   struct Host {
     size_t objects = 0;
-    size_t running = 0;                // outstanding RunBatch effects
-    size_t stopping = 0;               // outstanding RunStop effects
-    std::list<ActivationId> deferred;  // because of batches_max
+    size_t running = 0;                 // outstanding RunBatch effects
+    size_t stopping = 0;                // outstanding RunStop effects
+    std::deque<ActivationId> deferred;  // because of batches_max
     // The methods whose waiting handlers use up batches_max.
     std::set<size_t> blocking;
   };
@@ -105,8 +106,9 @@ class Batches {
 
   std::map<ActorHostId, Host> hosts_;
   absl::node_hash_map<uint64_t, Object> objects_;
-  std::list<ActivationId> to_save_;
-  std::map<ActivationId, size_t> saves_;  // the size of each outstanding save
+  std::deque<ActivationId> to_save_;
+  absl::btree_map<ActivationId, size_t>
+      saves_;  // the size of each outstanding save
   size_t save_bytes_ = 0;
 };
 

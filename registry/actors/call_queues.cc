@@ -11,6 +11,7 @@ namespace {
 constexpr size_t kRefusalsMax = 4096;
 // A check visits the whole queue, so checks must not be frequent.
 constexpr raft::Duration kQueueCheckInterval = raft::Millis(20);
+constexpr size_t kSpareRequestsMax = 1024;
 
 bool IsWellFormed(const ActorHeader& header) {
   return !header.method.empty() && header.method.size() <= kMethodBytesMax &&
@@ -63,7 +64,9 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
     CheckBy(actor->id, &calls, request.LatestStart(load, env->now));
     load.NoteQueued(method);
     queued_bytes_ += bytes;
-    calls.queue.push_back(std::move(request));
+    if (spare_.empty()) spare_.emplace_back();
+    calls.queue.splice(calls.queue.end(), spare_, spare_.begin());
+    calls.queue.back() = std::move(request);
     calls.nested |= header.nested;
   }
   return true;
@@ -345,7 +348,9 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
   actor.type->load.NoteEnded(request->method, outcome,
                              env->now - request->arrived);
   env->Answer(request->ticket, outcome, std::move(text));
-  list->erase(request);
+  const Request ended = std::move(*request);  // frees its payloads
+  spare_.splice(spare_.begin(), *list, request);
+  if (spare_.size() > kSpareRequestsMax) spare_.pop_back();
 }
 
 std::set<ActivationId> CallQueues::OnCongestion(CallerCongested change) {

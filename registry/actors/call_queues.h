@@ -121,6 +121,7 @@ class CallQueues {
   std::set<std::pair<raft::Time, ActivationId>> checks_;
   // The actors that have requests from each congested connection.
   std::map<ConnectionId, std::set<ActivationId>> congested_;
+  Requests spare_;  // empty nodes for the next calls
   size_t queued_bytes_ = 0;
 };
 

@@ -8,10 +8,10 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "registry/actors/actor_environment.h"
 
 namespace raregistry::registry {
@@ -70,7 +70,7 @@ class HostLinks {
         0;  // recent time inside responses, less that between them
     std::optional<raft::Time> advanced_at;
     RouteId checked;
-    std::set<RouteId> routes;
+    absl::btree_set<RouteId> routes;
   };
 
   void DialOrPing(const std::string& address, Link* link,

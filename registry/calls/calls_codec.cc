@@ -2,11 +2,25 @@
 
 #include <utility>
 
+#include "google/protobuf/arena.h"
 #include "raft/base/digest.h"
 #include "raregistry/registry/calls/calls.pb.h"
 
 namespace raregistry::registry {
 namespace {
+
+// Keeps a message and its parts off the heap.
+class StackArena {
+ public:
+  template <typename Wire>
+  Wire& New() {
+    return *Wire::default_instance().New(&arena_);
+  }
+
+ private:
+  alignas(8) char block_[1024];
+  google::protobuf::Arena arena_{block_, sizeof block_};
+};
 
 template <typename Wire>
 bool Parse(std::string_view bytes, Wire* in) {
@@ -33,12 +47,13 @@ std::string EncodeCallsHello(const CallsHello& hello) {
   return out.SerializeAsString();
 }
 
-std::string EncodeCallRequest(const CallRequest& request) {
-  wire::CallRequest out;
+std::string EncodeCallRequest(CallRequest request, std::string buffer) {
+  StackArena arena;
+  auto& out = arena.New<wire::CallRequest>();
   out.set_id(request.id);
   out.set_session(request.process.session.value());
   out.set_process(request.process.local);
-  out.set_text(request.text);
+  out.set_text(std::move(request.text));
   out.set_timeout_us(request.timeout.value());
   if (request.actor.has_value()) {
     const ActorHeader& header = *request.actor;
@@ -59,14 +74,16 @@ std::string EncodeCallRequest(const CallRequest& request) {
       actor->set_wait_us(header.poll->wait.value());
     }
   }
-  return out.SerializeAsString();
+  out.SerializeToString(&buffer);
+  return buffer;
 }
 
-std::string EncodeCallResponse(const CallResponse& response) {
-  wire::CallResponse out;
+std::string EncodeCallResponse(CallResponse response) {
+  StackArena arena;
+  auto& out = arena.New<wire::CallResponse>();
   out.set_id(response.id);
   out.set_outcome(static_cast<uint32_t>(response.outcome));
-  out.set_text(response.text);
+  out.set_text(std::move(response.text));
   return out.SerializeAsString();
 }
 
@@ -85,7 +102,8 @@ bool DecodeCallsHello(std::string_view bytes, CallsHello* hello) {
 }
 
 bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
-  wire::CallRequest in;
+  StackArena arena;
+  auto& in = arena.New<wire::CallRequest>();
   if (!Parse(bytes, &in)) return false;
   request->id = in.id();
   request->process = {.session = SessionId(in.session()),
@@ -113,7 +131,8 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
 }
 
 bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
-  wire::CallResponse in;
+  StackArena arena;
+  auto& in = arena.New<wire::CallResponse>();
   if (!Parse(bytes, &in) ||
       in.outcome() < static_cast<uint32_t>(CallOutcome::kReplied) ||
       in.outcome() > static_cast<uint32_t>(CallOutcome::kUnchanged)) {

@@ -130,8 +130,9 @@ struct CallResponse {
 };
 
 std::string EncodeCallsHello(const CallsHello& hello);
-std::string EncodeCallRequest(const CallRequest& request);
-std::string EncodeCallResponse(const CallResponse& response);
+// The result reuses the memory of `buffer`.
+std::string EncodeCallRequest(CallRequest request, std::string buffer = {});
+std::string EncodeCallResponse(CallResponse response);
 
 // These return false for invalid bytes, after which the connection should be
 // closed. They never crash, whatever the input.

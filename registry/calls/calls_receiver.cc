@@ -179,10 +179,10 @@ void CallsReceiver::Answer(const CallTicket& ticket, CallOutcome outcome,
           {.id = ticket.id, .outcome = outcome, .text = std::move(text)});
 }
 
-void CallsReceiver::Respond(Connection* connection,
-                            const CallResponse& response) {
-  const std::string payload = EncodeCallResponse(response);
-  if (response.id == kProgressId || response.id == kCallerProbeId) {
+void CallsReceiver::Respond(Connection* connection, CallResponse&& response) {
+  const uint64_t id = response.id;
+  const std::string payload = EncodeCallResponse(std::move(response));
+  if (id == kProgressId || id == kCallerProbeId) {
     connection->stream.AddUrgent(raft::FrameType::kClientResponse, payload);
   } else {
     connection->stream.Add(raft::FrameType::kClientResponse, payload);

@@ -130,7 +130,7 @@ class CallsReceiver : public TransportHandler {
   bool OnHello(ConnectionId id, Connection* connection,
                std::string_view payload);
   void Close(ConnectionId id);
-  void Respond(Connection* connection, const CallResponse& response);
+  void Respond(Connection* connection, CallResponse&& response);
 
   Transport* const transport_;
   const Received received_;

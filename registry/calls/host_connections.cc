@@ -38,10 +38,11 @@ void HostConnections::Perform(SendMessage send) {
                       .timeout = send.timeout});
 }
 
-void HostConnections::Send(const std::string& address,
-                           const CallRequest& request) {
-  OutputOf(by_address_.at(address))
-      .Add(raft::FrameType::kClientRequest, EncodeCallRequest(request));
+void HostConnections::Send(const std::string& address, CallRequest request) {
+  const ConnectionId id = by_address_.at(address);
+  std::string& payload = connections_.at(id)->payload;
+  payload = EncodeCallRequest(std::move(request), std::move(payload));
+  OutputOf(id).Add(raft::FrameType::kClientRequest, payload);
 }
 
 PacedStream& HostConnections::OutputOf(ConnectionId id) {
@@ -93,7 +94,7 @@ void HostConnections::OnBytes(ConnectionId id, std::string_view bytes) {
 
 bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
   Connection& connection = *connections_.at(id);
-  const std::string address = connection.address;
+  std::string address = connection.address;
   if (!connection.hello_received) {
     CallsHello hello;
     if (frame.type != raft::FrameType::kHello ||
@@ -132,7 +133,7 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
     happened_(HostClosed{.address = address, .nothing_begun = true});
     return true;
   }
-  happened_(MessageAnswered{.address = address,
+  happened_(MessageAnswered{.address = std::move(address),
                             .message = MessageId(response.id),
                             .outcome = response.outcome,
                             .text = std::move(response.text)});
@@ -153,6 +154,7 @@ void HostConnections::OnTurnEnd() {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     found->second->has_output = false;
+    std::string().swap(found->second->payload);
     std::string batch = found->second->stream.Take(now_);
     if (!batch.empty()) transport_->Send(id, std::move(batch));
   }

@@ -38,7 +38,7 @@ class HostConnections {
   void Perform(const OpenHost& open);
   void Perform(const CloseHost& close);
   void Perform(SendMessage send);
-  void Send(const std::string& address, const CallRequest& request);
+  void Send(const std::string& address, CallRequest request);
 
   // The program exits, so its last messages matter more than its lease.
   void StopPacing();
@@ -62,6 +62,7 @@ class HostConnections {
     bool hello_received = false;
     raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
     PacedStream stream;
+    std::string payload;      // the memory that the requests of a turn share
     bool has_output = false;  // it is in `with_output_`
   };
 

@@ -140,12 +140,12 @@ class Program {
   void OnEvent(DrainActors event, ProgramEffects* effects);
   void OnEvent(Subscribe event, ProgramEffects* effects);
   void OnEvent(Unsubscribe event, ProgramEffects* effects);
-  void OnEvent(BatchRun event, ProgramEffects* effects);
+  void OnEvent(BatchRun&& event, ProgramEffects* effects);
   void OnEvent(StopRun event, ProgramEffects* effects);
   void OnEvent(HandlersSeen event, ProgramEffects* effects);
   void OnEvent(CallerCongested event, ProgramEffects* effects);
-  void OnEvent(ActorRequestReceived event, ProgramEffects* effects);
-  void OnEvent(ActorLinkEvent event, ProgramEffects* effects);
+  void OnEvent(ActorRequestReceived&& event, ProgramEffects* effects);
+  void OnEvent(ActorLinkEvent&& event, ProgramEffects* effects);
   void OnEvent(SaveOwnRecord event, ProgramEffects* effects);
   void OnEvent(StoreMessage event, ProgramEffects* effects);
   void StartSend(StoreMessage store, ProgramEffects* effects);

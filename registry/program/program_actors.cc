@@ -100,7 +100,7 @@ void Program::OnEvent(Unsubscribe event, ProgramEffects* effects) {
 void Program::OnEvent(DrainActors event, ProgramEffects* effects) {
   ToActors(event, effects);
 }
-void Program::OnEvent(BatchRun event, ProgramEffects* effects) {
+void Program::OnEvent(BatchRun&& event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 void Program::OnEvent(StopRun event, ProgramEffects* effects) {
@@ -112,11 +112,11 @@ void Program::OnEvent(HandlersSeen event, ProgramEffects* effects) {
 void Program::OnEvent(CallerCongested event, ProgramEffects* effects) {
   ToActors(event, effects);
 }
-void Program::OnEvent(ActorLinkEvent event, ProgramEffects* effects) {
+void Program::OnEvent(ActorLinkEvent&& event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 
-void Program::OnEvent(ActorRequestReceived event, ProgramEffects* effects) {
+void Program::OnEvent(ActorRequestReceived&& event, ProgramEffects* effects) {
   if (!actors_.has_value() || stage_ >= Stage::kLeaves) {
     effects->push_back(AnswerMessage{event.ticket, CallOutcome::kNoProcess});
     return;

@@ -124,8 +124,8 @@ void ProgramLink::Perform(ProgramEffect* effect) {
     hosts_.Perform(*dial);
   } else if (const auto* hang = std::get_if<CloseHost>(effect)) {
     hosts_.Perform(*hang);
-  } else if (const auto* call = std::get_if<SendActorRequest>(effect)) {
-    ConnectionsOf(call->channel).Send(call->address, call->request);
+  } else if (auto* call = std::get_if<SendActorRequest>(effect)) {
+    ConnectionsOf(call->channel).Send(call->address, std::move(call->request));
   } else if (const auto* link = std::get_if<SetActorLink>(effect)) {
     HostConnections& connections = ConnectionsOf(link->channel);
     if (!link->open) return connections.Perform(CloseHost{link->address});
