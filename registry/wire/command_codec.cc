@@ -426,7 +426,9 @@ void GeneratedEncode(const Command& command, std::string* bytes) {
 std::string SignedBy(Revision by, std::string_view payload) {
   wire::Command signature;
   signature.set_by(by.value());
-  std::string signed_payload(payload);
+  std::string signed_payload;
+  signed_payload.reserve(payload.size() + signature.ByteSizeLong());
+  signed_payload.append(payload);
   signature.AppendToString(&signed_payload);
   return signed_payload;
 }

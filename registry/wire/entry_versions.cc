@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
@@ -96,8 +97,14 @@ std::optional<std::string> KeepFields(std::string_view message,
 std::optional<std::string> WithoutLaterFields(std::string_view payload,
                                               raft::Version version) {
   if (version >= raft::kNewestVersion) return std::nullopt;
-  // The fast codec accepts only fields of the first version.
-  if (Command plain; FastDecode(payload, &plain)) return std::nullopt;
+  // A plain Register has only fields of the first version. Encoding it again
+  // reveals a later field whose value is 0.
+  if (Command plain; FastDecode(payload, &plain) &&
+                     std::holds_alternative<Register>(plain.operation) &&
+                     plain.by == Revision() && plain.stamp == ClusterTime() &&
+                     EncodeCommand(plain) == payload) {
+    return std::nullopt;
+  }
   return KeepFields(payload, VersionOfCommandField, version);
 }
 

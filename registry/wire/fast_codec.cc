@@ -1,258 +1,397 @@
+// Each Map function describes one message of registry.proto; see
+// proto_fields.h. Its structured binding stops compiling when the struct gets
+// another field. Require leaves a message to the generated code.
 #include "registry/wire/fast_codec.h"
 
+#include <algorithm>
 #include <cstdint>
-#include <variant>
+#include <functional>
+#include <string>
 
+#include "raregistry/registry/wire/registry.pb.h"
 #include "registry/wire/proto_fields.h"
-#include "registry/wire/wire_values.h"
 
 namespace raregistry::registry {
-namespace {
+namespace proto_fields {
 
-void PutValue(int field, const Value& value, ReverseFieldWriter* out) {
-  const size_t end = out->size();
-  if (const auto* text = std::get_if<std::string>(&value)) {
-    out->ExplicitBytes(wire::Value::kTextFieldNumber, *text);
-  } else {
-    const auto bits = static_cast<uint64_t>(std::get<int64_t>(value));
-    const uint64_t zigzag = (bits << 1) ^ -(bits >> 63);
-    out->ExplicitNumber(wire::Value::kIntegerFieldNumber, zigzag);
+// ---- Values
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Value> value) {
+  using Wire = wire::Value;
+  io.Require(io.Case(Wire::kTextFieldNumber, value, kAs<std::string>) ||
+             io.Case(Wire::kIntegerFieldNumber, value, kAs<int64_t>));
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Pid> pid) {
+  auto& [session, local] = pid;
+  FieldsFromOne(io, session, local);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Registration> registration) {
+  auto& [pid, value, revision, modified] = registration;
+  FieldsFromOne(io, pid, value, revision, modified);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, KeyRange> range) {
+  auto& [from, to] = range;
+  FieldsFromOne(io, from, to);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, MessagePlace> place) {
+  auto& [key, id] = place;
+  FieldsFromOne(io, key, id);
+}
+
+// ---- Commands
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Register> operation) {
+  auto& [registry, key, value, process] = operation;
+  FieldsFromOne(io, registry, key, value, process);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Claim> operation) {
+  auto& [registry, key, value, process] = operation;
+  FieldsFromOne(io, registry, key, value, process);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, EndProcess> operation) {
+  auto& [process] = operation;
+  FieldsFromOne(io, process);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, SetValue> change) {
+  Map(io, change.value);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, UpdateValue> operation) {
+  auto& [registry, key, change, expected_modified, process, any_owner] =
+      operation;
+  FieldsFromOne(io, registry, key);
+  using Wire = wire::UpdateValue;
+  io.Require(io.Case(Wire::kSetFieldNumber, change, kAs<SetValue>));
+  io.Field(Wire::kExpectedModifiedFieldNumber, expected_modified);
+  io.Field(Wire::kProcessFieldNumber, process);
+  io.Field(Wire::kAnyOwnerFieldNumber, any_owner);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, SendToActor> operation) {
+  auto& [registry, key, method, request, delay, unordered, session] = operation;
+  FieldsFromOne(io, registry, key, method, request, delay, unordered, session);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, SavedCall> call) {
+  auto& [session, slot, sequence, failed, response] = call;
+  FieldsFromOne(io, session, slot, sequence, failed, response);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, OutgoingMessage> message) {
+  auto& [kind, registry, key, timer, method, request, delay, cause] = message;
+  FieldsFromOne(io, kind, registry, key, timer, method, request, delay, cause);
+  // The later kinds belong to another operation, `timer_save`.
+  io.Require(kind <= OutgoingMessage::Kind::kCancelTimer);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, FailedMessage> message) {
+  auto& [id, error] = message;
+  FieldsFromOne(io, id, error);
+}
+
+// MapSave visits `base` and `messages`.
+template <typename Io>
+void Map(Io& io, Ref<Io, SaveRecord> save) {
+  auto& [registry, key, token, value, calls, base, messages] = save;
+  FieldsFromOne(io, registry, key, token, value, calls);
+}
+
+template <typename Io>
+bool MapSave(Io& io, Ref<Io, Operation> operation) {
+  using Wire = wire::Command;
+  const auto is_extended = [](const SaveRecord& save) {
+    return save.extended();
+  };
+  const auto plain = [](Io& nested, Ref<Io, SaveRecord> save) {
+    Map(nested, save);
+  };
+  const auto extended = [](Io& nested, Ref<Io, SaveRecord> save) {
+    auto& [outgoing, done, failed, finish] = save.messages;
+    FieldsFromOne(nested, save, save.base, outgoing, done, failed, finish);
+  };
+  return io.Case(Wire::kSaveRecordFieldNumber, operation, kAs<SaveRecord>,
+                 std::not_fn(is_extended), plain) ||
+         io.Case(Wire::kExtendedSaveFieldNumber, operation, kAs<SaveRecord>,
+                 is_extended, extended);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Command> command) {
+  auto& [session, sequence, acknowledged, operation, by, stamp] = command;
+  FieldsFromOne(io, session, sequence, acknowledged);
+  using Wire = wire::Command;
+  const bool found =
+      io.Case(Wire::kRegisterFieldNumber, operation, kAs<Register>) ||
+      io.Case(Wire::kUpdateValueFieldNumber, operation, kAs<UpdateValue>) ||
+      io.Case(Wire::kEndProcessFieldNumber, operation, kAs<EndProcess>) ||
+      io.Case(Wire::kClaimFieldNumber, operation, kAs<Claim>);
+  io.Field(Wire::kByFieldNumber, by);
+  io.Require(found || MapSave(io, operation) ||
+             io.Case(Wire::kSendFieldNumber, operation, kAs<SendToActor>));
+  io.Field(Wire::kStampFieldNumber, stamp);
+  if constexpr (Io::kReads) {
+    // SignedBy and StampedAt append these to the client's bytes.
+    io.Field(Wire::kByFieldNumber, by);
+    io.Field(Wire::kStampFieldNumber, stamp);
   }
-  out->Enclose(field, end);
 }
 
-bool GetValue(std::string_view bytes, Value* value) {
-  ProtoReader in(bytes);
-  if (std::string_view text; in.Next(wire::Value::kTextFieldNumber, &text)) {
-    value->emplace<std::string>(text);
-    return in.done();
-  }
-  uint64_t zigzag = 0;
-  if (!in.Next(wire::Value::kIntegerFieldNumber, &zigzag)) return false;
-  *value = static_cast<int64_t>((zigzag >> 1) ^ -(zigzag & 1));
-  return in.done();
+// ---- Requests
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Lookup> read) {
+  auto& [registry, key] = read;
+  FieldsFromOne(io, registry, key);
 }
 
-void PutRegistration(int field, const Registration& in,
-                     ReverseFieldWriter* out) {
-  using Wire = wire::Registration;
-  const size_t end = out->size();
-  out->Number(Wire::kModifiedFieldNumber, in.modified.value());
-  out->Number(Wire::kRevisionFieldNumber, in.revision.value());
-  PutValue(Wire::kValueFieldNumber, in.value, out);
-  const size_t pid_end = out->size();
-  out->Number(wire::Pid::kLocalFieldNumber, in.pid.local);
-  out->Number(wire::Pid::kSessionFieldNumber, in.pid.session.value());
-  out->Enclose(Wire::kPidFieldNumber, pid_end);
-  out->Enclose(field, end);
+template <typename Io>
+void Map(Io& io, Ref<Io, Changes> read) {
+  auto& [registry, range, process, after, skip, wait, newest, through] = read;
+  FieldsFromOne(io, registry, range, process, after, skip, wait, newest,
+                through);
 }
 
-bool GetRegistration(std::string_view bytes, Registration* out) {
-  using Wire = wire::Registration;
-  ProtoReader in(bytes);
-  if (!in.Next(Wire::kPidFieldNumber, &bytes)) return false;
-  ProtoReader pid(bytes);
-  out->pid.session = SessionId(pid.Number(wire::Pid::kSessionFieldNumber));
-  out->pid.local = pid.Number(wire::Pid::kLocalFieldNumber);
-  if (!GetValue(in.Bytes(Wire::kValueFieldNumber), &out->value)) return false;
-  out->revision = Revision(in.Number(Wire::kRevisionFieldNumber));
-  out->modified = Revision(in.Number(Wire::kModifiedFieldNumber));
-  return pid.done() && in.done();
+template <typename Io>
+void Map(Io& io, Ref<Io, ListRecords> read) {
+  auto& [registry, range, after, limit, keys_only] = read;
+  FieldsFromOne(io, registry, range, after, limit, keys_only);
 }
 
-// Both kinds of reply begin with these fields.
-template <typename Wire, typename Reply>
-void PutOutcome(const Reply& in, ReverseFieldWriter* out) {
-  out->Number(Wire::kRevisionFieldNumber, in.revision.value());
-  out->Bytes(Wire::kDetailFieldNumber, in.detail);
-  out->Number(Wire::kErrorFieldNumber, static_cast<uint32_t>(in.error));
+template <typename Io>
+void Map(Io& io, Ref<Io, ListMessages> read) {
+  auto& [registry, range, after, limit, failing, token] = read;
+  FieldsFromOne(io, registry, range, after, limit, failing, token);
 }
 
-template <typename Wire, typename Reply>
-bool GetOutcome(ProtoReader* in, Reply* out) {
-  const uint64_t error = in->Number(Wire::kErrorFieldNumber);
-  if (std::string_view detail; in->Next(Wire::kDetailFieldNumber, &detail)) {
-    out->detail = detail;
-  }
-  out->revision = Revision(in->Number(Wire::kRevisionFieldNumber));
-  return error <= UINT32_MAX &&
-         registry::FromWire(static_cast<uint32_t>(error), &out->error);
+template <typename Io>
+void Map(Io& io, Ref<Io, CountHeld::Name> name) {
+  auto& [key, token] = name;
+  FieldsFromOne(io, key, token);
 }
 
-bool PutReply(const CommandReply& in, ReverseFieldWriter* out) {
-  using Wire = wire::CommandReply;
-  if (!in.identities.empty() || !in.conflicts.empty()) return false;
-  out->Number(Wire::kRemovedFieldNumber, in.removed);
-  if (in.previous) PutValue(Wire::kPreviousFieldNumber, *in.previous, out);
-  if (in.current) PutRegistration(Wire::kCurrentFieldNumber, *in.current, out);
-  out->Number(Wire::kSessionFieldNumber, in.session.value());
-  PutOutcome<Wire>(in, out);
-  out->Enclose(wire::ClientResponse::kCommandFieldNumber);
-  return true;
+template <typename Io>
+void Map(Io& io, Ref<Io, CountHeld> read) {
+  auto& [registry, session, names] = read;
+  FieldsFromOne(io, registry, session, names);
+  // The generated codec shortens a longer list.
+  static_assert(kElementsMax <= CountHeld::kNamesMax);
 }
 
-bool GetReply(std::string_view bytes, CommandReply* out) {
-  using Wire = wire::CommandReply;
-  ProtoReader in(bytes);
-  if (!GetOutcome<Wire>(&in, out)) return false;
-  out->session = SessionId(in.Number(Wire::kSessionFieldNumber));
-  if (in.Next(Wire::kCurrentFieldNumber, &bytes) &&
-      !GetRegistration(bytes, &out->current.emplace())) {
-    return false;
-  }
-  if (in.Next(Wire::kPreviousFieldNumber, &bytes) &&
-      !GetValue(bytes, &out->previous.emplace())) {
-    return false;
-  }
-  out->removed = in.Number(Wire::kRemovedFieldNumber);
-  return in.done();
+template <typename Io>
+void Map(Io& io, Ref<Io, ReadRequest> request) {
+  auto& [operation, freshness, identities] = request;
+  auto& [at_least, max_age] = freshness;
+  using Wire = wire::Read;
+  const bool found =
+      io.Case(Wire::kLookupFieldNumber, operation, kAs<Lookup>) ||
+      io.Case(Wire::kChangesFieldNumber, operation, kAs<Changes>);
+  io.Field(Wire::kAtLeastFieldNumber, at_least);
+  io.Field(Wire::kMaxAgeUsFieldNumber, max_age);
+  io.Field(Wire::kIdentitiesFieldNumber, identities);
+  io.Require(
+      found ||
+      io.Case(Wire::kListRecordsFieldNumber, operation, kAs<ListRecords>) ||
+      io.Case(Wire::kListMessagesFieldNumber, operation, kAs<ListMessages>) ||
+      io.Case(Wire::kCountHeldFieldNumber, operation, kAs<CountHeld>));
 }
 
-bool PutReply(const ReadReply& in, ReverseFieldWriter* out) {
+template <typename Io>
+void Map(Io& io, Ref<Io, KeepAliveRequest> request) {
+  auto& [session, acknowledged, grace, removed_after] = request;
+  FieldsFromOne(io, session, acknowledged, grace, removed_after);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, ClientRequest> request) {
+  auto& [id, body, forward_term] = request;
+  using Wire = wire::ClientRequest;
+  io.Field(Wire::kIdFieldNumber, id);
+  io.Require(io.Case(Wire::kCommandFieldNumber, body, kAs<CommandRequest>) ||
+             io.Case(Wire::kReadFieldNumber, body, kAs<ReadRequest>) ||
+             io.Case(Wire::kKeepAliveFieldNumber, body, kAs<KeepAliveRequest>));
+  io.Field(Wire::kForwardTermFieldNumber, forward_term);
+}
+
+// ---- Responses
+
+inline bool IsKnown(Error error) { return error <= Error::kConflict; }
+
+inline bool Ascend(const SessionIdentities& all) {
+  return std::ranges::adjacent_find(all, std::greater_equal(),
+                                    &SessionIdentity::session) == all.end();
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, SessionIdentity> one) {
+  auto& [session, identity] = one;
+  auto& [machine, program] = identity;
+  FieldsFromOne(io, session, machine, program);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, Host> host) {
+  auto& [session, address] = host;
+  FieldsFromOne(io, session, address);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, RegistrationChange> change) {
+  auto& [revision, key, registration, before, gone] = change;
+  FieldsFromOne(io, revision, key, registration, before, gone);
+  io.Require(gone <= Reason::kConnectionClosed);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, ActorMessage> message) {
+  auto& [id, kind, interruptions, last_run, failures, source, method, request,
+         error, sent, due, served, origin, token, taker, modified, first_due] =
+      message;
+  FieldsFromOne(io, id, kind, interruptions, failures, source, method, request,
+                error, sent, due, served, origin, token, taker, modified,
+                last_run, first_due);
+  io.Require(kind <= ActorMessage::Kind::kFromSession &&
+             interruptions <= kInterruptionsMax);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, DueActor> actor) {
+  auto& [key, holder, token, interrupted, advice] = actor;
+  FieldsFromOne(io, key, holder, token, interrupted, advice);
+  io.Require(advice <= DueActor::Advice::kMove);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, MessagePage> page) {
+  auto& [due, messages, next, totals, now, cluster_full, version, one_host,
+         waiting_because] = page;
+  auto& [pending, failing, parked, bytes, longest_wait, sent_in_future] =
+      totals;
+  FieldsFromOne(io, due, messages, next, pending, failing, parked, bytes,
+                longest_wait, now, cluster_full, sent_in_future, version,
+                one_host, waiting_because);
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, CommandReply> reply) {
+  auto& [error, detail, revision, session, current, previous, removed,
+         identities, conflicts] = reply;
+  FieldsFromOne(io, error, detail, revision, session, current, previous,
+                removed, identities);
+  io.Require(IsKnown(error) && Ascend(identities) && conflicts.empty());
+}
+
+template <typename Io>
+void Map(Io& io, Ref<Io, ReadReply> reply) {
+  auto& [error, detail, revision, registrations, count, keys, more, registries,
+         changes, sessions, hosts, age, backup, accounts, identities, history,
+         messages, reload] = reply;
+  io.Require(registries.empty() && sessions.empty() && !backup &&
+             accounts.empty() && !history && reload == ReloadCause::kUnknown);
+  FieldsFromOne(io, error, detail, revision, registrations, count, keys, more);
   using Wire = wire::ReadReply;
-  // The binding stops compiling when ReadReply gets a field that is missing
-  // here.
-  const auto& [error, detail, revision, registrations, count, keys, more,
-               registries, changes, sessions, hosts, age, backup, accounts,
-               identities, history, messages, reload] = in;
-  if (registrations.size() > 1 || !keys.empty() || more ||
-      !registries.empty() || !changes.empty() || !sessions.empty() ||
-      !hosts.empty() || age || backup || !accounts.empty() ||
-      !identities.empty() || history || messages ||
-      reload != ReloadCause::kUnknown) {
-    return false;
-  }
-  out->Number(Wire::kCountFieldNumber, count);
-  if (!registrations.empty()) {
-    PutRegistration(Wire::kRegistrationsFieldNumber, registrations[0], out);
-  }
-  PutOutcome<Wire>(in, out);
-  out->Enclose(wire::ClientResponse::kReadFieldNumber);
-  return true;
+  io.Field(Wire::kChangesFieldNumber, changes);
+  io.Field(Wire::kAgeUsFieldNumber, age);
+  io.Field(Wire::kHostsFieldNumber, hosts);
+  io.Field(Wire::kIdentitiesFieldNumber, identities);
+  io.Field(Wire::kMessagesFieldNumber, messages);
+  io.Require(IsKnown(error) && Ascend(identities) &&
+             (!messages || messages->messages.size() == keys.size()));
 }
 
-bool GetReply(std::string_view bytes, ReadReply* out) {
-  using Wire = wire::ReadReply;
-  ProtoReader in(bytes);
-  if (!GetOutcome<Wire>(&in, out)) return false;
-  const bool found = in.Next(Wire::kRegistrationsFieldNumber, &bytes);
-  out->count = in.Number(Wire::kCountFieldNumber);
-  return in.done() &&
-         (!found || GetRegistration(bytes, &out->registrations.emplace_back()));
+template <typename Io>
+void Map(Io& io, Ref<Io, Removals> removals) {
+  auto& [through, processes, incomplete] = removals;
+  FieldsFromOne(io, through, processes, incomplete);
 }
 
-bool AppendMessage(const ReverseFieldWriter& message, std::string* out) {
-  if (message.overflowed()) return false;
-  out->append(message.view());
-  return true;
+template <typename Io>
+void Map(Io& io, Ref<Io, KeepAliveReply> reply) {
+  auto& [error, removals] = reply;
+  FieldsFromOne(io, error, removals);
+  io.Require(IsKnown(error));
 }
 
-}  // namespace
+template <typename Io>
+void Map(Io& io, Ref<Io, ClientResponse> response) {
+  auto& [id, body, forward_term] = response;
+  using Wire = wire::ClientResponse;
+  io.Field(Wire::kIdFieldNumber, id);
+  io.Require(io.Case(Wire::kCommandFieldNumber, body, kAs<CommandReply>) ||
+             io.Case(Wire::kReadFieldNumber, body, kAs<ReadReply>) ||
+             io.Case(Wire::kKeepAliveFieldNumber, body, kAs<KeepAliveReply>));
+  io.Field(Wire::kForwardTermFieldNumber, forward_term);
+}
+
+template <typename Message>
+bool Encode(const Message& message, std::string* out) {
+  Writer writer;
+  Map(writer, message);
+  if (writer.ok()) out->append(writer.view());
+  return writer.ok();
+}
+
+// The caller resets the numbers of `message`, which may have been used before.
+template <typename Message>
+bool Decode(std::string_view bytes, Message* message) {
+  Reader reader(bytes);
+  Map(reader, *message);
+  return reader.done();
+}
+
+}  // namespace proto_fields
 
 bool FastEncode(const Command& command, std::string* out) {
-  using Wire = wire::Command;
-  const auto* operation = std::get_if<Register>(&command.operation);
-  if (operation == nullptr || command.by != Revision() ||
-      command.stamp != ClusterTime()) {
-    return false;
-  }
-  ReverseFieldWriter message;
-  message.Number(wire::Register::kProcessFieldNumber, operation->process);
-  PutValue(wire::Register::kValueFieldNumber, operation->value, &message);
-  message.Bytes(wire::Register::kKeyFieldNumber, operation->key);
-  message.Bytes(wire::Register::kRegistryFieldNumber, operation->registry);
-  message.Enclose(Wire::kRegisterFieldNumber);
-  message.Number(Wire::kAcknowledgedFieldNumber, command.acknowledged.value());
-  message.Number(Wire::kSequenceFieldNumber, command.sequence.value());
-  message.Number(Wire::kSessionFieldNumber, command.session.value());
-  return AppendMessage(message, out);
+  return proto_fields::Encode(command, out);
 }
 
 bool FastDecode(std::string_view bytes, Command* command) {
-  using Wire = wire::Command;
-  ProtoReader in(bytes);
-  command->session = SessionId(in.Number(Wire::kSessionFieldNumber));
-  command->sequence = Sequence(in.Number(Wire::kSequenceFieldNumber));
-  command->acknowledged = Sequence(in.Number(Wire::kAcknowledgedFieldNumber));
-  command->by = Revision();
-  command->stamp = ClusterTime();
-  if (!in.Next(Wire::kRegisterFieldNumber, &bytes) || !in.done()) return false;
-  ProtoReader fields(bytes);
-  auto& out = command->operation.emplace<Register>();
-  out.registry = fields.Bytes(wire::Register::kRegistryFieldNumber);
-  out.key = fields.Bytes(wire::Register::kKeyFieldNumber);
-  const std::string_view value =
-      fields.Bytes(wire::Register::kValueFieldNumber);
-  out.process = fields.Number(wire::Register::kProcessFieldNumber);
-  return fields.done() && GetValue(value, &out.value);
+  command->session = {};
+  command->sequence = {};
+  command->acknowledged = {};
+  command->by = {};
+  command->stamp = {};
+  return proto_fields::Decode(bytes, command);
 }
 
 bool FastEncode(const ClientRequest& request, std::string* out) {
-  if (request.forward_term != raft::Term()) return false;
-  using Wire = wire::ClientRequest;
-  ReverseFieldWriter message;
-  if (const auto* command = std::get_if<CommandRequest>(&request.body)) {
-    message.ExplicitBytes(Wire::kCommandFieldNumber, command->command.view());
-  } else {
-    const auto* read = std::get_if<ReadRequest>(&request.body);
-    if (read == nullptr || !read->freshness.linearizable()) return false;
-    const auto* lookup = std::get_if<Lookup>(&read->operation);
-    if (lookup == nullptr) return false;
-    message.Number(wire::Read::kIdentitiesFieldNumber,
-                   read->identities ? 1 : 0);
-    const size_t end = message.size();
-    message.Bytes(wire::Lookup::kKeyFieldNumber, lookup->key);
-    message.Bytes(wire::Lookup::kRegistryFieldNumber, lookup->registry);
-    message.Enclose(wire::Read::kLookupFieldNumber, end);
-    message.Enclose(Wire::kReadFieldNumber);
-  }
-  message.Number(Wire::kIdFieldNumber, request.id);
-  return AppendMessage(message, out);
+  return proto_fields::Encode(request, out);
 }
 
 bool FastDecode(std::string_view bytes, ClientRequest* request) {
-  using Wire = wire::ClientRequest;
-  ProtoReader in(bytes);
-  request->id = in.Number(Wire::kIdFieldNumber);
-  request->forward_term = raft::Term();
-  if (in.Next(Wire::kCommandFieldNumber, &bytes)) {
-    request->body = CommandRequest{raft::Bytes::Copy(bytes)};
-    return in.done();
-  }
-  ProtoReader read(in.Bytes(Wire::kReadFieldNumber));
-  if (!read.Next(wire::Read::kLookupFieldNumber, &bytes)) return false;
-  auto& out = request->body.emplace<ReadRequest>();
-  out.identities = read.Number(wire::Read::kIdentitiesFieldNumber) != 0;
-  ProtoReader fields(bytes);
-  auto& lookup = std::get<Lookup>(out.operation);
-  lookup.registry = fields.Bytes(wire::Lookup::kRegistryFieldNumber);
-  lookup.key = fields.Bytes(wire::Lookup::kKeyFieldNumber);
-  return fields.done() && read.done() && in.done();
+  request->id = {};
+  request->forward_term = {};
+  return proto_fields::Decode(bytes, request);
 }
 
 bool FastEncode(const ClientResponse& response, std::string* out) {
-  if (response.forward_term != raft::Term()) return false;
-  ReverseFieldWriter message;
-  const auto* command = std::get_if<CommandReply>(&response.body);
-  const auto* read = std::get_if<ReadReply>(&response.body);
-  const bool written = (command != nullptr && PutReply(*command, &message)) ||
-                       (read != nullptr && PutReply(*read, &message));
-  if (!written) return false;
-  message.Number(wire::ClientResponse::kIdFieldNumber, response.id);
-  return AppendMessage(message, out);
+  return proto_fields::Encode(response, out);
 }
 
 bool FastDecode(std::string_view bytes, ClientResponse* response) {
-  using Wire = wire::ClientResponse;
-  ProtoReader in(bytes);
-  response->id = in.Number(Wire::kIdFieldNumber);
-  response->forward_term = raft::Term();
-  if (in.Next(Wire::kCommandFieldNumber, &bytes)) {
-    return in.done() &&
-           GetReply(bytes, &response->body.emplace<CommandReply>());
-  }
-  return in.Next(Wire::kReadFieldNumber, &bytes) && in.done() &&
-         GetReply(bytes, &response->body.emplace<ReadReply>());
+  response->id = {};
+  response->forward_term = {};
+  return proto_fields::Decode(bytes, response);
 }
 
 }  // namespace raregistry::registry

@@ -1,5 +1,6 @@
-// Encodes and decodes the most frequent messages (lookups, registrations and
-// their responses) without Protobuf's message objects and their allocations.
+// Encodes and decodes the most frequent messages (those of lookups, held names,
+// watches, keep-alives and actors) without Protobuf's message objects and their
+// allocations.
 //
 // The generated code defines the format. These functions give exactly its
 // result, or return false, and the caller then uses the generated code. They

@@ -1,10 +1,12 @@
 #include "registry/wire/fast_codec.h"
 
 #include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "rapidcheck/gtest.h"
 #include "registry/protocol/generators.h"
+#include "registry/wire/command_codec.h"
 #include "registry/wire/generated_codec.h"
 
 namespace raregistry::registry {
@@ -30,7 +32,9 @@ bool ExpectSameCodec(const Message& message) {
   RC_ASSERT(fast == "prefix" + (encoded ? bytes : ""));
   ExpectSameDecoding<Message>(bytes);
   ExpectSameDecoding<Message>(bytes + bytes);
-  for (size_t at = 0; encoded && at < bytes.size() && at < 200; ++at) {
+  const size_t step = 1 + bytes.size() / 100;
+  for (size_t at = bytes.size() % step; encoded && at < bytes.size();
+       at += step) {
     ExpectSameDecoding<Message>(bytes.substr(0, at));
     ExpectSameDecoding<Message>(std::string(bytes).erase(at, 1));
     for (int bit = 0; bit < 8; ++bit) {
@@ -48,29 +52,98 @@ RC_GTEST_PROP(FastCodec, AgreesOnAnyMessage, ()) {
   ExpectSameCodec(*testing::Any<ClientResponse>());
 }
 
-RC_GTEST_PROP(FastCodec, HandlesLookupsAndRegistrations,
-              (const std::string& name, const std::string& key, uint32_t id,
-               bool identities)) {
-  const auto held = *testing::Any<Registration>();
-  const Command command{.session = SessionId(id),
-                        .sequence = Sequence(id / 2),
-                        .acknowledged = Sequence(id / 3),
-                        .operation = Register{name, key, held.value, id}};
-  const ClientRequest lookup{id, ReadRequest{.operation = Lookup{name, key},
-                                             .identities = identities}};
-  const ClientResponse found{id, ReadReply{.detail = key,
-                                           .revision = Revision(id),
-                                           .registrations = {held},
-                                           .count = id}};
-  auto reply = *testing::Any<CommandReply>();
-  reply.identities.clear();
-  reply.conflicts.clear();
-  RC_ASSERT(ExpectSameCodec(command));
-  RC_ASSERT(ExpectSameCodec(lookup));
-  RC_ASSERT(ExpectSameCodec(found));
-  RC_ASSERT(
-      ExpectSameCodec(ClientRequest{id, CommandRequest{raft::Bytes(key)}}));
-  RC_ASSERT(ExpectSameCodec(ClientResponse{id, reply}));
+// The fast codec must accept `message` in both directions, unless it is long.
+template <typename Message>
+void ExpectFast(const Message& message) {
+  std::string bytes;
+  GeneratedEncode(message, &bytes);
+  RC_ASSERT(ExpectSameCodec(message) == (bytes.size() <= 4096));
+  auto reused = *testing::Any<Message>();
+  RC_ASSERT(FastDecode(bytes, &reused));
+  RC_ASSERT(reused == message);
+}
+
+RC_GTEST_PROP(FastCodec, HandlesFrequentCommands,
+              (const std::string& name, const std::string& key, uint64_t id)) {
+  using testing::Draw;
+  auto update = Draw<UpdateValue>();
+  update.change = SetValue{Draw<Value>()};
+  SaveRecord extended = testing::DrawExtendedSave();
+  std::erase_if(extended.messages.outgoing, [](const OutgoingMessage& one) {
+    return one.kind > OutgoingMessage::Kind::kCancelTimer;
+  });
+  for (const Operation& operation : std::vector<Operation>{
+           Register{name, key, Draw<Value>(), id},
+           Claim{name, key, Draw<Value>(), id}, EndProcess{id}, update,
+           Draw<SaveRecord>(), extended, Draw<SendToActor>()}) {
+    Command command{SessionId(id), Sequence(id / 2), Sequence(id / 3),
+                    operation};
+    const std::string sent = EncodeCommand(command);
+    command.by = Draw<Revision>();
+    command.stamp = Draw<ClusterTime>();
+    ExpectFast(command);
+    for (const std::string& entry :
+         {StampedAt(command.stamp, SignedBy(command.by, sent)),
+          SignedBy(command.by, StampedAt(command.stamp, sent))}) {
+      Command decoded;
+      RC_ASSERT(FastDecode(entry, &decoded));
+      RC_ASSERT(decoded == command);
+      ExpectSameDecoding<Command>(SignedBy(Revision(7), entry));
+      ExpectSameDecoding<Command>(StampedAt(ClusterTime(7), entry));
+    }
+  }
+}
+
+RC_GTEST_PROP(FastCodec, HandlesFrequentRequests,
+              (const std::string& name, const std::string& key, uint32_t id)) {
+  using testing::Draw;
+  using testing::DrawBool;
+  using testing::DrawMaybe;
+  const KeyRange range{key, DrawMaybe<std::string>()};
+  for (const ReadOperation& read : std::vector<ReadOperation>{
+           Lookup{name, key},
+           Changes{name, range, DrawMaybe<Pid>(), Draw<Revision>(), id / 2,
+                   Draw<raft::Duration>(), id, Draw<Revision>()},
+           ListRecords{name, range, DrawMaybe<std::string>(), id, DrawBool()},
+           testing::DrawListMessages(name, range),
+           CountHeld{name, SessionId(id),
+                     testing::DrawSome<CountHeld::Name>()}}) {
+    ExpectFast(
+        ClientRequest{id, ReadRequest{read, Draw<Freshness>(), DrawBool()}});
+  }
+  auto keep_alive = Draw<KeepAliveRequest>();
+  keep_alive.removed_after = Draw<Revision>();
+  ExpectFast(ClientRequest{id, keep_alive, raft::Term(id % 3)});
+  ExpectFast(ClientRequest{id, CommandRequest{raft::Bytes(key)}});
+}
+
+RC_GTEST_PROP(FastCodec, HandlesFrequentResponses, (uint64_t id)) {
+  using testing::Draw;
+  auto written = Draw<CommandReply>();
+  written.conflicts.clear();
+  ExpectFast(ClientResponse{id, written});
+  auto read = Draw<ReadReply>();
+  read.registries.clear();
+  read.sessions.clear();
+  read.backup.reset();
+  ExpectFast(ClientResponse{id, read});
+  const Removals removals{Draw<Revision>(),
+                          std::vector<uint64_t>(id % 20, id / 20),
+                          testing::DrawBool()};
+  ExpectFast(ClientResponse{id, KeepAliveReply{Draw<Error>(), removals},
+                            raft::Term(id % 3)});
+}
+
+TEST(FastCodec, RevealsNoFieldToAnEarlierClusterVersion) {
+  const std::string plain =
+      EncodeCommand({.operation = Register{"r", "k", "v"}});
+  for (const std::string& entry :
+       {SignedBy(Revision(7), plain), StampedAt(ClusterTime(7), plain),
+        plain + std::string("\xa0\x01\x00", 3)}) {
+    EXPECT_EQ(WithoutLaterFields(entry, raft::kFirstVersion), plain);
+  }
+  EXPECT_FALSE(DecodeEntry(EncodeCommand({.operation = Claim{"r", "k", "v"}}),
+                           raft::kFirstVersion));
 }
 
 TEST(FastCodec, LeavesLongMessagesToTheGeneratedEncoder) {

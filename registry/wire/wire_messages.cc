@@ -137,7 +137,9 @@ std::string StampedAt(ClusterTime stamp, std::string_view payload,
   wire::Command suffix;
   suffix.set_allowance(static_cast<uint32_t>(allowance));
   suffix.set_stamp(stamp.micros());
-  std::string stamped(payload);
+  std::string stamped;
+  stamped.reserve(payload.size() + suffix.ByteSizeLong());
+  stamped.append(payload);
   suffix.AppendToString(&stamped);
   return stamped;
 }

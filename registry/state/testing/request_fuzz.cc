@@ -23,12 +23,16 @@ namespace raregistry::registry {
 namespace {
 
 template <typename Message>
-void FuzzFastDecode(std::string_view payload) {
+void FuzzFastCodec(std::string_view payload) {
   Message fast;
-  if (!FastDecode(payload, &fast)) return;
   Message generated;
-  CHECK(GeneratedDecode(payload, &generated));
-  CHECK(fast == generated);
+  const bool valid = GeneratedDecode(payload, &generated);
+  if (FastDecode(payload, &fast)) CHECK(valid && fast == generated);
+  std::string fast_bytes;
+  if (!valid || !FastEncode(generated, &fast_bytes)) return;
+  std::string generated_bytes;
+  GeneratedEncode(generated, &generated_bytes);
+  CHECK(fast_bytes == generated_bytes);
 }
 
 // The payload is read as a patch, and as the value that a patch must produce.
@@ -136,9 +140,9 @@ void FuzzPayloads(std::string_view bytes) {
     const size_t size = static_cast<uint8_t>(bytes.front());
     const std::string_view payload = bytes.substr(1, size);
     bytes.remove_prefix(1 + payload.size());
-    FuzzFastDecode<Command>(payload);
-    FuzzFastDecode<ClientRequest>(payload);
-    FuzzFastDecode<ClientResponse>(payload);
+    FuzzFastCodec<Command>(payload);
+    FuzzFastCodec<ClientRequest>(payload);
+    FuzzFastCodec<ClientResponse>(payload);
     FuzzPatch(previous, payload);
     previous = payload;
     FuzzClockReading(payload);
