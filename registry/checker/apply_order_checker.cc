@@ -25,6 +25,25 @@ bool EndsOwnSession(const Command& command) {
          (end->target == SessionId(0) || end->target == command.session);
 }
 
+// A node may attach the registry as it was at the command or at a later retry.
+bool HasTrueOrigin(const Model& model, raft::Index applied,
+                   const Command& command, const CommandReply& reply) {
+  if (!reply.origin.has_value()) return true;
+  const auto* operation = std::get_if<Register>(&command.operation);
+  const RegistryOrigin origin = *reply.origin;
+  const raft::Index at = std::max(reply.revision, origin.created);
+  if (operation == nullptr || reply.error != Error::kOk || at > applied) {
+    return false;
+  }
+  if (at < model.forgotten()) return true;
+  return std::ranges::any_of(model.Read(ListRegistries{}, at).registries,
+                             [&](const RegistryInfo& one) {
+                               return one.name == operation->registry &&
+                                      RegistryOrigin{one.kind, one.created} ==
+                                          origin;
+                             });
+}
+
 }  // namespace
 
 Violation ApplyOrderChecker::Applied(raft::Index index, const Command* command,
@@ -163,8 +182,14 @@ Violation ApplyOrderChecker::CommandReturned(CallNumber call,
     return what + " was answered " + raft::Describe(reply) +
            ", but no entry of it was ever applied";
   }
+  if (!HasTrueOrigin(model_, applied_, command, reply)) {
+    return what + " was answered " + raft::Describe(reply) +
+           ", but no such registry existed from then on";
+  }
+  CommandReply kept = reply;
+  kept.origin.reset();
   for (const auto& [index, expected] : found->second.replies) {
-    if (expected == reply) return Acknowledge(floor, index, what);
+    if (expected == kept) return Acknowledge(floor, index, what);
   }
   return Differs(what, raft::Describe(reply),
                  raft::Describe(found->second.replies.begin()->second));

@@ -178,7 +178,9 @@ class Names {
   void OnRefused(HeldId held, Name* name, const Name::Request& request,
                  const CallResult& result, NameEffects* effects);
   void OnRegistered(HeldId held, Name* name, const Name::Request& request,
-                    const Registration& own, NameEffects* effects);
+                    const Registration& own,
+                    const std::optional<RegistryOrigin>& origin,
+                    NameEffects* effects);
 
   // names_confirmations.cc: updates whose callers wait for the commit.
   static void NoteWrite(Name* name, const Name::Request& request,
@@ -202,7 +204,10 @@ class Names {
   // names_kinds.cc: checking the kinds of registries.
   void AskForKinds(bool of_locks, NameEffects* effects);
   void OnKinds(const CallResult& result, NameEffects* effects);
-  void JudgeKind(HeldId held, const ReadReply& reply, NameEffects* effects);
+  void JudgeKind(HeldId held, Name* name,
+                 const std::optional<RegistryOrigin>& origin,
+                 NameEffects* effects);
+  void NoteKind(const std::string& registry, RegistryKind kind);
   void NoteKinds(const ReadReply& reply);
 
   // names_gone.cc: holders whose program may have ended.

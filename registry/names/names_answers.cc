@@ -120,15 +120,12 @@ void Names::OnWritten(HeldId held, Name* name, const Name::Request& request,
   if (reply == nullptr || reply->error != Error::kOk) {
     return OnRefused(held, name, request, result, effects);
   }
-  if (request.aim == Aim::kCreate) {
-    standing_.insert_or_assign(name->key.first, Standing{name->kind, now_});
-    return;
-  }
+  if (request.aim == Aim::kCreate) return NoteKind(name->key.first, name->kind);
   CHECK(reply->current.has_value());
   if (request.aim == Aim::kClaim && !IsOwn(held, *name, *reply->current)) {
     return OnQueued(held, name, request, *reply, effects);
   }
-  OnRegistered(held, name, request, *reply->current, effects);
+  OnRegistered(held, name, request, *reply->current, reply->origin, effects);
   Confirm(name, request, *reply, effects);
 }
 
@@ -170,7 +167,9 @@ void Names::OnRefused(HeldId held, Name* name, const Name::Request& request,
 }
 
 void Names::OnRegistered(HeldId held, Name* name, const Name::Request& request,
-                         const Registration& own, NameEffects* effects) {
+                         const Registration& own,
+                         const std::optional<RegistryOrigin>& origin,
+                         NameEffects* effects) {
   // Ignore a registration in a session that has ended.
   if (own.pid.session != SessionOf(*name).id) return;
   if (request.aim == Aim::kUpdate && name->kind == RegistryKind::kDuplicate) {
@@ -187,7 +186,12 @@ void Names::OnRegistered(HeldId held, Name* name, const Name::Request& request,
                          request.aim == Aim::kGrant ||
                          (before != nullptr && before->kind_seen);
   name->cluster = Name::Registered{own.revision, kind_seen};
-  if (!name->released()) TellIfBelieved(held, name, effects);
+  if (name->released()) return;
+  if (kind_seen || !origin.has_value()) {
+    return TellIfBelieved(held, name, effects);
+  }
+  NoteKind(name->key.first, origin->kind);
+  JudgeKind(held, name, origin, effects);
 }
 
 }  // namespace raregistry::registry

@@ -5,13 +5,28 @@
 // The commands do not specify the kind that they expect. A registration
 // therefore counts only once the client has read the registry's kind after
 // registering. The registry cannot be dropped while it contains the name.
+//
+// The response to Register usually states the kind. If the node omits it, as
+// releases before 1.6 do, the client lists the registries.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "registry/names/names.h"
 
 namespace raregistry::registry {
+namespace {
+
+std::optional<RegistryOrigin> OriginIn(const ReadReply& reply,
+                                       const std::string& registry) {
+  const auto found =
+      std::ranges::find(reply.registries, registry, &RegistryInfo::name);
+  if (found == reply.registries.end()) return std::nullopt;
+  return RegistryOrigin{found->kind, found->created};
+}
+
+}  // namespace
 
 // One request verifies all names that were registered before it.
 void Names::AskForKinds(bool of_locks, NameEffects* effects) {
@@ -29,35 +44,45 @@ void Names::OnKinds(const CallResult& result, NameEffects* effects) {
   if (reply == nullptr || reply->error != Error::kOk) return;
   NoteKinds(*reply);
   for (const HeldId held : std::exchange(unbelieved_, {})) {
-    if (names_.contains(held)) JudgeKind(held, *reply, effects);
+    if (!names_.contains(held)) continue;
+    Name& name = names_.at(held);
+    const auto& registered = std::get<Name::Registered>(name.cluster);
+    if (registered.kind_seen || registered.token > reply->revision) {
+      TellIfBelieved(held, &name, effects);
+    } else {
+      JudgeKind(held, &name, OriginIn(*reply, name.key.first), effects);
+      Pump(held, effects);
+    }
   }
 }
 
-void Names::JudgeKind(HeldId held, const ReadReply& reply,
+// `origin` was read at or after the registration. It is empty if the registry
+// did not exist then.
+void Names::JudgeKind(HeldId held, Name* name,
+                      const std::optional<RegistryOrigin>& origin,
                       NameEffects* effects) {
-  Name& name = names_.at(held);
-  auto& registered = std::get<Name::Registered>(name.cluster);
-  if (registered.kind_seen || registered.token > reply.revision) {
-    return TellIfBelieved(held, &name, effects);
-  }
-  const auto registry =
-      std::ranges::find(reply.registries, name.key.first, &RegistryInfo::name);
-  if (registry == reply.registries.end() ||
-      registry->created > registered.token) {
+  auto& registered = std::get<Name::Registered>(name->cluster);
+  unbelieved_.erase(held);
+  if (!origin.has_value() || origin->created > registered.token) {
     // The name was removed and its registry dropped before this client could
-    // verify the registration.
-    name.cluster = Name::Free{};
-  } else if (registry->kind == name.kind) {
+    // verify the registration, for example before a retry got the kept reply.
+    name->cluster = Name::Free{};
+  } else if (origin->kind == name->kind) {
     registered.kind_seen = true;
-    return TellIfBelieved(held, &name, effects);
+    TellIfBelieved(held, name, effects);
   } else {
-    Lose(held, &name,
+    Lose(held, name,
          {.held = held,
           .error = Error::kKindMismatch,
-          .detail = std::string(ToString(registry->kind))},
+          .detail = std::string(ToString(origin->kind))},
          effects);
   }
-  Pump(held, effects);
+}
+
+void Names::NoteKind(const std::string& registry, RegistryKind kind) {
+  // A program that never lists would remember dropped registries forever.
+  if (standing_.size() > kRegistriesMax) standing_.clear();
+  standing_.insert_or_assign(registry, Standing{kind, now_});
 }
 
 void Names::NoteKinds(const ReadReply& reply) {

@@ -114,7 +114,7 @@ void Names::OnGrant(HeldId held, Name* name, const Name::Request& request,
     name->processes.second = !name->processes.second;
     return;
   }
-  OnRegistered(held, name, request, last.registration, effects);
+  OnRegistered(held, name, request, last.registration, std::nullopt, effects);
 }
 
 void Names::StopWaiting(Name* name, NameEffects* effects) {

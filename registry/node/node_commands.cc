@@ -32,6 +32,22 @@ void ProbeNotExecuted(NotExecuted why, Effects* effects) {
   }
 }
 
+// The registry of a Register, as ListRegistries would show it to the sender. A
+// retry gets its kept reply even if the sender has lost every permission since.
+std::optional<RegistryOrigin> OriginFor(const StateMachine& state,
+                                        const Command& command) {
+  const auto* operation = std::get_if<Register>(&command.operation);
+  if (operation == nullptr) return std::nullopt;
+  const Registry* registry = state.FindRegistry(operation->registry);
+  if (registry == nullptr) return std::nullopt;
+  if (!state.accounts().open() &&
+      state.HasReply(command.session, command.sequence) &&
+      !state.WhyDenied(command.by, ReadOperation(ListRegistries{})).empty()) {
+    return std::nullopt;
+  }
+  return RegistryOrigin{registry->kind(), registry->created()};
+}
+
 }  // namespace
 
 void Node::OnCommand(ConnectionId connection, uint64_t request,
@@ -204,7 +220,9 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   std::optional<PendingEntry> pending = TakePending(entry);
   std::optional<Audited> audited;
   std::string account;
+  std::optional<RegistryOrigin> origin;
   if (pending.has_value()) {
+    if (limits().attach_kinds) origin = OriginFor(state_, pending->command);
     audited = AccessControl::ToAudit(pending->command);
     // It may be gone afterwards.
     if (audited.has_value()) {
@@ -244,6 +262,7 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   }
   if (pending->connection == kSelf) return;
   if (state_.has_identities()) state_.IdentifyHolder(&reply);
+  if (reply.error == Error::kOk) reply.origin = origin;
   Answer(pending->connection, pending->request, std::move(reply), effects);
 }
 

@@ -111,6 +111,9 @@ struct Limits {
   // ReplicaOptions::frame_timeout starts again with each so many bytes of a
   // frame. The heartbeats behind a corrupt length are far fewer. 0: never.
   uint64_t frame_progress_bytes = 16 << 10;
+  // Whether responses state the kind of their registry, which saves clients a
+  // request; see CommandReply::origin.
+  bool attach_kinds = true;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant
   // that bounds the items of one step or one list.
@@ -156,7 +159,7 @@ struct Limits {
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
                     holder_wait_us, reserved_response_bytes, snapshot_attempts,
-                    frame_progress_bytes, page_items, batch_items)
+                    frame_progress_bytes, attach_kinds, page_items, batch_items)
 };
 
 struct NodeConfig {

@@ -112,12 +112,43 @@ class LargeProgramTest : public testing::Test {
 
   static std::string KeyOf(uint64_t i) { return "k" + std::to_string(i); }
   void HoldMany(uint64_t count) {
-    for (uint64_t i = 1; i <= count; ++i) {
-      Do(HoldName{.held = HeldId(i),
-                  .registry = "u",
-                  .key = KeyOf(i),
-                  .deadline = raft::Time::Never()});
-    }
+    for (uint64_t i = 1; i <= count; ++i) Hold(i);
+  }
+  void Hold(uint64_t i, const std::string& registry = "u") {
+    Do(HoldName{.held = HeldId(i),
+                .registry = registry,
+                .key = KeyOf(i),
+                .deadline = raft::Time::Never()});
+  }
+  size_t RequestsOfSecondHold() {
+    Hold(1);
+    Run(10);
+    const size_t before = sent_;
+    Hold(2);
+    Run(10);
+    EXPECT_EQ(Told<NameHeld>().size(), 2U);
+    return sent_ - before;
+  }
+  // Afterward, the program knows "u" as unique, and holds no name.
+  void HoldAndRelease() {
+    Hold(1);
+    Run(10);
+    Do(ReleaseName{HeldId(1)});
+    Run(2);
+    told_.clear();
+  }
+  void Recreate(RegistryKind kind) {
+    ASSERT_EQ(Write(DropRegistry{"u"}).error, Error::kOk);
+    Write(CreateRegistry{"u", kind});
+  }
+  // The node executes the only waiting request, and its link then breaks.
+  void LoseResponse() {
+    ASSERT_EQ(requests_.size(), 1U);
+    const SendRequest send = std::exchange(requests_, {}).front();
+    world_.Step(
+        0, ClientReceived{ConnectionId(100 + send.link.value()), send.request});
+    world_.Settle();
+    Do(LinkClosed{send.link});
   }
   void Monitor(uint64_t id, Revision token) {
     Do(WatchNames{.view = ViewId(id),
@@ -161,6 +192,45 @@ class LargeProgramTest : public testing::Test {
   std::map<uint64_t, LinkId> link_of_;
   ProgramEffects told_;
 };
+
+TEST_F(LargeProgramTest, AHoldIsOneRequestAmongManyRegistries) {
+  for (uint64_t i = 0; i < 500; ++i) Write(CreateRegistry{KeyOf(i)});
+  EXPECT_EQ(RequestsOfSecondHold(), 1U);
+}
+
+class OmittedKindsTest : public LargeProgramTest {
+ protected:
+  OmittedKindsTest() : LargeProgramTest({.attach_kinds = false}) {}
+};
+
+TEST_F(OmittedKindsTest, AHoldAlsoListsTheRegistries) {
+  EXPECT_EQ(RequestsOfSecondHold(), 2U);
+}
+
+TEST_F(LargeProgramTest, AResponseRevealsThatTheKindHasChanged) {
+  HoldAndRelease();
+  Recreate(RegistryKind::kDuplicate);
+  Hold(2);
+  EXPECT_EQ(RoundsUntil<NameLost>(1), 1);
+  EXPECT_EQ(Told<NameLost>().at(0)->error, Error::kKindMismatch);
+  Run(2);
+  EXPECT_TRUE(Told<NameHeld>().empty());
+  EXPECT_EQ(world_.node(0).state().registration_count(), 0U);
+}
+
+TEST_F(LargeProgramTest, AKeptReplyDoesNotCountInANewerRegistry) {
+  HoldAndRelease();
+  Recreate(RegistryKind::kDuplicate);
+  Hold(2);
+  LoseResponse();
+  ASSERT_EQ(Write(Unregister{"u", KeyOf(2), 0, /*any_owner=*/true}).removed,
+            1U);
+  Recreate(RegistryKind::kUnique);
+  Write(Register{"u", KeyOf(2), ""});
+  Run(10);
+  EXPECT_TRUE(Told<NameHeld>().empty());
+  EXPECT_EQ(Told<NameLost>().at(0)->error, Error::kAlreadyRegistered);
+}
 
 TEST_F(LargeProgramTest, NamesAreRegisteredAndReleasedInAPipeline) {
   HoldMany(10'000);

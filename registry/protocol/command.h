@@ -395,6 +395,9 @@ struct CommandReply {
   // the response; a kept reply never has it.
   SessionIdentities identities = {};
   std::vector<CallConflict> conflicts = {};  // SaveRecord
+  // After a successful Register: the registry that has this name now. The node
+  // adds it to the response, and may omit it; a kept reply never has it.
+  std::optional<RegistryOrigin> origin = {};
   bool operator==(const CommandReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -404,6 +407,7 @@ struct CommandReply {
     // Unknown to release 1.2: traces and the state hold digests of this.
     if (!conflicts.empty()) f("conflicts", conflicts);
     if (!identities.empty()) f("identities", identities);
+    if (origin.has_value()) f("origin", origin);
   }
 };
 

@@ -211,6 +211,9 @@ inline CommandReply DrawOf(Tag<CommandReply>) {
   reply.removed = DrawNumber();
   if (DrawBool()) reply.conflicts = DrawSome<CallConflict>();
   reply.identities = DrawIdentities();
+  if (DrawBool()) {
+    reply.origin = RegistryOrigin{Draw<RegistryKind>(), Draw<Revision>()};
+  }
   return reply;
 }
 

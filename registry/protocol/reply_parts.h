@@ -1,4 +1,4 @@
-// The elements of the lists in a ReadReply (command.h).
+// The parts of a ReadReply (reads.h) and of a CommandReply (command.h).
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_REPLY_PARTS_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_REPLY_PARTS_H_
 
@@ -47,6 +47,14 @@ struct RegistryInfo {
   Revision created;
   bool operator==(const RegistryInfo&) const = default;
   RAREGISTRY_FIELDS(name, kind, registrations, created)
+};
+
+// Tells a registry from the earlier and later registries of the same name.
+struct RegistryOrigin {
+  RegistryKind kind = RegistryKind::kUnique;
+  Revision created;
+  bool operator==(const RegistryOrigin&) const = default;
+  RAREGISTRY_FIELDS(kind, created)
 };
 
 struct SessionInfo {

@@ -81,6 +81,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   // A trace of before they could be set says nothing of them.
   options.limits.freed_per_turn = UINT64_MAX;
   options.limits.work_per_turn = 0;
+  options.limits.attach_kinds = false;
   options.limits.snapshot_syncs = 0;
   options.limits.snapshot_surge_bytes = 0;
   options.limits.holder_wait_us = 0;

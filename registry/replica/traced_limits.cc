@@ -47,6 +47,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);
   told->set_sessions_per_account(options.limits.sessions_per_account);
+  told->set_attach_kinds(options.limits.attach_kinds);
   told->set_batch_entries(ZeroIfUnlimited(raft_limits.batch_entries));
   told->set_page_items(ZeroIfUnlimited(options.limits.page_items));
   told->set_batch_items(ZeroIfUnlimited(options.limits.batch_items));
@@ -73,6 +74,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   }
   options->limits.requests_per_second = told.requests_per_second();
   options->limits.sessions_per_account = told.sessions_per_account();
+  options->limits.attach_kinds = told.attach_kinds();
   options->limits.snapshot_syncs = told.snapshot_syncs();
   options->limits.snapshot_gap_syncs = told.snapshot_gap_syncs();
   options->limits.snapshot_surge_bytes = told.snapshot_surge_bytes();

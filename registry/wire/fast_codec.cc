@@ -293,11 +293,20 @@ void Map(Io& io, Ref<Io, MessagePage> page) {
 }
 
 template <typename Io>
+void Map(Io& io, Ref<Io, RegistryOrigin> origin) {
+  auto& [kind, created] = origin;
+  if constexpr (Io::kReads) kind = {};  // The struct's default is not 0.
+  FieldsFromOne(io, kind, created);
+  io.Require(kind == RegistryKind::kUnique || kind == RegistryKind::kDuplicate);
+}
+
+template <typename Io>
 void Map(Io& io, Ref<Io, CommandReply> reply) {
   auto& [error, detail, revision, session, current, previous, removed,
-         identities, conflicts] = reply;
+         identities, conflicts, origin] = reply;
   FieldsFromOne(io, error, detail, revision, session, current, previous,
                 removed, identities);
+  io.Field(wire::CommandReply::kOriginFieldNumber, origin);
   io.Require(IsKnown(error) && Ascend(identities) && conflicts.empty());
 }
 

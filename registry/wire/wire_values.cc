@@ -39,6 +39,10 @@ void ToWire(const CommandReply& reply, wire::CommandReply* out) {
   if (reply.current) ToWire(*reply.current, out->mutable_current());
   if (reply.previous) ToWire(*reply.previous, out->mutable_previous());
   out->set_removed(reply.removed);
+  if (reply.origin.has_value()) {
+    out->mutable_origin()->set_kind(static_cast<uint32_t>(reply.origin->kind));
+    out->mutable_origin()->set_created(reply.origin->created.value());
+  }
   for (const CallConflict& conflict : reply.conflicts) {
     ToWire(conflict, out->add_conflicts());
   }
@@ -105,6 +109,10 @@ bool FromWire(wire::CommandReply* in, CommandReply* reply) {
   reply->revision = Revision(in->revision());
   reply->session = SessionId(in->session());
   reply->removed = in->removed();
+  // An unknown kind counts as an omitted origin.
+  if (RegistryKind kind{}; FromWire(in->origin().kind(), &kind)) {
+    reply->origin = RegistryOrigin{kind, Revision(in->origin().created())};
+  }
   for (wire::CallConflict& conflict : *in->mutable_conflicts()) {
     if (!FromWire(&conflict, &reply->conflicts.emplace_back())) return false;
   }

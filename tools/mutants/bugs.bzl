@@ -316,7 +316,7 @@ BUGS = [
          "runs_alone stops_alone warns_of_successor"),
     _bug("names/gone_without_a_look", "//registry/names:names_gone.cc", "one_believer tokens_rise"),
     _bug("names/gone_with_its_registry", "//registry/names:names_answers.cc", "holds_nothing"),
-    _bug("names/kind_taken_from_memory", "//registry/names:names.cc", "one_believer"),
+    _bug("names/kind_taken_from_memory", "//registry/names:names_answers.cc", "one_believer"),
     _bug("names/late_call_called_not_begun", "//registry/calls:calls.cc", "not_begun"),
     _bug("names/lock_comes_back", "//registry/names:names.cc", "stays_lost"),
     _bug("names/loss_told_by_the_cluster", "//sim/workloads/names:name_client.cc", "one_believer"),

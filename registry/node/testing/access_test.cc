@@ -123,6 +123,23 @@ class AccessTest : public testing::Test {
 
 // ------------------------------------------------------ superseded permissions
 
+TEST_F(AccessTest, ARetryShowsItsRegistryOnlyWithAPermission) {
+  Start();
+  AllowAnonymous({});
+  CreateProgram({{Right::kWrite, "r"}});
+  const CommandRequest command = Encoded(Open(kProgram), Register{"r", "k"});
+  const auto send = [&] {
+    return world->As<CommandReply>(Ask(leader, kProgram, command));
+  };
+  CommandReply first = send();
+  EXPECT_TRUE(first.origin.has_value());
+  EXPECT_EQ(send(), first);
+  ASSERT_EQ(Do(kAdmin, admin, ChangeAccount{"program", AllowAccount{}}),
+            Error::kOk);
+  first.origin.reset();
+  EXPECT_EQ(send(), first);
+}
+
 TEST_F(AccessTest, ARestartedNodeAnswersNothingUnderOldPermissions) {
   Start();
   AllowAnonymous({});
