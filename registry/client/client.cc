@@ -188,7 +188,12 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
   if (failure != nullptr && Retryable(failure->error)) {
     OnRefusal(lane, *failure, response.forward_term);
   } else if (!std::holds_alternative<StatusReply>(response.body)) {
-    lane->route.OnAnswered();
+    // A follower that serves a read does not end the search for the leader.
+    if (!options_.is_program || lane != &command_lane() ||
+        !lane->leave.has_value() ||
+        !std::holds_alternative<ReadReply>(response.body)) {
+      lane->route.OnAnswered();
+    }
     // The client sends these two by itself on any link: see NarrowWindow.
     lane->answered |=
         !std::holds_alternative<KeepAliveAttempt>(attempt.asker) &&

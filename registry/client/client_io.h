@@ -120,7 +120,8 @@ struct StartCall {
   }
 };
 // Ends a read at once, as `unavailable`. If it waits for changes, its member
-// forgets it too. A call that has finished is ignored.
+// forgets it too. A call that has finished is ignored. A command ends likewise,
+// but only if it has never been sent.
 struct CancelRead {
   static constexpr std::string_view kName = "CancelRead";
   CallId call;

@@ -381,7 +381,7 @@ void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
     if (!IsTooOldFor(*lane, *next)) {
       Send(lane, *next, effects);
     } else if (lane == &lanes_[0]) {
-      // Only DueActors gets here, and must not drive the commands away.
+      // A read on this lane must not drive the commands away.
       GiveUp(*next, Error::kUnavailable,
              lane->route.address() + " runs a release that is too old for this",
              effects);
@@ -405,6 +405,9 @@ Client::Lane Client::LaneFor(const Body& body) const {
   if (options_.is_program) {
     if (std::holds_alternative<Command>(body)) return Lane::kCommand;
     if (read == nullptr) return Lane::kRead;
+    // It accompanies OpenSession, and is not worth a connection.
+    const auto* queue = std::get_if<Queue>(&read->operation);
+    if (queue != nullptr && queue->asks_for_kind()) return Lane::kCommand;
     const auto* changes = std::get_if<Changes>(&read->operation);
     const auto* list = std::get_if<List>(&read->operation);
     const bool many = (list != nullptr && !HolderPages::IsShort(*list)) ||
@@ -504,6 +507,10 @@ void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
   const auto found = calls_.find(event.call);
   if (found == calls_.end()) return;
   const Call& call = found->second;
+  if (const auto* command = std::get_if<Command>(&call.body)) {
+    if (command->sequence != Sequence()) return;
+    return GiveUp(event.call, Error::kUnavailable, "", effects);
+  }
   const LaneState& lane = lanes_[static_cast<size_t>(call.lane)];
   ReadRequest read = std::get<ReadRequest>(call.body);
   auto* changes = std::get_if<Changes>(&read.operation);

@@ -76,6 +76,7 @@ struct Name {
     SessionId session;    // when it was started
     uint64_t wishes = 0;  // likewise
     bool stale = false;   // a session has ended since
+    bool needless = false;  // its registry has turned out to exist
 
     bool registers() const {
       return aim == Aim::kRegister || aim == Aim::kClaim;

@@ -308,10 +308,10 @@ void Names::StartUpdate(HeldId held, Name* name, NameEffects* effects) {
 // CreateRegistry tells.
 void Names::StartRegistration(HeldId held, Name* name, NameEffects* effects) {
   const auto& [registry, key] = name->key;
-  const auto standing = standing_.find(registry);
-  if (standing == standing_.end() || standing->second.kind != name->kind) {
-    return Start(held, name, Aim::kCreate, CreateRegistry{registry, name->kind},
-                 effects);
+  if (!KnowsKindOf(*name)) {
+    Start(held, name, Aim::kCreate, CreateRegistry{registry, name->kind},
+          effects);
+    return ProbeKind(*name, effects);
   }
   const uint64_t process = ProcessOf(held, name->processes.second);
   if (name->use.waits && name->kind == RegistryKind::kUnique &&

@@ -117,6 +117,7 @@ class Names {
   struct KindsAsked {
     bool of_locks = false;
   };
+  struct KindProbe {};  // marks the call of ProbeKind
   // The last known state of a registry. The registry may since have been
   // dropped and created again with the other kind.
   struct Standing {
@@ -202,6 +203,9 @@ class Names {
   void StopWaiting(Name* name, NameEffects* effects);
 
   // names_kinds.cc: checking the kinds of registries.
+  void ProbeKind(const Name& name, NameEffects* effects);
+  void OnKindProbed(const CallResult& result, NameEffects* effects);
+  bool KnowsKindOf(const Name& name) const;
   void AskForKinds(bool of_locks, NameEffects* effects);
   void OnKinds(const CallResult& result, NameEffects* effects);
   void JudgeKind(HeldId held, Name* name,
@@ -254,7 +258,7 @@ class Names {
   // The owner of each call. With std::monostate, the name or request was
   // abandoned, and the response is ignored.
   absl::btree_map<CallId, std::variant<HeldId, QuestionId, KindsAsked,
-                                       SuspectAsked, std::monostate>>
+                                       KindProbe, SuspectAsked, std::monostate>>
       calls_;
   absl::btree_map<SessionId, Suspect> suspects_;
   // Deadlines of callers, and ends of pauses.

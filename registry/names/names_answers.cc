@@ -66,6 +66,9 @@ void Names::OnEvent(const CallAnswered& event, NameEffects* effects) {
   if (std::holds_alternative<KindsAsked>(asker)) {
     return OnKinds(event.result, effects);
   }
+  if (std::holds_alternative<KindProbe>(asker)) {
+    return OnKindProbed(event.result, effects);
+  }
   if (const auto* asked = std::get_if<SuspectAsked>(&asker)) {
     return OnSuspect(*asked, event.result, effects);
   }
@@ -106,6 +109,9 @@ void Names::OnAnswer(HeldId held, Name* name, const Name::Request& request,
       return OnRefused(held, name, request, result, effects);
     }
     case Aim::kCreate:
+      // OnKindProbed has canceled the command. Pump registers the name.
+      if (request.needless && ErrorOf(result) == Error::kUnavailable) return;
+      [[fallthrough]];
     case Aim::kRegister:
     case Aim::kClaim:
     case Aim::kUpdate:

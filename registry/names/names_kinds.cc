@@ -28,6 +28,38 @@ std::optional<RegistryOrigin> OriginIn(const ReadReply& reply,
 
 }  // namespace
 
+bool Names::KnowsKindOf(const Name& name) const {
+  const auto standing = standing_.find(name.key.first);
+  return standing != standing_.end() && standing->second.kind == name.kind;
+}
+
+// The CreateRegistry for a program's first name waits until the session is
+// open. A read needs no disk, so it usually shows before then whether that
+// command is needed. Nothing waits for the read.
+void Names::ProbeKind(const Name& name, NameEffects* effects) {
+  constexpr raft::Duration kProbeWait = raft::Millis(1'000);
+  if (SessionOf(name).id != SessionId() || names_.size() > 1) return;
+  const CallId call(++last_call_);
+  calls_.emplace(call, KindProbe{});
+  const auto& [registry, key] = name.key;
+  effects->push_back(StartCall{call,
+                               ReadOperation(Queue{registry, key, Queue::kEnd}),
+                               now_ + kProbeWait});
+}
+
+void Names::OnKindProbed(const CallResult& result, NameEffects* effects) {
+  const auto* reply = std::get_if<ReadReply>(&result);
+  if (reply == nullptr || reply->registries.empty()) return;
+  NoteKind(reply->registries[0].name, reply->registries[0].kind);
+  for (auto& [held, name] : names_) {
+    if (name.open.has_value() && name.open->aim == Aim::kCreate &&
+        KnowsKindOf(name)) {
+      name.open->needless = true;
+      effects->push_back(CancelRead{name.open->call});
+    }
+  }
+}
+
 // One request verifies all names that were registered before it.
 void Names::AskForKinds(bool of_locks, NameEffects* effects) {
   if (std::exchange(asks_kinds_, true)) return;

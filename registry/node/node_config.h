@@ -112,7 +112,7 @@ struct Limits {
   // frame. The heartbeats behind a corrupt length are far fewer. 0: never.
   uint64_t frame_progress_bytes = 16 << 10;
   // Whether responses state the kind of their registry, which saves clients a
-  // request; see CommandReply::origin.
+  // request; see CommandReply::origin and Queue::kEnd.
   bool attach_kinds = true;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant

@@ -71,6 +71,13 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
   if (reply.messages.has_value()) {
     AddMessageTotals(std::get<ListMessages>(operation), &*reply.messages);
   }
+  const auto* queue = std::get_if<Queue>(&operation);
+  if (queue != nullptr && queue->asks_for_kind() && reply.error == Error::kOk &&
+      limits().attach_kinds) {
+    const Registry& registry = *state_.FindRegistry(queue->registry);
+    reply.registries.push_back({registry.name(), registry.kind(),
+                                registry.registrations(), registry.created()});
+  }
   return reply;
 }
 

@@ -78,7 +78,14 @@ class LargeProgramTest : public testing::Test {
     Do(raft::Tick{world_.now()});
     for (const LinkId link : std::exchange(dials_, {})) Do(LinkOpened{link});
     responses_.merge(world_.TakeAnswers(kFirstRequest));
+    std::vector<std::pair<uint64_t, ResponseBody>> arrived;
     for (auto& [id, body] : std::exchange(responses_, {})) {
+      const bool overtakes =
+          reads_overtake_ && std::holds_alternative<ReadReply>(body);
+      arrived.emplace(overtakes ? arrived.begin() : arrived.end(), id,
+                      std::move(body));
+    }
+    for (auto& [id, body] : arrived) {
       Do(ResponseReceived{link_of_.at(id),
                           {id - kFirstRequest, std::move(body)}});
     }
@@ -183,6 +190,7 @@ class LargeProgramTest : public testing::Test {
   SessionId other_;
   int rounds_ = 0;
   size_t sent_ = 0;  // requests of the program
+  bool reads_overtake_ = false;  // as when commands wait for a disk
 
  private:
   std::map<SessionId, Sequence> sequences_;
@@ -205,6 +213,41 @@ class OmittedKindsTest : public LargeProgramTest {
 
 TEST_F(OmittedKindsTest, AHoldAlsoListsTheRegistries) {
   EXPECT_EQ(RequestsOfSecondHold(), 2U);
+}
+
+class FirstHoldTest : public LargeProgramTest {
+ protected:
+  FirstHoldTest() { reads_overtake_ = true; }
+  uint64_t entries() { return world_.node(0).state().applied() - before_; }
+
+  const Revision before_ = world_.node(0).state().applied();
+};
+
+// The first round trip opens the connection.
+TEST_F(FirstHoldTest, AnExistingRegistryIsNotCreated) {
+  HoldMany(3);
+  EXPECT_EQ(RoundsUntil<NameHeld>(3), 3);
+  EXPECT_EQ(entries(), 1U + 3U);
+}
+
+TEST_F(FirstHoldTest, AMissingRegistryCostsOnlyItsCreation) {
+  Hold(1, "new");
+  EXPECT_EQ(RoundsUntil<NameHeld>(1), 4);
+  EXPECT_EQ(entries(), 3U);
+}
+
+TEST_F(FirstHoldTest, ALateKindChangesNothing) {
+  reads_overtake_ = false;
+  Hold(1);
+  EXPECT_EQ(RoundsUntil<NameHeld>(1), 4);
+  EXPECT_EQ(entries(), 3U);
+}
+
+TEST_F(FirstHoldTest, NothingIsRegisteredInTheOtherKind) {
+  Hold(1, "d");
+  Run(10);
+  EXPECT_EQ(Told<NameLost>().at(0)->error, Error::kKindMismatch);
+  EXPECT_EQ(entries(), 2U);  // OpenSession and CreateRegistry
 }
 
 TEST_F(LargeProgramTest, AResponseRevealsThatTheKindHasChanged) {

@@ -143,6 +143,10 @@ struct Queue {
   std::string key;
   Revision after;
   uint32_t limit = 0;
+  // The empty page after this position has the registry in
+  // ReadReply::registries. Releases before 1.6 return only the empty page.
+  static constexpr Revision kEnd{UINT64_MAX};
+  bool asks_for_kind() const { return after == kEnd; }
   bool operator==(const Queue&) const = default;
   RAREGISTRY_FIELDS(registry, key, after, limit)
 };
