@@ -28,6 +28,12 @@ bool DependsOnKind(const AskAboutName& ask) {
           !std::holds_alternative<CreateRegistry>(*operation));
 }
 
+bool OnlyChecksKind(const AskAboutName& ask) {
+  const auto* read = std::get_if<ReadOperation>(&ask.body);
+  return read != nullptr && std::holds_alternative<ListRegistries>(*read) &&
+         !ask.registry.empty();
+}
+
 // A stale read must work without a leader, and so must its check of the kind.
 CallBody KindsRequestFor(const AskAboutName& ask) {
   const Freshness* staleness = StalenessOf(ask);
@@ -113,6 +119,9 @@ void Names::StartQuestion(QuestionId id, NameEffects* effects) {
   const AskAboutName& ask = question.ask;
   question.started = true;
   question.asks_kind = NeedsKind(ask);
+  if (!question.asks_kind && OnlyChecksKind(ask)) {
+    return Answer(id, ReadReply(), effects);
+  }
   const CallId call(++last_call_);
   calls_.emplace(call, id);
   effects->push_back(

@@ -117,7 +117,8 @@ struct ReleaseName {
 };
 // A request about one key of a registry of the given kind. Without a key it is
 // about the whole registry, and without a registry it is about the cluster.
-// RequestCompleted carries the result.
+// RequestCompleted carries the result. ListRegistries with a registry only
+// checks its kind, which may need no request, and yields an empty ReadReply.
 struct AskAboutName {
   static constexpr std::string_view kName = "AskAboutName";
   QuestionId question;

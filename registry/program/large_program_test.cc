@@ -250,6 +250,20 @@ TEST_F(FirstHoldTest, NothingIsRegisteredInTheOtherKind) {
   EXPECT_EQ(entries(), 2U);  // OpenSession and CreateRegistry
 }
 
+TEST_F(LargeProgramTest, AListOfAKnownRegistryIsOneRequest) {
+  HoldAndRelease();
+  const size_t before = sent_;
+  Hold(2);
+  Do(WatchNames{.view = ViewId(1),
+                .registry = "u",
+                .kind = RegistryKind::kUnique,
+                .once = true});
+  Run(10);
+  ASSERT_NE(Listed(), nullptr);
+  EXPECT_EQ(Listed()->changes.size(), 1U);
+  EXPECT_EQ(sent_ - before, 2U);  // Register and List
+}
+
 TEST_F(LargeProgramTest, AResponseRevealsThatTheKindHasChanged) {
   HoldAndRelease();
   Recreate(RegistryKind::kDuplicate);

@@ -13,12 +13,15 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
   const bool checks_kind = event.kind.has_value();
   if (!checks_kind) return Start({event, seen_}, Revision(), effects);
   CHECK(unchecked_.emplace(event.view, Unchecked{event, seen_}).second);
+  // Only a monitor needs a current revision. A view's first page has its own.
+  ReadOperation read = ListRegistries{};
+  if (event.until_gone.has_value()) read = Count{.registry = event.registry};
   effects->push_back(
       AskForKind{event.view,
                  {.registry = event.registry,
                   .kind = *event.kind,
                   .key = event.range.one() ? event.range.from : "",
-                  .body = ReadOperation(Count{.registry = event.registry}),
+                  .body = std::move(read),
                   .deadline = raft::Time::Never(),
                   .from_stop = event.from_stop}});
 }
