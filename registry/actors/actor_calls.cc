@@ -10,7 +10,7 @@ namespace raregistry::registry {
 namespace {
 
 // More lookups at once would delay the program's other reads during a failover.
-constexpr size_t kLookupsMax = 240;
+constexpr size_t kLookupsMax = 64;
 
 std::optional<Failure> CheckActorCall(const StartMessage& start,
                                       const std::string& method) {
@@ -568,7 +568,8 @@ void ActorCalls::Settle(Env* env) {
       blocked_types_.erase(name);
     }
   }
-  while (!to_look_up_.empty() && lookups_ < env->InFlight(kLookupsMax)) {
+  while (!to_look_up_.empty() &&
+         lookups_ < env->Batch(kLookupsMax) * env->sessions.pipeline) {
     const RouteId id = to_look_up_.front();
     to_look_up_.pop_front();
     if (const Route* route = FindRoute(id)) {

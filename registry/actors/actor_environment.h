@@ -29,7 +29,7 @@ struct ActorEnvironment {
   size_t Batch(size_t usual) const {
     return std::min(usual, options.batch_items);
   }
-  // A limit on requests grows with the distance to the cluster. One below a
+  // A limit on commands grows with the distance to the cluster. One below a
   // quarter of kReplyWindow never fills the client's window.
   size_t InFlight(size_t nearby) const {
     return std::min(Batch(nearby) * sessions.pipeline, 4 * nearby);

@@ -313,10 +313,8 @@ bool Deliveries::Start(HostedActor actor, const Context& context) {
   }
   threads.NoteStart(context.env.now);
   Intake& intake = intakes_.at(actor->host);
-  if (threads.HasQueue()) {
-    intake.check_at = std::min(intake.check_at,
-                               context.env.now + DeliveryThreads::kQueueTime);
-  }
+  const raft::Time soon = context.env.now + DeliveryThreads::kQueueTime;
+  if (threads.HasQueue()) intake.check_at = std::min(intake.check_at, soon);
   intake.committing.erase(actor->id);
   delivery.stage = Stage::kRunning;
   delivered_last_.insert(actor->id);
@@ -352,6 +350,7 @@ void Deliveries::OnTick(HostedType* type, const Context& context) {
   intake.behind_calls = 0;
   intake.check_at =
       intake.open.empty() ? raft::Time::Never() : now + kDeliverySweep;
+  if (intake.threads.AreBlocked(kBatchTime, now)) intake.threads.ForgetSpeed();
   const bool has_queue = intake.threads.HasQueue();
   if (has_queue) intake.check_at = now + DeliveryThreads::kQueueTime;
   for (auto next = intake.open.begin(); next != intake.open.end();) {

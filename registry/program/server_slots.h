@@ -11,7 +11,8 @@
 //     another server from stopping and releasing its name.
 //   - A job ends after its current step if another one waits, so none starves.
 //   - Urgent jobs begin first, but only `urgent_max` of them run or wait at
-//     once, so that they leave threads for the others.
+//     once, so that they leave threads for the others. Those threads may be
+//     blocked or absent, so an ordinary job has its turn after each urgent one.
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 
@@ -45,8 +46,9 @@ class ServerSlots {
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
     const bool reserve = active_ >= bound_;
-    const bool urgent =
-        !reserve && !urgent_.empty() && urgent_begun_ < urgent_max_;
+    const bool urgent = !reserve && !urgent_.empty() &&
+                        urgent_begun_ < urgent_max_ &&
+                        (!ordinary_next_ || queued_.empty());
     const Jobs& from = reserve ? stops_ : urgent ? urgent_ : queued_;
     if (from.empty() || (reserve && active_in_reserve_ > 0)) {
       return std::nullopt;
@@ -57,6 +59,7 @@ class ServerSlots {
     urgent_.erase(job);
     begun_.emplace(job, Begun{reserve, urgent});
     if (urgent) ++urgent_begun_;
+    ordinary_next_ = false;
     ++CountOf(job);
     return job;
   }
@@ -70,7 +73,9 @@ class ServerSlots {
   }
   void Finish(Job job) {
     --CountOf(job);
-    if (begun_.extract(job).mapped().urgent) --urgent_begun_;
+    if (!begun_.extract(job).mapped().urgent) return;
+    --urgent_begun_;
+    ordinary_next_ = !queued_.empty();
   }
 
   size_t bound() const { return bound_; }
@@ -98,6 +103,7 @@ class ServerSlots {
   absl::flat_hash_map<Job, Begun> begun_;
   size_t urgent_max_ = SIZE_MAX;
   size_t urgent_begun_ = 0;
+  bool ordinary_next_ = false;
   size_t active_ = 0;
   size_t active_in_reserve_ = 0;
 };

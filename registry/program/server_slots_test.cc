@@ -112,6 +112,15 @@ TEST(ServerSlotsTest, KeepsTheBoundAndTheOrderAndFinishesEveryJob) {
   EXPECT_GT(begun_in_reserve, 200u);
 }
 
+TEST(ServerSlotsTest, UrgentAndOrdinaryJobsTakeTurnsOnOneThread) {
+  ServerSlots slots(1);
+  for (const bool urgent : {false, false, true, true, true}) slots.Add(urgent);
+  for (const ServerSlots::Job job : {3, 1, 4, 2, 5}) {
+    ASSERT_EQ(slots.Next(), job);
+    slots.Finish(job);
+  }
+}
+
 TEST(ServerSlotsTest, UrgentJobsBeginFirstButKeepToTheirShare) {
   ServerSlots slots(3);
   slots.set_urgent_max(1);
