@@ -61,7 +61,8 @@ Time Raft::NextDeadline() const {
     const Time transfer =
         transferring() ? leadership_.transfer.deadline : Time::Never();
     return std::min({leadership_.heartbeat_due, leadership_.commit_notice_due,
-                     transfer, QuorumHeardAt() + config_.election});
+                     transfer, QuorumHeardAt() + config_.election,
+                     ReadFallbackAt()});
   }
   const Time stand = std::min(election_deadline_, early_deadline_);
   return forwarded_.empty() ? stand
@@ -162,6 +163,7 @@ void Raft::On(const Flush& flush) {
   RaiseVersion();
   FlushReads();
   if (role_ == Role::kLeader) {
+    if (now_ >= ReadFallbackAt()) AskRemainingPeers();
     for (Peer& peer : peers_) SendAppends(&peer);
     OrderTarget();
   }

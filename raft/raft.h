@@ -179,6 +179,10 @@ class Raft {
   bool HandsOverForSpace() const;
   // How much longer to wait for something that needs `count` syncs in a row.
   Duration TimeOfSyncs(int64_t count) const;
+  // This leader's round trip to one of peers(), measured at least once a
+  // second. It grows while a response is overdue. nullopt: this node does not
+  // lead, has no sample yet, or has lost its connection to the peer.
+  std::optional<Duration> RoundTripTo(const Peer& peer) const;
 
   // For checkpoints (registry/replica/checkpoint.cc): all that a node's future
   // depends on, but for its options and for the committed log, which `f` must
@@ -376,6 +380,8 @@ class Raft {
   bool SoleVoter() const;
   Index MatchOfQuorum() const;
   Round RoundOfQuorum() const;
+  Round RoundAskedOfQuorum() const;
+  bool IsQuorumWith(const Peer& peer) const;
   Time QuorumHeardAt() const;
   template <typename T, typename Of>
   T ReachedByQuorum(T own, Of of) const;
@@ -398,7 +404,12 @@ class Raft {
   void Handle(NodeId from, const ReadIndexRequest& request);
   void Handle(NodeId from, const ReadIndexReply& reply);
   void FlushReads();
+  void AnswerReadsConfirmedByAsker();
   void StartReadRound();
+  void AskFastestQuorum();
+  void AskRemainingPeers();
+  Time ReadFallbackAt() const;
+  void TellReadIndexCommitted(const WaitingRead& read);
   void ForwardReads();
   void ConfirmReads();
   void AnswerRead(const WaitingRead& read);
@@ -407,6 +418,7 @@ class Raft {
   void ExpireAskedReads();
   void FailForwardedReads();
   void ExpireForwardedReads();
+  bool reads_ask_all() const { return config_.limits.read_fallback_us == 0; }
   bool CommittedInTerm() const { return commit_ >= leadership_.first_entry; }
 
   Config config_;

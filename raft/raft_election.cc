@@ -315,7 +315,7 @@ void Raft::Handle(NodeId from, const VoteRequest& request) {
   // ahead of us for good, it says so when our leader next reaches it. But a
   // leader that hands over wants to be unseated (thesis 4.2.3). The mark opens
   // this door only: term, vote and log are judged as ever, and no read relies
-  // on the door, since each is confirmed by a round (raft_read.cc). If reads
+  // on the door, since each is confirmed by a quorum (raft_read.cc). If reads
   // ever trust a lease, a leader must give it up before it sends TimeoutNow.
   const bool sticky = !request.transfer && Sticky(from);
   if (request.term < term_ || (request.term > term_ && sticky)) {

@@ -171,6 +171,19 @@ Round Raft::RoundOfQuorum() const {
       [](const Follower& follower) { return follower.confirmed_round; });
 }
 
+Round Raft::RoundAskedOfQuorum() const {
+  return ReachedByQuorum(
+      leadership_.newest_round,
+      [](const Follower& follower) { return follower.rounds.asked(); });
+}
+
+// Whether this node and `peer` are a quorum without any other member.
+bool Raft::IsQuorumWith(const Peer& peer) const {
+  return ReachedByQuorum(true, [&peer](const Follower& follower) {
+    return &follower == &peer.follower;
+  });
+}
+
 // Since when a majority (the leader included) has been heard.
 Time Raft::QuorumHeardAt() const {
   return ReachedByQuorum(

@@ -1,4 +1,5 @@
 // ReadIndex (thesis 6.4): at which index a read is linearizable.
+// README.md ("Reads") has the safety argument.
 #include <algorithm>
 
 #include "raft/base/check.h"
@@ -51,6 +52,21 @@ void Raft::FlushReads() {
   // reading there would miss acknowledged writes.
 }
 
+// A follower's request shows that the follower was in this term after its reads
+// began, which is all that its response to a round would show. The request
+// confirms no other read, because it may have been delayed:
+//   1. n2 sends a request to n1. Then n2 elects n3, which commits a write.
+//   2. A read begins at n1, and the request arrives. The read misses the write.
+void Raft::AnswerReadsConfirmedByAsker() {
+  std::erase_if(asked_, [this](WaitingRead read) {
+    const Peer* asker = FindPeer(read.from);
+    if (asker == nullptr || !IsQuorumWith(*asker)) return false;
+    read.index = commit_;
+    AnswerRead(read);
+    return true;
+  });
+}
+
 // One round for all reads of the turn. It is confirmed by replies to messages
 // that leave from now on and carry its number; answers to earlier rounds,
 // however late and however many, confirm nothing for these reads:
@@ -58,6 +74,8 @@ void Raft::FlushReads() {
 //   n1 runs again, a new read comes, and with it the late answers to round 1
 //   those answers are older than the write: counting them reads the past.
 void Raft::StartReadRound() {
+  if (!reads_ask_all()) AnswerReadsConfirmedByAsker();
+  if (asked_.empty()) return;
   ++leadership_.newest_round;
   for (WaitingRead& read : asked_) {
     read.round = leadership_.newest_round;
@@ -67,8 +85,82 @@ void Raft::StartReadRound() {
   asked_.clear();
   // Appends carry the round as well, but their answers wait for the follower's
   // disk. A read does not.
-  for (Peer& peer : peers_) SendHeartbeat(&peer);
+  reads_ask_all() ? AskRemainingPeers() : AskFastestQuorum();
   ConfirmReads();
+}
+
+std::optional<Duration> Raft::RoundTripTo(const Peer& peer) const {
+  if (role_ != Role::kLeader || !peer.follower.answered) return std::nullopt;
+  return peer.follower.rounds.RoundTrip(now_);
+}
+
+// If the quorum needs a distant or unmeasured voter, all peers are asked at
+// once, because a second attempt would cost the read too much time.
+void Raft::AskFastestQuorum() {
+  constexpr Duration kSchedulingSlack = Millis(1);
+  const Duration limit(static_cast<int64_t>(config_.limits.read_fallback_us));
+  while (RoundAskedOfQuorum() < leadership_.newest_round) {
+    Peer* fastest = nullptr;
+    Duration shortest = limit;
+    for (Peer& peer : peers_) {
+      const bool votes =
+          peer.before == Standing::kVoter || peer.after == Standing::kVoter;
+      const Duration round_trip = RoundTripTo(peer).value_or(limit);
+      if (votes && round_trip < shortest &&
+          peer.follower.rounds.asked() < leadership_.newest_round) {
+        fastest = &peer;
+        shortest = round_trip;
+      }
+    }
+    const Duration delay(2 * shortest.value() + kSchedulingSlack.value());
+    if (fastest == nullptr || delay > limit) return AskRemainingPeers();
+    leadership_.fallback_delay = delay;
+    SendHeartbeat(fastest);
+  }
+}
+
+void Raft::AskRemainingPeers() {
+  for (Peer& peer : peers_) {
+    if (peer.follower.rounds.asked() < leadership_.newest_round) {
+      SendHeartbeat(&peer);
+    }
+  }
+}
+
+// When the oldest read that some peer was not asked to confirm is overdue.
+Time Raft::ReadFallbackAt() const {
+  if (leadership_.confirming.empty() || reads_ask_all()) return Time::Never();
+  Round asked_of_all = leadership_.newest_round;
+  for (const Peer& peer : peers_) {
+    asked_of_all = std::min(asked_of_all, peer.follower.rounds.asked());
+  }
+  const auto read = std::ranges::upper_bound(
+      leadership_.confirming, asked_of_all, {}, &WaitingRead::round);
+  if (read == leadership_.confirming.end()) return Time::Never();
+  return std::max(now_, read->asked_at + leadership_.fallback_delay);
+}
+
+// The asker serves its reads only once it knows that their index is committed.
+// A heartbeat can name only what the asker has acknowledged. An empty append
+// also covers the entries that still wait for the asker's disk.
+void Raft::TellReadIndexCommitted(const WaitingRead& read) {
+  Peer* asker = FindPeer(read.from);
+  if (asker == nullptr) return;
+  const Progress& progress = asker->follower.progress;
+  // The response to this heartbeat resumes replication after a lost connection.
+  if (progress.state() != Progress::State::kReplicate) {
+    return SendHeartbeat(asker);
+  }
+  const bool told = asker->follower.commit_told >= read.index;
+  if (progress.match() >= read.index) {
+    // On a slow link, a heartbeat overtakes the append that tells the index.
+    constexpr size_t kPromptBytesMax = 4 << 10;
+    if (!told || progress.window().bytes() > kPromptBytesMax) {
+      SendHeartbeat(asker);
+    }
+  } else if (!told && progress.next() > read.index) {
+    SendAppend(asker, /*with_entries=*/false);
+  }
 }
 
 void Raft::ConfirmReads() {
@@ -87,6 +179,7 @@ void Raft::AnswerRead(const WaitingRead& read) {
   if (read.from == config_.self) {
     Emit(ReadReady{read.id, read.index});
   } else {
+    if (!reads_ask_all()) TellReadIndexCommitted(read);
     QueueSend(read.from, ReadIndexReply{.term = term_,
                                         .id = read.id,
                                         .boot = read.boot,

@@ -213,9 +213,19 @@ void Raft::PeerHas(Peer* peer, Index match) {
 }
 
 void Raft::Handle(NodeId from, const HeartbeatReply& reply) {
+  const Peer* known = FindPeer(from);
+  const bool new_round =
+      known != nullptr && reply.round > known->follower.confirmed_round;
   Peer* peer = PeerReplied(from, reply.term, reply.round);
   if (peer == nullptr) return;
-  peer->follower.progress.AskAgain();
+  peer->follower.rounds.OnReply(reply.round, now_);
+  // Regular heartbeats repair lost appends, so a read during a write need not
+  // cost an empty append. A round trip of 0 may mean that the clock has
+  // stopped, and then there are no regular heartbeats.
+  if (reads_ask_all() || !new_round || RoundTripTo(*peer) == Duration(0) ||
+      peer->follower.progress.state() != Progress::State::kReplicate) {
+    peer->follower.progress.AskAgain();
+  }
   peer->follower.has_space = !reply.low_on_space;
   peer->follower.stalled = reply.stalled;
 }
@@ -275,8 +285,12 @@ void Raft::TickLeader() {
   leadership_.long_committed.Sample(commit_, now_, config_.election);
   if (now_ >= leadership_.heartbeat_due) {
     leadership_.heartbeat_due = now_ + config_.heartbeat;
+    const bool measures =
+        !reads_ask_all() && now_ >= leadership_.measurement_due;
+    if (measures) leadership_.measurement_due = now_ + kRoundTripInterval;
     // Its echo says that the pieces sent before it are through.
-    if (std::any_of(peers_.begin(), peers_.end(), [](const Peer& peer) {
+    if (measures ||
+        std::any_of(peers_.begin(), peers_.end(), [](const Peer& peer) {
           return peer.follower.needs_snapshot();
         })) {
       ++leadership_.newest_round;
@@ -297,6 +311,7 @@ void Raft::SendHeartbeat(Peer* peer) {
   Index commit = std::min(follower.progress.match(), commit_);
   if (!log_.KnowsTermAt(commit)) commit = Index(0);
   follower.commit_told = std::max(follower.commit_told, commit);
+  follower.rounds.OnHeartbeat(leadership_.newest_round, now_);
   QueueSend(peer->id, WithHealth(*peer, {.term = term_,
                                          .commit = commit,
                                          .commit_term = log_.TermAt(commit),

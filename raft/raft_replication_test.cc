@@ -406,11 +406,12 @@ TEST(Reads, NoRoundBeginsBeforeTheLeaderCommitsInItsTerm) {
 }
 
 TEST(Reads, ANewReadDoesNotJoinARoundThatHasBegun) {
-  Driver driver(3);
+  Driver driver(5);
   driver.LeadAndCommit();
   driver.Get(2, ReadIndexRequest{Term(1), ReadId(1), 9});
   driver.Get(2, ReadIndexRequest{Term(1), ReadId(2), 9});
   for (const uint64_t round : {1, 2}) {
+    driver.Get(4, HeartbeatReply{Term(1), Round(round)});
     const std::vector<Send> sends =
         driver.Get(3, HeartbeatReply{Term(1), Round(round)});
     EXPECT_EQ(TheReply<ReadIndexReply>(sends, 2).id, ReadId(round));

@@ -74,6 +74,10 @@ struct Limits {
   uint64_t apply_lag = 5'000;
   // Lowers the number of entries that one turn commits or frees.
   uint64_t batch_entries = UINT64_MAX;
+  // The longest that a read waits for the fastest quorum before the leader asks
+  // all peers. 0: every read asks all peers, even a read that its follower has
+  // confirmed, as before release 1.6.
+  uint64_t read_fallback_us = 6'000;
 
   // Each is at least 1, and at most the constant: receivers, frames and the
   // window's memory rely on that.
@@ -86,14 +90,16 @@ struct Limits {
            in(inflight_appends, kInflightAppendsMax) &&
            in(inflight_bytes, kInflightBytesMax) &&
            in(uncommitted_bytes, kUncommittedBytesMax) &&
-           in(apply_lag, UINT64_MAX) && in(batch_entries, UINT64_MAX);
+           in(apply_lag, UINT64_MAX) && in(batch_entries, UINT64_MAX) &&
+           read_fallback_us <= 1'000'000;
   }
   constexpr uint64_t commit_step() const {
     return std::min<uint64_t>(kCommitStepEntries, batch_entries);
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(append_bytes, append_entries, inflight_appends,
-                    inflight_bytes, uncommitted_bytes, apply_lag, batch_entries)
+                    inflight_bytes, uncommitted_bytes, apply_lag, batch_entries,
+                    read_fallback_us)
 };
 
 }  // namespace raregistry::raft

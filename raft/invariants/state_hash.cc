@@ -97,9 +97,13 @@ uint64_t StateHash::Of(const Raft& raft, bool reads) {
   }
   digest.Add(raft.needs());
   if (!reads) return digest.value();
+  digest.AddNumber(raft.config_.boot);
+  digest.Add(raft.last_read_);
   digest.Add(leadership.newest_round);
   for (const Peer& peer : raft.peers_) {
     digest.Add(peer.follower.confirmed_round);
+    digest.Add(peer.follower.rounds.asked());
+    digest.Add(raft.RoundTripTo(peer).has_value());
   }
   for (const std::vector<WaitingRead>* waiting :
        {&raft.asked_, &leadership.confirming}) {

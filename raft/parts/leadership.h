@@ -19,6 +19,7 @@
 #include "raft/io/message.h"
 #include "raft/parts/log.h"
 #include "raft/parts/progress.h"
+#include "raft/parts/round_timer.h"
 #include "raft/parts/snapshot_sending.h"
 
 namespace raregistry::raft {
@@ -62,10 +63,18 @@ struct Follower {
   // As its last reply to a heartbeat reported.
   bool has_space = false;
   bool stalled = false;
+  RoundTimer rounds;
 
   // Whether the follower needs entries that the leader's log no longer has.
   bool needs_snapshot() const {
     return progress.state() == Progress::State::kSnapshot;
+  }
+
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(progress, heard_at, answered, confirmed_round, commit_told, held_back,
+      sending, round_after_piece, catch_up, versions, has_space, stalled);
+    if (f.layout() >= 2) f(rounds);
   }
 };
 
@@ -152,7 +161,8 @@ struct Leadership {
       : first_entry(log.last_index() + 1),
         heartbeat_due(now + heartbeat),
         backlog(log, std::min(commit, log.stable())),
-        long_committed(commit, now) {}
+        long_committed(commit, now),
+        measurement_due(now + kRoundTripInterval) {}
 
   // The index of the leader's initial no-op. Until it is committed, the commit
   // index is uncertain, so reads and membership changes wait.
@@ -169,11 +179,16 @@ struct Leadership {
   // followed this leader when the round began.
   Round newest_round;
   std::vector<WaitingRead> confirming;  // reads whose round has begun, in order
+  // How long a read waits for the fastest quorum before all peers are asked.
+  Duration fallback_delay;
+  // The first regular heartbeat from then on measures all round trips.
+  Time measurement_due;
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
     f(first_entry, heartbeat_due, commit_notice_due, backlog, long_committed,
       transfer, leaving, newest_round, confirming);
+    if (f.layout() >= 2) f(fallback_delay, measurement_due);
   }
 };
 

@@ -90,6 +90,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.limits.frame_progress_bytes = 0;
   options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
   options.raft_limits.apply_lag = UINT64_MAX;
+  options.raft_limits.read_fallback_us = 0;
   if (header.has_limits()) TakeLimits(header.limits(), &options);
   return options;
 }

@@ -20,6 +20,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_inflight_bytes(raft_limits.inflight_bytes);
   told->set_uncommitted_bytes(raft_limits.uncommitted_bytes);
   told->set_apply_lag(raft_limits.apply_lag);
+  told->set_read_fallback_us(raft_limits.read_fallback_us);
   told->set_waiting_reads(options.limits.waiting_reads);
   told->set_leases_per_check(options.limits.leases_per_check);
   told->set_snapshot_bytes(options.limits.snapshot_bytes);
@@ -61,7 +62,8 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
       .inflight_bytes = told.inflight_bytes(),
       .uncommitted_bytes = told.uncommitted_bytes(),
       .apply_lag = UnlimitedIfZero(told.apply_lag()),
-      .batch_entries = UnlimitedIfZero(told.batch_entries())};
+      .batch_entries = UnlimitedIfZero(told.batch_entries()),
+      .read_fallback_us = told.read_fallback_us()};
   options->limits = {.waiting_reads = told.waiting_reads(),
                      .leases_per_check = told.leases_per_check(),
                      .freed_per_turn = UnlimitedIfZero(told.freed_per_turn()),

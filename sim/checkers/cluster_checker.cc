@@ -141,7 +141,7 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
       leads ? std::optional<Term>(raft.term()) : std::nullopt;
   OnEvent(node, leads_in, event, stepped);
   const auto* receive = std::get_if<raft::Receive>(&event);
-  if (receive != nullptr) OnReadAsked(node, *receive);
+  if (receive != nullptr) OnReadAsked(raft, *receive);
   for (const registry::Effect& effect : effects) {
     if (const auto* persist = std::get_if<raft::Persist>(&effect)) {
       OnPersist(node, leads, *persist);
@@ -397,6 +397,8 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
     if (!ask->pre_vote) votes_.OnVote(node, ask->term, self, violations_);
   } else if (const auto* ack = std::get_if<raft::AppendReply>(&message)) {
     if (ack->accepted) OnAck(node, *ack);
+  } else if (const auto* asks = std::get_if<raft::ReadIndexRequest>(&message)) {
+    reads_.OnSent(self, *asks, committed());
   } else if (const auto* read = std::get_if<raft::ReadIndexReply>(&message)) {
     if (read->ok) OnReadIndex(node, raft, send.to, *read);
   } else if (std::holds_alternative<raft::AppendRequest>(message) ||
@@ -413,13 +415,11 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
   }
 }
 
-void ClusterChecker::OnReadAsked(uint32_t node, const raft::Receive& receive) {
+void ClusterChecker::OnReadAsked(const raft::Raft& raft,
+                                 const raft::Receive& receive) {
   const auto* request = std::get_if<raft::ReadIndexRequest>(&receive.message);
   if (request == nullptr) return;
-  auto& [newest, needed] = nodes_[node].asked[receive.from];
-  if (request->boot == newest.boot && request->id <= newest.id) return;
-  newest = *request;
-  needed = committed();
+  reads_.OnArrived(receive.from, raft.config().self, *request, raft.commit());
 }
 
 // Clients notice a stale read index only if one of their writes falls into the
@@ -427,13 +427,12 @@ void ClusterChecker::OnReadAsked(uint32_t node, const raft::Receive& receive) {
 void ClusterChecker::OnReadIndex(uint32_t node, const raft::Raft& raft,
                                  raft::NodeId to,
                                  const raft::ReadIndexReply& reply) {
-  const auto& [newest, needed] = nodes_[node].asked[to];
+  const Index needed = reads_.Needed(to, raft.config().self, reply);
   std::string why;
   if (TermAt(raft, reply.index) != reply.term) {
     why = "that entry has another term";
-  } else if (reply.boot == newest.boot && reply.id == newest.id &&
-             reply.index < needed) {
-    why = Text(needed) + " was committed before the request arrived";
+  } else if (reply.index < needed) {
+    why = Text(needed) + " was committed before the request";
   }
   if (why.empty()) return;
   Report("read_index_is_current", node,

@@ -35,6 +35,7 @@
 #include "sim/checkers/log/version_rise.h"
 #include "sim/checkers/log/violation.h"
 #include "sim/checkers/open_watches.h"
+#include "sim/checkers/read_indexes.h"
 #include "sim/checkers/registry_checkers.h"
 #include "sim/world/scheduler.h"
 
@@ -133,9 +134,6 @@ class ClusterChecker {
     DurableLog disk;
     SyncsChecker syncs;
     size_t reads_forwarded = 0;
-    // Of each asker: its newest read, and what was committed when that arrived.
-    std::map<raft::NodeId, std::pair<raft::ReadIndexRequest, raft::Index>>
-        asked;
     uint64_t expiries_refused = 0;
     raft::RaftSummary before;
     raft::Index applied;
@@ -162,7 +160,7 @@ class ClusterChecker {
   void OnPersist(uint32_t node, bool leads, const raft::Persist& persist);
   void OnSend(uint32_t node, const registry::Node& stepped,
               const raft::Send& send);
-  void OnReadAsked(uint32_t node, const raft::Receive& receive);
+  void OnReadAsked(const raft::Raft& raft, const raft::Receive& receive);
   void OnReadIndex(uint32_t node, const raft::Raft& raft, raft::NodeId to,
                    const raft::ReadIndexReply& reply);
   void OnProposed(uint32_t node, const raft::Entry& entry);
@@ -201,6 +199,7 @@ class ClusterChecker {
   Instant now_;
   ElectionSafety elections_;
   VoteOnce votes_;
+  ReadIndexes reads_;
   LogMatching matching_;
   StateAgreement agreement_;
   UniqueOwner owners_;

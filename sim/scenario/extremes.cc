@@ -165,6 +165,8 @@ void DrawExtremes(std::string_view world, const SeedOptions& options,
   }
   const bool tiny = draws.Chance(600'000);
   if (tiny) DrawTinyLimits(stream(1), scenario);
+  Bounds& bounds = scenario->config.bounds;
+  bounds.raft.read_fallback_us = stream(5).Between(1'000, 20'000);
   if (draws.Chance(500'000) || tiny) {
     DrawLittleRoomForClients(stream(2), options.profile, scenario);
   }

@@ -106,6 +106,8 @@ void PrintJson(const ModelCheckOptions& options, const ModelCheckResult& result,
   json.Key("vote_waits").Unsigned(result.coverage.vote_waits);
   json.Key("elections_resumed").Unsigned(result.coverage.elections_resumed);
   json.Key("resumed_wins").Unsigned(result.coverage.resumed_wins);
+  json.Key("read_shortcuts").Unsigned(result.coverage.read_shortcuts);
+  json.Key("narrow_rounds").Unsigned(result.coverage.narrow_rounds);
   json.Key("cpu_ms").Number(cpu_ms);
   json.Key("exhausted").Bool(result.exhausted);
   json.Key("broken").Text(result.broken);

@@ -61,10 +61,18 @@ bool HoldsForMajority(const raft::Membership& members, Predicate holds) {
   return true;
 }
 
+bool SparesAPeer(const raft::Raft& raft) {
+  return raft.role() == raft::Role::kLeader &&
+         std::ranges::any_of(raft.peers(), [&raft](const raft::Peer& peer) {
+           return peer.follower.rounds.asked() !=
+                  raft.peers().front().follower.rounds.asked();
+         });
+}
+
 }  // namespace
 
 ModelWorld::ModelWorld(const ModelBounds& bounds)
-    : left_(bounds), hosts_(bounds.nodes) {
+    : left_(bounds), has_reads_(bounds.reads > 0), hosts_(bounds.nodes) {
   for (size_t node = 0; node < bounds.nodes; ++node) {
     Replace(node, std::make_unique<Host>(ConfigOf(node, 1), raft::Restored{},
                                          Time(0)));
@@ -168,6 +176,7 @@ std::vector<ModelAction> ModelWorld::Actions() const {
 std::string ModelWorld::Do(const ModelAction& action) {
   broken_.clear();
   coverage_ = {};
+  asker_ = raft::kNobody;
   if (action.kind == Kind::kCrash) {
     --left_.crashes;
     Crash(action.node, action.which);
@@ -182,6 +191,9 @@ std::string ModelWorld::Do(const ModelAction& action) {
         --left_.duplicates;
       } else {
         network_.erase(network_.begin() + static_cast<ptrdiff_t>(action.which));
+      }
+      if (std::holds_alternative<raft::ReadIndexRequest>(*packet.message)) {
+        asker_ = packet.from;
       }
       Turn(host.get(), raft::Receive{packet.from, *packet.message, versions()});
       break;
@@ -201,6 +213,7 @@ std::string ModelWorld::Do(const ModelAction& action) {
       ++host->last_read;
       host->reads.push_back({host->last_read, committed_.size()});
       Turn(host.get(), raft::ReadIndex{host->last_read});
+      coverage_.narrow_rounds += SparesAPeer(host->raft);
       break;
     case Kind::kTransfer:
       --left_.transfers;
@@ -296,6 +309,7 @@ void ModelWorld::Perform(Host* host, raft::Outputs* outputs) {
     if (auto* persist = std::get_if<raft::Persist>(&output)) {
       host->queue.push_back(std::move(*persist));
     } else if (auto* send = std::get_if<raft::Send>(&output)) {
+      CheckShortcut(*host, *send);
       Add(host->raft.config().self, std::move(*send));
     } else if (const auto* committed = std::get_if<raft::Committed>(&output)) {
       CheckCommitted(host, committed->through);
@@ -320,7 +334,7 @@ void ModelWorld::Perform(Host* host, raft::Outputs* outputs) {
 void ModelWorld::Add(NodeId from, raft::Send send) {
   if (network_.size() >= left_.messages) return;
   const uint64_t hash =
-      raft::Mix(raft::StateHash::Of(send.message, left_.reads > 0), from.slot,
+      raft::Mix(raft::StateHash::Of(send.message, has_reads_), from.slot,
                 send.to.slot);
   Packet packet{from, send.to,
                 std::make_shared<const raft::Message>(std::move(send.message)),
@@ -333,8 +347,7 @@ void ModelWorld::Add(NodeId from, raft::Send send) {
 
 void ModelWorld::Replace(size_t node, std::unique_ptr<Host> host) {
   raft::Digest digest;
-  const bool reads = left_.reads > 0 || !host->reads.empty();
-  digest.AddNumber(raft::StateHash::Of(host->raft, reads));
+  digest.AddNumber(raft::StateHash::Of(host->raft, has_reads_));
   digest.Add(host->disk.term);
   digest.Add(host->disk.vote);
   digest.Add(host->disk.log);
@@ -435,6 +448,18 @@ void ModelWorld::CheckVotes(const Host& leader) {
   };
   if (HoldsForMajority(leader.raft.members(), voted)) return;
   Break(ToString(self) + " leads without the stored votes of a majority");
+}
+
+// A leader that answers a request at once is a majority with the asker. This
+// finds a miscount without the election that a stale read would need.
+void ModelWorld::CheckShortcut(const Host& leader, const raft::Send& send) {
+  const auto* reply = std::get_if<raft::ReadIndexReply>(&send.message);
+  if (reply == nullptr || !reply->ok || send.to != asker_) return;
+  ++coverage_.read_shortcuts;
+  const NodeId self = leader.raft.config().self;
+  const auto agrees = [&](NodeId id) { return id == self || id == asker_; };
+  if (HoldsForMajority(leader.raft.members(), agrees)) return;
+  Break(ToString(self) + " gives a read index that no majority has confirmed");
 }
 
 // State-machine safety; and that what is committed is durable at a majority.

@@ -42,17 +42,21 @@ struct ModelBounds {
   uint64_t version = raft::kNewestVersion.value();
 };
 
-// Counts the transitions that took the rare paths of an election, so that a
-// test can tell whether its bounds reach them.
+// Counts the transitions that took the rare paths of elections and reads, so
+// that a test can tell whether its bounds reach them.
 struct ModelCoverage {
   uint64_t vote_waits = 0;         // A timer fired while a vote was not stored.
   uint64_t elections_resumed = 0;  // A vote arrived after the timeout.
   uint64_t resumed_wins = 0;       // The tick after such a vote made a leader.
+  uint64_t read_shortcuts = 0;     // A request was answered without a round.
+  uint64_t narrow_rounds = 0;      // A read did not ask every peer.
 
   void Add(const ModelCoverage& other) {
     vote_waits += other.vote_waits;
     elections_resumed += other.elections_resumed;
     resumed_wins += other.resumed_wins;
+    read_shortcuts += other.read_shortcuts;
+    narrow_rounds += other.narrow_rounds;
   }
 };
 
@@ -154,6 +158,7 @@ class ModelWorld {
   void Break(std::string text);
   void CheckLeader(const Host& host);
   void CheckVotes(const Host& leader);
+  void CheckShortcut(const Host& leader, const raft::Send& send);
   void CheckCommitted(Host* host, raft::Index through);
   void CheckLogsMatch(const Host& host);
   void CheckMembers(const Host& host);
@@ -164,6 +169,8 @@ class ModelWorld {
   }
 
   ModelBounds left_;
+  bool has_reads_;  // Rounds distinguish states only if the bounds allow reads.
+  raft::NodeId asker_;  // whose ReadIndexRequest the current action delivers
   std::vector<std::shared_ptr<const Host>> hosts_;
   std::vector<Packet> network_;  // sorted by hash
   std::vector<Led> leaders_;

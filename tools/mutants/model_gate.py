@@ -26,6 +26,19 @@ OF_MEMBERS = {
 # Five voters hold their first election, and a timer may fire before the votes arrive. With three
 # voters, a single late vote is already a majority, so it cannot be miscounted.
 LATE_VOTES = "nodes=5,elections=2,heartbeats=0,crashes=0,proposals=0,messages=2"
+# The bounds of all searches with reads, to which each search adds its own.
+READS = "elections=0,heartbeats=0,crashes=0,proposals=0,messages=2,reads=1,"
+OF_READS = {
+    "request_confirms_other_reads": "reads=2,transfers=1,messages=4",
+    "response_serves_newer_reads": "reads=2,proposals=1,duplicates=1",
+    "response_serves_next_boot": "reads=2,proposals=1,crashes=1,messages=3",
+    "shortcut_before_term_commit": "transfers=1,proposals=1,messages=3",
+    "shortcut_by_former_leader": "crashes=1",
+    "shortcut_counts_learner": "changes=1",
+    "shortcut_counts_leaving_leader": "changes=1",
+    "shortcut_ignores_old_voters": "nodes=5,changes=1",
+    "shortcut_without_majority": "nodes=5",
+}
 
 
 def search(binary, bounds, *flags):
@@ -53,6 +66,24 @@ class Sound(unittest.TestCase):
             for counter in ["vote_waits", "elections_resumed", "resumed_wins"]:
                 self.assertEqual(json.loads(out)[counter] > 0, reached, out)
 
+    def test_reads_are_current_and_take_the_shortcut(self) -> None:
+        for bounds, shortcut in [
+            ("reads=2,proposals=1,crashes=1", True),
+            ("reads=2,proposals=1,duplicates=1", True),
+            ("reads=2,transfers=1", True),
+            ("transfers=1,proposals=1,messages=3", True),
+            ("transfers=1,crashes=1", True),
+            ("changes=1,crashes=1", True),
+            # Four voters take the shortcut only after one has been removed.
+            ("nodes=4,changes=1", True),
+            ("nodes=4,transfers=1,crashes=1", False),
+        ]:
+            code, out = search(BINARY, READS + bounds, "--slow_disks=false", "--json")
+            self.assertEqual(code, 0, out)
+            self.assertEqual(json.loads(out)["read_shortcuts"] > 0, shortcut, out)
+            if "reads=2" in bounds:  # The first read measures the round trips.
+                self.assertGreater(json.loads(out)["narrow_rounds"], 0, out)
+
     def test_an_unknown_version_is_refused(self):
         for version in [0, 1000]:
             code, _ = search(BINARY, f"version={version}")
@@ -70,6 +101,8 @@ class Planted(unittest.TestCase):
         bounds = OF_MEMBERS.get(name, WIDE)
         if name == "late_vote_keeps_pre_votes":
             bounds, flags = LATE_VOTES, ["--elected=false"]
+        if name in OF_READS:
+            bounds, flags = READS + OF_READS[name], ["--slow_disks=false"]
         code, out = search(BINARY, bounds, f"--states_max={STATES_MAX}", *flags)
         self.assertEqual(code, 1, out)
         # The way there is told, and ends with the rule.
