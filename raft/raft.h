@@ -172,6 +172,8 @@ class Raft {
   size_t reads_forwarded() const { return forwarded_.size(); }
   // The node that a leader is handing over to; kNobody when it is not.
   NodeId transfer_to() const { return leadership_.transfer.to; }
+  // When a leader with peers sends its next regular heartbeats.
+  Time heartbeat_due() const { return leadership_.heartbeat_due; }
   Stall stall() const;
   // The members that do not help to commit, as far as this node knows.
   std::vector<NodeId> StalledMembers() const;

@@ -77,6 +77,21 @@ bool Leases::HeardAsLeader(SessionId session) const {
   return found == leases_.end() || found->second.heard > floor_;
 }
 
+// Clients renew after a third of the TTL. An earlier keep-alive comes from a
+// client that is starting, reconnecting or busy, and a later one is urgent.
+raft::Duration Leases::RenewalSlack(SessionId session, raft::Time now) const {
+  constexpr uint32_t kIdleEighths = 2;
+  constexpr int64_t kSlacksPerTtl = 64;
+  const auto found = leases_.find(session.value());
+  if (!leading_ || found == leases_.end()) return raft::Duration(0);
+  const Lease& lease = found->second;
+  const raft::Duration silence = now - lease.heard;
+  const bool routine = lease.heard > floor_ &&
+                       silence >= lease.Part(kIdleEighths) &&
+                       silence < lease.Part(kFirstMark);
+  return raft::Duration(routine ? lease.ttl.value() / kSlacksPerTtl : 0);
+}
+
 void Leases::StartLeading(raft::Time now) {
   leading_ = true;
   ++leadership_;

@@ -107,6 +107,10 @@ class Leases {
   raft::Time leading_since() const { return floor_; }
   // False if the session has a lease, and was silent since StartLeading.
   bool HeardAsLeader(SessionId session) const;
+  // How long the response to a keep-alive that arrives now may wait. Call this
+  // before Heard. It is 0 except for the punctual renewal of an idle session
+  // that this leader has heard before.
+  raft::Duration RenewalSlack(SessionId session, raft::Time now) const;
   // Its end is to be logged now, whatever its lease says: see Links. False: it
   // is under way already, or the session has no lease. Requires leading().
   bool EndNow(SessionId session);

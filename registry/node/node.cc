@@ -313,7 +313,7 @@ bool Node::HasWorkLeft() const {
 raft::Time Node::NextDeadline() const {
   if (HasWorkLeft()) return now_;
   const raft::Time deadline = std::min(
-      {raft_.NextDeadline(), leases_.NextDeadline(),
+      {raft_.NextDeadline(), leases_.NextDeadline(), reads_.held_until(),
        watches_.NextDeadline(config_.raft.election),
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
@@ -359,8 +359,10 @@ Failure Node::NotLeader() const {
 
 NodeSizes Node::sizes() const {
   const PendingReads::Sizes reads = reads_.sizes();
+  const bool may_hold = is_leader() && now_ < reads_.held_until();
   return {.of_turn = batch_.size() + batch_payloads_.size() +
-                     acknowledged_.size() + reads.of_turn,
+                     acknowledged_.size() + reads.of_turn +
+                     (may_hold ? 0 : reads.held),
           .counted_reads = reads.counted + backlog_.size(),
           .asked_reads = reads.rounds,
           .complete_soon = reads.unapplied_indexes,

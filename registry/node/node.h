@@ -305,6 +305,7 @@ class Node {
   bool ClosesSessions() const {
     return leases_.leading() && state_.version() >= CloseSessions::kSince;
   }
+  raft::Time KeepAliveRoundAt(const KeepAliveRequest& body) const;
   void OnKeepAlive(ConnectionId connection, uint64_t request,
                    const KeepAliveRequest& body, Effects* effects);
   void AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,

@@ -102,6 +102,9 @@ struct Limits {
   // their program seems to have been killed; see EndedLives. With 0, they are
   // not sent to that leader either (HolderConnections).
   uint64_t holder_wait_us = 500'000;
+  // The longest that a keep-alive waits to share a round of confirmation; see
+  // Node::KeepAliveRoundAt. 0: it never waits.
+  uint64_t keep_alive_pause_us = 50'000;
   // The largest response that may use the reserve of the clients' queues; see
   // OutputMeter. 0: there is no reserve.
   uint64_t reserved_response_bytes = 64 << 10;
@@ -147,7 +150,8 @@ struct Limits {
            sync_stall_us <= 1'000'000 && work_per_turn <= kWorkPerTurn &&
            in(request_bytes, kRequestBytesMax) &&
            in(snapshot_copy_bytes, kSnapshotCopyBytesMax) && page_items >= 1 &&
-           batch_items >= 1 && holder_wait_us <= 1'000'000;
+           batch_items >= 1 && holder_wait_us <= 1'000'000 &&
+           keep_alive_pause_us <= 1'000'000;
   }
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(waiting_reads, leases_per_check, snapshot_bytes,
@@ -158,7 +162,8 @@ struct Limits {
                     catch_up_bytes, sync_spacing_us, sync_stall_us,
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
-                    holder_wait_us, reserved_response_bytes, snapshot_attempts,
+                    holder_wait_us, keep_alive_pause_us,
+                    reserved_response_bytes, snapshot_attempts,
                     frame_progress_bytes, attach_kinds, page_items, batch_items)
 };
 

@@ -92,6 +92,23 @@ bool Node::MayRenew(ConnectionId connection, SessionId session) const {
   return !leases_.leading() || access_.MayRenew(state_, connection, session);
 }
 
+// When the round that confirms a keep-alive must begin. A routine keep-alive
+// that closely follows a round waits for the next round, at most until the
+// regular heartbeat wakes all members anyway.
+raft::Time Node::KeepAliveRoundAt(const KeepAliveRequest& body) const {
+  // Only a client's own periodic keep-alives acknowledge replies. A caller may
+  // be waiting for any other keep-alive, such as that of an HTTP request.
+  const bool periodic = body.acknowledged != Sequence();
+  const bool crowded =
+      reads_.size() + backlog_.size() >= limits().waiting_reads / 4;
+  if (!periodic || crowded || raft_.peers().empty()) return now_;
+  const raft::Duration pause = std::min(
+      leases_.RenewalSlack(body.session, now_),
+      raft::Duration(static_cast<int64_t>(limits().keep_alive_pause_us)));
+  if (reads_.SinceLastRound(now_) >= pause) return now_;
+  return std::min(now_ + pause, raft_.heartbeat_due());
+}
+
 // The request renews the lease, not the response; see Leases::Heard.
 void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
                        const KeepAliveRequest& body, Effects* effects) {
@@ -105,6 +122,7 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
                   NotYours(access_.SignatureOf(state_, connection).has_value()),
                   effects);
   }
+  const raft::Time round_at = KeepAliveRoundAt(body);
   leases_.Heard(body.session, now_);
   // A session that has ended gets no link, which nothing would ever remove: its
   // client may not know yet. Before its first entry is applied a leader cannot
@@ -118,9 +136,10 @@ void Node::OnKeepAlive(ConnectionId connection, uint64_t request,
     ++counters_.replies_forgotten;
     acknowledged_.push_back({body.session, body.acknowledged});
   }
-  Wait(WaitingRead{connection, request,
-                   KeepAlive{body.session, term_, body.removed_after}},
-       effects);
+  WaitingRead read{connection, request,
+                   KeepAlive{body.session, term_, body.removed_after}};
+  if (round_at > now_) return reads_.Hold(std::move(read), round_at);
+  Wait(std::move(read), effects);
 }
 
 // "Ok" is a promise that no leader ends the session for a TTL from the arrival

@@ -18,7 +18,11 @@ uint64_t TotalBytesOf(const std::vector<PendingReads::Read>& reads) {
 }  // namespace
 
 std::optional<raft::ReadId> PendingReads::BeginRound(raft::Time now) {
-  if (of_turn_.empty()) return std::nullopt;
+  if (of_turn_.empty() && now < held_until_) return std::nullopt;
+  std::vector<Read> held = TakeHeld();
+  of_turn_.insert(of_turn_.begin(), std::make_move_iterator(held.begin()),
+                  std::make_move_iterator(held.end()));
+  last_round_at_ = now;
   ++last_id_;
   rounds_.emplace(last_id_, Round{now, std::move(of_turn_)});
   of_turn_.clear();
@@ -81,7 +85,7 @@ std::vector<PendingReads::Read> PendingReads::TakeDue() {
 }
 
 std::vector<PendingReads::Read> PendingReads::TakeKeepAlives() {
-  std::vector<Read> taken;
+  std::vector<Read> taken = TakeHeld();
   for (auto group = ready_.begin(); group != ready_.end();) {
     std::ranges::move(ExtractKeepAlives(&group->second),
                       std::back_inserter(taken));
@@ -112,7 +116,8 @@ raft::Duration PendingReads::Age(raft::Time now) const {
 
 PendingReads::Sizes PendingReads::sizes() const {
   Sizes sizes{.of_turn = of_turn_.size(),
-              .counted = of_turn_.size(),
+              .held = held_.size(),
+              .counted = of_turn_.size() + held_.size(),
               .rounds = rounds_.size(),
               .unapplied_indexes = complete_soon_.size()};
   for (const auto& [id, round] : rounds_) sizes.counted += round.reads.size();
@@ -127,6 +132,17 @@ void PendingReads::Add(Read&& read) {
   ++size_;
   bytes_ += read.bytes;
   of_turn_.push_back(std::move(read));
+}
+
+void PendingReads::Hold(Read&& keep_alive, raft::Time until) {
+  ++size_;
+  held_.push_back(std::move(keep_alive));
+  held_until_ = std::min(held_until_, until);
+}
+
+std::vector<PendingReads::Read> PendingReads::TakeHeld() {
+  held_until_ = raft::Time::Never();
+  return std::exchange(held_, {});
 }
 
 }  // namespace raregistry::registry

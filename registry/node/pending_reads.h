@@ -46,6 +46,7 @@ class PendingReads {
   // For checkers; see NodeSizes.
   struct Sizes {
     size_t of_turn = 0;
+    size_t held = 0;
     size_t counted = 0;  // size(), recounted from the containers
     size_t rounds = 0;
     size_t unapplied_indexes = 0;
@@ -53,12 +54,21 @@ class PendingReads {
   };
 
   void Add(Read&& read);
+  // Adds a keep-alive that joins the next round, but causes no round before
+  // `until`.
+  void Hold(Read&& keep_alive, raft::Time until);
+  // When BeginRound must be called for the held keep-alives.
+  raft::Time held_until() const { return held_until_; }
+  raft::Duration SinceLastRound(raft::Time now) const {
+    return last_round_at_ ? now - *last_round_at_ : kAgeUnknown;
+  }
   // Whether the latest two reads of this turn came from the connection.
   bool EndsWithTwoOf(ConnectionId connection) const {
     return of_turn_.size() >= 2 && of_turn_.back().connection == connection &&
            of_turn_.end()[-2].connection == connection;
   }
-  // Groups the reads of this turn into a round. nullopt: there are none.
+  // Groups the reads of this turn and the held keep-alives into a round.
+  // nullopt: no round is needed yet.
   std::optional<raft::ReadId> BeginRound(raft::Time now);
   // Removes a round whose read index has arrived or failed.
   Round TakeRound(raft::ReadId id);
@@ -74,7 +84,7 @@ class PendingReads {
   }
   // Removes the group of reads with the lowest index. Requires HasDue.
   std::vector<Read> TakeDue();
-  // Removes the keep-alives that wait for an index to be applied.
+  // Removes the keep-alives that are held, or wait for an index to be applied.
   std::vector<Read> TakeKeepAlives();
   static std::vector<Read> ExtractKeepAlives(std::vector<Read>* reads);
 
@@ -88,15 +98,21 @@ class PendingReads {
   void EachField(F& f) {
     f(of_turn_, last_id_, rounds_, ready_, size_, bytes_, complete_soon_,
       complete_at_);
+    if (f.layout() >= 2) f(held_, held_until_, last_round_at_);
   }
 
  private:
+  std::vector<Read> TakeHeld();
+
   std::vector<Read> of_turn_;
+  std::vector<Read> held_;
+  raft::Time held_until_ = raft::Time::Never();
+  std::optional<raft::Time> last_round_at_;
   raft::ReadId last_id_;
   std::map<raft::ReadId, Round> rounds_;
   // By the index that must be applied first.
   std::multimap<raft::Index, std::vector<Read>> ready_;
-  size_t size_ = 0;  // reads in the three containers above
+  size_t size_ = 0;  // reads in the four containers above
   uint64_t bytes_ = 0;
   // The unapplied read indexes, and when each was requested.
   std::deque<std::pair<raft::Index, raft::Time>> complete_soon_;

@@ -85,6 +85,7 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.limits.snapshot_syncs = 0;
   options.limits.snapshot_surge_bytes = 0;
   options.limits.holder_wait_us = 0;
+  options.limits.keep_alive_pause_us = 0;
   options.limits.reserved_response_bytes = 0;
   options.limits.snapshot_attempts = 0;
   options.limits.frame_progress_bytes = 0;

@@ -41,6 +41,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_snapshot_gap_syncs(options.limits.snapshot_gap_syncs);
   told->set_snapshot_surge_bytes(options.limits.snapshot_surge_bytes);
   told->set_holder_wait_us(options.limits.holder_wait_us);
+  told->set_keep_alive_pause_us(options.limits.keep_alive_pause_us);
   told->set_reserved_response_bytes(options.limits.reserved_response_bytes);
   told->set_snapshot_attempts(options.limits.snapshot_attempts);
   told->set_frame_progress_bytes(options.limits.frame_progress_bytes);
@@ -81,6 +82,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   options->limits.snapshot_gap_syncs = told.snapshot_gap_syncs();
   options->limits.snapshot_surge_bytes = told.snapshot_surge_bytes();
   options->limits.holder_wait_us = told.holder_wait_us();
+  options->limits.keep_alive_pause_us = told.keep_alive_pause_us();
   options->limits.reserved_response_bytes = told.reserved_response_bytes();
   options->limits.snapshot_attempts = told.snapshot_attempts();
   options->limits.frame_progress_bytes = told.frame_progress_bytes();

@@ -167,6 +167,7 @@ void DrawExtremes(std::string_view world, const SeedOptions& options,
   if (tiny) DrawTinyLimits(stream(1), scenario);
   Bounds& bounds = scenario->config.bounds;
   bounds.raft.read_fallback_us = stream(5).Between(1'000, 20'000);
+  bounds.node.keep_alive_pause_us = stream(6).Between(1'000, 50'000);
   if (draws.Chance(500'000) || tiny) {
     DrawLittleRoomForClients(stream(2), options.profile, scenario);
   }

@@ -260,5 +260,83 @@ TEST_F(LongLeaseTest, ItEndsThoughLeadersChange) {
   EXPECT_FALSE(cluster.node(leader).state().HasSession(session));
 }
 
+class SharedRoundTest : public testing::Test {
+ protected:
+  // Opens a session, lets it be silent, and then completes a round 40 ms before
+  // the next regular heartbeat.
+  void Prepare(Duration ttl, Duration silence) {
+    cluster.Run(Millis(100));
+    cluster.Run(node().raft().heartbeat_due() - cluster.now());
+    cluster.Run(Duration(60'000 - silence.value() % 50'000));
+    session = cluster.Open(leader, ttl);
+    other = cluster.Open(leader, ttl);
+    cluster.Run(silence);
+    cluster.Read(leader, ListRegistries{});
+  }
+  uint64_t Renew(SessionId id) {
+    const uint64_t request =
+        cluster.Ask(leader, KeepAliveRequest{id, Sequence(1)});
+    cluster.Settle();
+    return request;
+  }
+  Node& node() { return cluster.node(leader); }
+
+  NodeHarness cluster{3};
+  size_t leader = cluster.Leader();
+  SessionId session;
+  SessionId other;
+};
+
+TEST_F(SharedRoundTest, RoutineKeepAlivesWaitForTheHeartbeat) {
+  Prepare(Millis(6000), Millis(2000));
+  const uint64_t first = Renew(session);
+  cluster.Run(Millis(30));
+  const uint64_t second = Renew(other);
+  EXPECT_FALSE(cluster.answered(first) || cluster.answered(second));
+  cluster.Run(Millis(10));
+  EXPECT_EQ(cluster.As<KeepAliveReply>(first).error, Error::kOk);
+  EXPECT_EQ(cluster.As<KeepAliveReply>(second).error, Error::kOk);
+}
+
+TEST_F(SharedRoundTest, AReadTakesThemAlong) {
+  Prepare(Millis(6000), Millis(2000));
+  const uint64_t id = Renew(session);
+  EXPECT_FALSE(cluster.answered(id));
+  cluster.Read(leader, ListRegistries{});
+  EXPECT_TRUE(cluster.answered(id));
+}
+
+TEST_F(SharedRoundTest, TheShortestLeaseWaitsInProportion) {
+  Prepare(kTtlMin, Millis(30));
+  const uint64_t id = Renew(session);
+  const Duration pause(kTtlMin.value() / 64);
+  EXPECT_EQ(node().NextDeadline(), cluster.now() + pause);
+  cluster.Run(pause);
+  EXPECT_EQ(cluster.As<KeepAliveReply>(id).error, Error::kOk);
+}
+
+TEST_F(SharedRoundTest, EarlyLateLoneAndRequestedKeepAlivesDoNotWait) {
+  for (const Duration silence : {Millis(0), Millis(2300)}) {
+    Prepare(Millis(6000), silence);
+    EXPECT_TRUE(cluster.answered(Renew(session)));
+  }
+  Prepare(Millis(6000), Millis(2000));
+  cluster.Run(Millis(50));
+  EXPECT_TRUE(cluster.answered(Renew(session)));
+  EXPECT_EQ(cluster.KeepAlive(leader, other), Error::kOk);
+}
+
+TEST_F(SharedRoundTest, NeitherADeposedLeaderNorItsSuccessorHoldsOne) {
+  Prepare(Millis(6000), Millis(2000));
+  const uint64_t id = Renew(session);
+  cluster.Step(leader, raft::TransferLeadership{});
+  cluster.Settle();
+  EXPECT_NE(cluster.As<Failure>(id).error, Error::kOk);
+  EXPECT_EQ(node().load().reads, 0u);
+  leader = cluster.Leader();
+  cluster.Read(leader, ListRegistries{});
+  EXPECT_TRUE(cluster.answered(Renew(session)));
+}
+
 }  // namespace
 }  // namespace raregistry::registry
