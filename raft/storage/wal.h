@@ -50,6 +50,8 @@ class Wal {
   }
   // See Storage::short_of_room.
   bool short_of_room() const { return !spare_ || refused_; }
+  // See Storage::ZeroAhead.
+  bool ZeroAhead();
 
   const WalState& state() const { return state_; }
   uint64_t sequence() const { return header_.sequence; }
@@ -79,6 +81,8 @@ class Wal {
   absl::Status HoldRoom();
   absl::Status Halt(const absl::Status& why);
   void PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch);
+  // Zeroes one stretch between `*zeroed` and `end`, and advances `*zeroed`.
+  absl::Status WriteZeros(File* file, uint64_t end, uint64_t* zeroed);
 
   Vfs* const vfs_;
   const std::string dir_;
@@ -94,10 +98,15 @@ class Wal {
   WalState state_;        // at end_
   Index released_;        // entries up to here may go; 0: none
   bool refused_ = false;  // the last batch, for want of room
-  bool spare_ = false;    // there is a file of that name, never written to
+  bool spare_ = false;    // there is a file of that name, with only zeros
   uint64_t reserve_ = 0;  // likewise, so many bytes
   absl::Status halted_;   // the first error after which nothing may be written
   std::string buffer_;    // kept for its capacity
+
+  // The spare stays open, so that ZeroAhead never waits for a descriptor.
+  std::unique_ptr<File> spare_file_;
+  uint64_t spare_zeroed_ = 0;
+  uint64_t small_bytes_ = 0;  // of one-block batches since ZeroAhead finished
 };
 
 // The first segment of a log, one block long, holding no record. For Format.
@@ -107,7 +116,7 @@ absl::Status CreateFirstSegment(Vfs* vfs, const std::string& dir,
 // The name under which a segment is prepared.
 inline constexpr char kTemporarySegment[] = "next.tmp";
 // The name of a segment's room that is held for the next one. A file of this
-// name has never been written to.
+// name has had only zeros written to it.
 inline constexpr char kSpareSegment[] = "spare";
 // Likewise a small part of one, for a start on a full disk alone.
 inline constexpr char kReserveSegment[] = "reserve";
