@@ -73,9 +73,9 @@ struct Name {
   struct Request {
     Aim aim;
     CallId call;
-    SessionId session;    // when it was started
-    uint64_t wishes = 0;  // likewise
-    bool stale = false;   // a session has ended since
+    SessionId session;      // when it was started
+    uint64_t wishes = 0;    // likewise
+    bool stale = false;     // a session has ended since
     bool needless = false;  // its registry has turned out to exist
 
     bool registers() const {

@@ -189,7 +189,7 @@ class LargeProgramTest : public testing::Test {
   Program program_{DistantOptions(), raft::Time(0)};
   SessionId other_;
   int rounds_ = 0;
-  size_t sent_ = 0;  // requests of the program
+  size_t sent_ = 0;              // requests of the program
   bool reads_overtake_ = false;  // as when commands wait for a disk
 
  private:
