@@ -469,6 +469,10 @@ bool Cluster::StopsNow(uint32_t node) const {
 void Cluster::RunDiskJob(uint32_t node, const SimEvent& event) {
   Node& running = at(node);
   SimDiskQueue::Completion done = running.queue.OnEvent(event);
+  // A real node does this when its disk is idle.
+  if (done.ran && done.job % 64 == 63 && !running.disk.dead()) {
+    running.replica->ZeroAhead();
+  }
   if (running.disk.dead()) {
     ++effects_.crashes_in_disk_jobs;
     running.awaited.erase(Trigger::kDiskJob);
