@@ -192,6 +192,14 @@ TEST(ReadCost, AReadAfterAWriteWaitsForNoDiskAndNoCommitNotice) {
   }
 }
 
+TEST(ReadCost, WatchersAtAFollowerDoNotWaitForItsDisk) {
+  TimedCluster cluster({kNear, kNear});
+  cluster.host(3).sync = Millis(40);
+  cluster.Write();
+  cluster.Run(Millis(4));
+  EXPECT_EQ(cluster.host(3).raft.commit(), cluster.host(1).raft.commit());
+}
+
 TEST(ReadCost, AnIdleLeaderKeepsMeasuringAllPeers) {
   TimedCluster cluster({Millis(8), kNear});
   const Raft& leader = cluster.host(1).raft;

@@ -213,16 +213,14 @@ void Raft::PeerHas(Peer* peer, Index match) {
 }
 
 void Raft::Handle(NodeId from, const HeartbeatReply& reply) {
-  const Peer* known = FindPeer(from);
-  const bool new_round =
-      known != nullptr && reply.round > known->follower.confirmed_round;
   Peer* peer = PeerReplied(from, reply.term, reply.round);
   if (peer == nullptr) return;
   peer->follower.rounds.OnReply(reply.round, now_);
   // Regular heartbeats repair lost appends, so a read during a write need not
   // cost an empty append. A round trip of 0 may mean that the clock has
   // stopped, and then there are no regular heartbeats.
-  if (reads_ask_all() || !new_round || RoundTripTo(*peer) == Duration(0) ||
+  if (reads_ask_all() ||
+      RoundTripTo(*peer).value_or(Duration(0)) == Duration(0) ||
       peer->follower.progress.state() != Progress::State::kReplicate) {
     peer->follower.progress.AskAgain();
   }
@@ -333,8 +331,15 @@ void Raft::TellCommit() {
   leadership_.commit_notice_due = Time::Never();
   for (Peer& peer : peers_) {
     const Follower& follower = peer.follower;
-    // Its answer plans the next notice.
-    if (follower.progress.waiting()) continue;
+    // Its answer plans the next notice, but may wait for a slow disk.
+    if (follower.progress.waiting()) {
+      if (!reads_ask_all() && follower.progress.next() == commit_ + 1 &&
+          follower.progress.state() == Progress::State::kReplicate &&
+          follower.commit_told < commit_) {
+        SendAppend(&peer, /*with_entries=*/false);
+      }
+      continue;
+    }
     if (follower.commit_told < std::min(follower.progress.match(), commit_)) {
       SendHeartbeat(&peer);
     }

@@ -78,7 +78,8 @@ bool Leases::HeardAsLeader(SessionId session) const {
 }
 
 // Clients renew after a third of the TTL. An earlier keep-alive comes from a
-// client that is starting, reconnecting or busy, and a later one is urgent.
+// client that is starting, reconnecting or busy, and a later one is urgent. A
+// short lease has no time to spare.
 raft::Duration Leases::RenewalSlack(SessionId session, raft::Time now) const {
   constexpr uint32_t kIdleEighths = 2;
   constexpr int64_t kSlacksPerTtl = 64;
@@ -86,7 +87,7 @@ raft::Duration Leases::RenewalSlack(SessionId session, raft::Time now) const {
   if (!leading_ || found == leases_.end()) return raft::Duration(0);
   const Lease& lease = found->second;
   const raft::Duration silence = now - lease.heard;
-  const bool routine = lease.heard > floor_ &&
+  const bool routine = lease.ttl > raft::Millis(1'000) && lease.heard > floor_ &&
                        silence >= lease.Part(kIdleEighths) &&
                        silence < lease.Part(kFirstMark);
   return raft::Duration(routine ? lease.ttl.value() / kSlacksPerTtl : 0);

@@ -74,6 +74,8 @@ class Sound(unittest.TestCase):
             ("transfers=1,proposals=1,messages=3", True),
             ("transfers=1,crashes=1", True),
             ("changes=1,crashes=1", True),
+            ("reads=2,changes=1", True),
+            ("nodes=4,reads=2,messages=3", False),
             # Four voters take the shortcut only after one has been removed.
             ("nodes=4,changes=1", True),
             ("nodes=4,transfers=1,crashes=1", False),

@@ -306,10 +306,12 @@ TEST_F(SharedRoundTest, AReadTakesThemAlong) {
   EXPECT_TRUE(cluster.answered(id));
 }
 
-TEST_F(SharedRoundTest, TheShortestLeaseWaitsInProportion) {
+TEST_F(SharedRoundTest, AShortLeaseWaitsInProportionAndTheShortestNever) {
   Prepare(kTtlMin, Millis(30));
+  EXPECT_TRUE(cluster.answered(Renew(session)));
+  Prepare(Millis(1280), Millis(400));
   const uint64_t id = Renew(session);
-  const Duration pause(kTtlMin.value() / 64);
+  const Duration pause = Millis(20);
   EXPECT_EQ(node().NextDeadline(), cluster.now() + pause);
   cluster.Run(pause);
   EXPECT_EQ(cluster.As<KeepAliveReply>(id).error, Error::kOk);
