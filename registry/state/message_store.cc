@@ -98,13 +98,30 @@ class MessageStore::Type {
     for (const StoredMessage* message : by_id) delete message;
   }
 
+  // A command searches for the same key many times, also after it has removed
+  // the mailbox. So this tries the previous result first.
+  Mailboxes::iterator LowerBound(std::string_view key) const {
+    const int order =
+        recent == mailboxes.end() ? 1 : recent->first.compare(key);
+    const bool fits =
+        order == 0 || (order > 0 && (recent == mailboxes.begin() ||
+                                     std::prev(recent)->first < key));
+    if (!fits) recent = mailboxes.lower_bound(key);
+    return recent;
+  }
+  Mailboxes::iterator Find(std::string_view key) const {
+    const auto box = LowerBound(key);
+    return box != mailboxes.end() && box->first == key ? box : mailboxes.end();
+  }
+
   // No message has the mailbox 0.
   uint64_t NumberOf(std::string_view key) const {
-    const auto found = mailboxes.find(key);
+    const auto found = Find(key);
     return found == mailboxes.end() ? 0 : found->second.number;
   }
 
   const StoredMessage* First(uint64_t mailbox, Line line) const {
+    if (mailbox == 0) return nullptr;
     const auto found = by_line.lower_bound(LineKey(mailbox, line, {}, {}));
     return found != by_line.end() && (*found)->mailbox == mailbox &&
                    LineOf(**found) == line
@@ -156,16 +173,16 @@ class MessageStore::Type {
   // Enters a message into the totals and lines (+1), or takes it out (-1). It
   // is in `by_queue` at that time.
   void Count(Mailboxes::iterator box, const StoredMessage* message, int sign) {
-    List(box, /*listed=*/false);
+    const auto bytes =
+        sign * static_cast<int64_t>(BytesOf(box->first, *message));
+    if (box->second.bytes != 0) List(box, /*listed=*/false);
+    box->second.bytes += bytes;
     const bool is_first = Neighbor(message, -1) == nullptr;
     if (message->taken() || is_first) PutInLine(message, sign > 0);
     const StoredMessage* next = is_first ? Neighbor(message, 1) : nullptr;
     if (next != nullptr && !next->taken()) PutInLine(next, sign < 0);
-    List(box, /*listed=*/true);
+    if (box->second.bytes != 0) List(box, /*listed=*/true);
 
-    const auto bytes =
-        sign * static_cast<int64_t>(BytesOf(box->first, *message));
-    box->second.bytes += bytes;
     totals.bytes += bytes;
     totals.pending += sign;
     if (message->retried()) {
@@ -183,7 +200,8 @@ class MessageStore::Type {
     }
   }
 
-  Mailboxes mailboxes;
+  mutable Mailboxes mailboxes;
+  mutable Mailboxes::iterator recent = mailboxes.end();
   uint64_t last_mailbox = 0;
   absl::btree_set<const StoredMessage*, OrderBy<IdKeyOf>> by_id;  // the owner
   absl::btree_set<const StoredMessage*, OrderBy<QueueKeyOf>> by_queue;
@@ -258,9 +276,9 @@ void MessageStore::Add(Revision type, std::string_view key,
                        ActorMessage message) {
   std::unique_ptr<Type>& in = types_[type];
   if (in == nullptr) in = std::make_unique<Type>();
-  auto box = in->mailboxes.lower_bound(key);
+  auto box = in->LowerBound(key);
   if (box == in->mailboxes.end() || box->first != key) {
-    box =
+    box = in->recent =
         in->mailboxes.emplace_hint(box, key, Type::Mailbox{++in->last_mailbox});
   }
   const auto bytes = static_cast<int64_t>(BytesOf(key, message));
@@ -277,7 +295,7 @@ void MessageStore::Add(Revision type, std::string_view key,
 ActorMessage MessageStore::Remove(Revision type, std::string_view key,
                                   ActorMessageId id) {
   Type& in = *types_.at(type);
-  const auto box = in.mailboxes.find(key);
+  const auto box = in.Find(key);
   CHECK(box != in.mailboxes.end());
   const auto found = in.by_id.find(IdKey(box->second.number, id));
   CHECK(found != in.by_id.end());
@@ -290,7 +308,7 @@ ActorMessage MessageStore::Remove(Revision type, std::string_view key,
   in.Count(box, stored.get(), -1);
   in.by_queue.erase(stored.get());
   in.by_id.erase(found);
-  if (box->second.bytes == 0) in.mailboxes.erase(box);
+  if (box->second.bytes == 0) in.recent = in.mailboxes.erase(box);
   if (in.mailboxes.empty()) types_.erase(type);
   return std::move(*stored);
 }
@@ -479,7 +497,7 @@ MessageTotals MessageStore::TotalsOf(Revision type, ClusterTime now) const {
 uint64_t MessageStore::BytesFor(Revision type, std::string_view key) const {
   const Type* in = FindType(type);
   if (in == nullptr) return 0;
-  const auto found = in->mailboxes.find(key);
+  const auto found = in->Find(key);
   return found == in->mailboxes.end() ? 0 : found->second.bytes;
 }
 
