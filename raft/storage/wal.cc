@@ -243,12 +243,9 @@ bool Wal::ZeroAhead() {
   }
   if (zeroed_ < size_) {
     CHECK_GE(zeroed_, end_);
-    const absl::Status status = WriteZeros(file_.get(), size_, &zeroed_);
-    if (!status.ok()) Halt(status).IgnoreError();
-    return status.ok();
-  }
-  if (spare_file_ != nullptr && spare_zeroed_ < whole &&
-      WriteZeros(spare_file_.get(), whole, &spare_zeroed_).ok()) {
+    if (WriteZeros(file_.get(), size_, &zeroed_).ok()) return true;
+  } else if (spare_file_ != nullptr && spare_zeroed_ < whole &&
+             WriteZeros(spare_file_.get(), whole, &spare_zeroed_).ok()) {
     return true;
   }
   small_bytes_ = 0;

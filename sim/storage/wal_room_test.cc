@@ -75,6 +75,19 @@ TEST_F(WalRoom, AppendsWriteNoZerosAfterAnIdlePeriod) {
   Start();
 }
 
+TEST_F(WalRoom, AnErrorWhileZeroingFailsNoLaterAppend) {
+  for (uint32_t round = 0; round < 60; ++round) {
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(Append(1).ok());
+    const uint64_t before = disk.effects().failures();
+    disk.FailLater({round % 2 == 0 ? OperationClass::kWrite : OperationClass::kSync});
+    while (storage->ZeroAhead()) continue;
+    ASSERT_EQ(disk.effects().failures(), before + 1);
+    for (uint32_t i = 0; i < round % 20; ++i) ASSERT_TRUE(Append(1).ok());
+    disk.Crash(round);
+    ASSERT_NO_FATAL_FAILURE(Start());
+  }
+}
+
 TEST_F(WalRoom, ACrashWhileZeroingLosesNothing) {
   disk.options().garbage_in_torn_sectors = true;
   for (int crash = 0; crash < 100; ++crash) {
