@@ -8,8 +8,10 @@
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
@@ -33,7 +35,10 @@ Result CallNext(const char* name, Arguments... arguments) {
 
 template <typename Result, typename... Arguments>
 Result Step(const char* name, Arguments... arguments) {
-  dprintf(STDERR_FILENO, "step %s\n", name);
+  // Signal handlers call unlink, and dprintf could deadlock in malloc.
+  std::array<char, 32> line{};
+  const int length = std::snprintf(line.data(), line.size(), "step %s\n", name);
+  syscall(SYS_write, STDERR_FILENO, line.data(), static_cast<size_t>(length));
   if (++steps == Setting("INTERRUPT_STEP")) {
     const int number = Setting("INTERRUPT_SIGNAL");
     if (number == 0) {
