@@ -4,6 +4,20 @@
 #include <variant>
 
 namespace raregistry::raft {
+namespace {
+
+void AddReads(const std::vector<WaitingRead>& reads, Digest* digest) {
+  digest->AddNumber(reads.size());
+  for (const WaitingRead& read : reads) {
+    digest->Add(read.from);
+    digest->Add(read.id);
+    digest->AddNumber(read.boot);
+    digest->Add(read.round);
+    digest->Add(read.index);
+  }
+}
+
+}  // namespace
 
 void StateHash::AddLog(const Log& log, Digest* digest) {
   digest->Add(log.last_index());
@@ -105,17 +119,8 @@ uint64_t StateHash::Of(const Raft& raft, bool reads) {
     digest.Add(peer.follower.rounds.asked());
     digest.Add(raft.RoundTripTo(peer).has_value());
   }
-  for (const std::vector<WaitingRead>* waiting :
-       {&raft.asked_, &leadership.confirming}) {
-    digest.AddNumber(waiting->size());
-    for (const WaitingRead& read : *waiting) {
-      digest.Add(read.from);
-      digest.Add(read.id);
-      digest.AddNumber(read.boot);
-      digest.Add(read.round);
-      digest.Add(read.index);
-    }
-  }
+  AddReads(raft.asked_, &digest);
+  AddReads(leadership.confirming, &digest);
   for (const Raft::ForwardedRead& read : raft.forwarded_) digest.Add(read.id);
   return digest.value();
 }
