@@ -29,8 +29,9 @@ bool Client::ChangeDetour(LaneState* lane, const std::string& leader,
   }
   lane->detour = Detour{offer, leader, LinkId(), now_ + options_.backoff_max};
   if (lane->probes.first != offer) lane->probes = {offer, 0};
-  if (options_.is_program)
+  if (options_.is_program) {
     lane->window = std::min(lane->window, WindowMax(*lane));
+  }
   lane->route.OnDetour(now_);
   return true;
 }

@@ -56,7 +56,7 @@ class Settings:
         """The release's library is in `lib`, beside its registryd or one level up."""
         directories = self.baseline.parents[:2] if self.baseline else ()
         paths = (directory / "lib" / SONAME for directory in directories)
-        return next(filter(pathlib.Path.exists, paths), None)
+        return next((path for path in paths if path.exists()), None)
 
     def program(self, name: str) -> str:
         for directory in PROGRAM_DIRECTORIES:
