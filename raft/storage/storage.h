@@ -150,7 +150,7 @@ class Storage {
 
   // An idle host may call this on the WAL lane, to speed up later appends. It
   // writes and syncs one stretch of zeros in unused space, and returns whether
-  // to call it again. An error in the current segment fails the next Append.
+  // to call it again. An error only ends the zeroing; see FORMAT.md, rule 2.
   virtual bool ZeroAhead() { return false; }
 };
 
