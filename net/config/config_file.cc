@@ -12,9 +12,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "net/config/settings.h"
 #include "net/server/posix_vfs.h"
-#include "net/tls/secrets.h"
 #include "raft/storage/format/identity.h"
 
 namespace raregistry::net {
@@ -226,45 +225,8 @@ void KeepWhatWasFormatted(const TakenValues& taken, RegistrydConfig* config) {
 }
 
 std::string EffectiveConfig(const RegistrydConfig& config) {
-  const std::pair<const char*, std::string> values[] = {
-      {"data_dir", config.data_dir},
-      {"node", config.node.valid() ? ToString(config.node).substr(1) : ""},
-      {"cluster", FormatCluster(config.cluster)},
-      {"cluster_token", config.cluster_token},
-      {"peer_listen", config.peer_listen},
-      {"client_listen", config.client_listen},
-      {"also_listen", config.also_listen},
-      {"http_listen", config.http_listen},
-      {"http_names", absl::StrJoin(config.http_names, ",")},
-      {"peer_tls", config.peer_tls},
-      {"client_tls", config.client_tls},
-      {"peer_tls_name", config.peer_tls_name},
-      {"client_certificates", config.client_certificates},
-      {"plaintext", absl::StrJoin(config.plaintext, ",")},
-      {"admin_secret_sha256", SecretHashText(config.admin_secret_sha256)},
-      {"heartbeat_ms", absl::StrCat(config.heartbeat_ms)},
-      {"election_ms", absl::StrCat(config.election_ms)},
-      {"session_ttl_ms", absl::StrCat(config.session_ttl_ms)},
-      {"snapshot_mib", absl::StrCat(config.snapshot_mib)},
-      {"memory_mib", absl::StrCat(config.memory_mib)},
-      {"max_connections", absl::StrCat(config.max_connections)},
-      {"requests_per_second", absl::StrCat(config.requests_per_second)},
-      {"sessions_per_account", absl::StrCat(config.sessions_per_account)},
-      {"founding_wait_ms", absl::StrCat(config.founding_wait_ms)},
-      {"absent", FormatNodes(config.absent)},
-      {"joiners", FormatNodes(config.joiners)},
-      {"rejoin", config.rejoin},
-      {"rejoin_after_ms", absl::StrCat(config.rejoin_after_ms)},
-      {"cluster_version", absl::StrCat(config.cluster_version)},
-      {"record", config.record},
-      {"recorder_mib", absl::StrCat(config.recorder_mib)},
-      {"recorder_saved_mib", absl::StrCat(config.recorder_saved_mib)},
-      {"log_level", config.log_level},
-      {"log_format", config.log_format},
-      {"format", config.format},
-  };
   std::string out;
-  for (const auto& [key, value] : values) {
+  for (const auto& [key, value] : SettingValues(config)) {
     // Empty values are commented out, so that the output is a valid file.
     absl::StrAppend(&out, value.empty() ? "# " : "", key, " = ",
                     Written(key, value), "\n");

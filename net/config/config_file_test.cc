@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/config/own_node.h"
+#include "net/config/settings.h"
 #include "net/server/posix_vfs.h"
 #include "raft/storage/storage.h"
 

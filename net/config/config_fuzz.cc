@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "net/config/config_file.h"
+#include "net/config/settings.h"
 #include "raft/base/check.h"
 
 namespace raregistry::net {

@@ -49,6 +49,8 @@ struct RegistrydConfig {
   std::string record;         // empty: no trace
   int64_t recorder_mib = 16;  // 0: no flight recorder
   int64_t recorder_saved_mib = 256;
+  int64_t past_hours = 24;
+  int64_t past_mib = 256;
   std::string log_level = "info";
   std::string log_format = "text";
   std::string format;  // "if_empty": makes the data directory at the start
@@ -57,10 +59,6 @@ struct RegistrydConfig {
 
   bool operator==(const RegistrydConfig&) const = default;
 };
-
-// Declares every key: as flags of a command line and as keys of a config file
-// alike. `config` must outlive `flags`.
-void DeclareKeys(RegistrydConfig* config, Flags* flags);
 
 // "RAREGISTRY_DATA_DIR" for "data_dir".
 std::string VariableOf(std::string_view key);

@@ -8,27 +8,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "net/config/config_file.h"
 #include "net/config/flags.h"
+#include "net/config/settings.h"
 #include "registry/text/secret_text.h"
 
 namespace raregistry::net {
 namespace {
 
 constexpr char kFileVariable[] = "RAREGISTRY_CONFIG";
-
-// The line of each key in EffectiveConfig.
-std::map<std::string, std::string> LinesByKey(const RegistrydConfig& config) {
-  std::map<std::string, std::string> lines;
-  const std::vector<std::string> all =
-      absl::StrSplit(EffectiveConfig(config), '\n');
-  for (const std::string& line : all) {
-    const size_t begin = line.starts_with("# ") ? 2 : 0;
-    lines.emplace(line.substr(begin, line.find(' ', begin) - begin), line);
-  }
-  return lines;
-}
 
 absl::Status ApplyEnvironment(const Environment& environment, const Flags& keys,
                               RegistrydConfig* config) {
@@ -49,11 +37,8 @@ absl::Status ApplyEnvironment(const Environment& environment, const Flags& keys,
 // Such a value would reach other nodes, a name server or the file system. The
 // token is any text, and only its hash is used.
 absl::Status RefuseSecrets(const RegistrydConfig& config) {
-  const std::vector<std::string> lines =
-      absl::StrSplit(EffectiveConfig(config), '\n');
-  for (const std::string& line : lines) {
-    const std::string key = line.substr(0, line.find(' '));
-    if (key != "cluster_token" && registry::ContainsSecret(line)) {
+  for (const auto& [key, value] : SettingValues(config)) {
+    if (key != "cluster_token" && registry::ContainsSecret(value)) {
       return WrongConfig(config, key +
                                      " contains the secret of an account; "
                                      "remove the secret from this setting");
@@ -91,7 +76,7 @@ absl::Status ReadSources(const Environment& environment,
   DeclareKeys(config, &keys);
   absl::Status status = ApplyEnvironment(environment, keys, config);
   if (!status.ok()) return status;
-  const auto weakest = LinesByKey(*config);
+  const RegistrydConfig weakest = *config;
   TakenValues from_file;
   if (const auto path = ConfigFileOf(file, environment)) {
     absl::StatusOr<TakenValues> read = ReadConfigFile(*path, keys);
@@ -104,10 +89,9 @@ absl::Status ReadSources(const Environment& environment,
   }
   status = overrule();
   if (!status.ok()) return status;
-  const auto strongest = LinesByKey(*config);
-  std::erase_if(config->from_environment, [&](const std::string& key) {
-    return weakest.at(key) != strongest.at(key);
-  });
+  for (const std::string& key : ChangedKeys(weakest, *config)) {
+    std::erase(config->from_environment, key);
+  }
   status = RefuseSecrets(*config);
   if (status.ok()) KeepWhatWasFormatted(from_file, config);
   return status;

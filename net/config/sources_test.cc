@@ -7,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/config/config_file.h"
+#include "net/config/settings.h"
 
 namespace raregistry::net {
 namespace {

@@ -14,6 +14,7 @@
 #include "net/config/development.h"
 #include "net/config/flags.h"
 #include "net/config/own_node.h"
+#include "net/config/settings.h"
 #include "net/server/posix_vfs.h"
 #include "net/setup/data_directory.h"
 #include "net/setup/memory_limit.h"

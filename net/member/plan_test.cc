@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
 #include "net/config/flags.h"
+#include "net/config/settings.h"
 
 namespace raregistry::net {
 namespace {

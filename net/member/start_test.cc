@@ -6,6 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "net/config/flags.h"
+#include "net/config/settings.h"
 
 namespace raregistry::net {
 namespace {

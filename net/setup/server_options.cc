@@ -89,6 +89,8 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.recorder_bytes = static_cast<uint64_t>(config.recorder_mib) << 20;
   options.recordings_bytes = static_cast<uint64_t>(config.recorder_saved_mib)
                              << 20;
+  options.past_age = raft::Millis(config.past_hours * 3'600'000);
+  options.past_bytes = static_cast<uint64_t>(config.past_mib) << 20;
   options.replica.data_dir = config.data_dir;
   options.replica.members = config.cluster;
   options.replica.cluster = ClusterIdOf(config.cluster_token);

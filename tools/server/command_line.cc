@@ -1,6 +1,5 @@
 #include "tools/server/command_line.h"
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdio>
@@ -11,8 +10,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "net/config/own_node.h"
+#include "net/config/settings.h"
 #include "net/config/sources.h"
 #include "raft/base/version.h"
 #include "tools/common/args.h"
@@ -82,8 +81,7 @@ std::vector<ActionFlag> ActionFlags(CommandLine* line) {
   };
 }
 
-void Declare(CommandLine* line, Flags* flags) {
-  net::DeclareKeys(&line->config, flags);
+void DeclareActions(CommandLine* line, Flags* flags) {
   flags->Text("config", &line->config_file, "FILE",
               "read configuration keys from FILE; flags override the file");
   for (const ActionFlag& flag : ActionFlags(line)) {
@@ -94,6 +92,11 @@ void Declare(CommandLine* line, Flags* flags) {
                     "I", flag.help);
     }
   }
+}
+
+void Declare(CommandLine* line, Flags* flags) {
+  net::DeclareKeys(&line->config, flags);
+  DeclareActions(line, flags);
 }
 
 absl::Status RefuseForeignFlags(CommandLine* line) {
@@ -164,40 +167,6 @@ Every flag before "Commands and actions" is a configuration key. You can also se
 overrides environment variables.
 )";
 
-struct HelpGroup {
-  const char* title;
-  const char* flags;  // separated by spaces
-};
-
-// The last group takes every flag that no other group lists.
-constexpr std::array kHelpGroups = {
-    HelpGroup{"Node and cluster",
-              "data_dir node cluster cluster_token absent joiners rejoin "
-              "rejoin_after_ms cluster_version format"},
-    HelpGroup{"Network",
-              "peer_listen client_listen also_listen http_listen http_names"},
-    HelpGroup{"Security",
-              "peer_tls client_tls peer_tls_name client_certificates "
-              "admin_secret_sha256 plaintext"},
-    HelpGroup{"Timing",
-              "heartbeat_ms election_ms session_ttl_ms founding_wait_ms"},
-    HelpGroup{"Limits",
-              "snapshot_mib memory_mib max_connections "
-              "requests_per_second sessions_per_account"},
-    HelpGroup{"Diagnostics",
-              "record recorder_mib recorder_saved_mib log_level log_format"},
-    HelpGroup{"Commands and actions", ""},
-};
-
-size_t HelpGroupOf(const std::string& flag) {
-  for (size_t i = 0; i < kHelpGroups.size(); ++i) {
-    const std::vector<std::string> names =
-        absl::StrSplit(kHelpGroups[i].flags, ' ');
-    if (std::ranges::count(names, flag) > 0) return i;
-  }
-  return kHelpGroups.size() - 1;
-}
-
 }  // namespace
 
 absl::StatusOr<CommandLine> ParseCommandLine(
@@ -257,22 +226,9 @@ bool AsksToServe(const std::vector<std::string>& args) {
 void PrintHelp() {
   CommandLine line;
   Flags flags;
-  Declare(&line, &flags);
-  std::array<std::string, kHelpGroups.size()> texts;
-  size_t group = 0;
-  const std::vector<std::string> rows =
-      absl::StrSplit(flags.Help(), '\n', absl::SkipEmpty());
-  for (const std::string& row : rows) {
-    // Other rows continue the description of the previous flag.
-    if (row.starts_with("  --")) {
-      group = HelpGroupOf(row.substr(4, row.find_first_of("= ", 4) - 4));
-    }
-    absl::StrAppend(&texts[group], row, "\n");
-  }
-  std::fputs(kUsage, stdout);
-  for (size_t i = 0; i < kHelpGroups.size(); ++i) {
-    std::printf("\n%s:\n%s", kHelpGroups[i].title, texts[i].c_str());
-  }
+  DeclareActions(&line, &flags);
+  std::printf("%s%s\nCommands and actions:\n%s", kUsage,
+              net::SettingsHelp().c_str(), flags.Help().c_str());
 }
 
 void PrintVersion() {

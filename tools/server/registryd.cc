@@ -33,10 +33,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "net/config/config_file.h"
 #include "net/config/development.h"
 #include "net/config/registryd_config.h"
+#include "net/config/settings.h"
 #include "net/server/captured_recording.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/recording_files.h"
@@ -297,21 +297,6 @@ void OnWrongProgram(const char* text) {
   EndLog(text);
 }
 
-// The keys whose values differ.
-std::vector<std::string> ChangedKeys(const net::RegistrydConfig& before,
-                                     const net::RegistrydConfig& now) {
-  const std::vector<std::string> old =
-      absl::StrSplit(net::EffectiveConfig(before), '\n');
-  std::vector<std::string> changed;
-  for (std::string line : std::vector<std::string>(
-           absl::StrSplit(net::EffectiveConfig(now), '\n'))) {
-    if (std::ranges::find(old, line) != old.end()) continue;
-    if (line.starts_with("# ")) line.erase(0, 2);
-    changed.push_back(line.substr(0, line.find(' ')));
-  }
-  return changed;
-}
-
 // SIGHUP, as logrotate and `systemctl reload` send it: the node goes on. The
 // flags and the file are read again, and what needs no restart holds at once.
 void Reload(const std::vector<std::string>& args,
@@ -328,22 +313,14 @@ void Reload(const std::vector<std::string>& args,
     return;
   }
   const net::RegistrydConfig& now = line->config;
-  const std::vector<std::string> all = ChangedKeys(*before, now);
-  before->log_level = now.log_level;
-  before->log_format = now.log_format;
-  before->plaintext = now.plaintext;
-  before->client_certificates = now.client_certificates;
-  before->peer_tls = now.peer_tls;
-  before->peer_tls_name = now.peer_tls_name;
-  before->client_tls = now.client_tls;
-  before->http_names = now.http_names;
-  before->admin_secret_sha256 = now.admin_secret_sha256;
+  const std::vector<std::string> all = net::ChangedKeys(*before, now);
+  net::CopyReloadable(now, before);
   running_server->SetHttpNames(now.http_names);
   running_server->SetAdminSecret(now.admin_secret_sha256);
   SetLogFormat(now.log_format);
   // Whoever sent the signal wants to see that it was heard.
   SetLogLevel("info");
-  const std::vector<std::string> rest = ChangedKeys(*before, now);
+  const std::vector<std::string> rest = net::ChangedKeys(*before, now);
   spdlog::info(
       "SIGHUP: configuration reloaded; log_level = {}{}{}", now.log_level,
       all.empty() ? "" : "; changed: " + absl::StrJoin(all, ", "),

@@ -51,6 +51,8 @@ RESTARTED = {
     "election_ms": "400",
     "session_ttl_ms": "100000",
     "snapshot_mib": "32",
+    "past_hours": "1",
+    "past_mib": "64",
     "memory_mib": "512",
     "max_connections": "500",
     "requests_per_second": "1000",
