@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/actors/actor_calls.h"
+#include "registry/actors/undo_holder.h"
 
 namespace raregistry::registry {
 namespace {
@@ -214,6 +215,11 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   }
   if (reply->registrations.empty()) return ChooseHost(id, route, env);
   const Registration& holder = reply->registrations.front();
+  if (holder.value == Value(std::string(kUndoHolderValue))) {
+    route->error = Error::kUnavailable;
+    route->trouble = "`registryctl past apply` is restoring the actor's state";
+    return Relocate(id, route, env);
+  }
   // An ordinary server would ignore the ActorHeader, and execute every retry.
   if (holder.value != Value(std::string(kActorValue)) ||
       holder.pid.local < kFirstActorProcess) {

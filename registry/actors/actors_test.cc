@@ -13,6 +13,7 @@
 #include "registry/actors/eviction.h"
 #include "registry/actors/host_entry.h"
 #include "registry/actors/placement.h"
+#include "registry/actors/undo_holder.h"
 
 namespace raregistry::registry {
 namespace {
@@ -122,6 +123,15 @@ TEST_F(ActorsTest, RefusedSaveRollsBackAndRefusesTheRestOfTheRound) {
   EXPECT_EQ(
       Answers(),
       (Outcomes{{1, kFull}, {2, kNoProcess}, {3, kNoProcess}, {4, kReplied}}));
+}
+
+TEST_F(ActorsTest, ACallWaitsWhileItsActorIsRestored) {
+  Call(1, "r");
+  const Registration tool{{SessionId(8), 1}, std::string(kUndoHolderValue)};
+  calls_.OnResponse(Respond(ReadReply{.registrations = {tool}}), &env_);
+  ASSERT_TRUE(Take<MessageDone>().empty());
+  FindHolder();
+  EXPECT_EQ(Take<SendActorRequest>().size(), 1U);
 }
 
 TEST_F(ActorsTest, AReadRunsAgainAfterARefusedSave) {
