@@ -1,0 +1,128 @@
+#include "raft/storage/archive/keeping_vfs.h"
+
+#include "absl/strings/str_cat.h"
+#include "raft/storage/archive/marks.h"
+
+namespace raregistry::raft::storage {
+namespace {
+
+// Bounds the archive while its steps fail or hang.
+constexpr int64_t kUnseenChangesMax = 256;
+
+class RetryingFile : public File {
+ public:
+  RetryingFile(KeepingVfs* vfs, std::unique_ptr<File> file, bool of_log)
+      : vfs_(vfs), file_(std::move(file)), of_log_(of_log) {}
+
+  absl::Status Write(uint64_t offset, std::string_view data) override {
+    if (of_log_) return file_->Write(offset, data);
+    return vfs_->WithRoom([&] { return file_->Write(offset, data); });
+  }
+  absl::Status Preallocate(uint64_t size) override {
+    return vfs_->WithRoom([&] { return file_->Preallocate(size); });
+  }
+  absl::Status Read(uint64_t offset, size_t size, std::string* out) override {
+    return file_->Read(offset, size, out);
+  }
+  absl::Status Sync() override { return file_->Sync(); }
+  void StartSync() override { file_->StartSync(); }
+  absl::Status Truncate(uint64_t to) override { return file_->Truncate(to); }
+  absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
+
+ private:
+  KeepingVfs* const vfs_;
+  const std::unique_ptr<File> file_;
+  const bool of_log_;
+};
+
+}  // namespace
+
+KeepingVfs::KeepingVfs(Vfs* vfs, std::string data_dir, bool enabled)
+    : vfs_(vfs), dir_(std::move(data_dir)), enabled_(enabled) {
+  active_ = vfs_->List(absl::StrCat(dir_, "/", kPastFolder)).ok() ||
+            !ArchivedPaths().empty();
+}
+
+bool KeepingVfs::active() const {
+  bool active = false;
+  with_counters([&] { active = active_; });
+  return active;
+}
+
+int64_t KeepingVfs::AddChanges(int64_t count) {
+  with_counters([&] { count = changes_ += count; });
+  return count;
+}
+
+absl::StatusOr<std::unique_ptr<File>> KeepingVfs::Open(const std::string& path,
+                                                       OpenMode mode) {
+  absl::StatusOr<std::unique_ptr<File>> file;
+  const absl::Status status = WithRoom([&] {
+    file = vfs_->Open(path, mode);
+    return file.status();
+  });
+  if (!status.ok() || mode == OpenMode::kRead) return file;
+  return std::make_unique<RetryingFile>(this, *std::move(file),
+                                        path.starts_with(dir_ + "/wal/"));
+}
+
+absl::Status KeepingVfs::Remove(const std::string& path) {
+  const std::string old = path + std::string(kArchivedSuffix);
+  if (!active() || !IsArchivedName(old.substr(old.rfind('/') + 1))) {
+    return vfs_->Remove(path);
+  }
+  const bool kept = enabled_ && AddChanges(0) < kUnseenChangesMax &&
+                    vfs_->Rename(path, old).ok();
+  absl::Status status = kept ? absl::OkStatus() : vfs_->Remove(path);
+  AddChanges(1);
+  return status;
+}
+
+// Everything goes at once, because the next step would delete the rest to
+// restore the free space. The newest marks stay, to prove what is committed.
+absl::Status KeepingVfs::WithRoom(const std::function<absl::Status()>& call) {
+  absl::Status status = call();
+  if (!absl::IsResourceExhausted(status) || !active()) return status;
+  const auto retry = [&](size_t mark_files) {
+    Clear(CoverageLimit::kFreeSpace, mark_files);
+    // Some file systems free the space only when the deletion is durable.
+    for (const char* folder : {"wal", "snapshots", kPastFolder}) {
+      status = vfs_->SyncDir(absl::StrCat(dir_, "/", folder));
+      // The node must learn of a failed sync of its own files.
+      if (absl::IsDataLoss(status) && folder != std::string_view(kPastFolder))
+        return;
+    }
+    status = call();
+  };
+  retry(SIZE_MAX);
+  if (absl::IsResourceExhausted(status)) between_steps([&] { retry(1); });
+  return status;
+}
+
+void KeepingVfs::Clear(CoverageLimit why, size_t mark_files) {
+  vfs_->Remove(dir_ + kPackingPath).IgnoreError();
+  std::vector<std::string> paths = ArchivedPaths();
+  const auto marks = ListMarkFiles(vfs_, dir_);
+  for (size_t i = 0; marks.ok() && marks->size() - i > mark_files; ++i) {
+    paths.push_back(MarkFilePath(dir_, (*marks)[i]));
+  }
+  if (paths.empty()) return;
+  for (const std::string& path : paths) vfs_->Remove(path).IgnoreError();
+  WriteCoverageLimit(vfs_, dir_, why).IgnoreError();
+  AddChanges(1);
+}
+
+std::vector<std::string> KeepingVfs::ArchivedPaths() {
+  std::vector<std::string> paths;
+  for (const char* folder : {"/wal", "/snapshots"}) {
+    const auto names = vfs_->List(dir_ + folder);
+    if (!names.ok()) continue;
+    for (const std::string& name : *names) {
+      if (!IsArchivedName(name)) continue;
+      paths.push_back(absl::StrCat(dir_, folder, "/", name));
+    }
+  }
+  return paths;
+}
+
+}  // namespace raregistry::raft::storage

@@ -1,0 +1,300 @@
+#include "raft/storage/archive/archive.h"
+
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "raft/storage/archive/archive_view.h"
+#include "raft/storage/storage.h"
+#include "sim/disk/sim_disk.h"
+
+namespace raregistry::raft::storage {
+namespace {
+
+constexpr ClusterId kCluster{193};
+constexpr NodeId kSelf{1, 1};
+constexpr int64_t kEpochMs = 1'800'000'000'000;
+constexpr int kRoundEntries = 20;
+
+class ArchiveTest : public ::testing::Test {
+ protected:
+  ArchiveTest() {
+    EXPECT_TRUE(Format(&disk_, "d", {kCluster, kSelf, {kSelf}}).ok());
+  }
+  void Start(bool activate = true) {
+    node_ = {};
+    archive_ = std::make_unique<Archive>(&disk_, "d", limits_,
+                                         [this] { return free_; });
+    if (activate) archive_->Activate();
+    node_ = Open(archive_->vfs(), "d", {.segment_bytes = 32 << 10}).value();
+    node_.snapshots =
+        SnapshotStore::Open(archive_->vfs(), "d", {kCluster, kSelf}).value();
+  }
+  void Tick(int seconds = 1, bool caught_up = true) {
+    for (int i = 0; i < seconds; ++i) {
+      now_ = now_ + kMarkInterval;
+      wall_ms_ += 1000;
+      archive_->Observe({now_, wall_ms_, {last_, Term(1)}, caught_up});
+      while (archive_->Step().value_or(false)) continue;
+    }
+  }
+  void Snapshot() {
+    auto writer = node_.snapshots->Create(
+        {.last = {last_, Term(1)}, .origin = kSelf}, "");
+    ASSERT_TRUE(writer.value()->Append(std::string(state_bytes_, 's')).ok());
+    ASSERT_TRUE((*writer)->Finish().ok());
+    ASSERT_TRUE(node_.snapshots->Retain(1).ok());
+  }
+  // Appends entries, takes a snapshot, and releases the log.
+  void Write() {
+    for (int i = 0; i < kRoundEntries; ++i) {
+      Persist persist{.term = Term(1)};
+      Entry& entry = persist.entries.emplace_back();
+      entry.index = ++last_;
+      entry.term = Term(1);
+      ASSERT_TRUE(node_.storage->Append({persist}).ok());
+      ASSERT_FALSE(node_.storage->short_of_room());
+    }
+    Snapshot();
+    for (const std::string& path : disk_.Files()) {
+      if (path.ends_with(".wal")) originals_[path] = disk_.Peek(path).value();
+    }
+    do {
+      ASSERT_TRUE(node_.storage->Release(last_).ok());
+    } while (node_.storage->more_to_release());
+  }
+  void Rounds(int count, int seconds = 1) {
+    for (int i = 0; i < count; ++i) {
+      Write();
+      Tick(seconds);
+    }
+  }
+  int64_t Count(const char* part) {
+    return std::ranges::count_if(disk_.Files(), [&](const std::string& path) {
+      return path.find(part) != std::string::npos;
+    });
+  }
+  std::string View(const std::string& path) {
+    std::string bytes;
+    const auto file = ArchiveView(&disk_).Open(path, OpenMode::kRead);
+    return file.ok() && ReadWhole(file->get(), &bytes).ok() ? bytes : "error";
+  }
+  CoverageLimit Limit() { return ReadCoverageLimit(&disk_, "d"); }
+  // Returns the index, or the reason for the refusal.
+  std::string At(int64_t ms) {
+    const auto mark =
+        ChooseMark(ReadMarks(&disk_, "d", kCluster).value(), kEpochMs + ms);
+    return mark.ok() ? std::to_string(mark->applied.index.value())
+                     : std::string(mark.status().message());
+  }
+
+  sim::SimDisk disk_;
+  ArchiveLimits limits_{
+      .age = Millis(86'400'000), .bytes = 40'000, .step_bytes = 10'000};
+  uint64_t free_ = UINT64_MAX;
+  size_t state_bytes_ = 100;
+  std::unique_ptr<Archive> archive_;
+  OpenResult node_;
+  std::map<std::string, std::string> originals_;
+  Index last_;
+  Time now_;
+  int64_t wall_ms_ = kEpochMs;
+};
+
+TEST_F(ArchiveTest, KeepsNothingUntilActivatedAndThenRemembers) {
+  Start(false);
+  Rounds(2);
+  EXPECT_EQ(Count(".old") + Count("past"), 0);
+  archive_->Activate();
+  Tick();
+  disk_.Crash(0, sim::SimDisk::Loss::kEverything);
+  Start(false);
+  Rounds(1);
+  EXPECT_GT(Count(".wal.old"), 0);
+}
+
+TEST_F(ArchiveTest, PacksOnlyWhenNeededAndNeedsNoFirstSnapshot) {
+  limits_.bytes = 100'000;
+  state_bytes_ = 60'000;
+  limits_.backlog_bytes = 100'000;
+  Start();
+  Rounds(1);
+  EXPECT_GT(archive_->bytes(), 60'000u);
+  state_bytes_ = 65'000;
+  Rounds(6);
+  EXPECT_LE(archive_->bytes(), limits_.bytes);
+  EXPECT_EQ(Limit(), CoverageLimit::kNone);
+  for (const auto& [path, bytes] : originals_) {
+    EXPECT_TRUE(View(path) == bytes) << path;
+  }
+}
+
+TEST_F(ArchiveTest, ExpiresGraduallyBySize) {
+  Start();
+  Rounds(20);
+  for (int i = 0; i < 20; ++i) {
+    Rounds(1);
+    EXPECT_LE(archive_->bytes(), limits_.bytes);
+    // A round packs to less than a tenth of the limit.
+    EXPECT_GE(archive_->bytes(), limits_.bytes * 9 / 10);
+    EXPECT_GE(archive_->coverage(), Millis(10'000));
+  }
+  EXPECT_EQ(Limit(), CoverageLimit::kBytes);
+}
+
+TEST_F(ArchiveTest, ExpiresByAgeEvenAfterAClockThatWasAhead) {
+  limits_.age = Millis(48'000);
+  limits_.bytes = 2 << 20;
+  state_bytes_ = 60'000;
+  Start();
+  wall_ms_ += kEpochMs;
+  Rounds(1);
+  wall_ms_ -= kEpochMs;
+  Rounds(20, 4);
+  for (int i = 0; i < 10; ++i) {
+    Rounds(1, 4);
+    EXPECT_GE(archive_->coverage(), limits_.age);
+    EXPECT_LT(Count(".wal.old"), 20 * 3);
+  }
+  EXPECT_EQ(Limit(), CoverageLimit::kAge);
+  Tick(60);
+  EXPECT_EQ(Count(".old"), 0);
+  EXPECT_LE(Count(".marks"), 26);
+}
+
+TEST_F(ArchiveTest, NamesTheOtherLimits) {
+  state_bytes_ = 50'000;
+  Start();
+  Rounds(25);
+  EXPECT_EQ(Limit(), CoverageLimit::kSnapshotSize);
+  state_bytes_ = 100;
+  Rounds(3);
+  free_ = 0;
+  Tick();
+  EXPECT_EQ(Limit(), CoverageLimit::kFreeSpace);
+  EXPECT_EQ(Count(".old"), 0);
+  Write();
+  limits_.bytes = 0;
+  Start();
+  Rounds(2);
+  EXPECT_EQ(Limit(), CoverageLimit::kDisabled);
+  EXPECT_EQ(Count(".old") + Count(".marks"), 0);
+}
+
+TEST_F(ArchiveTest, KeepsTheSnapshotAfterAGap) {
+  state_bytes_ = 20'000;
+  Start();
+  Rounds(1);
+  last_ = Index(100);
+  Snapshot();
+  Persist install{.term = Term(1)};
+  install.base = {last_, Term(1)};
+  ASSERT_TRUE(node_.storage->Append({install}).ok());
+  Rounds(3);
+  EXPECT_EQ(Count("0100.old"), 1);
+  EXPECT_EQ(Count("snapshot-"), 2);
+}
+
+TEST_F(ArchiveTest, YieldsToTheLogASnapshotAndAStartWhilePacking) {
+  Start();
+  for (int cause = 0; cause < 3; ++cause) {
+    disk_.set_capacity(0);
+    Tick();
+    for (int i = 0; i < 3; ++i) Write();
+    ASSERT_TRUE(archive_->Step().value());
+    ASSERT_EQ(Count("packing.tmp"), 1);
+    disk_.set_capacity(disk_.bytes_used() - 40'000);
+    if (cause == 0) Write();
+    if (cause == 1) Snapshot();
+    if (cause == 2) Start();
+    EXPECT_FALSE(node_.storage->short_of_room());
+    EXPECT_EQ(Count("packing.tmp"), 0);
+    EXPECT_EQ(Limit(), CoverageLimit::kFreeSpace);
+  }
+}
+
+TEST_F(ArchiveTest, APowerCutWhilePackingLosesNoSegment) {
+  Start();
+  Write();
+  node_ = {};
+  const sim::SimDisk before = disk_;
+  bool cut = true;
+  for (int at = 1; cut; ++at) {
+    disk_ = before;
+    Archive archive(&disk_, "d", limits_, [] { return UINT64_MAX; });
+    disk_.set_hook([left = at](const sim::FileOperation&) mutable {
+      return --left == 0 ? absl::AbortedError("cut") : absl::OkStatus();
+    });
+    while (archive.Step().value_or(false)) continue;
+    cut = disk_.dead();
+    disk_.set_hook(nullptr);
+    disk_.Crash(at);
+    for (const auto& [path, bytes] : originals_) {
+      ASSERT_TRUE(View(path).starts_with(bytes)) << path << " " << at;
+    }
+  }
+}
+
+TEST_F(ArchiveTest, MarksCoverOnlyTrustworthyTimes) {
+  Start();
+  Rounds(2, 100);
+  EXPECT_EQ(ReadMarks(&disk_, "d", kCluster)->size(), 2u);
+  EXPECT_EQ(At(100'999), "20");
+  EXPECT_EQ(At(101'000), "40");
+  EXPECT_TRUE(At(999).starts_with("that time is before"));
+  EXPECT_TRUE(At(202'000).starts_with("that time is after"));
+  Tick(10, /*caught_up=*/false);
+  Tick(10);
+  now_ = now_ + Millis(10'000);
+  wall_ms_ += 10'000;
+  Tick(10);
+  Start();
+  Tick(20);
+  wall_ms_ -= 10'000;
+  Tick(20);
+  EXPECT_TRUE(At(205'000).starts_with("the node was cut off"));
+  EXPECT_TRUE(At(225'000).starts_with("the node was stopped"));
+  EXPECT_TRUE(At(240'500).starts_with("the node was stopped"));
+  EXPECT_TRUE(At(255'000).ends_with("twice"));
+  for (const int ms : {215'000, 245'000, 265'000}) EXPECT_EQ(At(ms), "40");
+}
+
+TEST_F(ArchiveTest, MarksAreBoundedWithAFrozenClock) {
+  Start();
+  for (int i = 0; i < 1000; ++i) {
+    wall_ms_ = kEpochMs;
+    Tick();
+  }
+  EXPECT_LE(ReadMarks(&disk_, "d", kCluster)->size() * kMarkBytes,
+            limits_.bytes / 4);
+}
+
+TEST_F(ArchiveTest, ReadsTheSamples) {
+  const auto sample = [](const std::string& name) {
+    std::ifstream in("testdata/archive/" + name, std::ios::binary);
+    return std::string(std::istreambuf_iterator<char>(in), {});
+  };
+  const std::vector<Mark> marks = {
+      {{Index(3), Term(1)}, kEpochMs, kEpochMs + 999, false},
+      {{Index(6), Term(5)}, kEpochMs + 1000, kEpochMs + 9000, true}};
+  std::string bytes = sample("000000000001.marks");
+  ASSERT_EQ(DecodeMarks(bytes, kCluster), marks);
+  EXPECT_TRUE(DecodeMarks(bytes, kCluster + 1).empty());
+  bytes[0] ^= 1;
+  EXPECT_EQ(DecodeMarks(bytes, kCluster), std::vector{marks[1]});
+  bytes = sample("000000000002.wal.old");
+  ASSERT_TRUE(ReplaceFile(&disk_, "d", "000000000002.wal.old", bytes).ok());
+  EXPECT_EQ(View("d/000000000002.wal"),
+            sample("../wal/v1/wal/000000000002.wal"));
+  bytes.pop_back();
+  ASSERT_TRUE(ReplaceFile(&disk_, "d", "000000000002.wal.old", bytes).ok());
+  EXPECT_EQ(View("d/000000000002.wal"), "error");
+}
+
+}  // namespace
+}  // namespace raregistry::raft::storage
