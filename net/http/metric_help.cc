@@ -85,6 +85,9 @@ constexpr MetricHelpEntry kMetricHelp[] = {
     {"raregistry_messages_sent_in_future",
      "The number of timers and delayed messages that will run late, because "
      "the cluster's clock was ahead when they were sent."},
+    {"raregistry_past_bytes", "The size of the archive of past states."},
+    {"raregistry_past_seconds",
+     "The age of the oldest past state that has a recorded time."},
     {"raregistry_peer_reached",
      "Whether this node can reach the member in the peer label."},
     {"raregistry_plaintext_connections",

@@ -184,6 +184,9 @@ void AddWork(const NodeMetrics& figures, Exposition* out) {
            static_cast<int>(figures.status.short_of_memory));
   out->Add("raregistry_state_bytes", "gauge", figures.state_bytes);
   out->Add("raregistry_state_limit_bytes", "gauge", figures.state_limit_bytes);
+  out->Add("raregistry_past_bytes", "gauge", figures.past_bytes);
+  out->Add("raregistry_past_seconds", "gauge",
+           static_cast<uint64_t>(figures.past_coverage.value() / 1'000'000));
   out->Add("raregistry_forwarded_requests_total", "counter",
            CounterOf(figures.status, "requests_forwarded"));
   for (const char* name : {"records", "record_bytes", "records_full",

@@ -43,6 +43,8 @@ struct NodeMetrics {
   uint64_t open_requests = 0;  // counted as received, but without a result
   uint64_t state_bytes = 0;
   uint64_t state_limit_bytes = 0;
+  uint64_t past_bytes = 0;
+  raft::Duration past_coverage = {};
   // By actor type. Types without messages are omitted.
   std::map<std::string, registry::MessageTotals> messages = {};
   std::vector<std::pair<std::string_view, ListenerFigures>> listeners = {};

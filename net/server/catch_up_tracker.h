@@ -40,6 +40,9 @@ class CatchUpTracker {
   void OnTurnEnd(const NodeState& node, raft::Time now);
 
   bool caught_up() const { return caught_up_; }
+  bool InContact(raft::Time now) const {
+    return contact_at_.has_value() && now - *contact_at_ < absence_;
+  }
 
  private:
   void OnHeartbeat(const raft::Heartbeat& heartbeat, raft::Time now);

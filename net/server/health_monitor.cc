@@ -104,6 +104,11 @@ void HealthMonitor::AddTimes(registry::ReadReply* reply) {
   }
 }
 
+bool HealthMonitor::UpToDate(raft::Time now) const {
+  return !was_catching_up_ && recent_.caught_up() && recent_.InContact(now) &&
+         node_->raft().stall() == raft::Stall::kNone;
+}
+
 bool HealthMonitor::Behind() const {
   return !catch_up_.caught_up() || AwaitsPromotion(node_->raft()) ||
          node_->raft().stall() == raft::Stall::kBehind;

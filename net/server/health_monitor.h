@@ -34,6 +34,8 @@ class HealthMonitor {
 
   // Whether the node was catching up at any time since the previous turn.
   bool was_catching_up() const { return was_catching_up_; }
+  // Whether the node has what the cluster had committed about a second ago.
+  bool UpToDate(raft::Time now) const;
   // Adds the times to a response that has a history page.
   void AddTimes(registry::ReadReply* reply);
 

@@ -17,6 +17,7 @@
 #include "net/http/front.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/server/archive_thread.h"
 #include "net/server/cluster_logger.h"
 #include "net/server/health_monitor.h"
 #include "net/server/hidden_secrets.h"
@@ -32,10 +33,11 @@ namespace raregistry::net {
 class ServedReplica : public TurnHandler {
  public:
   void Serve(registry::Replica* replica, ClusterLogger* logger,
-             TraceFile* trace) {
+             TraceFile* trace, ArchiveThread* past) {
     replica_ = replica;
     logger_ = logger;
     trace_ = trace;
+    past_ = past;
     health_ = std::make_unique<HealthMonitor>(&replica->node());
   }
   void StopListening() { listening_ = false; }
@@ -132,6 +134,8 @@ class ServedReplica : public TurnHandler {
     replica_->OnTurnEnd();
     LimitKernelQueues();
     health_->OnTurnEnd(turn_begun_);
+    past_->OnTurnEnd(replica_->node(), health_->UpToDate(turn_begun_),
+                     turn_begun_);
     if (on_ready_) {
       const bool ready = leader().valid() && !health_->Behind() &&
                          replica_->node().raft().stall() == raft::Stall::kNone;
@@ -160,7 +164,8 @@ class ServedReplica : public TurnHandler {
   }
   raft::Time NextDeadline() const override {
     return std::min({replica_->NextDeadline(), logger_->NextDeadline(),
-                     tell_at_, wall_clock_.NextDeadline()});
+                     tell_at_, wall_clock_.NextDeadline(),
+                     past_->NextDeadline()});
   }
 
  private:
@@ -222,6 +227,8 @@ class ServedReplica : public TurnHandler {
         .open_requests = load.commands + load.reads,
         .state_bytes = state.memory(),
         .state_limit_bytes = replica_->node().least_memory() / 2,
+        .past_bytes = past_->bytes(),
+        .past_coverage = past_->coverage(),
         .messages = state.MessageTotalsByType(replica_->node().cluster_time()),
         .listeners = {{"peer",
                        transport_->FiguresOf(registry::Listener::kPeer)},
@@ -269,6 +276,7 @@ class ServedReplica : public TurnHandler {
   ClusterLogger* logger_ = nullptr;
   TraceFile* trace_ = nullptr;  // null: nothing is recorded
   HttpFront* front_ = nullptr;  // null: HTTP is off
+  ArchiveThread* past_ = nullptr;
   MemberMeter meter_;
   std::unique_ptr<HealthMonitor> health_;
   raft::Time turn_begun_;

@@ -116,6 +116,7 @@ struct Server::Impl {
         return recorder != nullptr ? recorder->Capture(client)
                                    : ExplainNoRecorder(options.record_dir);
       }};
+  std::unique_ptr<ArchiveThread> past;
   std::unique_ptr<Replica> replica;
   std::unique_ptr<ApplicantHost> enrollment;  // null: it has an identity
   DurationHistogram syncs;                    // of the log, for `front`
@@ -270,7 +271,8 @@ absl::Status Server::Impl::Boot() {
       DiskThread::Guard{
           [this] { return vfs.CheckLog(); },
           [this](absl::Status why) { replaced = std::move(why); }});
-  registry::Ports ports{.vfs = &vfs,
+  past = std::make_unique<ArchiveThread>(&vfs, options);
+  registry::Ports ports{.vfs = past->vfs(),
                         .transport = &transport,
                         .disk = disk.get(),
                         .trace = trace.get()};
@@ -306,7 +308,7 @@ absl::Status Server::Impl::Boot() {
         if (recorder != nullptr) recorder->Hear(event, replica->node());
         recordings.Hear(event, effects);
       });
-  served.Serve(replica.get(), &narrator, trace.get());
+  served.Serve(replica.get(), &narrator, trace.get(), past.get());
   if (front != nullptr) served.ShowTo(front.get(), &gates);
   served.GuardPeers(&transport, gates->settings(), options.log);
   served.HideSecrets(&transport, options.replica.handshake);
@@ -457,14 +459,15 @@ absl::Status Server::Run() {
   // Even if the process does not end yet: one whose thread hangs in a sync
   // stays, with its sockets, also after _exit.
   impl_->transport.Shutdown();
-  if (const absl::Status marked = replica.RecordHalt(&impl_->vfs);
-      !marked.ok()) {
+  const absl::Status marked = replica.RecordHalt(impl_->past->vfs());
+  if (!marked.ok()) {
     impl_->options.log.Error(
         "cannot mark the data directory as rolled back, so "
         "do not start this node on it again: ",
         marked.message());
   }
   impl_->vfs.StopWaiting();
+  impl_->past->Stop(replica.node(), /*wait=*/impl_->disk->outstanding() == 0);
   FlushTrace();
   if (impl_->recorder != nullptr) {
     if (replica.halted()) {
@@ -525,7 +528,9 @@ std::optional<registry::DirectoryLabel> Server::next_label() const {
   return impl_->enrollment->applicant().outcome();
 }
 
-bool Server::disk_busy() const { return impl_->disk->outstanding() > 0; }
+bool Server::disk_busy() const {
+  return impl_->disk->outstanding() > 0 || impl_->past->busy();
+}
 
 void Server::SetHttpNames(std::vector<std::string> names) {
   impl_->options.http_names = std::move(names);
