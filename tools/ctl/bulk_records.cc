@@ -95,6 +95,10 @@ class RecordDeletion {
     held_ = actors_.spared_keys.size();
     if (discard_messages && failure_.error == Error::kOk) {
       discarded_ = DiscardLeftoverMessages(ctl_, actors_);
+      if (before_.value == 0) {
+        before_ = discarded_->before;
+        SayRevisionBefore(ctl_, before_);
+      }
       // A message may have run before the discard, and created a record again.
       if (discarded_->error == Error::kOk && discarded_->remaining == 0) {
         const size_t removed_once = removed_;
@@ -132,7 +136,13 @@ class RecordDeletion {
           Delete(key);
         }
       }
+      const bool said = before_.value != 0;
       AwaitResponses();
+      // An operator who notices a mistake interrupts the command.
+      if (!said) {
+        progress.Clear();
+        SayRevisionBefore(ctl_, before_);
+      }
       progress.Show([this] { return absl::StrCat(removed_, " deleted"); });
     } while (page.more && failure_.error == Error::kOk);
   }
@@ -154,6 +164,7 @@ class RecordDeletion {
       const auto& reply = std::get<CommandReply>(result);
       if (reply.error == Error::kOk) {
         removed_ += reply.removed;
+        before_.Note(reply.revision);
       } else if (reply.error == Error::kAlreadyRegistered) {
         actors_.spared_keys.insert(key);
       } else if (failure_.error != Error::kOutcomeUnknown) {
@@ -187,6 +198,7 @@ class RecordDeletion {
         if (discarded_.has_value()) {
           WriteLeftoverFields(*discarded_, json);
         }
+        WriteRevisionBefore(before_, json);
       });
     } else if (!ctl_.bare()) {
       std::printf("deleted %zu record%s\n", removed_, removed_ == 1 ? "" : "s");
@@ -224,6 +236,7 @@ class RecordDeletion {
   net::EventLoop loop_;
   net::AsyncClient client_;
   size_t removed_ = 0;
+  RevisionBefore before_;
   size_t held_ = 0;  // in the first pass
   std::optional<SweepResult> discarded_;
   CommandReply failure_;

@@ -50,6 +50,19 @@ std::string MessageCount(uint64_t count) {
   return absl::StrCat(count, count == 1 ? " message" : " messages");
 }
 
+void SayRevisionBefore(const Invocation& ctl, RevisionBefore before) {
+  if (before.value != 0 && !ctl.json() && !ctl.bare()) {
+    std::fprintf(stderr, "the revision before the first deletion is %s\n",
+                 std::to_string(before.value).c_str());
+  }
+}
+
+void WriteRevisionBefore(RevisionBefore before, JsonWriter* json) {
+  if (before.value != 0) {
+    json->Key("revision_before").Unsigned(before.value);
+  }
+}
+
 int ReportRemaining(const SweepResult& result) {
   if (result.remaining == 0) {
     return kDone;

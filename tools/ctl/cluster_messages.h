@@ -34,6 +34,11 @@ class ClusterMessages final : public MessageAccess {
 // "1 message" or "2 messages".
 std::string MessageCount(uint64_t count);
 
+// These do nothing if nothing was deleted. The first uses standard error,
+// because scripts read standard output.
+void SayRevisionBefore(const Invocation& ctl, RevisionBefore before);
+void WriteRevisionBefore(RevisionBefore before, JsonWriter* json);
+
 // Says on standard error what a discard left behind. Returns the exit code.
 int ReportRemaining(const SweepResult& result);
 

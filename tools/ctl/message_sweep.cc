@@ -96,6 +96,9 @@ class MessageSweep {
           {pager_.reply().keys[i], messages[i].id});
     }
     for (const auto& reply : access_->Resolve(std::move(commands))) {
+      if (reply.removed > 0) {
+        result_.before.Note(reply.revision);
+      }
       result_.changed += reply.removed;
       unchanged -= reply.removed;
       // No other error may hide that a command has an unknown outcome.

@@ -15,6 +15,17 @@ namespace raregistry::tools::registryctl {
 // least as many messages as some earlier round.
 inline constexpr int kFruitlessRoundsMax = 20;
 
+// The revision before a command's first change, from which `registryctl past`
+// can read what the command has deleted.
+struct RevisionBefore {
+  void Note(registry::Revision change) {
+    if (value == 0 || change.value() <= value) {
+      value = change.value() - 1;
+    }
+  }
+  uint64_t value = 0;  // 0: nothing has changed
+};
+
 struct SweepResult {
   registry::Error error = registry::Error::kOk;
   std::string detail;
@@ -25,6 +36,7 @@ struct SweepResult {
   uint64_t remaining = 0;
   std::string remaining_key;
   std::string remaining_method;
+  RevisionBefore before;
 };
 
 SweepResult RetryMessages(MessageAccess* access,

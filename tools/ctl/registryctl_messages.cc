@@ -179,6 +179,9 @@ class MessagesCommand {
   }
 
   int Finish(const std::string& verb, const SweepResult& result) {
+    if (verb == "discarded") {
+      SayRevisionBefore(ctl_, result.before);
+    }
     if (result.error == Error::kOk) {
       PrintResolved(verb, result);
       return ReportRemaining(result);
@@ -272,6 +275,7 @@ class MessagesCommand {
         json->Key("skipped").Unsigned(result.kept + result.missed);
         if (discard) {
           json->Key("remaining").Unsigned(result.remaining);
+          WriteRevisionBefore(result.before, json);
         }
       });
       return;

@@ -170,6 +170,7 @@ int UseEnclosingLock(const Invocation& ctl,
 struct StoredRecord {
   registry::CommandReply reply;
   bool released = false;
+  RevisionBefore before = {};
 };
 
 StoredRecord WriteRecord(const Invocation& ctl,
@@ -200,6 +201,7 @@ void PrintStored(const Invocation& ctl, const registry::SaveRecord& save,
       if (discarded != nullptr) {
         WriteLeftoverFields(*discarded, json);
       }
+      WriteRevisionBefore(stored.before, json);
     });
   } else if (!ctl.bare()) {
     std::printf("%s%s the record at revision %s\n",
@@ -218,6 +220,10 @@ int DiscardAfterDeletion(const Invocation& ctl,
                          const registry::RecordWriteRequest& request,
                          const MessageSelection& actor, StoredRecord stored) {
   const SweepResult discarded = DiscardLeftoverMessages(ctl, actor);
+  if (stored.before.value == 0) {
+    stored.before = discarded.before;
+    SayRevisionBefore(ctl, stored.before);
+  }
   if (discarded.error != Error::kOk) {
     return ctl.Report(discarded.error, discarded.detail);
   }
@@ -238,7 +244,7 @@ int DiscardAfterDeletion(const Invocation& ctl,
           stderr);
       return ctl.Report(again.reply);
     }
-    stored = {again.reply, stored.released || again.released};
+    stored = {again.reply, stored.released || again.released, stored.before};
   }
   PrintStored(ctl, request.save, stored, &discarded);
   return ReportRemaining(discarded);
@@ -255,9 +261,13 @@ int StoreRecord(const Invocation& ctl, const std::string& value,
       .force = flags.force};
   const int code = UseEnclosingLock(ctl, &request);
   if (code != kDone) return code;
-  const StoredRecord stored = WriteRecord(ctl, request);
+  StoredRecord stored = WriteRecord(ctl, request);
   if (stored.reply.error != Error::kOk) {
     return ctl.Report(stored.reply);
+  }
+  if (value.empty() && stored.reply.removed > 0) {
+    stored.before.Note(stored.reply.revision);
+    SayRevisionBefore(ctl, stored.before);
   }
   const MessageSelection actor{.type = ctl.word(0),
                                .range = registry::KeyRange::OfKey(ctl.word(1))};

@@ -118,8 +118,11 @@ class MessagesTest(HttpCase):
             self.ok("POST", f"messages/{name}/{key}?method={method}")
         self.assertEqual(self.keys_with_messages("--method=old"), ["a", "c"])
         self.assertEqual(self.keys_with_messages("--timer=old"), [])
+        listed = self.messages("list", name)["revision"]
+        done = self.messages("discard", name, "--method=old")
+        self.assertGreaterEqual(done.pop("revision_before"), listed)
         self.assertEqual(
-            self.messages("discard", name, "--method=old"),
+            done,
             {"registry": name, "discarded": 2, "skipped": 0, "remaining": 0},
         )
         self.assertEqual(self.keys_with_messages(), ["b"])
