@@ -1,7 +1,9 @@
 #include "raft/storage/wal_reader.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
+#include <set>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
@@ -70,27 +72,35 @@ absl::StatusOr<std::shared_ptr<File>> WalReader::FileOf(
   return std::shared_ptr<File>(*std::move(file));
 }
 
+absl::Status WalReader::ReadHeader(Segment* segment) {
+  const absl::StatusOr<std::shared_ptr<File>> file = FileOf(*segment);
+  if (!file.ok()) return file.status();
+  std::string bytes;
+  absl::Status status = (*file)->Read(0, kSegmentHeaderBytes, &bytes);
+  if (!status.ok()) return status;
+  const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(bytes);
+  const bool foreign = header.ok() && header->owner != owner_;
+  if (!header.ok() || foreign || header->sequence != segment->sequence) {
+    return absl::DataLossError(
+        absl::StrCat(dir_, "/", SegmentName(segment->sequence),
+                     foreign ? " belongs to another node or cluster"
+                             : " has an invalid header"));
+  }
+  segment->header = *header;
+  return status;
+}
+
 absl::Status WalReader::ReadHeaders() {
   uint64_t released = 0;  // the last segment that was deleted before its use
   for (size_t i = 0; i < segments_.size(); ++i) {
     Segment& segment = segments_[i];
-    const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
-    if (absl::IsNotFound(file.status()) && i + 1 < segments_.size()) {
+    absl::Status status = ReadHeader(&segment);
+    if (absl::IsNotFound(status) && i + 1 < segments_.size()) {
       released = segment.sequence;
       continue;
     }
-    if (!file.ok()) return file.status();
-    std::string bytes;
-    absl::Status status = (*file)->Read(0, kSegmentHeaderBytes, &bytes);
     if (!status.ok()) return status;
-    const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(bytes);
-    if (!header.ok() || header->owner != owner_ ||
-        header->sequence != segment.sequence) {
-      return absl::DataLossError(absl::StrCat(
-          dir_, "/", SegmentName(segment.sequence), " has an invalid header"));
-    }
-    segment.header = *header;
-    if (i > 0) segments_[i - 1].end = header->previous_end;
+    if (i > 0) segments_[i - 1].end = segment.header.previous_end;
   }
   std::erase_if(segments_, [released](const Segment& segment) {
     return segment.sequence <= released;
@@ -99,11 +109,12 @@ absl::Status WalReader::ReadHeaders() {
 }
 
 absl::Status WalReader::ReadRecords(const Segment& segment,
-                                    const RecordVisitor& visit) {
+                                    const RecordVisitor& visit, bool* clean) {
   const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
   if (!file.ok()) return file.status();
   ReadAhead reader(file->get());
-  for (uint64_t at = segment.header.block_bytes; at < segment.end;) {
+  uint64_t at = segment.header.block_bytes;
+  while (at < segment.end) {
     const std::optional<RecordHeader> header = DecodeRecordHeader(
         reader.At(at, kRecordHeaderBytes), at, owner_, segment.sequence);
     if (!header.has_value()) break;
@@ -113,6 +124,12 @@ absl::Status WalReader::ReadRecords(const Segment& segment,
     if (!persist.ok() || !visit(*header, *persist)) break;
     at += header->size;
     if (header->records_left == 0) at = RoundUp(at, segment.header.block_bytes);
+  }
+  if (clean != nullptr) {
+    *clean = at >= segment.end ||
+             (segment.end == UINT64_MAX &&
+              reader.At(at, kRecordHeaderBytes).find_first_not_of('\0') ==
+                  std::string_view::npos);
   }
   return reader.status();
 }
@@ -156,6 +173,88 @@ absl::Status WalReader::Scan() {
     segment.last_index = state_.last_index;
   }
   return status;
+}
+
+absl::Status WalReader::ListReadable(std::vector<std::string>* problems) {
+  std::set<uint64_t> sequences;
+  // One listing can miss a file that is being renamed.
+  for (int i = 0; i < 2; ++i) {
+    const absl::StatusOr<std::vector<std::string>> names = vfs_->List(dir_);
+    if (!names.ok()) return names.status();
+    for (const std::string& name : *names) {
+      if (const auto number = ParseSegmentName(name)) sequences.insert(*number);
+    }
+  }
+  for (const uint64_t sequence : sequences) {
+    Segment segment{.sequence = sequence};
+    absl::Status status = ReadHeader(&segment);
+    if (absl::IsPermissionDenied(status)) return status;
+    if (!status.ok()) {
+      if (!absl::IsNotFound(status)) problems->emplace_back(status.message());
+      continue;
+    }
+    if (!segments_.empty() && segments_.back().sequence + 1 == sequence) {
+      segments_.back().end = segment.header.previous_end;
+    }
+    segments_.push_back(std::move(segment));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WalReader::ScanNext(Segment segment, std::vector<EntryId>* terms) {
+  const auto follow = [&](const RecordHeader& header, const Persist& persist) {
+    if (!Follow(header, persist)) return false;
+    while (persist.truncate_from != Index(0) && !terms->empty() &&
+           terms->back().index >= persist.truncate_from) {
+      terms->pop_back();
+    }
+    for (const Entry& entry : persist.entries) {
+      if (terms->empty() || terms->back().term != entry.term) {
+        terms->push_back({entry.index, entry.term});
+      }
+    }
+    return true;
+  };
+  bool clean = false;
+  absl::Status status = ReadRecords(segment, follow, &clean);
+  segment.last_index = state_.last_index;
+  segments_.push_back(segment);
+  if (!status.ok() || clean) return status;
+  return absl::DataLossError(
+      absl::StrCat(dir_, "/", SegmentName(segment.sequence),
+                   " has an incomplete or corrupt record after index ",
+                   state_.last_index.value()));
+}
+
+absl::StatusOr<std::vector<WalPart>> WalReader::ScanParts(
+    std::vector<std::string>* problems,
+    const std::function<void(Index)>& progress) {
+  if (absl::Status status = ListReadable(problems); !status.ok()) return status;
+  std::vector<WalPart> parts;
+  WalReader* log = nullptr;
+  for (const Segment& segment : segments_) {
+    const SegmentHeader& header = segment.header;
+    if (log == nullptr || header.state != log->state_ ||
+        header.base != log->base_) {
+      parts.push_back({.log = WalReader(vfs_, dir_, owner_)});
+      log = &parts.back().log;
+      log->state_ = header.state;
+      log->before_ = header.state.last_index;
+      log->base_ = header.base;
+    }
+    const absl::Status status = log->ScanNext(segment, &parts.back().terms);
+    if (!status.ok() && !absl::IsNotFound(status)) {
+      problems->emplace_back(status.message());
+    }
+    if (progress) progress(log->state_.last_index);
+  }
+  return parts;
+}
+
+Term WalPart::TermAt(Index index) const {
+  const auto next = std::ranges::upper_bound(terms, index, {}, &EntryId::index);
+  if (next == terms.begin() || index > log.state().last_index) return Term(0);
+  return std::prev(next)->term;
 }
 
 absl::Status WalReader::Read(Index after, Index through,

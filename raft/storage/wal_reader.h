@@ -18,6 +18,8 @@
 
 namespace raregistry::raft::storage {
 
+struct WalPart;
+
 class WalReader {
  public:
   // `vfs` must outlive this object.
@@ -30,6 +32,13 @@ class WalReader {
   // Finds the extent of the log, which ends before the first record that is
   // incomplete or corrupt. Call it once, after Open.
   absl::Status Scan();
+  // Replaces Open and Scan for a log that may have gaps. Returns its unbroken
+  // parts, oldest first, which keep no file open. A part ends where a snapshot
+  // has replaced the log, or at a missing segment, or at one that `problems`
+  // describes.
+  absl::StatusOr<std::vector<WalPart>> ScanParts(
+      std::vector<std::string>* problems,
+      const std::function<void(Index)>& progress);
 
   // The log has the entries after before(), through state().last_index.
   Index before() const { return before_; }
@@ -61,7 +70,12 @@ class WalReader {
 
   absl::StatusOr<std::shared_ptr<File>> FileOf(const Segment& segment);
   absl::Status ReadHeaders();
-  absl::Status ReadRecords(const Segment& segment, const RecordVisitor& visit);
+  absl::Status ReadHeader(Segment* segment);
+  absl::Status ListReadable(std::vector<std::string>* problems);
+  absl::Status ScanNext(Segment segment, std::vector<EntryId>* terms);
+  // Sets `clean` if it has reached the end of the segment's records.
+  absl::Status ReadRecords(const Segment& segment, const RecordVisitor& visit,
+                           bool* clean = nullptr);
   bool Follow(const RecordHeader& header, const Persist& persist);
 
   Vfs* const vfs_;
@@ -72,6 +86,14 @@ class WalReader {
   Index before_;
   EntryId base_;
   WalState state_;
+};
+
+struct WalPart {
+  // Returns 0 if the part has no entry at `index`.
+  Term TermAt(Index index) const;
+
+  WalReader log;
+  std::vector<EntryId> terms;  // the first entry of each term
 };
 
 }  // namespace raregistry::raft::storage

@@ -304,6 +304,9 @@ names into an existing cluster, use `registryctl export` and `registryctl
 import`.)",
      .run = RunBackup,
      .patience = "5s to find a node, then 60s"},
+    {.name = "past",
+     .summary = "read earlier states of records, and undo a mistake",
+     .run = RunPast},
     {.name = "sessions",
      .words = "",
      .summary = "list the open sessions",
@@ -448,6 +451,7 @@ int PrintWords(std::vector<std::string> words) {
   const Command* command = nullptr;
   size_t at = 0;
   while (at < words.size() && command == nullptr) command = Find(words[at++]);
+  if (command == Find("past")) return CompletePast(words, begun);
   if (begun.starts_with('-')) {
     Settings settings;
     Flags flags;
@@ -483,7 +487,7 @@ constexpr Group kGroups[] = {
     {"Use servers, actors and records", "call send messages records"},
     {"Manage registries and sessions",
      "create registries drop sessions end-session"},
-    {"Import, export and back up", "import export backup"},
+    {"Import, export and back up", "import export backup past"},
     {"Operate the cluster", "status health member transfer account debug"},
     {"Set up the shell", "completion"},
 };

@@ -15,6 +15,7 @@
 #include "net/runtime/event_loop.h"
 #include "registry/recovery/backup_file.h"
 #include "tools/ctl/backup_choice.h"
+#include "tools/ctl/backup_output.h"
 #include "tools/ctl/backup_pacer.h"
 #include "tools/ctl/backup_source.h"
 #include "tools/ctl/progress.h"
@@ -67,11 +68,14 @@ std::string SizeText(uint64_t bytes) {
   return absl::StrFormat("%.1f MiB", static_cast<double>(bytes) / (1 << 20));
 }
 
+}  // namespace
+
 void PrintBackup(const Invocation& ctl, const std::string& path,
-                 const BackupFile& file, const TargetFile& target) {
+                 const raft::storage::SnapshotHeader& header,
+                 const TargetFile& target) {
   std::FILE* stream = target.SummaryStream();
   if (path == "-" || stream == nullptr) return;
-  const raft::SnapshotName& id = file.header().id;
+  const raft::SnapshotName& id = header.id;
   const std::string digest =
       absl::StrFormat("%016x%016x", id.digest.high, id.digest.low);
   if (ctl.json()) {
@@ -79,7 +83,7 @@ void PrintBackup(const Invocation& ctl, const std::string& path,
     json.BeginObject();
     json.Key("file").Text(path);
     json.Key("revision").Unsigned(id.last.index.value());
-    json.Key("taken").Unsigned(file.header().taken);
+    json.Key("taken").Unsigned(header.taken);
     json.Key("bytes").Unsigned(target.bytes_written());
     json.Key("digest").Text(digest);
     json.EndObject();
@@ -91,7 +95,23 @@ void PrintBackup(const Invocation& ctl, const std::string& path,
                 SizeText(target.bytes_written()), digest);
 }
 
-}  // namespace
+std::optional<int> RefuseBackupTarget(const Invocation& ctl,
+                                      const TargetFile& target) {
+  if (!target.trouble().ok()) {
+    return ctl.Refuse(absl::StrCat(target.trouble().message()));
+  }
+  if (target.is_terminal()) {
+    return ctl.Refuse(
+        "cannot write a binary backup to a terminal; pass a file name, or "
+        "redirect the output with >");
+  }
+  if (target.has_earlier_content()) {
+    return ctl.Refuse(
+        "the output file is not empty, and an appended backup cannot be "
+        "restored; use > instead of >>");
+  }
+  return std::nullopt;
+}
 
 int RunBackup(Invocation* ctl) {
   if (auto code = ctl->Parse(1, 1)) return *code;
@@ -101,19 +121,7 @@ int RunBackup(Invocation* ctl) {
         "FILE must not be empty; pass a path, or - for standard output");
   }
   TargetFile target(path);
-  if (!target.trouble().ok()) {
-    return ctl->Refuse(absl::StrCat(target.trouble().message()));
-  }
-  if (target.is_terminal()) {
-    return ctl->Refuse(
-        "cannot write a binary backup to a terminal; pass a file name, or "
-        "redirect the output with >");
-  }
-  if (target.has_earlier_content()) {
-    return ctl->Refuse(
-        "the output file is not empty, and an appended backup cannot be "
-        "restored; use > instead of >>");
-  }
+  if (auto code = RefuseBackupTarget(*ctl, target)) return *code;
   const std::variant<BackupSource, registry::Failure> found = BeginBackup(*ctl);
   if (const auto* failure = std::get_if<registry::Failure>(&found)) {
     return ctl->Report(failure->error, failure->detail);
@@ -152,7 +160,7 @@ int RunBackup(Invocation* ctl) {
   if (const absl::Status finished = target.Finish(); !finished.ok()) {
     return ctl->Refuse(absl::StrCat(finished.message()));
   }
-  PrintBackup(*ctl, path, file, target);
+  PrintBackup(*ctl, path, file.header(), target);
   return kDone;
 }
 

@@ -71,6 +71,7 @@ class Invocation {
   Invocation& operator=(const Invocation&) = delete;
 
   Flags& flags() { return flags_; }
+  const std::vector<std::string>& args() const { return args_; }
   // The exit code, when there is nothing left to do: wrong usage (which was
   // printed) or --help.
   std::optional<int> Parse(size_t words_min, size_t words_max);
@@ -232,6 +233,9 @@ int RunCall(Invocation* ctl);
 int RunRecords(Invocation* ctl);
 int RunSend(Invocation* ctl);
 int RunMessages(Invocation* ctl);
+// These two are defined in past/. `words` precede the word that is `begun`.
+int RunPast(Invocation* ctl);
+int CompletePast(const std::vector<std::string>& words, std::string_view begun);
 
 // Executes one command in a session that ends with it.
 registry::CommandReply DoOnce(const Invocation& ctl,

@@ -15,7 +15,7 @@ constexpr char kBash[] = R"sh(_registryctl() {
     [[ $line == "$2"* ]] && COMPREPLY+=("$(printf %q "$line")")
   done < <("$1" completion words "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
   case " ${COMP_WORDS[*]:0:COMP_CWORD} " in
-    *" import "* | *" -- "*) ((${#COMPREPLY[@]})) || compopt -o default ;;
+    *" import "* | *" past "* | *" -- "*) ((${#COMPREPLY[@]})) || compopt -o default ;;
   esac
 }
 complete -F _registryctl registryctl
@@ -26,7 +26,7 @@ constexpr char kZsh[] = R"sh(_registryctl() {
   local -a found
   found=(${(f)"$(registryctl completion words "${(@Q)words[2,CURRENT]}" 2>/dev/null)"})
   (( $#found )) && compadd -a found && return
-  [[ " ${words[1,CURRENT-1]} " == *" "(import|--)" "* ]] && _files
+  [[ " ${words[1,CURRENT-1]} " == *" "(import|past|--)" "* ]] && _files
 }
 (( $+functions[compdef] )) || { autoload -Uz compinit && compinit -i; }
 compdef _registryctl registryctl

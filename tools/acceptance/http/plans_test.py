@@ -1,0 +1,118 @@
+"""Tests `past plan` and `past apply`. Arguments: registryd and registryctl."""
+
+import fcntl
+import json
+import os
+import pathlib
+import resource
+import tempfile
+from typing import Any
+
+from http_case import HttpCase, main
+from cluster import Cluster
+
+
+class PlansTest(HttpCase):
+    def setUp(self) -> None:
+        self.await_version()
+        super().setUp()
+        self.cluster.registryctl = os.path.abspath(self.cluster.registryctl)
+        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.good = {"a": "good", "b": "lost", "same": "same"}
+        self.bad = {"a": "x" * 65536, "c": "new", "same": "same"}
+        self.ok("PUT", f"registries/{self.registry}.hosts?kind=duplicate")
+        self.ok("POST", f"messages/{self.registry}/a?method=m&delay=1h")
+        self.store(self.good)
+        self.ctl("backup", "old")
+        self.store(self.bad)
+        self.deleted = self.fields("records", "delete", self.registry, "b")
+        self.ctl("messages", "discard", self.registry)
+        self.plan = ("past", "plan", self.registry, "--from=old")
+
+    def ctl(self, *words: str, **options: Any) -> Any:
+        return self.cluster.run_ctl(*words, cwd=self.files, text=True, **options)
+
+    def fields(self, *words: str, **options: Any) -> Any:
+        return json.loads(self.ctl(*words, "--output=json", **options).stdout)
+
+    def store(self, records: dict[str, str]) -> None:
+        for key, value in records.items():
+            self.ok("PUT", f"records/{self.registry}/{key}", value)
+
+    def records(self) -> dict[str, str]:
+        listed = self.fields("records", "list", self.registry)["records"]
+        return {record["key"]: record["value"] for record in listed}
+
+    def assert_refused(self, cause: str, code: int = 2, **options: Any) -> None:
+        done = self.ctl("past", "apply", "fix", code=code, **options)
+        self.assertIn(cause, done.stderr)
+        self.assertEqual(self.records(), self.bad)
+
+    def test_selections(self) -> None:
+        def changes(*words: str, **options: Any) -> list[str]:
+            plan = self.fields(*self.plan, *words, "fix", **options)
+            return [f"{one['action']} {one['key']}" for one in plan["changes"]]
+
+        self.assertEqual(changes("--all", "--keep-new"), ["replace a", "recreate b"])
+        self.assertEqual(changes("--prefix=b"), ["recreate b"])
+        self.assertEqual(changes("a"), ["replace a"])
+        self.assertEqual(changes("--keys=-", input="KEY\r\nc\r\n"), ["delete c"])
+        self.ctl(*self.plan, "typo", "fix", code=1)
+        for words in "fix", "--prefix= fix", "--all old", "--all fix.undo":
+            self.ctl(*self.plan, *words.split(), code=2)
+
+    def test_apply_overwrite_and_revert(self) -> None:
+        self.assertEqual(self.deleted["revision_before"], self.deleted["revision"] - 1)
+        self.assertEqual(self.fields(*self.plan, "--all", "fix")["messages_gone"], 1)
+        self.store({"c": "later"})
+        skipped = self.fields("past", "apply", "fix", code=1)["skipped"]
+        self.assertEqual(skipped, [{"key": "c", "reason": "written"}])
+        done = self.fields("past", "apply", "fix", "--overwrite")
+        self.assertEqual((done["restored"], done["earlier"]), (1, 2))
+        self.assertEqual(self.records(), self.good)
+        self.assertEqual((self.files / "fix.undo").stat().st_mode & 0o777, 0o600)
+        self.ctl("past", "apply", "fix.undo")
+        self.assertEqual(self.records(), self.bad | {"c": "later"})
+
+    def test_unusable_files_change_nothing(self) -> None:
+        def fill_disk() -> None:
+            resource.setrlimit(resource.RLIMIT_FSIZE, (4096, 4096))
+
+        self.ctl(*self.plan, "--all", "fix")
+        self.assert_refused("File too large", code=1, preexec_fn=fill_disk)
+        with open(self.files / "fix.undo", "rb") as undo:
+            fcntl.flock(undo, fcntl.LOCK_EX)
+            self.assert_refused("another `past apply`")
+        plan = self.files / "fix"
+        intact = plan.read_bytes()
+        plan.write_bytes(intact[:-1])
+        self.assert_refused("truncated")
+        self.ctl(*self.plan, "--all", "second")
+        (self.files / "second").replace(plan)
+        self.assert_refused("another plan")
+        plan.write_bytes(intact)
+        self.ctl("past", "apply", "fix")
+        self.assertEqual(self.records(), self.good)
+
+    def test_another_cluster_with_the_same_token(self) -> None:
+        self.ctl(*self.plan, "--all", "fix")
+        other = Cluster(self.cluster.registryd, self.cluster.registryctl, size=1)
+        self.addCleanup(other.close)
+        other.ctl("create", self.registry, "--kind=unique")
+        refusal = other.ctl("past", "apply", str(self.files / "fix"), code=2)
+        self.assertIn("another cluster", refusal)
+        self.assertFalse((self.files / "fix.undo").exists())
+
+    def test_a_dropped_registry(self) -> None:
+        done = self.ctl("records", "delete", self.registry, "--all")
+        self.assertIn("the revision before the first deletion", done.stderr)
+        self.ctl("drop", self.registry)
+        self.assertIn("was dropped", self.ctl(*self.plan, "--all", "fix").stderr)
+        self.assertIn("ctl create", self.ctl("past", "apply", "fix", code=1).stderr)
+        self.ctl("create", self.registry, "--kind=unique")
+        self.ctl("past", "apply", "fix")
+        self.assertEqual(self.records(), self.good)
+
+
+if __name__ == "__main__":
+    main()

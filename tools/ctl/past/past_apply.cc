@@ -1,0 +1,288 @@
+// `registryctl past apply` performs the I/O of RecordUndo.
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "registry/undo/record_undo.h"
+#include "tools/common/caller_path.h"
+#include "tools/ctl/past/live_cluster.h"
+#include "tools/ctl/past/past_commands.h"
+#include "tools/ctl/progress.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+using registry::RecordUndo;
+using registry::UndoOutcome;
+
+// After a kill, the names are free again before a waiting call times out.
+constexpr raft::Duration kApplyLease = raft::Millis(3000);
+constexpr size_t kSkippedKeysShown = 10;
+
+struct SkipReason {
+  UndoOutcome outcome;
+  const char* name;
+  const char* advice;
+};
+constexpr std::array<SkipReason, 3> kSkipReasons = {{
+    {UndoOutcome::kWritten, "written",
+     "written in the meantime; pass --overwrite to replace them anyway"},
+    {UndoOutcome::kHeld, "held",
+     "held by a lock or another program; run the command again once the names "
+     "are free"},
+    {UndoOutcome::kDoubtful, "doubtful",
+     "possibly restored by an interrupted run, and changed since; check them "
+     "with `past versions`, and make a new plan for those that need it"},
+}};
+
+std::atomic<bool> apply_interrupted = false;
+
+// A plan or an undo file, which stays locked against other runs.
+class LockedPlanFile {
+ public:
+  explicit LockedPlanFile(const std::string& path) : path_(CallerPath(path)) {}
+  LockedPlanFile(const LockedPlanFile&) = delete;
+  LockedPlanFile& operator=(const LockedPlanFile&) = delete;
+  ~LockedPlanFile() {
+    if (owned_ && lseek(file_, 0, SEEK_END) == 0) unlink(path_.c_str());
+    if (file_ >= 0) close(file_);
+  }
+
+  absl::StatusOr<raft::Bytes> Open(bool writes) {
+    const int mode = writes ? O_RDWR | O_CREAT | O_APPEND : O_RDONLY;
+    file_ = open(path_.c_str(), mode | O_CLOEXEC | O_NONBLOCK, 0600);
+    if (file_ < 0) return LastError();
+    const bool busy = flock(file_, (writes ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0;
+    struct stat info = {};
+    if ((busy && errno != EWOULDBLOCK) || fstat(file_, &info) != 0) {
+      return LastError();
+    }
+    if (!S_ISREG(info.st_mode)) return absl::UnknownError("not a regular file");
+    if (busy || info.st_nlink == 0) {
+      return absl::UnknownError("another `past apply` is using the file");
+    }
+    owned_ = writes;
+    std::string bytes;
+    std::array<char, 1 << 16> piece;
+    while (const ssize_t got = read(file_, piece.data(), piece.size())) {
+      if (got < 0) return LastError();
+      bytes.append(piece.data(), got);
+      if (!bytes.starts_with(registry::kPlanMagic)) break;
+      bytes.reserve(info.st_size);
+    }
+    return raft::Bytes(std::move(bytes));
+  }
+
+  // Also makes the file's name and remaining bytes durable.
+  absl::Status Truncate(off_t size) const {
+    if (ftruncate(file_, size) != 0 || fsync(file_) != 0) return LastError();
+    const auto parent = std::filesystem::path(path_).parent_path() / ".";
+    const int directory = open(parent.c_str(), O_RDONLY | O_CLOEXEC);
+    if (directory < 0) return LastError();
+    const bool synced = fsync(directory) == 0 || errno == EINVAL;
+    absl::Status status = synced ? absl::OkStatus() : LastError();
+    close(directory);
+    return status;
+  }
+
+  absl::Status Append(std::string_view bytes) const {
+    const off_t size = lseek(file_, 0, SEEK_END);
+    while (!bytes.empty()) {
+      const ssize_t written = write(file_, bytes.data(), bytes.size());
+      if (written < 0) break;
+      bytes.remove_prefix(written);
+    }
+    if (bytes.empty() && fdatasync(file_) == 0) return absl::OkStatus();
+    absl::Status status = LastError();
+    // The next run must not rely on bytes whose sync has failed.
+    Truncate(size).IgnoreError();
+    return status;
+  }
+
+ private:
+  static absl::Status LastError() {
+    return absl::UnknownError(std::strerror(errno));
+  }
+
+  const std::string path_;
+  int file_ = -1;
+  bool owned_ = false;
+};
+
+// Returns the error of the undo file, if any.
+absl::Status RunUndoRounds(RecordUndo* undo, const LockedPlanFile& file,
+                           LiveCluster* cluster, size_t total) {
+  // The first signal lets the batch finish, so that no key is left in doubt.
+  struct sigaction action = {};
+  action.sa_handler = [](int) { apply_interrupted = true; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+    if (std::signal(number, SIG_IGN) != SIG_IGN) {
+      sigaction(number, &action, nullptr);
+    }
+  }
+  std::signal(SIGXFSZ, SIG_IGN);
+  Progress progress;
+  while (std::optional<registry::UndoRound> round = undo->Next()) {
+    if (!round->append.empty()) {
+      // The loop keeps renewing the lease during a slow sync.
+      absl::Status appended;
+      bool done = false;
+      const std::jthread writer([&] {
+        appended = file.Append(round->append);
+        cluster->loop.Post([&done] { done = true; });
+      });
+      cluster->loop.RunUntil([&done] { return done; });
+      if (!appended.ok()) return appended;
+    }
+    const auto results = cluster->Call(std::move(round->calls));
+    undo->Take(results, cluster->client.client().session());
+    if (apply_interrupted) undo->Stop();
+    progress.Show([&] {
+      return absl::StrCat(undo->outcomes().size(), " of ", total, " records");
+    });
+  }
+  return absl::OkStatus();
+}
+
+// Returns the number of skipped keys.
+size_t PrintApplied(const Invocation& ctl, const RecordUndo& undo,
+                    const std::string& type, size_t remaining) {
+  std::map<UndoOutcome, std::vector<std::string_view>> keys;
+  for (const auto& [key, outcome] : undo.outcomes()) {
+    keys[outcome].push_back(key);
+  }
+  const size_t restored = keys[UndoOutcome::kRestored].size();
+  const size_t unchanged = keys[UndoOutcome::kUnchanged].size();
+  const size_t earlier = keys[UndoOutcome::kEarlier].size();
+  const size_t skipped =
+      undo.outcomes().size() - restored - unchanged - earlier;
+  JsonWriter json;
+  json.BeginObject().Key("registry").Text(type);
+  json.Key("undo_file").Text(ctl.word(0) + ".undo");
+  json.Key("restored").Unsigned(restored).Key("unchanged").Unsigned(unchanged);
+  json.Key("earlier").Unsigned(earlier).Key("remaining").Unsigned(remaining);
+  json.Key("skipped").BeginArray();
+  for (const SkipReason& reason : kSkipReasons) {
+    std::string shown;
+    size_t count = 0;
+    for (const std::string_view key : keys[reason.outcome]) {
+      json.BeginObject().Key("key").Text(key);
+      json.Key("reason").Text(reason.name).EndObject();
+      if (++count <= kSkippedKeysShown) shown += "  " + Shown(key) + "\n";
+    }
+    if (count == 0 || ctl.json()) continue;
+    if (count > kSkippedKeysShown) shown += "  ... (--output=json lists all)\n";
+    std::fprintf(stderr, "skipped %zu of the records, which were %s\n%s", count,
+                 reason.advice, shown.c_str());
+  }
+  if (!ctl.json()) {
+    std::printf(
+        "restored %zu record%s (%zu unchanged, %zu finished earlier, %zu "
+        "skipped)\n",
+        restored, restored == 1 ? "" : "s", unchanged, earlier, skipped);
+  } else if (!undo.failure().has_value()) {
+    PrintJson(&json.EndArray().EndObject());
+  }
+  return skipped;
+}
+
+int ReportUndoFailure(Invocation* ctl, const registry::Failure& failure,
+                      const std::string& type) {
+  ctl->TakeSubcommand();  // Report would take PLAN for the name of a registry.
+  const int code = ctl->Report(failure.error, failure.detail);
+  if (failure.error == registry::Error::kNotFound) {
+    std::fprintf(stderr, "  first run `registryctl create %s --kind=unique`\n",
+                 Shown(type).c_str());
+  }
+  return failure.error == registry::Error::kSessionExpired ? kNoAnswer : code;
+}
+
+int RunPastApply(Invocation* ctl) {
+  registry::UndoOptions options;
+  ctl->flags().Switch("overwrite", &options.overwrite,
+                      "also replace records that were written since the plan");
+  if (auto code = ctl->Parse(1, 1)) return *code;
+  const std::string name = Shown(ctl->word(0));
+  const auto refuse = [&](const char* suffix, const absl::Status& status,
+                          const char* advice = "") {
+    return ctl->Refuse(absl::StrCat("cannot use ", name, suffix, ": ",
+                                    status.message(), advice));
+  };
+  LockedPlanFile plan_file(ctl->word(0));
+  absl::StatusOr<raft::Bytes> bytes = plan_file.Open(/*writes=*/false);
+  auto plan = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
+  if (!plan.ok()) return refuse("", plan.status());
+  if (!plan->complete || plan->intact_bytes < bytes->size()) {
+    std::fprintf(stderr,
+                 "warning: %s ends early; that is normal after a killed run, "
+                 "but a truncated copy lacks records\n",
+                 name.c_str());
+  }
+  const registry::PlanHeader header = plan->header;
+  const size_t total = plan->steps.size();
+  LockedPlanFile undo_file(ctl->word(0) + ".undo");
+  bytes = undo_file.Open(/*writes=*/true);
+  if (!bytes.ok()) return refuse(".undo", bytes.status());
+  auto undo = RecordUndo::Start(*std::move(plan), *bytes, options);
+  if (!undo.ok()) return refuse(".undo", undo.status(), "; move it away first");
+  absl::Status written =
+      undo_file.Truncate(static_cast<off_t>(undo->intact_bytes()));
+  if (!written.ok()) return refuse(".undo", written);
+
+  LiveCluster cluster(ctl->WriteOptions(kApplyLease));
+  registry::PlanHeader live;
+  if (auto code = cluster.Identify(*ctl, &live)) return *code;
+  if (live.cluster != header.cluster || live.founding != header.founding) {
+    return ctl->Refuse(name +
+                       " was made for another cluster; check --endpoints, or "
+                       "make a new plan after `recover` or `restore`");
+  }
+  written = RunUndoRounds(&*undo, undo_file, &cluster, total);
+  const size_t remaining = total - undo->outcomes().size();
+  const size_t skipped = PrintApplied(*ctl, *undo, header.registry, remaining);
+  std::fflush(stdout);
+  int code = written.ok() && skipped + remaining == 0 ? kDone : kRefused;
+  if (!written.ok()) refuse(".undo", written);
+  if (const auto& failure = undo->failure()) {
+    code = ReportUndoFailure(ctl, *failure, header.registry);
+  }
+  if (remaining > 0) {
+    std::fprintf(stderr,
+                 "stopped with %zu of %zu records left; the same command "
+                 "continues from there\n",
+                 remaining, total);
+  } else if (total > skipped && !ctl->json()) {
+    std::fprintf(stderr, "to revert, run `registryctl past apply %s.undo`\n",
+                 name.c_str());
+  }
+  return code;
+}
+
+}  // namespace
+
+const Command kPastApply = {
+    .name = "past apply",
+    .words = "PLAN",
+    .summary = "restore the records of a plan while the cluster serves",
+    .example = "registryctl past apply fix.plan",
+    .notes = R"(
+Every replaced value is first saved in PLAN.undo; apply that file to revert the change. Each record
+changes atomically, but the plan as a whole does not. After an interruption, run the same command
+again. The exit code is 1 if a record was skipped. The command needs the `admin` permission.)",
+    .run = RunPastApply};
+
+}  // namespace raregistry::tools::registryctl

@@ -1,0 +1,269 @@
+#include "tools/ctl/past/past_source.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "raft/storage/archive/archive_view.h"
+#include "raft/storage/format/identity.h"
+#include "registry/ports/trace.h"
+#include "tools/ctl/past/recorded_past.h"
+#include "tools/ctl/past/typed_time.h"
+
+namespace raregistry::tools::registryctl {
+
+using raft::storage::Mark;
+using registry::PastReader;
+using registry::Revision;
+
+PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
+  Flags& flags = ctl->flags();
+  flags.Text("from", &from_, "PATH",
+             "a data directory, a backup or a flight recording");
+  if (!has_point) return;
+  const auto set_time = [this](std::string_view text) {
+    const absl::StatusOr<absl::Time> time = ParseTypedTime(text);
+    if (time.ok()) at_ = *time;
+    return time.status();
+  };
+  flags.Add("at", set_time, "TIME",
+            "the point as a time: 14:03, '2026-03-01 14:03:07' or RFC 3339");
+  flags.Time("ago", &ago_, "DURATION", "the point as an age, such as 90m");
+  flags.Number("revision", &revision_, 0, INT64_MAX, "N",
+               "the point as a revision");
+  flags.Switch("uncommitted", &uncommitted_,
+               "also read entries that are not known to be committed");
+}
+
+absl::StatusOr<PastReader> PastSource::OpenReader() {
+  const auto show = [this](Revision revision) {
+    progress_.Show([revision] {
+      return absl::StrCat("reading revision ", revision.value());
+    });
+  };
+  std::error_code error;
+  const auto type = std::filesystem::status(from_, error).type();
+  if (error) return absl::InvalidArgumentError(from_ + ": " + error.message());
+  if (type == std::filesystem::file_type::directory) {
+    return PastReader::OpenDirectory(&vfs_, from_, show);
+  }
+  absl::Status foreign = absl::InvalidArgumentError(
+      from_ +
+      " is not a data directory, a backup or a recording, or its beginning is "
+      "corrupt; if it is compressed or a pipe, unpack it into a file");
+  if (type != std::filesystem::file_type::regular) return foreign;
+  const auto file = vfs_.Open(from_, raft::storage::OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  std::string bytes;
+  absl::Status status = (*file)->Read(0, 1 << 20, &bytes);
+  if (!status.ok()) return status;
+  kind_ = bytes.starts_with("RaRegSNP") ? Kind::kBackup : Kind::kRecording;
+  if (kind_ == Kind::kBackup) return PastReader::OpenBackup(&vfs_, from_);
+  registry::wire::TraceRecord record;
+  if (!registry::TraceReader(bytes).Next(&record).value_or(false) ||
+      !record.has_header()) {
+    return foreign;
+  }
+  status = ReadWhole(file->get(), &bytes);
+  if (!status.ok()) return status;
+  return ReadRecordedPast(bytes, show);
+}
+
+std::optional<int> PastSource::Open() {
+  if (from_.empty()) return ctl_.Usage("--from is missing");
+  if (at_.has_value() + ago_.has_value() + revision_.has_value() > 1) {
+    return ctl_.Usage("pass only one of --at, --ago and --revision");
+  }
+  if (ago_) at_ = absl::Now() - absl::Microseconds(ago_->value());
+  absl::StatusOr<PastReader> opened = OpenReader();
+  if (!opened.ok()) return Fail(opened.status());
+  reader_ = *std::move(opened);
+  if (uncommitted_) reader_->AllowUncommitted();
+  for (const std::string& problem : reader().contents().problems) {
+    Say("warning: " + problem);
+  }
+  if (reader().ranges().empty()) {
+    return Fail(absl::DataLossError(
+        from_ + " has no usable snapshot; read another member or a backup"));
+  }
+  IndexTimes();
+  progress_.Clear();
+  return std::nullopt;
+}
+
+// A mark dates the entries since the previous mark only if the node was running
+// and up to date in between.
+void PastSource::IndexTimes() {
+  constexpr int64_t kPauseMs = 2 * raft::storage::kMarkInterval.value() / 1000;
+  times_ = {{Revision(0), 0}};
+  int64_t until_ms = 0;
+  for (const Mark& mark : reader().contents().marks) {
+    const Revision index = mark.applied.index;
+    if (index > times_.back().first) {
+      if (mark.unix_ms > until_ms + kPauseMs) times_.emplace_back(index - 1, 0);
+      times_.emplace_back(index, mark.caught_up ? mark.unix_ms : 0);
+    }
+    until_ms = mark.until_ms;
+  }
+}
+
+int64_t PastSource::TimeOf(Revision revision) const {
+  const auto found = std::ranges::lower_bound(
+      times_, revision, {}, &std::pair<Revision, int64_t>::first);
+  return found == times_.end() ? 0 : found->second;
+}
+
+std::string PastSource::Describe(Revision revision) const {
+  const int64_t unix_ms = TimeOf(revision);
+  return absl::StrCat("revision ", revision.value(), " (",
+                      unix_ms == 0 ? "time unknown" : LocalTimeText(unix_ms),
+                      ")");
+}
+
+absl::StatusOr<Revision> PastSource::RevisionAt(absl::Time time) const {
+  const std::vector<Mark>& marks = reader().contents().marks;
+  const auto offered = [this](const Mark& mark) {
+    return mark.caught_up &&
+           std::ranges::any_of(reader().ranges(), [&](const auto& range) {
+             return range.IsCommitted(mark.applied.index);
+           });
+  };
+  if (std::ranges::none_of(marks, offered)) {
+    return absl::OutOfRangeError(
+        from_ +
+        " has no times; pass a --revision that `registryctl past range` lists");
+  }
+  const int64_t unix_ms = absl::ToUnixMillis(time);
+  const absl::StatusOr<Mark> chosen = ChooseMark(marks, unix_ms);
+  if (chosen.ok() && offered(*chosen)) return chosen->applied.index;
+  std::pair<int64_t, Revision> earlier(INT64_MIN, Revision());
+  std::pair<int64_t, Revision> later(INT64_MAX, Revision());
+  for (const Mark& mark : marks) {
+    if (!offered(mark)) continue;
+    if (mark.until_ms < unix_ms) {
+      earlier = std::max(earlier, {mark.until_ms, mark.applied.index});
+    } else if (mark.unix_ms > unix_ms) {
+      later = std::min(later, {mark.unix_ms, mark.applied.index});
+    }
+  }
+  const auto nearest = [](const char* side, const auto& point) {
+    if (point.second == Revision()) return std::string();
+    return absl::StrCat("; the nearest ", side, " point is revision ",
+                        point.second.value(), " at ",
+                        LocalTimeText(point.first));
+  };
+  return absl::OutOfRangeError(absl::StrCat(
+      "the state at ", LocalTimeText(unix_ms), " is not available: ",
+      chosen.ok() ? "its files have expired or are corrupt"
+                  : chosen.status().message(),
+      nearest("earlier", earlier), nearest("later", later)));
+}
+
+std::optional<int> PastSource::Load() {
+  if (auto code = Open()) return code;
+  if (!point_given() && kind_ != Kind::kBackup) {
+    return ctl_.Usage("choose a point with --at, --ago or --revision");
+  }
+  if (revision_) return LoadAt(Revision(static_cast<uint64_t>(*revision_)));
+  if (!at_) return LoadAt(Newest());
+  const absl::StatusOr<Revision> chosen = RevisionAt(*at_);
+  if (!chosen.ok()) return Fail(chosen.status());
+  return LoadAt(*chosen);
+}
+
+std::optional<int> PastSource::LoadAt(Revision revision) {
+  past_ = {};  // Two states may not fit into memory.
+  absl::StatusOr<registry::PastState> past = reader().StateAt(revision);
+  if (!past.ok()) return Fail(past.status());
+  past_ = *std::move(past);
+  Say("using " + Describe(revision) +
+      (at_ ? ", the state at " + LocalTimeText(absl::ToUnixMillis(*at_)) : ""));
+  return std::nullopt;
+}
+
+std::optional<int> PastSource::Advance(Revision through,
+                                       const PastReader::Visitor& visitor) {
+  const absl::Status status = reader().Advance(&past_, through, visitor);
+  if (!status.ok()) return Fail(status);
+  Say("read through " + Describe(revision()));
+  return std::nullopt;
+}
+
+Revision PastSource::Newest() {
+  const registry::PastRange& range = reader().ranges().back();
+  const Revision end = reader().EndOf(range);
+  if (end < range.last) {
+    Say(absl::StrCat(
+        "warning: revisions ", end.value() + 1, " to ", range.last.value(),
+        " are not known to be committed; reading them needs --uncommitted"));
+  }
+  return end;
+}
+
+std::optional<int> PastSource::RefuseAsOutput(const std::string& path) const {
+  if (path.empty()) return ctl_.Usage("FILE must not be empty");
+  std::error_code error;
+  for (auto at = std::filesystem::canonical(path, error);
+       at.has_relative_path(); at = at.parent_path()) {
+    if (std::filesystem::equivalent(at, from_, error)) {
+      return ctl_.Refuse(path + " belongs to --from; write to another file");
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<int> PastSource::RequireRegistry(const std::string& name) {
+  if (state().CreatedOf(name).has_value()) return std::nullopt;
+  return Fail(absl::OutOfRangeError(absl::StrCat(
+      "there was no registry ", name, " at revision ", revision().value())));
+}
+
+std::pair<std::string, std::string> PastSource::Limit() {
+  using raft::storage::CoverageLimit;
+  if (kind_ == Kind::kBackup) return {"backup", "a backup has one revision"};
+  if (kind_ == Kind::kRecording) {
+    return {"recording", "a recording begins at a snapshot of its node"};
+  }
+  if (reader().ranges().front().first == Revision(0)) {
+    return {"none", "the history reaches back to the cluster's creation"};
+  }
+  switch (raft::storage::ReadCoverageLimit(&vfs_, from_)) {
+    case CoverageLimit::kAge:
+      return {"past_hours", "the node deleted files that were too old"};
+    case CoverageLimit::kBytes:
+      return {"past_mib", "the node deleted files that did not fit"};
+    case CoverageLimit::kSnapshotSize:
+      return {"snapshot_size", "one snapshot alone exceeds past_mib"};
+    case CoverageLimit::kFreeSpace:
+      return {"free_space", "the node deleted files to free disk space"};
+    case CoverageLimit::kDisabled:
+      return {"disabled", "past_hours or past_mib was 0"};
+    case CoverageLimit::kNone:
+      break;
+  }
+  return {
+      "not_kept",
+      "before that, the node kept no history or the cluster had no records"};
+}
+
+void PastSource::Say(const std::string& text) {
+  progress_.Clear();
+  std::fflush(stdout);
+  std::fprintf(stderr, "%s\n", Shown(text).c_str());
+}
+
+int PastSource::Fail(const absl::Status& status) {
+  progress_.Clear();
+  const std::string why(status.message());
+  if (absl::IsOutOfRange(status)) {
+    return ctl_.Report(registry::Error::kNotFound, why);
+  }
+  return ctl_.Refuse(
+      absl::IsNotFound(status)
+          ? why + "; if the node has just deleted it, repeat the command"
+          : why);
+}
+
+}  // namespace raregistry::tools::registryctl

@@ -1,0 +1,209 @@
+// The reading commands of `registryctl past`, run through a shell.
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "net/client.h"
+#include "raft/testing/skip.h"
+#include "tools/ctl/shell_lines.h"
+
+namespace raregistry::tools {
+namespace {
+
+class PastTest : public ShellTest {
+ protected:
+  // Runs in the test's directory, where n1 is the node's data directory.
+  std::string Sh(const std::string& lines, int code = 0) const {
+    return Run(absl::StrCat("set -e; data=$PWD/testdata; cd ", folder_.path(),
+                            "; past() { registryctl past \"$@\"; }; ", lines),
+               code);
+  }
+  void Expect(const std::string& lines, const std::string& part,
+              int code = 0) const {
+    const std::string out = Sh("exec 2>&1; " + lines, code);
+    EXPECT_NE(out.find(part), std::string::npos) << lines << "\n" << out;
+  }
+  // Returns the first number that the output has in the JSON field `field`.
+  std::string Number(const std::string& line, const std::string& field) const {
+    const std::string out = Sh(line + " --output=json");
+    const size_t at = out.find("\"" + field + "\":") + field.size() + 3;
+    return std::to_string(std::stoull(out.substr(at)));
+  }
+  void AwaitMarks() const {
+    Sh("while past range --from=n1 2>&1 | grep -q uncommitted; do sleep 0.1; "
+       "done");
+  }
+};
+
+TEST_F(PastTest, ShowsWhoChangedWhatAndExportsEarlierStates) {
+  Sh("registryctl create t --kind=unique");
+  const std::string good =
+      Number("registryctl records put t ann one", "revision");
+  AwaitMarks();
+  Sh(R"(date +%FT%T.%N%:z >then; export RAREGISTRY_MACHINE=m RAREGISTRY_PROGRAM='bad[7]'
+        registryctl records put t ann two
+        registryctl records put t ' "odd' x
+        RAREGISTRY_PROGRAM=badger registryctl records put t joanna y
+        registryctl records delete t ann --force)");
+  AwaitMarks();
+  const std::string point = " --from=n1 --revision=" + good;
+  EXPECT_EQ(Sh("past versions t ann" + point + " | cut -c42-"),
+            "initial  \"one\"\n"
+            "write    \"two\"  by bad[7] on m as anonymous\n"
+            "delete   by bad[7] on m as anonymous\n");
+  EXPECT_EQ(Number("past versions t ann --from=n1", "revision"), good);
+  EXPECT_EQ(Sh("past keys t --program=bad" + point), "\" \\\"odd\"\nann\n");
+  EXPECT_EQ(Sh("past keys t --deleted" + point), "ann\n");
+  EXPECT_EQ(Sh("past keys t --from=n1 --until=" + good), "ann\n");
+  Expect(
+      "past keys t --program=bad" + point + " | past plan t --keys=- p" + point,
+      "1 to recreate, 1 to delete");
+  const std::string exported = R"({"registry":"t","kind":"unique"}
+{"registry":"t","key":"ann","record":"one"}
+)";
+  EXPECT_EQ(Sh("past export t --from=n1 --at=$(cat then)"), exported);
+  Expect("past export t --out=e" + point, "using revision " + good + " (2");
+  Sh("past backup b" + point + "; registryd restore b --check");
+  EXPECT_EQ(Sh("past export t --from=b"), exported);
+  EXPECT_EQ(Sh("stat -c %a b e"), "600\n600\n");
+
+  Expect("past export t --from=n1 --ago=1h", "nearest later point", 1);
+  Expect("past export t --from=n1 --revision=999", "nearest earlier", 1);
+  Expect("past export u" + point, "no registry u", 1);
+  Expect("past export t --from=n1", "choose a point", 2);
+  Expect("past backup b --from=b", "belongs to --from", 2);
+  Expect("past range --from=e", "is not a data directory, a backup", 2);
+  Expect("past range --from=.", "no identity file", 2);
+  Expect("head -c -9 b >cut; past export t --from=cut --out=e", "offset", 2);
+  EXPECT_EQ(Sh("cat e"), exported);
+}
+
+TEST_F(PastTest, ExportsEachDiscardedMessageOnce) {
+  std::ofstream file(folder_.path() + "/in");
+  for (const char* name : {"lost", "again", "canceled", "kept"}) {
+    file << R"({"registry":"t","key":"a","request":"","sent_us":1,"due_us":0,)"
+         << R"("parked":false,"timer":")" << name << R"(","method":")" << name
+         << "\"}\n";
+  }
+  file.close();
+  Sh(R"(registryctl create t --kind=unique
+        registryctl create t.hosts --kind=duplicate
+        registryctl import in
+        registryctl send t b pay
+        registryctl messages retry t
+        for m in lost again canceled pay; do
+          registryctl messages discard t --method=$m
+        done)");
+  net::BlockingClient actor({.client = {.endpoints = cluster_->endpoints()}});
+  using Kind = registry::OutgoingMessage::Kind;
+  registry::SaveRecord save{"t", "a",
+                            actor.Do(registry::Register{"t", "a"}).revision};
+  save.messages.outgoing = {
+      {.kind = Kind::kSetTimer, .timer = "again", .method = "again"},
+      {.kind = Kind::kCancelTimer, .timer = "canceled"}};
+  ASSERT_EQ(actor.Do(save).error, registry::Error::kOk);
+  actor.Do(registry::EndSession{});
+  const std::string line =
+      "past export t --messages --from=n1 --revision=0 --uncommitted --out=m";
+  Expect(line, "needs stopped hosts");
+  EXPECT_EQ(Sh("grep method m | cut -d'\"' -f12"), "lost\npay\n");
+  Sh("registryctl import m --force; registryctl import m --force");
+  EXPECT_EQ(Number("registryctl messages list t", "pending"), "4");
+  Expect(line, "messages exported: 0");
+}
+
+TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
+  Sh("registryctl backup b");
+  const std::string at =
+      "export TZ=Europe/Berlin; past export t --from=b --at=";
+  Expect(at + "yesterday", "is not a time", 2);
+  Expect(at + "'2020-02-30 10:00'", "is not a time", 2);
+  Expect(at + "'0:00:01.5' --ago=1h", "only one of", 2);
+  TEST_NEEDS(std::filesystem::exists("/usr/share/zoneinfo/Europe/Berlin"),
+             "the time zone database");
+  for (const char* time :
+       {"2020-07-01t07:05:00z", "'2020-07-01 9:05'", "' 2020-07-01 07:05 UTC '",
+        "2020-07-01T03:05:00,0-0400"}) {
+    Expect(at + time, "state at 2020-07-01T09:05:00.000+02:00", 1);
+  }
+  Expect(at + "2020-10-25T02:30", "02:30:00+02:00 or 2020-10-25T02:30:00+01",
+         2);
+  Expect(at + "2020-03-29T02:30", "was skipped", 2);
+}
+
+TEST_F(PastTest, ReadsRecordings) {
+  Expect("past range --from=$(ls $data/traces/failover/1.4/n1*killed*)",
+         "unknown after entry 1");
+  Expect("past keys s --deleted --from=$(ls $data/traces/failover/1.5/n2*)",
+         "keys found: 6");
+  for (const char* release : {"1.2", "1.3", "1.4", "1.5"}) {
+    const std::string from =
+        absl::StrCat(" --from=$(ls $data/traces/failover/", release, "/n3*)");
+    Sh("past backup b" + from + " --revision=" +
+       Number("past range" + from, "last") + "; grep -q before2 b");
+  }
+}
+
+TEST_F(PastTest, EverySubcommandHasHelpAndCompletion) {
+  EXPECT_EQ(Sh(R"(for word in $(registryctl completion words past ''); do
+                    past $word --help >help
+                    test $(wc -L <help) -le 100
+                    grep -c "^Usage: registryctl past $word" help
+                  done)"),
+            "1\n1\n1\n1\n1\n1\n1\n");
+  Expect("registryctl completion words past keys --", "--program\n");
+  Expect("registryctl --output=json past --from n1 range", "\"limit\"");
+}
+
+TEST_F(PastTest, ReadsTheDirectoriesAndBackupsOfEveryRelease) {
+  std::ofstream names(folder_.path() + "/names");
+  for (int i = 0; i < 50; ++i) {  // enough for a snapshot
+    names << R"({"registry":"t","key":")" << i << R"(","value":")"
+          << std::string(60'000, 'x') << "\"}\n";
+  }
+  names.close();
+  int releases = 0;
+  int backups = 0;
+  for (const auto& one :
+       std::filesystem::directory_iterator("testdata/released")) {
+    const std::string release = std::filesystem::absolute(one.path());
+    SCOPED_TRACE(release);
+    TEST_NEEDS_RELEASE(release + "/registryd");
+    const TemporaryFolder folder("past-release-");
+    const auto old = LocalCluster::Create({.registryd = release + "/registryd",
+                                           .folder = folder.path(),
+                                           .nodes = 1,
+                                           .flags = {"--snapshot_mib=1"},
+                                           .released = true})
+                         .value();
+    ASSERT_TRUE(old->StartAll().ok());
+    const std::string ctl =
+        release + "/registryctl --endpoints=" + old->client_address(0);
+    const std::string from = " --from=" + old->data_dir(0);
+    Sh(ctl + " create t --kind=unique; " + ctl + " import names; until ls " +
+       old->data_dir(0) + "/snapshots/snapshot-* 2>&1; do sleep 0.05; done");
+    if (Works(ctl + " backup " + folder_.path() + "/old")) {
+      const std::string revision =
+          " --revision=" + Number("past range --from=old", "last");
+      EXPECT_EQ(
+          Sh("past backup b --from=old" + revision + " | sed 's/.*digest//'"),
+          Sh("past backup b" + from + revision + " | sed 's/.*digest//'"));
+      ++backups;
+    }
+    const std::string proven = Number("past range" + from, "last");
+    Expect("past export t --revision=" + proven + from, "time unknown");
+    const std::string newest =
+        "past export u" + from +
+        " --revision=" + Number(ctl + " create u --kind=unique", "revision");
+    Expect(newest + " --uncommitted", "\"registry\":\"u\"");
+    Expect("past export t --ago=1s" + from, "has no times", 1);
+    ++releases;
+  }
+  EXPECT_GE(releases, 6);
+  EXPECT_EQ(backups, releases - 2);  // Releases 1.0 and 1.1 had no backups.
+}
+
+}  // namespace
+}  // namespace raregistry::tools

@@ -1,0 +1,49 @@
+#include "tools/ctl/past/typed_time.h"
+
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/clock.h"
+
+namespace raregistry::tools::registryctl {
+namespace {
+
+// `as_utc` is the typed time, read as if it were UTC.
+absl::StatusOr<absl::Time> InZone(absl::Time as_utc, absl::TimeZone zone) {
+  const absl::TimeZone::CivilInfo civil = absl::UTCTimeZone().At(as_utc);
+  const absl::TimeZone::TimeInfo local = zone.At(civil.cs);
+  if (local.kind == local.UNIQUE) return local.pre + civil.subsecond;
+  return absl::InvalidArgumentError(absl::StrCat(
+      "this local time ",
+      local.kind == local.SKIPPED ? "was skipped" : "occurred twice",
+      " when the clocks changed; write ", absl::FormatTime(local.pre, zone),
+      " or ", absl::FormatTime(local.post, zone)));
+}
+
+}  // namespace
+
+absl::StatusOr<absl::Time> ParseTypedTime(std::string_view typed) {
+  const absl::TimeZone zone = absl::LocalTimeZone();
+  const std::string text = absl::StrReplaceAll(
+      absl::AsciiStrToUpper(std::string(typed)),
+      {{"UTC", "Z"}, {"T", " "}, {",", "."}, {"\"", ""}, {"'", ""}});
+  const std::string today = absl::FormatTime("%Y-%m-%d ", absl::Now(), zone);
+  for (const std::string& full : {text, today + text}) {
+    for (const char* clock : {"%H:%M:%E*S", "%H:%M"}) {
+      const std::string format = absl::StrCat("%E4Y-%m-%d ", clock);
+      absl::Time time;
+      if (absl::ParseTime(format + " %Ez", full, &time, nullptr)) return time;
+      if (absl::ParseTime(format, full, &time, nullptr)) {
+        return InZone(time, zone);
+      }
+    }
+  }
+  return absl::InvalidArgumentError(
+      "\"" + std::string(typed) +
+      "\" is not a time; use a form such as 14:03, "
+      "'2026-03-01 14:03:07' or 2026-03-01T13:03:07Z");
+}
+
+}  // namespace raregistry::tools::registryctl
