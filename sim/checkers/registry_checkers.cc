@@ -109,6 +109,7 @@ void UniqueOwner::OnApplied(Index index, const registry::Command& command,
     Give(index, {op->registry, op->key}, {command.session, op->process},
          violations);
   } else if (const auto* op = std::get_if<registry::TakeMessages>(&operation)) {
+    if (have_queues_.contains(op->registry)) return;
     for (const auto& actor : TakenActors(*op, reply)) {
       const Name name(op->registry, actor.key);
       const registry::Pid taker{command.session, actor.process};
