@@ -28,6 +28,8 @@ class RequestProgram : public EmbeddingProgram {
   // Neither sends the request nor calls `done` after the program has died.
   void Call(registry::CallBody body, Done done);
   bool idle() const { return up() && calls_.empty(); }
+  // Only while the program is up.
+  registry::SessionId session() const { return link_->client().session(); }
 
   void Start() override;
   void OnNetworkInput(NetworkInput input) override;

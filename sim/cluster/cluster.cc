@@ -159,12 +159,13 @@ void Cluster::Boot(uint32_t node) {
     booting.file_operations = options_.cut.again - 1;
   }
   booting.failures_at_boot = booting.disk.effects().failures();
-  const registry::Ports ports{.vfs = &booting.disk,
-                              .transport = booting.ports.get(),
-                              .disk = booting.ports.get(),
-                              .trace = RecorderOf(node)};
+  registry::Ports ports{.vfs = &booting.disk,
+                        .transport = booting.ports.get(),
+                        .disk = booting.ports.get(),
+                        .trace = RecorderOf(node)};
   TryWrongDirectory(node, ports);
   const absl::Status prepared = PrepareDirectory(node);
+  if (booting.layer) ports.vfs = booting.layer(&booting.disk);
   absl::StatusOr<std::unique_ptr<Replica>> replica =
       !prepared.ok()
           ? prepared
@@ -473,12 +474,7 @@ void Cluster::RunDiskJob(uint32_t node, const SimEvent& event) {
   if (done.ran && done.job % 64 == 63 && !running.disk.dead()) {
     running.replica->ZeroAhead();
   }
-  if (running.disk.dead()) {
-    ++effects_.crashes_in_disk_jobs;
-    running.awaited.erase(Trigger::kDiskJob);
-    return Die(node, !CutWithoutPower(node), running.disk_crash_down_us);
-  }
-  if (!done.ran) return;
+  if (DieIfDiskIsDead(node) || !done.ran) return;
   running.inbox.push_back(
       {.is_disk = true, .job = done.job, .status = std::move(done.status)});
   running.turns.Request();

@@ -253,6 +253,13 @@ class Cluster {
   void SetLives(std::function<std::string(uint32_t node)> life_of) {
     life_of_ = std::move(life_of);
   }
+  // Before each boot, `layer` returns the Vfs through which the node uses its
+  // disk. Whatever `layer` owns outlives the node's files.
+  using DiskLayer = std::function<raft::storage::Vfs*(SimDisk*)>;
+  void SetDiskLayer(uint32_t node, DiskLayer layer);
+  // Call this after using the disk of a node that is up. Returns whether a
+  // fault has struck in a file operation, and has ended the process.
+  bool DieIfDiskIsDead(uint32_t node);
 
   void OnNetworkInput(uint32_t node, NetworkInput input);
   // kTurn, kWake, kDiskJob and kRestart of a node.

@@ -72,6 +72,19 @@ bool OldFoundingNeeds(uint32_t founder, const ClusterOptions& options,
 
 }  // namespace
 
+void Cluster::SetDiskLayer(uint32_t node, DiskLayer layer) {
+  at(node).layer = std::move(layer);
+}
+
+bool Cluster::DieIfDiskIsDead(uint32_t node) {
+  Node& running = at(node);
+  if (!running.disk.dead()) return false;
+  ++effects_.crashes_in_disk_jobs;
+  running.awaited.erase(Trigger::kDiskJob);
+  Die(node, !CutWithoutPower(node), running.disk_crash_down_us);
+  return true;
+}
+
 // What the node would find if its machine lost power now. The storage code that
 // ships says so, on a copy of the bytes.
 absl::StatusOr<DiskState> Cluster::Recover(SimDisk disk,

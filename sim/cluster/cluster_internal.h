@@ -130,6 +130,7 @@ struct Cluster::Node {
   std::optional<NodeRecorder> recorder;
   std::vector<registry::CheckedRecording> recordings;  // of its processes
   SimDisk disk;
+  DiskLayer layer;  // may be null
   SimDiskQueue queue;
   Turns turns;
   std::unique_ptr<Ports> ports;

@@ -20,6 +20,11 @@ bool TryEdit(Scenario* scenario, const Edit& edit) {
   return true;
 }
 
+// `past` has its own world, because it changes the nodes' file operations.
+bool IsDrawnInMix(const std::string& workload) {
+  return !WorkloadKinds().at(workload).alone && workload != "past";
+}
+
 void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
   if (name.empty() || FindWorkload(*scenario, name) != nullptr) return;
   if (name == "rejoin") return AddRejoin(scenario);
@@ -277,7 +282,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   AddWorkload(std::string(only), &draws, &scenario);
   while (scenario.workloads.empty()) {
     for (const auto& kind : WorkloadKinds()) {
-      if (kind.second.alone) continue;
+      if (!IsDrawnInMix(kind.first)) continue;
       if (!draws.Chance(kind.first == "actors" ? 450'000 : 220'000)) continue;
       TryEdit(&scenario,
               [&](Scenario* to) { AddWorkload(kind.first, &draws, to); });
@@ -322,7 +327,7 @@ std::vector<std::string> AllowedPairs() {
   for (const FaultFamily& family : FaultFamilies()) {
     if (!family.ends_cluster()) pairs.push_back(PairName("protocol", family));
     for (const auto& [name, kind] : WorkloadKinds()) {
-      if (kind.alone) continue;
+      if (!IsDrawnInMix(name)) continue;
       bool allowed = false;
       for (uint64_t seed = 1; seed <= 20 && !allowed; ++seed) {
         Scenario alone =

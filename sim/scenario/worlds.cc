@@ -145,6 +145,69 @@ Scenario DrawMessages(const SeedOptions& options, bool subscriptions) {
   return scenario;
 }
 
+// A leader that is cut off collects entries that are later truncated, or
+// replaced by a snapshot. With `quietly`, its successor gets fewer entries than
+// that, and its own disk is slow to replace them.
+void DeposeLeader(int64_t at_us, int64_t length_us, bool quietly,
+                  Scenario* scenario) {
+  AddFault(at_us,
+           Partition{.with = {Victim::kLeader},
+                     .block = SimNetwork::Block::kLose,
+                     .length_us = length_us},
+           scenario);
+  if (!quietly) return;
+  const uint32_t nodes = scenario->config.nodes;
+  const int64_t from_us = at_us + length_us / 5;
+  const int64_t quiet_us = length_us * 3 / 2;
+  AddFault(from_us, SlowDisk{{Victim::kLeader}, 70'000, quiet_us}, scenario);
+  const uint32_t programs = scenario->workloads.front().Get("programs");
+  for (uint32_t client = 1; client <= programs; ++client) {
+    AddFault(from_us,
+             ClientCut{client, (1U << nodes) - 1, Way::kBoth, quiet_us},
+             scenario);
+  }
+}
+
+void AddFaultsOfArchives(Draws* draws, Scenario* scenario) {
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  if (draws->Chance(300'000)) scenario->workloads.back().Set("power_cuts", 1);
+  for (uint64_t left = draws->Below(5); left > 0; --left) {
+    const Victim any{
+        static_cast<uint32_t>(draws->Below(scenario->config.nodes))};
+    const int64_t length_us = draws->Between(heal_us / 10, heal_us / 4);
+    const int64_t at_us = draws->Between(heal_us / 5, heal_us - 2 * length_us);
+    const auto amount = static_cast<uint32_t>(draws->Below(200));
+    const uint64_t kind = draws->Below(4);
+    if (kind == 0) {
+      AddFault(at_us, DiskFull{any, 20 * amount, length_us}, scenario);
+    } else if (kind == 1) {
+      AddFault(at_us, CrashInDiskJob{any, amount, length_us}, scenario);
+    } else {
+      DeposeLeader(at_us, length_us, kind == 2, scenario);
+    }
+  }
+}
+
+// A third of the runs have the fault families of `mixed`. The others have few
+// faults, so that the actors are busy and the archives grow.
+Scenario DrawPast(SeedOptions options) {
+  Draws draws(options.seed, Stream::kShape, 71);
+  const bool focused =
+      options.profile == Profile::kAll && draws.Chance(667'000);
+  if (focused) options.profile = Profile::kHealthy;
+  Scenario scenario = DrawMixed(options, "past");
+  if (options.profile == Profile::kHealthy) scenario.plan.faults.clear();
+  if (focused) AddFaultsOfArchives(&draws, &scenario);
+  // Runs with messages cost several times as much.
+  if (focused) scenario.workloads.front().Set("messages", 0);
+  WorldConfig& config = scenario.config;
+  if (config.degraded_sync_us > 0) return scenario;
+  config.segment_bytes = 4'096 << draws.Below(3);
+  config.bounds.node.snapshot_bytes = 1'000 << draws.Below(5);
+  config.bounds.node.snapshot_soonest_bytes = config.bounds.node.snapshot_bytes;
+  return scenario;
+}
+
 Scenario DrawRejoin(SeedOptions options) {
   Draws draws(options.seed, Stream::kShape);
   options.seconds *= 3;  // A rejoin takes seconds.
@@ -165,6 +228,7 @@ Scenario DrawRejoin(SeedOptions options) {
 
 Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
   if (world == "actors") return DrawActors(options);
+  if (world == "past") return DrawPast(options);
   if (world == "messages" || world == "subscriptions") {
     return DrawMessages(options, world == "subscriptions");
   }
@@ -183,9 +247,9 @@ Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",         "http",     "updates",
-          "race",        "rejoin",        "actors",   "records",
-          "messages",    "subscriptions", kMixedWorld};
+  return {kClusterWorld, "names",         "http",   "updates",
+          "race",        "rejoin",        "actors", "records",
+          "messages",    "subscriptions", "past",   kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {

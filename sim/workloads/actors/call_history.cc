@@ -95,6 +95,12 @@ void CallHistory::OnSaved(const registry::SaveRecord& save,
                        "]");
 }
 
+void CallHistory::OnRestored(const registry::SaveRecord& save) {
+  Object* const object = ObjectOf(save.registry, save.key);
+  object->state = save.value.value_or("");
+  object->summaries.push_back(SummaryOf(object->state));
+}
+
 // A recovered disk can have writes that were never committed.
 void CallHistory::OnRecovery(const registry::StateMachine& state) {
   for (auto& [name, object] : objects_) {

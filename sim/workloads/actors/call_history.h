@@ -69,6 +69,8 @@ class CallHistory {
   void OnHandled(uint64_t number, const std::string& state);
   // The cluster has accepted `save`, and the record is now `stored`.
   void OnSaved(const registry::SaveRecord& save, const std::string& stored);
+  // Instead of OnSaved, for a save that undoes earlier calls.
+  void OnRestored(const registry::SaveRecord& save);
   // Call this before OnSaved. MessageRules checks that it happens once.
   void OnMessageDone(uint64_t number);
   // Returns the numbers of the calls that take effect in `save`.

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "sim/workloads/actors/application.h"
+#include "sim/workloads/actors/record_rules.h"
 
 namespace raregistry::sim {
 namespace {
@@ -106,7 +107,8 @@ void MessageRules::OnSave(const registry::SaveRecord& save,
       OnOutgoing(save.key, out, registry::MessageIdAt(revision, position++));
     }
   };
-  bool overwrites = save.token == registry::Revision();
+  bool overwrites =
+      save.token == registry::Revision() || IsRestore(context_->state(), save);
   for (const uint64_t number : history_->CallsOf(save)) {
     overwrites |= history_->MethodOf(number) == kClear;
     replay(number, ActorMessageId());

@@ -3,9 +3,19 @@
 #include <variant>
 
 #include "raft/base/digest.h"
+#include "registry/actors/undo_holder.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
+
+bool IsRestore(const registry::StateMachine& state,
+               const registry::SaveRecord& save) {
+  if (!save.calls.empty()) return false;
+  const auto holders =
+      state.Read(registry::Lookup{save.registry, save.key}).registrations;
+  const registry::Value undo{std::string(registry::kUndoHolderValue)};
+  return !holders.empty() && holders[0].value == undo;
+}
 
 void RecordRules::OnApply(const registry::Command& command,
                           const registry::CommandReply& reply) {
@@ -47,6 +57,7 @@ void RecordRules::OnAccepted(const registry::Command& command,
              holders[0].pid.session != command.session) {
     Fail("save_is_fenced", command, "is accepted from a former holder");
   }
+  if (IsRestore(state, save)) return history_->OnRestored(save);
   const auto* stored = state.FindRecord(save.registry, save.key);
   history_->OnSaved(save, stored == nullptr ? "" : stored->value);
   for (const registry::SavedCall& call : save.calls) {

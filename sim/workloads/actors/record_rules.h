@@ -35,6 +35,10 @@ struct SaveCounts {
                     duplicate, obsolete, of_ended_callers)
 };
 
+// Whether RecordUndo has sent `save`, which `state` has just accepted.
+bool IsRestore(const registry::StateMachine& state,
+               const registry::SaveRecord& save);
+
 class RecordRules {
  public:
   // Passes each accepted Save on to `history`. Callers have `slots` slots.

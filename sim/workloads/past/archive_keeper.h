@@ -1,0 +1,90 @@
+// ArchiveKeeper runs the product's Archive for one node, in place of the
+// server's thread, and has PastRules read the node's directory now and then.
+//   archive_is_bounded  the archive keeps its limits of size, age and space
+//
+// Fault model. The node's faults also strike in the archive's file operations.
+// The archive's clocks run ten times as fast as the node's. With `clock_jumps`,
+// its wall clock steps both ways, and its machine sleeps for hours. With
+// `power_cuts`, further power cuts are aimed at its steps.
+#ifndef RAREGISTRY_SIM_WORKLOADS_PAST_ARCHIVE_KEEPER_H_
+#define RAREGISTRY_SIM_WORKLOADS_PAST_ARCHIVE_KEEPER_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/storage/archive/archive.h"
+#include "sim/workloads/past/past_rules.h"
+#include "sim/workloads/past/watched_vfs.h"
+
+namespace raregistry::sim {
+
+struct ArchiveCounts {
+  uint64_t packing_steps = 0;
+  uint64_t failed_steps = 0;
+  uint64_t crashes_in_steps = 0;
+  uint64_t clock_jumps = 0;
+  // Steps that deleted files, by the limit that the archive then reported.
+  uint64_t expired_by_age = 0;
+  uint64_t expired_by_size = 0;
+  uint64_t expired_for_space = 0;
+  RAREGISTRY_FIELDS(packing_steps, failed_steps, crashes_in_steps, clock_jumps,
+                    expired_by_age, expired_by_size, expired_for_space)
+};
+
+class ArchiveKeeper : public SimulatedClient {
+ public:
+  ArchiveKeeper(WorkloadHost* host, const WorkloadSpec& spec, Process process,
+                uint32_t node, PastRules* rules);
+
+  void Start() override;
+  void OnNetworkInput(NetworkInput /*input*/) override {}
+  void OnEvent(const SimEvent& event) override;
+  // Reads the directory, and then lets all that is archived grow too old.
+  void Rest() override;
+  void Count(Counters* counters) const override;
+
+ private:
+  // The cluster shares this, because the node's files outlive the workloads.
+  struct Layer {
+    explicit Layer(Violations* violations) : vfs(violations) {}
+    WatchedVfs vfs;
+    SimDisk* disk = nullptr;
+    std::optional<ReclaimingVfs> below;
+    std::unique_ptr<raft::storage::Archive> archive;
+  };
+
+  void Observe();
+  void RunSteps(uint64_t steps);
+  void CountExpiry();
+  void CheckLimits();
+  void Read(bool overtaken, Draws* draws);
+  bool InFirstLife() const;
+  bool Undisturbed() const;
+  void Fail(std::string_view checker, const std::string& text);
+
+  WorkloadHost* const host_;
+  const Process process_;
+  const uint32_t node_;
+  PastRules* const rules_;
+  const raft::storage::ArchiveLimits limits_;
+  const bool clock_jumps_;
+  const bool power_cuts_;
+  const std::shared_ptr<Layer> layer_;
+  std::vector<raft::storage::Observation> observations_;
+  std::optional<SimDisk> earlier_;  // the disk when a slow read began
+  std::vector<std::string> too_old_;
+  int64_t slept_ms_ = 0;
+  int64_t wall_error_ms_ = 0;
+  uint64_t ticks_ = 0;
+  bool rests_ = false;
+  bool was_limited_ = false;  // by the disk's capacity
+  ArchiveCounts counts_;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_PAST_ARCHIVE_KEEPER_H_

@@ -1,0 +1,48 @@
+// Tests that the world `past` satisfies its rules, and reaches its hard cases.
+#include <map>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "sim/scenario/worlds.h"
+#include "sim/simulation.h"
+
+namespace raregistry::sim {
+namespace {
+
+TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
+  std::map<std::string, uint64_t> counts;
+  for (uint64_t seed = 1; seed <= 16; ++seed) {
+    const SimulationResult result = Simulate(DrawWorld("past", {.seed = seed}));
+    for (const Violation& violation : result.violations) {
+      ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
+    for (const auto& [name, count] : result.faults) counts[name] += count;
+    for (const auto& [name, count] : result.counts) counts[name] += count;
+  }
+  for (const char* name : {"archive_packing_steps",
+                           "archive_crashes_in_steps",
+                           "archive_clock_jumps",
+                           "archive_expired_by_age",
+                           "archive_expired_by_size",
+                           "archive_expired_for_space",
+                           "archive_allocations_rescued",
+                           "past_gaps",
+                           "past_reads_without_faults",
+                           "past_reads_overtaken",
+                           "past_lost_entries_withheld",
+                           "past_times_chosen",
+                           "past_times_refused",
+                           "undo_plans_finished",
+                           "undo_reverts",
+                           "undo_resumes",
+                           "undo_kills_in_append",
+                           "undo_kills_before_calls",
+                           "undo_kills_in_calls",
+                           "undo_overwritten",
+                           "undo_skipped"}) {
+    EXPECT_GT(counts[name], 0U) << name;
+  }
+}
+
+}  // namespace
+}  // namespace raregistry::sim
