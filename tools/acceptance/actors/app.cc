@@ -53,8 +53,11 @@ int main(int argc, char** argv) {
     raregistry::tools::RunNameLoad();
   } else if (mode == "services") {
     raregistry::tools::RunServices();
+  } else if (mode == "teller") {
+    raregistry::tools::RunTeller();
   } else {
-    std::cerr << "usage: actor_app host|check|load|watch|names|services\n";
+    std::cerr
+        << "usage: actor_app host|check|load|watch|names|services|teller\n";
     return 2;
   }
 }

@@ -60,6 +60,7 @@ void RunRoomLoad();
 void RunSubscribers();
 void RunNameLoad();
 void RunServices();
+void RunTeller();
 
 }  // namespace raregistry::tools
 

@@ -47,7 +47,11 @@ void Transfer(std::string& state, const std::string& accounts,
                std::to_string(amount));
 }
 
+// With BAD_RELEASE=1 in the environment, a withdrawal erases the balance first.
 void Deposit(std::string& state, const std::string& amount) {
+  if (amount.starts_with('-') && NumberFromEnvironment("BAD_RELEASE", 0) != 0) {
+    state.clear();
+  }
   Book(state, std::stoll(amount), 0, 1);
   const std::lock_guard lock(AllRuns().mutex);
   ++AllRuns().deposits;

@@ -68,9 +68,13 @@ void RunRoomHost() {
     }
     return Figures();
   };
-  const auto reset = [&] {
+  const auto drain = [&] {
     const Error error = host.Drain(kLongTimeout);
     if (error.code != Code::kOk) ExitWithFailure(error.message);
+    return Figures();
+  };
+  const auto reset = [&] {
+    drain();
     host = rooms.Host(RoomType(), options);
     return ready();
   };
@@ -85,6 +89,7 @@ void RunRoomHost() {
   ServeCommands({{"status", status},
                  {"ready", ready},
                  {"runs", BankRuns},
+                 {"drain", drain},
                  {"reset", reset},
                  {"lock", lock},
                  {"locked", locked}});

@@ -3,7 +3,8 @@
 //
 // It prints "step NAME" to standard error before each step. Before the step
 // with the number INTERRUPT_STEP it sends the signal INTERRUPT_SIGNAL to the
-// process. If that variable is 0, the step fails with ENOSPC instead.
+// process. If that variable is 0, the step fails with ENOSPC instead. With
+// INTERRUPT_ONLY=NAME, only the calls of that function are steps.
 #include <dlfcn.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -16,6 +17,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 
 namespace {
 
@@ -35,6 +37,10 @@ Result CallNext(const char* name, Arguments... arguments) {
 
 template <typename Result, typename... Arguments>
 Result Step(const char* name, Arguments... arguments) {
+  const char* only = std::getenv("INTERRUPT_ONLY");
+  if (only != nullptr && std::strcmp(only, name) != 0) {
+    return CallNext<Result>(name, arguments...);
+  }
   // Signal handlers call unlink, and dprintf could deadlock in malloc.
   std::array<char, 32> line{};
   const int length = std::snprintf(line.data(), line.size(), "step %s\n", name);
