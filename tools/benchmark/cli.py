@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
 from benchmark import bystander, fleet, holders, interference, messages, scaling
-from benchmark import library, subscriptions, throughput
+from benchmark import library, past, subscriptions, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -58,9 +58,11 @@ SECTIONS = {
     "holders": Section("Held names under failures", holders.names, default=False),
     "servers": Section("Failover of a server", holders.servers, default=False),
     "fleet": Section("A fleet of services", fleet.services, default=False),
+    "retention": Section("Keeping the past", past.retention, default=False),
+    "reading": Section("Reading the past", past.reading, default=False),
     "release": Section("Comparison with a release", throughput.release, default=False),
 }
-GROUPS = {"security": ["tls", "accounts"]}
+GROUPS = {"security": ["tls", "accounts"], "past": ["retention", "reading"]}
 
 
 def _path(text: str) -> pathlib.Path:
@@ -183,7 +185,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     sections = set(args.sections)
     programs = {"calls": "call_cost", "embedded": "app"}
     of_actors = ("actors", "overload", "messages", "timers", "handlers", "subscribers")
-    for section in ("library", "fleet", *of_actors):
+    for section in ("library", "fleet", *GROUPS["past"], *of_actors):
         programs[section] = "shared_actor_app"
     for section in ("snapshots", "watches", "holders", "servers"):
         programs[section] = "benchmark_clients"

@@ -105,6 +105,12 @@ class SmokeTest(unittest.TestCase):
             self.assertRegex(output, rf"{row} \| {POSITIVE}")
         self.assertIn("| Lost names | 0 |", output)
 
+    def test_past(self) -> None:
+        output = self.finish(self.start("--only=past"), 0)
+        for baseline in ("`past_mib = 0`", "a node's start", "a tenth"):
+            rows = re.findall(rf"{POSITIVE} \| {baseline}: {POSITIVE}", output)
+            self.assertEqual(len(rows), 2, output)
+
     def test_accounts_and_the_first_release(self) -> None:
         output = self.finish(self.start("--only=accounts", "--baseline=bc9533e"), 0)
         self.assertRegex(output, rf"Lookups/s.* release: {POSITIVE}")
