@@ -1,14 +1,16 @@
 """Real nodes form a cluster with the settings and probes of the Kubernetes example.
 
 Arguments: the manifest, the Containerfile, registryd, registryctl, docs/kubernetes.md,
-maintenance.yaml.
+maintenance.yaml, docs/recovery.md, past.yaml.
 
 The test stands in for the kubelet and for DNS. Each pod gets a network namespace, a
 host name, its volumes and a read-only root. /etc/hosts has the Services' DNS records.
 """
 
+import datetime
 import http.client
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -26,6 +28,7 @@ import yaml
 
 MANIFEST, CONTAINERFILE, REGISTRYD, REGISTRYCTL = map(os.path.abspath, sys.argv[1:5])
 PAGE, MAINTENANCE = (pathlib.Path(name).absolute() for name in sys.argv[5:7])
+RECOVERY_PAGE, PAST = (pathlib.Path(name).absolute() for name in sys.argv[7:9])
 OBJECTS = {
     (item["kind"], item["metadata"]["name"]): item
     for item in yaml.safe_load_all(pathlib.Path(MANIFEST).read_text())
@@ -93,6 +96,8 @@ class Pod:
             if name in claims:
                 (self.claims / name / "lost+found").mkdir(parents=True, exist_ok=True)
                 commands.append(f"mount --bind {self.claims / name} {target}")
+                if mount.get("readOnly"):
+                    commands.append(f"mount -o remount,bind,ro {target}")
             elif "emptyDir" in volumes[name]:
                 size = volumes[name]["emptyDir"]["sizeLimit"].removesuffix("i")
                 commands.append(f"mount -t tmpfs -o size={size} tmpfs {target}")
@@ -192,10 +197,11 @@ class ManifestTest(unittest.TestCase):
         self.assertGreater(SET["spec"]["minReadySeconds"], 30)
         self.assertGreater(CONTAINER["readinessProbe"]["initialDelaySeconds"], 30)
 
-    def test_the_maintenance_pod_matches_the_nodes(self) -> None:
-        spec = yaml.safe_load(MAINTENANCE.read_text())["spec"]
-        self.assertEqual(spec["securityContext"], POD["securityContext"])
-        self.assertEqual(spec["containers"][0]["image"], CONTAINER["image"])
+    def test_the_maintenance_pods_match_the_nodes(self) -> None:
+        for file in MAINTENANCE, PAST:
+            spec = yaml.safe_load(file.read_text())["spec"]
+            self.assertEqual(spec["securityContext"], POD["securityContext"])
+            self.assertEqual(spec["containers"][0]["image"], CONTAINER["image"])
 
     def test_the_pods_run_as_the_user_of_the_image(self):
         context = POD["securityContext"]
@@ -261,7 +267,7 @@ class ClusterTest(unittest.TestCase):
         """Acts as Kubernetes would. Returns the command that the shell must run."""
         match words[2:] if words[:2] == ["-n", "raregistry"] else words:
             case ["exec", "-i", name, "--", *rest] | ["exec", name, "--", *rest]:
-                pod = self.idle if name == "maintenance" else self.pods[int(name[-1])]
+                pod = self.pods[int(name[-1])] if name[-1].isdigit() else self.idle
                 return pod.inside(rest) + ("" if "-i" in words else " </dev/null")
             case ["apply", "-f", "examples/kubernetes/raregistry.yaml"]:
                 self.scale(SET["spec"]["replicas"])
@@ -272,13 +278,19 @@ class ClusterTest(unittest.TestCase):
                 self.idle = Pod(self.directory, spec["hostname"][-1], spec)
                 self.idle.start()
                 self.addCleanup(self.idle.stop)
+            case ["apply", "-f", "examples/kubernetes/past.yaml"]:
+                spec = yaml.safe_load(PAST.read_text())["spec"]
+                claim = spec["volumes"][0]["persistentVolumeClaim"]["claimName"]
+                self.idle = Pod(self.directory, claim[-1], spec)
+                self.idle.start()
+                self.addCleanup(self.idle.stop)
             case ["scale", "statefulset/raregistry", replicas]:
                 self.scale(int(replicas.removeprefix("--replicas=")))
             case ["wait", "statefulset/raregistry", _, condition]:
                 until(lambda: self.count_ready() == int(condition[-1]))
-            case ["wait", "pod" | "pod/maintenance", *_]:
+            case ["wait", "pod" | "pod/maintenance" | "pod/past", *_]:
                 pass
-            case ["delete", "pod", "maintenance"]:
+            case ["delete", "pod", "maintenance" | "past"]:
                 self.idle.stop()
             case ["delete", "pvc", claim, _]:
                 shutil.rmtree(self.directory / claim.removeprefix("data-"))
@@ -286,11 +298,11 @@ class ClusterTest(unittest.TestCase):
                 self.fail(f"The test does not know the kubectl command {words}.")
         return "true"
 
-    def follow(self, *headings: str) -> None:
+    def follow(self, *headings: str, page: str = PAGE.read_text()) -> None:
         """Runs the commands below the manual's headings in one shell."""
         script = KUBECTL
         for heading in headings:
-            section = PAGE.read_text().split(f"# {heading}\n")[1].split("\n#")[0]
+            section = page.split(f"# {heading}\n")[1].split("\n#")[0]
             script += "".join(re.findall(r"(?m)^    (.*\n)", section)) + "[ $? = 0 ]\n"
         with subprocess.Popen(
             ["bash", "-ec", script],
@@ -312,6 +324,27 @@ class ClusterTest(unittest.TestCase):
         self.assertEqual(get(*request), 421)
         self.follow("Reload")
         until(lambda: get(*request) == 200)
+
+    def check_undo(self) -> None:
+        def write(value: str) -> None:
+            put = self.ctl("records", "put", "accounts", "eu/a", value, "--output=json")
+            until(lambda: covered() >= json.loads(put)["revision"])
+
+        def covered() -> int:
+            source = f"--from={self.pods[0].claims}/data"
+            found = json.loads(self.ctl("past", "range", source, "--output=json"))
+            ends = (r["last"] for r in found["ranges"] if r["status"] == "committed")
+            return int(max(ends, default=0))
+
+        self.ctl("create", "accounts", "--kind=unique")
+        write("good")
+        now = datetime.datetime.now(datetime.UTC).isoformat()
+        write("bad")
+        page = RECOVERY_PAGE.read_text().replace("09:00", now)
+        self.follow("In Kubernetes", page=page)
+        self.assertIn("good", self.ctl("records", "get", "accounts", "eu/a"))
+        self.ctl("past", "apply", str(self.directory / "fix.plan.undo"))
+        self.assertIn("bad", self.ctl("records", "get", "accounts", "eu/a"))
 
     def check_recovery(self) -> None:
         self.ctl("create", "earlier", "--kind=unique")
@@ -366,6 +399,7 @@ class ClusterTest(unittest.TestCase):
         self.assertEqual(get(SERVICE, PORTS["http"], "/v1/names/services/orders"), 200)
 
         self.check_reload()
+        self.check_undo()
         self.check_recovery()
         self.check_growth()
 

@@ -1,7 +1,8 @@
 """The commands of docs/recovery.md, run as they are written.
 
-Arguments: the page, registryd, registryctl. Only what must differ does: free ports, and
-a folder of the test's own for /tmp. What the sections are about happens before each.
+Arguments: the page, registryd, registryctl. Only what must differ does: free ports, the
+times of day, and a temporary directory for /tmp. What a section is about happens before
+it. kubernetes_test.py runs the section "In Kubernetes".
 """
 
 import os
@@ -52,9 +53,48 @@ for from in second.backup second.backup --empty; do
   [ "$(revision | sort -n | tail -n 1)" -gt "$before" ]
 done
 """
+# `moment` waits until the past of node 1 includes all writes, and prints the time.
+MISTAKE = """
+covered() { registryctl past range --from=/tmp/n1 | awk '/^committed/ {print $3}'; }
+moment() {
+  last=$(registryctl registries --output=json | grep -o '[0-9]*' | sort -n | tail -n 1)
+  for _ in $(seq 300); do
+    if [ "$(covered)" -ge "$last" ]; then date +%FT%T.%N%:z; return; fi
+    sleep 0.2
+  done
+  false
+}
+put() { registryctl --timeout=20s records put accounts "$@"; }
+get() { registryctl records get accounts $1 --output=value || printf none; }
+states() { for key in ann bob eve joe new; do echo $(get $key); done | xargs; }
+registryctl create accounts --kind=unique
+registryctl create accounts.hosts --kind=duplicate
+for _ in $(seq 300); do put ann good && break; sleep 0.2; done
+for key in bob eve joe; do RAREGISTRY_PROGRAM=billing put $key good; done
+registryctl send accounts ann deposit 5
+start=$(moment)
+for key in ann new; do RAREGISTRY_PROGRAM=billing put $key bad; done
+RAREGISTRY_PROGRAM=billing registryctl records delete accounts bob
+put eve other
+registryctl messages discard accounts
+end=$(moment)
+RAREGISTRY_PROGRAM=billing put joe later
+moment
+"""
+# What must hold after the block that ends with these words.
+AFTER = {
+    ">keys.txt": '[ "$(xargs <keys.txt)" = "ann bob new" ]',
+    "apply fix.plan": '[ "$(states)" = "good good other later none" ]',
+    "apply fix.plan.undo": '[ "$(states)" = "bad none other later bad" ]',
+    "--force": '[ "$(registryctl messages list accounts | grep -c deposit)" = 1 ]',
+}
 BEFORE = {
-    "When disks are lost": "",
-    "Backups": BEGIN + NAMES,
+    "Recovery": "",
+    "Undo a mistake": BEGIN + NAMES + MISTAKE,
+    "What is not undone": "",
+    "Discarded messages": "",
+    "In Kubernetes": "",
+    "Backups": "",
     "One disk": "lose 3\n",
     "A majority": LOOK + "lose 2 3\nstop 1\n",
     "All disks": LOOK + "lose 1 2\n",
@@ -74,10 +114,15 @@ class RecoveryPageTest(unittest.TestCase):
         parts = re.split(r"^#+ (.*)\n", PAGE, flags=re.M)[1:]
         sections = dict(zip(parts[::2], parts[1::2]))
         self.assertEqual(list(sections), list(BEFORE))
-        config, endpoints = blocks(sections.pop("When disks are lost"))
+        config, endpoints = blocks(sections.pop("Recovery"))
+        del sections["In Kubernetes"]
         script = endpoints
         for title, text in sections.items():
             script += BEFORE[title] + "".join(blocks(text))
+        script = script.replace("=09:00", "=$start").replace("=09:30", "=$end")
+        for words, check in AFTER.items():
+            self.assertEqual(script.count(f"{words}\n"), 1, words)
+            script = script.replace(f"{words}\n", f"{words}\n{check}\n")
         ports = {}
 
         def moved(text, folder):
