@@ -10,6 +10,7 @@ _PACKAGES = {
     "messages": "tools/mutants/actors",
     "mixed": "tools/mutants/names",
     "names": "tools/mutants/names",
+    "past": "tools/mutants/actors",
     "rejoin": "tools/mutants/names",
     "subscriptions": "tools/mutants/actors",
     "updates": "tools/mutants/names",
@@ -528,6 +529,11 @@ BUGS = [
          "never_lost"),
     _bug("messages/untimed_deliveries", "//registry/actors:deliveries.cc",
          test = "Goodput"),
+
+    # Reading and restoring past states.
+    _bug("past/gap_is_bridged", "//registry/past:past_reader.cc", "past_is_exact past_is_readable"),
+    _bug("past/mark_term_ignored", "//registry/past:past_reader.cc", "past_is_exact"),
+    _bug("past/undo_reads_before_claim", "//registry/undo:record_undo.cc", "undo_saves_first"),
 
     # Health, overload, limits and leaks.
     _bug("mixed/dropped_registry_stays", "//registry/state:state_machine_registries.cc", "recount"),

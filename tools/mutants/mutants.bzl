@@ -33,11 +33,13 @@ _PRECOMPILED = {
     "//registry/enrollment": "protocol",
     "//registry/names": "client",
     "//registry/node": "protocol",
+    "//registry/past": "protocol",
     "//registry/program": "client",
     "//registry/recovery": "protocol",
     "//registry/replica": "replica",
     "//registry/http_api": "client",
     "//registry/state": "protocol",
+    "//registry/undo": "client",
     "//sim/checkers": "replica",
     "//sim/workloads/names": "replica",
 }
