@@ -49,6 +49,7 @@ ArchiveKeeper::ArchiveKeeper(WorkloadHost* host, const WorkloadSpec& spec,
   host->cluster->SetDiskLayer(
       node, [layer = layer_, limits = limits_](SimDisk* disk) {
         layer->disk = disk;
+        layer->booted_ahead_of_log |= SnapshotIsAheadOfLog(*disk);
         layer->archive = std::make_unique<raft::storage::Archive>(
             &layer->below.emplace(disk), kDataDir, limits,
             [disk] { return FreeBytesOf(disk); });
@@ -170,8 +171,9 @@ bool ArchiveKeeper::InFirstLife() const {
 }
 
 bool ArchiveKeeper::Undisturbed() const {
-  // A crash leaves a gap only if it interrupts an expiry, or replaces the disk.
-  const bool bears_crashes = limits_.bytes == kAmpleBytes &&
+  // A crash during an expiry can leave a gap, and so can a replaced disk.
+  const bool bears_crashes = !layer_->booted_ahead_of_log &&
+                             limits_.bytes == kAmpleBytes &&
                              limits_.age == raft::Millis(kAmpleAgeMs) &&
                              FindDisaster(host_->scenario) == nullptr &&
                              host_->cluster->enrollment() == nullptr;

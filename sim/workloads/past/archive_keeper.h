@@ -53,6 +53,7 @@ class ArchiveKeeper : public SimulatedClient {
     explicit Layer(Violations* violations) : vfs(violations) {}
     WatchedVfs vfs;
     SimDisk* disk = nullptr;
+    bool booted_ahead_of_log = false;
     std::optional<ReclaimingVfs> below;
     std::unique_ptr<raft::storage::Archive> archive;
   };

@@ -53,6 +53,13 @@ bool WasDamaged(const SimDisk& disk) {
 
 }  // namespace
 
+bool SnapshotIsAheadOfLog(const SimDisk& disk) {
+  ChangingDisk copy(nullptr, disk, 0);
+  const auto reader = registry::PastReader::OpenDirectory(&copy, kDataDir);
+  return reader.ok() && !reader->ranges().empty() &&
+         !reader->ranges().back().read;
+}
+
 void PastRules::Check(const Source& source, Draws* draws) {
   subject_ = absl::StrCat("the past of n", source.node + 1);
   const bool overtaken = source.earlier != nullptr;
@@ -125,6 +132,7 @@ void PastRules::CheckCoverage(const registry::PastReader& reader,
   const std::vector<registry::PastRange>& ranges = reader.ranges();
   counts_.gaps += ranges.size() > 1;
   if (!source.undisturbed || WasDamaged(*source.disk)) return;
+  if (ranges.size() > 1 && SnapshotIsAheadOfLog(*source.disk)) return;
   ++counts_.reads_without_faults;
   for (const std::string& problem : reader.contents().problems) {
     Fail("past_has_no_gap", problem);

@@ -30,6 +30,10 @@ struct PastCounts {
                     times_refused)
 };
 
+// Whether the newest snapshot has entries that a slow disk has yet to write to
+// the log. That gap closes, unless the node crashes first.
+bool SnapshotIsAheadOfLog(const SimDisk& disk);
+
 class PastRules {
  public:
   struct Source {

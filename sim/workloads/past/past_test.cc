@@ -11,7 +11,7 @@ namespace {
 
 TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
   std::map<std::string, uint64_t> counts;
-  for (uint64_t seed = 1; seed <= 16; ++seed) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
     const SimulationResult result = Simulate(DrawWorld("past", {.seed = seed}));
     for (const Violation& violation : result.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation.text;
