@@ -218,6 +218,17 @@ TEST_F(ArchiveTest, YieldsToTheLogASnapshotAndAStartWhilePacking) {
   }
 }
 
+TEST_F(ArchiveTest, YieldsAfterALogWriteThatHadNoReservedSpace) {
+  Start();
+  Rounds(2);
+  ASSERT_GT(Count(".old"), 0);
+  auto file = archive_->vfs()->Open("d/wal/next.tmp", OpenMode::kCreate);
+  disk_.set_capacity(disk_.bytes_used());
+  const std::string block(4096, 'x');
+  EXPECT_TRUE(absl::IsResourceExhausted(file.value()->Write(0, block)));
+  EXPECT_EQ(Count(".old"), 0);
+}
+
 TEST_F(ArchiveTest, APowerCutWhilePackingLosesNoSegment) {
   Start();
   Write();

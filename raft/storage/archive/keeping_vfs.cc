@@ -15,7 +15,7 @@ class RetryingFile : public File {
       : vfs_(vfs), file_(std::move(file)), of_log_(of_log) {}
 
   absl::Status Write(uint64_t offset, std::string_view data) override {
-    if (of_log_) return file_->Write(offset, data);
+    if (of_log_) return ClearIfFull(file_->Write(offset, data));
     return vfs_->WithRoom([&] { return file_->Write(offset, data); });
   }
   absl::Status Preallocate(uint64_t size) override {
@@ -24,12 +24,20 @@ class RetryingFile : public File {
   absl::Status Read(uint64_t offset, size_t size, std::string* out) override {
     return file_->Read(offset, size, out);
   }
-  absl::Status Sync() override { return file_->Sync(); }
+  absl::Status Sync() override { return ClearIfFull(file_->Sync()); }
   void StartSync() override { file_->StartSync(); }
   absl::Status Truncate(uint64_t to) override { return file_->Truncate(to); }
   absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
 
  private:
+  // The call must not be repeated, but the node's next attempt needs the space.
+  absl::Status ClearIfFull(absl::Status status) {
+    if (absl::IsResourceExhausted(status) && vfs_->active()) {
+      vfs_->Clear(CoverageLimit::kFreeSpace, SIZE_MAX);
+    }
+    return status;
+  }
+
   KeepingVfs* const vfs_;
   const std::unique_ptr<File> file_;
   const bool of_log_;
@@ -84,13 +92,14 @@ absl::Status KeepingVfs::WithRoom(const std::function<absl::Status()>& call) {
   absl::Status status = call();
   if (!absl::IsResourceExhausted(status) || !active()) return status;
   const auto retry = [&](size_t mark_files) {
-    Clear(CoverageLimit::kFreeSpace, mark_files);
-    // Some file systems free the space only when the deletion is durable.
-    for (const char* folder : {"wal", "snapshots", kPastFolder}) {
-      status = vfs_->SyncDir(absl::StrCat(dir_, "/", folder));
-      // The node must learn of a failed sync of its own files.
-      if (absl::IsDataLoss(status) && folder != std::string_view(kPastFolder))
-        return;
+    if (Clear(CoverageLimit::kFreeSpace, mark_files)) {
+      // Some file systems free the space only when the deletion is durable.
+      vfs_->SyncDir(absl::StrCat(dir_, "/", kPastFolder)).IgnoreError();
+      for (const char* folder : {"/wal", "/snapshots"}) {
+        status = vfs_->SyncDir(dir_ + folder);
+        // The node must learn of a failed sync of its own files.
+        if (absl::IsDataLoss(status)) return;
+      }
     }
     status = call();
   };
@@ -99,17 +108,18 @@ absl::Status KeepingVfs::WithRoom(const std::function<absl::Status()>& call) {
   return status;
 }
 
-void KeepingVfs::Clear(CoverageLimit why, size_t mark_files) {
-  vfs_->Remove(dir_ + kPackingPath).IgnoreError();
+bool KeepingVfs::Clear(CoverageLimit why, size_t mark_files) {
+  const bool was_packing = vfs_->Remove(dir_ + kPackingPath).ok();
   std::vector<std::string> paths = ArchivedPaths();
   const auto marks = ListMarkFiles(vfs_, dir_);
   for (size_t i = 0; marks.ok() && marks->size() - i > mark_files; ++i) {
     paths.push_back(MarkFilePath(dir_, (*marks)[i]));
   }
-  if (paths.empty()) return;
+  if (paths.empty()) return was_packing;
   for (const std::string& path : paths) vfs_->Remove(path).IgnoreError();
   WriteCoverageLimit(vfs_, dir_, why).IgnoreError();
   AddChanges(1);
+  return true;
 }
 
 std::vector<std::string> KeepingVfs::ArchivedPaths() {

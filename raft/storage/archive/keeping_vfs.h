@@ -42,8 +42,9 @@ class KeepingVfs : public Vfs {
 
   // If `call` finds the disk full, deletes the archive and repeats `call`.
   absl::Status WithRoom(const std::function<absl::Status()>& call);
-  // Deletes all archived files, and all but the newest `mark_files`.
-  void Clear(CoverageLimit why, size_t mark_files);
+  // Deletes all archived files, and all but the newest `mark_files`. Returns
+  // whether there were any.
+  bool Clear(CoverageLimit why, size_t mark_files);
 
   void Activate() {
     with_counters([this] { active_ = true; });
