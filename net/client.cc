@@ -69,6 +69,7 @@ registry::CallResult AwaitResult(Start start) {
 registry::ClientOptions WithEntropy(registry::ClientOptions options) {
   if (options.nonce.empty()) options.nonce = RandomNonce();
   if (options.seed == 0) options.seed = RandomNumber();
+  if (options.name.empty()) options.name = DisplayName(options.identity);
   return registry::WithLeaderCheck(std::move(options));
 }
 

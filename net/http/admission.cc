@@ -37,9 +37,16 @@ void Admission::SetAccounts(std::shared_ptr<const registry::Accounts> accounts,
   if (was_waiting) wake_();
 }
 
-SecretStatus Admission::StatusOf(const std::string& secret) const {
+SecretStatus Admission::StatusOf(const std::string& secret,
+                                 std::string_view* account) const {
+  *account = "?";
   if (secret.size() > kSecretBytesMax) return SecretStatus::kWrong;
-  return checks_.StatusOf(secret.empty() ? "" : Sha256(secret));
+  const SecretStatus status =
+      checks_.StatusOf(secret.empty() ? "" : Sha256(secret), account);
+  if (status == SecretStatus::kNone || status == SecretStatus::kIgnored) {
+    *account = registry::kAnonymous;
+  }
+  return status;
 }
 
 void Admission::Confirm(PendingRequest request) {

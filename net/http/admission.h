@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "net/client.h"
@@ -41,8 +42,9 @@ class Admission {
   const SecretChecks& checks() const { return checks_; }
 
   // The status without waiting. It is kWrong only for a secret that is too long
-  // to be sent to a member.
-  SecretStatus StatusOf(const std::string& secret) const;
+  // to be sent to a member. `account` is valid until SetAccounts.
+  SecretStatus StatusOf(const std::string& secret,
+                        std::string_view* account) const;
   void Confirm(PendingRequest request);
   // Both ignore a request that is not waiting here.
   void OnHalfClose(registry::HttpRequestId id);

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "raft/parts/quorum.h"
+#include "registry/protocol/counters.h"
 #include "registry/text/members.h"
 
 namespace raregistry::net {
@@ -27,9 +28,7 @@ const registry::StatusReply* ReportedLeader(
 
 bool ReportsStall(const registry::StatusReply* status, raft::NodeId node) {
   return status != nullptr &&
-         std::ranges::any_of(status->counters, [node](const auto& counter) {
-           return counter.first == "stalled." + ToString(node);
-         });
+         CounterValue(*status, counters::kStalled, ToString(node)) > 0;
 }
 
 // A voter that responds but has stalled, or is cut off from the leader, adds
@@ -65,12 +64,12 @@ std::vector<std::string_view> ReportedProblems(const MemberReport& report) {
   if (report.status->room == registry::Room::kNone) {
     problems.emplace_back("disk_full");
   }
-  for (const auto& [name, count] : report.status->counters) {
-    if (count == 0) continue;
-    if (name == "behind") problems.emplace_back("behind");
-    if (name == "disk_stalled") problems.emplace_back("disk_stalled");
-    if (name == "states_disputed") problems.emplace_back("states_differ");
-  }
+  const auto has = [&report](const registry::CounterSpec& counter) {
+    return CounterValue(*report.status, counter) > 0;
+  };
+  if (has(counters::kBehind)) problems.emplace_back("behind");
+  if (has(counters::kDiskStalled)) problems.emplace_back("disk_stalled");
+  if (has(counters::kStatesDisputed)) problems.emplace_back("states_differ");
   return problems;
 }
 

@@ -2,19 +2,14 @@
 #ifndef RAREGISTRY_NET_HTTP_CLUSTER_REPORT_H_
 #define RAREGISTRY_NET_HTTP_CLUSTER_REPORT_H_
 
-#include <optional>
 #include <vector>
 
 #include "registry/http_api/response.h"
-#include "registry/protocol/protocol.h"
+#include "registry/top/summary.h"
 
 namespace raregistry::net {
 
-struct MemberReport {
-  registry::MemberStatus member;
-  std::optional<registry::StatusReply> status = std::nullopt;
-  bool denied = false;  // The member refused to give its status.
-};
+using registry::MemberReport;
 
 registry::HttpResponse ClusterReport(raft::NodeId self,
                                      const std::vector<MemberReport>& reports);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -51,6 +52,7 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options) {
   client.open_session = false;
   client.read_identities = true;
   client.is_operator = true;  // The HTTP port has a limit of its own.
+  client.name = registry::kHttpFrontEndName;
   // These limits apply to all connections together.
   client.in_flight_max = 512;
   client.waiting_max = 2 * options.connections_max;
@@ -126,6 +128,11 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       self_.Hear(std::move(figures), Now());
     });
   }
+  registry::HttpLoad TakeLoad() {
+    // The node's thread never waits; it gets these requests the next time.
+    const std::unique_lock lock(load_mutex_, std::try_to_lock);
+    return lock ? std::exchange(load_, {}) : registry::HttpLoad();
+  }
   bool AwaitsFigures() const { return admission_.waiting(); }
   void SetHosts(std::vector<std::string> hosts) {
     loop_.Post([this, hosts = std::move(hosts)]() mutable {
@@ -180,6 +187,13 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     std::exchange(calls_finished_, nullptr)();
   }
 
+  void CountRequest(const OtherSide& who, std::string_view account) {
+    const std::lock_guard lock(load_mutex_);
+    ++load_.requests;
+    if (connections_.full()) ++load_.refused;
+    load_.clients.Add(who.host, 1, account);
+  }
+
   void OnRequest(HttpRequestId id, const ReceivedRequest& received,
                  const OtherSide& who) override {
     const HttpRequest& request = received.request;
@@ -195,6 +209,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (const auto response = ServeHealth(request, *target, self_, Now())) {
       return connections_.Respond(id, *response);
     }
+    std::string_view account;
+    const SecretStatus secret = admission_.StatusOf(request.secret, &account);
+    CountRequest(who, account);
     if (connections_.full()) {
       ++turned_away_;
       return connections_.RespondAndClose(
@@ -211,7 +228,6 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (const auto page = ServeStatusPage(request, *target)) {
       return connections_.Respond(id, *page);
     }
-    const SecretStatus secret = admission_.StatusOf(request.secret);
     if (NeedsConfirmation(request, who, secret)) {
       return admission_.Confirm({id, received, *target, who});
     }
@@ -252,8 +268,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (path.size() > 1 && path[0] == "v1" && path[1] == "calls") {
       return CallServer(id, request, target, secret);
     }
-    if (path.size() == 2 && path[0] == "v1" && path[1] == "cluster") {
-      return SurveyMembers(id, request);
+    if (path.size() == 2 && path[0] == "v1" &&
+        (path[1] == "cluster" || path[1] == "top")) {
+      return SurveyMembers(id, request, path[1] == "top");
     }
     dispatcher_.OnRequest(id, request, target);
   }
@@ -283,11 +300,11 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     connections_.Respond(id, refusal);
   }
 
-  void SurveyMembers(HttpRequestId id, const HttpRequest& request) {
+  void SurveyMembers(HttpRequestId id, const HttpRequest& request, bool top) {
     if (const auto refusal = RefuseUnlessRead(request)) {
       return connections_.Respond(id, *refusal);
     }
-    survey_.Ask(request.secret, [this, id](const HttpResponse& response) {
+    survey_.Ask(request.secret, top, [this, id](const HttpResponse& response) {
       connections_.Respond(id, response);
       transport_.Wake();  // The survey has a new deadline.
     });
@@ -327,6 +344,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   std::string address_;
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;
+  std::mutex load_mutex_;
+  registry::HttpLoad load_;
   std::function<void()> calls_finished_;
   raft::Time finish_calls_by_ = raft::Time::Never();
   std::thread thread_;
@@ -346,6 +365,7 @@ absl::StatusOr<std::unique_ptr<HttpFront>> HttpFront::Start(
 
 const std::string& HttpFront::address() const { return impl_->address(); }
 void HttpFront::Tell(NodeMetrics figures) { impl_->Tell(std::move(figures)); }
+registry::HttpLoad HttpFront::TakeLoad() { return impl_->TakeLoad(); }
 bool HttpFront::AwaitsFigures() const { return impl_->AwaitsFigures(); }
 void HttpFront::SetAccessPolicy(const HttpAccessPolicy& access) {
   impl_->SetAccessPolicy(access);

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "net/http/duration_histogram.h"
 #include "net/http/node_health.h"
+#include "registry/top/http_load.h"
 
 namespace raregistry::net {
 
@@ -55,6 +56,8 @@ class HttpFront {
   const std::string& address() const;
   // Passes the node's current figures to the front. Thread-safe.
   void Tell(NodeMetrics figures);
+  // Returns the requests since the last call. Thread-safe.
+  registry::HttpLoad TakeLoad();
   // Whether a request is waiting for a newer copy of the accounts.
   bool AwaitsFigures() const;
   void SetHosts(std::vector<std::string> hosts);  // see HttpFrontOptions

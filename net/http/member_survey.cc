@@ -21,7 +21,7 @@ MemberSurvey::MemberSurvey(EventLoop* loop, const NodeHealth* self,
                            std::shared_ptr<Gate> gate)
     : loop_(loop), self_(self), gate_(std::move(gate)) {}
 
-void MemberSurvey::Ask(const std::string& secret, Done done) {
+void MemberSurvey::Ask(const std::string& secret, bool top, Done done) {
   if (const auto refusal = self_->RefuseStatus(secret)) return done(*refusal);
   // The node's own certificate must not identify an anonymous caller.
   const std::string shown(secret.empty() ? raft::kStayAnonymous : secret);
@@ -30,7 +30,8 @@ void MemberSurvey::Ask(const std::string& secret, Done done) {
         registry::Error::kUnavailable,
         "too many different secrets are reading the cluster's status"));
   }
-  viewers_[shown].waiting.push_back(std::move(done));
+  Viewer& viewer = viewers_[shown];
+  (top ? viewer.top_next_round : viewer.waiting).push_back(std::move(done));
 }
 
 void MemberSurvey::SetGate(std::shared_ptr<Gate> gate) {
@@ -42,7 +43,7 @@ void MemberSurvey::SetGate(std::shared_ptr<Gate> gate) {
 
 raft::Time MemberSurvey::Viewer::NextDeadline() const {
   if (unanswered > 0) return raft::Time::Never();
-  return begun + (waiting.empty() ? kSurveyIdleMax : kSurveyAtMostEvery);
+  return begun + (idle() ? kSurveyIdleMax : kSurveyAtMostEvery);
 }
 
 raft::Time MemberSurvey::NextDeadline() const {
@@ -61,7 +62,7 @@ void MemberSurvey::Sweep() {
     Viewer& viewer = at->second;
     if (viewer.unanswered > 0) continue;
     const bool due = viewer.NextDeadline() <= Now();
-    if (!viewer.waiting.empty()) {
+    if (!viewer.idle()) {
       if (due) BeginRound(at->first, &viewer);
     } else if (due || crowded) {
       viewers_.erase(at);
@@ -71,6 +72,7 @@ void MemberSurvey::Sweep() {
 
 void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
   viewer->begun = Now();
+  viewer->top_this_round = std::exchange(viewer->top_next_round, {});
   // Only clients that worked are reused: the others may be backing off.
   auto reusable = std::exchange(viewer->clients, {});
   for (const MemberReport& report : std::exchange(viewer->reports, {})) {
@@ -85,7 +87,7 @@ void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
                                         gate_, [secret] { return secret; });
     }
     client->Start(
-        registry::StatusRequest{},
+        registry::StatusRequest{.top = !viewer->top_this_round.empty()},
         [this, viewer,
          index = viewer->reports.size()](const registry::CallResult& result) {
           OnResult(result, &viewer->reports[index]);
@@ -118,6 +120,11 @@ void MemberSurvey::EndRound(Viewer* viewer) {
   const registry::HttpResponse response =
       ClusterReport(self_->status().node, viewer->reports);
   for (const Done& done : std::exchange(viewer->waiting, {})) done(response);
+  if (viewer->top_this_round.empty()) return;
+  registry::JsonWriter json;
+  WriteTop(SummarizeTop(viewer->reports), &json);
+  const registry::HttpResponse top = registry::JsonResponse(&json);
+  for (const Done& done : std::exchange(viewer->top_this_round, {})) done(top);
 }
 
 }  // namespace raregistry::net

@@ -1,7 +1,7 @@
-// MemberSurvey serves /v1/cluster by asking every member for its status, which
-// needs no leader. Concurrent requests with the same secret share one survey
-// round, so the load on the members does not grow with the number of open
-// status pages. Different secrets share nothing.
+// MemberSurvey serves /v1/cluster and /v1/top by asking every member for its
+// status, which needs no leader. Concurrent requests with the same secret share
+// one survey round, so the load on the members does not grow with the number of
+// open status pages. Different secrets share nothing.
 #ifndef RAREGISTRY_NET_HTTP_MEMBER_SURVEY_H_
 #define RAREGISTRY_NET_HTTP_MEMBER_SURVEY_H_
 
@@ -27,7 +27,7 @@ class MemberSurvey {
                std::shared_ptr<Gate> gate);
 
   // Responds at once if `secret` does not permit reading the node's status.
-  void Ask(const std::string& secret, Done done);
+  void Ask(const std::string& secret, bool top, Done done);
   void SetGate(std::shared_ptr<Gate> gate);
 
   // Opens and closes clients. Call it between event-loop iterations.
@@ -40,10 +40,14 @@ class MemberSurvey {
   struct Viewer {
     std::map<std::string, std::unique_ptr<AsyncClient>> clients;  // by address
     std::vector<Done> waiting;
+    // These join no round in progress, which may predate a revoked permission.
+    std::vector<Done> top_next_round;
+    std::vector<Done> top_this_round;
     std::vector<MemberReport> reports;
     size_t unanswered = 0;
     raft::Time begun;
 
+    bool idle() const { return waiting.empty() && top_next_round.empty(); }
     raft::Time NextDeadline() const;
   };
 

@@ -1,5 +1,5 @@
-// The HELP text of each metric. docs/reference/metrics.md has the full
-// descriptions.
+// The HELP text of each metric that is not in registry/protocol/counters.h.
+// docs/reference/metrics.md has the full descriptions.
 #ifndef RAREGISTRY_NET_HTTP_METRIC_HELP_H_
 #define RAREGISTRY_NET_HTTP_METRIC_HELP_H_
 

@@ -35,6 +35,7 @@ std::string PageOfFullyConfiguredNode() {
   NodeMetrics figures{.turns = &times, .commits = &times};
   figures.status.node = {1, 1};
   figures.status.members.push_back({.node = {2, 1}});
+  figures.round_trips.emplace_back(raft::NodeId{2, 1}, raft::Millis(80));
   figures.messages["users"] = {.pending = 1};
   figures.listeners.emplace_back("client", ListenerFigures{});
   figures.tls.emplace_back("client", TlsFigures{.own_ends = 1});

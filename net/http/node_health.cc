@@ -14,6 +14,7 @@
 #include "net/http/metric_help.h"
 #include "net/tls/secrets.h"
 #include "raft/parts/quorum.h"
+#include "registry/protocol/counters.h"
 #include "registry/text/members.h"
 
 namespace raregistry::net {
@@ -34,15 +35,10 @@ registry::HttpResponse Text(int status, std::string body) {
           .body = std::move(body)};
 }
 
-uint64_t CounterOf(const StatusReply& status, std::string_view name) {
-  const auto found = std::ranges::find(
-      status.counters, name, &std::pair<std::string, uint64_t>::first);
-  return found == status.counters.end() ? 0 : found->second;
-}
-
 bool Reaches(const NodeMetrics& figures, raft::NodeId node) {
   return node == figures.status.node ||
-         (CounterOf(figures.status, "peer_reached." + ToString(node)) > 0 &&
+         (CounterValue(figures.status, counters::kPeerReached, ToString(node)) >
+              0 &&
           std::ranges::count(figures.silent_peers, node) == 0);
 }
 
@@ -63,6 +59,15 @@ class Exposition {
     absl::StrAppend(&text_, std::string(name));
     if (!labels.empty()) absl::StrAppend(&text_, "{", std::string(labels), "}");
     absl::StrAppend(&text_, " ", value, "\n");
+  }
+  void Add(const registry::CounterSpec& counter, const StatusReply& status) {
+    AddValue(counter, CounterValue(status, counter));
+  }
+  template <typename T>
+  void AddValue(const registry::CounterSpec& counter, T value,
+                std::string_view labels = "") {
+    Describe(counter.metric, counter.type, counter.help);
+    Add(counter.metric, counter.type, value, labels);
   }
   void AddTimes(const std::string& name, const DurationHistogram& times,
                 const std::string& label = "") {
@@ -87,12 +92,13 @@ class Exposition {
 
  private:
   // Writes the comments that precede the first series of a metric.
-  void Describe(std::string_view name, std::string_view type) {
+  void Describe(std::string_view name, std::string_view type,
+                std::string_view help = "") {
     if (name == last_) return;
     last_ = name;
-    absl::StrAppend(&text_, "# HELP ", last_, " ",
-                    std::string(MetricHelp(name)), "\n# TYPE ", last_, " ",
-                    std::string(type), "\n");
+    if (help.empty()) help = MetricHelp(name);
+    absl::StrAppend(&text_, "# HELP ", last_, " ", std::string(help),
+                    "\n# TYPE ", last_, " ", std::string(type), "\n");
   }
 
   std::string text_;
@@ -147,8 +153,9 @@ void AddMembers(const NodeMetrics& figures, bool running, Exposition* out) {
   for (const MemberStatus& member : status.members) {
     if (member.after != Standing::kVoter) continue;
     ++voters;
-    reached += running && Reaches(figures, member.node) &&
-               CounterOf(status, "stalled." + ToString(member.node)) == 0;
+    reached +=
+        running && Reaches(figures, member.node) &&
+        CounterValue(status, counters::kStalled, ToString(member.node)) == 0;
   }
   const auto majority =
       static_cast<int64_t>(raft::MajorityOf(static_cast<size_t>(voters)));
@@ -156,9 +163,9 @@ void AddMembers(const NodeMetrics& figures, bool running, Exposition* out) {
   out->Add("raregistry_voters_missing", "gauge", voters - reached);
   for (const MemberStatus& member : status.members) {
     if (member.node == status.node) continue;
-    out->Add("raregistry_peer_reached", "gauge",
-             static_cast<int>(running && Reaches(figures, member.node)),
-             absl::StrCat("peer=\"", ToString(member.node), "\""));
+    out->AddValue(counters::kPeerReached,
+                  static_cast<int>(running && Reaches(figures, member.node)),
+                  absl::StrCat("peer=\"", ToString(member.node), "\""));
   }
 }
 
@@ -184,16 +191,20 @@ void AddWork(const NodeMetrics& figures, Exposition* out) {
            static_cast<int>(figures.status.short_of_memory));
   out->Add("raregistry_state_bytes", "gauge", figures.state_bytes);
   out->Add("raregistry_state_limit_bytes", "gauge", figures.state_limit_bytes);
+  for (const auto& [peer, time] : figures.round_trips) {
+    out->Add("raregistry_peer_round_trip_seconds", "gauge",
+             SecondsText(static_cast<uint64_t>(time.value())),
+             absl::StrCat("peer=\"", ToString(peer), "\""));
+  }
   out->Add("raregistry_past_bytes", "gauge", figures.past_bytes);
   out->Add("raregistry_past_seconds", "gauge",
            static_cast<uint64_t>(figures.past_coverage.value() / 1'000'000));
-  out->Add("raregistry_forwarded_requests_total", "counter",
-           CounterOf(figures.status, "requests_forwarded"));
-  for (const char* name : {"records", "record_bytes", "records_full",
-                           "receipts", "receipt_bytes"}) {
-    out->Add(absl::StrCat("raregistry_", name), "gauge",
-             CounterOf(figures.status, name));
-  }
+  out->Add(counters::kRequestsForwarded, figures.status);
+  out->Add(counters::kRecords, figures.status);
+  out->Add(counters::kRecordBytes, figures.status);
+  out->Add(counters::kRecordsFull, figures.status);
+  out->Add(counters::kReceipts, figures.status);
+  out->Add(counters::kReceiptBytes, figures.status);
   for (const auto& [reason, count] :
        {std::pair{"no_secret", figures.denials.no_secret},
         std::pair{"wrong_secret", figures.denials.wrong_secret},
@@ -225,8 +236,10 @@ void AddMessages(const NodeMetrics& figures, Exposition* out) {
              SecondsText(static_cast<uint64_t>(totals.longest_wait.value())),
              registry::EscapedLabel("type", type));
   }
-  out->Add("raregistry_clock_skew_seconds", "gauge",
-           SecondsText(CounterOf(figures.status, "clock_skew_ms") * 1'000));
+  out->AddValue(
+      counters::kClockSkewMs,
+      SecondsText(CounterValue(figures.status, counters::kClockSkewMs) *
+                  1'000));
 }
 
 void AddTls(const NodeMetrics& figures, Exposition* out) {
@@ -273,12 +286,14 @@ void NodeHealth::Hear(NodeMetrics figures, raft::Time now) {
     leader_changes_ += leader_.valid() && leader != leader_;
     leader_ = leader;
   }
-  const auto count = [&figures](const char* name) {
-    return CounterOf(figures.status, name);
+  const auto count = [&figures](const registry::CounterSpec& counter) {
+    return CounterValue(figures.status, counter);
   };
-  const uint64_t received = count("commands") + count("reads");
-  const uint64_t others = count("commands_refused") + count("reads_failed") +
-                          count("outcome_unknown") + figures.open_requests;
+  const uint64_t received =
+      count(counters::kCommands) + count(counters::kReads);
+  const uint64_t others =
+      count(counters::kCommandsRefused) + count(counters::kReadsFailed) +
+      count(counters::kOutcomeUnknown) + figures.open_requests;
   // Keep-alives are among the others, but not among the received requests.
   succeeded_ = std::max(succeeded_, received - std::min(received, others));
   figures_ = std::move(figures);
@@ -325,11 +340,11 @@ registry::HttpResponse NodeHealth::Ready(raft::Time now) const {
   add(status.room == registry::Room::kNone,
       "disk_full: there is no disk space for the Raft log; the node will "
       "resume when you free some space");
-  add(CounterOf(status, "disk_stalled") > 0,
+  add(CounterValue(status, counters::kDiskStalled) > 0,
       "disk_stalled: a sync of the Raft log has taken more than 10 s");
-  add(CounterOf(status, "behind") > 0,
+  add(CounterValue(status, counters::kBehind) > 0,
       "behind: the node has not caught up, or is not a voter yet");
-  add(CounterOf(status, "states_disputed") > 0,
+  add(CounterValue(status, counters::kStatesDisputed) > 0,
       "states_differ: the members' copies of the state differ, and no copy is "
       "shared by a majority");
   return why.empty() ? Text(200, "ok\n") : Text(503, why);
@@ -341,7 +356,7 @@ std::optional<registry::HttpResponse> NodeHealth::RefuseStatus(
     return registry::ErrorResponse(registry::Error::kUnavailable,
                                    "starting: the member reads its log");
   }
-  if (CounterOf(figures_->status, "permissions_pending") > 0) {
+  if (CounterValue(figures_->status, counters::kPermissionsPending) > 0) {
     return registry::ErrorResponse(
         registry::Error::kUnavailable,
         "this node has not applied a change of accounts yet");
@@ -389,33 +404,28 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
     out.Add("raregistry_commit_index", "gauge", status.commit.value());
     out.Add("raregistry_applied_index", "gauge", status.applied.value());
     out.Add("raregistry_cluster_version", "gauge", status.version.value());
-    out.Add("raregistry_states_disputed", "gauge",
-            CounterOf(status, "states_disputed"));
+    out.Add(counters::kStatesDisputed, status);
     out.Add("raregistry_registrations", "gauge", status.registrations);
     out.Add("raregistry_sessions", "gauge", status.sessions);
-    out.Add("raregistry_watchers", "gauge", CounterOf(status, "watchers"));
+    out.Add(counters::kWatchers, status);
     out.Add("raregistry_disk_room", "gauge", 2 - static_cast<int>(status.room));
-    out.Add("raregistry_anonymous_requests_total", "counter",
-            CounterOf(status, "anonymous_requests"));
-    out.Add("raregistry_catch_ups_abandoned_total", "counter",
-            CounterOf(status, "catch_ups_abandoned"));
-    out.Add("raregistry_syncs_paced_total", "counter",
-            CounterOf(status, "syncs_paced"));
-    for (const char* name :
-         {"clients_overrun", "requests_queued", "requests_shed",
-          "snapshots_abandoned", "watches_refused"}) {
-      out.Add(absl::StrCat("raregistry_", name, "_total"), "counter",
-              CounterOf(status, name));
-    }
+    out.Add(counters::kAnonymousRequests, status);
+    out.Add(counters::kCatchUpsAbandoned, status);
+    out.Add(counters::kSyncsPaced, status);
+    out.Add(counters::kClientsOverrun, status);
+    out.Add(counters::kRequestsQueued, status);
+    out.Add(counters::kRequestsShed, status);
+    out.Add(counters::kSnapshotsAbandoned, status);
+    out.Add(counters::kWatchesRefused, status);
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);
     const auto binary = [&](const char* result, uint64_t count) {
       out.Add("raregistry_requests_total", "counter", count,
               absl::StrCat("surface=\"binary\",result=\"", result, "\""));
     };
     binary("ok", succeeded_);
-    binary("refused", CounterOf(status, "commands_refused"));
-    binary("unavailable", CounterOf(status, "reads_failed"));
-    binary("unknown", CounterOf(status, "outcome_unknown"));
+    binary("refused", CounterValue(status, counters::kCommandsRefused));
+    binary("unavailable", CounterValue(status, counters::kReadsFailed));
+    binary("unknown", CounterValue(status, counters::kOutcomeUnknown));
   }
   AddResults("raregistry_requests_total", "surface=\"http\",", responses_,
              &out);

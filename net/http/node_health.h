@@ -38,6 +38,8 @@ struct NodeMetrics {
   registry::StatusReply status;
   // Peers that do not respond, even if their connections are open.
   std::vector<raft::NodeId> silent_peers = {};
+  // Only a leader measures these.
+  std::vector<std::pair<raft::NodeId, raft::Duration>> round_trips = {};
   uint64_t registries = 0;
   uint64_t waiting = 0;        // waiters in the queues of names
   uint64_t open_requests = 0;  // counted as received, but without a result

@@ -12,16 +12,19 @@ void SecretChecks::SetAccounts(
   FinishConfirmed();
 }
 
-SecretStatus SecretChecks::StatusOf(const std::string& sha256) const {
+SecretStatus SecretChecks::StatusOf(const std::string& sha256,
+                                    std::string_view* account) const {
   if (sha256.empty()) return SecretStatus::kNone;
   if (!started()) return SecretStatus::kUnknown;
   // `anonymous` is always listed.
   if (accounts_ == nullptr || accounts_->size() == 1) {
     return SecretStatus::kIgnored;
   }
-  return accounts_->Find({.secret_sha256 = sha256}).has_value()
-             ? SecretStatus::kAccount
-             : SecretStatus::kUnknown;
+  const auto by = accounts_->Find({.secret_sha256 = sha256});
+  if (!by.has_value()) return SecretStatus::kUnknown;
+  const auto owner = accounts_->OwnerOf(*by);
+  if (account != nullptr && owner) *account = accounts_->at(*owner).name;
+  return SecretStatus::kAccount;
 }
 
 void SecretChecks::Confirm(registry::HttpRequestId request, std::string sha256,

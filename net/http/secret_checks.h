@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -54,8 +55,9 @@ class SecretChecks {
   // False until the node has read its log.
   bool started() const { return applied_.has_value(); }
   // Uses only the local copy, so it never returns kWrong. `sha256` is empty if
-  // there is no secret.
-  SecretStatus StatusOf(const std::string& sha256) const;
+  // there is no secret. With kAccount, it sets `account` to the name.
+  SecretStatus StatusOf(const std::string& sha256,
+                        std::string_view* account = nullptr) const;
 
   // Produces exactly one Result, after kSecretCheckTimeout at the latest.
   void Confirm(registry::HttpRequestId request, std::string sha256,

@@ -91,7 +91,8 @@ Core::Core(Settings settings)
         registry::ProgramOptions{
             .client = ClientOptionsOf(settings_, std::move(endpoints)),
             .actors = {.lease = raft::Millis(settings_.actor_lease_ms),
-                       .host_crashes_max = settings_.max_host_crashes}},
+                       .host_crashes_max = settings_.max_host_crashes,
+                       .reports = true}},
         ListenOf(settings_), tls,
         memory_ == nullptr ? SecretOf(settings_) : nullptr,
         [this](const Answer& what) { Report(what); });

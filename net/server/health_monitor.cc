@@ -4,6 +4,8 @@
 #include <chrono>
 #include <variant>
 
+#include "registry/protocol/counters.h"
+
 namespace raregistry::net {
 namespace {
 
@@ -115,11 +117,9 @@ bool HealthMonitor::Behind() const {
 }
 
 void HealthMonitor::AddTo(registry::StatusReply* status) const {
-  if (Behind()) status->counters.emplace_back("behind", 1);
-  if (MajorityHasStalled(node_->raft())) {
-    status->counters.emplace_back("majority_stalled", 1);
-  }
-  std::ranges::sort(status->counters);
+  AddCounter(status, counters::kBehind, Behind());
+  AddCounter(status, counters::kMajorityStalled,
+             MajorityHasStalled(node_->raft()));
 }
 
 std::vector<raft::NodeId> HealthMonitor::CheckSilentPeers(raft::Time now) {

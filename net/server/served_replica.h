@@ -27,6 +27,7 @@
 #include "net/server/trace_file.h"
 #include "net/server/wall_clock.h"
 #include "registry/replica/replica.h"
+#include "registry/top/node_meter.h"
 
 namespace raregistry::net {
 
@@ -40,6 +41,8 @@ class ServedReplica : public TurnHandler {
     past_ = past;
     health_ = std::make_unique<HealthMonitor>(&replica->node());
   }
+  // Starts the measurements for `registryctl top`. Call this after Serve.
+  void Measure(const TcpTransport* transport, const DurationHistogram* syncs);
   void StopListening() { listening_ = false; }
   void GuardPeers(TcpTransport* transport, const TlsSettings& settings,
                   const Log& log) {
@@ -64,16 +67,7 @@ class ServedReplica : public TurnHandler {
     on_ready_ = std::move(on_ready);
   }
   void SetConfigCurrent(bool current) { config_current_ = current; }
-  void AddHealthTo(registry::StatusReply* status) const {
-    health_->AddTo(status);
-    // A long turn delays the readings of the clocks, which then seem to differ.
-    std::erase_if(status->counters, [this](const auto& counter) {
-      return counter.first == "clock_skew_ms" &&
-             logger_->long_turns().Explain(
-                 raft::Millis(static_cast<int64_t>(counter.second)),
-                 turn_begun_);
-    });
-  }
+  void AddHealthTo(registry::StatusReply* status) const;
   void AddTimesTo(registry::ReadReply* reply) { health_->AddTimes(reply); }
   void Hear(const registry::Event& event, const registry::Effects& effects) {
     health_->OnEvent(event, turn_begun_);
@@ -145,6 +139,7 @@ class ServedReplica : public TurnHandler {
     // Flush now, because the last iterations matter most if the node is killed.
     if (trace_ != nullptr) trace_->Flush();
     const raft::Time now = Now();
+    top_->OnTurnEnd(now);
     logger_->Look(replica_, turn_begun_, now, health_->was_catching_up());
     if (front_ != nullptr) {
       meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
@@ -211,6 +206,7 @@ class ServedReplica : public TurnHandler {
            (told_pending_at_.has_value() &&
             state.applied() > *told_pending_at_);
   }
+  static bool PermissionsPending(const registry::StatusReply& status);
   void Tell() {
     told_at_ = Now();
     told_applied_ = replica_->node().state().applied();
@@ -239,11 +235,16 @@ class ServedReplica : public TurnHandler {
         .accounts = Accounts()};
     told_accounts_ = state.accounts_changed();
     told_pending_at_.reset();
-    for (const auto& [name, count] : figures.status.counters) {
-      if (name == "permissions_pending") told_pending_at_ = state.applied();
-    }
+    if (PermissionsPending(figures.status)) told_pending_at_ = state.applied();
     AddHealthTo(&figures.status);
     meter_.AddTo(&figures);
+    const raft::Raft& raft = replica_->node().raft();
+    for (const raft::Peer& peer : raft.peers()) {
+      if (const auto time = raft.RoundTripTo(peer)) {
+        figures.round_trips.emplace_back(peer.id, *time);
+      }
+    }
+    top_->Add(front_->TakeLoad());
     front_->Tell(std::move(figures));
   }
   // Copies the accounts without their sessions. There may be a million
@@ -278,6 +279,7 @@ class ServedReplica : public TurnHandler {
   HttpFront* front_ = nullptr;  // null: HTTP is off
   ArchiveThread* past_ = nullptr;
   MemberMeter meter_;
+  std::unique_ptr<registry::NodeMeter> top_;
   std::unique_ptr<HealthMonitor> health_;
   raft::Time turn_begun_;
   WallClock wall_clock_;

@@ -119,13 +119,12 @@ struct Server::Impl {
   std::unique_ptr<ArchiveThread> past;
   std::unique_ptr<Replica> replica;
   std::unique_ptr<ApplicantHost> enrollment;  // null: it has an identity
-  DurationHistogram syncs;                    // of the log, for `front`
+  DurationHistogram syncs;                    // of the log
   std::unique_ptr<DiskThread> disk;
   std::unique_ptr<HttpFront> front;
 
   bool stopping = false;
-  bool finishing_calls =
-      false;  // that `front` relays, which may need this node
+  bool finishing_calls = false;  // that `front` relays through this node
   bool has_served = false;
   absl::Status replaced;  // the error of HostVfs::CheckLog
 
@@ -267,7 +266,7 @@ absl::Status Server::Impl::Boot() {
       [this](uint64_t job, absl::Status status) {
         replica->OnDiskDone(job, std::move(status));
       },
-      front == nullptr ? nullptr : &syncs,
+      &syncs,
       DiskThread::Guard{
           [this] { return vfs.CheckLog(); },
           [this](absl::Status why) { replaced = std::move(why); }});
@@ -309,6 +308,7 @@ absl::Status Server::Impl::Boot() {
         recordings.Hear(event, effects);
       });
   served.Serve(replica.get(), &narrator, trace.get(), past.get());
+  served.Measure(&transport, &syncs);
   if (front != nullptr) served.ShowTo(front.get(), &gates);
   served.GuardPeers(&transport, gates->settings(), options.log);
   served.HideSecrets(&transport, options.replica.handshake);

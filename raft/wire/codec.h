@@ -58,6 +58,7 @@ struct Hello {
   std::string life;  // of a node inside a program; see registry/protocol/life.h
   ClientRole role = ClientRole::kUnstated;
   std::string full;  // to a refused client: the limit that the node has reached
+  std::string client_name = {};  // such as "program@machine"; unverified
   bool operator==(const Hello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, node, boot, address,
                     versions, introduction, for_members, memory, secret,

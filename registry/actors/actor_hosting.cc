@@ -64,7 +64,7 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
                       batches_.status(actor->id).has_object, env);
     return HurryStop(actor, env);
   }
-  const auto& [settings, load, condition, unused] = types_.at(host);
+  auto& [settings, load, condition, meter, unused] = types_.at(host);
   if (!condition.outranked() && !condition.MayServe()) {
     return env->Answer(ticket, CallOutcome::kRetry);
   }
@@ -79,6 +79,9 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
                        settings.max_active, ")");
   }
   if (!why.empty()) {
+    if (why.starts_with(kNoRoom) || !condition.HandsOver(key)) {
+      meter.NoteRefused({key, header.method}, why, *env);
+    }
     return env->Answer(ticket, CallOutcome::kFull, std::move(why));
   }
   // The hosts that have the method have refused the actor.
@@ -286,6 +289,13 @@ void ActorHosting::OnNameResponse(ClusterResponse* response, Env* env) {
   const HostedActor actor = Find(id);
   if (!actor) return;
   if (purpose == kRegister) {
+    if (const Error error = ErrorOf(result);
+        error != Error::kOk && error != Error::kAlreadyRegistered) {
+      for (size_t i = 0; i < actor->activators.size(); ++i) {
+        actor.type->meter.NoteRefused({actor->key}, CauseOf(result).detail,
+                                      *env);
+      }
+    }
     // In a full cluster, the names of idle actors would keep other actors from
     // being read or deleted.
     if (ErrorOf(result) == Error::kNoSpace) {

@@ -10,6 +10,7 @@
 //   Deliveries      durable messages
 //   HostCondition   the health of each host, and its reports
 //   HostLoad        the counts and times of each host
+//   HostMeter       its busiest and slowest keys, for `registryctl top`
 //
 // Guarantees for durable actors:
 //   - A response is sent after its batch is committed. For a batch of reads, a
@@ -69,6 +70,7 @@ class ActorHosting {
 
   const Activations& activations() const { return activations_; }
   const HostedType& type(ActorHostId host) const { return types_.at(host); }
+  HostMeter& meter(ActorHostId host) { return types_.at(host).meter; }
   // Whether a drain has reached all actors, and has destroyed their objects.
   bool HasStopped(ActorHostId host) const {
     return batches_.objects(host) == 0 && activations_.HasDrained(host);

@@ -327,6 +327,18 @@ raft::Time ActorRuntime::NextDeadline() const {
   return next;
 }
 
+std::vector<std::string> ActorRuntime::TakeReports(LinkId link) {
+  std::vector<std::string> reports;
+  for (const auto& [id, host] : parts_->hosts) {
+    if (host.entry.process() == Pid()) continue;
+    std::string report = parts_->hosting.meter(id).TakeReport(
+        host.settings.type, parts_->hosting.type(id).condition,
+        {link, host.entry.process().session}, parts_->env.now);
+    if (!report.empty()) reports.push_back(std::move(report));
+  }
+  return reports;
+}
+
 const ActorSessions& ActorRuntime::sessions() const {
   return parts_->env.sessions;
 }

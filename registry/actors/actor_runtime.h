@@ -117,6 +117,8 @@ class ActorRuntime {
   // Applies one event, and replaces *effects with what must happen next.
   void Step(ActorEvent&& event, ActorEffects* effects);
   raft::Time NextDeadline() const;
+  // Returns the hosts' reports that are due, to be sent on this open link.
+  std::vector<std::string> TakeReports(LinkId link);
 
   const ActorSessions& sessions() const;
   // Whether a host has not drained yet, and still has its lease.

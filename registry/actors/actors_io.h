@@ -78,6 +78,7 @@ struct ActorsOptions {
   // For simulations: lowers the constants that bound the actors of one step,
   // and the requests in flight.
   size_t batch_items = SIZE_MAX;
+  bool reports = false;  // hosts report their load for `registryctl top`
 };
 
 // ------------------------------------------------- events of the application

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -17,6 +19,14 @@ bool IsWellFormed(const ActorHeader& header) {
   return !header.method.empty() && header.method.size() <= kMethodBytesMax &&
          header.session != SessionId() && header.slot < kCallSlots &&
          header.sequence != Sequence();
+}
+
+std::string QueueLimitText(size_t queued, const ActorsOptions& options) {
+  return queued >= options.queue_max
+             ? absl::StrCat("an actor's queue is full (the limit is ",
+                            options.queue_max, " calls)")
+             : absl::StrCat("the host's queues are full (the limit is ",
+                            options.queued_bytes_max >> 20, " MiB)");
 }
 
 }  // namespace
@@ -58,6 +68,9 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
               queued_bytes_ + bytes > env->options.queued_bytes_max)) {
     NoteRefusal(actor, request);
     load.NoteRefused(method);
+    actor.type->meter.NoteRefused(
+        request.Metered(actor),
+        QueueLimitText(calls.queue.size(), env->options), *env);
     env->Answer(ticket, CallOutcome::kFull,
                 "too many calls wait for the actor");
   } else {
@@ -347,6 +360,16 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
   queued_bytes_ -= request->call.text->size() + kActorOverheadBytes;
   actor.type->load.NoteEnded(request->method, outcome,
                              env->now - request->arrived);
+  if (outcome == CallOutcome::kFull) {
+    actor.type->meter.NoteRefused(request->Metered(actor), text, *env);
+  } else if (outcome != CallOutcome::kNoProcess &&
+             outcome != CallOutcome::kRetry) {
+    const raft::Duration took = request->result.took;
+    const raft::Time without_wait =
+        request->arrived + took + actor.type->load.commit_time();
+    actor.type->meter.NoteRun(request->Metered(actor), took,
+                              env->now - without_wait, *env);
+  }
   env->Answer(request->ticket, outcome, std::move(text));
   const Request ended = std::move(*request);  // frees its payloads
   spare_.splice(spare_.begin(), *list, request);

@@ -87,6 +87,11 @@ class CallQueues {
     raft::Time LatestStart(const HostLoad& load, raft::Time now) const {
       return load.LatestStart(method, arrived, call.deadline, now);
     }
+    HostMeter::Call Metered(HostedActor actor) const {
+      const bool polls = ticket.connection == Env::kOwnConnection;
+      return {actor->key, call.method,
+              polls ? HostMeter::kSubscriptions : call.session};
+    }
   };
   using Requests = std::list<Request>;
   // The first refused request of a connection's newest refused round.

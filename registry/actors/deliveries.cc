@@ -471,12 +471,10 @@ void Deliveries::NoteResults(HostedActor actor, const Context& context) {
                    std::to_string(message.id.value()) +
                    ", which will be retried)";
     }
-    const size_t method = load.FindMethod(message.method);
-    load.NoteQueued(method);
-    load.NoteRun(method, noted);
-    load.NoteEnded(method,
-                   result.ok() ? CallOutcome::kReplied : CallOutcome::kRejected,
-                   latency);
+    load.NoteMessage(load.FindMethod(message.method), noted, latency);
+    actor.type->meter.NoteRun(
+        {actor->key, message.method, HostMeter::kMessages}, result.took,
+        /*waited=*/{}, context.env);
     actor.type->condition.ReportResult(actor->key, message.method, noted,
                                        &context.env);
   }

@@ -69,6 +69,12 @@ std::string HostCondition::WhyRefused(const ActorHeader& header,
   return "";
 }
 
+bool HostCondition::HandsOver(const std::string& key) const {
+  const auto found = declined_.find(key);
+  return !outranked_ && !stuck_ && found != declined_.end() &&
+         found->second.cause != Declined::Cause::kBroken;
+}
+
 // The host remembers the key, so that callers with library 1.3 move on too.
 void HostCondition::Decline(const std::string& key, Declined declined) {
   prune_at_ = std::min(prune_at_, declined.until);
@@ -128,6 +134,7 @@ void HostCondition::OnTick(bool busy, Env* env) {
   }
   if (inspect_at_ > env->now) return;
   inspect_at_ = raft::Time::Never();
+  if (!busy) hung_.clear();
   if (!busy && !stuck_) return;
   InspectSoon(*env);
   env->Emit(InspectHandlers{host_});
@@ -135,7 +142,7 @@ void HostCondition::OnTick(bool busy, Env* env) {
 
 void HostCondition::OnHandlersSeen(const std::vector<Handler>& handlers,
                                    bool has_free_thread, Env* env) {
-  bool hangs = false;
+  hung_.clear();
   bool progresses = has_free_thread;
   const auto reported = std::exchange(reported_hung_, {});
   for (const Handler& one : handlers) {
@@ -146,7 +153,7 @@ void HostCondition::OnHandlersSeen(const std::vector<Handler>& handlers,
       progresses |= !one.stopping;
       continue;
     }
-    hangs = true;
+    hung_.push_back(one);
     if (!one.started && method.empty()) NoteFailedStart(one.key, *env);
     const auto earlier = reported.find(activation);
     if ((earlier != reported.end() && earlier->second == since) ||
@@ -155,7 +162,7 @@ void HostCondition::OnHandlersSeen(const std::vector<Handler>& handlers,
       reported_hung_[activation] = since;
     }
   }
-  const bool was_stuck = std::exchange(stuck_, hangs && !progresses);
+  const bool was_stuck = std::exchange(stuck_, !hung_.empty() && !progresses);
   if (stuck_ && !was_stuck) {
     Report(ActorReport::Kind::kHost, "", "",
            "takes no new actors, because " + std::string(kHostStuck), env);

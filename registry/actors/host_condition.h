@@ -37,6 +37,7 @@ class HostCondition {
   void OnHostList(HostList list, const Pid& own);
   // Whether another host takes actors.
   bool has_peers() const { return !peers_.empty(); }
+  size_t peers() const { return peers_.size(); }
   bool PeerOffers(std::string_view method) const;
   // Whether another host takes messages, and lists the method if one is given.
   bool PeerDelivers(std::optional<std::string_view> method = {}) const;
@@ -46,6 +47,7 @@ class HostCondition {
   bool MayServe() const { return durable_ || (knows_peers_ && !outranked_); }
   bool stuck() const { return stuck_; }
   HostHealth health() const;
+  const std::vector<Handler>& hung() const { return hung_; }
 
   // Returns an empty string if the host may activate the actor.
   std::string WhyRefused(const ActorHeader& header, bool has_method,
@@ -53,6 +55,8 @@ class HostCondition {
   bool HasDeclined(const std::string& key) const {
     return declined_.contains(key);
   }
+  // Whether a healthy host is passing the key on to a more suitable one.
+  bool HandsOver(const std::string& key) const;
   void DeclineForMethod(const std::string& key, raft::Time now);
   // Leaves a key to a host that can run its messages. If this host is only
   // `busy`, it may take them itself later.
@@ -104,6 +108,7 @@ class HostCondition {
   bool outranked_ = false;
   bool stuck_ = false;
   raft::Time inspect_at_ = raft::Time::Never();
+  std::vector<Handler> hung_;  // at the last inspection
   // When each hung handler began, if it has been reported.
   std::map<ActivationId, raft::Time> reported_hung_;
   std::set<std::string> failed_starts_;  // keys, since the last good start

@@ -60,6 +60,15 @@ void HostLoad::NoteEnded(size_t method, CallOutcome outcome,
                      kActorLatencyBoundsUs.begin()];
 }
 
+void HostLoad::NoteMessage(size_t method, const ActorResult& result,
+                           raft::Duration latency) {
+  NoteQueued(method);
+  NoteRun(method, result);
+  NoteEnded(method,
+            result.ok() ? CallOutcome::kReplied : CallOutcome::kRejected,
+            latency);
+}
+
 raft::Time HostLoad::LatestStart(size_t method, raft::Time arrived,
                                  raft::Time deadline, raft::Time now) const {
   return times(method).LatestStart(arrived, deadline, now < overloaded_until_,

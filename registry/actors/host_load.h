@@ -32,6 +32,8 @@ class HostLoad {
   void NoteRun(size_t method, const ActorResult& result);
   // Follows every NoteQueued.
   void NoteEnded(size_t method, CallOutcome outcome, raft::Duration latency);
+  void NoteMessage(size_t method, const ActorResult& result,
+                   raft::Duration latency);
   void NoteCommit(raft::Duration took) { commits_.Add(took); }
   // Calls were late for lack of a thread.
   void NoteOverload(raft::Time until) { overloaded_until_ = until; }

@@ -11,6 +11,7 @@
 #include "registry/actors/activations.h"
 #include "registry/actors/host_condition.h"
 #include "registry/actors/host_load.h"
+#include "registry/actors/host_meter.h"
 
 namespace raregistry::registry {
 
@@ -35,6 +36,7 @@ struct HostedType {
   HostActors settings;
   HostLoad load;
   HostCondition condition;
+  HostMeter meter;
   // Counts the times that crashes had confined the type's messages to one host.
   uint64_t confinements_ended = 0;
 };

@@ -73,6 +73,8 @@ void ParkedPolls::Add(HostedActor actor, const CallTicket& ticket,
           WhyRefused(actor->id, key, ticket, header.poll->digest != 0, *env);
       !why.empty()) {
     load.NoteRefused(method);
+    actor.type->meter.NoteRefused(
+        {actor->key, key.first, HostMeter::kSubscriptions}, why, *env);
     RenewIfFull(actor->id, env->now);
     return env->Answer(ticket, CallOutcome::kFull, std::move(why));
   }

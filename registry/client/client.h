@@ -56,13 +56,15 @@ class Client {
   // sense (at least one endpoint, a nonce if a session is opened, ...).
   Client(ClientOptions options, raft::Time now);
 
-  // Applies one event and appends what must happen next, in order. The only
-  // mutator.
+  // Applies one event and appends what must happen next, in order.
   void Step(ClientEvent&& event, ClientEffects* effects);
   void Step(const ClientEvent& event, ClientEffects* effects);  // copies it
   // The two frequent events need not be moved into a variant first.
   void Step(StartCall&& event, ClientEffects* effects);
   void Step(ResponseReceived&& event, ClientEffects* effects);
+  // Sends a host's report and forgets it, so neither its response nor its loss
+  // affects anything. Requires a report_link().
+  void SendReport(std::string report, ClientEffects* effects);
 
   // When the host must Step(Tick) next at the latest.
   raft::Time NextDeadline() const;
@@ -105,6 +107,8 @@ class Client {
   }
   // The link of a program's lists and views.
   LinkId list_link() const { return lanes_[2].route.link(); }
+  // The link that SendReport would use; 0 while there is none.
+  LinkId report_link() const;
   // The last failure that was met, in the words of the failures' details; may
   // be empty.
   std::string trouble() const;

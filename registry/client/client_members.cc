@@ -1,6 +1,7 @@
 // Which cluster a client is with, and where its members are.
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "registry/client/client.h"
@@ -88,6 +89,20 @@ bool Client::AllAreForeign(LaneState* lane) {
     lane->route.OnAnswered();
   }
   return std::ranges::all_of(lane->route.addresses(), is_foreign);
+}
+
+// A host's watch of its peers keeps this lane dialing, also without a leader.
+LinkId Client::report_link() const {
+  const LaneState& lane = lanes_[static_cast<size_t>(Lane::kRead)];
+  return lane.route.Ready(now_) && !lane.leave.has_value() && !lane.stale
+             ? lane.route.link()
+             : LinkId();
+}
+
+void Client::SendReport(std::string report, ClientEffects* effects) {
+  effects->push_back(SendRequest{
+      report_link(),
+      {++last_request_, StatusRequest{.host_report = std::move(report)}}});
 }
 
 raft::Time Client::MembersDue() const {

@@ -78,6 +78,8 @@ struct ClientOptions {
   std::optional<raft::Duration> leader_check = {};
   // May use the connections that a full node keeps in reserve. Programs do not.
   bool is_operator = false;
+  // How `registryctl top` names this client. Empty: by its address.
+  std::string name = {};
 
   bool operator==(const ClientOptions&) const = default;
 };

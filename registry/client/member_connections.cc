@@ -33,6 +33,7 @@ MemberConnections::MemberConnections(const ClientOptions& options,
                                      Transport* transport, Happened happened)
     : boot_(options.seed),
       is_operator_(options.is_operator),
+      name_(TruncatedAtCharacter(options.name, kIdentityFieldBytesMax)),
       transport_(transport),
       happened_(std::move(happened)) {}
 
@@ -88,6 +89,10 @@ void MemberConnections::OnOpened(ConnectionId id) {
     hello.certificates.emplace_back(raft::kNoCertificateName);
   } else {
     hello.secret = *std::move(secret);
+  }
+  // A very long secret needs all of the frame.
+  if (hello.secret.size() <= raft::kHelloFrameBytesMax / 2) {
+    hello.client_name = name_;
   }
   std::string payload;
   raft::EncodeHello(hello, &payload);

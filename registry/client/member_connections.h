@@ -64,6 +64,7 @@ class MemberConnections {
 
   const uint64_t boot_;
   const bool is_operator_;
+  const std::string name_;
   Transport* const transport_;
   const Happened happened_;
   // The cluster of the first member that sent a hello. Endpoints of other

@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "registry/node/pending_permissions.h"
+#include "registry/protocol/counters.h"
 #include "registry/protocol/rules.h"
 
 namespace raregistry::registry {
@@ -375,27 +376,21 @@ NodeSizes Node::sizes() const {
           .links_waiting = links_.waiting()};
 }
 
-// These counters are omitted while they are zero, because traces of earlier
-// releases have digests of the status.
 void Node::AddNonzeroCounters(StatusReply* status) const {
-  const auto add = [status](std::string_view name, uint64_t value) {
-    if (value == 0) return;
-    status->counters.emplace_back(name, value);
-    std::ranges::sort(status->counters);
+  const auto add = [status](const CounterSpec& counter, uint64_t value) {
+    AddCounter(status, counter, value);
   };
-  add("catch_ups_abandoned", catch_up_log_.abandoned());
-  add("watches_refused", counters_.watches_refused);
-  add("snapshots_abandoned", counters_.snapshots_abandoned);
-  add("permissions_pending",
+  add(counters::kCatchUpsAbandoned, catch_up_log_.abandoned());
+  add(counters::kWatchesRefused, counters_.watches_refused);
+  add(counters::kSnapshotsAbandoned, counters_.snapshots_abandoned);
+  add(counters::kPermissionsPending,
       PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_) ? 1 : 0);
-  add("receipt_bytes", state_.records().receipt_bytes());
-  add("receipts", state_.records().receipt_count());
-  add("record_bytes", state_.records().record_bytes());
-  add("records", state_.records().record_count());
-  add("records_full", state_.records().record_count() > 0 &&
-                              memory_.RecordsAreFull(memory_use())
-                          ? 1
-                          : 0);
+  add(counters::kReceiptBytes, state_.records().receipt_bytes());
+  add(counters::kReceipts, state_.records().receipt_count());
+  add(counters::kRecordBytes, state_.records().record_bytes());
+  add(counters::kRecords, state_.records().record_count());
+  add(counters::kRecordsFull, state_.records().record_count() > 0 &&
+                                  memory_.RecordsAreFull(memory_use()));
   MessageTotals all;
   bool cautious = false;
   for (const auto& [type, totals] :
@@ -408,17 +403,19 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
                     state_.CreatedOf(type).value_or(Revision()), cluster_time(),
                     state_.version()) != nullptr;
   }
-  add("messages", all.pending);
-  add("messages_failing", all.failing);
-  add("messages_parked", all.parked);
-  if (!legacy_scheduling()) add("messages_sent_in_future", all.sent_in_future);
-  if (cautious) add("messages_cautious", 1);
-  if (clock_.skew() > kClockSkewTolerated) {
-    add("clock_skew_ms", clock_.skew().value() / 1'000);
+  add(counters::kMessages, all.pending);
+  add(counters::kMessagesFailing, all.failing);
+  add(counters::kMessagesParked, all.parked);
+  if (!legacy_scheduling()) {
+    add(counters::kMessagesSentInFuture, all.sent_in_future);
   }
-  add("disk_stalled", raft_.stall() == raft::Stall::kSyncOverdue ? 1 : 0);
+  if (cautious) add(counters::kMessagesCautious, 1);
+  if (clock_.skew() > kClockSkewTolerated) {
+    add(counters::kClockSkewMs, clock_.skew().value() / 1'000);
+  }
+  add(counters::kDiskStalled, raft_.stall() == raft::Stall::kSyncOverdue);
   for (const raft::NodeId member : raft_.StalledMembers()) {
-    add("stalled." + ToString(member), 1);
+    AddCounter(status, counters::kStalled, 1, ToString(member));
   }
 }
 
@@ -444,37 +441,38 @@ StatusReply Node::Status() const {
   status.members = StatusOf(raft_.members());
   status.version = state_.version();
   status.version_held = raft_.version_held();
-  status.counters = {
-      {"anonymous_requests", counters_.anonymous},
-      {"applied", counters_.applied},
-      {"commands", counters_.commands},
-      {"commands_refused", counters_.commands_refused},
-      {"commands_without_room", counters_.commands_without_room},
-      {"denied", counters_.denied},
-      {"expiries_refused", counters_.expiries_refused},
-      {"keep_alives", counters_.keep_alives},
-      {"leaderships", counters_.leaderships},
-      {"outcome_unknown", counters_.outcome_unknown},
-      {"proposals", counters_.proposals},
-      {"proposed", counters_.proposed},
-      {"read_rounds", counters_.read_rounds},
-      {"reads", counters_.reads},
-      {"reads_failed", counters_.reads_failed},
-      {"replies_forgotten", counters_.replies_forgotten},
-      {"sessions_back", counters_.sessions_back},
-      {"sessions_closed", counters_.sessions_closed},
-      {"sessions_expired", counters_.sessions_expired},
-      {"sessions_marked", counters_.sessions_marked},
-      {"snapshots_failed", counters_.snapshots_failed},
-      {"snapshots_installed", counters_.snapshots_installed},
-      {"snapshots_taken", counters_.snapshots_taken},
-      {"snapshots_unreadable", counters_.snapshots_unreadable},
-      {"states_disputed", states_disputed_ ? 1 : 0},
-      {"transfers", counters_.transfers},
-      {"watchers", watches_.size()},
-      {"watches", counters_.watches},
-      {"watches_woken", counters_.watches_woken},
+  const auto add = [&status](const CounterSpec& counter, uint64_t value) {
+    AddCounter(&status, counter, value);
   };
+  add(counters::kAnonymousRequests, counters_.anonymous);
+  add(counters::kApplied, counters_.applied);
+  add(counters::kCommands, counters_.commands);
+  add(counters::kCommandsRefused, counters_.commands_refused);
+  add(counters::kCommandsWithoutRoom, counters_.commands_without_room);
+  add(counters::kDenied, counters_.denied);
+  add(counters::kExpiriesRefused, counters_.expiries_refused);
+  add(counters::kKeepAlives, counters_.keep_alives);
+  add(counters::kLeaderships, counters_.leaderships);
+  add(counters::kOutcomeUnknown, counters_.outcome_unknown);
+  add(counters::kProposals, counters_.proposals);
+  add(counters::kProposed, counters_.proposed);
+  add(counters::kReadRounds, counters_.read_rounds);
+  add(counters::kReads, counters_.reads);
+  add(counters::kReadsFailed, counters_.reads_failed);
+  add(counters::kRepliesForgotten, counters_.replies_forgotten);
+  add(counters::kSessionsBack, counters_.sessions_back);
+  add(counters::kSessionsClosed, counters_.sessions_closed);
+  add(counters::kSessionsExpired, counters_.sessions_expired);
+  add(counters::kSessionsMarked, counters_.sessions_marked);
+  add(counters::kSnapshotsFailed, counters_.snapshots_failed);
+  add(counters::kSnapshotsInstalled, counters_.snapshots_installed);
+  add(counters::kSnapshotsTaken, counters_.snapshots_taken);
+  add(counters::kSnapshotsUnreadable, counters_.snapshots_unreadable);
+  add(counters::kStatesDisputed, states_disputed_ ? 1 : 0);
+  add(counters::kTransfers, counters_.transfers);
+  add(counters::kWatchers, watches_.size());
+  add(counters::kWatches, counters_.watches);
+  add(counters::kWatchesWoken, counters_.watches_woken);
   AddNonzeroCounters(&status);
   return status;
 }

@@ -154,6 +154,12 @@ class Node {
   bool states_disputed() const { return states_disputed_; }
   // Whether what comes over the connection is a sign of life of the session.
   bool MayRenew(ConnectionId connection, SessionId session) const;
+  bool Allows(ConnectionId connection, const Need& need) const {
+    return access_.Refusal(permissions(), connection, need).error == Error::kOk;
+  }
+  std::string AccountOf(ConnectionId connection) const {
+    return access_.AccountOf(state_, connection);
+  }
   // The least that a member has for the state, and its copy, as far as known.
   uint64_t least_memory() const { return memory_.least(); }
   // Proposals to end or mark sessions that the log had no room for, since the

@@ -191,14 +191,14 @@ class LargeProgramTest : public testing::Test {
   int rounds_ = 0;
   size_t sent_ = 0;              // requests of the program
   bool reads_overtake_ = false;  // as when commands wait for a disk
+  std::vector<SendRequest> requests_;
+  std::map<uint64_t, ResponseBody> responses_;
+  ProgramEffects told_;
 
  private:
   std::map<SessionId, Sequence> sequences_;
   std::vector<LinkId> dials_;
-  std::vector<SendRequest> requests_;
-  std::map<uint64_t, ResponseBody> responses_;
   std::map<uint64_t, LinkId> link_of_;
-  ProgramEffects told_;
 };
 
 TEST_F(LargeProgramTest, AHoldIsOneRequestAmongManyRegistries) {
@@ -436,6 +436,50 @@ TEST_F(LargeProgramTest, FinishedWaitsLeaveNoWatchAtTheNode) {
   Run(2);
   EXPECT_EQ(world_.node(0).watchers(), 0U);
   EXPECT_EQ(program_.client().unfinished_calls(), 0U);
+}
+
+class ReportingHostTest : public LargeProgramTest {
+ protected:
+  ReportingHostTest() {
+    ProgramOptions options = DistantOptions();
+    options.actors.reports = true;
+    program_ = Program(options, world_.now());
+    Do(HostActors{.host = ActorHostId(1), .type = "rooms", .durable = true});
+  }
+
+  // Removes the reports from the network, and returns their number.
+  size_t LoseReports(int rounds, bool has_leader) {
+    size_t reports = 0;
+    while (rounds-- > 0) {
+      if (!Told<Listen>().empty()) Do(Listening{"h:1"});
+      told_.clear();
+      reports += std::erase_if(requests_, [](const SendRequest& send) {
+        const auto* status = std::get_if<StatusRequest>(&send.request.body);
+        return status != nullptr && !status->host_report.empty();
+      });
+      if (!has_leader) {
+        for (const SendRequest& send : std::exchange(requests_, {})) {
+          responses_.emplace(send.request.id, Failure{Error::kUnavailable});
+        }
+      }
+      RoundTrip();
+      closed_links_ += Told<CloseLink>().size();
+    }
+    return reports;
+  }
+
+  size_t closed_links_ = 0;
+};
+
+TEST_F(ReportingHostTest, ALostReportIsNeitherRepeatedNorTakenForSilence) {
+  EXPECT_EQ(LoseReports(2 * kRoundsPerLease, /*has_leader=*/true), 1U);
+  EXPECT_EQ(closed_links_, 0U);
+}
+
+TEST_F(ReportingHostTest, ReportsContinueWithoutALeader) {
+  LoseReports(kRoundsPerLease, /*has_leader=*/true);
+  LoseReports(2 * kRoundsPerLease, /*has_leader=*/false);
+  EXPECT_GE(LoseReports(2 * kRoundsPerLease, /*has_leader=*/false), 3U);
 }
 
 }  // namespace

@@ -89,12 +89,14 @@ void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
   while (const StoreMessage* store = sends_.NextDue(now_)) {
     StartSend(*store, effects);
   }
+  SendReports(effects);
 }
 
 void Program::OnEvent(LinkOpened event, ProgramEffects* effects) {
   ToClient(event, effects);
   // This machine may have another address than before.
   if (listens_ && client_.session_link() == event.link) AskToListen(effects);
+  SendReports(effects);
 }
 void Program::OnEvent(LinkClosed event, ProgramEffects* effects) {
   ToClient(event, effects);

@@ -152,6 +152,7 @@ class Program {
   void UseActors(ProgramEffects* effects);
   void ToActors(ActorEvent&& event, ProgramEffects* effects);
   void SeeActorSessions(ProgramEffects* effects);
+  void SendReports(ProgramEffects* effects);
   size_t ActorObjects() const;
 
   // program.cc: routing between the parts.
@@ -199,6 +200,7 @@ class Program {
   PendingSends sends_;
   std::optional<ActorRuntime> actors_;
   ActorEffects actor_effects_;  // reused between steps
+  raft::Time reports_at_;       // the earliest time to look for due reports
   uint64_t last_question_ = 0;
 
   CallsEffects calls_effects_;    // reused between steps to avoid allocations

@@ -64,6 +64,20 @@ void Program::SeeActorSessions(ProgramEffects* effects) {
   }
 }
 
+// A report is made only when it can be sent, so none ever waits.
+void Program::SendReports(ProgramEffects* effects) {
+  if (now_ < reports_at_ || !options_.actors.reports || !actors_.has_value()) {
+    return;
+  }
+  const LinkId link = client_.report_link();
+  if (link == LinkId() || stage_ != Stage::kRuns) return;
+  reports_at_ = now_ + raft::Millis(10);  // A busy program has many ticks.
+  for (std::string& report : actors_->TakeReports(link)) {
+    client_.SendReport(std::move(report), &client_effects_);
+  }
+  OnClientEffects({}, effects);
+}
+
 size_t Program::ActorObjects() const {
   if (!actors_.has_value()) return 0;
   return actors_->objects(kVolatileSession) + actors_->objects(kHostSession);

@@ -27,6 +27,11 @@ void AddIdentities(const SessionIdentities& more, SessionIdentities* all) {
   }
 }
 
+std::string DisplayName(const ProgramIdentity& identity) {
+  const bool both = !identity.program.empty() && !identity.machine.empty();
+  return identity.program + (both ? "@" : "") + identity.machine;
+}
+
 std::string_view TruncatedAtCharacter(std::string_view text, size_t bytes_max) {
   if (text.size() <= bytes_max) return text;
   // A character has at most three continuation bytes.

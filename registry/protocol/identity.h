@@ -40,6 +40,11 @@ struct ProgramIdentity {
 
 inline const ProgramIdentity kNoIdentity;
 
+// Returns "program@machine", or the one field that is set.
+std::string DisplayName(const ProgramIdentity& identity);
+// The name of the clients through which a node serves HTTP requests.
+inline constexpr std::string_view kHttpFrontEndName = "HTTP front end";
+
 struct SessionIdentity {
   SessionId session;
   ProgramIdentity identity;

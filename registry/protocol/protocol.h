@@ -96,12 +96,20 @@ struct StatusRequest {
   static constexpr std::string_view kName = "StatusRequest";
   bool save_recording = false;
   std::optional<FetchRequest> fetch = std::nullopt;  // not with save_recording
+  // See registry/top/top.proto. The node's core ignores these two, so digests
+  // and checkpoints omit them, and traces of releases without them replay.
+  bool top = false;
+  std::string host_report = {};
   bool operator==(const StatusRequest&) const = default;
   template <typename F>
   void Fields(F&& f) const {
     // Unknown to release 1.0: traces hold digests of this.
     if (save_recording) f("save_recording", save_recording);
     if (fetch.has_value()) f("fetch", fetch);
+  }
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(save_recording, fetch);
   }
 };
 
@@ -290,6 +298,7 @@ struct StatusReply {
   std::vector<std::pair<std::string, uint64_t>> counters;
   std::optional<RecorderStatus> recorder;  // absent: it has none
   std::optional<FetchReply> fetched = std::nullopt;
+  std::string top = {};  // an encoded top::NodeReport; empty: no data
   bool operator==(const StatusReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {

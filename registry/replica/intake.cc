@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <variant>
 
+#include "registry/protocol/counters.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -83,8 +85,8 @@ void Intake::Drop(ConnectionId connection) {
 
 // Traces of earlier releases have digests of a status without these.
 void Intake::AddCounters(StatusReply* status) const {
-  if (queued_ > 0) status->counters.emplace_back("requests_queued", queued_);
-  if (refused_ > 0) status->counters.emplace_back("requests_shed", refused_);
+  AddCounter(status, counters::kRequestsQueued, queued_);
+  AddCounter(status, counters::kRequestsShed, refused_);
 }
 
 }  // namespace raregistry::registry

@@ -9,6 +9,7 @@
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/format/identity.h"
 #include "registry/node/kept_log.h"
+#include "registry/protocol/counters.h"
 #include "registry/replica/traced_limits.h"
 
 namespace raregistry::registry {
@@ -481,7 +482,7 @@ void Replica::StepNode(const Event& event) {
   trace_.Step(event, effects_);
   if (observer_) observer_(event, effects_);
   for (Effect& effect : effects_) {
-    Perform(&effect);
+    Perform(event, &effect);
     if (halted()) break;
   }
   effects_.clear();
@@ -491,17 +492,19 @@ void Replica::StepNode(const Event& event) {
   }
 }
 
-void Replica::Perform(Effect* effect) {
+void Replica::Perform(const Event& cause, Effect* effect) {
   std::visit(
       Overloaded{
           [this](raft::Persist& persist) { disk_.Append(std::move(persist)); },
           [this](raft::Send& send) { connections_.QueueToPeer(send); },
-          [this](Reply& reply) {
+          [&](Reply& reply) {
             if (auto* status = std::get_if<StatusReply>(&reply.response.body)) {
               AddCounters(status);
-              if (describe_host_) {
-                return connections_.QueueToClient(
-                    &reply, [&] { describe_host_(status); });
+              if (auto* meter = connections_.meter(); meter || describe_host_) {
+                return connections_.QueueToClient(&reply, [&] {
+                  if (describe_host_) describe_host_(status);
+                  if (meter) meter->AddTo(cause, status);
+                });
               }
             }
             auto* read = std::get_if<ReadReply>(&reply.response.body);
@@ -590,8 +593,7 @@ void Replica::AddCounters(StatusReply* status) const {
   connections_.AddCounters(status);
   disk_.AddCounters(status);
   intake_.AddCounters(status);
-  status->counters.emplace_back("turns", turns_);
-  std::sort(status->counters.begin(), status->counters.end());
+  AddCounter(status, counters::kTurns, turns_);
 }
 
 }  // namespace raregistry::registry

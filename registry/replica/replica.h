@@ -165,6 +165,8 @@ class Replica : public TransportHandler, private ReplicaCore {
   // before they are performed.
   using Observer = std::function<void(const Event&, const Effects&)>;
   void SetObserver(Observer observer) { observer_ = std::move(observer); }
+  // Call this before the first turn.
+  void SetMeter(ReplicaMeter* meter) { connections_.SetMeter(meter); }
 
   template <typename F>
   void EachField(F& f) {  // for checkpoints
@@ -190,7 +192,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   void Remembered() override;
   void StepNode(const Event& event);
   void Found();
-  void Perform(Effect* effect);
+  void Perform(const Event& cause, Effect* effect);
   void EndTurn();
   bool CanBeSaved() const;
   void SaveCheckpoint(size_t bytes_max);

@@ -6,6 +6,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "registry/protocol/counters.h"
 
 namespace raregistry::registry {
 namespace {
@@ -89,34 +90,29 @@ void ReplicaConnections::Halt() {
 
 void ReplicaConnections::AddCounters(StatusReply* status) const {
   for (MemberStatus& member : status->members) member = Locate(member);
-  auto& counters = status->counters;
   for (int i = 1; i < raft::kFrameErrors; ++i) {
-    counters.emplace_back(
-        "frames_refused." +
-            std::string(ToString(static_cast<raft::FrameError>(i))),
-        counters_.frames_refused[i]);
+    AddCounter(status, counters::kFramesRefused, counters_.frames_refused[i],
+               ToString(static_cast<raft::FrameError>(i)));
   }
-  counters.emplace_back("clients_accepted", counters_.clients_accepted);
-  counters.emplace_back("clients_overrun", counters_.clients_overrun);
-  counters.emplace_back("frames_in", counters_.frames_in);
-  counters.emplace_back("frames_out", counters_.frames_out);
-  counters.emplace_back("handshakes_timed_out", counters_.handshakes_timed_out);
-  counters.emplace_back("peer_connects", counters_.peer_connects);
-  counters.emplace_back("peer_dials", counters_.peer_dials);
-  counters.emplace_back("peer_messages_dropped",
-                        counters_.peer_messages_dropped);
-  counters.emplace_back("peer_messages_withheld",
-                        counters_.peer_messages_withheld);
-  counters.emplace_back("peer_queues_full", counters_.peer_queues_full);
-  if (counters_.clients_refused > 0) {
-    counters.emplace_back("clients_refused", counters_.clients_refused);
-  }
-  if (counters_.requests_forwarded > 0) {
-    counters.emplace_back("requests_forwarded", counters_.requests_forwarded);
-  }
+  AddCounter(status, counters::kClientsAccepted, counters_.clients_accepted);
+  AddCounter(status, counters::kClientsOverrun, counters_.clients_overrun);
+  AddCounter(status, counters::kFramesIn, counters_.frames_in);
+  AddCounter(status, counters::kFramesOut, counters_.frames_out);
+  AddCounter(status, counters::kHandshakesTimedOut,
+             counters_.handshakes_timed_out);
+  AddCounter(status, counters::kPeerConnects, counters_.peer_connects);
+  AddCounter(status, counters::kPeerDials, counters_.peer_dials);
+  AddCounter(status, counters::kPeerMessagesDropped,
+             counters_.peer_messages_dropped);
+  AddCounter(status, counters::kPeerMessagesWithheld,
+             counters_.peer_messages_withheld);
+  AddCounter(status, counters::kPeerQueuesFull, counters_.peer_queues_full);
+  AddCounter(status, counters::kClientsRefused, counters_.clients_refused);
+  AddCounter(status, counters::kRequestsForwarded,
+             counters_.requests_forwarded);
   for (const auto& [node, peer] : peers_) {
     if (peer.guest) continue;
-    counters.emplace_back("peer_reached." + ToString(node), peer.ready);
+    AddCounter(status, counters::kPeerReached, peer.ready, ToString(node));
   }
 }
 
@@ -261,6 +257,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
     clients_ -= greeted ? 1 : 0;
     output_.OnClosed(id);
     holders_.OnClosed(id);
+    if (meter_) meter_->OnClosed(id);
     StopForwarding(id);
     if (greeted) replica_->Step(ClientClosed{id, ended});
   } else if (peer == nullptr) {
@@ -363,6 +360,7 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
   connection->greeted = true;
   connection->versions = hello.versions;
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
+  if (meter_ && from_client) meter_->OnConnected(id, hello.client_name);
   if (!hello.secret_sha256.empty() || !hello.certificates.empty()) {
     connection->caller = {std::move(hello.secret_sha256),
                           std::move(hello.certificates)};

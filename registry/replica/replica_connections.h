@@ -43,6 +43,7 @@
 #include "registry/replica/peer_process.h"
 #include "registry/replica/replica_core.h"
 #include "registry/replica/replica_founding.h"
+#include "registry/replica/replica_meter.h"
 #include "registry/replica/replica_options.h"
 
 namespace raregistry::registry {
@@ -85,6 +86,9 @@ class ReplicaConnections {
                      raft::NodeId self, Transport* transport,
                      TraceWriter* trace, ReplicaFounding* founding,
                      ReplicaCore* replica);
+
+  void SetMeter(ReplicaMeter* meter) { meter_ = meter; }
+  ReplicaMeter* meter() const { return meter_; }  // may be null
 
   // --- Events from the transport; see TransportHandler.
   void OnAccepted(ConnectionId connection, Listener listener);
@@ -358,6 +362,7 @@ class ReplicaConnections {
   TraceWriter* const trace_;
   ReplicaFounding* const founding_;
   ReplicaCore* const replica_;
+  ReplicaMeter* meter_ = nullptr;
 
   std::map<raft::NodeId, Peer> peers_;  // connections_ point at them
   std::map<ConnectionId, Connection> connections_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/protocol/counters.h"
 
 namespace raregistry::registry {
 namespace {
@@ -79,21 +80,18 @@ void ReplicaDisk::Halt() {
 }
 
 void ReplicaDisk::AddCounters(StatusReply* status) const {
-  auto& counters = status->counters;
-  counters.emplace_back("bulk_dropped", counters_.bulk_dropped);
-  counters.emplace_back("bulk_jobs", counters_.bulk_jobs);
-  counters.emplace_back("log_releases", counters_.log_releases);
-  counters.emplace_back("log_releases_failed", counters_.log_releases_failed);
-  counters.emplace_back("versions_raised", counters_.versions_raised);
-  counters.emplace_back("room_tries", counters_.room_tries);
-  counters.emplace_back("appends_put_off", counters_.appends_put_off);
-  counters.emplace_back("syncs", counters_.syncs);
-  // Traces of earlier releases have digests of a status without it.
-  if (counters_.syncs_paced > 0) {
-    counters.emplace_back("syncs_paced", counters_.syncs_paced);
-  }
-  counters.emplace_back("wal_entries", counters_.wal_entries);
-  counters.emplace_back("wal_records", counters_.wal_records);
+  AddCounter(status, counters::kBulkDropped, counters_.bulk_dropped);
+  AddCounter(status, counters::kBulkJobs, counters_.bulk_jobs);
+  AddCounter(status, counters::kLogReleases, counters_.log_releases);
+  AddCounter(status, counters::kLogReleasesFailed,
+             counters_.log_releases_failed);
+  AddCounter(status, counters::kVersionsRaised, counters_.versions_raised);
+  AddCounter(status, counters::kRoomTries, counters_.room_tries);
+  AddCounter(status, counters::kAppendsPutOff, counters_.appends_put_off);
+  AddCounter(status, counters::kSyncs, counters_.syncs);
+  AddCounter(status, counters::kSyncsPaced, counters_.syncs_paced);
+  AddCounter(status, counters::kWalEntries, counters_.wal_entries);
+  AddCounter(status, counters::kWalRecords, counters_.wal_records);
 }
 
 // Group commit: one job at a time, and what queued up behind it is the next

@@ -162,6 +162,7 @@ void ReplicaConnections::OnRemoteClient(const Peer& peer, Forwarded message) {
         ForwardedConnection(peer.node.slot, ++counters_.remote_clients);
     tunnel.remote.emplace(message.client, id);
     remote_clients_.emplace(id, RemoteClient{peer.node, message.client});
+    if (meter_) meter_->OnConnected(id, "");
     if (message.caller != Caller()) {
       replica_->Step(ClientKnown{id, std::move(message.caller)});
     }
@@ -171,6 +172,7 @@ void ReplicaConnections::OnRemoteClient(const Peer& peer, Forwarded message) {
   if (message.kind == Forwarded::Kind::kRequest && open && !peer.guest &&
       DecodeClientRequest(message.payload, &received.request)) {
     received.connection = known->second;
+    if (meter_) meter_->OnRequest(&received);
     return replica_->Step(std::move(received));
   }
   if (message.kind != Forwarded::Kind::kClose) {
@@ -187,6 +189,7 @@ void ReplicaConnections::OnRemoteClient(const Peer& peer, Forwarded message) {
 // This is never an orderly end, which would count as the client's death.
 void ReplicaConnections::CloseRemoteClient(ConnectionId id) {
   remote_clients_.erase(id);
+  if (meter_) meter_->OnClosed(id);
   replica_->Step(ClientClosed{id, /*ended=*/false});
 }
 

@@ -168,9 +168,11 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
     auto& received = std::get<ClientReceived>(event);
     received.connection = id;
     if (!DecodeClientRequest(frame.payload, &received.request)) {
-      Refuse(id, raft::FrameError::kUndecodable);
-    } else if (received.request.forward_term == raft::Term() ||
-               !Forward(id, received.request, frame.payload)) {
+      return Refuse(id, raft::FrameError::kUndecodable);
+    }
+    if (meter_) meter_->OnRequest(&received);
+    if (received.request.forward_term == raft::Term() ||
+        !Forward(id, received.request, frame.payload)) {
       holders_.OnRequest(received,
                          replica_->consensus().role() == raft::Role::kLeader);
       replica_->Step(event);
@@ -337,6 +339,8 @@ void ReplicaConnections::QueueToFounders(const raft::FounderSays& says) {
 }
 
 void ReplicaConnections::QueueToClient(Reply* reply, size_t host_bytes) {
+  const auto* failure = std::get_if<Failure>(&reply->response.body);
+  if (failure && meter_) meter_->OnFailure(*failure);
   AddDirections(&reply->response);
   if (IsForwarded(reply->connection)) {
     return QueueToRemoteClient(reply, host_bytes);

@@ -98,6 +98,19 @@ bool RecordStore::HasRecords(Revision type) const {
   return first != records_.end() && std::get<Revision>(first->first) == type;
 }
 
+uint64_t RecordStore::RecordBytesOf(Revision type) const {
+  const auto found = bytes_by_type_.find(type);
+  return found == bytes_by_type_.end() ? 0 : found->second;
+}
+
+void RecordStore::CountBytes(const RecordKey& key, int64_t growth) {
+  if (growth == 0) return;
+  record_bytes_ += growth;
+  const auto sum = bytes_by_type_.try_emplace(std::get<Revision>(key)).first;
+  sum->second += growth;
+  if (sum->second == 0) bytes_by_type_.erase(sum);
+}
+
 int64_t RecordStore::RecordGrowth(Revision type, const SaveRecord& save) const {
   if (!save.value.has_value()) return 0;
   const StoredRecord* const old = FindRecord(type, save.key);
@@ -118,10 +131,10 @@ bool RecordStore::PutRecord(RecordKey key, StoredRecord record,
       update.cut->CopyRecord(entry->first, entry->second);
     }
     update.digest -= entry->second.digest;
-    record_bytes_ -= SavedBytes(name, entry->second.value);
   }
   update.digest += record.digest;
-  record_bytes_ += SavedBytes(name, record.value);
+  const int64_t before = added ? 0 : SavedBytes(name, entry->second.value);
+  CountBytes(entry->first, SavedBytes(name, record.value) - before);
   // Assigning a short value would keep the buffer of a long one.
   std::swap(entry->second, record);
   return !added;
@@ -149,7 +162,7 @@ bool RecordStore::PatchInPlace(const RecordKey& key, StoredRecord* record,
   if (!overwrites.has_value()) return false;
   if (update.cut != nullptr) update.cut->CopyRecord(key, *record);
   if (const size_t size = PatchedSize(patch); size != record->value.size()) {
-    record_bytes_ += size - record->value.size();
+    CountBytes(key, static_cast<int64_t>(size) - std::ssize(record->value));
     update.work += WorkOf(0, size);
     ResizePatched(size, record);
   }
@@ -171,7 +184,7 @@ bool RecordStore::DeleteRecord(const RecordKey& key,
   if (entry == records_.end()) return false;
   if (update.cut != nullptr) update.cut->CopyRecord(key, entry->second);
   update.digest -= entry->second.digest;
-  record_bytes_ -= SavedBytes(std::get<std::string>(key), entry->second.value);
+  CountBytes(key, -SavedBytes(std::get<std::string>(key), entry->second.value));
   records_.erase(entry);
   return true;
 }

@@ -65,11 +65,13 @@ class RecordStore {
   uint64_t record_count() const { return records_.size(); }
   uint64_t receipt_count() const { return receipt_count_; }  // of open sessions
   uint64_t record_bytes() const { return record_bytes_; }
+  uint64_t RecordBytesOf(Revision type) const;
   uint64_t receipt_bytes() const { return receipt_bytes_; }
   StateDigest RecomputeDigest(
       const std::function<bool(SessionId)>& is_open) const;
 
  private:
+  void CountBytes(const RecordKey& key, int64_t growth);
   bool PatchInPlace(const RecordKey& key, StoredRecord* record,
                     std::string_view patch, const StateUpdate& update);
 
@@ -78,6 +80,7 @@ class RecordStore {
   std::map<SessionId, ReceiptTotals> totals_;
   uint64_t receipt_count_ = 0;
   uint64_t record_bytes_ = 0;
+  std::map<Revision, uint64_t> bytes_by_type_;  // without zeros
   uint64_t receipt_bytes_ = 0;
 };
 

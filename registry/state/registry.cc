@@ -24,6 +24,7 @@ Registry::Registry(const Registry& other)
       registrations_(other.registrations_),
       unfreed_(other.unfreed_),
       largest_(other.largest_),
+      bytes_(other.bytes_),
       queues_(other.queues_),
       metadata_(other.metadata_),
       dropped_(other.dropped_) {
@@ -65,6 +66,7 @@ Record* Registry::Restore(std::string_view key,
 }
 
 Record::Owned Registry::Remove(Record* record) {
+  bytes_ -= record->size();
   records_.Erase(record);
   --registrations_;
   return Record::Owned(record);

@@ -74,7 +74,10 @@ class Registry {
 
   // No record is larger. Not part of the replicated state.
   size_t largest() const { return largest_; }
-  void NoteSize(const Record& record) {
+  // The sum of the records' sizes. Not part of the replicated state either.
+  uint64_t bytes() const { return bytes_; }
+  void NoteSize(const Record& record, size_t size_before = 0) {
+    bytes_ += record.size() - size_before;
     largest_ = std::max(largest_, record.size());
   }
 
@@ -130,6 +133,7 @@ class Registry {
   uint64_t registrations_ = 0;
   uint64_t unfreed_ = 0;
   size_t largest_ = 0;
+  uint64_t bytes_ = 0;
   RadixTree<Record> records_;
   absl::btree_map<std::string, Places, std::less<>> queues_;
   Metadata metadata_;

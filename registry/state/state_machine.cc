@@ -447,10 +447,10 @@ void StateMachine::ChangeValue(Record* record, const Value& value,
   if (cut_) CutRegistration(*record);
   const StateDigest share_before = DigestOf(*record);
   const Value before = ToValue(record->value());
-  registration_bytes_ -= record->size();
+  const size_t size_before = record->size();
   record->SetValue(ViewOf(value), modified);
-  registration_bytes_ += record->size();
-  registries_.at(record->registry()).NoteSize(*record);
+  registration_bytes_ += record->size() - size_before;
+  registries_.at(record->registry()).NoteSize(*record, size_before);
   const StateDigest share = DigestOf(*record);
   sessions_.at(record->pid().session).ChangeShare(share_before, share);
   Tell(*record, ViewOf(before), Reason::kNone);

@@ -273,6 +273,14 @@ class StateMachine : private StateTables {
            (legacy_scheduling() ? 0 : text_bytes_);
   }
   uint64_t text_bytes() const { return text_bytes_; }
+  // The share of memory() that a registry's names have.
+  static uint64_t MemoryOfNames(const Registry& registry) {
+    return registry.bytes() + kRecordIndexBytes * registry.registrations();
+  }
+  // Includes the dropped registries that are still in memory.
+  const absl::btree_map<Revision, Registry>& registries() const {
+    return registries_;
+  }
 
  private:
   // Measured, beside the records themselves: a registration in the tree of its

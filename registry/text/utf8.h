@@ -10,6 +10,10 @@ namespace raregistry::registry {
 // As RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF.
 bool IsValidUtf8(std::string_view text);
 
+// Writes invalid UTF-8, and characters that control a terminal or the direction
+// of text, as \xNN.
+std::string EscapedForDisplay(std::string_view text);
+
 // `name="value"`, for a metric. One byte of invalid UTF-8 would make Prometheus
 // reject the whole page. Nodes and hosts both use it, so their series join.
 std::string EscapedLabel(const char* name, std::string_view value);

@@ -44,6 +44,10 @@ void ToWire(const KeepAliveRequest& in, wire::ClientRequest* out) {
 }
 void ToWire(const StatusRequest& in, wire::ClientRequest* out) {
   out->mutable_status()->set_save_recording(in.save_recording);
+  out->mutable_status()->set_top(in.top);
+  if (!in.host_report.empty()) {
+    out->mutable_status()->set_host_report(in.host_report);
+  }
   if (in.fetch) ToWire(*in.fetch, out->mutable_status()->mutable_fetch());
 }
 
@@ -255,6 +259,7 @@ void ToWire(const StatusReply& in, wire::ClientResponse* out) {
     counter->set_name(name);
     counter->set_value(value);
   }
+  if (!in.top.empty()) status->set_top(in.top);
   if (in.fetched) ToWire(*in.fetched, status->mutable_fetched());
   if (in.recorder.has_value()) {
     ToWire(*in.recorder, status->mutable_recorder());
@@ -348,6 +353,7 @@ bool FromWire(wire::StatusReply* in, StatusReply* out) {
   out->room = static_cast<Room>(in->room());
   out->short_of_memory = in->short_of_memory();
   if (in->has_recorder()) out->recorder = registry::FromWire(in->recorder());
+  out->top = in->top();
   if (in->has_fetched()) out->fetched = registry::FromWire(in->fetched());
   out->cluster = raft::ClusterId(in->cluster());
   out->role = static_cast<raft::Role>(in->role());
@@ -419,6 +425,8 @@ bool GeneratedDecode(std::string_view bytes, ClientRequest* request) {
     case wire::ClientRequest::kStatus: {
       auto& status = request->body.emplace<StatusRequest>();
       status.save_recording = in.status().save_recording();
+      status.top = in.status().top();
+      status.host_report = in.status().host_report();
       if (!in.status().has_fetch()) return true;
       // The audit log has only one action for each request.
       return !status.save_recording &&

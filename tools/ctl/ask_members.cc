@@ -37,7 +37,9 @@ std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
 FoundMembers FindMembers(
     const std::vector<std::string>& endpoints, raft::Duration timeout,
     const std::function<void(const std::string& node,
-                             const std::string& endpoint)>& on_member) {
+                             const std::string& endpoint)>& on_member,
+    const registry::StatusRequest& request,
+    const std::function<bool()>& cancel) {
   net::EventLoop loop;
   std::vector<Answer> arrived;
   size_t open = 0;
@@ -48,7 +50,7 @@ FoundMembers FindMembers(
     if (!added) return;
     ++open;
     client->second.Start(
-        registry::StatusRequest(),
+        request,
         [&arrived, endpoint](const registry::CallResult& result) {
           arrived.push_back({endpoint, result});
         },
@@ -60,7 +62,8 @@ FoundMembers FindMembers(
   std::set<std::string> awaited(endpoints.begin(), endpoints.end());
   std::optional<raft::ClusterId> cluster;
   while (open > 0 && !(awaited.empty() && found.silent.empty())) {
-    loop.RunUntil([&arrived] { return !arrived.empty(); });
+    loop.Turn(net::Now() + raft::Millis(50));
+    if (cancel && cancel()) break;
     for (const Answer& answer : std::exchange(arrived, {})) {
       --open;
       const bool given = awaited.erase(answer.endpoint) > 0;
@@ -69,6 +72,7 @@ FoundMembers FindMembers(
       // From this machine, a listed address may lead to another cluster.
       if (status == nullptr || (!given && status->cluster != cluster)) continue;
       cluster = status->cluster;
+      found.statuses.push_back(*status);
       const std::string node = ToString(status->node);
       if (responded.insert(node).second) on_member(node, answer.endpoint);
       found.silent.erase(node);

@@ -33,14 +33,18 @@ struct FoundMembers {
   // The client address of each member that is listed but sent no status.
   std::map<std::string, std::string> silent;
   std::vector<Answer> failures;
+  std::vector<registry::StatusReply> statuses;
 };
 
 // Asks the endpoints, and the members that they list, for their status. Calls
 // `on_member` as soon as a member responds, so a frozen member delays no other.
+// Calls `cancel` at least every 50 ms, and stops as soon as it returns true.
 FoundMembers FindMembers(
     const std::vector<std::string>& endpoints, raft::Duration timeout,
     const std::function<void(const std::string& node,
-                             const std::string& endpoint)>& on_member);
+                             const std::string& endpoint)>& on_member,
+    const registry::StatusRequest& request = {},
+    const std::function<bool()>& cancel = nullptr);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -1,5 +1,7 @@
 #include "tools/ctl/backup_choice.h"
 
+#include "registry/protocol/counters.h"
+
 namespace raregistry::tools::registryctl {
 namespace {
 
@@ -10,7 +12,7 @@ bool PredatesBackups(const BackupCandidate& candidate) {
   constexpr raft::Version kVersionOfBackups{3};
   return candidate.status.has_value() &&
          candidate.status->version < kVersionOfBackups &&
-         !CounterOf(*candidate.status, "denied").has_value();
+         !FindCounter(*candidate.status, counters::kDenied).has_value();
 }
 
 // Requires that each candidate has failed or is too old.
@@ -49,14 +51,6 @@ BackupChoice ChooseBackupNode(const std::vector<BackupCandidate>& candidates,
   }
   if (any_silent) return {};
   return {.failure = WhyNoBackup(candidates)};
-}
-
-std::optional<uint64_t> CounterOf(const registry::StatusReply& status,
-                                  std::string_view name) {
-  for (const auto& [counter, value] : status.counters) {
-    if (counter == name) return value;
-  }
-  return std::nullopt;
 }
 
 }  // namespace raregistry::tools::registryctl

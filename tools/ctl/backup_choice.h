@@ -3,10 +3,8 @@
 #define RAREGISTRY_TOOLS_CTL_BACKUP_CHOICE_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "registry/protocol/protocol.h"
@@ -34,10 +32,6 @@ struct BackupChoice {
 // passed over only if `skip_silent` is set.
 BackupChoice ChooseBackupNode(const std::vector<BackupCandidate>& candidates,
                               bool skip_silent);
-
-// The value of one of the node's counters, if the node has it.
-std::optional<uint64_t> CounterOf(const registry::StatusReply& status,
-                                  std::string_view name);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "net/runtime/event_loop.h"
+#include "registry/protocol/counters.h"
 #include "tools/ctl/backup_choice.h"
 
 namespace raregistry::tools::registryctl {
@@ -115,16 +116,16 @@ CallResult AwaitSnapshot(net::BlockingClient* client,
     const CallResult result = client->Call(registry::StatusRequest{}, left);
     if (HasResult(snapshot)) break;
     const auto* status = std::get_if<registry::StatusReply>(&result);
-    const auto changed = [&](std::string_view name) {
+    const auto changed = [&](const registry::CounterSpec& counter) {
       return status != nullptr &&
-             CounterOf(*status, name) != CounterOf(last, name);
+             FindCounter(*status, counter) != FindCounter(last, counter);
     };
     // The client would repeat the request for as long as the disk is full.
-    if (changed("snapshots_failed")) {
+    if (changed(counters::kSnapshotsFailed)) {
       return Failure{.error = Error::kUnavailable,
                      .detail = "the node could not write a snapshot"};
     }
-    if (changed("bulk_jobs") || Invocation::StoodStill(asked, left)) {
+    if (changed(counters::kBulkJobs) || Invocation::StoodStill(asked, left)) {
       deadline = net::Now() + timeout;
     }
     if (status != nullptr) last = *status;

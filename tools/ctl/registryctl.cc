@@ -390,6 +390,11 @@ The exit code is 1 if the nodes disagree about the state or belong to
 different clusters. Otherwise it is 3 if a node does not respond, 1 if a voter
 has stalled or no leader reaches it for 5 s, and 0 in all other cases.)",
      .run = RunStatus},
+    {.name = "top",
+     .summary = "show who and what is slow; on a terminal, refresh until `q`",
+     .example = "registryctl top",
+     .run = RunTop,
+     .patience = "1s"},
     {.name = "health",
      .words = "[--member]",
      .summary = "check whether the cluster can serve requests",
@@ -488,7 +493,7 @@ constexpr Group kGroups[] = {
     {"Manage registries and sessions",
      "create registries drop sessions end-session"},
     {"Import, export and back up", "import export backup past"},
-    {"Operate the cluster", "status health member transfer account debug"},
+    {"Operate the cluster", "top status health member transfer account debug"},
     {"Set up the shell", "completion"},
 };
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
+#include "registry/protocol/counters.h"
 #include "registry/recovery/backup_file.h"
 #include "tools/ctl/backup_choice.h"
 #include "tools/ctl/backup_output.h"
@@ -50,8 +51,8 @@ std::optional<BackupPacer::Activity> ActivityOf(net::BlockingClient* client) {
   // Watches count as reads, but an idle node renews them too.
   return BackupPacer::Activity{
       .applied = status->applied.value(),
-      .reads = CounterOf(*status, "reads").value_or(0) -
-               CounterOf(*status, "watches").value_or(0)};
+      .reads = CounterValue(*status, counters::kReads) -
+               CounterValue(*status, counters::kWatches)};
 }
 
 void PauseAfterPiece(raft::Duration took, net::BlockingClient* client,

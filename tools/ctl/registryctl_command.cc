@@ -389,6 +389,7 @@ registry::ClientOptions Invocation::ReadOptions() const {
   options.is_operator = true;
   options.open_session = false;
   options.read_identities = json() || holders_;
+  options.name = DisplayName(net::OwnIdentity());
   options.deadline = timeout();
   return options;
 }

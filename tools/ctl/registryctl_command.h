@@ -220,6 +220,7 @@ int RunTransfer(Invocation* ctl);
 int RunMember(Invocation* ctl);
 int RunAccount(Invocation* ctl);
 int RunStatus(Invocation* ctl);
+int RunTop(Invocation* ctl);
 int RunDebug(Invocation* ctl);
 int RunRun(Invocation* ctl);
 int RunLock(Invocation* ctl);
@@ -240,9 +241,6 @@ int CompletePast(const std::vector<std::string>& words, std::string_view begun);
 // Executes one command in a session that ends with it.
 registry::CommandReply DoOnce(const Invocation& ctl,
                               registry::Operation operation);
-// Returns 0 if the status lacks the counter.
-uint64_t StatusCounter(const registry::StatusReply& status,
-                       std::string_view name);
 // Formats a Unix time, or "unknown" for 0.
 std::string LocalTimeText(int64_t unix_ms);
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/client.h"
+#include "registry/protocol/counters.h"
 #include "registry/text/read_results.h"
 #include "tools/common/output.h"
 #include "tools/ctl/actor_entries.h"
@@ -181,7 +182,7 @@ class Export {
     if (!with_records_ && status->version >= registry::ListRecords::kSince) {
       WarnOfRecords(ctl_, &client_, registries);
     }
-    if (!with_messages_ && StatusCounter(*status, "messages") > 0) {
+    if (!with_messages_ && CounterValue(*status, counters::kMessages) > 0) {
       WarnOfMessages(ctl_, &client_, registries);
     }
   }

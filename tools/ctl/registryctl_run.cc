@@ -18,6 +18,7 @@
 #include "net/client.h"
 #include "net/own_identity.h"
 #include "registry/client/view.h"
+#include "registry/protocol/counters.h"
 #include "registry/text/plain_detail.h"
 #include "tools/common/caller_path.h"
 #include "tools/ctl/followed_names.h"
@@ -53,9 +54,11 @@ constexpr raft::Duration kKeepAliveMin = raft::Millis(200);
 // Empty if the node is ready.
 std::string WhyNotReady(const registry::StatusReply& status) {
   if (status.room == registry::Room::kNone) return " has a full disk";
-  for (const auto& [name, count] : status.counters) {
-    if (name == "behind") return " has not caught up, or is not a voter yet";
-    if (name == "disk_stalled") return " has a stalled disk";
+  if (CounterValue(status, counters::kBehind) > 0) {
+    return " has not caught up, or is not a voter yet";
+  }
+  if (CounterValue(status, counters::kDiskStalled) > 0) {
+    return " has a stalled disk";
   }
   return "";
 }
@@ -66,9 +69,7 @@ bool ReportsStalledMajority(net::BlockingClient* client) {
       client->Call(registry::CallBody(registry::StatusRequest{}));
   const auto* status = std::get_if<registry::StatusReply>(&result);
   return status != nullptr &&
-         std::ranges::any_of(status->counters, [](const auto& counter) {
-           return counter.first == "majority_stalled";
-         });
+         CounterValue(*status, counters::kMajorityStalled) > 0;
 }
 
 // Waits until the only endpoint of `options` is not behind, by the rule of

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "registry/protocol/counters.h"
 #include "registry/text/members.h"
 #include "tools/ctl/ask_members.h"
 #include "tools/ctl/cluster_comparison.h"
@@ -21,7 +22,7 @@ namespace {
 
 using registry::StatusReply;
 
-constexpr std::string_view kRefusedPrefix = "frames_refused.";
+constexpr std::string_view kRefusedPrefix = counters::kFramesRefused.name;
 
 uint64_t FramesRefused(const StatusReply& status) {
   uint64_t sum = 0;
@@ -125,7 +126,7 @@ std::set<std::string> StalledVoters(const std::vector<Answer>& answers) {
     }
     for (const raft::NodeId voter : voters) {
       const std::string node = raft::ToString(voter);
-      if (StatusCounter(*status, "stalled." + node) > 0) {
+      if (CounterValue(*status, counters::kStalled, node) > 0) {
         stalled.insert(node);
       }
     }
@@ -236,7 +237,7 @@ void PrintStalled(const std::vector<Answer>& answers) {
       continue;
     }
     const std::string node = raft::ToString(answer.status()->node);
-    if (StatusCounter(*answer.status(), "stalled." + node) == 0 ||
+    if (CounterValue(*answer.status(), counters::kStalled, node) == 0 ||
         stalled.erase(node) == 0) {
       continue;
     }
@@ -270,7 +271,8 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
   uint64_t skew_ms = 0;  // nodes report it only above 1 s
   for (const Answer& answer : answers) {
     if (const StatusReply* status = answer.status()) {
-      skew_ms = std::max(skew_ms, StatusCounter(*status, "clock_skew_ms"));
+      skew_ms =
+          std::max(skew_ms, CounterValue(*status, counters::kClockSkewMs));
       if (newest == nullptr || status->applied > newest->applied) {
         newest = status;
       }
@@ -282,7 +284,8 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
         "synchronize the clocks\n",
         static_cast<double>(skew_ms) / 1000);
   }
-  if (newest != nullptr && StatusCounter(*newest, "messages_cautious") > 0) {
+  if (newest != nullptr &&
+      CounterValue(*newest, counters::kMessagesCautious) > 0) {
     std::puts(
         newest->version < registry::kSchedulingSince
             ? "hosts of an actor type have crashed while they ran messages, so "
@@ -293,7 +296,7 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
               "embed a node takes them, and last runs wait");
   }
   const uint64_t parked =
-      newest == nullptr ? 0 : StatusCounter(*newest, "messages_parked");
+      newest == nullptr ? 0 : CounterValue(*newest, counters::kMessagesParked);
   if (parked > 0) {
     std::printf(
         "%s %s parked after repeatedly crashing or losing a host; see "
@@ -302,7 +305,9 @@ void PrintMessageTrouble(const std::vector<Answer>& answers) {
         parked == 1 ? "message is" : "messages are");
   }
   const uint64_t late =
-      newest == nullptr ? 0 : StatusCounter(*newest, "messages_sent_in_future");
+      newest == nullptr
+          ? 0
+          : CounterValue(*newest, counters::kMessagesSentInFuture);
   std::fputs(SentInFutureText(late, "TYPE").c_str(), stdout);
 }
 
@@ -399,12 +404,6 @@ void PrintAsTable(const std::vector<Answer>& answers,
 }
 
 }  // namespace
-
-uint64_t StatusCounter(const StatusReply& status, std::string_view name) {
-  const auto found = std::ranges::find(
-      status.counters, name, &std::pair<std::string, uint64_t>::first);
-  return found == status.counters.end() ? 0 : found->second;
-}
 
 int RunStatus(Invocation* ctl) {
   if (auto code = ctl->Parse(0, 0)) return *code;

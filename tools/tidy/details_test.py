@@ -24,8 +24,10 @@ FULLY_PINNED = (
 # The messages of the snapshot loader only go to the diagnostic log.
 SKIPPED_FILES = re.compile(r"_(test|fuzz|benchmark)|generators\.h|snapshot_loader")
 # Code that precedes a string which is not a detail: the name of a type or of a field in
-# debug output, a status counter, or a message of the compiler.
-SKIPPED_CONTEXT = re.compile(r"(\bkName =|\bf\(|\n +\{|static_assert\([^;]*)\s*$")
+# debug output, a metric's description, or a message of the compiler.
+SKIPPED_CONTEXT = re.compile(
+    r"(\bkName =|\bf\(|\n +\{|\.help =|static_assert\([^;]*)\s*$"
+)
 CONSTANT = re.compile(r"\b(k[A-Z]\w*)(?:\[\])? =\s*(?://[^\n]*\s*)?$")
 LITERAL = r'"(?:\\.|[^"\\\n])*"'
 TOKEN = re.compile(

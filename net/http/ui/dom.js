@@ -9,7 +9,9 @@ const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\u200b\ufeff]/gu;
 
 // Children that are false, null or undefined are omitted.
 export function element(tag, attributes, ...children) {
-  const node = document.createElement(tag);
+  const node = ["svg", "path"].includes(tag)
+    ? document.createElementNS("http://www.w3.org/2000/svg", tag)
+    : document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
   node.append(...children.flat(Infinity).filter((child) => (child ?? false) !== false));
   return node;
@@ -58,6 +60,12 @@ export const button = (route, words, rel = "") => link(route, words, { class: "b
 // In the browser's time zone. The Swedish format is that of ISO 8601.
 export const time = (unixMs) =>
   new Date(unixMs).toLocaleString("sv", { dateStyle: "short", timeStyle: "long" });
+
+export function duration(micros) {
+  if (micros === null) return "–";
+  const [size, unit] = micros < 1e6 ? [1e3, "ms"] : [1e6, "s"];
+  return `${number(Number((micros / size).toPrecision(3)))} ${unit}`;
+}
 
 export function holder({ program, machine, session }) {
   return (program ? text(program) : `Session ${session}`) + (machine ? ` on ${text(machine)}` : "");

@@ -2,20 +2,22 @@
 // A view has title(route), load(route, signal) and draw(route, loaded).
 
 import { actorHostsView, actorTypesView } from "./actors.js";
-import { Poll, formatQuery, hasSecret, parseQuery, setSecret } from "./api.js";
+import { Poll, formatQuery, get, hasSecret, parseQuery, setSecret } from "./api.js";
+import { addSample, drawCharts } from "./charts.js";
 import { drawCluster, loadCluster, outage } from "./cluster.js";
 import { badge, note, text, time, update, warning } from "./dom.js";
 import { nameView } from "./name.js";
 import { namesView, registriesView } from "./names.js";
 import { recordsView } from "./records.js";
 import { sessionsView } from "./sessions.js";
+import { countWarnings, drawBusiest, drawWarnings } from "./top.js";
 
 const TYPING_PAUSE_MS = 200;
 const FRESHNESS_CHECK_MS = 500;
 
 const byId = (id) => document.getElementById(id);
 
-let route, view, viewPoll, clusterPoll, searchTimer;
+let route, view, viewPoll, clusterPoll, topPoll, searchTimer;
 
 function chooseView() {
   if ("sessions" in route) return sessionsView;
@@ -59,7 +61,12 @@ function drawSignIn() {
 function stateBadge(stale) {
   if (clusterPoll.denied || viewPoll.denied) return badge("warn", "No access");
   if (stale) return badge("bad", "Not current");
-  return clusterPoll.value && viewPoll.value ? badge("good", "Live") : badge("", "Loading");
+  if (!clusterPoll.value || !viewPoll.value) return badge("", "Loading");
+  if (topPoll.stale) return badge("warn", "Live, warnings unknown");
+  if (!topPoll.value) return badge("", "Loading");
+  const count = countWarnings(topPoll.value);
+  if (count === 0) return badge("good", "Live");
+  return badge("bad", `Live, ${count} ${count === 1 ? "warning" : "warnings"}`);
 }
 
 function drawFreshness() {
@@ -70,7 +77,18 @@ function drawFreshness() {
   update(byId("view-alert"), message && warning(message));
   byId("cluster").classList.toggle("stale", clusterPoll.stale);
   byId("view").classList.toggle("stale", stale);
+  for (const id of ["warnings", "charts", "busiest"]) {
+    byId(id).classList.toggle("stale", topPoll.stale);
+  }
   drawSignIn();
+}
+
+function drawTop() {
+  const { value, denied } = topPoll;
+  const overview = view === registriesView && !denied;
+  update(byId("warnings"), value && drawWarnings(value));
+  update(byId("charts"), overview && drawCharts());
+  update(byId("busiest"), overview && value && drawBusiest(value));
 }
 
 function drawView() {
@@ -92,6 +110,7 @@ function navigate() {
   if (byId("search").value !== route.prefix) byId("search").value = text(route.prefix ?? "");
   viewPoll?.stop();
   viewPoll = new Poll((signal) => view.load(route, signal), drawView);
+  drawTop();
   drawView();
 }
 
@@ -102,6 +121,12 @@ function start(secret) {
   clusterPoll?.stop();
   clusterPoll = new Poll(loadCluster, () => {
     update(byId("cluster"), clusterPoll.value && drawCluster(clusterPoll.value));
+    drawFreshness();
+  });
+  topPoll?.stop();
+  topPoll = new Poll((signal) => get("top", {}, signal), () => {
+    addSample(topPoll.error ? undefined : topPoll.value);
+    drawTop();
     drawFreshness();
   });
   navigate();

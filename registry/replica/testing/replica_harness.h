@@ -285,6 +285,8 @@ class ReplicaHarness {
   }
   // Limits each connection between replicas, from now on.
   std::optional<size_t> peer_bytes_per_second;
+  // Delays what other replicas send to a replica. Entries must not be erased.
+  std::map<size_t, raft::Duration> delay_to;
   uint64_t Counter(size_t i, std::string_view name) {
     for (const auto& [counter, value] : replica(i).Status().counters) {
       if (counter == name) return value;
@@ -451,6 +453,7 @@ class ReplicaHarness {
     size_t host = 0;
     ConnectionId id;
     std::string unsent;  // with peer_bytes_per_second
+    std::deque<std::pair<raft::Time, std::string>> delayed;  // with delay_to
   };
   struct Host : public Transport {
     Host(ReplicaHarness* owner, size_t self) : owner(owner), self(self) {}
@@ -534,6 +537,9 @@ class ReplicaHarness {
     if (clogged_.contains(id)) return queued_[id] += bytes.size();
     if (end->second.outsider != nullptr) {
       end->second.outsider->received += bytes;
+    } else if (delay_to.contains(end->second.host)) {
+      end->second.delayed.emplace_back(now_ + delay_to[end->second.host],
+                                       std::move(bytes));
     } else if (peer_bytes_per_second.has_value()) {
       return end->second.unsent.append(bytes).size();
     } else {
@@ -546,6 +552,10 @@ class ReplicaHarness {
       for (auto& [id, end] : host->open) {
         DeliverBytes(end.host, end.id, end.unsent.substr(0, bytes));
         end.unsent.erase(0, bytes);
+        while (!end.delayed.empty() && end.delayed.front().first <= now_) {
+          DeliverBytes(end.host, end.id, end.delayed.front().second);
+          end.delayed.pop_front();
+        }
       }
     }
   }

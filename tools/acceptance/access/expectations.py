@@ -150,6 +150,7 @@ ROUTES: dict[str, dict[str, Need]] = {
     "DELETE /v1/accounts/{account}": {"accounts/$OTHER": CLUSTER},
     "GET /v1/status": {"status": ANY},
     "GET /v1/cluster": {"cluster": ANY},
+    "GET /v1/top": {"top": ANY},
     "GET /ui": {"/ui": PUBLIC},
     "GET /v1/openapi.json": {"openapi.json": PUBLIC},
     "GET /livez": {"/livez": PUBLIC},

@@ -244,7 +244,7 @@ class OpenApiTest(HttpCase):
                 server.kill()
 
     def check_administration(self):
-        for path in ("status", "cluster", "openapi.json", "members"):
+        for path in ("status", "cluster", "top", "openapi.json", "members"):
             self.check("GET", f"/v1/{path}")
         for path in ("livez", "readyz", "metrics", "ui", "errors/not_found"):
             self.check("GET", f"/{path}")

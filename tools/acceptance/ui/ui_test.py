@@ -1,9 +1,12 @@
 """Uses the status page of a real cluster.
 
-Arguments: registryd, registryctl and examples/users.
+Arguments: registryd, registryctl, examples/users and actor_app.
 """
 
+import concurrent.futures
+import contextlib
 import http.server
+import itertools
 import re
 import signal
 import subprocess
@@ -219,6 +222,7 @@ class PageTest(ClusterCase):
         self.register("after-the-election")
         self.see("#leader", f"n{self.cluster.roles()[0]}")
         self.see("#margin", "0")
+        self.see("#warnings", f"n{self.leader}")
         self.see("#view:not(.stale)", "after-the-election")
 
         self.cluster.end(self.other)
@@ -256,7 +260,8 @@ class PageTest(ClusterCase):
             deadline = time.monotonic() + 12
             while time.monotonic() < deadline:
                 text = self.browser.evaluate(pages)
-                self.assertNotRegex(text, "does not respond|is overdue")
+                blame = f"(the node|n{self.node}) does not respond|is overdue"
+                self.assertNotRegex(text, blame)
                 time.sleep(0.1)
             all_see("alerts", "cluster has no leader")
         finally:
@@ -298,6 +303,103 @@ class PageTest(ClusterCase):
         self.browser.type("#secret", secret)
         self.browser.click("#sign-in button")
 
+    @contextlib.contextmanager
+    def slow_calls(self, key, secret):
+        """Keeps calling a slow handler of one room."""
+        done = threading.Event()
+
+        def call():
+            while not done.is_set():
+                words = ("call", "rooms", key, "900", "--method=sleep")
+                self.cluster.ctl(*words, secret=secret)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            calling = pool.submit(call)
+            try:
+                yield
+            finally:
+                done.set()
+                calling.result()
+
+    def test_a_warning_names_its_key_as_text_and_only_with_cluster_permission(self):
+        admin = self.cluster.administrator()
+        environment = {
+            "RAREGISTRY_ENDPOINTS": self.cluster.endpoints,
+            "RAREGISTRY_PROGRAM": "<img>private-host",
+            "RAREGISTRY_SECRET": admin,
+        }
+        host = [sys.argv[4], "host"]
+        self.enterContext(
+            subprocess.Popen(host, env=environment, stdin=subprocess.PIPE)
+        )
+        self.cluster.ctl("wait", "rooms.hosts", "host")
+        self.open()
+        self.see("#state .good", "Live")
+        evaluate = self.browser.evaluate
+
+        with self.slow_calls("private\x1b[2J<img src=x>", admin):
+            for part in ("#warnings", "#busiest-keys"):
+                self.see(part, r"private\x1b[2J<img src=x>")
+            self.see("#state .bad", "warning")
+            self.see("#busiest-hosts", "<img>private-host")
+            self.see("#busiest-clients", f"n{self.node} (HTTP)")
+            self.assertFalse(evaluate("!!document.querySelector('main img')"))
+            self.assertNotIn("\x1b", evaluate("document.body.textContent"))
+            self.browser.resize(360, 700)
+            self.addCleanup(self.browser.resize, 1200, 800)
+            self.assertLessEqual(evaluate("document.body.scrollWidth"), 360)
+
+            allow = ("account", "allow", "anonymous", "--allow=read:*")
+            self.cluster.ctl(*allow, secret=admin)
+            self.see("#busiest", "needs the cluster permission")
+            # The nodes apply the change at different times.
+            names = "private|registryctl"
+            self.browser.wait(f"!/{names}/.test(document.body.textContent)")
+            self.see("#state .bad", "warning")
+            self.assertNotRegex(str(self.cluster.get("/v1/top", self.node)), names)
+
+        self.see("#state .good", "Live")
+        self.assertEqual(self.browser.text("#warnings"), "")
+
+    def test_charts_grow_and_leave_a_gap_for_an_outage(self):
+        def count(chart, command):
+            """JavaScript that counts a chart's steps ("h") or separate lines ("M")."""
+            path = f"document.querySelector('#{chart} path')?.getAttribute('d')"
+            return f"({path}?.split('{command}').length - 1 || 0)"
+
+        def write_and_count():
+            self.register("key", str(time.monotonic()))
+            return self.browser.evaluate(count("commit_us", "h"))
+
+        self.open()
+        until(write_and_count)
+        for chart in ("requests_per_second", "refused_per_second"):
+            steps = self.browser.wait(count(chart, "h"))
+            self.browser.wait(f"{count(chart, 'h')} > {steps}")
+
+        self.cluster.end(self.node)
+        self.see("#charts.stale #requests_per_second strong", "no data")
+        lines = count("requests_per_second", "M")
+        before = self.browser.evaluate(lines)
+        self.cluster.start(self.node)
+        self.browser.wait(f"{lines} > {before}")
+
+    def test_a_chart_of_three_days_is_bounded_and_keeps_its_peak_and_gap(self):
+        self.open()
+        self.see("#title", "Registries")
+        script = """import('/ui/charts.js').then(({ Series }) => {
+          const series = new Series(), day = 86400;
+          for (let n = 0; n < day; n++) series.add(n == 5000 ? 9 : 1, 1000);
+          series.add(0, day * 1000);  // The tab was hidden.
+          series.add(0, -day * 1000);  // The clock was set back.
+          for (let n = 0; n < day; n++) series.add(0, 1000);
+          return series.peaks;
+        })"""
+        peaks = self.browser.evaluate(script)
+        self.assertLessEqual(len(peaks), 240)
+        runs = [peak for peak, _ in itertools.groupby(peaks)]
+        self.assertEqual(runs, [1, 9, 1, -1, 0])
+
     def test_accounts(self):
         self.register("team/key", "private-value")
         admin, ask = self.cluster.administrator(), self.cluster.ask
@@ -328,4 +430,4 @@ class PageTest(ClusterCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)
+    unittest.main(argv=sys.argv[:1] + sys.argv[5:], verbosity=2)

@@ -1,0 +1,183 @@
+#include "registry/actors/host_meter.h"
+
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "raregistry/registry/top/top.pb.h"
+#include "registry/actors/actor_hosting.h"
+
+namespace raregistry::registry {
+namespace {
+
+class HostMeterTest : public testing::Test {
+ protected:
+  HostMeterTest() {
+    env_.options.reports = true;
+    EXPECT_NE(Take(&type_.meter), "");  // A new host reports at once.
+  }
+
+  std::string Take(HostMeter* meter) {
+    return meter->TakeReport(type_.settings.type, type_.condition, route_,
+                             env_.now);
+  }
+  // Returns a report without a type if none is due.
+  top::HostReport EndWindow(HostMeter* meter = nullptr) {
+    env_.now = env_.now + raft::Millis(5'000);
+    const std::string bytes = Take(meter != nullptr ? meter : &type_.meter);
+    EXPECT_LE(bytes.size(), 2048U);
+    top::HostReport report;
+    EXPECT_TRUE(report.ParseFromString(bytes));
+    return report;
+  }
+  void RunHandlers(const HostMeter::Call& call, int count, int64_t millis = 1) {
+    while (count-- > 0)
+      type_.meter.NoteRun(call, raft::Millis(millis), {}, env_);
+  }
+  void HangHandlers(const std::string& suffix, const std::string& method) {
+    std::vector<HostCondition::Handler> handlers;
+    for (int i = 9; i > 0; --i) {
+      handlers.push_back({{ActivationId(i), method, raft::Time(i)},
+                          std::to_string(i) + suffix});
+    }
+    env_.now = env_.now + raft::Millis(6'000);
+    type_.condition.OnHandlersSeen(handlers, /*has_free_thread=*/false, &env_);
+  }
+
+  HostedType type_{{.host = ActorHostId(1),
+                    .type = "rooms",
+                    .durable = true,
+                    .max_active = 1}};
+  HostMeter::Route route_{LinkId(1), SessionId(3)};
+  ActorEnvironment env_;
+};
+
+TEST_F(HostMeterTest, NamesAHotKeyAndASlowHandlerAmongDistinctKeys) {
+  RunHandlers({"slow", "Audit", HostMeter::kMessages}, 2, 800);
+  RunHandlers({"hot", "Put", SessionId(7)}, 1'000);
+  for (int i = 0; i < 3'998; ++i) RunHandlers({std::to_string(i), "Get"}, 1);
+  const top::HostReport report = EndWindow();
+  EXPECT_TRUE(report.troubled());
+  EXPECT_EQ(report.calls_per_second(), 1'000);
+  EXPECT_EQ(report.keys(0).key(), "slow");
+  EXPECT_EQ(report.keys(0).handler_micros(), 800'000U);
+  EXPECT_EQ(report.keys(1).key(), "hot");
+  EXPECT_EQ(report.keys(1).method(), "Put");
+  EXPECT_EQ(report.keys(1).caller_session(), 7U);
+  EXPECT_EQ(report.keys(1).calls_per_second(), 200);
+  EXPECT_EQ(report.keys(1).handler_micros(), 1'000U);
+}
+
+TEST_F(HostMeterTest, OnePauseDoesNotMakeABusyHandlerSlow) {
+  RunHandlers({"k", "Put"}, 100);
+  RunHandlers({"k", "Put"}, 1, 900);
+  const top::HostReport report = EndWindow();
+  EXPECT_EQ(report.keys_size(), 1);
+  EXPECT_FALSE(report.troubled());
+}
+
+TEST_F(HostMeterTest, ReportsTheOldestHungHandlersUntilTheyReturn) {
+  HangHandlers("", "Close");
+  for (const uint64_t seconds : {11, 16}) {
+    const top::HostReport report = EndWindow();
+    ASSERT_EQ(report.keys_size(), 4);
+    EXPECT_EQ(report.keys(0).key(), "1");
+    EXPECT_EQ(report.keys(0).hung_micros(), seconds * 1'000'000 - 1);
+  }
+  type_.condition.NoteProgress();
+  type_.condition.InspectSoon(env_);
+  env_.now = type_.condition.NextDeadline();
+  type_.condition.OnTick(/*busy=*/false, &env_);
+  const top::HostReport report = EndWindow();
+  EXPECT_EQ(report.type(), "rooms");
+  EXPECT_FALSE(report.troubled());
+}
+
+TEST_F(HostMeterTest, TheLongestTextsLeaveRoomForTheBusiestKey) {
+  const std::string text(1'000, 'x');
+  const std::string method(kMethodBytesMax, 'm');
+  type_.settings.type.resize(kActorTypeBytesMax, 't');
+  HangHandlers(text, method);
+  for (int i = 1; i <= 9; ++i) {
+    RunHandlers({std::to_string(i) + text, method, HostMeter::kMessages}, i,
+                i <= 3 ? 900 : 1);
+  }
+  type_.meter.NoteRefused({text, text}, text, env_);
+  const top::HostReport report = EndWindow();
+  ASSERT_GT(report.keys_size(), 7);
+  EXPECT_EQ(report.keys(7).key(), "9" + text.substr(0, 95) + "...");
+}
+
+TEST_F(HostMeterTest, AnIdleHostReportsEveryMinuteAndToANewNode) {
+  for (int i = 1; i <= 24; ++i)
+    EXPECT_EQ(EndWindow().type().empty(), i % 12 != 0);
+  route_.link = LinkId(2);
+  EXPECT_EQ(EndWindow().interval_millis(), 60'000U);
+  RunHandlers({"k"}, 1);
+  EXPECT_EQ(EndWindow().interval_millis(), 5'000U);
+}
+
+TEST_F(HostMeterTest, InALargeFleetOnlyTroubleAndItsEndAreUrgent) {
+  type_.condition.OnHostList(HostList(5'000, {.address = "h:1"}),
+                             Pid{SessionId(3), 1});
+  RunHandlers({"k"}, 1);
+  EXPECT_EQ(EndWindow().type(), "");
+  type_.meter.NoteRefused({"k"}, "full", env_);
+  EXPECT_EQ(EndWindow().interval_millis(), 5'000U);
+  RunHandlers({"k"}, 1);
+  EXPECT_GT(EndWindow().interval_millis(), 20'000U);
+}
+
+TEST_F(HostMeterTest, CountsRefusedActivations) {
+  const ActorHostId host = type_.settings.host;
+  ActorHosting hosting;
+  hosting.AddHost(type_.settings);
+  for (const char* key : {"a", "b", "c", "d", "e", "f"}) {
+    hosting.Activate(host, {key}, {}, &env_);
+  }
+  const top::HostReport report = EndWindow(&hosting.meter(host));
+  EXPECT_EQ(report.refused_per_second(), 1);
+  EXPECT_TRUE(report.refusal_cause().ends_with("(max_active is 1)"));
+
+  hosting.Settle(&env_);
+  hosting.OnResponse({{RequestTag::Purpose::kRegister, env_.last_process},
+                      Failure{Error::kNoSpace}},
+                     &env_);
+  EXPECT_EQ(EndWindow(&hosting.meter(host)).refusal_cause(),
+            "the cluster has no memory or disk space left for it");
+}
+
+TEST_F(HostMeterTest, CountsEachCallOnceWhenItEnds) {
+  Activation activation{
+      .id = ActivationId(5), .key = "k", .phase = Activation::Phase::kActive};
+  const HostedActor actor{&activation, &type_};
+  CallQueues calls;
+  env_.options.queue_max = 1;
+  const auto add = [&](uint64_t id) {
+    calls.Add(actor, {ConnectionId(id), id},
+              {.method = "Put",
+               .timeout = raft::Millis(1'000),
+               .session = SessionId(9),
+               .sequence = Sequence(id)},
+              "", &env_);
+  };
+  for (uint64_t id = 1; id <= 6; ++id) add(id);
+  top::HostReport report = EndWindow();
+  EXPECT_EQ(report.calls_per_second(), 1);
+  EXPECT_TRUE(report.refusal_cause().ends_with("(the limit is 1 calls)"));
+  calls.Check(actor, {}, &env_);
+  EXPECT_EQ(EndWindow().refusal_cause(), kActorOverloaded);
+
+  add(7);
+  ASSERT_TRUE(calls.FormBatch(actor, {}, &env_));
+  env_.now = env_.now + raft::Millis(30);
+  calls.OnRun(actor, {{.took = raft::Millis(10)}}, &env_);
+  calls.Complete(actor, &env_);
+  report = EndWindow();
+  EXPECT_EQ(report.keys(0).caller_session(), 9U);
+  EXPECT_EQ(report.keys(0).handler_micros(), 10'000U);
+  EXPECT_EQ(report.keys(0).wait_micros(), 20'000U);
+}
+
+}  // namespace
+}  // namespace raregistry::registry

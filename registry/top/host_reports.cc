@@ -1,0 +1,126 @@
+#include "registry/top/host_reports.h"
+
+#include <algorithm>
+#include <functional>
+#include <vector>
+
+#include "registry/top/ranking.h"
+
+namespace raregistry::registry {
+namespace {
+
+constexpr size_t kReportBytesMax = 2 << 10;
+constexpr int kReportKeysMax = 32;
+constexpr uint32_t kIntervalMillisMax = 3'600'000;
+// A response lists hosts up to this size, and their keys up to half of it.
+constexpr size_t kListedBytesMax = 128 << 10;
+
+// False for NaN too.
+bool IsRate(float rate) { return rate >= 0 && rate <= 1e9F; }
+
+std::string NameOfSession(const StateMachine& state, uint64_t session) {
+  if (session == UINT64_MAX) return "subscriptions";
+  if (session == UINT64_MAX - 1) return "messages and timers";
+  const ProgramIdentity* identity = state.FindIdentity(SessionId(session));
+  return identity != nullptr ? Ranking::Shortened(DisplayName(*identity))
+                             : "session " + std::to_string(session);
+}
+
+top::Host* ListHost(const StateMachine& state, const std::string& type,
+                    uint64_t session, top::NodeReport* out) {
+  top::Host* host = out->add_hosts();
+  host->set_type(type);
+  host->set_session(session);
+  host->set_name(NameOfSession(state, session));
+  return host;
+}
+
+}  // namespace
+
+std::optional<top::HostReport> HostReports::Parse(const std::string& bytes) {
+  top::HostReport report;
+  if (bytes.size() > kReportBytesMax || !report.ParseFromString(bytes) ||
+      report.keys_size() > kReportKeysMax ||
+      !IsRate(report.calls_per_second()) ||
+      !IsRate(report.refused_per_second())) {
+    return std::nullopt;
+  }
+  for (const top::KeyLoad& key : report.keys()) {
+    if (!IsRate(key.calls_per_second())) return std::nullopt;
+  }
+  return report;
+}
+
+void HostReports::Add(top::HostReport report, raft::Time now) {
+  const std::pair key(report.session(), report.type());
+  if (reports_.size() == kReportsMax && !reports_.contains(key)) {
+    if (!report.troubled()) return;
+    const auto healthy = std::ranges::find_if(reports_, [](const auto& entry) {
+      return !entry.second.report.troubled();
+    });
+    if (healthy == reports_.end()) return;
+    reports_.erase(healthy);
+  }
+  reports_[key] = {std::move(report), now};
+}
+
+void HostReports::Expire(const StateMachine& state, raft::Time now) {
+  std::erase_if(reports_, [&](const auto& entry) {
+    const auto& [report, received] = entry.second;
+    const int64_t interval =
+        std::min(report.interval_millis(), kIntervalMillisMax);
+    return now - received > raft::Millis(3 * interval) ||
+           !state.HasSession(SessionId(report.session()));
+  });
+}
+
+void HostReports::AddTo(const StateMachine& state, raft::Time now,
+                        top::NodeReport* out) const {
+  std::vector<const Entry*> order;
+  order.reserve(reports_.size());
+  for (const auto& [key, entry] : reports_) order.push_back(&entry);
+  std::ranges::sort(order, std::greater(), [](const Entry* entry) {
+    return std::pair(entry->report.troubled(),
+                     entry->report.calls_per_second());
+  });
+  size_t bytes = 0;
+  for (const Entry* entry : order) {
+    if (bytes > kListedBytesMax) break;
+    top::Host* host =
+        ListHost(state, entry->report.type(), entry->report.session(), out);
+    host->set_age_micros((now - entry->received).value());
+    top::HostReport& report = *host->mutable_report() = entry->report;
+    if (bytes > kListedBytesMax / 2) report.clear_keys();
+    for (top::KeyLoad& key : *report.mutable_keys()) {
+      if (key.caller_session() == 0) continue;
+      key.set_caller(NameOfSession(state, key.caller_session()));
+    }
+    bytes += host->ByteSizeLong();
+  }
+  size_t registered = 0;
+  size_t visited = 0;
+  for (const auto& [created, hosts] : state.registries()) {
+    const std::string& name = hosts.name();
+    if (!name.ends_with(kActorHostsSuffix) ||
+        hosts.kind() != RegistryKind::kDuplicate) {
+      continue;
+    }
+    const std::string type(name, 0, name.size() - kActorHostsSuffix.size());
+    registered += hosts.registrations();
+    hosts.ForEachUnder(kActorHostsKey, [&](const Record& record) {
+      if (++visited > 2 * kReportsMax || bytes > kListedBytesMax) return false;
+      const uint64_t session = record.pid().session.value();
+      if (!state.Ended(record) && !reports_.contains({session, type})) {
+        bytes += ListHost(state, type, session, out)->ByteSizeLong();
+      }
+      return true;
+    });
+  }
+  if (visited > 2 * kReportsMax || bytes > kListedBytesMax) {
+    const size_t listed = out->hosts_size();
+    out->set_hosts_omitted(
+        static_cast<uint32_t>(std::max({registered, size(), listed}) - listed));
+  }
+}
+
+}  // namespace raregistry::registry

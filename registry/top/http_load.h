@@ -1,0 +1,20 @@
+// HttpLoad counts the requests of a node's HTTP front end, which regularly
+// hands it to the NodeMeter and begins a new one.
+#ifndef RAREGISTRY_REGISTRY_TOP_HTTP_LOAD_H_
+#define RAREGISTRY_REGISTRY_TOP_HTTP_LOAD_H_
+
+#include <cstdint>
+
+#include "registry/top/ranking.h"
+
+namespace raregistry::registry {
+
+struct HttpLoad {
+  uint64_t requests = 0;
+  uint64_t refused = 0;  // for lack of connections
+  Ranking clients;       // by address, labeled with the account
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_TOP_HTTP_LOAD_H_

@@ -1,0 +1,458 @@
+#include "registry/top/summary.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "raregistry/registry/top/top.pb.h"
+#include "registry/protocol/counters.h"
+#include "registry/text/members.h"
+
+namespace raregistry::registry {
+namespace {
+
+// Causes precede their symptoms.
+constexpr std::string_view kWarningOrder[] = {
+    "unreachable", "no_leader", "slow_disk",    "slow_link",
+    "memory",      "disk_full", "hung_handler", "slow_handler",
+    "hot_key",     "host_full", "flood",        "overloaded"};
+constexpr size_t kWarningsMax = 8;
+constexpr size_t kWarningsOfKindMax = 2;
+constexpr size_t kRowsMax = 20;
+// A disk or link is an outlier if it is this many times slower than the best.
+constexpr uint64_t kOutlierFactor = 4;
+constexpr uint64_t kOutlierSyncMicros = 100'000;
+constexpr uint64_t kOutlierLinkMicros = 40'000;
+constexpr uint64_t kSlowMicros = 500'000;  // For any sync or handler.
+constexpr uint64_t kStalledSyncMicros = 2'000'000;
+constexpr uint64_t kLongWaitMicros = 250'000;
+constexpr uint64_t kBacklogWaitMicros = 1'000;
+constexpr uint64_t kSaturatedMicrosPerSecond = 700'000;
+
+// Rounds down, but a rare event counts as 1. A faulty host may send any float.
+uint64_t Rate(float rate) {
+  return rate > 0 ? static_cast<uint64_t>(std::clamp(rate, 1.0F, 1e9F)) : 0;
+}
+
+TopCell Measured(uint64_t value) {
+  return value > 0 ? TopCell(value) : TopCell();
+}
+
+std::string Text(const std::string& text) { return EscapedForDisplay(text); }
+
+struct NodeView {
+  const MemberReport* member;
+  std::string name;
+  top::NodeReport report = {};
+  bool has_report = false;
+  top::PeerLink link = {};  // From the leader.
+};
+struct KeyView {
+  const top::Host* host;
+  const top::KeyLoad* key;
+};
+struct ClientView {
+  const NodeView* node;
+  const top::ClientLoad* client;
+};
+
+// The members' reports, without duplicates and with the worst rows first.
+struct ClusterView {
+  explicit ClusterView(const std::vector<MemberReport>& members);
+  ClusterView(const ClusterView&) = delete;
+  void Rank();
+
+  std::vector<NodeView> nodes;
+  std::vector<const top::Host*> hosts;
+  std::vector<KeyView> keys;
+  std::vector<ClientView> clients;
+  const NodeView* newest = nullptr;  // Has applied the most, and has a report.
+  raft::NodeId leader;
+  size_t responded = 0;
+  bool detailed = true;
+};
+
+ClusterView::ClusterView(const std::vector<MemberReport>& members) {
+  std::pair<raft::Term, raft::NodeId> latest;
+  nodes.reserve(members.size());
+  for (const MemberReport& member : members) {
+    nodes.push_back({&member, ToString(member.member.node)});
+    if (!member.status) continue;
+    NodeView& node = nodes.back();
+    const StatusReply& status = *member.status;
+    ++responded;
+    latest = std::max(latest, std::pair(status.term, status.leader));
+    node.has_report =
+        !status.top.empty() && node.report.ParseFromString(status.top);
+    if (!node.has_report) {
+      node.report.Clear();
+    } else if (!newest || newest->member->status->applied < status.applied) {
+      newest = &node;
+    }
+    detailed = detailed && !node.report.redacted();
+  }
+  leader = latest.second;
+  for (const NodeView& from : nodes) {
+    if (from.member->member.node != leader) continue;
+    for (const top::PeerLink& link : from.report.peers()) {
+      for (NodeView& to : nodes) {
+        if (to.member->member.node.slot == link.node()) to.link = link;
+      }
+    }
+  }
+  Rank();
+}
+
+void ClusterView::Rank() {
+  std::map<std::pair<std::string, uint64_t>, const top::Host*> freshest;
+  const auto age = [](const top::Host& host) {
+    return host.has_report() ? host.age_micros() : UINT64_MAX;
+  };
+  for (const NodeView& node : nodes) {
+    for (const top::Host& host : node.report.hosts()) {
+      const top::Host*& kept = freshest[{host.type(), host.session()}];
+      if (kept == nullptr || age(host) < age(*kept)) kept = &host;
+    }
+    for (const auto& client : node.report.clients())
+      clients.push_back({&node, &client});
+  }
+  for (const auto& [id, host] : freshest) {
+    hosts.push_back(host);
+    for (const auto& key : host->report().keys()) keys.push_back({host, &key});
+  }
+  std::ranges::stable_sort(hosts, std::greater(), [](const top::Host* host) {
+    const top::HostReport& report = host->report();
+    return std::tuple(Rate(report.refused_per_second()), report.troubled(),
+                      Rate(report.calls_per_second()));
+  });
+  std::ranges::stable_sort(keys, std::greater(), [](const KeyView& one) {
+    return std::tuple(one.key->hung_micros(),
+                      one.key->handler_micros() / kSlowMicros,
+                      Rate(one.key->calls_per_second()));
+  });
+  std::ranges::stable_sort(clients, std::greater(), [](const ClientView& one) {
+    return std::pair(!one.client->indirect(),
+                     Rate(one.client->requests_per_second()));
+  });
+}
+
+class Diagnosis {
+ public:
+  explicit Diagnosis(const ClusterView& view) : view_(view) {
+    for (const NodeView& node : view.nodes) {
+      CheckContact(node);
+      if (!node.member->status) continue;
+      CheckSpeed(node);
+      CheckRoom(node);
+    }
+    if (!view.leader.valid() && view.responded > 0) {
+      Warn("no_leader", "The cluster has no leader, so requests fail; ",
+           view.responded, " of ", view.nodes.size(), " members responded");
+    }
+    for (const KeyView& one : view.keys) CheckHandler(*one.host, *one.key);
+    for (const top::Host* host : view.hosts) CheckHost(*host);
+    // These explain the nodes' refusals, so no client is to blame.
+    for (const char* cause : {"no_leader", "memory", "disk_full"}) {
+      if (found_.contains(cause)) return;
+    }
+    for (const NodeView& node : view.nodes) CheckLoad(node);
+  }
+
+  void AddTo(TopSummary* summary) {
+    // Each kind gets a first place before any kind gets a second.
+    size_t spare = kWarningsMax - std::min(kWarningsMax, found_.size());
+    for (const std::string_view kind : kWarningOrder) {
+      size_t shown = 0;
+      for (const std::string& text : found_[kind]) {
+        if (summary->warnings.size() == kWarningsMax ||
+            shown == kWarningsOfKindMax || (shown > 0 && spare == 0)) {
+          ++summary->warnings_omitted;
+          continue;
+        }
+        if (shown++ > 0) --spare;
+        summary->warnings.push_back({kind, text});
+      }
+    }
+  }
+
+ private:
+  template <typename... Parts>
+  void Warn(std::string_view kind, const Parts&... parts) {
+    found_[kind].push_back(absl::StrCat(parts..., "."));
+  }
+  // The only way for users' text to enter a warning.
+  std::string Named(const char* before, const std::string& name,
+                    const char* otherwise = "") const {
+    return view_.detailed && !name.empty() ? before + Text(name) : otherwise;
+  }
+  std::string Actor(const top::Host& host, const top::KeyLoad& key) const {
+    return Named("", host.type() + "/" + key.key(), "an actor") +
+           Named(" on ", host.name());
+  }
+
+  void CheckContact(const NodeView& node) {
+    const auto& [member, status, denied] = *node.member;
+    if (!status && !denied) {
+      Warn("unreachable", node.name, " does not respond",
+           view_.newest ? Named(" at ", member.client_address) : "");
+    } else if (status && !status->leader.valid() && view_.leader.valid()) {
+      Warn("unreachable", node.name, " has no contact with the leader ",
+           ToString(view_.leader));
+    }
+  }
+
+  void CheckSpeed(const NodeView& node) {
+    const uint64_t sync = node.report.sync().mean_micros();
+    const uint64_t trip = node.link.round_trip_micros();
+    uint64_t best_sync = sync;
+    uint64_t best_trip = trip;
+    const auto lower = [](uint64_t* best, uint64_t measured) {
+      if (measured > 0) *best = std::min(*best, measured);
+    };
+    lower(&best_trip, node.link.usual_micros());
+    for (const NodeView& other : view_.nodes) {
+      lower(&best_sync, other.report.sync().mean_micros());
+      lower(&best_trip, other.link.round_trip_micros());
+    }
+    if (node.report.pending_sync_micros() >= kStalledSyncMicros ||
+        CounterValue(*node.member->status, counters::kDiskStalled) > 0) {
+      Warn("slow_disk", "The disk of ", node.name, " has stalled in a sync");
+    } else if (sync >= std::clamp(kOutlierFactor * best_sync,
+                                  kOutlierSyncMicros, kSlowMicros)) {
+      Warn("slow_disk", "The disk of ", node.name, " takes ", TopTimeText(sync),
+           " per sync");
+    }
+    if (trip >= std::max(kOutlierFactor * best_trip, kOutlierLinkMicros)) {
+      Warn("slow_link", "The link from the leader ", ToString(view_.leader),
+           " to ", node.name, " has a round trip of ", TopTimeText(trip),
+           " instead of ", TopTimeText(best_trip));
+    }
+  }
+
+  void CheckRoom(const NodeView& node) {
+    const StatusReply& status = *node.member->status;
+    if (status.room == Room::kNone ||
+        (status.room == Room::kShort && !status.short_of_memory)) {
+      Warn("disk_full", "The disk of ", node.name, " is full");
+    }
+    const uint64_t limit = node.report.state_bytes_max();
+    const bool full =
+        status.short_of_memory ||
+        CounterValue(status, counters::kRecordsFull) > 0 ||
+        (limit > 0 && node.report.state_bytes() >= limit / 10 * 9);
+    // All nodes hold the same data, so one warning is enough.
+    if (!full || found_.contains("memory")) return;
+    std::string largest;
+    if (view_.newest && !view_.newest->report.registries().empty()) {
+      const top::RegistryMemory& one = view_.newest->report.registries(0);
+      largest = Named("; the largest registry is ",
+                      one.name() + " with " +
+                          TopSizeText(one.name_bytes() + one.record_bytes() +
+                                      one.message_bytes()));
+    }
+    Warn("memory", "The data is at or near the memory limit", largest);
+  }
+
+  void CheckHandler(const top::Host& host, const top::KeyLoad& key) {
+    const std::string handler =
+        "The handler" + Named(" ", key.method()) + " of " + Actor(host, key);
+    if (key.hung_micros() > 0) {
+      Warn("hung_handler", handler, " has not returned for ",
+           TopTimeText(key.hung_micros()));
+    } else if (key.handler_micros() >= kSlowMicros) {
+      Warn("slow_handler", handler, " takes ",
+           TopTimeText(key.handler_micros()),
+           Named("; its main caller is ", key.caller()));
+    }
+  }
+
+  void CheckHost(const top::Host& host) {
+    const top::HostReport& report = host.report();
+    const bool refuses = report.refused_per_second() > 0;
+    const std::string refusal =
+        absl::StrCat(" refuses ", Rate(report.refused_per_second()), " calls/s",
+                     Named(": ", report.refusal_cause()));
+    for (const top::KeyLoad& key : report.keys()) {
+      const uint64_t calls = Rate(key.calls_per_second());
+      if (calls < 2 || 2 * calls < Rate(report.calls_per_second()) ||
+          key.handler_micros() >= kSlowMicros)
+        continue;
+      // A key without a backlog is not the cause of its host's refusals.
+      if (key.wait_micros() <
+              (refuses ? kBacklogWaitMicros : kLongWaitMicros) &&
+          calls * key.handler_micros() < kSaturatedMicrosPerSecond)
+        continue;
+      return Warn("hot_key", calls, " calls/s",
+                  Named(" mostly from ", key.caller()), " saturate ",
+                  Actor(host, key), refuses ? ", and the host" + refusal : "");
+    }
+    if (refuses)
+      Warn("host_full", Named("The host ", host.name(), "A host"),
+           Named(" of ", host.type()), refusal);
+  }
+
+  void CheckLoad(const NodeView& node) {
+    if (node.report.refused_per_second() < 1) return;
+    const std::string refusal =
+        absl::StrCat(node.name, " refuses ",
+                     Rate(node.report.refused_per_second()), " requests/s");
+    const uint64_t total = Rate(node.report.requests_per_second());
+    // Another node may pass its client's flood on to this one.
+    const bool relayed =
+        std::ranges::any_of(node.report.clients(), [total](const auto& one) {
+          return one.indirect() && 2 * Rate(one.requests_per_second()) >= total;
+        });
+    for (const auto& [via, client] : view_.clients) {
+      const uint64_t rate = Rate(client->requests_per_second());
+      if (client->indirect() || (via != &node && !relayed) || 2 * rate < total)
+        continue;
+      return Warn("flood", Named("The client ", client->name(), "One client"),
+                  Named(" of the account ", client->account()), " sends ", rate,
+                  client->http() ? " HTTP" : "", " requests/s, and ", refusal);
+    }
+    Warn("overloaded", refusal, " because of its load or an account's quota");
+  }
+
+  const ClusterView& view_;
+  std::map<std::string_view, std::vector<std::string>> found_;  // by kind
+};
+
+void AddNodes(const ClusterView& view, TopSummary* summary) {
+  TopTable table{
+      "nodes",
+      {"node", "role", "state", "requests_per_second", "refused_per_second",
+       "sync_us", "commit_us", "round_trip_us"}};
+  uint64_t all_requests = 0;
+  uint64_t all_refused = 0;
+  for (const auto& [member, name, report, has_report, link] : view.nodes) {
+    const uint64_t requests = Rate(report.requests_per_second());
+    const uint64_t refused = Rate(report.refused_per_second());
+    const TopCell commit = Measured(report.commit().mean_micros());
+    TopCell role;
+    std::string state = member->denied ? "denied" : "unreachable";
+    if (member->status) {
+      role = std::string(RoleName(member->status->role));
+      state = has_report ? "ok" : "no data";
+    }
+    table.rows.push_back({name, role, state, has_report ? requests : TopCell(),
+                          has_report ? refused : TopCell(),
+                          Measured(report.sync().mean_micros()), commit,
+                          Measured(link.round_trip_micros())});
+    all_requests += requests;
+    all_refused += refused;
+    if (member->member.node == view.leader) summary->commit_us = commit;
+  }
+  summary->tables.push_back(std::move(table));
+  if (view.newest == nullptr) return;
+  for (const top::Host* host : view.hosts)
+    all_refused += Rate(host->report().refused_per_second());
+  summary->requests_per_second = all_requests;
+  summary->refused_per_second = all_refused;
+}
+
+void AddRankings(const ClusterView& view, TopSummary* summary) {
+  TopTable hosts{
+      "hosts",
+      {"host", "type", "state", "calls_per_second", "refused_per_second"}};
+  for (const top::Host* host : view.hosts) {
+    const bool ok = host->has_report();
+    hosts.rows.push_back(
+        {Text(host->name()), Text(host->type()), ok ? "ok" : "no data",
+         ok ? Rate(host->report().calls_per_second()) : TopCell(),
+         ok ? Rate(host->report().refused_per_second()) : TopCell()});
+  }
+  TopTable keys{"keys",
+                {"type", "key", "method", "calls_per_second", "handler_us",
+                 "running_us", "caller"}};
+  for (const auto& [host, key] : view.keys) {
+    keys.rows.push_back({Text(host->type()), Text(key->key()),
+                         Text(key->method()), Rate(key->calls_per_second()),
+                         Measured(key->handler_micros()),
+                         Measured(key->hung_micros()), Text(key->caller())});
+  }
+  TopTable clients{
+      "clients",
+      {"client", "account", "node", "protocol", "requests_per_second"}};
+  for (const auto& [node, client] : view.clients) {
+    clients.rows.push_back({Text(client->name()), Text(client->account()),
+                            node->name, client->http() ? "http" : "binary",
+                            Rate(client->requests_per_second())});
+  }
+  TopTable registries{
+      "registries",
+      {"registry", "name_bytes", "record_bytes", "message_bytes"}};
+  if (view.newest != nullptr) {
+    for (const top::RegistryMemory& one : view.newest->report.registries()) {
+      registries.rows.push_back({Text(one.name()), one.name_bytes(),
+                                 one.record_bytes(), one.message_bytes()});
+    }
+  }
+  for (TopTable* table : {&hosts, &keys, &clients, &registries}) {
+    table->rows.resize(view.detailed ? std::min(table->rows.size(), kRowsMax)
+                                     : 0);
+    summary->tables.push_back(std::move(*table));
+  }
+}
+
+}  // namespace
+
+TopSummary SummarizeTop(const std::vector<MemberReport>& members) {
+  const ClusterView view(members);
+  TopSummary summary;
+  if (view.leader.valid()) summary.leader = ToString(view.leader);
+  summary.detailed = view.detailed;
+  Diagnosis(view).AddTo(&summary);
+  AddNodes(view, &summary);
+  AddRankings(view, &summary);
+  return summary;
+}
+
+void WriteTop(const TopSummary& summary, JsonWriter* json) {
+  const auto write = [json](std::string_view key, const TopCell& cell) {
+    json->Key(key);
+    if (const auto* number = std::get_if<uint64_t>(&cell)) {
+      json->Unsigned(std::min<uint64_t>(*number, kJsonIntegerMax));
+    } else {
+      const auto* text = std::get_if<std::string>(&cell);
+      text == nullptr ? json->Null() : json->Text(*text);
+    }
+  };
+  json->BeginObject().Key("detailed").Bool(summary.detailed);
+  write("leader", summary.leader);
+  write("requests_per_second", summary.requests_per_second);
+  write("refused_per_second", summary.refused_per_second);
+  write("commit_us", summary.commit_us);
+  json->Key("warnings").BeginArray();
+  for (const auto& [kind, text] : summary.warnings) {
+    json->BeginObject().Key("kind").Text(kind);
+    json->Key("text").Text(text).EndObject();
+  }
+  json->EndArray().Key("warnings_omitted").Unsigned(summary.warnings_omitted);
+  for (const TopTable& table : summary.tables) {
+    json->Key(table.name).BeginArray();
+    for (const auto& row : table.rows) {
+      json->BeginObject();
+      for (size_t i = 0; i < row.size(); ++i) write(table.columns[i], row[i]);
+      json->EndObject();
+    }
+    json->EndArray();
+  }
+  json->EndObject();
+}
+
+std::string TopTimeText(uint64_t micros) {
+  if (micros < 1'000) return absl::StrCat(micros, "us");
+  if (micros < 5'000'000) return absl::StrCat(micros / 1'000, "ms");
+  return absl::StrCat(micros / 1'000'000, "s");
+}
+
+std::string TopSizeText(uint64_t bytes) {
+  if (bytes < 10 << 10) return absl::StrCat(bytes, "B");
+  if (bytes < 10 << 20) return absl::StrCat(bytes >> 10, "KiB");
+  return absl::StrCat(bytes >> 20, "MiB");
+}
+
+}  // namespace raregistry::registry

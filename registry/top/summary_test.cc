@@ -1,0 +1,238 @@
+#include "registry/top/summary.h"
+
+#include <array>
+#include <limits>
+
+#include "gtest/gtest.h"
+#include "raregistry/registry/top/top.pb.h"
+#include "registry/protocol/counters.h"
+
+namespace raregistry::registry {
+namespace {
+
+// Starts as a busy, healthy cluster, in which one client and one key dominate.
+class TopSummaryTest : public testing::Test {
+ protected:
+  TopSummaryTest() {
+    for (uint8_t slot = 1; slot <= 3; ++slot) {
+      members.push_back({{.node = {slot, 1}, .client_address = "somewhere:1"},
+                         StatusReply{.node = {slot, 1}, .leader = {1, 1}}});
+      SetSync(slot - 1, 5'000);
+      if (slot == 1) continue;
+      leader.add_peers()->set_node(slot);
+      SetTrip(slot - 2, 300);
+    }
+    leader.set_requests_per_second(50'000);
+    client->set_name("scan@h6");
+    client->set_account("batch");
+    client->set_requests_per_second(49'000);
+    host->set_type("carts");
+    host->set_name("bank@h1");
+    load->set_calls_per_second(1'000);
+    key->set_key("a17");
+    key->set_method("Add");
+    key->set_caller("shop@h4");
+    key->set_calls_per_second(900);
+    key->set_handler_micros(20);
+    leader.add_registries()->set_name("blobs");
+    leader.mutable_registries(0)->set_record_bytes(600 << 20);
+  }
+
+  void SetSync(size_t node, uint64_t micros) {
+    reports[node].mutable_sync()->set_mean_micros(micros);
+  }
+  void SetTrip(int peer, uint64_t micros) {
+    leader.mutable_peers(peer)->set_round_trip_micros(micros);
+  }
+  TopSummary Summary() {
+    for (size_t i = 0; i < members.size(); ++i) {
+      if (members[i].status)
+        members[i].status->top = reports[i].SerializeAsString();
+    }
+    return SummarizeTop(members);
+  }
+  std::string Warnings() {
+    std::string all;
+    for (const auto& [kind, text] : Summary().warnings)
+      all += std::string(kind) + ": " + text;
+    return all;
+  }
+  bool JsonHas(std::string_view part) {
+    JsonWriter json;
+    WriteTop(Summary(), &json);
+    return json.Take().find(part) != std::string::npos;
+  }
+  // The warnings must remain without `cluster`, but the names must not.
+  void Expect(const std::string& warnings) {
+    EXPECT_EQ(Warnings(), warnings);
+    const size_t count = Summary().warnings.size();
+    leader.set_redacted(true);
+    EXPECT_EQ(Summary().warnings.size(), count);
+    for (const char* name :
+         {"@", "batch", "carts", "a17", "Add", "blobs", "somewhere", "10.0"}) {
+      EXPECT_FALSE(JsonHas(name)) << name;
+    }
+    leader.set_redacted(false);
+  }
+
+  std::vector<MemberReport> members;
+  std::array<top::NodeReport, 3> reports;
+  top::NodeReport& leader = reports[0];
+  top::ClientLoad* client = leader.add_clients();
+  top::Host* host = leader.add_hosts();
+  top::HostReport* load = host->mutable_report();
+  top::KeyLoad* key = load->add_keys();
+};
+
+TEST_F(TopSummaryTest, BusyOrEvenlySlowClustersAreHealthy) {
+  Expect("");
+  for (const int peer : {0, 1}) SetTrip(peer, 90'000);
+  for (const size_t node : {0, 1, 2}) SetSync(node, 150'000);
+  key->set_wait_micros(100'000);
+  Expect("");
+}
+
+TEST_F(TopSummaryTest, HotKey) {
+  const std::string hot =
+      "hot_key: 900 calls/s mostly from shop@h4 saturate carts/a17 on bank@h1";
+  key->set_handler_micros(1'000);
+  Expect(hot + ".");
+  key->set_handler_micros(20);
+  key->set_wait_micros(300'000);
+  Expect(hot + ".");
+  load->set_refused_per_second(208);
+  Expect(hot + ", and the host refuses 208 calls/s.");
+}
+
+TEST_F(TopSummaryTest, SlowHandler) {
+  key->set_handler_micros(800'000);
+  Expect(
+      "slow_handler: The handler Add of carts/a17 on bank@h1 takes 800ms; its "
+      "main caller is shop@h4.");
+}
+
+TEST_F(TopSummaryTest, HungHandler) {
+  key->set_hung_micros(42'000'000);
+  Expect(
+      "hung_handler: The handler Add of carts/a17 on bank@h1 has not returned "
+      "for 42s.");
+}
+
+TEST_F(TopSummaryTest, FullHostIsNotBlamedOnItsBusiestKey) {
+  load->set_refused_per_second(30);
+  load->set_refusal_cause("too many carts");
+  Expect(
+      "host_full: The host bank@h1 of carts refuses 30 calls/s: too many "
+      "carts.");
+}
+
+TEST_F(TopSummaryTest, BinaryFlood) {
+  leader.set_refused_per_second(70);
+  Expect(
+      "flood: The client scan@h6 of the account batch sends 49000 requests/s, "
+      "and n1 refuses 70 requests/s.");
+  client->set_requests_per_second(100);
+  Expect(
+      "overloaded: n1 refuses 70 requests/s because of its load or an "
+      "account's quota.");
+}
+
+TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {
+  leader.set_refused_per_second(70);
+  client->set_indirect(true);
+  top::ClientLoad* source = reports[1].add_clients();
+  source->set_name("10.0.0.8");
+  source->set_http(true);
+  source->set_requests_per_second(48'000);
+  Expect(
+      "flood: The client 10.0.0.8 sends 48000 HTTP requests/s, and n1 refuses "
+      "70 requests/s.");
+  EXPECT_TRUE(JsonHas(R"("clients":[{"client":"10.0.0.8")"));
+}
+
+TEST_F(TopSummaryTest, SlowLink) {
+  SetTrip(1, 80'000);
+  Expect(
+      "slow_link: The link from the leader n1 to n3 has a round trip of 80ms "
+      "instead of 300us.");
+  SetTrip(0, 80'000);
+  for (auto& link : *leader.mutable_peers()) link.set_usual_micros(300);
+  EXPECT_EQ(Summary().warnings.size(), 2U);
+}
+
+TEST_F(TopSummaryTest, SlowDisk) {
+  SetSync(1, 150'000);
+  Expect("slow_disk: The disk of n2 takes 150ms per sync.");
+  reports[1].set_pending_sync_micros(3'000'000);
+  Expect("slow_disk: The disk of n2 has stalled in a sync.");
+}
+
+TEST_F(TopSummaryTest, LackOfRoomExplainsRefusals) {
+  leader.set_refused_per_second(70);
+  members[0].status->room = Room::kShort;
+  Expect("disk_full: The disk of n1 is full.");
+  members[0].status->room = Room::kEnough;
+  for (auto& member : members)
+    AddCounter(&*member.status, counters::kRecordsFull, 1);
+  Expect(
+      "memory: The data is at or near the memory limit; the largest registry "
+      "is blobs with 600MiB.");
+}
+
+TEST_F(TopSummaryTest, LostMajority) {
+  members[1].status->leader = raft::kNobody;
+  Expect("unreachable: n2 has no contact with the leader n1.");
+  members[0].status->leader = raft::kNobody;
+  members[1].status = members[2].status = std::nullopt;
+  Expect(
+      "unreachable: n2 does not respond at somewhere:1."
+      "unreachable: n3 does not respond at somewhere:1."
+      "no_leader: The cluster has no leader, so requests fail; 1 of 3 members "
+      "responded.");
+  EXPECT_TRUE(JsonHas("a17"));
+}
+
+TEST_F(TopSummaryTest, OldNodesAndHostsHaveNoData) {
+  reports[2].Clear();
+  host->clear_report();
+  Expect("");
+  EXPECT_TRUE(JsonHas(
+      R"("n3","role":"follower","state":"no data","requests_per_second":null)"));
+  EXPECT_TRUE(JsonHas(R"("carts","state":"no data","calls_per_second":null)"));
+}
+
+TEST_F(TopSummaryTest, TheFreshestReportOfAHostWins) {
+  *reports[1].add_hosts() = *host;
+  (*reports[2].add_hosts() = *host).clear_report();
+  host->set_age_micros(9'000'000);
+  load->set_refused_per_second(30);
+  Expect("");
+  EXPECT_TRUE(JsonHas("a17"));
+  EXPECT_EQ(Summary().tables[1].rows.size(), 1U);
+}
+
+TEST_F(TopSummaryTest, WarningsAndRowsAreBoundedAndCausesComeFirst) {
+  for (int i = 0; i < 100; ++i) load->add_keys()->set_hung_micros(9'000'000);
+  load->set_refused_per_second(30);
+  SetSync(2, 900'000);
+  const TopSummary summary = Summary();
+  ASSERT_EQ(summary.warnings.size(), 4U);
+  EXPECT_EQ(summary.warnings.front().kind, "slow_disk");
+  EXPECT_EQ(summary.warnings.back().kind, "host_full");
+  EXPECT_EQ(summary.warnings_omitted, 98U);
+  EXPECT_EQ(summary.tables[2].rows.size(), 20U);
+}
+
+TEST_F(TopSummaryTest, StrangeReportsStayTextAndNumbers) {
+  key->set_key("\x1b[2J\xff");
+  key->set_hung_micros(UINT64_MAX);
+  key->set_calls_per_second(std::numeric_limits<float>::quiet_NaN());
+  EXPECT_TRUE(JsonHas(R"(carts/\\x1b[2J\\xff on)"));
+  EXPECT_TRUE(
+      JsonHas(R"("\\x1b[2J\\xff","method":"Add","calls_per_second":0)"));
+  members[0].status->top += "\xff";
+  EXPECT_TRUE(SummarizeTop(members).warnings.empty());
+}
+
+}  // namespace
+}  // namespace raregistry::registry

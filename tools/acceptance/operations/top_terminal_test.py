@@ -1,0 +1,101 @@
+"""`registryctl top` on a terminal and in a pipe, and the permissions of /v1/top."""
+
+import contextlib
+import json
+import os
+import select
+import signal
+import subprocess
+import termios
+import unittest
+
+from cluster import TIMEOUT, Cluster, until
+
+ENTER, LEAVE, FOOTER = b"\x1b[?1049h", b"\x1b[?1049l", b"Press q to quit."
+
+
+class TopTerminalTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = Cluster()
+        self.addCleanup(self.cluster.close)
+        self.cluster.ctl("create", "payroll", "--kind=unique")
+        self.cluster.endpoints = self.cluster.endpoints_of("1")
+        self.keyboard, self.terminal = os.openpty()
+        self.addCleanup(os.close, self.keyboard)
+        self.addCleanup(os.close, self.terminal)
+        self.modes = termios.tcgetattr(self.terminal)
+
+    def start(self, *flags: str) -> subprocess.Popen[bytes]:
+        # The kernel discards SIGTSTP in an orphaned process group, as a test's may be.
+        top = subprocess.Popen(
+            ["env", "--default-signal", "TERM=xterm"]
+            + self.cluster.ctl_command("top", *flags),
+            stdin=self.terminal,
+            stdout=self.terminal,
+            process_group=0,
+        )
+        self.addCleanup(top.wait)
+        self.addCleanup(top.kill)
+        self.read_until(ENTER)
+        return top
+
+    def read_until(self, end: bytes) -> bytes:
+        data = b""
+        while not data.endswith(end):
+            self.assertTrue(select.select([self.keyboard], [], [], TIMEOUT)[0], data)
+            data += os.read(self.keyboard, 1)
+        return data
+
+    def assert_restored(self) -> None:
+        self.read_until(LEAVE)
+        self.assertEqual(termios.tcgetattr(self.terminal), self.modes)
+
+    def test_signals_and_q_restore_the_terminal(self) -> None:
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            top = self.start()
+            top.send_signal(number)
+            self.assertEqual(top.wait(TIMEOUT), -number)
+            self.assert_restored()
+        self.cluster.nodes["3"].process.send_signal(signal.SIGSTOP)
+        top = self.start("--timeout=3600s")
+        top.send_signal(signal.SIGTSTP)
+        self.assertTrue(os.WIFSTOPPED(os.waitpid(top.pid, os.WUNTRACED)[1]))
+        self.assert_restored()
+        top.send_signal(signal.SIGCONT)
+        self.read_until(ENTER)
+        os.write(self.keyboard, b"q")
+        self.assertEqual(top.wait(TIMEOUT), 0)
+        self.assert_restored()
+
+    def test_the_screen_outlives_its_endpoint_and_the_majority(self) -> None:
+        self.start("--timeout=2s")
+        self.assertIn(b"n3 ", self.read_until(FOOTER))
+        self.cluster.end("1")
+        self.cluster.end("2")
+        until(lambda: b"1 of 3 members" in self.read_until(FOOTER))
+        termios.tcsetwinsize(self.terminal, (5, 80))
+        until(lambda: self.read_until(FOOTER).count(b"\n") == 4)
+        self.cluster.ctl("top", "--timeout=200ms", code=3)
+        self.cluster.endpoints = self.cluster.endpoints_of("3")
+        piped = self.cluster.ctl("top", "--timeout=2s")
+        self.assertIn("! unreachable: n2", piped)
+        self.assertNotIn("\x1b", piped)
+
+    def test_concurrent_viewers_keep_their_own_permissions(self) -> None:
+        cluster = self.cluster
+        cluster.ctl("register", "payroll", "ann", "1", "--ttl=300s")
+        admin = cluster.administrator()
+        create = ("account", "create", "guest", "--allow=read:x", "--output=value")
+        guest = cluster.ctl(*create, secret=admin).strip()
+        until(lambda: cluster.ask("GET", "top", secret=guest)[0] == 200)
+        links = {one: cluster.send("GET", "top", secret=one) for one in (admin, guest)}
+        for secret, link in links.items():
+            with contextlib.closing(link):
+                page = link.getresponse().read().decode()
+            for text in (page, cluster.ctl("top", "--output=json", secret=secret)):
+                self.assertEqual(json.loads(text)["detailed"], secret == admin)
+                self.assertEqual("payroll" in text, secret == admin)
+
+
+if __name__ == "__main__":
+    unittest.main()
