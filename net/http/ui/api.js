@@ -59,6 +59,8 @@ export async function request(path, signal) {
       redirect: "error",
       // Chromium's cache would send equal requests of several windows one at a time.
       cache: "no-store",
+      // In an outage, this read takes 2 s and must not keep others waiting for a connection.
+      priority: path.startsWith("v1/top?") ? "low" : "auto",
       signal: controller.signal,
     });
   } catch {
