@@ -49,6 +49,7 @@ struct Machine {
   int programs = 0;
   std::set<uint16_t> ports_used;  // every port that has had a listener
   std::set<uint16_t> loopback_ports_dialed;
+  int64_t sync_delay = 0;  // is added to each sync of a file
 };
 
 using FileId = std::pair<dev_t, ino_t>;

@@ -49,7 +49,8 @@ int AfterFileCall(int result) {
 // With -1, it syncs all files of the machine.
 int SimulateSync(int descriptor) {
   kernel->scheduler.SleepUntil(
-      After(kernel->scheduler.draws().Between(kSyncMin, kSyncMax)));
+      After(kernel->scheduler.draws().Between(kSyncMin, kSyncMax) +
+            self->process->machine->sync_delay));
   descriptor == -1 ? kernel->disk.SyncAllOf(self->process->machine)
                    : kernel->disk.Sync(descriptor);
   return AfterFileCall(0);
