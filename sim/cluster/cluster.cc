@@ -203,6 +203,11 @@ void Cluster::Boot(uint32_t node) {
   effects_.boots_unfounded +=
       options_.unfounded && checker_->committed() == raft::Index(0);
   booting.replica = *std::move(replica);
+  if (options_.meters) {
+    booting.meter = registry::NodeMeter::Create(&booting.replica->node(), {},
+                                                booting.turns.Read());
+    booting.replica->SetMeter(booting.meter.get());
+  }
   OnStarted(node);
 }
 
@@ -374,6 +379,7 @@ void Cluster::RunTurn(uint32_t node) {
     if (options_.lead_after_snapshot && !healed_) HandOverAfterSnapshot(node);
     if (running.recorder.has_value()) running.recorder->BeforeTurnEnd();
     replica.OnTurnEnd();
+    if (running.meter) running.meter->OnTurnEnd(running.turns.Read());
     goes_on =
         next < inbox.size() && !running.ports->blown() && !replica.halted();
     effects_.turns_ended_early += goes_on;
@@ -543,6 +549,7 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   dying.rival_check.reset();
   AddCounters(*dying.replica, &effects_);
   if (dying.recorder.has_value()) dying.recorder->NoteEnd();
+  dying.meter.reset();
   dying.replica.reset();
   if (options_.observer.on_end) options_.observer.on_end(node);
   dying.queue.Clear();

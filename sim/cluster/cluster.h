@@ -119,6 +119,7 @@ struct ClusterOptions {
   raft::Versions old_versions = {};  // of `old_release`
   bool distant = false;              // the nodes are far apart
   bool lead_after_snapshot = false;  // see WorldConfig
+  bool meters = false;               // for `registryctl top`
 
   uint32_t copies() const {
     return rejoin.has_value() || grows ? kNoCopy + 1 : nodes;

@@ -19,6 +19,7 @@
 #include "registry/replica/replay_checks.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/secret_hider.h"
+#include "registry/top/node_meter.h"
 #include "sim/cluster/addresses.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/node_recorder.h"
@@ -135,6 +136,7 @@ struct Cluster::Node {
   Turns turns;
   std::unique_ptr<Ports> ports;
   std::unique_ptr<registry::Replica> replica;  // dies before what it stands on
+  std::unique_ptr<registry::NodeMeter> meter;  // may be null
   std::optional<registry::SecretHider> hider;  // in worlds with accounts
   std::vector<Input> inbox;
   std::vector<Input> reading;  // its memory, between two turns

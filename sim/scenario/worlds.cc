@@ -145,6 +145,16 @@ Scenario DrawMessages(const SeedOptions& options, bool subscriptions) {
   return scenario;
 }
 
+Scenario DrawTop(const SeedOptions& options) {
+  Scenario scenario = DrawActors(options);
+  const uint32_t odd = options.seed % 2;
+  for (WorkloadSpec& spec : scenario.workloads) {
+    if (spec.name != "actors") continue;
+    spec.Set("reports", 1).Set("messages", odd).Set("subscriptions", odd);
+  }
+  return scenario;
+}
+
 // A leader that is cut off collects entries that are later truncated, or
 // replaced by a snapshot. With `quietly`, its successor gets fewer entries than
 // that, and its own disk is slow to replace them.
@@ -228,6 +238,7 @@ Scenario DrawRejoin(SeedOptions options) {
 
 Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
   if (world == "actors") return DrawActors(options);
+  if (world == "top") return DrawTop(options);
   if (world == "past") return DrawPast(options);
   if (world == "messages" || world == "subscriptions") {
     return DrawMessages(options, world == "subscriptions");
@@ -247,9 +258,9 @@ Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",         "http",   "updates",
-          "race",        "rejoin",        "actors", "records",
-          "messages",    "subscriptions", "past",   kMixedWorld};
+  return {kClusterWorld, "names",  "http",     "updates",  "race",
+          "rejoin",      "actors", "records",  "messages", "subscriptions",
+          "past",        "top",    kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {

@@ -10,6 +10,7 @@
 #include "sim/workloads/actors/hosting_program.h"
 #include "sim/workloads/actors/record_operator.h"
 #include "sim/workloads/actors/relayed_caller.h"
+#include "sim/workloads/actors/top_viewer.h"
 
 namespace raregistry::sim {
 namespace {
@@ -36,6 +37,7 @@ class ActorsWorkload : public ProgramWorkload {
                   .messages = spec.Has("messages"),
                   .subscriptions = spec.Has("subscriptions"),
                   .full_hosts = spec.Has("full_hosts"),
+                  .reports = spec.Has("reports"),
                   .accounts = host->scenario.config.accounts,
                   .memory = host->scenario.config.bounds.memory,
                   .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
@@ -50,6 +52,10 @@ class ActorsWorkload : public ProgramWorkload {
     if (spec.Has("http") && !programs_.empty()) {
       host->Add<FaultyClient>(next + 1, std::make_unique<RelayedCaller>(
                                             &hosting_, next + 1, programs_));
+    }
+    if (spec.Has("reports")) {
+      const Process last = next + 1 + spec.Get("http");
+      host->Add(last, std::make_unique<TopViewer>(host, last));
     }
   }
 
@@ -151,12 +157,15 @@ const bool kActorsWorkload = RegisterWorkload(
                  .drawn_apart = true},
                 // The durable actors do not all fit, and only one is watched.
                 {.name = "full_hosts", .most_drawn = 0, .drawn_apart = true},
+                // Hosts report to the nodes' meters. See top_viewer.h.
+                {.name = "reports", .most_drawn = 0, .drawn_apart = true},
             },
         .registries = {kDurableType, kDurableHosts, kVolatileType,
                        kVolatileHosts, kJobs},
         .processes =
             [](auto&, auto& spec) {
-              return spec.Get("programs") + 1 + spec.Get("http");
+              return spec.Get("programs") + 1 + spec.Get("http") +
+                     spec.Get("reports");
             },
         .sessions =
             [](auto&, auto& spec) {

@@ -11,6 +11,7 @@
 #include "net/tls/secrets.h"
 #include "raft/base/check.h"
 #include "registry/replica/replica.h"
+#include "registry/top/node_meter.h"
 #include "registry/wire/command_codec.h"
 #include "tools/cost/meter.h"
 
@@ -144,12 +145,15 @@ class MeteredWorld::Host : public registry::Transport,
     replica_ =
         *registry::Replica::Boot(options_, {&vfs_, this, this}, world_->now_);
     replica_->SetObserver(std::bind_front(&Host::AfterStep, this));
+    top_ = registry::NodeMeter::Create(&replica_->node(), {}, world_->now_);
+    replica_->SetMeter(top_.get());
     Post([](auto* replica) {
       replica->SetAdminSecret(net::Sha256(kAdminSecret));
     });
   }
   void Stop() {
     while (!pipes_.empty()) Close(pipes_.begin()->first);
+    top_.reset();
     replica_.reset();
     jobs_.clear();
     posted_.clear();
@@ -241,6 +245,7 @@ class MeteredWorld::Host : public registry::Transport,
       }
       for (const auto& call : posted) call(replica_.get());
       replica_->OnTurnEnd();
+      top_->OnTurnEnd(world_->now_);
       replica_->TakeAudited();
       replica_->TakeLostSessions();
     }
@@ -346,6 +351,7 @@ class MeteredWorld::Host : public registry::Transport,
   UnmeteredVfs vfs_;
   registry::ReplicaOptions options_;
   std::unique_ptr<registry::Replica> replica_;
+  std::unique_ptr<registry::NodeMeter> top_;
   ConnectionId last_id_;
   std::map<ConnectionId, std::shared_ptr<Pipe>> pipes_;
   std::deque<std::shared_ptr<Pipe>> readable_clients_;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "raft/base/check.h"
+#include "raregistry/registry/top/top.pb.h"
 #include "registry/protocol/record_patch.h"
 #include "tools/cost/rows.h"
 
@@ -277,6 +278,40 @@ void StatusFlood(World* world, int size) {
   });
 }
 
+// Every host reports long keys, and 64 viewers then ask at once.
+void ReportsAndViewers(World* world, int size) {
+  std::vector<Client*> hosts(size);
+  for (Client*& host : hosts) {
+    host = world->NewSession();
+    world->Send(host,
+                registry::Register{kDuplicate,
+                                   std::string(registry::kActorHostsKey), "v"});
+  }
+  top::HostReport report;
+  report.set_type(kUnique);
+  report.set_interval_millis(5'000);
+  for (char letter = 'a'; letter < 'm'; ++letter) {
+    report.add_keys()->set_key(std::string(96, letter));
+  }
+  world->Measure();
+  for (Client* host : hosts) {
+    report.set_session(host->session.value());
+    world->Send(host, registry::StatusRequest{.host_report =
+                                                  report.SerializeAsString()});
+  }
+  world->Wait();
+  const auto has_report = [](const registry::ClientResponse& response) {
+    top::NodeReport summary;
+    CHECK(summary.ParseFromString(
+        std::get<registry::StatusReply>(response.body).top));
+    CHECK(summary.hosts_size() > 0 && summary.hosts(0).has_report());
+  };
+  for (int i = 0; i < 64; ++i) {
+    world->Send(hosts[i], registry::StatusRequest{.top = true},
+                {.then = has_report});
+  }
+}
+
 // Each short command has the holder's value in its reply, which is kept.
 void LargeReplies(World* world, int size) {
   world->Do(world->NewSession(),
@@ -340,6 +375,7 @@ std::vector<Row> OtherRows() {
       {"flood/registrations", RegistrationFlood, {16'000, 300'000}},
       {"flood/keep_alives", KeepAliveFlood, {30'000, 300'000}},
       {"flood/status", StatusFlood, {2'000, 20'000}},
+      {"flood/top", ReportsAndViewers, {1'500, 5'000}},
       {"flood/large_replies", LargeReplies, {1'000, 10'000}},
       {"flood/stale_lookups", StaleLookups, {100, 1'000}},
   };

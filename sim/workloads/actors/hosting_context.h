@@ -33,6 +33,7 @@ struct HostingOptions {
   bool messages = false;
   bool subscriptions = false;
   bool full_hosts = false;
+  bool reports = false;
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
   std::vector<registry::Grant> other_grants;  // that other workloads need

@@ -38,6 +38,8 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   registry::ActorsOptions& actors = options.actors;
   actors.lease = raft::Millis(draws->Between(400, 1'500));
   actors.stable_after = kStableAfter;
+  actors.reports = context_->options.reports;
+  if (actors.reports) client.name = Name();
   actors.hung_after = raft::Millis(200);
   actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
   actors.slots = context_->options.slots();

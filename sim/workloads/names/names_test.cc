@@ -193,6 +193,15 @@ TEST(ActorsTest, SubscriptionsKeepTheirPromisesThroughFaults) {
   }
 }
 
+TEST(ActorsTest, ReportsReachAViewerThroughFaults) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 8 && !HasFailure(); ++seed) {
+    RunWell(DrawWorld("top", {.seed = seed}), &sums);
+  }
+  EXPECT_GT(sums["top_keys"], 0U);
+  EXPECT_GT(sums["top_clients"], 0U);
+}
+
 TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
   Scenario scenario = DrawWorld("actors", {.seed = 1});
   const auto file = ParseScenario(ToText(scenario));
