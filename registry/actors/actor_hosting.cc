@@ -79,7 +79,9 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
                        settings.max_active, ")");
   }
   if (!why.empty()) {
-    if (why.starts_with(kNoRoom) || !condition.HandsOver(key)) {
+    // After a first attempt without room, the retry may still evict an actor.
+    if (why.starts_with(kNoRoom) ? header.retry || watches
+                                 : !condition.HandsOver(key)) {
       meter.NoteRefused({key, header.method}, why, *env);
     }
     return env->Answer(ticket, CallOutcome::kFull, std::move(why));

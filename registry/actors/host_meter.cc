@@ -16,7 +16,7 @@ constexpr raft::Duration kReportIntervalMax = raft::Millis(300'000);
 constexpr int64_t kFleetBytesPerSecond = 4096;
 constexpr size_t kMeterReportBytesMax = 2048;
 constexpr raft::Duration kRankedAsSlow = raft::Millis(100);
-// No warning about a handler or a wait may have a lower threshold.
+// Every warning about a key needs a refusal, or a handler or wait this long.
 constexpr uint64_t kTroubleMicros = 250'000;
 // Even with the longest texts, these leave room for the busiest key.
 constexpr size_t kHungRowsMax = 4;
@@ -46,7 +46,8 @@ void AddKeyRow(const Ranking::Row& row, raft::Duration window,
 }
 
 // A key and method that are in both rankings get one row. A few slow runs among
-// many quick ones do not make that handler slow.
+// many quick ones do not make that handler slow, unless they fill half of the
+// window.
 void AddKeyRows(std::vector<Ranking::Row> slow, std::vector<Ranking::Row> busy,
                 raft::Duration window, top::HostReport* report) {
   for (Ranking::Row& row : slow) {
@@ -54,7 +55,10 @@ void AddKeyRows(std::vector<Ranking::Row> slow, std::vector<Ranking::Row> busy,
       return one.key == row.key && one.label == row.label;
     });
     if (same != busy.end()) {
-      if (2 * row.times.runs < same->times.runs) row = *same;
+      if (2 * row.times.runs < same->times.runs &&
+          std::cmp_less(2 * row.times.run_micros, window.value())) {
+        row = *same;
+      }
       row.count = std::max(row.count, same->count);
       busy.erase(same);
     }

@@ -74,6 +74,9 @@ TEST_F(HostMeterTest, OnePauseDoesNotMakeABusyHandlerSlow) {
   const top::HostReport report = EndWindow();
   EXPECT_EQ(report.keys_size(), 1);
   EXPECT_FALSE(report.troubled());
+  RunHandlers({"k", "Put"}, 10);
+  RunHandlers({"k", "Put"}, 1, 3'000);
+  EXPECT_EQ(EndWindow().keys(0).handler_micros(), 3'000'000U);
 }
 
 TEST_F(HostMeterTest, ReportsTheOldestHungHandlersUntilTheyReturn) {
@@ -134,6 +137,7 @@ TEST_F(HostMeterTest, CountsRefusedActivations) {
   hosting.AddHost(type_.settings);
   for (const char* key : {"a", "b", "c", "d", "e", "f"}) {
     hosting.Activate(host, {key}, {}, &env_);
+    hosting.Activate(host, {.activate = key, .retry = true}, {}, &env_);
   }
   const top::HostReport report = EndWindow(&hosting.meter(host));
   EXPECT_EQ(report.refused_per_second(), 1);

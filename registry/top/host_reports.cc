@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kReportBytesMax = 2 << 10;
 constexpr int kReportKeysMax = 32;
-constexpr uint32_t kIntervalMillisMax = 3'600'000;
+constexpr uint32_t kIntervalMillisMax = 300'000;
 // A response lists hosts up to this size, and their keys up to half of it.
 constexpr size_t kListedBytesMax = 128 << 10;
 

@@ -22,6 +22,8 @@ constexpr Duration kMeterWindow = raft::Millis(5'000);
 constexpr Duration kUsualRoundTripWindow = raft::Millis(30 * 60'000L);
 // Reports are not part of a turn's budget, so viewers share them for this long.
 constexpr Duration kReportReuse = raft::Millis(500);
+// For the same reason, further viewers in a turn get no report.
+constexpr size_t kTurnReportBytesMax = 1 << 20;
 constexpr size_t kNodeRowsMax = 20;
 // The first byte of a client's key in a Ranking.
 constexpr char kDirectClient = 'd';
@@ -165,6 +167,7 @@ class WindowedMeter final : public NodeMeter {
     if (received == nullptr) return;
     const auto* asked = std::get_if<StatusRequest>(&received->request.body);
     if (asked == nullptr || !asked->top) return;
+    if (turn_bytes_ >= kTurnReportBytesMax) return;
     const bool detailed = node_.Allows(received->connection, {Right::kCluster});
     auto& [until, bytes] = detailed ? detailed_ : redacted_;
     if (now_ >= until) {
@@ -174,10 +177,12 @@ class WindowedMeter final : public NodeMeter {
       until = now_ + kReportReuse;
     }
     status->top = bytes;
+    turn_bytes_ += bytes.size();
   }
 
   void OnTurnEnd(Time now) override {
     now_ = now;
+    turn_bytes_ = 0;
     const raft::Raft& raft = node_.raft();
     sync_.Update(raft.last_index(), raft.stable_index(), now, &timed_syncs_);
     if (raft.role() == raft::Role::kLeader) {
@@ -227,13 +232,21 @@ class WindowedMeter final : public NodeMeter {
     Time usual_until;
   };
 
+  // Node::MayRenew checks this only at the leader.
+  bool Owns(ConnectionId client, SessionId session) const {
+    const Accounts& accounts = node_.state().accounts();
+    const auto account = accounts.FindNamed(node_.AccountOf(client));
+    return (account && accounts.at(*account).sessions.contains(session)) ||
+           node_.state().MayRenew(/*by=*/Revision(), session);
+  }
+
   void OnHostReport(ConnectionId client, const std::string& bytes) {
     std::optional<top::HostReport> report = HostReports::Parse(bytes);
     if (!report.has_value()) return;
     const std::string hosts = report->type() + std::string(kActorHostsSuffix);
     const SessionId session(report->session());
     if (node_.state().FindRegistry(hosts) != nullptr &&
-        node_.state().HasSession(session) && node_.MayRenew(client, session) &&
+        node_.state().HasSession(session) && Owns(client, session) &&
         node_.Allows(client,
                      {Right::kWrite, hosts, KeyRange::OfKey(kActorHostsKey)})) {
       hosts_.Add(*std::move(report), now_);
@@ -339,6 +352,7 @@ class WindowedMeter final : public NodeMeter {
   const Sources sources_;
   Time now_;  // the end of the last turn
   Time next_sample_;
+  size_t turn_bytes_ = 0;
   std::map<ConnectionId, Connection> connections_;
   // Saves the search for all but the first request of a batch.
   std::map<ConnectionId, Connection>::iterator last_ = connections_.end();

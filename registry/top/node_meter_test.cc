@@ -153,6 +153,32 @@ TEST_F(NodeMeterTest, DropsBadAndUnauthorizedReportsButResponds) {
   EXPECT_TRUE(Top().hosts().at(0).has_report());
 }
 
+TEST_F(NodeMeterTest, AFollowerAlsoChecksWhoOwnsTheSession) {
+  Start(3);
+  ConnectWith(Right::kWrite, 'w');
+  Pass(100);
+  leader = (leader + 1) % 3;  // Connect dials this node.
+  admin = Connect("", 'A');
+  Send(Connect("", 'w'), Sample());
+  EXPECT_FALSE(Top().hosts().at(0).has_report());
+  Send(admin, Sample());
+  EXPECT_TRUE(Top().hosts().at(0).has_report());
+}
+
+TEST_F(NodeMeterTest, BoundsTheReportsOfOneTurn) {
+  Start();
+  const Event request =
+      ClientReceived{ConnectionId(99), {1, StatusRequest{.top = true}}};
+  size_t bytes = 0;
+  for (int i = 0; i < 100'000; ++i) {
+    StatusReply status;
+    meters[0]->AddTo(request, &status);
+    bytes += status.top.size();
+  }
+  EXPECT_NEAR(static_cast<double>(bytes), 1 << 20, 1'000);
+  EXPECT_EQ(Top().hosts_size(), 1);
+}
+
 TEST_F(NodeMeterTest, OnlyTheClusterPermissionRevealsText) {
   Start();
   Send(admin, Sample());

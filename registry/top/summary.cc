@@ -28,6 +28,8 @@ constexpr uint64_t kOutlierSyncMicros = 100'000;
 constexpr uint64_t kOutlierLinkMicros = 40'000;
 constexpr uint64_t kSlowMicros = 500'000;  // For any sync or handler.
 constexpr uint64_t kStalledSyncMicros = 2'000'000;
+constexpr uint64_t kDelayingHandlerMicros = 100'000;
+constexpr uint64_t kFloodRequestsPerSecond = 1'000;
 constexpr uint64_t kLongWaitMicros = 250'000;
 constexpr uint64_t kBacklogWaitMicros = 1'000;
 constexpr uint64_t kSaturatedMicrosPerSecond = 700'000;
@@ -42,6 +44,28 @@ TopCell Measured(uint64_t value) {
 }
 
 std::string Text(const std::string& text) { return EscapedForDisplay(text); }
+
+bool IsSlow(const top::KeyLoad& key) {
+  return key.handler_micros() >= (key.wait_micros() >= kLongWaitMicros
+                                      ? kDelayingHandlerMicros
+                                      : kSlowMicros);
+}
+
+// Names what takes the most memory, or returns "" if that is unknown.
+std::string LargestConsumer(const top::NodeReport& report) {
+  const auto size = [](const top::RegistryMemory& one) {
+    return one.name_bytes() + one.record_bytes() + one.message_bytes();
+  };
+  uint64_t other = report.state_bytes();
+  for (const auto& one : report.registries())
+    other -= std::min(other, size(one));
+  if (other > report.state_bytes() / 2) {
+    return "receipts, sessions and other data take " + TopSizeText(other);
+  }
+  if (report.registries().empty()) return "";
+  return "the largest registry is " + report.registries(0).name() + " with " +
+         TopSizeText(size(report.registries(0)));
+}
 
 struct NodeView {
   const MemberReport* member;
@@ -130,7 +154,7 @@ void ClusterView::Rank() {
   });
   std::ranges::stable_sort(keys, std::greater(), [](const KeyView& one) {
     return std::tuple(one.key->hung_micros(),
-                      one.key->handler_micros() / kSlowMicros,
+                      one.key->handler_micros() / kDelayingHandlerMicros,
                       Rate(one.key->calls_per_second()));
   });
   std::ranges::stable_sort(clients, std::greater(), [](const ClientView& one) {
@@ -208,6 +232,7 @@ class Diagnosis {
     const uint64_t sync = node.report.sync().mean_micros();
     const uint64_t trip = node.link.round_trip_micros();
     uint64_t best_sync = sync;
+    // Other links are no measure, because a member may be in a distant region.
     uint64_t best_trip = trip;
     const auto lower = [](uint64_t* best, uint64_t measured) {
       if (measured > 0) *best = std::min(*best, measured);
@@ -215,7 +240,6 @@ class Diagnosis {
     lower(&best_trip, node.link.usual_micros());
     for (const NodeView& other : view_.nodes) {
       lower(&best_sync, other.report.sync().mean_micros());
-      lower(&best_trip, other.link.round_trip_micros());
     }
     if (node.report.pending_sync_micros() >= kStalledSyncMicros ||
         CounterValue(*node.member->status, counters::kDiskStalled) > 0) {
@@ -245,15 +269,9 @@ class Diagnosis {
         (limit > 0 && node.report.state_bytes() >= limit / 10 * 9);
     // All nodes hold the same data, so one warning is enough.
     if (!full || found_.contains("memory")) return;
-    std::string largest;
-    if (view_.newest && !view_.newest->report.registries().empty()) {
-      const top::RegistryMemory& one = view_.newest->report.registries(0);
-      largest = Named("; the largest registry is ",
-                      one.name() + " with " +
-                          TopSizeText(one.name_bytes() + one.record_bytes() +
-                                      one.message_bytes()));
-    }
-    Warn("memory", "The data is at or near the memory limit", largest);
+    Warn(
+        "memory", "The data is at or near the memory limit",
+        view_.newest ? Named("; ", LargestConsumer(view_.newest->report)) : "");
   }
 
   void CheckHandler(const top::Host& host, const top::KeyLoad& key) {
@@ -262,7 +280,7 @@ class Diagnosis {
     if (key.hung_micros() > 0) {
       Warn("hung_handler", handler, " has not returned for ",
            TopTimeText(key.hung_micros()));
-    } else if (key.handler_micros() >= kSlowMicros) {
+    } else if (IsSlow(key)) {
       Warn("slow_handler", handler, " takes ",
            TopTimeText(key.handler_micros()),
            Named("; its main caller is ", key.caller()));
@@ -277,14 +295,16 @@ class Diagnosis {
                      Named(": ", report.refusal_cause()));
     for (const top::KeyLoad& key : report.keys()) {
       const uint64_t calls = Rate(key.calls_per_second());
-      if (calls < 2 || 2 * calls < Rate(report.calls_per_second()) ||
-          key.handler_micros() >= kSlowMicros)
+      // A key without a backlog harms nobody, however busy it is.
+      if (calls < 2 || key.wait_micros() < kBacklogWaitMicros ||
+          key.handler_micros() >= kSlowMicros) {
         continue;
-      // A key without a backlog is not the cause of its host's refusals.
-      if (key.wait_micros() <
-              (refuses ? kBacklogWaitMicros : kLongWaitMicros) &&
-          calls * key.handler_micros() < kSaturatedMicrosPerSecond)
-        continue;
+      }
+      const bool saturated =
+          calls * key.handler_micros() >= kSaturatedMicrosPerSecond;
+      const bool dominates = 2 * calls >= Rate(report.calls_per_second());
+      const bool harms = refuses || key.wait_micros() >= kLongWaitMicros;
+      if (!harms || !(saturated || dominates)) continue;
       return Warn("hot_key", calls, " calls/s",
                   Named(" mostly from ", key.caller()), " saturate ",
                   Actor(host, key), refuses ? ", and the host" + refusal : "");
@@ -295,11 +315,21 @@ class Diagnosis {
   }
 
   void CheckLoad(const NodeView& node) {
-    if (node.report.refused_per_second() < 1) return;
-    const std::string refusal =
-        absl::StrCat(node.name, " refuses ",
-                     Rate(node.report.refused_per_second()), " requests/s");
-    const uint64_t total = Rate(node.report.requests_per_second());
+    const uint64_t total =
+        std::max(Rate(node.report.requests_per_second()),
+                 Rate(node.report.http_requests_per_second()));
+    const uint64_t commit = node.report.commit().mean_micros();
+    const bool refuses = node.report.refused_per_second() >= 1;
+    const bool lags =
+        commit >= kSlowMicros && total >= kFloodRequestsPerSecond &&
+        !found_.contains("slow_disk") && !found_.contains("slow_link");
+    if (!refuses && !lags) return;
+    const std::string harm =
+        refuses ? absl::StrCat(node.name, " refuses ",
+                               Rate(node.report.refused_per_second()),
+                               " requests/s")
+                : absl::StrCat(node.name, " takes ", TopTimeText(commit),
+                               " per commit");
     // Another node may pass its client's flood on to this one.
     const bool relayed =
         std::ranges::any_of(node.report.clients(), [total](const auto& one) {
@@ -311,9 +341,10 @@ class Diagnosis {
         continue;
       return Warn("flood", Named("The client ", client->name(), "One client"),
                   Named(" of the account ", client->account()), " sends ", rate,
-                  client->http() ? " HTTP" : "", " requests/s, and ", refusal);
+                  client->http() ? " HTTP" : "", " requests/s, and ", harm);
     }
-    Warn("overloaded", refusal, " because of its load or an account's quota");
+    Warn("overloaded", harm, " because of its load",
+         refuses ? " or an account's quota" : "");
   }
 
   const ClusterView& view_;

@@ -96,9 +96,13 @@ TEST_F(TopSummaryTest, HotKey) {
   const std::string hot =
       "hot_key: 900 calls/s mostly from shop@h4 saturate carts/a17 on bank@h1";
   key->set_handler_micros(1'000);
+  Expect("");  // Nobody waits.
+  key->set_wait_micros(300'000);
+  load->set_calls_per_second(9'000);
   Expect(hot + ".");
   key->set_handler_micros(20);
-  key->set_wait_micros(300'000);
+  Expect("");
+  load->set_calls_per_second(1'000);
   Expect(hot + ".");
   load->set_refused_per_second(208);
   Expect(hot + ", and the host refuses 208 calls/s.");
@@ -109,6 +113,11 @@ TEST_F(TopSummaryTest, SlowHandler) {
   Expect(
       "slow_handler: The handler Add of carts/a17 on bank@h1 takes 800ms; its "
       "main caller is shop@h4.");
+  key->set_calls_per_second(1);
+  key->set_handler_micros(300'000);
+  Expect("");
+  key->set_wait_micros(2'000'000);
+  EXPECT_TRUE(Warnings().starts_with("slow_handler"));
 }
 
 TEST_F(TopSummaryTest, HungHandler) {
@@ -127,6 +136,9 @@ TEST_F(TopSummaryTest, FullHostIsNotBlamedOnItsBusiestKey) {
 }
 
 TEST_F(TopSummaryTest, BinaryFlood) {
+  leader.mutable_commit()->set_mean_micros(900'000);
+  EXPECT_TRUE(
+      Warnings().ends_with("49000 requests/s, and n1 takes 900ms per commit."));
   leader.set_refused_per_second(70);
   Expect(
       "flood: The client scan@h6 of the account batch sends 49000 requests/s, "
@@ -152,6 +164,9 @@ TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {
 
 TEST_F(TopSummaryTest, SlowLink) {
   SetTrip(1, 80'000);
+  leader.mutable_peers(1)->set_usual_micros(75'000);
+  Expect("");  // n3 is in a distant region.
+  leader.mutable_peers(1)->set_usual_micros(300);
   Expect(
       "slow_link: The link from the leader n1 to n3 has a round trip of 80ms "
       "instead of 300us.");
@@ -177,6 +192,8 @@ TEST_F(TopSummaryTest, LackOfRoomExplainsRefusals) {
   Expect(
       "memory: The data is at or near the memory limit; the largest registry "
       "is blobs with 600MiB.");
+  leader.set_state_bytes(1'500 << 20);
+  EXPECT_TRUE(Warnings().ends_with("and other data take 900MiB."));
 }
 
 TEST_F(TopSummaryTest, LostMajority) {

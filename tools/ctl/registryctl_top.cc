@@ -106,7 +106,7 @@ class TopSurvey {
     for (const auto& member : members_)
       endpoints.push_back(member.client_address);
     const FoundMembers found = FindMembers(
-        endpoints, ctl_->timeout(raft::Millis(1000)), [](const auto&...) {},
+        endpoints, ctl_->timeout(raft::Millis(2000)), [](const auto&...) {},
         {.top = true}, cancel);
     std::map<raft::NodeId, std::optional<registry::StatusReply>> statuses;
     raft::Index newest;
