@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
-#include <set>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
@@ -176,17 +175,12 @@ absl::Status WalReader::Scan() {
 }
 
 absl::Status WalReader::ListReadable(std::vector<std::string>* problems) {
-  std::set<uint64_t> sequences;
-  // One listing can miss a file that is being renamed.
-  for (int i = 0; i < 2; ++i) {
-    const absl::StatusOr<std::vector<std::string>> names = vfs_->List(dir_);
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) {
-      if (const auto number = ParseSegmentName(name)) sequences.insert(*number);
-    }
-  }
-  for (const uint64_t sequence : sequences) {
-    Segment segment{.sequence = sequence};
+  const absl::StatusOr<std::vector<std::string>> names = vfs_->List(dir_);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    const std::optional<uint64_t> sequence = ParseSegmentName(name);
+    if (!sequence.has_value()) continue;
+    Segment segment{.sequence = *sequence};
     absl::Status status = ReadHeader(&segment);
     if (absl::IsPermissionDenied(status)) return status;
     if (!status.ok()) {

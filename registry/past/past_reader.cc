@@ -94,6 +94,7 @@ void AddRange(const SnapshotName& start, const std::vector<SnapshotName>& all,
                                const PastRange::Visit& visit) {
       return part->log.Read(after, through, visit);
     };
+    range.last_term = part->TermAt(range.last);
     for (const SnapshotName& later : all) {
       if (later.last.index <= first || !Proves(later.last, *part)) continue;
       range.snapshots.push_back(later);
@@ -197,6 +198,19 @@ absl::StatusOr<PastReader> PastReader::OpenBackup(raft::storage::Vfs* vfs,
        .ranges = {{index, index, index, {header.id}}},
        .marks = {{header.id.last, taken, taken, taken != 0}},
        .load = [reader](Revision) { return LoadPast(reader.get()); }});
+}
+
+// A mark may lie beyond the log that was read. If it has the term of the last
+// entry, one leader wrote both, so the logs agree up to the earlier of the two.
+void PastReader::UpdateMarks(std::vector<Mark> marks) {
+  contents_.marks = std::move(marks);
+  if (contents_.ranges.empty()) return;
+  PastRange& range = contents_.ranges.back();
+  for (const Mark& mark : contents_.marks) {
+    if (mark.applied.term != range.last_term) continue;
+    range.committed =
+        std::clamp(mark.applied.index, range.committed, range.last);
+  }
 }
 
 absl::StatusOr<const PastRange*> PastReader::RangeOf(Revision revision) const {

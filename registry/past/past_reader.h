@@ -40,6 +40,7 @@ struct PastRange {
   std::vector<raft::SnapshotName> snapshots;
   std::function<absl::Status(Revision after, Revision through, const Visit&)>
       read;
+  raft::Term last_term = {};  // of the log's last entry; 0 if unknown
 };
 
 // What a data directory, a backup or a recording contains.
@@ -75,6 +76,8 @@ class PastReader {
 
   const PastContents& contents() const { return contents_; }
   const std::vector<PastRange>& ranges() const { return contents_.ranges; }
+  // Takes the directory's current marks, which may prove the newest entries.
+  void UpdateMarks(std::vector<raft::storage::Mark> marks);
   // Also offers the revisions after each range's `committed`.
   void AllowUncommitted() { uncommitted_ = true; }
   Revision EndOf(const PastRange& range) const {

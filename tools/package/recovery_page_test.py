@@ -53,17 +53,8 @@ for from in second.backup second.backup --empty; do
   [ "$(revision | sort -n | tail -n 1)" -gt "$before" ]
 done
 """
-# `moment` waits until the past of node 1 includes all writes, and prints the time.
+# --at rounds down to the mark that `keys` awaits; --until rounds up by 2 s at most.
 MISTAKE = """
-covered() { registryctl past range --from=/tmp/n1 | awk '/^committed/ {print $3}'; }
-moment() {
-  last=$(registryctl registries --output=json | grep -o '[0-9]*' | sort -n | tail -n 1)
-  for _ in $(seq 300); do
-    if [ "$(covered)" -ge "$last" ]; then date +%FT%T.%N%:z; return; fi
-    sleep 0.2
-  done
-  false
-}
 put() { registryctl --timeout=20s records put accounts "$@"; }
 get() { registryctl records get accounts $1 --output=value || printf none; }
 states() { for key in ann bob eve joe new; do echo $(get $key); done | xargs; }
@@ -72,14 +63,15 @@ registryctl create accounts.hosts --kind=duplicate
 for _ in $(seq 300); do put ann good && break; sleep 0.2; done
 for key in bob eve joe; do RAREGISTRY_PROGRAM=billing put $key good; done
 registryctl send accounts ann deposit 5
-start=$(moment)
+registryctl past keys accounts --from=/tmp/n1
+start=$(date +%FT%T.%N%:z)
 for key in ann new; do RAREGISTRY_PROGRAM=billing put $key bad; done
 RAREGISTRY_PROGRAM=billing registryctl records delete accounts bob
 put eve other
 registryctl messages discard accounts
-end=$(moment)
+end=$(date +%FT%T.%N%:z)
+sleep 2.1
 RAREGISTRY_PROGRAM=billing put joe later
-moment
 """
 # What must hold after the block that ends with these words.
 AFTER = {
@@ -110,6 +102,15 @@ def blocks(text):
 
 
 class RecoveryPageTest(unittest.TestCase):
+    def test_a_failed_apply_in_kubernetes_keeps_the_undo_file(self) -> None:
+        (recipe,) = (one for one in blocks(PAGE) if "delete pod past" in one)
+        kubectl = 'kubectl() { echo "$*"; [[ $* != *apply* ]]; }\n'
+        with tempfile.TemporaryDirectory() as folder:
+            argv = ["bash", "-ec", kubectl + recipe]
+            done = subprocess.run(argv, cwd=folder, capture_output=True, text=True)
+            self.assertIn("cat", pathlib.Path(folder, "fix.plan.undo").read_text())
+        self.assertNotIn("delete", done.stdout)
+
     def test_every_command(self):
         parts = re.split(r"^#+ (.*)\n", PAGE, flags=re.M)[1:]
         sections = dict(zip(parts[::2], parts[1::2]))

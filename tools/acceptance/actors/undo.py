@@ -127,7 +127,7 @@ class Trial:
         return f"--from={self._directory}/node{node}"
 
     def _await_coverage(self, *nodes: int) -> None:
-        """A node notes only once per second what is committed."""
+        """A time selects the state at the preceding mark, up to a second earlier."""
         revision = self._json("registries")["revision"]
 
         def covers(node: int) -> bool:
@@ -273,7 +273,6 @@ class Trial:
         point = f"--revision={self._discard_messages()}"
 
         def export() -> list[str]:
-            self._await_coverage(node)
             flags = "--messages", point, self._source(node)
             path.write_text(text := bank.ctl("past", "export", "rooms", *flags))
             lines = map(json.loads, text.splitlines())

@@ -35,6 +35,9 @@ class PlansTest(HttpCase):
     def fields(self, *words: str, **options: Any) -> Any:
         return json.loads(self.ctl(*words, "--output=json", **options).stdout)
 
+    def revision(self, cluster: Cluster) -> int:
+        return int(json.loads(cluster.ctl("registries", "--output=json"))["revision"])
+
     def store(self, records: dict[str, str]) -> None:
         for key, value in records.items():
             self.ok("PUT", f"records/{self.registry}/{key}", value)
@@ -73,6 +76,35 @@ class PlansTest(HttpCase):
         self.assertEqual((self.files / "fix.undo").stat().st_mode & 0o777, 0o600)
         self.ctl("past", "apply", "fix.undo")
         self.assertEqual(self.records(), self.bad | {"c": "later"})
+        self.assertIn("fix.undo.undo", self.ctl("past", "apply", "fix", code=2).stderr)
+        self.ctl("past", "apply", "fix.undo.undo")
+        self.assertEqual(self.records(), self.good)
+
+    def apply_without_end(self) -> None:
+        self.ctl(*self.plan, "--all", "fix")
+        self.ctl("past", "apply", "fix")
+        undo = self.files / "fix.undo"
+        undo.write_bytes(undo.read_bytes()[:-1])
+
+    def test_an_undo_file_without_its_end(self) -> None:
+        self.apply_without_end()
+        refusal = self.ctl("past", "apply", "fix.undo", code=2)
+        self.assertIn("--incomplete", refusal.stderr)
+        self.assertEqual(self.records(), self.good)
+        self.ctl("past", "apply", "fix.undo", "--incomplete")
+        self.assertEqual(self.records(), self.bad)
+
+    def test_the_remedy_for_doubtful_records(self) -> None:
+        self.apply_without_end()
+        self.ctl("records", "delete", self.registry, "b")
+        self.assertIn("still absent", self.ctl("past", "apply", "fix", code=1).stderr)
+        planned = self.ctl(*self.plan, "--keys=-", "rest", input="b")
+        self.assertIn("cannot verify", planned.stderr)
+        self.ctl("past", "apply", "rest")
+        self.assertEqual(self.records(), self.good)
+        for name in "rest.undo", "fix.undo":
+            self.ctl("past", "apply", name)
+        self.assertEqual(self.records(), self.bad)
 
     def test_unusable_files_change_nothing(self) -> None:
         def fill_disk() -> None:
@@ -102,6 +134,14 @@ class PlansTest(HttpCase):
         refusal = other.ctl("past", "apply", str(self.files / "fix"), code=2)
         self.assertIn("another cluster", refusal)
         self.assertFalse((self.files / "fix.undo").exists())
+        while self.revision(other) <= self.deleted["revision"]:
+            other.ctl("create", self.registry, "--kind=unique")
+        other.ctl("backup", str(self.files / "foreign"))
+        while self.revision(self.cluster) < self.revision(other):
+            self.store({"c": "newer"})
+        words = "past", "plan", self.registry, "--from=foreign", "--all", "wrong"
+        self.assertIn("another cluster", self.ctl(*words, code=2).stderr)
+        self.assertFalse((self.files / "wrong").exists())
 
     def test_a_dropped_registry(self) -> None:
         done = self.ctl("records", "delete", self.registry, "--all")

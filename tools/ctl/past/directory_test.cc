@@ -102,6 +102,15 @@ TEST_F(PastDirectoryTest, OnlyAMarkWithTheTermOfTheLogProvesCommitment) {
   EXPECT_EQ(Read().StateAt(Index(8)).value().term, Term(2));
 }
 
+TEST_F(PastDirectoryTest, ALaterMarkProvesTheEndOnlyInTheSameTerm) {
+  Append(1, 9, 1);
+  PastReader reader = Read();
+  reader.UpdateMarks({{{Index(5), Term(1)}}, {{Index(12), Term(2)}}});
+  EXPECT_EQ(reader.ranges().back().committed, Index(5));
+  reader.UpdateMarks({{{Index(12), Term(1)}}});
+  EXPECT_EQ(reader.ranges().back().committed, Index(9));
+}
+
 TEST_F(PastDirectoryTest, ACorruptOrMissingSegmentIsNeverBridged) {
   Append(1, 9, 1);
   std::string bytes = Append(8, 9, 2);

@@ -44,8 +44,10 @@ constexpr std::array<SkipReason, 3> kSkipReasons = {{
      "held by a lock or another program; run the command again once the names "
      "are free"},
     {UndoOutcome::kDoubtful, "doubtful",
-     "possibly restored by an interrupted run, and changed since; check them "
-     "with `past versions`, and make a new plan for those that need it"},
+     "being saved when a run was interrupted, and are still absent or have "
+     "another value; to restore them, list them in a file, repeat `past plan` "
+     "with --keys=FILE, the same revision and a new PLAN, and apply that; "
+     "reverting then needs both undo files, the newer first"},
 }};
 
 std::atomic<bool> apply_interrupted = false;
@@ -211,54 +213,30 @@ int ReportUndoFailure(Invocation* ctl, const registry::Failure& failure,
   return failure.error == registry::Error::kSessionExpired ? kNoAnswer : code;
 }
 
-int RunPastApply(Invocation* ctl) {
-  registry::UndoOptions options;
-  ctl->flags().Switch("overwrite", &options.overwrite,
-                      "also replace records that were written since the plan");
-  if (auto code = ctl->Parse(1, 1)) return *code;
-  const std::string name = Shown(ctl->word(0));
-  const auto refuse = [&](const char* suffix, const absl::Status& status,
-                          const char* advice = "") {
-    return ctl->Refuse(absl::StrCat("cannot use ", name, suffix, ": ",
-                                    status.message(), advice));
-  };
-  LockedPlanFile plan_file(ctl->word(0));
-  absl::StatusOr<raft::Bytes> bytes = plan_file.Open(/*writes=*/false);
-  auto plan = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
-  if (!plan.ok()) return refuse("", plan.status());
-  if (!plan->complete || plan->intact_bytes < bytes->size()) {
-    std::fprintf(stderr,
-                 "warning: %s ends early; that is normal after a killed run, "
-                 "but a truncated copy lacks records\n",
-                 name.c_str());
-  }
-  const registry::PlanHeader header = plan->header;
-  const size_t total = plan->steps.size();
-  LockedPlanFile undo_file(ctl->word(0) + ".undo");
-  bytes = undo_file.Open(/*writes=*/true);
-  if (!bytes.ok()) return refuse(".undo", bytes.status());
-  auto undo = RecordUndo::Start(*std::move(plan), *bytes, options);
-  if (!undo.ok()) return refuse(".undo", undo.status(), "; move it away first");
-  absl::Status written =
-      undo_file.Truncate(static_cast<off_t>(undo->intact_bytes()));
-  if (!written.ok()) return refuse(".undo", written);
+// Whether the undo file of the plan at `path` has been applied, even in part.
+bool WasReverted(const std::string& path, const registry::PlanHeader& header) {
+  LockedPlanFile file(path + ".undo.undo");
+  const absl::StatusOr<raft::Bytes> bytes = file.Open(/*writes=*/false);
+  const auto redo = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
+  return redo.ok() && redo->header.planned == header.planned &&
+         !redo->steps.empty();
+}
 
-  LiveCluster cluster(ctl->WriteOptions(kApplyLease));
-  registry::PlanHeader live;
-  if (auto code = cluster.Identify(*ctl, &live)) return *code;
-  if (live.cluster != header.cluster || live.founding != header.founding) {
-    return ctl->Refuse(name +
-                       " was made for another cluster; check --endpoints, or "
-                       "make a new plan after `recover` or `restore`");
-  }
-  written = RunUndoRounds(&*undo, undo_file, &cluster, total);
-  const size_t remaining = total - undo->outcomes().size();
-  const size_t skipped = PrintApplied(*ctl, *undo, header.registry, remaining);
+// Returns the exit code. `written` is the result of RunUndoRounds.
+int ReportApplied(Invocation* ctl, const RecordUndo& undo,
+                  const std::string& type, size_t total,
+                  const absl::Status& written) {
+  const std::string name = Shown(ctl->word(0));
+  const size_t remaining = total - undo.outcomes().size();
+  const size_t skipped = PrintApplied(*ctl, undo, type, remaining);
   std::fflush(stdout);
   int code = written.ok() && skipped + remaining == 0 ? kDone : kRefused;
-  if (!written.ok()) refuse(".undo", written);
-  if (const auto& failure = undo->failure()) {
-    code = ReportUndoFailure(ctl, *failure, header.registry);
+  if (!written.ok()) {
+    ctl->Refuse(
+        absl::StrCat("cannot use ", name, ".undo: ", written.message()));
+  }
+  if (const auto& failure = undo.failure()) {
+    code = ReportUndoFailure(ctl, *failure, type);
   }
   if (remaining > 0) {
     std::fprintf(stderr,
@@ -272,6 +250,60 @@ int RunPastApply(Invocation* ctl) {
   return code;
 }
 
+int RunPastApply(Invocation* ctl) {
+  registry::UndoOptions options;
+  ctl->flags().Switch("overwrite", &options.overwrite,
+                      "also replace records that were written since the plan");
+  bool incomplete = false;
+  ctl->flags().Switch(
+      "incomplete", &incomplete,
+      "accept the undo file of a killed run, which lacks its end");
+  if (auto code = ctl->Parse(1, 1)) return *code;
+  const std::string name = Shown(ctl->word(0));
+  const auto refuse = [&](const char* suffix, const absl::Status& status,
+                          const char* advice = "") {
+    return ctl->Refuse(absl::StrCat("cannot use ", name, suffix, ": ",
+                                    status.message(), advice));
+  };
+  LockedPlanFile plan_file(ctl->word(0));
+  absl::StatusOr<raft::Bytes> bytes = plan_file.Open(/*writes=*/false);
+  auto plan = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
+  if (!plan.ok()) return refuse("", plan.status());
+  if (!incomplete && (!plan->complete || plan->intact_bytes < bytes->size())) {
+    return ctl->Refuse(
+        name +
+        " lacks its end; if it is a truncated copy, fetch it again; if its "
+        "`past apply` was killed or ran out of space, pass --incomplete");
+  }
+  const registry::PlanHeader header = plan->header;
+  const size_t total = plan->steps.size();
+  LockedPlanFile undo_file(ctl->word(0) + ".undo");
+  bytes = undo_file.Open(/*writes=*/true);
+  if (!bytes.ok()) return refuse(".undo", bytes.status());
+  auto undo = RecordUndo::Start(*std::move(plan), *bytes, options);
+  if (!undo.ok()) return refuse(".undo", undo.status(), "; move it away first");
+  if (undo->intact_bytes() > 0 && WasReverted(ctl->word(0), header)) {
+    return ctl->Refuse(name +
+                       " was applied and then reverted; make a new plan, or "
+                       "run `registryctl past apply " +
+                       name + ".undo.undo`");
+  }
+  absl::Status written =
+      undo_file.Truncate(static_cast<off_t>(undo->intact_bytes()));
+  if (!written.ok()) return refuse(".undo", written);
+
+  LiveCluster cluster(ctl->WriteOptions(kApplyLease));
+  registry::PlanHeader live;
+  if (auto code = cluster.Identify(*ctl, &live)) return *code;
+  if (live.cluster != header.cluster || live.founding != header.founding) {
+    return ctl->Refuse(name +
+                       " was made for another cluster; check --endpoints, or "
+                       "make a new plan after `recover` or `restore`");
+  }
+  written = RunUndoRounds(&*undo, undo_file, &cluster, total);
+  return ReportApplied(ctl, *undo, header.registry, total, written);
+}
+
 }  // namespace
 
 const Command kPastApply = {
@@ -282,7 +314,11 @@ const Command kPastApply = {
     .notes = R"(
 Every replaced value is first saved in PLAN.undo; apply that file to revert the change. Each record
 changes atomically, but the plan as a whole does not. After an interruption, run the same command
-again. The exit code is 1 if a record was skipped. The command needs the `admin` permission.)",
+again. The exit code is 1 if a record was skipped. The command needs the `admin` permission.
+
+After a kill, up to 256 records can be skipped as doubtful, and deleted ones are then still absent.
+List them in a file (--output=json names all), repeat `past plan` with --keys=FILE, the same
+revision and a new PLAN, and apply that. Reverting then needs both undo files, the newer first.)",
     .run = RunPastApply};
 
 }  // namespace raregistry::tools::registryctl

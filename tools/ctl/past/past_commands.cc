@@ -54,7 +54,8 @@ struct CoverageRow {
   int64_t last_ms = 0;
 };
 
-std::vector<CoverageRow> CoverageOf(const registry::PastContents& contents) {
+std::vector<CoverageRow> CoverageOf(const PastSource& source) {
+  const registry::PastContents& contents = source.reader().contents();
   std::vector<CoverageRow> rows;
   for (const registry::PastRange& range : contents.ranges) {
     if (!rows.empty() && rows.back().last + 1 < range.first) {
@@ -71,13 +72,16 @@ std::vector<CoverageRow> CoverageOf(const registry::PastContents& contents) {
       rows.push_back({"uncommitted", range.committed + 1, range.last});
     }
   }
+  if (source.gap_end() > rows.back().last) {
+    rows.push_back({"gap", rows.back().last + 1, source.gap_end()});
+  }
   return rows;
 }
 
-void WriteCoverage(const registry::PastContents& contents,
-                   const std::string& limit, JsonWriter* json) {
+void WriteCoverage(const PastSource& source, const std::string& limit,
+                   JsonWriter* json) {
   json->Key("ranges").BeginArray();
-  for (const CoverageRow& row : CoverageOf(contents)) {
+  for (const CoverageRow& row : CoverageOf(source)) {
     json->BeginObject().Key("status").Text(row.status);
     json->Key("first").Unsigned(row.first.value());
     json->Key("last").Unsigned(row.last.value());
@@ -85,7 +89,9 @@ void WriteCoverage(const registry::PastContents& contents,
     json->Key("last_unix_ms").Number(row.last_ms).EndObject();
   }
   json->EndArray().Key("limit").Text(limit).Key("problems").BeginArray();
-  for (const std::string& problem : contents.problems) json->Text(problem);
+  for (const std::string& problem : source.reader().contents().problems) {
+    json->Text(problem);
+  }
   json->EndArray();
 }
 
@@ -96,22 +102,28 @@ int RunPastRange(Invocation* ctl) {
   const registry::PastContents& contents = source.reader().contents();
   const auto [limit, explanation] = source.Limit();
   if (ctl->json()) {
-    PrintJsonObject(WriteCoverage, contents, limit);
+    PrintJsonObject([&source, &word = limit](JsonWriter* json) {
+      WriteCoverage(source, word, json);
+    });
     return kDone;
   }
   std::vector<std::vector<std::string>> table = {
       {"STATUS", "FIRST", "LAST", "FROM", "UNTIL"}};
-  for (const CoverageRow& row : CoverageOf(contents)) {
+  for (const CoverageRow& row : CoverageOf(source)) {
     table.push_back({row.status, absl::StrCat(row.first.value()),
                      absl::StrCat(row.last.value()),
                      LocalTimeText(row.first_ms), LocalTimeText(row.last_ms)});
   }
   PrintTable(table);
   std::printf("limit: %s (%s)\n", limit.c_str(), explanation.c_str());
-  if (contents.ranges.size() > 1) {
+  if (contents.ranges.size() > 1 || source.gap_end() != registry::Revision()) {
     source.Say("another member may have this history without a gap");
   }
-  source.Newest();  // Explains the last row.
+  if (contents.ranges.back().committed < contents.ranges.back().last) {
+    source.Say(
+        "the newest revisions need --uncommitted until the node notes that "
+        "they are committed");
+  }
   return kDone;
 }
 

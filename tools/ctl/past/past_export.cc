@@ -115,6 +115,17 @@ std::string RegistryLine(const registry::StateMachine& state,
   return json.EndObject().Take();
 }
 
+void AdviseOnImport(PastSource* source) {
+  source->Say(
+      "importing needs stopped hosts; if any are running, stop them and export "
+      "again");
+  if (source->IsCurrent()) return;
+  source->Say(
+      "warning: --from may be out of date, as a copy or a stopped or cut-off "
+      "node is; a message that was imported or set again since would run "
+      "twice, so export from a healthy running member");
+}
+
 int RunPastExport(Invocation* ctl) {
   PastSource source(ctl);
   std::string prefix;
@@ -136,7 +147,10 @@ int RunPastExport(Invocation* ctl) {
     const registry::PastReader::Visitor visitor{
         std::bind_front(&DiscardedMessages::Before, &discarded),
         std::bind_front(&DiscardedMessages::After, &discarded)};
-    if (auto code = source.Advance(source.Newest(), visitor)) return *code;
+    // The newest entries may import a message, or set a timer again.
+    const auto end = source.Newest(/*strict=*/true);
+    if (!end.ok()) return source.Fail(end.status());
+    if (auto code = source.Advance(*end, visitor)) return *code;
   }
   if (discarded.by_key().empty()) {
     if (auto code = source.RequireRegistry(type)) return *code;
@@ -171,11 +185,7 @@ int RunPastExport(Invocation* ctl) {
   if (auto code = CheckOutput(*ctl, target, status)) return *code;
   source.Say(
       absl::StrCat(messages ? "messages" : "records", " exported: ", count));
-  if (messages) {
-    source.Say(
-        "importing needs stopped hosts; if any are running, stop them and "
-        "export again");
-  }
+  if (messages) AdviseOnImport(&source);
   return kDone;
 }
 

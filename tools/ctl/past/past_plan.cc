@@ -59,9 +59,15 @@ class Planner {
     if (auto code = scope_.keys.empty() ? CompareRange() : CompareKeys()) {
       return *code;
     }
+    if (foreign_) return RefuseSource();
     if (compared_ == counts_["unknown_keys"]) {
       return source_.Fail(absl::OutOfRangeError(
           "no selected key has a record, either now or at that revision"));
+    }
+    if (!verified_) {
+      source_.Say(
+          "warning: cannot verify that --from holds this cluster's data; check "
+          "the plan before you apply it");
     }
     CompareMessages();
     writer_.End();
@@ -86,13 +92,37 @@ class Planner {
         source_.revision() > first.revision ||
         (founding != raft::FoundingId() && founding != header.founding &&
          !raft::IsRecovered(header.founding))) {
-      return ctl_.Refuse(
-          "--from holds the data of another cluster than --endpoints");
+      return RefuseSource();
+    }
+    verified_ = founding != raft::FoundingId() && founding == header.founding;
+    may_be_ahead_ = !verified_ && raft::IsRecovered(header.founding);
+    const auto listed =
+        cluster_.Call({registry::ReadOperation(registry::ListRegistries{})});
+    if (const auto* reply = std::get_if<registry::ReadReply>(&listed.front())) {
+      for (const registry::RegistryInfo& live : reply->registries) {
+        if (live.name == name_ && MustMatch(live.created, type_) &&
+            live.created != type_) {
+          return RefuseSource();
+        }
+      }
     }
     header.planned = first.revision;
     writer_.Header(header);
     json_.BeginObject().Key("changes").BeginArray();
     return std::nullopt;
+  }
+
+  int RefuseSource() {
+    source_.progress().Clear();
+    return ctl_.Refuse(
+        "--from holds the data of another cluster than --endpoints");
+  }
+
+  // Whether the source must have what the cluster wrote at `live`. The source's
+  // own version dates from `past`, which is 0 if it has none.
+  bool MustMatch(registry::Revision live, registry::Revision past) const {
+    return live <= source_.revision() &&
+           (!may_be_ahead_ || (past != registry::Revision() && past <= live));
   }
 
   // A registry that was dropped has no records.
@@ -163,6 +193,12 @@ class Planner {
     const auto* old = source_.state().FindRecord(name_, key);
     const std::string then = old != nullptr ? old->value : "";
     const auto& now = std::get<std::string>(live.value);
+    const auto written = old != nullptr ? old->modified : registry::Revision();
+    if (!now.empty() && MustMatch(live.modified, written)) {
+      const bool same = then == now && written == live.modified;
+      verified_ |= same;
+      foreign_ |= !same;
+    }
     if (then.empty() && now.empty()) {
       if (counts_["unknown_keys"]++ < kPreviewRows) {
         source_.Say("warning: the key " + ShownValue(key) +
@@ -267,6 +303,9 @@ class Planner {
   registry::PlanWriter writer_;
   absl::Status written_;
   bool dropped_ = false;
+  bool verified_ = false;  // The source is known to be from this cluster.
+  bool foreign_ = false;
+  bool may_be_ahead_ = false;  // It may have writes that a recovery lost.
   uint64_t compared_ = 0;
   // By JSON field.
   std::map<std::string, uint64_t> counts_ = {{"replace", 0},
@@ -335,6 +374,7 @@ int RunPastPlan(Invocation* ctl) {
   if (prefix == "") {
     return ctl->Usage("the prefix is empty; to select every key, pass --all");
   }
+  if (auto code = source.RefuseAsOutput(CallerPath(path))) return *code;
   std::string problem = WhyNotPlanPath(CallerPath(path));
   if (problem.empty() && keys.has_value())
     problem = LoadPlanKeys(*keys, &scope);

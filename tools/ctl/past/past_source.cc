@@ -1,6 +1,7 @@
 #include "tools/ctl/past/past_source.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
 
@@ -18,6 +19,10 @@ using raft::storage::Mark;
 using registry::PastReader;
 using registry::Revision;
 
+// The longest time between two observations of a running node.
+constexpr int64_t kPauseMs = 2 * raft::storage::kMarkInterval.value() / 1000;
+constexpr int kMarkPollMs = 100;
+
 PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
   Flags& flags = ctl->flags();
   flags.Text("from", &from_, "PATH",
@@ -30,7 +35,12 @@ PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
   };
   flags.Add("at", set_time, "TIME",
             "the point as a time: 14:03, '2026-03-01 14:03:07' or RFC 3339");
-  flags.Time("ago", &ago_, "DURATION", "the point as an age, such as 90m");
+  const auto set_age = [this](std::string_view text) {
+    const absl::StatusOr<absl::Duration> age = ParseTypedAge(text);
+    if (age.ok()) ago_ = absl::Now() - *age;
+    return age.status();
+  };
+  flags.Add("ago", set_age, "DURATION", "the point as an age, such as 1h30m");
   flags.Number("revision", &revision_, 0, INT64_MAX, "N",
                "the point as a revision");
   flags.Switch("uncommitted", &uncommitted_,
@@ -76,7 +86,8 @@ std::optional<int> PastSource::Open() {
   if (at_.has_value() + ago_.has_value() + revision_.has_value() > 1) {
     return ctl_.Usage("pass only one of --at, --ago and --revision");
   }
-  if (ago_) at_ = absl::Now() - absl::Microseconds(ago_->value());
+  if (ago_) at_ = ago_;
+  opened_ms_ = absl::ToUnixMillis(absl::Now());
   absl::StatusOr<PastReader> opened = OpenReader();
   if (!opened.ok()) return Fail(opened.status());
   reader_ = *std::move(opened);
@@ -89,14 +100,61 @@ std::optional<int> PastSource::Open() {
         from_ + " has no usable snapshot; read another member or a backup"));
   }
   IndexTimes();
+  if (kind_ == Kind::kDirectory) InspectEnd();
   progress_.Clear();
   return std::nullopt;
+}
+
+void PastSource::InspectEnd() {
+  namespace fs = std::filesystem;
+  const auto& contents = reader().contents();
+  bool running = !contents.marks.empty() &&
+                 contents.marks.back().until_ms + kPauseMs >= opened_ms_;
+  // A node has no recent mark just after its start or its first record.
+  const auto recent =
+      fs::file_time_type::clock::now() - std::chrono::milliseconds(kPauseMs);
+  std::error_code error;
+  for (fs::directory_iterator file(from_ + "/wal", error), end;
+       !running && file != end; file.increment(error)) {
+    running = file->last_write_time(error) >= recent;
+  }
+  if (running) polls_left_ = kPauseMs / kMarkPollMs;
+  int beyond = 0;
+  for (const Mark& mark : contents.marks) {
+    applied_ = std::max(applied_, mark.applied.index);
+    if (mark.applied.index > contents.ranges.back().last) ++beyond;
+  }
+  // A running node can apply an entry just before it writes it.
+  const int tolerated = running && contents.problems.empty() ? 1 : 0;
+  if (beyond > tolerated) gap_end_ = applied_;
+}
+
+void PastSource::AwaitMark(Revision revision, int64_t unix_ms) {
+  const registry::PastRange& range = reader().ranges().back();
+  const std::vector<Mark>& marks = reader().contents().marks;
+  const auto missing = [&] {
+    return reader().EndOf(range) < std::min(revision, range.last) ||
+           (!marks.empty() && marks.back().until_ms < unix_ms);
+  };
+  for (; polls_left_ > 0 && missing(); --polls_left_) {
+    absl::SleepFor(absl::Milliseconds(kMarkPollMs));
+    auto current = raft::storage::ReadMarks(&vfs_, from_, cluster());
+    if (!current.ok()) return;
+    reader_->UpdateMarks(*std::move(current));
+    IndexTimes();
+  }
+}
+
+bool PastSource::IsCurrent() {
+  AwaitMark(Revision(), opened_ms_);
+  const std::vector<Mark>& marks = reader().contents().marks;
+  return kind_ == Kind::kDirectory && !marks.empty() &&
+         marks.back().caught_up && marks.back().until_ms >= opened_ms_;
 }
 
 // A mark dates the entries since the previous mark only if the node was running
 // and up to date in between.
 void PastSource::IndexTimes() {
-  constexpr int64_t kPauseMs = 2 * raft::storage::kMarkInterval.value() / 1000;
   times_ = {{Revision(0), 0}};
   int64_t until_ms = 0;
   for (const Mark& mark : reader().contents().marks) {
@@ -122,7 +180,9 @@ std::string PastSource::Describe(Revision revision) const {
                       ")");
 }
 
-absl::StatusOr<Revision> PastSource::RevisionAt(absl::Time time) const {
+absl::StatusOr<Revision> PastSource::RevisionAt(absl::Time time) {
+  const int64_t unix_ms = absl::ToUnixMillis(time);
+  AwaitMark(Revision(), unix_ms);
   const std::vector<Mark>& marks = reader().contents().marks;
   const auto offered = [this](const Mark& mark) {
     return mark.caught_up &&
@@ -135,7 +195,6 @@ absl::StatusOr<Revision> PastSource::RevisionAt(absl::Time time) const {
         from_ +
         " has no times; pass a --revision that `registryctl past range` lists");
   }
-  const int64_t unix_ms = absl::ToUnixMillis(time);
   const absl::StatusOr<Mark> chosen = ChooseMark(marks, unix_ms);
   if (chosen.ok() && offered(*chosen)) return chosen->applied.index;
   std::pair<int64_t, Revision> earlier(INT64_MIN, Revision());
@@ -161,19 +220,37 @@ absl::StatusOr<Revision> PastSource::RevisionAt(absl::Time time) const {
       nearest("earlier", earlier), nearest("later", later)));
 }
 
+absl::StatusOr<Revision> PastSource::RevisionThrough(absl::Time time) {
+  absl::StatusOr<Revision> before = RevisionAt(time);
+  if (!before.ok()) return before;
+  const int64_t unix_ms = absl::ToUnixMillis(time);
+  const std::vector<Mark>& marks = reader().contents().marks;
+  const auto next = std::ranges::find_if(marks, [&](const Mark& mark) {
+    return mark.applied.index > *before && mark.unix_ms > unix_ms;
+  });
+  if (next == marks.end()) {
+    return marks.back().until_ms < unix_ms ? Newest() : before;
+  }
+  // The node has observed the same revision again after `time`.
+  if (next->unix_ms > unix_ms + kPauseMs) return before;
+  if (next->applied.index > reader().ranges().back().last) return Newest();
+  return next->applied.index;
+}
+
 std::optional<int> PastSource::Load() {
   if (auto code = Open()) return code;
   if (!point_given() && kind_ != Kind::kBackup) {
     return ctl_.Usage("choose a point with --at, --ago or --revision");
   }
   if (revision_) return LoadAt(Revision(static_cast<uint64_t>(*revision_)));
-  if (!at_) return LoadAt(Newest());
+  if (!at_) return LoadAt(reader().ranges().back().last);
   const absl::StatusOr<Revision> chosen = RevisionAt(*at_);
   if (!chosen.ok()) return Fail(chosen.status());
   return LoadAt(*chosen);
 }
 
 std::optional<int> PastSource::LoadAt(Revision revision) {
+  AwaitMark(revision);
   past_ = {};  // Two states may not fit into memory.
   absl::StatusOr<registry::PastState> past = reader().StateAt(revision);
   if (!past.ok()) return Fail(past.status());
@@ -185,27 +262,40 @@ std::optional<int> PastSource::LoadAt(Revision revision) {
 
 std::optional<int> PastSource::Advance(Revision through,
                                        const PastReader::Visitor& visitor) {
+  AwaitMark(through);
   const absl::Status status = reader().Advance(&past_, through, visitor);
   if (!status.ok()) return Fail(status);
   Say("read through " + Describe(revision()));
   return std::nullopt;
 }
 
-Revision PastSource::Newest() {
+absl::StatusOr<Revision> PastSource::Newest(bool strict) {
   const registry::PastRange& range = reader().ranges().back();
-  const Revision end = reader().EndOf(range);
-  if (end < range.last) {
-    Say(absl::StrCat(
-        "warning: revisions ", end.value() + 1, " to ", range.last.value(),
-        " are not known to be committed; reading them needs --uncommitted"));
+  if (applied_ > range.last) {
+    const std::string gap = absl::StrCat(
+        "the history ends in a gap: revisions ", range.last.value() + 1, " to ",
+        applied_.value(), " cannot be read; another member may have them");
+    if (strict || gap_end_ != Revision()) return absl::OutOfRangeError(gap);
+    Say("warning: " + gap);
   }
+  AwaitMark(range.last);
+  const Revision end = reader().EndOf(range);
+  if (end == range.last) return end;
+  const std::string tail =
+      absl::StrCat("revisions ", end.value() + 1, " to ", range.last.value(),
+                   " are not known to be committed; read a running member, or "
+                   "pass --uncommitted to include them");
+  if (strict) return absl::OutOfRangeError(tail);
+  Say("warning: " + tail);
   return end;
 }
 
 std::optional<int> PastSource::RefuseAsOutput(const std::string& path) const {
   if (path.empty()) return ctl_.Usage("FILE must not be empty");
+  if (path == "-") return std::nullopt;
   std::error_code error;
-  for (auto at = std::filesystem::canonical(path, error);
+  const auto absolute = std::filesystem::absolute(path, error);
+  for (auto at = std::filesystem::weakly_canonical(absolute, error);
        at.has_relative_path(); at = at.parent_path()) {
     if (std::filesystem::equivalent(at, from_, error)) {
       return ctl_.Refuse(path + " belongs to --from; write to another file");
@@ -260,10 +350,12 @@ int PastSource::Fail(const absl::Status& status) {
   if (absl::IsOutOfRange(status)) {
     return ctl_.Report(registry::Error::kNotFound, why);
   }
-  return ctl_.Refuse(
-      absl::IsNotFound(status)
-          ? why + "; if the node has just deleted it, repeat the command"
-          : why);
+  if (!absl::IsNotFound(status) || !reader_) return ctl_.Refuse(why);
+  return ctl_.Report(registry::Error::kNotFound,
+                     why +
+                         "; this history expired during the read; copy another "
+                         "member's directory with `cp -a` and read the copy, "
+                         "or raise past_mib to keep more");
 }
 
 }  // namespace raregistry::tools::registryctl

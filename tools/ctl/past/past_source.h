@@ -39,9 +39,15 @@ class PastSource {
                              const registry::PastReader::Visitor& visitor);
 
   bool point_given() const { return at_ || ago_ || revision_; }
-  absl::StatusOr<registry::Revision> RevisionAt(absl::Time time) const;
-  // The last revision on offer. Warns if the log has later entries.
-  registry::Revision Newest();
+  // A revision that includes every change up to `time`.
+  absl::StatusOr<registry::Revision> RevisionThrough(absl::Time time);
+  // The last revision on offer. Fails if the log ends in a gap. Later entries
+  // give a warning or, if `strict`, an error.
+  absl::StatusOr<registry::Revision> Newest(bool strict = false);
+  // Whether the node was running and up to date when the command began.
+  bool IsCurrent();
+  // The end of the gap that follows the last range, or 0.
+  registry::Revision gap_end() const { return gap_end_; }
   // When the node noted that it had applied `revision`, in Unix milliseconds.
   // 0 means unknown.
   int64_t TimeOf(registry::Revision revision) const;
@@ -63,13 +69,21 @@ class PastSource {
  private:
   absl::StatusOr<registry::PastReader> OpenReader();
   void IndexTimes();
+  void InspectEnd();
+  // Gives a running node a moment to prove `revision`, and to note `unix_ms`.
+  void AwaitMark(registry::Revision revision, int64_t unix_ms = 0);
+  absl::StatusOr<registry::Revision> RevisionAt(absl::Time time);
 
   const Invocation& ctl_;
   std::string from_;
   std::optional<absl::Time> at_;
-  std::optional<raft::Duration> ago_;
+  std::optional<absl::Time> ago_;
   std::optional<int64_t> revision_;
   bool uncommitted_ = false;
+  int64_t opened_ms_ = 0;
+  int polls_left_ = 0;          // 0 unless the node appears to run
+  registry::Revision applied_;  // by the node, before the log was read
+  registry::Revision gap_end_;
   enum class Kind : uint8_t {
     kDirectory,
     kBackup,

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <functional>
 #include <set>
+#include <span>
+#include <unordered_set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -20,14 +22,21 @@ namespace {
 
 using registry::Revision;
 
+// Valid only until the next entry.
 struct RecordVersion {
-  std::string key;
+  const std::string& key;
   bool initial = false;  // It was written before the interval.
   const registry::StoredRecord* record = nullptr;  // null: deleted
-  std::string account;
+  decltype(registry::Command::by) by = {};
   registry::SessionId session;
-  std::vector<registry::SavedCall> calls;
+  std::span<const registry::SavedCall> calls;
 };
+
+std::string AccountOf(const PastSource& source, const RecordVersion& version) {
+  const registry::Accounts& accounts = source.state().accounts();
+  const auto owner = accounts.OwnerOf(version.by);
+  return owner ? accounts.at(*owner).name : "";
+}
 
 registry::ProgramIdentity ProgramOf(const PastSource& source,
                                     registry::SessionId session) {
@@ -52,12 +61,9 @@ class VersionWalk {
     if (auto code = source_.point_given() ? source_.Load() : source_.Open()) {
       return code;
     }
-    if (until_time_.has_value()) {
-      const absl::StatusOr<Revision> end = source_.RevisionAt(*until_time_);
-      if (!end.ok()) return source_.Fail(end.status());
-      until_ = *end;
-    }
-    const Revision end = until_.has_value() ? *until_ : source_.Newest();
+    const absl::StatusOr<Revision> until = End();
+    if (!until.ok()) return source_.Fail(until.status());
+    const Revision end = *until;
     const auto& ranges = source_.reader().ranges();
     if (end < std::max(source_.revision(), ranges.front().first)) {
       return ctl_.Usage("--until precedes the first revision to read");
@@ -69,12 +75,20 @@ class VersionWalk {
     return type_existed_ ? std::nullopt : source_.RequireRegistry(ctl_.word(0));
   }
 
+  // The walk skips the later changes of these keys.
+  std::unordered_set<std::string>& listed() { return listed_; }
+
  private:
+  absl::StatusOr<Revision> End() {
+    if (until_time_.has_value()) return source_.RevisionThrough(*until_time_);
+    return until_.has_value() ? *until_ : source_.Newest();
+  }
+
   absl::Status SetUntil(std::string_view text) {
     if (const auto number = ParseInteger(text); number.value_or(-1) >= 0) {
       until_ = Revision(static_cast<uint64_t>(*number));
-    } else if (const auto age = ParseDuration(text); age.ok()) {
-      until_time_ = absl::Now() - absl::Microseconds(age->value());
+    } else if (const auto age = ParseTypedAge(text); age.ok()) {
+      until_time_ = absl::Now() - *age;
     } else {
       const absl::StatusOr<absl::Time> time = ParseTypedTime(text);
       if (!time.ok()) return time.status();
@@ -126,22 +140,22 @@ class VersionWalk {
 
   void Before(const raft::Entry& entry) {
     pending_.reset();
-    const auto command = CommandThatMentions(entry, ctl_.word(ctl_.words() - 1),
-                                             source_.state());
-    if (!command.has_value()) return;
-    const auto* save = SaveIn(*command);
+    command_ = CommandThatMentions(entry, ctl_.word(ctl_.words() - 1),
+                                   source_.state());
+    if (!command_.has_value()) return;
+    const auto* save = SaveIn(*command_);
     const auto* force =
-        std::get_if<registry::ForceRelease>(&command->operation);
+        std::get_if<registry::ForceRelease>(&command_->operation);
     if (save == nullptr && force == nullptr) return;
     const std::string& key = save != nullptr ? save->key : force->key;
     if (ctl_.words() > 1 && key != ctl_.word(1)) return;
-    existed_ = Find(key) != nullptr;
-    pending_ = RecordVersion{.key = key, .session = command->session};
+    if (listed_.contains(key)) return;
+    const bool may_delete =
+        save == nullptr || save->deletes() || save->base != Revision();
+    existed_ = may_delete && Find(key) != nullptr;
+    pending_.emplace(RecordVersion{
+        .key = key, .by = command_->by, .session = command_->session});
     if (save != nullptr) pending_->calls = save->calls;
-    const registry::Accounts& accounts = source_.state().accounts();
-    if (const auto owner = accounts.OwnerOf(command->by)) {
-      pending_->account = accounts.at(*owner).name;
-    }
   }
 
   const registry::StoredRecord* Find(const std::string& key) const {
@@ -152,8 +166,10 @@ class VersionWalk {
   PastSource& source_;
   std::optional<Revision> until_;
   std::optional<absl::Time> until_time_;
-  std::optional<RecordVersion> pending_;  // what the entry may change
-  bool existed_ = false;                  // that record, before the entry
+  std::unordered_set<std::string> listed_;
+  std::optional<registry::Command> command_;  // that is being applied
+  std::optional<RecordVersion> pending_;      // what the entry may change
+  bool existed_ = false;                      // the record that it may delete
   bool type_existed_ = false;
 };
 
@@ -187,7 +203,7 @@ void PrintVersion(const PastSource& source, const RecordVersion& version,
       json->Key("change").Text(change);
       if (record != nullptr) json->Key("record").Text(record->value);
       if (version.initial) return;
-      json->Key("account").Text(version.account);
+      json->Key("account").Text(AccountOf(source, version));
       WriteSession(source, version.session, json);
       json->Key("callers").BeginArray();
       for (const registry::SavedCall& call : version.calls) {
@@ -202,7 +218,7 @@ void PrintVersion(const PastSource& source, const RecordVersion& version,
   if (record != nullptr) absl::PrintF("  %s", ShownValue(record->value));
   if (!version.initial) {
     absl::PrintF("  by %s as %s", SessionText(source, version.session),
-                 Shown(version.account));
+                 Shown(AccountOf(source, version)));
   }
   std::set<std::string> callers;
   for (const registry::SavedCall& call : version.calls) {
@@ -251,19 +267,22 @@ int RunPastKeys(Invocation* ctl) {
   flags.Text("account", &account, "NAME", "only changes by this account");
   flags.Switch("deleted", &deleted, "only deletions");
   if (auto code = ParseOffline(ctl, 1, 1)) return *code;
-  std::set<std::string> keys;
   const std::optional<int> code = walk.Run([&](const RecordVersion& version) {
-    const registry::ProgramIdentity by = ProgramOf(source, version.session);
+    const registry::ProgramIdentity by =
+        program || machine ? ProgramOf(source, version.session)
+                           : registry::ProgramIdentity();
     if (version.key.starts_with(prefix) &&
         (!deleted || version.record == nullptr) &&
         (!program || by.program == program ||
          by.program.starts_with(*program + "[")) &&
         (!machine || by.machine == machine) &&
-        (!account || version.account == account)) {
-      keys.insert(version.key);
+        (!account || AccountOf(source, version) == account)) {
+      walk.listed().insert(version.key);
     }
   });
   if (code.has_value()) return *code;
+  std::vector<std::string> keys(walk.listed().begin(), walk.listed().end());
+  std::ranges::sort(keys);
   for (const std::string& key : keys) {
     if (ctl->json()) {
       PrintJsonObject([&](JsonWriter* json) { json->Key("key").Text(key); });

@@ -31,23 +31,19 @@ class PastTest : public ShellTest {
     const size_t at = out.find("\"" + field + "\":") + field.size() + 3;
     return std::to_string(std::stoull(out.substr(at)));
   }
-  void AwaitMarks() const {
-    Sh("while past range --from=n1 2>&1 | grep -q uncommitted; do sleep 0.1; "
-       "done");
-  }
 };
 
 TEST_F(PastTest, ShowsWhoChangedWhatAndExportsEarlierStates) {
   Sh("registryctl create t --kind=unique");
   const std::string good =
       Number("registryctl records put t ann one", "revision");
-  AwaitMarks();
+  Expect("past export t --from=n1 --revision=" + good, "one");
   Sh(R"(date +%FT%T.%N%:z >then; export RAREGISTRY_MACHINE=m RAREGISTRY_PROGRAM='bad[7]'
         registryctl records put t ann two
         registryctl records put t ' "odd' x
         RAREGISTRY_PROGRAM=badger registryctl records put t joanna y
         registryctl records delete t ann --force)");
-  AwaitMarks();
+  EXPECT_EQ(Sh("past keys t --deleted --from=n1 --until=0s"), "ann\n");
   const std::string point = " --from=n1 --revision=" + good;
   EXPECT_EQ(Sh("past versions t ann" + point + " | cut -c42-"),
             "initial  \"one\"\n"
@@ -74,6 +70,8 @@ TEST_F(PastTest, ShowsWhoChangedWhatAndExportsEarlierStates) {
   Expect("past export u" + point, "no registry u", 1);
   Expect("past export t --from=n1", "choose a point", 2);
   Expect("past backup b --from=b", "belongs to --from", 2);
+  Expect("past backup n1/new" + point, "belongs to --from", 2);
+  Expect("cd n1; past plan t --all new --from=.", "belongs to --from", 2);
   Expect("past range --from=e", "is not a data directory, a backup", 2);
   Expect("past range --from=.", "no identity file", 2);
   Expect("head -c -9 b >cut; past export t --from=cut --out=e", "offset", 2);
@@ -106,12 +104,38 @@ TEST_F(PastTest, ExportsEachDiscardedMessageOnce) {
   ASSERT_EQ(actor.Do(save).error, registry::Error::kOk);
   actor.Do(registry::EndSession{});
   const std::string line =
-      "past export t --messages --from=n1 --revision=0 --uncommitted --out=m";
+      "past export t --messages --from=n1 --revision=0 --out=m";
   Expect(line, "needs stopped hosts");
   EXPECT_EQ(Sh("grep method m | cut -d'\"' -f12"), "lost\npay\n");
   Sh("registryctl import m --force; registryctl import m --force");
   EXPECT_EQ(Number("registryctl messages list t", "pending"), "4");
   Expect(line, "messages exported: 0");
+  EXPECT_EQ(Sh(line + " 2>&1").find("out of date"), std::string::npos);
+  const std::string copy = "past export t --messages --from=c --revision=0";
+  Expect("cp -a n1 c; " + copy + " --uncommitted", "out of date");
+  Expect("rm -r c/past; " + copy, "not known to be committed", 1);
+}
+
+TEST_F(PastTest, ACorruptEndIsAGap) {
+  Sh("registryctl create t --kind=unique; registryctl records put t a Victim");
+  EXPECT_EQ(Sh("past keys t --from=n1"), "a\n");
+  Sh("cp -a n1 c; LC_ALL=C sed -i s/Victim/victim/ c/wal/*.wal");
+  Expect("past keys t --from=c", "ends in a gap", 1);
+  Expect("past range --from=c", "\ngap ");
+}
+
+TEST_F(PastTest, ExpiryDuringAReadGivesAdvice) {
+  // The full pipe stops the reader in the first segment.
+  Expect(R"sh(registryctl create t --kind=unique
+            for i in 1 2 3 4; do
+              registryctl records put t a $(printf %060000d $i)
+            done
+            printf '{"registry":"t","key":"%s","record":"%060000d"}\n' $(seq 600) |
+              registryctl import -
+            past keys t --from=n1 >keys; cp -a n1/ c || test -d c/wal
+            { past versions t a --from=c --output=json || echo "code $?" >&2; } |
+              { head -c1; rm c/wal/*; cat; } >versions)sh",
+         "raise past_mib to keep more\ncode 1");
 }
 
 TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
@@ -121,6 +145,17 @@ TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
   Expect(at + "yesterday", "is not a time", 2);
   Expect(at + "'2020-02-30 10:00'", "is not a time", 2);
   Expect(at + "'0:00:01.5' --ago=1h", "only one of", 2);
+  Expect("TZ=Europe/Berln registryctl past export t --from=b --at=9:00",
+         "not a known time zone", 2);
+  Expect("TZ=UTC registryctl past export t --from=b --at=2020-07-01",
+         "state at 2020-07-01T00:00:00", 1);
+  const std::string ago = "past export t --from=b --ago=";
+  for (const char* age : {"1h30m", "1.5h", "2d", "1d12h", "90min"}) {
+    Expect(ago + age, "before the oldest", 1);
+  }
+  for (const char* age : {"5", "-1h", "d", "inf"}) {
+    Expect(ago + age, "not a duration", 2);
+  }
   TEST_NEEDS(std::filesystem::exists("/usr/share/zoneinfo/Europe/Berlin"),
              "the time zone database");
   for (const char* time :
