@@ -20,7 +20,9 @@ from benchmark.settings import Settings
 from benchmark.stats import alternate
 
 ARCHIVE_MIB = 256  # the default of past_mib
-WRITES_PER_SNAPSHOT = 32_768  # if each write has its own block of 4 KiB
+# The disk's tail latency drifts within seconds, so the clusters alternate often.
+WRITES_PER_SAMPLE = 2_048
+SAMPLES_PER_ROUND = 8
 EVENTS = ("Archived", "Packed", "Expired")
 
 
@@ -79,12 +81,13 @@ def _write(settings: Settings, caller: App, seconds: float) -> float:
 
 
 def _p99(cluster: Deployment) -> float:
-    count = 100 if cluster.settings.smoke else WRITES_PER_SNAPSHOT
+    count = 100 if cluster.settings.smoke else WRITES_PER_SAMPLE
     return cluster.measure(Load("register", 1, 1), count=count).p99_us
 
 
 def retention(settings: Settings) -> list[Comparison]:
-    rows, activity = [], []
+    rows: list[Comparison] = []
+    activity: list[list[str]] = []
 
     def compare(name: str, rounds: int, samples: list[partial[float]]) -> None:
         events: collections.Counter[str] = collections.Counter()
@@ -108,13 +111,13 @@ def retention(settings: Settings) -> list[Comparison]:
         )
         compare(
             "p99 of one client's registrations, µs",
-            max(1, settings.rounds // 2),
+            1 if settings.smoke else SAMPLES_PER_ROUND * settings.rounds,
             [partial(_p99, cluster) for cluster in clusters],
         )
     report.paragraph(
         "Both clusters have records, and have written enough to fill the default "
         f"archive. A sample of actor writes lasts {seconds:g} s. The single client "
-        "gets half of the rounds, each as long as the interval between two snapshots. "
+        f"gets {SAMPLES_PER_ROUND} samples of {WRITES_PER_SAMPLE:,} writes per round. "
         "The first table counts the files of all three nodes during the samples."
     )
     report.table(["Measurement", *EVENTS], activity)
