@@ -31,8 +31,9 @@ class HostMeterTest : public testing::Test {
     return report;
   }
   void RunHandlers(const HostMeter::Call& call, int count, int64_t millis = 1) {
-    while (count-- > 0)
+    while (count-- > 0) {
       type_.meter.NoteRun(call, raft::Millis(millis), {}, env_);
+    }
   }
   void HangHandlers(const std::string& suffix, const std::string& method) {
     std::vector<HostCondition::Handler> handlers;
@@ -112,8 +113,9 @@ TEST_F(HostMeterTest, TheLongestTextsLeaveRoomForTheBusiestKey) {
 }
 
 TEST_F(HostMeterTest, AnIdleHostReportsEveryMinuteAndToANewNode) {
-  for (int i = 1; i <= 24; ++i)
+  for (int i = 1; i <= 24; ++i) {
     EXPECT_EQ(EndWindow().type().empty(), i % 12 != 0);
+  }
   route_.link = LinkId(2);
   EXPECT_EQ(EndWindow().interval_millis(), 60'000U);
   RunHandlers({"k"}, 1);

@@ -20,7 +20,7 @@ std::optional<uint64_t> FindCounter(const StatusReply& status,
                                     std::string_view suffix) {
   for (const auto& [name, value] : status.counters) {
     if (name.starts_with(counter.name) &&
-        std::string_view(name).substr(counter.name.size()) == suffix) {
+        std::string_view{name}.substr(counter.name.size()) == suffix) {
       return value;
     }
   }

@@ -57,8 +57,9 @@ std::string LargestConsumer(const top::NodeReport& report) {
     return one.name_bytes() + one.record_bytes() + one.message_bytes();
   };
   uint64_t other = report.state_bytes();
-  for (const auto& one : report.registries())
+  for (const auto& one : report.registries()) {
     other -= std::min(other, size(one));
+  }
   if (other > report.state_bytes() / 2) {
     return "receipts, sessions and other data take " + TopSizeText(other);
   }
@@ -140,8 +141,9 @@ void ClusterView::Rank() {
       const top::Host*& kept = freshest[{host.type(), host.session()}];
       if (kept == nullptr || age(host) < age(*kept)) kept = &host;
     }
-    for (const auto& client : node.report.clients())
+    for (const auto& client : node.report.clients()) {
       clients.push_back({&node, &client});
+    }
   }
   for (const auto& [id, host] : freshest) {
     hosts.push_back(host);
@@ -309,9 +311,10 @@ class Diagnosis {
                   Named(" mostly from ", key.caller()), " saturate ",
                   Actor(host, key), refuses ? ", and the host" + refusal : "");
     }
-    if (refuses)
+    if (refuses) {
       Warn("host_full", Named("The host ", host.name(), "A host"),
            Named(" of ", host.type()), refusal);
+    }
   }
 
   void CheckLoad(const NodeView& node) {
@@ -337,8 +340,10 @@ class Diagnosis {
         });
     for (const auto& [via, client] : view_.clients) {
       const uint64_t rate = Rate(client->requests_per_second());
-      if (client->indirect() || (via != &node && !relayed) || 2 * rate < total)
+      if (client->indirect() || (via != &node && !relayed) ||
+          2 * rate < total) {
         continue;
+      }
       return Warn("flood", Named("The client ", client->name(), "One client"),
                   Named(" of the account ", client->account()), " sends ", rate,
                   client->http() ? " HTTP" : "", " requests/s, and ", harm);
@@ -378,8 +383,9 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
   }
   summary->tables.push_back(std::move(table));
   if (view.newest == nullptr) return;
-  for (const top::Host* host : view.hosts)
+  for (const top::Host* host : view.hosts) {
     all_refused += Rate(host->report().refused_per_second());
+  }
   summary->requests_per_second = all_requests;
   summary->refused_per_second = all_refused;
 }

@@ -46,15 +46,17 @@ class TopSummaryTest : public testing::Test {
   }
   TopSummary Summary() {
     for (size_t i = 0; i < members.size(); ++i) {
-      if (members[i].status)
+      if (members[i].status) {
         members[i].status->top = reports[i].SerializeAsString();
+      }
     }
     return SummarizeTop(members);
   }
   std::string Warnings() {
     std::string all;
-    for (const auto& [kind, text] : Summary().warnings)
+    for (const auto& [kind, text] : Summary().warnings) {
       all += std::string(kind) + ": " + text;
+    }
     return all;
   }
   bool JsonHas(std::string_view part) {
@@ -187,8 +189,9 @@ TEST_F(TopSummaryTest, LackOfRoomExplainsRefusals) {
   members[0].status->room = Room::kShort;
   Expect("disk_full: The disk of n1 is full.");
   members[0].status->room = Room::kEnough;
-  for (auto& member : members)
+  for (auto& member : members) {
     AddCounter(&*member.status, counters::kRecordsFull, 1);
+  }
   Expect(
       "memory: The data is at or near the memory limit; the largest registry "
       "is blobs with 600MiB.");

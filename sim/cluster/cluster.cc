@@ -203,16 +203,16 @@ void Cluster::Boot(uint32_t node) {
   effects_.boots_unfounded +=
       options_.unfounded && checker_->committed() == raft::Index(0);
   booting.replica = *std::move(replica);
-  if (options_.meters) {
-    booting.meter = registry::NodeMeter::Create(&booting.replica->node(), {},
-                                                booting.turns.Read());
-    booting.replica->SetMeter(booting.meter.get());
-  }
   OnStarted(node);
 }
 
 void Cluster::OnStarted(uint32_t node) {
   Node& booting = at(node);
+  if (options_.meters) {
+    booting.meter = registry::NodeMeter::Create(&booting.replica->node(), {},
+                                                booting.turns.Read());
+    booting.replica->SetMeter(booting.meter.get());
+  }
   if (options_.observer.on_boot) {
     options_.observer.on_boot(ReplicaOptionsOf(node));
   }

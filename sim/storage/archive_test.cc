@@ -90,7 +90,7 @@ class ArchiveTest : public ::testing::Test {
     const auto mark =
         ChooseMark(ReadMarks(&disk_, "d", kCluster).value(), kEpochMs + ms);
     return mark.ok() ? std::to_string(mark->applied.index.value())
-                     : std::string(mark.status().message());
+                     : std::string{mark.status().message()};
   }
 
   sim::SimDisk disk_;

@@ -30,8 +30,9 @@ class PastWorkload : public ProgramWorkload {
       return;
     }
     const auto* save = std::get_if<registry::SaveRecord>(&command->operation);
-    if (save != nullptr && save->registry == kDurableType)
+    if (save != nullptr && save->registry == kDurableType) {
       undo_->OnSaved(*save);
+    }
   }
   void OnRecovery() override { undo_->OnRecovery(); }
   void Count(Counters* counters) const override {

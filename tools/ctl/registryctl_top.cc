@@ -54,8 +54,9 @@ class TopTerminal {
     sigset_t pending;
     sigpending(&pending);
     for (const int number : kSignals) {
-      if (!sigismember(&pending, number) || sigismember(&mask_, number))
+      if (!sigismember(&pending, number) || sigismember(&mask_, number)) {
         continue;
+      }
       Leave();
       Enter();
       return true;
@@ -103,8 +104,9 @@ class TopSurvey {
   // Returns nothing if no member has ever responded.
   std::optional<registry::TopSummary> Ask(const std::function<bool()>& cancel) {
     std::vector<std::string> endpoints = ctl_->endpoints();
-    for (const auto& member : members_)
+    for (const auto& member : members_) {
       endpoints.push_back(member.client_address);
+    }
     const FoundMembers found = FindMembers(
         endpoints, ctl_->timeout(raft::Millis(2000)), [](const auto&...) {},
         {.top = true}, cancel);
@@ -177,8 +179,9 @@ int RunTop(Invocation* ctl) {
     WriteTop(*summary, &json);
     PrintJson(&json);
   } else {
-    for (const auto& line : TopScreen(*summary, 100, SIZE_MAX))
+    for (const auto& line : TopScreen(*summary, 100, SIZE_MAX)) {
       std::puts(line.c_str());
+    }
   }
   return kDone;
 }

@@ -84,7 +84,7 @@ class PackedFile : public File {
       window_ = std::move(bytes);
       window_at_ = at;
     }
-    return std::string_view(window_).substr(at - window_at_, size);
+    return std::string_view{window_}.substr(at - window_at_, size);
   }
 
   const std::unique_ptr<File> file_;

@@ -157,10 +157,13 @@ void UndoOperator::CheckUndoFile(const Job& job) {
   if (!file.ok()) return Fail("undo_saves_first", file.status().ToString());
   for (const auto& [key, value] : job.replaced) {
     const auto step = file->steps.find(key);
-    if (step != file->steps.end() && step->second.value.view() == value)
+    if (step != file->steps.end() && step->second.value.view() == value) {
       continue;
+    }
     Fail("undo_saves_first",
-         "the undo file lacks the replaced value [" + value + "] of " + key);
+         ("the undo file lacks the replaced value [" + value)
+             .append("] of ")
+             .append(key));
   }
 }
 

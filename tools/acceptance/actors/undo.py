@@ -172,7 +172,7 @@ class Trial:
                     line = {"key": key, "record": os.urandom(30_000).hex()}
                     print(json.dumps(line | {"registry": "ballast"}), file=file)
             self._bank.ctl("import", str(path), "--create=unique", "--force")
-            return min(map(newest, NODES)) > revision
+            return all(newest(node) > revision for node in NODES)
 
         wait_for("snapshots", write)
         self._report(f"The nodes have snapshots at {[newest(n) for n in NODES]}")

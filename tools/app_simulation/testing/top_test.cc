@@ -88,9 +88,10 @@ class Drill {
     sleep_for(seconds(6));
     const std::string top = Top();
     EXPECT_TRUE(IsQuiet(top)) << top;
-    std::ranges::stable_partition(nodes_, [&](const std::string& node) {
-      return Contains(top, R"("leader":")" + node);
-    });
+    std::stable_partition(nodes_.begin(), nodes_.end(),
+                          [&](const std::string& node) {
+                            return Contains(top, R"("leader":")" + node);
+                          });
   }
 
   void Start(const std::string& name, std::function<void()> main) {

@@ -11,7 +11,7 @@ std::string KeysIn(std::string text) {
   const auto keys = ReadKeyList(file);
   std::fclose(file);
   return keys.ok() ? absl::StrJoin(*keys, "|")
-                   : std::string(keys.status().message());
+                   : std::string{keys.status().message()};
 }
 
 TEST(KeyListTest, AcceptsWhatEditorsSave) {

@@ -103,7 +103,7 @@ std::optional<int> CheckOutput(const Invocation& ctl, const TargetFile& target,
   if (status.ok()) return std::nullopt;
   // main reports the errors of standard output.
   if (target.is_standard_output()) return kNotPrinted;
-  return ctl.Refuse(std::string(status.message()));
+  return ctl.Refuse(std::string{status.message()});
 }
 
 std::string RegistryLine(const registry::StateMachine& state,

@@ -74,7 +74,7 @@ class Planner {
     written_.Update(file_.Write(writer_.Take()));
     if (written_.ok()) written_ = file_.Finish();
     source_.progress().Clear();
-    if (!written_.ok()) return ctl_.Refuse(std::string(written_.message()));
+    if (!written_.ok()) return ctl_.Refuse(std::string{written_.message()});
     Print(ctl_.word(ctl_.words() - 1));
     return kDone;
   }
@@ -322,8 +322,9 @@ class Planner {
 std::string LoadPlanKeys(const std::string& path, PlanScope* scope) {
   std::FILE* file =
       path == "-" ? stdin : std::fopen(CallerPath(path).c_str(), "rbe");
-  if (file == nullptr)
+  if (file == nullptr) {
     return "cannot read " + path + ": " + std::strerror(errno);
+  }
   absl::StatusOr<std::set<std::string>> keys = ReadKeyList(file);
   if (file != stdin) std::fclose(file);
   if (!keys.ok()) return absl::StrCat(path, ":", keys.status().message());
@@ -376,8 +377,9 @@ int RunPastPlan(Invocation* ctl) {
   }
   if (auto code = source.RefuseAsOutput(CallerPath(path))) return *code;
   std::string problem = WhyNotPlanPath(CallerPath(path));
-  if (problem.empty() && keys.has_value())
+  if (problem.empty() && keys.has_value()) {
     problem = LoadPlanKeys(*keys, &scope);
+  }
   if (!problem.empty()) return ctl->Refuse(problem);
   if (ctl->words() == 3) scope.keys = {ctl->word(1)};
   scope.range = scope.keys.empty() ? KeyRange::OfPrefix(prefix.value_or(""))
@@ -385,7 +387,7 @@ int RunPastPlan(Invocation* ctl) {
                                               *scope.keys.rbegin() + '\0'};
   TargetFile file(CallerPath(path));
   if (!file.trouble().ok()) {
-    return ctl->Refuse(std::string(file.trouble().message()));
+    return ctl->Refuse(std::string{file.trouble().message()});
   }
   if (auto code = source.Load()) return *code;
   if (auto code = source.RequireRegistry(ctl->word(0))) return *code;

@@ -217,18 +217,20 @@ TEST_F(PastTest, ReadsTheDirectoriesAndBackupsOfEveryRelease) {
     const std::string ctl =
         release + "/registryctl --endpoints=" + old->client_address(0);
     const std::string from = " --from=" + old->data_dir(0);
-    Sh(ctl + " create t --kind=unique; " + ctl + " import names; until ls " +
-       old->data_dir(0) + "/snapshots/snapshot-* 2>&1; do sleep 0.05; done");
+    Sh(ctl + " create t --kind=unique");
+    Sh(ctl + " import names; until ls " + old->data_dir(0) +
+       "/snapshots/snapshot-* 2>&1; do sleep 0.05; done");
     if (Works(ctl + " backup " + folder_.path() + "/old")) {
       const std::string revision =
           " --revision=" + Number("past range --from=old", "last");
       EXPECT_EQ(
           Sh("past backup b --from=old" + revision + " | sed 's/.*digest//'"),
-          Sh("past backup b" + from + revision + " | sed 's/.*digest//'"));
+          Sh(("past backup b" + from).append(revision) +
+             " | sed 's/.*digest//'"));
       ++backups;
     }
     const std::string proven = Number("past range" + from, "last");
-    Expect("past export t --revision=" + proven + from, "time unknown");
+    Expect(("past export t --revision=" + proven).append(from), "time unknown");
     const std::string newest =
         "past export u" + from +
         " --revision=" + Number(ctl + " create u --kind=unique", "revision");
