@@ -133,9 +133,9 @@ TEST_F(PastTest, ExpiryDuringAReadGivesAdvice) {
             printf '{"registry":"t","key":"%s","record":"%060000d"}\n' $(seq 600) |
               registryctl import -
             past keys t --from=n1 >keys; cp -a n1/ c || test -d c/wal
-            { past versions t a --from=c --output=json || echo "code $?" >&2; } |
-              { head -c1; rm c/wal/*; cat; } >versions)sh",
-         "raise past_mib to keep more\ncode 1");
+            { past versions t a --from=c --output=json || echo "code $?"; } |
+              { head -c1; rm c/wal/*; cat; } | tail -n2)sh",
+         "raise past_mib to keep more\"}\ncode 1");
 }
 
 TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
