@@ -193,7 +193,7 @@ void ArchiveKeeper::Read(bool overtaken, Draws* draws) {
     const raft::Duration error =
         raft::Millis(clock_jumps_ ? 14 * kMsPerHour : 0);
     if (observations_.back().now + error < owed.now + limits_.age) {
-      source.owed = owed.applied.index;
+      source.owed = owed.applied;
     }
   }
   rules_->Check(source, draws);

@@ -138,11 +138,20 @@ void PastRules::CheckCoverage(const registry::PastReader& reader,
     Fail("past_has_no_gap", problem);
   }
   if (ranges.size() != 1) return Fail("past_has_no_gap", "it is not one range");
-  // A node can apply entries before it has written them.
-  if (source.owed != registry::Revision() && source.owed <= ranges[0].last &&
-      (source.owed < ranges[0].first || source.owed > ranges[0].committed)) {
-    Fail("past_has_no_gap",
-         absl::StrCat("it lacks revision ", source.owed.value()));
+  const registry::PastRange& range = ranges[0];
+  const registry::Revision owed = source.owed.index;
+  if (owed == registry::Revision() || range.IsCommitted(owed)) return;
+  // A node can apply an entry before it has written it. Its disk then has no
+  // entry at that index, or the entry of a deposed leader.
+  bool unwritten = owed > range.last;
+  if (!unwritten && owed > range.committed) {
+    const auto compare = [&](const raft::Entry& entry) {
+      unwritten = entry.term != source.owed.term;
+    };
+    range.read(owed - 1, owed, compare).IgnoreError();
+  }
+  if (!unwritten) {
+    Fail("past_has_no_gap", absl::StrCat("it lacks revision ", owed.value()));
   }
 }
 

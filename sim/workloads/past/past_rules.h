@@ -44,7 +44,7 @@ class PastRules {
     std::span<const raft::storage::Observation> observations;
     bool undisturbed = false;
     // An undisturbed node must offer this revision, unless it is 0.
-    registry::Revision owed;
+    raft::EntryId owed;
   };
 
   explicit PastRules(WorkloadHost* host) : host_(host) {}
