@@ -82,9 +82,10 @@ void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
     auto& client = viewer->clients[member.client_address];
     if (client == nullptr) client = std::move(reusable[member.client_address]);
     if (client == nullptr) {
-      client =
-          std::make_unique<AsyncClient>(loop_, OneMember(member.client_address),
-                                        gate_, [secret] { return secret; });
+      registry::ClientOptions options = OneMember(member.client_address);
+      options.name = "status-page";
+      client = std::make_unique<AsyncClient>(loop_, std::move(options), gate_,
+                                             [secret] { return secret; });
     }
     client->Start(
         registry::StatusRequest{.top = !viewer->top_this_round.empty()},

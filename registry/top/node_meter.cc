@@ -25,6 +25,9 @@ constexpr Duration kReportReuse = raft::Millis(500);
 // For the same reason, further viewers in a turn get no report.
 constexpr size_t kTurnReportBytesMax = 1 << 20;
 constexpr size_t kNodeRowsMax = 20;
+// Calls and messages may wait this long for a host, as during a restart.
+constexpr Duration kHostlessGrace = raft::Millis(2'000);
+constexpr Duration kHostPollGapMax = raft::Millis(600);
 // The first byte of a client's key in a Ranking.
 constexpr char kDirectClient = 'd';
 constexpr char kIndirectClient = 'i';
@@ -86,6 +89,72 @@ void AddMemory(const Node& node, top::NodeReport* out) {
   }
   for (auto& [sum, row] : largest) *out->add_registries() = std::move(row);
 }
+
+// Finds the actor types without a host for which calls or messages wait.
+class HostlessTypes {
+ public:
+  // A caller that finds no host looks up the host list several times a second
+  // while it has calls. Slower readers are only looking.
+  void OnLookup(const std::string& name, const StateMachine& state, Time now) {
+    if (!IsEmptyHostList(state, name)) return;
+    Polls& polls = polls_.try_emplace(name, Polls{now}).first->second;
+    if (now - polls.last <= kHostPollGapMax) {
+      polls.waited =
+          Duration(polls.waited.value() + (now - polls.last).value());
+      polls.last_rapid = now;
+    }
+    polls.last = now;
+  }
+  void Expire(const StateMachine& state, Time now) {
+    std::erase_if(polls_, [&](const auto& entry) {
+      return now - entry.second.last_rapid > kMeterWindow ||
+             !IsEmptyHostList(state, entry.first);
+    });
+  }
+  // Lists each type as a host without a session.
+  void AddTo(const Node& node, top::NodeReport* out) const {
+    const StateMachine& state = node.state();
+    size_t listed = 0;
+    for (const auto& [created, registry] : state.registries()) {
+      const std::string& name = registry.name();
+      if (!IsEmptyHostList(state, name)) continue;
+      const std::string type(name, 0, name.size() - kActorHostsSuffix.size());
+      Duration waited = state.messages()
+                            .TotalsOf(state.TypeOf(type), node.cluster_time())
+                            .longest_wait;
+      if (const auto polls = polls_.find(name); polls != polls_.end()) {
+        waited = std::max(waited, polls->second.waited);
+      }
+      if (waited < kHostlessGrace) continue;
+      out->add_hosts()->set_type(type);
+      if (++listed == kNodeRowsMax) return;
+    }
+  }
+
+ private:
+  struct Polls {
+    Time last;
+    Time last_rapid = {};
+    Duration waited = {};
+  };
+
+  static bool IsEmptyHostList(const StateMachine& state,
+                              const std::string& name) {
+    if (!name.ends_with(kActorHostsSuffix)) return false;
+    const auto* hosts = state.FindRegistry(name);
+    if (hosts == nullptr || hosts->kind() != RegistryKind::kDuplicate) {
+      return false;
+    }
+    bool empty = true;
+    hosts->ForEachUnder(kActorHostsKey, [&](const Record& record) {
+      empty = state.Ended(record);
+      return empty;
+    });
+    return empty;
+  }
+
+  std::map<std::string, Polls> polls_;  // by the name of an existing host list
+};
 
 // Clearing the text instead would keep the unknown fields of a newer host.
 top::HostReport FiguresOf(const top::HostReport& report) {
@@ -151,6 +220,16 @@ class WindowedMeter final : public NodeMeter {
       last_ = connections_.find(client);
     }
     if (last_ != connections_.end()) ++last_->second.requests;
+    if (const auto* read = std::get_if<ReadRequest>(&received->request.body)) {
+      const auto* lookup = std::get_if<Lookup>(&read->operation);
+      // Several status pages together would poll as fast as a caller.
+      if (lookup != nullptr && lookup->key == kActorHostsKey &&
+          last_ != connections_.end() &&
+          last_->second.key[0] == kDirectClient) {
+        hostless_.OnLookup(lookup->registry, node_.state(), now_);
+      }
+      return;
+    }
     auto* status = std::get_if<StatusRequest>(&received->request.body);
     if (status != nullptr && !status->host_report.empty()) {
       OnHostReport(client, std::exchange(status->host_report, {}));
@@ -257,10 +336,6 @@ class WindowedMeter final : public NodeMeter {
     for (const raft::Peer& peer : node_.raft().peers()) {
       RoundTrips& link = links_[peer.id.slot];
       const std::optional<Duration> sample = node_.raft().RoundTripTo(peer);
-      if (now_ >= link.usual_until) {
-        link.usual = {INT64_MAX, link.usual[0]};
-        link.usual_until = now_ + kUsualRoundTripWindow;
-      }
       if (!sample.has_value()) {
         link.samples = 0;
         continue;
@@ -268,6 +343,11 @@ class WindowedMeter final : public NodeMeter {
       if (link.samples == 0) link.recent.fill(sample->value());
       link.recent[link.samples++ % link.recent.size()] = sample->value();
       link.usual[0] = std::min(link.usual[0], sample->value());
+    }
+    for (auto& [slot, link] : links_) {
+      if (now_ < link.usual_until) continue;
+      link.usual = {INT64_MAX, link.usual[0]};
+      link.usual_until = now_ + kUsualRoundTripWindow;
     }
   }
 
@@ -287,6 +367,7 @@ class WindowedMeter final : public NodeMeter {
     current_.syncs.micros += syncs.micros - collected_syncs_.micros;
     collected_syncs_ = syncs;
     hosts_.Expire(node_.state(), now_);
+    hostless_.Expire(node_.state(), now_);
   }
 
   float Rate(uint64_t count) const {
@@ -318,6 +399,24 @@ class WindowedMeter final : public NodeMeter {
     }
   }
 
+  // A former leader still knows what is usual, which its successor may not.
+  void AddLinks(top::NodeReport* out) const {
+    for (const auto& [slot, link] : links_) {
+      const int64_t usual = std::ranges::min(link.usual);
+      if (usual == INT64_MAX) continue;
+      top::PeerLink* added = out->add_peers();
+      added->set_node(slot);
+      added->set_usual_micros(usual);
+      // The first response after a reconnection may have waited long.
+      if (link.samples < 2) continue;
+      for (const raft::Peer& peer : node_.raft().peers()) {
+        if (peer.id.slot == slot && node_.raft().RoundTripTo(peer)) {
+          added->set_round_trip_micros(std::ranges::min(link.recent));
+        }
+      }
+    }
+  }
+
   top::NodeReport Report() {
     Collect();
     top::NodeReport out;
@@ -333,16 +432,9 @@ class WindowedMeter final : public NodeMeter {
     if (node_.raft().role() == raft::Role::kLeader) {
       SetLatency(previous_.commits, current_.commits, out.mutable_commit());
     }
-    for (const raft::Peer& peer : node_.raft().peers()) {
-      const RoundTrips& link = links_[peer.id.slot];
-      // The first response after a reconnection may have waited long.
-      if (link.samples < 2 || !node_.raft().RoundTripTo(peer)) continue;
-      top::PeerLink* added = out.add_peers();
-      added->set_node(peer.id.slot);
-      added->set_round_trip_micros(std::ranges::min(link.recent));
-      added->set_usual_micros(std::ranges::min(link.usual));
-    }
+    AddLinks(&out);
     hosts_.AddTo(node_.state(), now_, &out);
+    hostless_.AddTo(node_, &out);
     AddClients(&out);
     AddMemory(node_, &out);
     return out;
@@ -364,6 +456,7 @@ class WindowedMeter final : public NodeMeter {
   Durations collected_syncs_;
   std::map<uint8_t, RoundTrips> links_;  // by node number
   HostReports hosts_;
+  HostlessTypes hostless_;
   // Encoded reports, and until when they are reused.
   std::pair<Time, std::string> detailed_;
   std::pair<Time, std::string> redacted_;

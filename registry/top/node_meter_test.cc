@@ -165,6 +165,44 @@ TEST_F(NodeMeterTest, AFollowerAlsoChecksWhoOwnsTheSession) {
   EXPECT_TRUE(Top().hosts().at(0).has_report());
 }
 
+TEST_F(NodeMeterTest, ListsATypeWithoutHostsOnlyWhileCallersPoll) {
+  Start();
+  Outsider* guest = ConnectWith(Right::kAdmin, 'r');
+  const auto repeat = [&](const ReadRequest& read, int pause = 200) {
+    for (int i = 0; i < 15; ++i) {
+      world->Ask<ReadReply>(admin, read);
+      Pass(pause);
+    }
+  };
+  const ReadRequest poll{Lookup{"accounts.hosts", "host"}};
+  repeat(poll);
+  Do(EndSession{});
+  EXPECT_EQ(Top().hosts_size(), 0);
+  repeat(poll, 1'000);
+  EXPECT_EQ(Top().hosts_size(), 0);
+  repeat(poll);
+  EXPECT_EQ(Top().hosts().at(0).type(), "accounts");
+  EXPECT_EQ(Top().hosts().at(0).session(), 0u);
+  EXPECT_NE(Top(guest).hosts().at(0).type(), "accounts");
+  Pass(5'000);
+  EXPECT_EQ(Top().hosts_size(), 0);
+}
+
+TEST_F(NodeMeterTest, AFormerLeaderKeepsReportingItsLinks) {
+  Start(3);
+  world->delay_to[leader] = Millis(60'000);
+  Pass(10'000);
+  ASSERT_NE(world->replica(leader).node().raft().role(), raft::Role::kLeader);
+  StatusReply status;
+  meters[leader]->AddTo(
+      ClientReceived{ConnectionId(99), {1, StatusRequest{.top = true}}},
+      &status);
+  top::NodeReport report;
+  ASSERT_TRUE(report.ParseFromString(status.top));
+  ASSERT_EQ(report.peers_size(), 2);
+  EXPECT_EQ(report.peers(0).round_trip_micros(), 0u);
+}
+
 TEST_F(NodeMeterTest, BoundsTheReportsOfOneTurn) {
   Start();
   const Event request =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -16,17 +17,17 @@ namespace {
 
 // Causes precede their symptoms.
 constexpr std::string_view kWarningOrder[] = {
-    "unreachable", "no_leader", "slow_disk",    "slow_link",
-    "memory",      "disk_full", "hung_handler", "slow_handler",
-    "hot_key",     "host_full", "flood",        "overloaded"};
+    "unreachable", "no_leader", "slow_disk",    "slow_link",    "memory",
+    "disk_full",   "no_host",   "hung_handler", "slow_handler", "hot_key",
+    "host_full",   "flood",     "overloaded"};
 constexpr size_t kWarningsMax = 8;
 constexpr size_t kWarningsOfKindMax = 2;
 constexpr size_t kRowsMax = 20;
-// A disk or link is an outlier if it is this many times slower than the best.
+// A link is an outlier if it is this many times slower than usual.
 constexpr uint64_t kOutlierFactor = 4;
-constexpr uint64_t kOutlierSyncMicros = 100'000;
 constexpr uint64_t kOutlierLinkMicros = 40'000;
-constexpr uint64_t kSlowMicros = 500'000;  // For any sync or handler.
+constexpr uint64_t kSlowMicros = 500'000;  // For any commit or handler.
+constexpr uint64_t kSlowSyncMicros = 100'000;
 constexpr uint64_t kStalledSyncMicros = 2'000'000;
 constexpr uint64_t kDelayingHandlerMicros = 100'000;
 constexpr uint64_t kFloodRequestsPerSecond = 1'000;
@@ -68,6 +69,25 @@ std::string LargestConsumer(const top::NodeReport& report) {
          TopSizeText(size(report.registries(0)));
 }
 
+// Requests per second, of one node or of several.
+struct RequestRates {
+  uint64_t binary = 0;
+  uint64_t indirect = 0;  // The part of `binary` that is sent for others.
+  uint64_t http = 0;
+
+  RequestRates& Add(const top::NodeReport& report) {
+    binary += Rate(report.requests_per_second());
+    http += Rate(report.http_requests_per_second());
+    for (const top::ClientLoad& client : report.clients()) {
+      if (client.indirect()) indirect += Rate(client.requests_per_second());
+    }
+    return *this;
+  }
+  // An HTTP request that the front end passes on counts once.
+  uint64_t Received() const { return binary + http - std::min(http, indirect); }
+  uint64_t Direct() const { return binary + http - std::min(binary, indirect); }
+};
+
 struct NodeView {
   const MemberReport* member;
   std::string name;
@@ -92,9 +112,11 @@ struct ClusterView {
 
   std::vector<NodeView> nodes;
   std::vector<const top::Host*> hosts;
+  std::set<std::string> hostless;  // Actor types that are in demand.
   std::vector<KeyView> keys;
   std::vector<ClientView> clients;
   const NodeView* newest = nullptr;  // Has applied the most, and has a report.
+  RequestRates requests;
   raft::NodeId leader;
   size_t responded = 0;
   bool detailed = true;
@@ -117,6 +139,7 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
     } else if (!newest || newest->member->status->applied < status.applied) {
       newest = &node;
     }
+    requests.Add(node.report);
     detailed = detailed && !node.report.redacted();
   }
   leader = latest.second;
@@ -124,7 +147,10 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
     if (from.member->member.node != leader) continue;
     for (const top::PeerLink& link : from.report.peers()) {
       for (NodeView& to : nodes) {
-        if (to.member->member.node.slot == link.node()) to.link = link;
+        const auto& [member, status, denied] = *to.member;
+        if (member.node.slot == link.node() && (status || denied)) {
+          to.link = link;
+        }
       }
     }
   }
@@ -138,6 +164,12 @@ void ClusterView::Rank() {
   };
   for (const NodeView& node : nodes) {
     for (const top::Host& host : node.report.hosts()) {
+      if (host.session() == 0) {
+        // A node without a leader may have missed a host's registration.
+        const auto& status = node.member->status;
+        if (status && status->leader.valid()) hostless.insert(host.type());
+        continue;
+      }
       const top::Host*& kept = freshest[{host.type(), host.session()}];
       if (kept == nullptr || age(host) < age(*kept)) kept = &host;
     }
@@ -178,6 +210,11 @@ class Diagnosis {
       Warn("no_leader", "The cluster has no leader, so requests fail; ",
            view.responded, " of ", view.nodes.size(), " members responded");
     }
+    for (const std::string& type : view.hostless) {
+      Warn("no_host", "Calls or messages wait for ",
+           Named("the type ", type, "an actor type"),
+           ", which has no live host");
+    }
     for (const KeyView& one : view.keys) CheckHandler(*one.host, *one.key);
     for (const top::Host* host : view.hosts) CheckHost(*host);
     // These explain the nodes' refusals, so no client is to blame.
@@ -188,6 +225,7 @@ class Diagnosis {
   }
 
   void AddTo(TopSummary* summary) {
+    if (found_.empty()) summary->note = MainClient();
     // Each kind gets a first place before any kind gets a second.
     size_t spare = kWarningsMax - std::min(kWarningsMax, found_.size());
     for (const std::string_view kind : kWarningOrder) {
@@ -219,6 +257,32 @@ class Diagnosis {
            Named(" on ", host.name());
   }
 
+  std::string Sends(const top::ClientLoad& client, uint64_t rate) const {
+    return absl::StrCat(Named("The client ", client.name(), "One client"),
+                        Named(" of the account ", client.account()), " sends ",
+                        rate, client.http() ? " HTTP" : "", " requests/s");
+  }
+
+  std::string MainClient() const {
+    const uint64_t total = view_.requests.Direct();
+    for (const auto& [node, client] : view_.clients) {
+      if (client->indirect()) continue;
+      uint64_t rate = 0;  // To all nodes.
+      for (const auto& [via, other] : view_.clients) {
+        if (other == client ||
+            (view_.detailed && other->name() == client->name() &&
+             other->http() == client->http())) {
+          rate += Rate(other->requests_per_second());
+        }
+      }
+      if (rate < kFloodRequestsPerSecond || 2 * rate <= total) continue;
+      return absl::StrCat(Sends(*client, rate), ", ",
+                          100 * rate / std::max(rate, total),
+                          "% of all requests.");
+    }
+    return "";
+  }
+
   void CheckContact(const NodeView& node) {
     const auto& [member, status, denied] = *node.member;
     if (!status && !denied) {
@@ -233,21 +297,21 @@ class Diagnosis {
   void CheckSpeed(const NodeView& node) {
     const uint64_t sync = node.report.sync().mean_micros();
     const uint64_t trip = node.link.round_trip_micros();
-    uint64_t best_sync = sync;
     // Other links are no measure, because a member may be in a distant region.
     uint64_t best_trip = trip;
     const auto lower = [](uint64_t* best, uint64_t measured) {
       if (measured > 0) *best = std::min(*best, measured);
     };
     lower(&best_trip, node.link.usual_micros());
-    for (const NodeView& other : view_.nodes) {
-      lower(&best_sync, other.report.sync().mean_micros());
+    for (const top::PeerLink& back : node.report.peers()) {
+      if (back.node() == view_.leader.slot) {
+        lower(&best_trip, back.usual_micros());
+      }
     }
     if (node.report.pending_sync_micros() >= kStalledSyncMicros ||
         CounterValue(*node.member->status, counters::kDiskStalled) > 0) {
       Warn("slow_disk", "The disk of ", node.name, " has stalled in a sync");
-    } else if (sync >= std::clamp(kOutlierFactor * best_sync,
-                                  kOutlierSyncMicros, kSlowMicros)) {
+    } else if (sync >= kSlowSyncMicros) {
       Warn("slow_disk", "The disk of ", node.name, " takes ", TopTimeText(sync),
            " per sync");
     }
@@ -273,6 +337,7 @@ class Diagnosis {
     if (!full || found_.contains("memory")) return;
     Warn(
         "memory", "The data is at or near the memory limit",
+        limit > 0 ? ", which allows " + TopSizeText(limit) : "",
         view_.newest ? Named("; ", LargestConsumer(view_.newest->report)) : "");
   }
 
@@ -344,9 +409,7 @@ class Diagnosis {
           2 * rate < total) {
         continue;
       }
-      return Warn("flood", Named("The client ", client->name(), "One client"),
-                  Named(" of the account ", client->account()), " sends ", rate,
-                  client->http() ? " HTTP" : "", " requests/s, and ", harm);
+      return Warn("flood", Sends(*client, rate), ", and ", harm);
     }
     Warn("overloaded", harm, " because of its load",
          refuses ? " or an account's quota" : "");
@@ -361,10 +424,9 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
       "nodes",
       {"node", "role", "state", "requests_per_second", "refused_per_second",
        "sync_us", "commit_us", "round_trip_us"}};
-  uint64_t all_requests = 0;
   uint64_t all_refused = 0;
   for (const auto& [member, name, report, has_report, link] : view.nodes) {
-    const uint64_t requests = Rate(report.requests_per_second());
+    const uint64_t requests = RequestRates().Add(report).Received();
     const uint64_t refused = Rate(report.refused_per_second());
     const TopCell commit = Measured(report.commit().mean_micros());
     TopCell role;
@@ -377,7 +439,6 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
                           has_report ? refused : TopCell(),
                           Measured(report.sync().mean_micros()), commit,
                           Measured(link.round_trip_micros())});
-    all_requests += requests;
     all_refused += refused;
     if (member->member.node == view.leader) summary->commit_us = commit;
   }
@@ -386,7 +447,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
   for (const top::Host* host : view.hosts) {
     all_refused += Rate(host->report().refused_per_second());
   }
-  summary->requests_per_second = all_requests;
+  summary->requests_per_second = view.requests.Received();
   summary->refused_per_second = all_refused;
 }
 

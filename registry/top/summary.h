@@ -45,6 +45,8 @@ struct TopSummary {
   TopCell commit_us;
   std::vector<TopWarning> warnings;  // Causes precede their symptoms.
   uint64_t warnings_omitted = 0;
+  // Without warnings, a sentence about a client that causes most of the load.
+  std::string note;
   std::vector<TopTable> tables;
 };
 

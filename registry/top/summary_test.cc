@@ -27,6 +27,7 @@ class TopSummaryTest : public testing::Test {
     client->set_account("batch");
     client->set_requests_per_second(49'000);
     host->set_type("carts");
+    host->set_session(7);
     host->set_name("bank@h1");
     load->set_calls_per_second(1'000);
     key->set_key("a17");
@@ -86,10 +87,10 @@ class TopSummaryTest : public testing::Test {
   top::KeyLoad* key = load->add_keys();
 };
 
-TEST_F(TopSummaryTest, BusyOrEvenlySlowClustersAreHealthy) {
+TEST_F(TopSummaryTest, BusyOrDistantClustersAreHealthy) {
   Expect("");
   for (const int peer : {0, 1}) SetTrip(peer, 90'000);
-  for (const size_t node : {0, 1, 2}) SetSync(node, 150'000);
+  for (const size_t node : {0, 1, 2}) SetSync(node, 99'000);
   key->set_wait_micros(100'000);
   Expect("");
 }
@@ -177,11 +178,64 @@ TEST_F(TopSummaryTest, SlowLink) {
   EXPECT_EQ(Summary().warnings.size(), 2U);
 }
 
+TEST_F(TopSummaryTest, AFormerLeaderKnowsTheUsualRoundTrip) {
+  SetTrip(1, 80'000);
+  leader.mutable_peers(1)->set_usual_micros(80'000);
+  top::PeerLink* back = reports[2].add_peers();
+  back->set_usual_micros(300);
+  back->set_node(2);
+  Expect("");
+  back->set_node(1);
+  EXPECT_TRUE(Warnings().ends_with("80ms instead of 300us."));
+}
+
+TEST_F(TopSummaryTest, NoHost) {
+  for (const size_t node : {1, 2}) reports[node].add_hosts()->set_type("blobs");
+  Expect(
+      "no_host: Calls or messages wait for the type blobs, which has no live "
+      "host.");
+  EXPECT_EQ(Summary().tables[1].rows.size(), 1U);
+  members[1].status->leader = members[2].status->leader = raft::kNobody;
+  EXPECT_FALSE(JsonHas("no_host"));
+}
+
+TEST_F(TopSummaryTest, NotesAClientThatSendsMostOfManyRequests) {
+  EXPECT_EQ(Summary().note,
+            "The client scan@h6 of the account batch sends 49000 requests/s, "
+            "98% of all requests.");
+  leader.set_redacted(true);
+  EXPECT_TRUE(Summary().note.starts_with("One client sends 49000"));
+  client->set_requests_per_second(20'000);
+  EXPECT_EQ(Summary().note, "");
+  leader.set_requests_per_second(900);
+  client->set_requests_per_second(900);
+  EXPECT_EQ(Summary().note, "");
+}
+
+TEST_F(TopSummaryTest, HttpRequestsCountOnce) {
+  client->set_indirect(true);
+  for (const size_t node : {0, 1}) {
+    reports[node].set_http_requests_per_second(24'500);
+    top::ClientLoad* source = reports[node].add_clients();
+    source->set_name("10.0.0.8");
+    source->set_http(true);
+    source->set_requests_per_second(24'500);
+  }
+  const TopSummary summary = Summary();
+  EXPECT_EQ(summary.tables[0].rows[0][3], TopCell(uint64_t{50'000}));
+  EXPECT_EQ(summary.tables[0].rows[1][3], TopCell(uint64_t{24'500}));
+  EXPECT_EQ(summary.requests_per_second, TopCell(uint64_t{50'000}));
+  EXPECT_TRUE(summary.note.ends_with("HTTP requests/s, 98% of all requests."));
+}
+
 TEST_F(TopSummaryTest, SlowDisk) {
   SetSync(1, 150'000);
   Expect("slow_disk: The disk of n2 takes 150ms per sync.");
   reports[1].set_pending_sync_micros(3'000'000);
   Expect("slow_disk: The disk of n2 has stalled in a sync.");
+  reports[1].clear_pending_sync_micros();
+  for (const size_t node : {0, 1, 2}) SetSync(node, 100'000);
+  EXPECT_TRUE(Warnings().starts_with("slow_disk: The disk of n1 takes 100ms"));
 }
 
 TEST_F(TopSummaryTest, LackOfRoomExplainsRefusals) {
@@ -197,6 +251,8 @@ TEST_F(TopSummaryTest, LackOfRoomExplainsRefusals) {
       "is blobs with 600MiB.");
   leader.set_state_bytes(1'500 << 20);
   EXPECT_TRUE(Warnings().ends_with("and other data take 900MiB."));
+  leader.set_state_bytes_max(1'600 << 20);
+  EXPECT_TRUE(JsonHas("limit, which allows 1600MiB;"));
 }
 
 TEST_F(TopSummaryTest, LostMajority) {
@@ -209,6 +265,7 @@ TEST_F(TopSummaryTest, LostMajority) {
       "unreachable: n3 does not respond at somewhere:1."
       "no_leader: The cluster has no leader, so requests fail; 1 of 3 members "
       "responded.");
+  EXPECT_EQ(Summary().tables[0].rows[1].back(), TopCell());
   EXPECT_TRUE(JsonHas("a17"));
 }
 

@@ -1,11 +1,13 @@
 #include "tools/ctl/ask_members.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "net/client.h"
+#include "net/own_identity.h"
 #include "net/runtime/event_loop.h"
 
 namespace raregistry::tools::registryctl {
@@ -45,8 +47,15 @@ FoundMembers FindMembers(
   size_t open = 0;
   std::map<std::string, net::AsyncClient> clients;
   const auto ask = [&](const std::string& endpoint) {
+    registry::ClientOptions options = net::OneMember(endpoint);
+    if (request.top) {
+      options.name = DisplayName(net::OwnIdentity());
+      // Starting over would only lose time on the way to a distant member.
+      options.attempt_timeout = std::max(options.attempt_timeout, timeout);
+      options.dial_timeout = std::max(options.dial_timeout, timeout);
+    }
     const auto [client, added] =
-        clients.try_emplace(endpoint, &loop, net::OneMember(endpoint));
+        clients.try_emplace(endpoint, &loop, std::move(options));
     if (!added) return;
     ++open;
     client->second.Start(

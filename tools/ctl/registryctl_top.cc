@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "absl/strings/str_join.h"
 #include "net/runtime/event_loop.h"
 #include "tools/ctl/ask_members.h"
 #include "tools/ctl/registryctl_command.h"
@@ -142,8 +143,10 @@ class TopSurvey {
   const Invocation* const ctl_;
   std::optional<raft::ClusterId> cluster_;
   std::vector<registry::MemberStatus> members_;
-  registry::Failure failure_ = {.error = registry::Error::kUnavailable,
-                                .detail = "no member answers"};
+  registry::Failure failure_ = {
+      .error = registry::Error::kUnavailable,
+      .detail =
+          "no member responded at " + absl::StrJoin(ctl_->endpoints(), ", ")};
 };
 
 // Returns false if the first survey reaches no member.

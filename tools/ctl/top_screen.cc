@@ -103,6 +103,7 @@ std::vector<std::string> TopScreen(const registry::TopSummary& summary,
     AddWrapped("! " + std::string(kind) + ": " + text, width, &head);
   }
   if (head.empty()) AddWrapped("No warnings.", width, &head);
+  if (!summary.note.empty()) AddWrapped(summary.note, width, &head);
   if (summary.warnings_omitted > 0) {
     AddWrapped(absl::StrCat("  (and ", summary.warnings_omitted, " more)"),
                width, &head);

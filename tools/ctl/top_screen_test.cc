@@ -16,6 +16,8 @@ TEST(TopScreenTest, ShowsUnitsAndMissingValues) {
                                              "NODE  ROUND-TRIP  NAMES  CALLS/S",
                                              "n1    81ms        20KiB  -"};
   EXPECT_EQ(TopScreen(summary, 80, 24), expected);
+  summary.note = "One client is busy.";
+  EXPECT_EQ(TopScreen(summary, 80, 24).at(1), summary.note);
 }
 
 TEST(TopScreenTest, WideCharactersFitEveryWindow) {

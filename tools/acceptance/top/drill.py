@@ -32,8 +32,7 @@ def seconds_until(
 def is_normal(stage: Stage, top: Any) -> bool:
     reporting = {row["host"] for row in top["hosts"] if row["state"] == "ok"}
     hosts = {host.name for hosts in stage.hosts.values() for host in hosts}
-    harmless = {"slow_disk", "slow_link"} if stage.options.loaded_machine else set()
-    return hosts <= reporting and {w["kind"] for w in top["warnings"]} <= harmless
+    return hosts <= reporting and stage.is_quiet(top)
 
 
 def save_screen(stage: Stage, culprit: Culprit, file: pathlib.Path) -> float | None:
@@ -41,7 +40,7 @@ def save_screen(stage: Stage, culprit: Culprit, file: pathlib.Path) -> float | N
         file.write_text(screen := stage.top())
         return (
             culprit.is_named(top)
-            and all(word in screen for word in culprit.words)
+            and all(word in " ".join(screen.split()) for word in culprit.words)
             and all(len(line) <= COLUMNS for line in screen.splitlines())
         )
 

@@ -1,18 +1,22 @@
 """Each incident starts, yields its culprit, and then repairs itself."""
 
 import dataclasses
+import functools
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from cluster import until
-from stage import APP, Stage
+from stage import APP, Link, Stage
 
 RELEASE_1_5 = "testdata/released/b94d789/registryd"
 SHARED_APP = "tools/acceptance/actors/shared_actor_app"
 BUSY_SECONDS = 12  # more than two reports of each host
+RATE_SECONDS = 10  # over which rates are averaged
+MAIN_CLIENT = "% of all requests."
 FLOOD_FACTOR = 10  # by which a flooding client exceeds the next one
 
 
@@ -39,8 +43,11 @@ def no_data(table: str, column: str, name: str) -> Culprit:
 
 def flooding(stage: Stage, client: str) -> Culprit:
     """Without a quota, the node serves the flood, and need not warn of it."""
+    full_rate_at = time.monotonic() + RATE_SECONDS
 
     def stands_out(top: Any) -> bool:
+        if time.monotonic() < full_rate_at:
+            return False
         rates = [row["requests_per_second"] for row in top["clients"]]
         if not rates or client not in top["clients"][0]["client"]:
             return False
@@ -48,7 +55,7 @@ def flooding(stage: Stage, client: str) -> Culprit:
 
     if stage.options.quota:
         return warning("flood", client)
-    return Culprit([client], stands_out)
+    return Culprit([f"The client {client}", MAIN_CLIENT], stands_out)
 
 
 def hot_key(stage: Stage) -> Iterator[Culprit]:
@@ -112,6 +119,15 @@ def full_host(stage: Stage) -> Iterator[Culprit]:
     stage.start(APP, "volatile", actor_type, 1000)
 
 
+def frozen_hosts(stage: Stage) -> Iterator[Culprit]:
+    actor_type = stage.random.choice(stage.types)
+    for host in stage.hosts[actor_type]:
+        host.process.send_signal(signal.SIGSTOP)
+    yield warning("no_host", actor_type)
+    for host in stage.hosts[actor_type]:
+        host.process.send_signal(signal.SIGCONT)
+
+
 def full_memory(stage: Stage) -> Iterator[Culprit]:
     actor_type = stage.new_name()
     host = stage.start(APP, "durable", actor_type)
@@ -126,15 +142,15 @@ def full_memory(stage: Stage) -> Iterator[Culprit]:
 
 
 def busy(stage: Stage) -> Iterator[Culprit]:
-    """No incident: one client looks up as fast as it can, beside many calls."""
+    """No incident: four clients look up as fast as they can, beside many calls."""
     programs = [stage.call(name, "k", 300, 500) for name in stage.types]
-    programs.append(stage.start(APP, "lookup", stage.registry, 16))
+    programs += [stage.start(APP, "lookup", stage.registry, 4) for _ in range(4)]
     end = time.monotonic() + BUSY_SECONDS
     while time.monotonic() < end:
-        assert "No warnings." in (screen := stage.top()), screen
+        assert stage.is_quiet(top := stage.summary()), top
         time.sleep(1)
     yield Culprit(
-        ["No warnings."],
+        [] if stage.options.loaded_machine else ["No warnings. NODE"],
         lambda top: any(row["client"] == programs[-1].name for row in top["clients"]),
     )
     for program in programs:
@@ -152,6 +168,19 @@ def lost_majority(stage: Stage) -> Iterator[Culprit]:
     )
     for node in nodes:
         stage.start_node(node)
+
+
+def distant_viewer(stage: Stage) -> Iterator[Culprit]:
+    """No incident: --timeout covers a long way, and the viewer has a name."""
+    link = Link(stage.cluster.clients["1"])
+    link.delay = 1.1
+    far = f"--endpoints={link.endpoint}"
+    run = functools.partial(subprocess.run, capture_output=True, text=True)
+    command = [stage.cluster.ctl_command()[0], far, "top", "--output=json"]
+    assert link.endpoint in run([*command, "--timeout=100ms"]).stdout
+    assert "registryctl" in run([*command, "--timeout=10s"]).stdout
+    yield Culprit([], lambda top: link.delay > 0)
+    link.delay = 0
 
 
 def old_node(stage: Stage) -> Iterator[Culprit]:
@@ -185,7 +214,7 @@ INCIDENTS = {
     incident.__name__: incident
     for incident in (
         *(hot_key, slow_handler, hung_handler, binary_flood, http_flood),
-        *(slow_link, slow_disk, full_host, full_memory),
-        *(busy, lost_majority, old_node, old_host),
+        *(slow_link, slow_disk, full_host, frozen_hosts, full_memory),
+        *(busy, lost_majority, distant_viewer, old_node, old_host),
     )
 }

@@ -138,5 +138,9 @@ class Stage:
         assert result.returncode in (0, 3), result.stderr
         return result.stdout if result.returncode == 0 else ""
 
+    def is_quiet(self, top: Any) -> bool:
+        harmless = {"slow_disk", "slow_link"} if self.options.loaded_machine else set()
+        return {warning["kind"] for warning in top["warnings"]} <= harmless
+
     def summary(self) -> Any:
         return json.loads(self.top("--output=json") or "null")

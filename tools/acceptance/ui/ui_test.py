@@ -359,7 +359,8 @@ class PageTest(ClusterCase):
             self.assertNotRegex(str(self.cluster.get("/v1/top", self.node)), names)
 
         self.see("#state .good", "Live")
-        self.assertEqual(self.browser.text("#warnings"), "")
+        # A loaded machine may cause a brief slow_disk at any time.
+        self.browser.wait("!document.querySelector('#warnings').textContent")
 
     def test_charts_grow_and_leave_a_gap_for_an_outage(self):
         def count(chart, command):

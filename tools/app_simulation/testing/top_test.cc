@@ -1,6 +1,7 @@
 // Each incident must cause a warning that names its culprit within 15 virtual
 // seconds, and that goes away after the repair.
 #include <gtest/gtest.h>
+#include <raregistry/actors.h>
 #include <raregistry/simulation.h>
 
 #include <algorithm>
@@ -220,6 +221,32 @@ TEST(TopTest, NamesASlowDisk) {
     MachineOf(drill.follower())->sync_delay = 150'000;
     drill.ExpectWarning("slow_disk", {drill.follower()});
     MachineOf(drill.follower())->sync_delay = 0;
+  });
+}
+
+TEST(TopTest, NamesATypeWithoutHostsWhileCallsOrMessagesWait) {
+  RunDrill({}, [](Drill& drill) {
+    drill.program("bank").Kill();
+    drill.ExpectWarning("no_host", {"accounts"});
+    drill.program("teller").Kill();
+    drill.Start("idle", [] {
+      StopSignals stop;
+      Client cluster;
+      const Actors accounts(cluster, "accounts");
+      EXPECT_FALSE(accounts.Call("k0", "update", "0"));
+      stop.Wait();
+    });
+    sleep_for(kTimeToClear);
+    EXPECT_TRUE(IsQuiet(drill.Top())) << drill.Top();
+    drill.Start("sender", [] {
+      StopSignals stop;
+      Client cluster;
+      EXPECT_EQ(Actors(cluster, "accounts").Send("k0", "update", "0").code,
+                Code::kOk);
+      stop.Wait();
+    });
+    drill.ExpectWarning("no_host", {"accounts"});
+    drill.program("bank").Restart();
   });
 }
 
