@@ -11,6 +11,7 @@
 
 #include "registry/protocol/forwarded.h"
 #include "registry/top/host_reports.h"
+#include "registry/top/hostless_types.h"
 
 namespace raregistry::registry {
 namespace {
@@ -22,12 +23,10 @@ constexpr Duration kMeterWindow = raft::Millis(5'000);
 constexpr Duration kUsualRoundTripWindow = raft::Millis(30 * 60'000L);
 // Reports are not part of a turn's budget, so viewers share them for this long.
 constexpr Duration kReportReuse = raft::Millis(500);
-// For the same reason, further viewers in a turn get no report.
+// For the same reason, further viewers in a turn get only the worst hosts.
 constexpr size_t kTurnReportBytesMax = 1 << 20;
+constexpr int kBriefHostsMax = 2;
 constexpr size_t kNodeRowsMax = 20;
-// Calls and messages may wait this long for a host, as during a restart.
-constexpr Duration kHostlessGrace = raft::Millis(2'000);
-constexpr Duration kHostPollGapMax = raft::Millis(600);
 // The first byte of a client's key in a Ranking.
 constexpr char kDirectClient = 'd';
 constexpr char kIndirectClient = 'i';
@@ -89,72 +88,6 @@ void AddMemory(const Node& node, top::NodeReport* out) {
   }
   for (auto& [sum, row] : largest) *out->add_registries() = std::move(row);
 }
-
-// Finds the actor types without a host for which calls or messages wait.
-class HostlessTypes {
- public:
-  // A caller that finds no host looks up the host list several times a second
-  // while it has calls. Slower readers are only looking.
-  void OnLookup(const std::string& name, const StateMachine& state, Time now) {
-    if (!IsEmptyHostList(state, name)) return;
-    Polls& polls = polls_.try_emplace(name, Polls{now}).first->second;
-    if (now - polls.last <= kHostPollGapMax) {
-      polls.waited =
-          Duration(polls.waited.value() + (now - polls.last).value());
-      polls.last_rapid = now;
-    }
-    polls.last = now;
-  }
-  void Expire(const StateMachine& state, Time now) {
-    std::erase_if(polls_, [&](const auto& entry) {
-      return now - entry.second.last_rapid > kMeterWindow ||
-             !IsEmptyHostList(state, entry.first);
-    });
-  }
-  // Lists each type as a host without a session.
-  void AddTo(const Node& node, top::NodeReport* out) const {
-    const StateMachine& state = node.state();
-    size_t listed = 0;
-    for (const auto& [created, registry] : state.registries()) {
-      const std::string& name = registry.name();
-      if (!IsEmptyHostList(state, name)) continue;
-      const std::string type(name, 0, name.size() - kActorHostsSuffix.size());
-      Duration waited = state.messages()
-                            .TotalsOf(state.TypeOf(type), node.cluster_time())
-                            .longest_wait;
-      if (const auto polls = polls_.find(name); polls != polls_.end()) {
-        waited = std::max(waited, polls->second.waited);
-      }
-      if (waited < kHostlessGrace) continue;
-      out->add_hosts()->set_type(type);
-      if (++listed == kNodeRowsMax) return;
-    }
-  }
-
- private:
-  struct Polls {
-    Time last;
-    Time last_rapid = {};
-    Duration waited = {};
-  };
-
-  static bool IsEmptyHostList(const StateMachine& state,
-                              const std::string& name) {
-    if (!name.ends_with(kActorHostsSuffix)) return false;
-    const auto* hosts = state.FindRegistry(name);
-    if (hosts == nullptr || hosts->kind() != RegistryKind::kDuplicate) {
-      return false;
-    }
-    bool empty = true;
-    hosts->ForEachUnder(kActorHostsKey, [&](const Record& record) {
-      empty = state.Ended(record);
-      return empty;
-    });
-    return empty;
-  }
-
-  std::map<std::string, Polls> polls_;  // by the name of an existing host list
-};
 
 // Clearing the text instead would keep the unknown fields of a newer host.
 top::HostReport FiguresOf(const top::HostReport& report) {
@@ -246,17 +179,21 @@ class WindowedMeter final : public NodeMeter {
     if (received == nullptr) return;
     const auto* asked = std::get_if<StatusRequest>(&received->request.body);
     if (asked == nullptr || !asked->top) return;
-    if (turn_bytes_ >= kTurnReportBytesMax) return;
     const bool detailed = node_.Allows(received->connection, {Right::kCluster});
-    auto& [until, bytes] = detailed ? detailed_ : redacted_;
+    auto& [until, whole, brief] = detailed ? detailed_ : redacted_;
     if (now_ >= until) {
       top::NodeReport report = Report();
       if (!detailed) Redact(node_.state(), &report);
-      bytes = report.SerializeAsString();
+      whole = report.SerializeAsString();
+      while (report.hosts_size() > kBriefHostsMax) {
+        report.mutable_hosts()->RemoveLast();
+        report.set_hosts_omitted(report.hosts_omitted() + 1);
+      }
+      brief = report.SerializeAsString();
       until = now_ + kReportReuse;
     }
-    status->top = bytes;
-    turn_bytes_ += bytes.size();
+    status->top = turn_bytes_ < kTurnReportBytesMax ? whole : brief;
+    turn_bytes_ += status->top.size();
   }
 
   void OnTurnEnd(Time now) override {
@@ -293,6 +230,11 @@ class WindowedMeter final : public NodeMeter {
     uint64_t requests = 0;  // that are not ranked yet
     std::string key;
     std::string address;
+  };
+  struct EncodedReport {
+    Time reused_until;
+    std::string whole;
+    std::string brief;
   };
   struct Window {
     Time begun;
@@ -457,9 +399,8 @@ class WindowedMeter final : public NodeMeter {
   std::map<uint8_t, RoundTrips> links_;  // by node number
   HostReports hosts_;
   HostlessTypes hostless_;
-  // Encoded reports, and until when they are reused.
-  std::pair<Time, std::string> detailed_;
-  std::pair<Time, std::string> redacted_;
+  EncodedReport detailed_;
+  EncodedReport redacted_;
 };
 
 }  // namespace

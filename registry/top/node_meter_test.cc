@@ -205,16 +205,19 @@ TEST_F(NodeMeterTest, AFormerLeaderKeepsReportingItsLinks) {
 
 TEST_F(NodeMeterTest, BoundsTheReportsOfOneTurn) {
   Start();
+  top::HostReport host = Sample();
+  for (const char nonce : {'x', 'y', 'z'}) {
+    host.set_session(Open(admin, nonce).value());
+    Send(admin, host);
+  }
   const Event request =
       ClientReceived{ConnectionId(99), {1, StatusRequest{.top = true}}};
-  size_t bytes = 0;
-  for (int i = 0; i < 100'000; ++i) {
-    StatusReply status;
-    meters[0]->AddTo(request, &status);
-    bytes += status.top.size();
-  }
-  EXPECT_NEAR(static_cast<double>(bytes), 1 << 20, 1'000);
-  EXPECT_EQ(Top().hosts_size(), 1);
+  StatusReply status;
+  for (int i = 0; i < 100'000; ++i) meters[0]->AddTo(request, &status);
+  top::NodeReport last;
+  ASSERT_TRUE(last.ParseFromString(status.top));
+  EXPECT_EQ(last.hosts_size(), 2);
+  EXPECT_EQ(Top().hosts_size(), 4);
 }
 
 TEST_F(NodeMeterTest, OnlyTheClusterPermissionRevealsText) {
