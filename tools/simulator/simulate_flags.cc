@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_join.h"
+
 namespace raregistry::tools {
 namespace {
 
@@ -101,10 +103,19 @@ void DeclareRuns(Flags* flags, SimulateOptions* options) {
 }
 
 void DeclareDraws(Flags* flags, SimulateOptions* options) {
-  flags->Choice(
-      "world", &options->world, sim::Worlds(),
-      "the kind of clients: `cluster` sends single requests, `mixed` runs a "
-      "random mix of programs, and the others each test one feature");
+  // Flags::Choice would list the worlds on one line, which is too wide.
+  const auto set_world = [options](std::string_view text) {
+    options->world = text;
+    if (std::ranges::count(sim::Worlds(), text) > 0) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "\"" + options->world + "\" is not one of " +
+        absl::StrJoin(sim::Worlds(), "|") + net::Hint("", text, sim::Worlds()));
+  };
+  flags->Add(
+      "world", set_world, "NAME",
+      "the kind of clients: " + absl::StrJoin(sim::Worlds(), ", ") +
+          ". `cluster` (the default) sends single requests, `mixed` runs a "
+          "random mix of programs, and the others each test one feature");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Add(
       "profile",
