@@ -58,7 +58,11 @@ class ArchiveTest(unittest.TestCase):
 
     def test_another_program_fills_the_disk(self) -> None:
         archived = self.archived()
+        # A running node could delete its archive early, and lose that space too.
+        node = self.cluster.nodes["1"].process
+        node.send_signal(signal.SIGSTOP)
         self.fill_disk()
+        node.send_signal(signal.SIGCONT)
         self.assert_yields(archived)
 
     def test_the_disk_is_full_at_the_start(self) -> None:
