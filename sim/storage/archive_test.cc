@@ -229,6 +229,17 @@ TEST_F(ArchiveTest, YieldsAfterALogWriteThatHadNoReservedSpace) {
   EXPECT_EQ(Count(".old"), 0);
 }
 
+TEST_F(ArchiveTest, PackingSurvivesAStartThatIsRepeated) {
+  Start();
+  Write();
+  // This file keeps the first step from creating its directory.
+  ASSERT_TRUE(disk_.Open("d/past", OpenMode::kCreate).ok());
+  ASSERT_TRUE(archive_->Step().value());
+  ASSERT_EQ(Count("packing.tmp"), 1);
+  ASSERT_TRUE(disk_.Remove("d/past").ok());
+  EXPECT_EQ(archive_->Step().status(), absl::OkStatus());
+}
+
 TEST_F(ArchiveTest, APowerCutWhilePackingLosesNoSegment) {
   Start();
   Write();

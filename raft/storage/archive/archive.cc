@@ -127,6 +127,7 @@ struct Archive::Impl {
 
 absl::Status Archive::Impl::Start() {
   if (!enabled) keeping.Clear(CoverageLimit::kDisabled, 0);
+  packing = {};  // Packing may have begun after an earlier attempt failed.
   absl::Status status = RemoveIfThere(vfs, dir + kPackingPath);
   status.Update(vfs->MakeDir(absl::StrCat(dir, "/", kPastFolder)));
   if (status.ok()) status = vfs->SyncDir(dir);
