@@ -222,6 +222,11 @@ class ClientsFailTest(ClusterCase):
 
 class SeenFromOutsideTest(ClusterCase):
     def test_metrics_follow_what_clients_do_and_name_none_of_it(self):
+        def measured_peers():
+            names = self.members.metrics(self.leader)
+            return sum(name.startswith("peer_round_trip") for name in names)
+
+        until(lambda: measured_peers() == 2)
         before = set(self.members.metrics(self.leader))
         self.ok("PUT", f"names/%22%7D%0A/a?{ME}&ttl=60s&create=unique")
         self.ask("PUT", f"names/%22%7D%0A/a?{OTHER}&ttl=60s&wait=1ms")
