@@ -1,4 +1,4 @@
-// registryctl top: who and what is slow.
+// `registryctl top` collects and prints the members' load reports.
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <termios.h>
