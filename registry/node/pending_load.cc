@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "raft/base/digest.h"
+#include "registry/protocol/rules.h"
 #include "registry/scheduling/turn_budget.h"
 
 namespace raregistry::registry {
@@ -32,21 +33,10 @@ uint64_t QueueHash(uint64_t recipient, const ActorMessage& like) {
   return digest.value();
 }
 
-// The messages, calls and actors that a command lists.
+// Visiting here lets the compiler discard the other rules.
 uint64_t PartsOf(const Operation& operation) {
-  if (const auto* save = std::get_if<SaveRecord>(&operation)) {
-    const MessageChanges& messages = save->messages;
-    return save->calls.size() + messages.outgoing.size() +
-           messages.done.size() + messages.failed.size();
-  }
-  if (const auto* take = std::get_if<TakeMessages>(&operation)) {
-    return take->actors.size();
-  }
-  if (const auto* all = std::get_if<ImportMessages>(&operation)) {
-    return all->messages.size();
-  }
-  const auto* resolve = std::get_if<ResolveMessages>(&operation);
-  return resolve == nullptr ? 0 : resolve->messages.size();
+  return std::visit([](const auto& op) { return RulesOf(op).parts.count; },
+                    operation);
 }
 
 // The stored bytes that a short command can copy: a holder's value into its

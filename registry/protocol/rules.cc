@@ -24,22 +24,24 @@ Rules RulesOf(const ResolveMessages& op) {
     audit.detail = std::to_string(op.messages.size()) + " messages";
   }
   return {Permission::ForRegistry(Right::kAdmin, op.registry),
-          OnFullDisk::kAccept, std::move(audit)};
+          OnFullDisk::kAccept, std::move(audit), Parts{op.messages.size()}};
 }
 
 Rules RulesOf(const ImportMessages& op) {
-  return {
-      Permission::ForRegistry(Right::kAdmin, op.registry), OnFullDisk::kRefuse,
-      AuditRule{.action = "message-import",
-                .registry = op.registry,
-                .detail = std::to_string(op.messages.size()) + " messages"}};
+  return {Permission::ForRegistry(Right::kAdmin, op.registry),
+          OnFullDisk::kRefuse,
+          AuditRule{.action = "message-import",
+                    .registry = op.registry,
+                    .detail = std::to_string(op.messages.size()) + " messages"},
+          Parts{op.messages.size()}};
 }
 
 Rules RulesOf(const ChangeAccount& op) {
   AuditRule audit =
       std::visit([](const auto& what) { return AuditOf(what); }, op.what);
   audit.subject = op.account;
-  return {Permission::Manager(), OnFullDisk::kAccept, std::move(audit)};
+  return {Permission::Manager(), OnFullDisk::kAccept, std::move(audit),
+          NoParts()};
 }
 
 Rules RulesOf(const Operation& operation) {

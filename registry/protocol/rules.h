@@ -1,6 +1,7 @@
 // The rules of every operation: the permission that it needs, whether a full
-// disk refuses it, and its audit line. There is no default, so an operation
-// without an entry, or an entry that omits a rule, does not compile.
+// disk refuses it, its audit line, and its number of parts. There is no
+// default, so an operation without an entry, or an entry that omits a rule,
+// does not compile.
 //
 // Rules point into their operation and must not outlive it.
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_RULES_H_
@@ -90,12 +91,23 @@ struct AuditRule {
 };
 inline AuditRule NotAudited() { return {}; }
 
+// How many messages, calls and actors the operation lists. A leader estimates
+// the work of a command from this count and from the command's size.
+struct Parts {
+  uint64_t count;
+};
+inline Parts NoParts() { return {0}; }
+
 struct Rules {
-  Rules(Permission needs, OnFullDisk disk, AuditRule line)
-      : permission(needs), on_full_disk(disk), audit(std::move(line)) {}
+  Rules(Permission needs, OnFullDisk disk, AuditRule line, Parts listed)
+      : permission(needs),
+        on_full_disk(disk),
+        audit(std::move(line)),
+        parts(listed) {}
   Permission permission;
   OnFullDisk on_full_disk;
   AuditRule audit;
+  Parts parts;
 };
 
 // An operation never takes the entry of a type that it converts to.
@@ -107,78 +119,90 @@ Rules RulesOf(const T&) = delete;
 // A session is new state, but a client needs one to remove anything, and its
 // lease limits how long it lasts.
 inline Rules RulesOf(const OpenSession&) {
-  return {Permission::Any(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::Any(), OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // A target that is the command's own session counts as none. An account may
 // also end its other sessions.
 inline Rules RulesOf(const EndSession& op) {
   if (op.target == SessionId()) {
-    return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited()};
+    return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited(),
+            NoParts()};
   }
   return {
       Permission::Cluster(),
       OnFullDisk::kAccept,
-      {.action = "end-session", .subject = std::to_string(op.target.value())}};
+      {.action = "end-session", .subject = std::to_string(op.target.value())},
+      NoParts()};
 }
 inline Rules RulesOf(const EndProcess&) {
-  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const SetHost&) {
-  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const StayOpen&) {
-  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::OwnSession(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const ExpireSessions&) {
-  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const MarkSessions&) {
-  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const ForgetReplies&) {
-  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 inline Rules RulesOf(const CloseSessions&) {
-  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::LeaderOnly(), OnFullDisk::kAccept, NotAudited(),
+          NoParts()};
 }
 
 // ------------------------------------------------------- registries and names
 
 inline Rules RulesOf(const CreateRegistry& op) {
   return {Permission::SomewhereIn(Right::kWrite, op.registry),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const SetMetadata& op) {
   return {Permission::ForRegistry(Right::kAdmin, op.registry),
           OnFullDisk::kRefuse,
-          {.action = "metadata", .registry = op.registry, .key = op.key}};
+          {.action = "metadata", .registry = op.registry, .key = op.key},
+          NoParts()};
 }
 inline Rules RulesOf(const DropRegistry& op) {
   return {Permission::ForRegistry(Right::kAdmin, op.registry),
           OnFullDisk::kAccept,
-          {.action = "drop", .registry = op.registry}};
+          {.action = "drop", .registry = op.registry},
+          NoParts()};
 }
 inline Rules RulesOf(const Register& op) {
   return {Permission::ForKey(Right::kWrite, op.registry, op.key),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Claim& op) {
   return {Permission::ForKey(Right::kWrite, op.registry, op.key),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Unregister& op) {
   if (!op.any_owner) {
     return {Permission::ForKey(Right::kWrite, op.registry, op.key),
-            OnFullDisk::kAccept, NotAudited()};
+            OnFullDisk::kAccept, NotAudited(), NoParts()};
   }
   return {Permission::ForKey(Right::kAdmin, op.registry, op.key),
           OnFullDisk::kAccept,
-          {.action = "unregister", .registry = op.registry, .key = op.key}};
+          {.action = "unregister", .registry = op.registry, .key = op.key},
+          NoParts()};
 }
 // The new value may be smaller, but counters fill the log faster than anything.
 inline Rules RulesOf(const UpdateValue& op) {
   return {Permission::ForKey(Right::kWrite, op.registry, op.key),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), NoParts()};
 }
 // A receipt answers for every key of the registry, so a permission for one key
 // is not enough to write it.
@@ -195,12 +219,15 @@ inline Rules RulesOf(const SaveRecord& op) {
       shrinks && op.calls.empty() && op.messages.outgoing.empty()
           ? OnFullDisk::kAccept
           : OnFullDisk::kRefuse;
-  if (by_holder) return {permission, disk, NotAudited()};
+  const Parts parts{op.calls.size() + op.messages.outgoing.size() +
+                    op.messages.done.size() + op.messages.failed.size()};
+  if (by_holder) return {permission, disk, NotAudited(), parts};
   return {permission,
           disk,
           {.action = op.deletes() ? "record-delete" : "record-put",
            .registry = op.registry,
-           .key = op.key}};
+           .key = op.key},
+          parts};
 }
 inline Rules RulesOf(const ForceRelease& op) {
   const bool deletes = op.record == "";
@@ -212,7 +239,8 @@ inline Rules RulesOf(const ForceRelease& op) {
                                : "unregister",
            .registry = op.registry,
            .key = op.key,
-           .detail = op.record.has_value() ? "force" : ""}};
+           .detail = op.record.has_value() ? "force" : ""},
+          NoParts()};
 }
 // Has the rules of the wrapped operation, and those of OpenSession if it may
 // open a session.
@@ -222,21 +250,21 @@ Rules RulesOf(const ActFor& op);
 
 inline Rules RulesOf(const SendToActor& op) {
   return {Permission::ForKey(Right::kCall, op.registry, op.key),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const TakeMessages& op) {
   return {Permission::ForRegistry(Right::kWrite, op.registry),
-          OnFullDisk::kRefuse, NotAudited()};
+          OnFullDisk::kRefuse, NotAudited(), Parts{op.actors.size()}};
 }
 Rules RulesOf(const ResolveMessages& op);
 Rules RulesOf(const ImportMessages& op);
 inline Rules RulesOf(const DueActors& op) {
   return {Permission::ForRegistry(Right::kWrite, op.registry),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const ListMessages& op) {
   return {Permission::ForRange(Right::kWrite, op.registry, op.range),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 
 // ------------------------------------------------------------------- accounts
@@ -258,70 +286,74 @@ Rules RulesOf(const ChangeAccount& op);
 inline Rules RulesOf(const TakeAdminSecret&) {
   return {Permission::LeaderOnly(),
           OnFullDisk::kAccept,
-          {.action = "account-secret", .subject = std::string(kAdministrator)}};
+          {.action = "account-secret", .subject = std::string(kAdministrator)},
+          NoParts()};
 }
 
 // ---------------------------------------------------------------------- reads
 
 inline Rules RulesOf(const Lookup& op) {
   return {Permission::ForKey(Right::kRead, op.registry, op.key),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Count& op) {
   return {op.key.has_value()
               ? Permission::ForKey(Right::kRead, op.registry, *op.key)
               : Permission::ForRegistry(Right::kRead, op.registry),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // For a process of the caller's own account, `read` somewhere in the registry
 // is enough.
 inline Rules RulesOf(const Keys& op) {
   return {Permission::ForRegistry(Right::kRead, op.registry),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // Programs ask for the kind of a registry before they use it.
 inline Rules RulesOf(const ListRegistries&) {
-  return {Permission::Any(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::Any(), OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const List& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // Callers of actors have `read`, and must not bypass the handlers.
 inline Rules RulesOf(const ListRecords& op) {
   return {Permission::ForRange(Right::kWrite, op.registry, op.range),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const CountRange& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const CountHeld& op) {
   return {Permission::ForRegistry(Right::kRead, op.registry),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Changes& op) {
   return {Permission::ForRange(Right::kRead, op.registry, op.range),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Queue& op) {
   return {Permission::ForKey(Right::kRead, op.registry, op.key),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 inline Rules RulesOf(const Metadata& op) {
   return {Permission::SomewhereIn(Right::kRead, op.registry),
-          OnFullDisk::kAccept, NotAudited()};
+          OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // A single session of the caller's own account, or of `anonymous`, needs less.
 inline Rules RulesOf(const Sessions&) {
-  return {Permission::Cluster(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::Cluster(), OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 // The line is for the request that begins a backup, not for each piece.
 inline Rules RulesOf(const Backup&) {
-  return {Permission::Cluster(), OnFullDisk::kAccept, {.action = "backup"}};
+  return {Permission::Cluster(),
+          OnFullDisk::kAccept,
+          {.action = "backup"},
+          NoParts()};
 }
 inline Rules RulesOf(const ListAccounts&) {
-  return {Permission::Manager(), OnFullDisk::kAccept, NotAudited()};
+  return {Permission::Manager(), OnFullDisk::kAccept, NotAudited(), NoParts()};
 }
 
 Rules RulesOf(const Operation& operation);
@@ -334,26 +366,35 @@ inline Rules RulesOf(const StatusRequest& request) {
   if (request.fetch.has_value()) {
     const FetchRequest& fetch = *request.fetch;
     if (!fetch.open) {
-      return {Permission::Cluster(), OnFullDisk::kAccept, NotAudited()};
+      return {Permission::Cluster(), OnFullDisk::kAccept, NotAudited(),
+              NoParts()};
     }
     return {Permission::Cluster(),
             OnFullDisk::kAccept,
-            {.action = "fetch", .subject = fetch.id}};
+            {.action = "fetch", .subject = fetch.id},
+            NoParts()};
   }
   if (!request.save_recording) {
-    return {Permission::Any(), OnFullDisk::kAccept, NotAudited()};
+    return {Permission::Any(), OnFullDisk::kAccept, NotAudited(), NoParts()};
   }
-  return {Permission::Cluster(), OnFullDisk::kAccept, {.action = "dump"}};
+  return {Permission::Cluster(),
+          OnFullDisk::kAccept,
+          {.action = "dump"},
+          NoParts()};
 }
 inline Rules RulesOf(const TransferRequest& request) {
   return {Permission::Cluster(),
           OnFullDisk::kAccept,
           {.action = "transfer",
-           .subject = request.to.valid() ? raft::ToString(request.to) : "any"}};
+           .subject = request.to.valid() ? raft::ToString(request.to) : "any"},
+          NoParts()};
 }
 // Each node that the request names gets a line.
 inline Rules RulesOf(const ChangeMembersRequest&) {
-  return {Permission::Cluster(), OnFullDisk::kAccept, {.action = "member"}};
+  return {Permission::Cluster(),
+          OnFullDisk::kAccept,
+          {.action = "member"},
+          NoParts()};
 }
 
 }  // namespace raregistry::registry
