@@ -223,8 +223,9 @@ Group ClusterSettings() {
            "number of this node, 1 to 255, or N.I for incarnation I of node N; "
            "`auto` selects the entry in --cluster whose host is this machine"),
        Parsed("cluster", &Config::cluster, ParseCluster, FormatCluster, "LIST",
-              "comma-separated list of the initial members, each as "
-              "N=PEER_ADDRESS/CLIENT_ADDRESS"),
+              "comma-separated list of the initial members and any --joiners, "
+              "each as N=PEER_ADDRESS/CLIENT_ADDRESS, where an address is "
+              "HOST:PORT"),
        Text(
            "cluster_token", &Config::cluster_token, "TEXT",
            "string that identifies the cluster; must be the same on all nodes"),
@@ -241,18 +242,18 @@ Group ClusterSettings() {
               "its earlier incarnation without an operator command"),
        Number("rejoin_after_ms", &Config::rejoin_after_ms, 0, 1 << 30, "MS",
               "how long the earlier incarnation must have been silent before "
-              "the leader replaces it; at least two election timeouts apply"),
+              "the leader replaces it; the leader always waits for at least "
+              "twice --election_ms"),
        Number("cluster_version", &Config::cluster_version, 0,
               raft::kNewestVersion.value(), "V",
-              "highest cluster version to allow; set it before an upgrade so "
-              "that you can still downgrade; 0 allows the newest version "
-              "that all members support"),
+              "highest cluster version (feature level) to allow; to keep a "
+              "downgrade possible, set it before an upgrade to the `version` "
+              "in `registryctl status --output=json`; 0 means no limit"),
        Choice("format", &Config::format, {"if_empty", "never"},
               "`if_empty` formats a missing or empty data directory at "
-              "startup; with "
-              "`never`, you must run `registryd format` (default: `never`, "
-              "except with "
-              "--rejoin=auto and on --joiners)")}};
+              "startup; with `never`, you must run `registryd format` "
+              "(default: `if_empty` with --rejoin=auto or if --joiners lists "
+              "this node, otherwise `never`)")}};
 }
 
 Group NetworkSettings() {
@@ -269,8 +270,10 @@ Group NetworkSettings() {
               "client address in --cluster)"),
        Parsed("also_listen", &Config::also_listen, ParseOneHost, kAsText,
               "HOST",
-              "if --peer_listen or --client_listen has this host, also listen "
-              "there at this node's port in --cluster"),
+              "for container images that preset --peer_listen and "
+              "--client_listen: if such an address has the host HOST (such as "
+              "0.0.0.0) but --cluster gives this node a different port, listen "
+              "on both ports"),
        Parsed("http_listen", &Config::http_listen, ParseListener, kAsText,
               "ADDRESS",
               "address on which to serve the HTTP API, health checks and "
@@ -307,12 +310,14 @@ Group SecuritySettings() {
            "SHA-256 hash of a secret for the `admin` account, which has all "
            "permissions; `registryctl account secret --offline` generates "
            "the secret and its hash")),
-       Reloadable(Parsed(
-           "plaintext", &Config::plaintext, ParsePlaintext, Joined,
-           "LISTENER,...",
-           "listeners (peers, clients, http) that also accept connections "
-           "without TLS from other machines; with `none`, even local "
-           "connections must use TLS"))}};
+       Reloadable(
+           Parsed("plaintext", &Config::plaintext, ParsePlaintext, Joined,
+                  "LISTENER,...",
+                  "listeners (peers, clients, http) that accept unencrypted "
+                  "connections from other machines even if TLS is configured; "
+                  "`none` refuses them even from this machine; without TLS, "
+                  "the peer and client listeners always accept them, and only "
+                  "`http` must be listed"))}};
 }
 
 Group TimingSettings() {
@@ -339,8 +344,9 @@ Group LimitSettings() {
       "Limits",
       {Number("snapshot_mib", &Config::snapshot_mib, 1,
               registry::kSnapshotEveryBytes >> 20, "MIB",
-              "controls how often snapshots are taken (1 to 64); between "
-              "snapshots, the Raft log grows to at most twice this size"),
+              "controls how often snapshots are taken (1 to 64); a snapshot is "
+              "due at the latest when the new Raft log entries exceed twice "
+              "this size; this is not a limit on disk space"),
        Number("past_hours", &Config::past_hours, 0, 1 << 20, "HOURS",
               "how long to keep past states for `registryctl past`; 0 deletes "
               "them"),
@@ -352,8 +358,9 @@ Group LimitSettings() {
               "any voting member has no memory left for them; 0 uses the "
               "cgroup limit or the machine's memory"),
        Number("max_connections", &Config::max_connections, 0, 1 << 30, "N",
-              "most connections from programs on the client port, and on the "
-              "HTTP port; 0 follows the memory and file descriptor limits"),
+              "maximum number of connections from programs, counted separately "
+              "for the client port and the HTTP port; 0 derives the maximum "
+              "from the memory and file descriptor limits"),
        Number("requests_per_second", &Config::requests_per_second, 0, 1 << 30,
               "N",
               "limit on each account's request rate at this node; 0 means no "
@@ -367,7 +374,9 @@ Group DiagnosticSettings() {
   return {
       "Diagnostics",
       {Parsed("record", &Config::record, ParsePath, kAsText, "DIR",
-              "write a trace of all inputs of this node to DIR, for replay"),
+              "record all inputs of this node since startup in DIR, for "
+              "raregistry-replay; the recording has no size limit, and turns "
+              "off the flight recorder that `registryctl debug` uses"),
        Number("recorder_mib", &Config::recorder_mib, 0, 4096, "MIB",
               "memory for the flight recorder, which keeps this node's "
               "recent inputs even if the process is killed; 0 turns it off"),
