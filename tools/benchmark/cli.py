@@ -43,7 +43,7 @@ SECTIONS = {
     "steady": Section("A steady load", latency.steady_load),
     "open_loop": Section("Latency against throughput", latency.open_loop),
     "failover": Section("Leader failure", latency.failover, short_samples=True),
-    "bystander": Section("A bystander under heavy work", bystander.under_heavy_work),
+    "bystander": Section("Latency beside heavy clients", bystander.under_heavy_work),
     "http": Section("HTTP", features.http),
     "tls": Section("TLS", features.tls, short_samples=True),
     "embedded": Section("Embedded nodes", features.embedded, short_samples=True),
@@ -52,14 +52,14 @@ SECTIONS = {
     "accounts": Section("Accounts", features.accounts, default=False),
     "recorder": Section("Flight recorder", features.recorder, default=False),
     "streams": Section("Event streams", features.streams, default=False),
-    "backup_peak": Section("Worst period of a backup", bulk.backup_peak, default=False),
+    "backup_peak": Section("Peak latency in a backup", bulk.backup_peak, default=False),
     "snapshots": Section("Snapshots", interference.snapshots, default=False),
     "watches": Section("Many watches", interference.watches, default=False),
     "holders": Section("Held names under failures", holders.names, default=False),
     "servers": Section("Failover of a server", holders.servers, default=False),
     "fleet": Section("A fleet of services", fleet.services, default=False),
-    "retention": Section("Keeping the past", past.retention, default=False),
-    "reading": Section("Reading the past", past.reading, default=False),
+    "retention": Section("Cost of past states", past.retention, default=False),
+    "reading": Section("Reading past states", past.reading, default=False),
     "release": Section("Comparison with a release", throughput.release, default=False),
 }
 GROUPS = {"security": ["tls", "accounts"], "past": ["retention", "reading"]}
@@ -73,7 +73,7 @@ def _path(text: str) -> pathlib.Path:
 
 def _parser() -> argparse.ArgumentParser:
     sections = "".join(
-        f"  {name:13}{section.title}{'' if section.default else ' (on request)'}\n"
+        f"  {name:13}{section.title}{'' if section.default else ' (with --only)'}\n"
         for name, section in SECTIONS.items()
     )
     for name, members in GROUPS.items():
@@ -89,25 +89,55 @@ def _parser() -> argparse.ArgumentParser:
     )
     add = parser.add_argument_group("measurements").add_argument
     add("--only", metavar="SECTION,...", help="run only these sections")
-    add("--large", action="store_true", help="also load a node with 10 times --names")
-    add("--rounds", type=int, metavar="N", help="samples per candidate (default: 5)")
+    add(
+        "--large",
+        action="store_true",
+        help="add the section `large`, which stores 10 times as many names as --names",
+    )
+    add("--rounds", type=int, metavar="N", help="samples per figure (default: 5)")
     add("--seconds", type=float, metavar="S", help="length of a sample (default: 1)")
     add("--names", type=int, metavar="N", help="names to import (default: 1000000)")
-    add("--stops", type=int, metavar="N", help="servers to stop cleanly (default: 5)")
-    add("--clients", type=int, metavar="N", help="the larger fleet (default: 5000)")
+    add(
+        "--stops",
+        type=int,
+        metavar="N",
+        help="number of clean shutdowns whose failover time the section `servers` "
+        "measures (default: 5)",
+    )
+    add(
+        "--clients",
+        type=int,
+        metavar="N",
+        help="number of clients in the section `fleet`, which also runs with a tenth"
+        " of them (default: 5000)",
+    )
     add("--smoke", action="store_true", help="use tiny sizes, to test the benchmark")
     add = parser.add_argument_group("comparisons").add_argument
     add(
         "--baseline",
         metavar="RELEASE",
-        help="compare with a commit in testdata/released, or the path of a registryd",
+        help="add the section `release`, which compares this build with RELEASE: a "
+        "commit hash from testdata/released/README.md, or the path of a "
+        "registryd",
     )
     add("--peers", action="store_true", help="also run etcd and Redis")
     add("--etcd", type=_path, metavar="PATH", help="run this etcd, 3.5 or later")
     add("--redis", type=_path, metavar="PATH", help="run this redis-server, 7 or later")
     add = parser.add_argument_group("files").add_argument
-    add("--bin", type=_path, metavar="DIR", help="programs (default: Bazel's output)")
-    add("--plot", type=_path, metavar="FILE", help="the plot (default: latency.svg)")
+    add(
+        "--bin",
+        type=_path,
+        metavar="DIR",
+        help="directory with registryd, registryctl and the load generators "
+        "(default: Bazel's output)",
+    )
+    add(
+        "--plot",
+        type=_path,
+        metavar="FILE",
+        help="where the section `open_loop` writes its plot of latency against "
+        "throughput (default: latency.svg)",
+    )
     return parser
 
 

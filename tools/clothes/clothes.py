@@ -178,14 +178,19 @@ def build(config):
 
 def main():
     parser = argparse.ArgumentParser(
-        allow_abbrev=False, epilog="other flags are simulate's, as --profile=net"
+        allow_abbrev=False,
+        description="Checks that the simulator is deterministic: runs the same seeds "
+        "with different builds, memory layouts and job counts, and compares the runs.",
+        epilog="All other flags, such as --profile=net, are passed to simulate.",
     )
-    parser.add_argument("--seeds", default="1..100", help="A..B")
+    parser.add_argument("--seeds", default="1..100", help="the seeds to run, as A..B")
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument(
-        "--configs", default="", help="builds to compare with: clang,asan+ubsan,O0"
+        "--configs", default="", help="builds to compare, such as clang,asan+ubsan,O0"
     )
-    parser.add_argument("--binaries", default="", help="simulate, built elsewhere: A,B")
+    parser.add_argument(
+        "--binaries", default="", help="comma-separated paths of other simulate builds"
+    )
     parser.add_argument("simulate")
     args, flags = parser.parse_known_args()
 

@@ -20,9 +20,8 @@ constexpr Command kCommands[] = {
      .summary = "create a registry",
      .example = "registryctl create services --kind=unique",
      .notes = R"(
-A unique registry allows one holder per key, and a duplicate registry allows
-many. If the registry already exists with the same kind, the command succeeds
-and changes nothing.)",
+A unique registry allows one holder per key, and a duplicate registry allows many. If the
+registry already exists with the same kind, the command succeeds and changes nothing.)",
      .run = RunCreate},
     {.name = "registries",
      .words = "",
@@ -38,31 +37,30 @@ and changes nothing.)",
 The command fails if the registry still contains names, records or messages.)",
      .run = RunDrop},
     {.name = "register",
-     .words = "REGISTRY KEY VALUE (--hold | --ttl=TIME [--session=TEXT])",
+     .words = "REGISTRY KEY VALUE [--hold | --session=TEXT] [--ttl=TIME]",
      .summary = "register a name for a limited time, or until Ctrl-C",
      .example = "registryctl register services web 10.0.0.7:8080 --ttl=60s",
      .notes = R"(
-The registry must exist; see `registryctl help create`. The name is released
-when its session ends. Choose how long the session lasts:
+The registry must exist; see `registryctl help create`. The name is released when its session
+ends. Pass at least one of these flags to choose how long the session lasts:
   --hold          until you press Ctrl-C
   --ttl=TIME      until TIME has passed
   --session=TEXT  for as long as you repeat the command before the lease expires
 
-With --session, the command opens a new session only if you also pass --ttl.
-To register a permanent name, use `registryctl import`. To hold a name while a
-program runs, use `registryctl run`.)",
+Without --ttl, --session only renews an existing session, and fails if that session has ended.
+To register a permanent name, use `registryctl import`. To hold a name while a program runs, use
+`registryctl run`.)",
      .run = RunRegister},
     {.name = "unregister",
      .words = "REGISTRY (KEY | --prefix=PREFIX) --force",
      .summary = "release a name that another program holds",
      .example = "registryctl unregister services web --force",
      .notes = R"(
-Without --force or --session, the command only reports the holder and fails
-with not_owner.
+Without --force or --session, the command only reports the holder and fails with not_owner.
 
-If `registryctl run` holds the name, its command keeps running without the
-name. If `registryctl lock` holds the name, its command is killed, but may
-briefly overlap with the next holder's command.
+If `registryctl run` holds the name, its command keeps running without the name. If
+`registryctl lock` holds the name, its command is killed, but may briefly overlap with the next
+holder's command.
 
 To release all names of a session, use `registryctl end-session`.)",
      .run = RunUnregister},
@@ -78,9 +76,8 @@ To release all names of a session, use `registryctl end-session`.)",
      .example =
          "db=$(registryctl wait services db --timeout=60s --output=value)",
      .notes = R"(
-When the name has a holder, the command prints the same output as `registryctl
-lookup`. Without --timeout, it waits indefinitely. With --timeout=0s, it
-checks once and does not wait.)",
+When the name has a holder, the command prints the same output as `registryctl lookup`. Without
+--timeout, it waits indefinitely. With --timeout=0s, it checks once and does not wait.)",
      .run = RunWait,
      .patience = "no limit",
      .waits = true,
@@ -91,10 +88,10 @@ checks once and does not wait.)",
      .example = "registryctl run services web/7 10.0.0.7:8080 -- nginx -g "
                 "'daemon off;'",
      .notes = R"(
-registryctl creates the registry if it is missing. If the name is taken,
-registryctl waits up to 15 seconds for it. If an operator releases the name,
-COMMAND keeps running. If another program then registers the name, registryctl
-stops COMMAND.
+If the registry is missing, registryctl creates it as a unique registry. If the name is taken,
+registryctl waits for it until --timeout, which does not limit how long COMMAND runs. If an
+operator releases the name, COMMAND keeps running. If another program then registers the name,
+registryctl stops COMMAND.
 
 Exit codes:
   123    another program took the name, so COMMAND was stopped
@@ -111,13 +108,12 @@ Exit codes:
      .summary = "run a command while holding a cluster-wide lock",
      .example = "registryctl lock nightly-report --timeout=0s -- report",
      .notes = R"(
-Without --timeout, registryctl waits indefinitely for the lock. It holds the
-lock until COMMAND and all of its child processes have exited. To see the
-current holders, run `registryctl list locks`.
+Without --timeout, registryctl waits indefinitely for the lock. The timeout does not limit how
+long COMMAND runs. registryctl holds the lock until COMMAND and all of its child processes have
+exited. To see the current holders, run `registryctl list locks`.
 
-If the lock is lost, registryctl stops COMMAND. It cannot stop another user's
-processes, so write `sudo registryctl lock job -- work` instead of
-`registryctl lock job -- sudo work`.
+If the lock is lost, registryctl stops COMMAND. It cannot stop another user's processes, so
+write `sudo registryctl lock job -- work` instead of `registryctl lock job -- sudo work`.
 
 Exit codes:
   123    the lock was lost while COMMAND was running
@@ -141,8 +137,7 @@ Exit codes:
      .summary = "list the keys of a registry in byte order",
      .example = "registryctl keys services --output=value",
      .notes = R"(
-The command reads 1,000 keys at a time. Each page is consistent, but the
-registry may change between pages.)",
+The command reads the keys in pages, so the registry may change while the command runs.)",
      .run = RunKeys,
      .prints_values = true},
     {.name = "list",
@@ -150,8 +145,7 @@ registry may change between pages.)",
      .summary = "list the keys, values and holders in a registry",
      .example = "registryctl list services --prefix=web/",
      .notes = R"(
-The command reads 5,000 names at a time. Each page is consistent, but the
-registry may change between pages.)",
+The command reads the names in pages, so the registry may change while the command runs.)",
      .run = RunList,
      .prints_values = true},
     {.name = "history",
@@ -165,16 +159,17 @@ registry may change between pages.)",
      .summary = "print the current names, then each change as it happens",
      .example = "registryctl watch services --prefix=web/ --output=json",
      .notes = R"(
-A line with the word `complete` marks the end of the initial list. The line
-appears again if the watch has to reload the list after an outage.
+A line with the word `complete` marks the end of the initial list. The line appears again if the
+watch has to reload the list after an outage. --timeout limits single requests, not how long the
+watch runs.
 
-With --run, the watch prints no changes. Instead, it runs COMMAND in a shell
-at startup and after each change. Runs of COMMAND never overlap.
+With --run, the watch prints no changes. Instead, it runs COMMAND in a shell at startup and
+after each change. Runs of COMMAND never overlap.
 
-With --write, the watch keeps FILE up to date instead. FILE gets one --line for
-each different value of the form HOST:PORT; other values are skipped with a
-warning. The file is replaced atomically, and is kept during an outage. COMMAND
-then runs at startup and after each change of the file:
+With --write=FILE, the watch keeps FILE up to date instead. FILE gets one line, made from the
+template --line, for each different value of the form HOST:PORT; other values are skipped with a
+warning. The file is replaced atomically, and is kept during an outage. COMMAND then runs at
+startup and after each change of the file:
 
   registryctl watch services --prefix=web/ --write=/etc/nginx/web.conf \
       --line='server {};' --run='nginx -s reload')",
@@ -182,14 +177,14 @@ then runs at startup and after each change of the file:
     {.name = "call",
      .words = "REGISTRY KEY MESSAGE [--method=NAME] [--watch]",
      .summary = "send a message to a server or an actor and print its response",
-     .example = "registryctl call users ann deposit",
+     .example = "registryctl call users ann 10 --method=deposit",
      .notes = R"(
-A server is a request handler that a program has started under a name with the
-C++ library.
+Without --method, the command sends MESSAGE to the server with the name KEY. A server is a
+request handler that a program has started under a name with the C++ library.
 
-With --method, the command calls the actor KEY of the type REGISTRY, and
-activates the actor if necessary. MESSAGE is then optional. Running the command
-again is a new call. With --watch, it keeps running, also through outages.)",
+With --method, the command calls the actor KEY of the type REGISTRY, and activates the actor if
+necessary. MESSAGE is then optional. Running the command again is a new call. With --watch, it
+keeps running, also through outages.)",
      .run = RunCall,
      .prints_values = true},
     {.name = "send",
@@ -197,9 +192,9 @@ again is a new call. With --watch, it keeps running, also through outages.)",
      .summary = "store a message for a durable actor, and print its ID",
      .example = "registryctl send users ann remind 'renew' --delay=7d",
      .notes = R"(
-The command returns when the cluster has stored the message, not when the actor
-has handled it. Running the command again sends another message. The messages of
-separate commands can run in any order.)",
+The command returns when the cluster has stored the message, not when the actor has handled it.
+Running the command again sends another message. The messages of separate commands can run in
+any order.)",
      .run = RunSend,
      .prints_values = true},
     {.name = "messages",
@@ -214,11 +209,15 @@ Subcommands:
   messages discard TYPE   delete all messages and timers, or those that KEY,
                           --id, --method, --timer and --failing select
   messages reschedule TYPE
-                          restart the delays of the timers and messages that
-                          were sent while the cluster's clock was ahead
+                          after you have corrected node clocks that were set to a future time,
+                          restart the delays of the timers and messages that were sent meanwhile
 
-`discard` also stops periodic timers. If handlers send messages faster than it
-can discard them, it says how many remain, and exits with 1.
+A timer for a fixed date fires early after `reschedule`, so select the other timers with
+--timer. A message is parked if its host repeatedly crashed or lost the actor while handling it.
+A parked message does not run again until you retry it.
+
+`discard` also stops periodic timers. If handlers send messages faster than it can discard them,
+it says how many remain, and exits with 1.
 
 `list` needs the `write` permission. The other subcommands need `admin`.)",
      .run = RunMessages},
@@ -228,8 +227,8 @@ can discard them, it says how many remain, and exits with 1.
      .example =
          "registryctl update counters builds --add=1 --create --output=value",
      .notes = R"(
-The update is atomic and works no matter which program holds the name. The
-holder and its fencing token do not change.)",
+The update is atomic and works no matter which program holds the name. The holder and its
+fencing token do not change.)",
      .run = RunUpdate,
      .prints_values = true},
     {.name = "records",
@@ -247,12 +246,13 @@ Subcommands:
   records delete REGISTRY KEY      delete a record; --prefix or --all can
                                    replace KEY
 
-A waiting message or timer can create a deleted actor's record again. `delete`
-warns of such messages, and discards them if you pass --discard-messages.
+A waiting message or timer can create a deleted actor's record again. `delete` warns of such
+messages, and discards them if you pass --discard-messages.
 
-Reading needs the `write` permission. `put` and `delete` need `admin`, and fail
-while the name is held unless you pass --force. Under `registryctl lock NAME`,
-they write the record `locks NAME` with the lock's token, and need only `write`.)",
+Reading needs the `write` permission. `put` and `delete` need `admin`, and fail while the name
+is held unless you pass --force. As an exception, a command that runs under
+`registryctl lock NAME` can change the record with the key NAME in the registry `locks`. That
+change uses the lock's fencing token, and needs only `write`.)",
      .run = RunRecords,
      .prints_values = true},
     {.name = "import",
@@ -267,13 +267,14 @@ FILE is a path, or - for standard input. These formats are accepted:
 
 A JSON object with the field "record" instead of "value" is a record.
 
-The file can contain the messages and timers from `export --messages`. Their
-actor types must have no hosts. The messages get new IDs, and repeating the
-import does not store them again.
+The file can contain the messages and timers from `export --messages`. Their actor types must
+have no hosts. The messages get new IDs, and repeating the import does not store them again,
+unless you pass --force after all of them have run or been discarded.
 
-The names belong to a new permanent session. To remove them, pass that
-session's number to `registryctl end-session`. You can safely repeat an
-interrupted import, because names that already exist are left unchanged.)",
+The names belong to a new permanent session. To remove them, pass that session's number to
+`registryctl end-session`. You can safely repeat an interrupted import, because names that
+already exist are left unchanged. --timeout limits how long the import may stall, not how long
+it may take in total.)",
      .run = RunImport,
      .patience = "30s"},
     {.name = "export",
@@ -281,27 +282,25 @@ interrupted import, because names that already exist are left unchanged.)",
      .summary = "print names and records in the format that `import` reads",
      .example = "registryctl export > names.jsonl",
      .notes = R"(
-By default, the command prints only permanent names. Importing a name that a
-running program holds would make the name permanent, and the program could no
-longer register it.
+By default, the command prints only permanent names. Importing a name that a running program
+holds would make the name permanent, and the program could no longer register it.
 
-The names of active actors and of their hosts are never exported. To move
-durable actors, stop their senders and hosts, and pass --records --messages.
-Messages and timers keep their due times and order, but get new IDs.)",
+Even with --leased, the command skips the names that active actors and their hosts hold in the
+registries TYPE and TYPE.hosts. --records does include the records of active actors. To move
+durable actors, stop their senders and hosts, and pass --records --messages. Messages and timers
+keep their due times and order, but get new IDs.)",
      .run = RunExport},
     {.name = "backup",
      .words = "FILE",
      .summary = "save the state of the cluster to a file",
      .example = "registryctl backup /var/backups/names-$(date +%F)",
      .notes = R"(
-The backup contains all registries, names, records, messages, timers, sessions
-and accounts at one revision.
-FILE is a path, or - for standard output. --timeout limits how long the backup
-may stall, not how long it may take in total.
+The backup contains all registries, names, records, messages, timers, sessions and accounts at
+one revision. FILE is a path, or - for standard output. --timeout limits how long the backup may
+stall, not how long it may take in total.
 
-To start a new cluster from a backup, use `registryd restore FILE`. To copy
-names into an existing cluster, use `registryctl export` and `registryctl
-import`.)",
+To start a new cluster from a backup, use `registryd restore FILE`. To copy names into an
+existing cluster, use `registryctl export` and `registryctl import`.)",
      .run = RunBackup,
      .patience = "5s to find a node, then 60s"},
     {.name = "past",
@@ -312,29 +311,28 @@ import`.)",
      .summary = "list the open sessions",
      .example = "registryctl sessions",
      .notes = R"(
-To end the session of a machine that has failed, use `registryctl
-end-session`.)",
+To end the session of a machine that has failed, use `registryctl end-session`.)",
      .run = RunSessions},
     {.name = "end-session",
      .words = "SESSION",
      .summary = "end a session and release all of its names",
      .example = "registryctl end-session 4711",
      .notes = R"(
-To find the session number, run `registryctl sessions`, or look up one of the
-session's names: the process 149:0 belongs to session 149.
+To find the session number, run `registryctl sessions`, or look up one of the session's names:
+the process 149:0 belongs to session 149.
 
-If the session's program is still running, it opens a new session and
-registers its names again.)",
+A program that is still running can open a new session and register its names again, as `Hold`
+in C++ does. Python's `hold` does so only with register_again=True. `registryctl lock` kills its
+command instead.)",
      .run = RunEndSession},
     {.name = "transfer",
      .words = "[NODE]",
      .summary = "make another member the leader",
      .example = "registryctl transfer 2",
      .notes = R"(
-Without NODE, the current leader chooses the most up-to-date voter. The
-command returns when the new leader has taken over, or immediately if NODE is
-already the leader. Writes are delayed during the transfer, but none are
-lost.)",
+Without NODE, the current leader chooses the most up-to-date voter. The command returns when the
+new leader has taken over, or immediately if NODE is already the leader. Writes are delayed
+during the transfer, but none are lost.)",
      .run = RunTransfer},
     {.name = "member",
      .words = "[add | promote | demote | remove | replace] ...",
@@ -350,12 +348,14 @@ Subcommands:
   member replace OLD N=PEER/CLIENT
                               add node N, and remove OLD once N has caught up
 
-N is a node number. PEER and CLIENT are the HOST:PORT addresses on which the
-node accepts connections from other nodes and from clients. A learner receives
-all data but does not vote.
+N and OLD are node numbers. For a node that was formatted with --incarnation after it lost its
+disk, append the incarnation, as in 3.2. PEER and CLIENT are the HOST:PORT addresses on which
+the node accepts connections from other nodes and from clients. A learner receives all data but
+does not vote.
 
-Before you add a node, create its data directory with
-`registryd format --join` and start the node.)",
+Before you add a node, create its data directory with `registryd format --join` and start the
+node. A node that is listed in the setting `joiners` formats its own directory. If --wait
+reaches --timeout, the command exits with 3, but the node continues to join.)",
      .run = RunMember},
     {.name = "account",
      .words = "[create | secret | allow | remove] [NAME]",
@@ -367,18 +367,17 @@ Subcommands:
   account                    list the accounts
   account create NAME --allow=PERMISSION
                              create an account and print its secret once
-  account secret NAME        issue a new secret; the previous secret stays valid
-                             until you issue another one
+  account secret NAME        issue a new secret; the newest two secrets are valid, so run
+                             the command twice to invalidate a leaked secret
   account allow NAME --allow=PERMISSION
                              replace the permissions of an account
   account remove NAME        remove an account and release its names
   account secret --offline   generate the initial admin secret, and
                              its hash for the node setting admin_secret_sha256
 
-A permission is LEVEL:REGISTRY, LEVEL:REGISTRY:PREFIX or LEVEL:*. The levels
-are read, call, write and admin, and each level includes the earlier ones. The
-permission `cluster` allows everything. Clients that do not authenticate use
-the account `anonymous`.)",
+A permission is LEVEL:REGISTRY, LEVEL:REGISTRY:PREFIX or LEVEL:*. The levels are read, call,
+write and admin, and each level includes the earlier ones. The permission `cluster` allows
+everything. Clients that do not authenticate use the account `anonymous`.)",
      .run = RunAccount,
      .prints_values = true},
     {.name = "status",
@@ -386,9 +385,10 @@ the account `anonymous`.)",
      .summary = "show the role and state of each node in --endpoints",
      .example = "registryctl --endpoints=10.0.0.1:7201,10.0.0.2:7201 status",
      .notes = R"(
-The exit code is 1 if the nodes disagree about the state or belong to
-different clusters. Otherwise it is 3 if a node does not respond, 1 if a voter
-has stalled or no leader reaches it for 5 s, and 0 in all other cases.)",
+The exit code is 1 if the nodes disagree about the state or belong to different clusters.
+Otherwise it is 3 if a node does not respond. If all nodes respond, it is 1 if a voter has had
+no contact with a leader for 5 s or has stalled, and 0 if not. A voter has stalled if its disk
+is full or hangs, or if it lags far behind the leader.)",
      .run = RunStatus},
     {.name = "top",
      .summary = "show who and what is slow; on a terminal, refresh until `q`",
@@ -400,29 +400,28 @@ has stalled or no leader reaches it for 5 s, and 0 in all other cases.)",
      .summary = "check whether the cluster can serve requests",
      .example = "registryctl health && echo ready",
      .notes = R"(
-The exit code is 0 if a leader responds, and 1 otherwise. Use this form as a
-readiness probe. If you pass a single endpoint, that node must also have
-caught up with the leader.
+The exit code is 0 if a leader responds, and 1 otherwise. Use this form as a readiness probe. If
+you pass a single endpoint, that node must also have caught up with the leader.
 
-For a liveness probe, pass --member and a single endpoint. The exit code is
-then 0 if that node responds, even if the cluster has no leader.)",
+For a liveness probe, pass --member and a single endpoint. The exit code is then 0 if that node
+responds, even if the cluster has no leader.)",
      .run = RunHealth},
     {.name = "debug",
      .words = "dump|fetch [DIR]",
      .summary = "save or download the flight recordings of all members",
      .example = "registryctl debug fetch incident/",
      .notes = R"(
-The flight recorder keeps a node's recent activity in memory. Recordings contain
-names, values and addresses. Both subcommands need the `cluster` permission, and
-work without a leader.
+The flight recorder keeps a node's recent activity in memory. Recordings contain names, values
+and addresses. Both subcommands need the `cluster` permission, and work without a leader.
 
   dump       Each member saves its recording under traces/ in its data directory.
-             A second dump within 10 seconds lists the same files.
   fetch DIR  Each member saves a new recording, which is downloaded into DIR.
              Examine the recordings with `raregistry-replay --story DIR`.
 
-The exit code is 0 if all members succeeded, 1 if some did not or no recording
-was found, and 3 if no member responded.)",
+Within 10 s of the previous request, `dump` lists the same files again, and `fetch` waits.
+
+The exit code is 0 if all members succeeded, 1 if some did not or no recording was found, and 3
+if no member responded.)",
      .run = RunDebug,
      .patience = "30s"},
     {.name = "completion",
@@ -430,8 +429,8 @@ was found, and 3 if no member responded.)",
      .summary = "print a tab-completion script for bash or zsh",
      .example = "eval \"$(registryctl completion bash)\"",
      .notes = R"(
-To enable completion in every shell, add the example line to ~/.bashrc. For
-zsh, replace bash with zsh and add the line to ~/.zshrc.)",
+To enable completion in every shell, add the example line to ~/.bashrc. For zsh, replace bash
+with zsh and add the line to ~/.zshrc.)",
      .run = RunCompletion},
 };
 
@@ -511,10 +510,10 @@ Environment variables:
   RAREGISTRY_SECRET_FILE  a file that contains the secret of your account
   RAREGISTRY_SECRET       the secret itself, if you do not use a file
 
-Exit codes (`run`, `lock` and `health` have their own):
+Exit codes (`run`, `lock`, `health`, `status`, `debug` and `past apply` have their own):
   0  success
   1  the cluster refused the request, or the name was not found
-  2  usage error
+  2  usage error, or a file cannot be read or written
   3  the cluster is unavailable, or the outcome of the request is unknown
   4  the request succeeded, but its output could not be written
 

@@ -313,7 +313,8 @@ int RunAccount(Invocation* ctl) {
                         "permission to grant, or `none`; can be repeated");
   ctl->flags().Repeated(
       "certificate", &wanted.certificates, "NAME",
-      "with `create`, a client certificate name to accept; repeatable");
+      "with `create`, authenticate clients as this account if their "
+      "certificate contains this DNS name or URI; can be repeated");
   ctl->flags().Text(
       "out", &wanted.out, "FILE",
       "write the secret to FILE; a new file is readable only by you");

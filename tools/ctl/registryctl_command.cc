@@ -45,7 +45,8 @@ void Settings::Declare(Flags* flags) {
   if (values) forms.emplace_back("value");
   flags->Choice("output", &output, std::move(forms), "output format");
   flags->Time("timeout", &timeout, "TIME",
-              "how long to wait (default: " + std::string(patience) + ")");
+              "how long to wait for the result (default: " +
+                  std::string(patience) + ")");
   flags->Switch("help", &help, "print this help and exit");
 }
 

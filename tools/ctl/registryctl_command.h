@@ -50,7 +50,7 @@ struct Settings {
   std::vector<std::string> endpoints = DefaultEndpoints();
   std::string tls;  // see RAREGISTRY_TLS; empty: as that says
   std::string output = "table";
-  std::string_view patience = "5s; import: 30s";
+  std::string_view patience = "5s for most commands";
   bool values = true;  // --output=value is offered
   std::optional<raft::Duration> timeout;
   bool help = false;

@@ -264,7 +264,8 @@ int RunDebug(Invocation* ctl) {
   ctl->flags().Switch("saved", &options.saved,
                       "fetch: download the recordings that were saved earlier");
   ctl->flags().Text("match", &options.match, "TEXT",
-                    "with --saved: only IDs that contain TEXT, such as killed");
+                    "with --saved: download only the recordings whose ID, such "
+                    "as 20261222-011539-killed, contains TEXT");
   if (auto code = ctl->Parse(1, 2)) return *code;
   const bool fetch = ctl->word(0) == "fetch";
   if (!fetch && ctl->word(0) != "dump") {

@@ -393,7 +393,8 @@ int RunImport(Invocation* ctl) {
   bool force = false;
   ctl->flags().Switch(
       "force", &force,
-      "replace records, release their actors, and add to waiting messages");
+      "overwrite records that differ and deactivate their actors; import "
+      "messages even if their actor type already has other messages");
   ctl->flags().Switch(
       "integer", &integer,
       "store the values of a CSV file as integers instead of strings");

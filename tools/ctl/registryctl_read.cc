@@ -124,7 +124,8 @@ int RunKeys(Invocation* ctl) {
   std::optional<std::string> process;
   ctl->flags().Text(
       "process", &process, "SESSION:LOCAL",
-      "list only the keys of this process, one line per registration");
+      "list only the keys of this holder, one line per registration; pass an "
+      "ID such as 6:1 from the PROCESS column of `list`");
   if (auto code = ctl->Parse(1, 1)) return *code;
   registry::Keys keys{.registry = ctl->word(0)};
   if (process.has_value()) {

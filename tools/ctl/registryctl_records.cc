@@ -324,7 +324,8 @@ int RunRecords(Invocation* ctl) {
   ctl->flags().Switch("discard-messages", &flags.discard_messages,
                       "also delete the actors' messages and timers");
   ctl->flags().Number("token", &flags.token, 1, INT64_MAX, "TOKEN",
-                      "with --force, release only the holder with this token");
+                      "with --force, release only the holder with this fencing "
+                      "token, which `lookup` shows as REVISION");
   if (auto code = ctl->Parse(1, 4)) return *code;
   const std::string subcommand = ctl->TakeSubcommand();
   const std::string problem = WhyRecordUsageIsWrong(*ctl, subcommand, flags);

@@ -124,9 +124,9 @@ int NotStarted(int code) { return code == kWrongUsage ? kNotStarted : code; }
 struct Lease {
   std::optional<raft::Duration> ttl;
   void Declare(Flags* flags) {
-    flags->Time(
-        "ttl", &ttl, "TIME",
-        "how long the name stays held after a disconnect (default: 10s)");
+    flags->Time("ttl", &ttl, "TIME",
+                "length of the lease: the name is released if the cluster gets "
+                "no keep-alive for this long (default: 10s)");
   }
 };
 
@@ -173,8 +173,10 @@ int RunRun(Invocation* ctl) {
   std::optional<std::string> value_from;
   Lease lease;
   lease.Declare(&ctl->flags());
-  ctl->flags().Text("value-from", &value_from, "FILE",
-                    "read VALUE from FILE; use - for standard input");
+  ctl->flags().Text(
+      "value-from", &value_from, "FILE",
+      "replaces the VALUE argument: read the value once from FILE, without its "
+      "final newline; use - for standard input");
   GuardedCommand command;
   command.argv = ctl->TakeCommand();
   if (auto code = ctl->Parse(2, 3)) return NotStarted(*code);

@@ -83,10 +83,13 @@ struct WatchFlags {
     flags->Time("spread", &spread, "TIME",
                 "wait a random time, at most TIME, before each --run command");
     flags->Text("write", &file, "FILE", "keep the addresses in this file");
-    flags->Text("line", &line, "TEXT",
-                "the line for an address {}, or its {host} and {port}");
-    flags->Text("if_empty", &if_empty, "TEXT",
-                "the line of a file without any address");
+    flags->Text(
+        "line", &line, "TEXT",
+        "with --write, the template for each line; {} is replaced by the "
+        "address, and {host} and {port} by its parts (default: {})");
+    flags->Text(
+        "if_empty", &if_empty, "TEXT",
+        "with --write, the line to write when no address is registered");
     flags->Number("after", &after, 0, INT64_MAX, "REVISION",
                   "start with the changes after REVISION instead of a list");
   }

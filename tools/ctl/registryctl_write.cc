@@ -284,7 +284,8 @@ int RunUnregister(Invocation* ctl) {
   std::optional<std::string> prefix;
   std::optional<int64_t> token;
   ctl->flags().Number("token", &token, 1, INT64_MAX, "TOKEN",
-                      "with --force, release only the holder with this token");
+                      "with --force, release only the holder with this fencing "
+                      "token, which `lookup` shows as REVISION");
   ctl->flags().Switch("force", &force,
                       "release the name no matter which program holds it");
   ctl->flags().Text("session", &session, "TEXT",
@@ -348,12 +349,14 @@ int RunUpdate(Invocation* ctl) {
   bool create = false;
   ctl->flags().Switch(
       "create", &create,
-      "with --add, start the counter at 0 if it does not exist");
+      "with --add, first create a missing counter as a permanent name with the "
+      "value 0; also creates a missing registry");
   ctl->flags().Text("set", &set, "VALUE", "replace the value with VALUE");
   ctl->flags().Number("add", &add, INT64_MIN, INT64_MAX, "NUMBER",
                       "add NUMBER to the current integer value");
   ctl->flags().Number("expect", &expect, 1, INT64_MAX, "REVISION",
-                      "update only if the value was last modified at REVISION");
+                      "update only if the value was last modified at REVISION, "
+                      "which `lookup` shows as MODIFIED");
   ctl->flags().Switch(
       "integer", &integer,
       "store the --set value as an integer instead of a string");

@@ -41,16 +41,19 @@ void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
                 "names, evictions and operators' actions");
   flags->Switch("turns", &options->turns,
                 "list the inputs and outputs of each turn");
-  flags->Add("state", OrNothing(&options->state), "",
-             "show the members at --break, --until or the end; --state=WHAT "
-             "shows sessions, log, names, records or messages, and the last "
-             "three accept a pattern: --state='names=services/*'");
+  flags->Add(
+      "state", OrNothing(&options->state), "",
+      "show each member's state at --break, --until or the end; --state=WHAT "
+      "shows sessions, log (the Raft log), names, records or messages, and the "
+      "last "
+      "three accept a pattern: --state='names=services/*'");
   flags->Add("why", OrNothing(&options->why), "",
              "explain the turn at --break or --until, or at --why=POSITION");
   flags->Switch("interactive", &options->interactive,
                 "step through the run; type `help` for the commands");
   flags->Add("from", std::move(from), "POSITION",
-             "start at a position such as n2:1597, 7.44s, begin or end");
+             "start at a position such as n2:1597 (step 1597, on node 2), "
+             "7.44s, begin or end");
   flags->Add("until", std::move(until), "POSITION", "stop at this position");
   flags->Add(
       "only",
@@ -63,7 +66,7 @@ void DeclareShow(Flags* flags, ShowOptions* options, Flags::Setter from,
       },
       "WHAT,...",
       "show only the turns of a member (n2), a name (services/db) or a session "
-      "(17:)");
+      "(its number and a colon, as in 17:)");
   flags->Add(
       "break",
       [options](std::string_view text) {

@@ -32,11 +32,23 @@ using raregistry::registry::checker::Linearizable;
 
 constexpr int kUnusable = 3;
 constexpr char kUsage[] =
-    "usage: lincheck [--black_box] [--configurations=N] FILE\n"
-    "  --black_box         look at keys, holders and values only, not at the\n"
-    "                      revisions that answers show\n"
-    "  --configurations=N  bound of the search on each key (default 5000000)\n"
-    "  FILE                one JSON object a line; - for standard input\n";
+    R"(usage: lincheck [--black_box] [--configurations=N] FILE
+
+Checks whether a history of requests and responses is linearizable.
+
+  --black_box         ignore the revisions in responses, and check only keys,
+                      holders and values; this check is weaker and can be slower
+  --configurations=N  maximum number of search states for each key; beyond it,
+                      the result is `unknown` (default: 5000000)
+  FILE                the history, with one JSON object per line, as written by
+                      `simulate --history_out`; use - for standard input
+
+Exit codes:
+  0  the history is linearizable
+  1  the history is not linearizable
+  2  the result is unknown, because the search reached its limit
+  3  usage error, or FILE is unreadable, invalid or empty
+)";
 
 struct Flags {
   LinearizabilityOptions options;

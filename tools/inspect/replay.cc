@@ -250,9 +250,9 @@ struct Outputs {
   std::string scenario;
   std::string faults;
   std::string programs;  // no file, but the names for `faults`
-  std::string against;  // no file, but the other build
-  std::string history;  // no file, but a name
-  std::string notes;    // an input
+  std::string against;   // no file, but the other build
+  std::string history;   // no file, but a name
+  std::string notes;     // an input
   bool wanted() const {
     return !html.empty() || !scenario.empty() || !against.empty() ||
            !history.empty() || !faults.empty();
@@ -453,8 +453,11 @@ Usage: raregistry-replay [FLAGS] FILE|DIRECTORY...
 
 Recordings come from `registryctl debug fetch DIR` or `registryd --record=DIR`.
 Without flags, the program runs each recording again, compares every step with
-the recorded step, and checks the rules of Raft. The flags show the members of
-one cluster together. A turn is one iteration of a member's event loop.%s
+the recorded step, and checks the rules of Raft. Flags such as --story and
+--turns also merge the recordings of one cluster into a single timeline.
+
+A step is the handling of one input, such as a message. A turn is one iteration
+of a member's event loop, and consists of steps. --turns prints their positions.%s
 Positions for --from and --until:
   n2:1597               the turn of node 2 that contains step 1597
   7.44s                 the time since the start of the recording
@@ -495,10 +498,10 @@ int Main(const std::vector<std::string>& args) {
               KeepPosition(&range.until));
   flags.Text("html", &outputs.html, "FILE", "write the run as a web page");
   flags.Text("scenario_out", &outputs.scenario, "FILE",
-             "write a scenario for the simulator in the source tree");
-  flags.Text(
-      "faults_out", &outputs.faults, "FILE",
-      "write the crashes and silences as a scenario for your fault test");
+             "write the run as a scenario for `simulate --scenario`");
+  flags.Text("faults_out", &outputs.faults, "FILE",
+             "write a scenario for your fault test, with the crashes and the "
+             "periods in which a program was frozen or disconnected");
   flags.Text("programs", &outputs.programs, "RECORDED=TESTED,...",
              "with --faults_out, give each recorded PROGRAM or PROGRAM@MACHINE "
              "the name that it has in the test");
@@ -506,7 +509,8 @@ int Main(const std::vector<std::string>& args) {
              "compare with another build of raregistry-replay, and show the "
              "first turn that differs");
   flags.Text("notes", &outputs.notes, "FILE",
-             "add the faults and programs of a simulated application");
+             "internal: a failed fault test passes this file to add its faults "
+             "and programs to the timeline");
   flags.Switch("redact", &redact,
                "replace stored values with placeholders of the same length, "
                "also in written files; names stay visible");

@@ -496,18 +496,31 @@ int Fail(int code, const std::string& problem) {
 
 int PrintHelp(const Flags& flags) {
   absl::PrintF(
-      "raregistry-wal-dump: shows and verifies a node's data directory\n\n"
-      "  raregistry-wal-dump [FLAGS] DIRECTORY\n\n"
-      "It only reads, takes no lock, and says what registryd would say at its\n"
-      "next start. Of a directory that a node is using, make a copy, and do\n"
-      "not believe in damage before a second one has it too: files of a copy\n"
-      "are not of one moment.\n\n"
-      "Flags:\n%s\n"
-      "Exit codes: 0 sound, also with a torn tail that recovery would cut; 1\n"
-      "damaged, recovery refuses it; 2 wrong usage; 3 not a data directory, "
-      "or\n"
-      "it cannot be read (also: it is of another format version); 4 sound,\n"
-      "but not all could be printed\n",
+      R"(raregistry-wal-dump: shows and verifies a node's data directory
+
+Usage: raregistry-wal-dump [FLAGS] DIRECTORY
+
+The program reports whether registryd would accept the directory at startup. It
+changes nothing and takes no lock.
+
+If the node is running, inspect a copy of its directory. A copy can look corrupt
+because the files changed while you copied them, so confirm any corruption with
+a second copy.
+
+Example:
+  raregistry-wal-dump --verify /var/lib/raregistry
+
+Flags:
+%s
+Exit codes:
+  0  the directory is intact, except perhaps for an interrupted last write
+     (a torn tail), which registryd discards at startup
+  1  the directory is corrupt, and registryd would refuse to start
+  2  usage error
+  3  DIRECTORY is not a data directory, cannot be read, or has a file format
+     that this release does not support
+  4  the directory is intact, but writing to standard output failed
+)",
       flags.Help());
   return kSound;
 }
@@ -518,16 +531,19 @@ int Main(const std::vector<std::string>& args) {
   bool verify = false;
   bool help = false;
   Flags flags;
-  flags.Choice("output", &output, {"table", "json"}, "how to print");
-  flags.Switch("entries", &entries, "every record and entry, without payloads");
-  flags.Switch("verify", &verify, "only the verdict");
-  flags.Switch("help", &help, "this text");
+  flags.Choice("output", &output, {"table", "json"}, "output format");
+  flags.Switch("entries", &entries,
+               "also list each write to the Raft log and its entries, without "
+               "their contents");
+  flags.Switch("verify", &verify, "print only whether the directory is intact");
+  flags.Switch("help", &help, "print this help and exit");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (!words.ok()) {
     return Fail(kWrongUsage, std::string(words.status().message()));
   }
   if (help) return PrintHelp(flags);
-  if (words->size() != 1) return Fail(kWrongUsage, "one directory is wanted");
+  if (words->size() != 1)
+    return Fail(kWrongUsage, "pass exactly one data directory");
   if (entries && verify) {
     return Fail(kWrongUsage, "--verify shows no entries");
   }

@@ -218,7 +218,7 @@ int Main(const char* program, const std::vector<std::string>& args) {
                "size of a message");
   flags.Switch("then", &settings.then,
                "start each call from a callback instead of blocking");
-  flags.Switch("serve", &serve, "run as the server process");
+  flags.Switch("serve", &serve, "internal: run as the server process");
   const auto words = flags.Parse(args);
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",

@@ -310,8 +310,9 @@ int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   bool tmpfs = false;
   raregistry::tools::Flags flags;
-  flags.Switch("tmpfs", &tmpfs,
-               "a small tmpfs instead of ext4 on a loop device");
+  flags.Switch(
+      "tmpfs", &tmpfs,
+      "fill a small tmpfs instead of an ext4 file system on a loop device");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",

@@ -69,18 +69,23 @@ int main(int argc, char** argv) {
   int64_t leaders = 0, clients = 6, in_flight = 2, seed = 1;
   raregistry::tools::Flags flags;
   flags.Number("cycles", &cycles, 1, 1'000'000, "N",
-               "kills (100, or what --leaders takes)");
+               "number of times to kill a node (default: 100, or as many as "
+               "--leaders needs)");
   flags.Number("leaders", &leaders, 0, 1'000'000, "N",
-               "go on until N of the killed were leaders");
-  flags.Number("clients", &clients, 1, 1000, "N", "clients");
-  flags.Number("in_flight", &in_flight, 1, 1000, "N", "calls of a client");
-  flags.Number("seed", &seed, 0, INT64_MAX, "N", "of what is asked and killed");
+               "continue until N of the killed nodes were leaders");
+  flags.Number("clients", &clients, 1, 1000, "N", "number of clients");
+  flags.Number("in_flight", &in_flight, 1, 1000, "N",
+               "concurrent requests per client");
+  flags.Number("seed", &seed, 0, INT64_MAX, "N",
+               "seed that chooses the requests and the nodes to kill");
   flags.Switch("fail_syncs", &options.fail_syncs,
-               "do not kill: a sync of the node fails (needs strace)");
+               "make a node's disk sync fail instead of killing the node "
+               "(needs strace)");
   flags.Switch("hang_syncs", &options.hang_syncs,
-               "do not kill: a sync of the leader hangs (needs strace)");
+               "make the leader's disk sync hang instead of killing a node "
+               "(needs strace)");
   flags.Text("history_out", &options.history_out, "FILE",
-             "write what the clients saw there, as lincheck reads it");
+             "write the clients' requests and responses to FILE, for lincheck");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",

@@ -67,25 +67,33 @@ struct Settings {
 void Settings::Declare(Flags* flags) {
   flags->List("endpoints", &endpoints, "HOST:PORT,...",
               "client addresses of members");
-  flags->Choice("op", &op, {"register", "lookup"}, "what to do");
-  flags->Number("clients", &clients, 1, 10'000, "N", "clients");
+  flags->Choice("op", &op, {"register", "lookup"},
+                "the kind of request to send");
+  flags->Number("clients", &clients, 1, 10'000, "N",
+                "number of clients, each with its own connection and session");
   flags->Number("in_flight", &in_flight, 1, 1000, "K",
-                "calls outstanding for each client");
+                "concurrent requests per client; ignored with --rate");
   flags->Time("duration", &duration, "TIME", "how long to measure");
-  flags->Time("warmup", &warmup, "TIME", "load before that, not measured");
-  flags->Time("timeout", &timeout, "TIME", "deadline of each call");
-  flags->Text("registry", &registry, "NAME", "a unique registry to work in");
+  flags->Time("warmup", &warmup, "TIME",
+              "how long to send requests before measuring");
+  flags->Time("timeout", &timeout, "TIME", "deadline of each request");
+  flags->Text("registry", &registry, "NAME", "the unique registry to use");
   flags->Number("value_bytes", &value_bytes, 0, registry::kValueBytesMax, "N",
                 "size of each value");
   flags->Number("keys", &keys, 1, 10'000'000, "N",
-                "names that lookup registers first and then reads");
+                "with --op=lookup, the number of names to register first and "
+                "then look up");
   flags->Number("rate", &rate, 0, 10'000'000, "N",
-                "start N requests per second on a fixed schedule (open loop)");
+                "start N requests per second in total, on a fixed schedule "
+                "(open loop); with 0, each response starts the next request");
   flags->Number("count", &count, 0, 1'000'000'000, "N",
-                "measure N requests, and ignore --duration and --warmup");
-  flags->Switch("read_any", &read_any, "lookup at any member, not the leader");
+                "unless N is 0, measure N requests in total, and ignore "
+                "--duration and --warmup");
+  flags->Switch("read_any", &read_any,
+                "spread lookups over the members instead of using only the "
+                "leader; they stay linearizable");
   flags->Switch("json", &json, "print one JSON object");
-  flags->Switch("help", &help, "print this, and exit");
+  flags->Switch("help", &help, "print this help and exit");
 }
 
 int64_t WallClockMs() {
@@ -491,13 +499,19 @@ int Main(const std::vector<std::string>& args) {
   };
   if (!words.ok()) return wrong(std::string(words.status().message()));
   if (settings.help) {
-    std::printf("loadgen: load on a cluster\n\n%s", flags.Help().c_str());
+    std::printf(
+        "loadgen: sends requests to a cluster, and prints their rate and "
+        "latency\n\n"
+        "The names that loadgen registers are released when it exits.\n\n"
+        "Example:\n  loadgen --op=register --clients=64 --in_flight=16\n\n"
+        "Flags:\n%s",
+        flags.Help().c_str());
     return 0;
   }
-  if (!words->empty()) return wrong("no words, only flags");
+  if (!words->empty()) return wrong("unexpected argument; pass only flags");
   if (settings.timeout <= raft::Duration(0) ||
       settings.duration <= raft::Duration(0)) {
-    return wrong("--timeout and --duration: longer than nothing, please");
+    return wrong("--timeout and --duration must be greater than zero");
   }
   return Load(settings).Run();
 }

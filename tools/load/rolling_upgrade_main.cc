@@ -22,9 +22,10 @@ int main(int argc, char** argv) {
   raregistry::tools::Flags flags;
   flags.Text("old", &options.old_registryd, "PATH",
              "registryd of the older release; required");
-  flags.Number("entries", &entries, 1, 100'000'000, "N",
-               "entries to commit while the releases are mixed");
-  flags.Number("clients", &clients, 1, 1000, "N", "clients");
+  flags.Number(
+      "entries", &entries, 1, 100'000'000, "N",
+      "number of Raft log entries to commit while both releases run together");
+  flags.Number("clients", &clients, 1, 1000, "N", "number of clients");
   flags.Number("in_flight", &in_flight, 1, 1000, "N",
                "concurrent requests per client");
   flags.Number("seed", &seed, 0, INT64_MAX, "N", "seed of the requests");

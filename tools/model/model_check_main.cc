@@ -36,6 +36,32 @@ namespace {
 
 using registry::JsonWriter;
 
+constexpr char kHelpEnd[] = R"(
+model_check checks the rules of Raft in every state that a small cluster can
+reach within these bounds:
+  nodes       number of nodes
+  voters      number of initial voters; 0 means all nodes
+  version     highest cluster version that the nodes allow
+  messages    messages in flight at the same time; further messages are lost
+  elections   election timeouts in one run
+  heartbeats  heartbeat timeouts of leaders in one run
+  crashes     crashes in one run, each followed by a restart
+  proposals   client writes in one run
+  reads       client reads in one run
+  duplicates  duplicated messages in one run
+  transfers   leadership transfers in one run
+  changes     membership changes in one run
+
+Example:
+  model_check --bounds=elections=1,crashes=0
+
+Exit codes:
+  0  no reachable state violates a rule
+  1  a rule was violated
+  2  usage error
+  3  the search reached --states_max without finding a violation
+)";
+
 std::map<std::string, uint64_t*> FieldsOf(ModelBounds* bounds) {
   return {
       {"nodes", &bounds->nodes},           {"elections", &bounds->elections},
@@ -58,19 +84,20 @@ absl::Status ReadBounds(std::string_view text, ModelBounds* bounds) {
     if (field == fields.end()) {
       std::vector<std::string> names;
       for (const auto& [known, value] : fields) names.push_back(known);
-      return absl::InvalidArgumentError(name + " is no bound" +
+      return absl::InvalidArgumentError(name + " is not a known bound" +
                                         Hint("", name, names));
     }
     const absl::StatusOr<int64_t> number = ParseInteger(
         std::string_view(part).substr(std::min(equals + 1, part.size())));
     if (!number.ok() || *number < 0 || *number > 1'000) {
-      return absl::InvalidArgumentError(part + ": 0 to 1000 is wanted");
+      return absl::InvalidArgumentError(part +
+                                        ": expected a number from 0 to 1000");
     }
     *field->second = static_cast<uint64_t>(*number);
   }
   if (bounds->nodes < 1 || bounds->nodes > raft::kVotersMax) {
-    return absl::InvalidArgumentError(
-        "1 to " + std::to_string(raft::kVotersMax) + " nodes are wanted");
+    return absl::InvalidArgumentError("nodes must be between 1 and " +
+                                      std::to_string(raft::kVotersMax));
   }
   if (bounds->voters > bounds->nodes) {
     return absl::InvalidArgumentError("there are more voters than nodes");
@@ -124,20 +151,25 @@ int Main(const std::vector<std::string>& args) {
   flags.Add(
       "bounds",
       [&](std::string_view text) { return ReadBounds(text, &options.bounds); },
-      "NAME=N,...", "how often each may happen: " + BoundsText(options.bounds));
-  flags.Switch("elected", &options.bounds.elected,
-               "start with a leader whose first entry is committed");
+      "NAME=N,...",
+      "change the bounds of the search; the defaults are " +
+          BoundsText(options.bounds));
+  flags.Switch(
+      "elected", &options.bounds.elected,
+      "start with a leader whose first entry is committed (default: true)");
   flags.Switch("slow_disks", &options.bounds.slow_disks,
-               "disks finish whenever they like, not at once");
-  flags.Number("states_max", &states_max, 1, INT64_MAX, "N", "then give up");
-  flags.Switch("json", &json, "the result as one JSON object");
-  flags.Switch("quiet", &quiet, "no progress");
+               "explore every delay of disk writes; with --slow_disks=false, "
+               "writes finish immediately (default: true)");
+  flags.Number("states_max", &states_max, 1, INT64_MAX, "N",
+               "stop the search after N states");
+  flags.Switch("json", &json, "print the result as one JSON object");
+  flags.Switch("quiet", &quiet, "do not print progress lines");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
   if (!words.ok() || !words->empty()) {
-    std::fprintf(stderr, "model_check: %s\n%s",
-                 words.ok() ? (words->front() + " is no flag").c_str()
+    std::fprintf(stderr, "model_check: %s\n%s%s",
+                 words.ok() ? (words->front() + " is not a flag").c_str()
                             : std::string(words.status().message()).c_str(),
-                 flags.Help().c_str());
+                 flags.Help().c_str(), kHelpEnd);
     return 2;
   }
   options.states_max = static_cast<uint64_t>(states_max);

@@ -1,7 +1,9 @@
 """Shows how the simulator finds a planted bug.
 
-Searches seeds, shrinks the failure, tells its story, and writes NAME.scenario and
-NAME.html in the current directory. Without a name, lists some well-known bugs.
+A planted bug is a deliberate bug in a separate build of the simulator; your sources do
+not change. The program tries up to 5,000 seeds, shrinks the first failing run, prints
+its main events, and writes NAME.scenario and NAME.html in the current directory.
+Without NAME, it lists the well-known bugs. testdata/mutants/README.md lists all others.
 
 example:
   ./bazelw run //tools/mutants:find -- commit_any_term
@@ -151,7 +153,9 @@ def main() -> int:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("name", nargs="?", metavar="NAME", help="a planted bug")
-    parser.add_argument("--first_seed", type=int, default=1, help="where to begin")
+    parser.add_argument(
+        "--first_seed", type=int, default=1, help="the first seed to try (default: 1)"
+    )
     args = parser.parse_args()
     if args.name is None:
         for name in WELL_KNOWN:

@@ -165,6 +165,9 @@ Every flag before "Commands and actions" is a configuration key. You can also se
 `key = value` line in the --config file, or with the environment variable RAREGISTRY_<KEY>
 (the variable for --plaintext is RAREGISTRY_NODE_PLAINTEXT). Flags override the file, and the file
 overrides environment variables.
+
+A node that has lost its data directory must rejoin under a new identity, called an incarnation.
+For example, node 3 returns as 3.2 after its first loss, and as 3.3 after its second.
 )";
 
 }  // namespace

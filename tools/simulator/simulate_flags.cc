@@ -20,7 +20,9 @@ Usage: simulate [FLAGS]
        simulate --merge FILE...
 
 A seed determines all random choices, so every run can be repeated. A scenario is a text file that
-lists the faults of a run. docs/fault-suites.md is the guide.
+lists the faults of a run. A fault "strikes" if it is injected as written. A fault that would
+destroy the majority is "withheld" (skipped) or "redirected" to another node. A step is one event
+of the simulation; the steps of all nodes share one numbering. docs/fault-suites.md is the guide.
 
 Examples:
   simulate --seed=7 --story                  run one seed, and list its main events
@@ -96,10 +98,11 @@ void DeclareRuns(Flags* flags, SimulateOptions* options) {
   sim::SeedOptions* each = &options->sweep.each;
   flags->Number("crash_points", &each->crash_points, 0, kSeedMax, "S",
                 "repeat a short run of seed S with a crash at each I/O call in "
-                "turn; --seed and --seeds then select among these repetitions");
+                "turn; the repetitions are numbered, and --seed or --seeds "
+                "then selects them by number");
   flags->Number("disk_life", &each->disk_life, 0, kSeedMax, "S",
-                "like --crash_points, but interrupt each file operation of one "
-                "node, and flip a bit in each byte of its files");
+                "like --crash_points, but each repetition interrupts one file "
+                "operation of a node, or flips a bit in one byte of its files");
 }
 
 void DeclareDraws(Flags* flags, SimulateOptions* options) {
@@ -114,7 +117,8 @@ void DeclareDraws(Flags* flags, SimulateOptions* options) {
   flags->Add(
       "world", set_world, "NAME",
       "the kind of clients: " + absl::StrJoin(sim::Worlds(), ", ") +
-          ". `cluster` (the default) sends single requests, `mixed` runs a "
+          ". `cluster` (the default) sends protocol requests without the "
+          "client library, `mixed` runs a "
           "random mix of programs, and the others each test one feature");
   sim::SeedOptions* each = &options->sweep.each;
   flags->Add(
@@ -123,9 +127,11 @@ void DeclareDraws(Flags* flags, SimulateOptions* options) {
         return ParseProfile(text, &each->profile);
       },
       "NAME",
-      "the kind of faults: all (default), net, disk, clock, process, healthy, "
-      "storm, membership, quiet, leases, corners, accounts, degraded or "
-      "distant");
+      "the kind of faults: all (default), net, disk, clock, process, healthy "
+      "(no faults), storm (all kinds in every run), membership, quiet (an "
+      "almost idle cluster), leases, corners (rare situations), accounts, "
+      "degraded (lasting faults) or distant (long round trips); "
+      "docs/internals/testing.md describes the profiles and worlds");
   flags->Number("seconds", &each->seconds, 1, 3600, "S",
                 "the simulated length of a run");
   flags->Number("nodes", &options->nodes, 3, 7, "N",
@@ -140,14 +146,15 @@ void DeclareDraws(Flags* flags, SimulateOptions* options) {
 void DeclareChecks(Flags* flags, SimulateOptions* options) {
   flags->Switch("strict", &options->strict,
                 "fail if a fault of the --scenario is withheld or redirected, "
-                "or if any seed misses an `expect seen`");
+                "or if the condition of an `expect seen` line does not hold "
+                "with every seed (otherwise, one seed is enough)");
   flags->Switch("require_effects", &options->require_effects,
                 "fail if some kind of fault had no effect in any run");
   flags->Switch("check_determinism", &options->sweep.check_determinism,
                 "run each seed twice, and compare the runs");
-  flags->Switch(
-      "sealed", &options->sweep.sealed,
-      "fail a run that uses a real clock, file or thread (default: true)");
+  flags->Switch("sealed", &options->sweep.sealed,
+                "fail a run that uses a real clock, file or thread; "
+                "--sealed=false turns this check off");
   flags->Repeated("disable_rule", &options->sweep.disabled_rules, "NAME,...",
                   "do not check these rules, for an experiment");
 }
@@ -168,7 +175,7 @@ void DeclareLook(Flags* flags, SimulateOptions* options) {
   flags->Text("html", &options->html, "FILE", "write the run as a web page");
   DeclareShow(flags, &options->show);
   flags->Switch("verbose", &look->narrative,
-                "print each fault, change of roles and step of a program");
+                "print each fault, change of roles and action of a program");
   flags->Add(
       "steps",
       [look](std::string_view text) { return ParseRange(text, &look->steps); },
@@ -179,9 +186,9 @@ void DeclareLook(Flags* flags, SimulateOptions* options) {
         return ParseRange(text, &look->steps_us);
       },
       "FROM..TO", "print the steps between these times, in microseconds");
-  flags->Text(
-      "trail_out", &look->trail_out, "FILE",
-      "write the run's digest (a hash of its steps) after every 64th step");
+  flags->Text("trail_out", &look->trail_out, "FILE",
+              "write the run's digest (a hash of its steps) after every 64th "
+              "step, to find where two runs diverge");
   flags->Text("history_out", &options->history_out, "FILE",
               "write the clients' requests and responses");
 }

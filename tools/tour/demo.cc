@@ -22,17 +22,22 @@ int main(int argc, char** argv) {
   options.application = std::filesystem::read_symlink("/proc/self/exe");
   options.color = isatty(STDOUT_FILENO) != 0;
   raregistry::tools::Flags flags;
-  flags.Switch("keep", &options.keep, "leave the cluster running at the end");
+  flags.Switch("keep", &options.keep,
+               "leave the cluster of registryd nodes running at the end, and "
+               "print how to use and stop it");
   flags.Text("record", &options.record_dir, "DIR",
-             "write a trace of each node's life there, for raregistry-replay");
-  flags.Text("registryd", &options.registryd, "PATH", "the program to run");
+             "record the inputs of each registryd process in DIR, for "
+             "raregistry-replay");
+  flags.Text("registryd", &options.registryd, "PATH", "the registryd to run");
   flags.Switch("plant_mismatch", &options.plant_mismatch,
-               "believe that one name too many was acknowledged: must exit 1");
+               "test the demo's own verification: expect a name that was never "
+               "registered, so that the demo exits with 1");
   bool application = false;
-  flags.Switch("application", &application,
-               "be one of the demo's application processes");
+  flags.Switch(
+      "application", &application,
+      "internal: the demo starts its application processes with this flag");
   bool help = false;
-  flags.Switch("help", &help, "this text");
+  flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "demo: %s\n%s",

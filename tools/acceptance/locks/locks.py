@@ -40,7 +40,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("--seconds", type=float, default=5, help="how long faults are injected (5)")
-    add("--seed", type=int, help="of the faults and the clients' choices (random)")
+    add("--seed", type=int, help="seed for faults and clients (default: random)")
     add(
         "--programs",
         type=existing_path,

@@ -27,8 +27,11 @@ Subcommands:
   past keys TYPE           list the keys that were written or deleted
   past export TYPE         print earlier records, or discarded messages
   past backup FILE         write a backup of an earlier state
-  past plan TYPE ... PLAN  prepare to restore records to an earlier state
+  past plan TYPE ... PLAN  write the file PLAN, which lists the records to restore
   past apply PLAN          restore them while the cluster serves
+
+TYPE is an actor type, or another registry that contains records. In `plan`,
+select the records with a KEY, --prefix, --keys or --all.
 
 All but `apply` read the files at --from, whose node may be running. They need
 as much memory as the node's state. Run `registryctl past SUBCOMMAND --help`

@@ -34,17 +34,21 @@ PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
     return time.status();
   };
   flags.Add("at", set_time, "TIME",
-            "the point as a time: 14:03, '2026-03-01 14:03:07' or RFC 3339");
+            "the point in the past to read, as a local time (14:03 or "
+            "'2026-03-01 14:03:07') or in RFC 3339 format");
   const auto set_age = [this](std::string_view text) {
     const absl::StatusOr<absl::Duration> age = ParseTypedAge(text);
     if (age.ok()) ago_ = absl::Now() - *age;
     return age.status();
   };
-  flags.Add("ago", set_age, "DURATION", "the point as an age, such as 1h30m");
+  flags.Add(
+      "ago", set_age, "DURATION",
+      "the point in the past to read, as a time before now, such as 1h30m");
   flags.Number("revision", &revision_, 0, INT64_MAX, "N",
-               "the point as a revision");
+               "the point in the past to read, as a revision");
   flags.Switch("uncommitted", &uncommitted_,
-               "also read entries that are not known to be committed");
+               "also read the newest Raft log entries, which the source does "
+               "not mark as committed; they may never have taken effect");
 }
 
 absl::StatusOr<PastReader> PastSource::OpenReader() {
