@@ -197,8 +197,14 @@ class Raft {
       open = log_.Copy(commit_ + 1, log_.last_index() - commit_);
     }
     f(open);
-    if (F::kReads) {
-      for (Entry& entry : open) log_.Append(std::move(entry));
+    if constexpr (F::kReads) {
+      for (Entry& entry : open) {
+        if (!f.Require(entry.index == log_.last_index() + 1 &&
+                       entry.term >= log_.last_term())) {
+          return;
+        }
+        log_.Append(std::move(entry));
+      }
     }
     f(config_.members, config_.founded, configured_, joint_, votes_before_,
       votes_after_, promotable_, may_campaign_, set_versions_, now_, term_,

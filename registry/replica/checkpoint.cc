@@ -88,6 +88,7 @@ absl::Status Replica::Resume(const wire::TraceCheckpoint& checkpoint,
         "; replay the trace with release ", release, " or later"));
   }
   if (node_.state().applied().value() > checkpoint.applied() ||
+      checkpoint.applied() > checkpoint.commit() ||
       node_.raft().last_index().value() != checkpoint.commit()) {
     return absl::DataLossError(
         "the Raft log in the trace does not match the trace's checkpoint");

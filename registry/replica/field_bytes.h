@@ -154,11 +154,20 @@ class FieldReader {
   }
   // Every byte was used, and none was missing.
   bool fits() const { return !failed_ && rest_.empty(); }
+  // Refuses the bytes unless `valid`. Returns whether reading can continue.
+  bool Require(bool valid) {
+    failed_ |= !valid;
+    return !failed_;
+  }
 
  private:
   template <typename T>
   void Get(T& value) {
-    if constexpr (field_bytes::Plain<T>) {
+    if constexpr (std::is_same_v<T, bool>) {
+      uint8_t byte = 0;
+      Get(byte);
+      value = Require(byte <= 1) && byte == 1;
+    } else if constexpr (field_bytes::Plain<T>) {
       if (!Has(sizeof(value))) return;
       std::memcpy(&value, rest_.data(), sizeof(value));
       rest_.remove_prefix(sizeof(value));
@@ -227,10 +236,7 @@ class FieldReader {
                         ...);
     failed_ |= !known;
   }
-  bool Has(size_t bytes) {
-    failed_ |= rest_.size() < bytes;
-    return !failed_;
-  }
+  bool Has(size_t bytes) { return Require(bytes <= rest_.size()); }
   // Reads the size of a container whose elements take at least one byte each.
   size_t GetSize() {
     uint32_t size = 0;

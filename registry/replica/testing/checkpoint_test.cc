@@ -87,11 +87,11 @@ TEST(CheckpointTest, AGuardedFieldIsOnlyInLaterLayouts) {
   }
 }
 
-TEST(CheckpointTest, RecordingsOfRelease15ReplayExactly) {
+void ExpectExactReplays(const std::string& release) {
   for (const std::string name : {"leader", "successor", "follower"}) {
     SCOPED_TRACE(name);
-    const std::string trace =
-        Contents("testdata/recordings/1.5/" + name + ".trace");
+    const std::string trace = Contents(
+        absl::StrCat("testdata/recordings/", release, "/", name, ".trace"));
     const absl::StatusOr<std::unique_ptr<TraceRun>> begun =
         TraceRun::Begin(trace);
     ASSERT_TRUE(begun.ok()) << begun.status();
@@ -109,11 +109,18 @@ TEST(CheckpointTest, RecordingsOfRelease15ReplayExactly) {
     const ReplayReport last = run.Report();
     EXPECT_TRUE(run.problem().ok()) << run.problem();
     EXPECT_FALSE(last.mismatch.has_value()) << last.mismatch->what;
-    EXPECT_EQ(last.release, "1.5.0");
+    EXPECT_EQ(last.release, release + ".0");
     EXPECT_EQ(last.watches_skipped, 0U);
     EXPECT_GT(last.applied, first.applied + 10);
     EXPECT_EQ(last.term > first.term, name != "leader");
     EXPECT_EQ(node.raft().role() == raft::Role::kLeader, name != "follower");
+  }
+}
+
+TEST(CheckpointTest, RecordingsOfReleasesReplayExactly) {
+  for (const std::string release : {"1.5", "1.6"}) {
+    SCOPED_TRACE(release);
+    ExpectExactReplays(release);
   }
 }
 
@@ -126,20 +133,47 @@ TEST(CheckpointTest, WithoutALayoutTheReleaseDecides) {
   EXPECT_EQ(LayoutOf(checkpoint, "1.20.0"), 7U);
 }
 
-TEST(CheckpointTest, ANewerLayoutIsRefused) {
+// Replays a recording whose checkpoint is changed, but has a valid checksum.
+template <typename Change>
+absl::Status ReplayChanged(Change change) {
   const std::string trace = Contents("testdata/recordings/1.5/leader.trace");
-  std::string newer;
+  std::string changed;
   TraceReader reader(trace);
   wire::TraceRecord record;
   while (!record.has_checkpoint() && reader.Next(&record).value()) {
-    if (record.has_checkpoint()) {
-      record.mutable_checkpoint()->set_layout(kCheckpointLayout + 1);
-    }
-    AppendTraceRecord(record.SerializeAsString(), &newer);
+    if (record.has_checkpoint()) change(*record.mutable_checkpoint());
+    AppendTraceRecord(record.SerializeAsString(), &changed);
   }
-  const absl::Status status = ReplayTrace(newer).status();
+  return ReplayTrace(changed).status();
+}
+
+TEST(CheckpointTest, ANewerLayoutIsRefused) {
+  const absl::Status status = ReplayChanged(
+      [](auto& checkpoint) { checkpoint.set_layout(kCheckpointLayout + 1); });
   EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;
   EXPECT_NE(status.message().find("1.5.0 or later"), std::string::npos);
+}
+
+TEST(CheckpointTest, ShiftedFieldsAreRefused) {
+  for (size_t bytes = 1; bytes <= 16; ++bytes) {
+    const absl::Status status = ReplayChanged([&](auto& checkpoint) {
+      checkpoint.mutable_fields()->insert(0, bytes, '\0');
+    });
+    EXPECT_TRUE(absl::IsDataLoss(status)) << status;
+  }
+}
+
+TEST(CheckpointTest, AnAppliedIndexBeyondTheLogIsRefused) {
+  EXPECT_TRUE(absl::IsDataLoss(ReplayChanged([](auto& checkpoint) {
+    checkpoint.set_applied(checkpoint.commit() + 1);
+  })));
+}
+
+TEST(CheckpointTest, ABoolIsZeroOrOne) {
+  bool value = false;
+  FieldReader reader("\2", kCheckpointLayout);
+  reader(value);
+  EXPECT_FALSE(reader.fits());
 }
 
 bool RewriteNewestLayout(const std::string& root) {
