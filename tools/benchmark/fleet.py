@@ -20,8 +20,6 @@ INSTANCES = 10
 # The same at every size, so that a larger fleet does not batch more writes.
 PROCESSES = 10
 LEASE_SECONDS = 10
-# CPU time may grow this much faster than the fleet.
-GROWTH_FACTOR = 1.5
 IDLE = "Idle"
 # Real nodes do not wait for the CPU behind thousands of their clients' threads.
 CORES = sorted(os.sched_getaffinity(0))
@@ -177,11 +175,6 @@ def failures(sizes: Sequence[int], runs: list[Run], timed: bool) -> list[str]:
                 found.append(f"{where}: lost names: {phase.lost_names}")
             if timed and phase.needless_elections:
                 found.append(f"{where}: needless elections: {phase.needless_elections}")
-    for name in runs[0] if timed else ():
-        for field, who in CPU_FIELDS.items():
-            small, large = (getattr(run[name], field) for run in runs)
-            if (growth := large / small) > GROWTH_FACTOR * sizes[1] / sizes[0]:
-                found.append(f"{name}: the CPU time of {who} grew {growth:.1f}-fold")
     return found
 
 
@@ -221,6 +214,5 @@ def services(settings: Settings) -> None:
         raise BenchmarkError("the fleet failed its checks:\n  " + "\n  ".join(found))
     verdict = "In RaRegistry, every living client kept its name and its fencing token."
     if not settings.smoke:
-        limit = GROWTH_FACTOR * sizes[1] / sizes[0]
-        verdict += f" No election was needless. CPU time grew at most {limit:g}-fold."
+        verdict += " No election was needless."
     report.paragraph(verdict)

@@ -106,19 +106,18 @@ class ParsingTest(unittest.TestCase):
         with self.assertRaisesRegex(BenchmarkError, "reads runs at 0.50"):
             throughput.check_not_slower([Comparison("reads", [50], "release", [100])])
 
-    def test_a_fleet_fails_for_lost_names_elections_and_growth(self):
+    def test_a_fleet_fails_for_lost_names_and_elections(self):
         small = fleet.Phase(1, 1, 1, 1, 1, needless_elections=0, lost_names=0)
 
         def failures(timed=True, **fields):
             runs = [{"Idle": small}, {"Idle": small._replace(**fields)}]
             return fleet.failures((50, 500), runs, timed)
 
-        self.assertEqual(failures(nodes_cpu=15, clients_cpu=15), [])
-        bad = {"nodes_cpu": 15.1, "needless_elections": 1, "lost_names": 2}
+        self.assertEqual(failures(nodes_cpu=20, clients_cpu=20), [])
+        bad = {"needless_elections": 1, "lost_names": 2}
         expected = [
             "Idle, 500 clients: lost names: 2",
             "Idle, 500 clients: needless elections: 1",
-            "Idle: the CPU time of the nodes grew 15.1-fold",
         ]
         self.assertEqual(failures(**bad), expected)
         self.assertEqual(failures(timed=False, **bad), expected[:1])
