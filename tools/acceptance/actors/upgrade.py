@@ -1,10 +1,12 @@
-"""Upgrades nodes of release 1.4 one at a time, under messages, timers and a watch.
+"""Upgrades the nodes of a release one at a time, under messages, timers and a watch.
 
+Release 1.5 also serves a subscription, and its nodes are downgraded again.
 The exit code is 1 if a guarantee is broken. See README.md.
 """
 
 import argparse
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -16,8 +18,13 @@ import supervisor
 from bank import REGISTRYCTL, REGISTRYD, Bank, expect, report
 from fleet import NODES
 
-RELEASE = os.path.abspath("testdata/released/121344c/registryd")
-VERSION_OF_RELEASE = 5
+# The registryd and the cluster version of each release.
+RELEASES = {
+    "1.4": (os.path.abspath("testdata/released/121344c/registryd"), 5),
+    "1.5": (os.path.abspath("testdata/released/b94d789/registryd"), 6),
+}
+VERSION = 6
+BEFORE_DOWNGRADE = "rm -rf past wal/*.old wal/packing.tmp snapshots/*.old"
 ACCOUNTS = 100
 
 
@@ -27,16 +34,27 @@ class Upgrade:
         self._bank = bank = Bank(directory)
         self._names: list[str] = []
         self._sent = 0.0
-        bank.start_separate_nodes(RELEASE)
+        self._old, self._old_version = RELEASES[args.release]
+        bank.start_separate_nodes(self._old)
         bank.ctl("create", "names", "--kind=unique")
-        self._changes = directory / "watch.jsonl"
-        with self._changes.open("w") as output:
-            argv = [REGISTRYCTL, "watch", "names", "--output=json", "--timeout=60s"]
-            subprocess.Popen(argv, env=bank.env, stdout=output)
-        bank.until("the start of the watch", self._changes.read_text)
+        self._changes = self._follow("watch", "names", "--output=json")
         bank.deploy()
         for host in bank.hosts.values():
             host.ask("ready")
+        self._updates: pathlib.Path | None = None
+        if args.release != "1.4":
+            bank.ctl("call", "rooms", "diary", "names:", "--method=append")
+            words = ("rooms", "diary", "--method=history", "--watch", "--output=value")
+            self._updates = self._follow("call", *words)
+
+    def _follow(self, *words: str) -> pathlib.Path:
+        """Starts a command that keeps printing, and returns the file of its output."""
+        path = self._bank.directory / f"{words[0]}.out"
+        with path.open("w") as output:
+            argv = [REGISTRYCTL, *words, "--timeout=60s"]
+            subprocess.Popen(argv, env=self._bank.env, stdout=output)
+        self._bank.until(f"the start of `{words[0]}`", path.read_text)
+        return path
 
     def run(self) -> None:
         bank, args = self._bank, self._args
@@ -45,12 +63,15 @@ class Upgrade:
         teller.tell("run", "transfer", ACCOUNTS, ACCOUNTS, 8, 3_600)
         for node in NODES:
             self._await_work()
-            expect(self._version() == VERSION_OF_RELEASE, "the version rose too early")
+            expect(self._version() == self._old_version, "the version rose too early")
             self._replace(node, args.first if node == NODES[0] else REGISTRYD)
-        bank.until("the new version", lambda: self._version() > VERSION_OF_RELEASE)
-        print(f"The version has risen, with {len(bank.messages() or [])} messages open")
+        bank.until("the new version", lambda: self._version() == VERSION)
+        print(f"All are upgraded, with {len(bank.messages() or [])} messages open")
         for node in NODES:
             self._transfer(node)
+            self._await_work()
+        for node in NODES if self._old_version == VERSION else ():
+            self._replace(node, self._old)
             self._await_work()
         expect(teller.process.poll() is None, "a call failed")
         expect(bank.crashes == 0, "a host exited")
@@ -74,22 +95,35 @@ class Upgrade:
             name = f"name{len(self._names)}"
             bank.ctl("register", "names", name, "value", "--ttl=1h")
             self._names.append(name)
+            if self._updates:
+                bank.ctl("call", "rooms", "diary", name, "--method=append")
             self._sent = bank.ask("totals")["sent"]
             return bool(self._sent >= goal)
 
         bank.until("transfers", reached)
+        if self._updates:
+            self._check_subscription(self._updates)
+
+    def _check_subscription(self, updates: pathlib.Path) -> None:
+        state = "".join(["names:", *self._names])
+        self._bank.until("an update", lambda: f"{state}\n" in updates.read_text())
+        pairs = itertools.pairwise(updates.read_text().split())
+        expect(all(b.startswith(a) for a, b in pairs), "the subscription went back")
 
     def _replace(self, node: int, program: str) -> None:
-        """Follows docs/upgrading.md. The new node then leads the older ones."""
+        """Follows docs/upgrading.md. The replaced node then leads the others."""
         bank = self._bank
         old = bank.nodes[node - 1]
         old.process.terminate()
         old.finish()
+        if program == self._old:
+            directory = bank.directory / f"node{node}"
+            subprocess.run(["sh", "-c", BEFORE_DOWNGRADE], cwd=directory, check=True)
         bank.nodes[node - 1] = bank.start_node(node, program)
         bank.ctl("health", f"--endpoints={bank.members[node - 1].partition('/')[2]}")
         bank.until("a healthy cluster", lambda: bank.try_ctl("status").returncode == 0)
         self._transfer(node)
-        print(f"Node {node} is upgraded after {self._sent:,.0f} transfers", flush=True)
+        print(f"Node {node} is replaced after {self._sent:,.0f} transfers", flush=True)
 
     def _watched(self) -> list[str]:
         lines = self._changes.read_text().split("\n")[:-1]
@@ -116,10 +150,11 @@ def main() -> int:
     add = parser.add_argument
     add("--transfers", type=int, default=5_000, help="between two steps (5000)")
     add("--periods", type=int, default=30, help="of 2 s, for which timers tick (30)")
+    add("--release", choices=RELEASES, default="1.4", help="of the old nodes (1.4)")
     add("--first", default=REGISTRYD, help="the new registryd of node 1")
     args = parser.parse_args()
     with skip.for_whole_file():
-        skip.release(RELEASE)
+        skip.release(RELEASES[args.release][0])
     trial = functools.partial(report, lambda path: Upgrade(args, path).run())
     return supervisor.supervise(trial)
 
