@@ -219,7 +219,13 @@ int Main(const char* program, const std::vector<std::string>& args) {
   flags.Switch("then", &settings.then,
                "start each call from a callback instead of blocking");
   flags.Switch("serve", &serve, "internal: run as the server process");
+  bool help = false;
+  flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse(args);
+  if (help) {
+    std::fputs(flags.Help().c_str(), stdout);
+    return 0;
+  }
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",
                  absl::StrCat(words.status().message()).c_str(),

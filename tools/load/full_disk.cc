@@ -313,7 +313,13 @@ int main(int argc, char** argv) {
   flags.Switch(
       "tmpfs", &tmpfs,
       "fill a small tmpfs instead of an ext4 file system on a loop device");
+  bool help = false;
+  flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
+  if (help) {
+    std::fputs(flags.Help().c_str(), stdout);
+    return 0;
+  }
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",
                  std::string(words.status().message()).c_str(),

@@ -86,7 +86,13 @@ int main(int argc, char** argv) {
                "(needs strace)");
   flags.Text("history_out", &options.history_out, "FILE",
              "write the clients' requests and responses to FILE, for lincheck");
+  bool help = false;
+  flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
+  if (help) {
+    std::fputs(flags.Help().c_str(), stdout);
+    return 0;
+  }
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "%s\n%s",
                  std::string(words.status().message()).c_str(),

@@ -31,7 +31,13 @@ int main(int argc, char** argv) {
   flags.Number("seed", &seed, 0, INT64_MAX, "N", "seed of the requests");
   flags.Text("history_out", &options.history_out, "FILE",
              "write the clients' history, in lincheck's format");
+  bool help = false;
+  flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
+  if (help) {
+    std::fputs(flags.Help().c_str(), stdout);
+    return 0;
+  }
   if (!words.ok() || !words->empty() || options.old_registryd.empty()) {
     const std::string problem(
         words.ok() ? "pass --old=PATH, and no positional arguments"

@@ -164,7 +164,13 @@ int Main(const std::vector<std::string>& args) {
                "stop the search after N states");
   flags.Switch("json", &json, "print the result as one JSON object");
   flags.Switch("quiet", &quiet, "do not print progress lines");
+  bool help = false;
+  flags.Switch("help", &help, "print this help and exit");
   const absl::StatusOr<std::vector<std::string>> words = flags.Parse(args);
+  if (help) {
+    std::printf("%s%s", flags.Help().c_str(), kHelpEnd);
+    return 0;
+  }
   if (!words.ok() || !words->empty()) {
     std::fprintf(stderr, "model_check: %s\n%s%s",
                  words.ok() ? (words->front() + " is not a flag").c_str()
