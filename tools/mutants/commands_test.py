@@ -3,9 +3,11 @@
 import dataclasses
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
+import textwrap
 import unittest
 
 import evidence
@@ -58,6 +60,12 @@ class CommandsTest(unittest.TestCase):
             flags = [f"--scenario={self.root / name}.scenario"]
             self.assertEqual(simulator.simulate(name, flags).returncode, 10)
             self.assertEqual(simulator.simulate("", flags).returncode, 0)
+
+    def test_find_prints_what_the_readme_shows(self) -> None:
+        readme = pathlib.Path("README.md").read_text()
+        [(name, shown)] = re.findall(r"mutants:find -- (\w+)\n((?:    .*\n)+)", readme)
+        parts = map(re.escape, textwrap.dedent(shown).split("...\n"))
+        self.assertRegex(self.run_tool(0, "find", name), "(?s)" + ".*".join(parts))
 
     def test_find_replaces_no_file(self) -> None:
         (self.root / "ack_before_sync.scenario").write_text("mine")

@@ -8,6 +8,7 @@ Each indented block of the page must be one of these:
   keys. Other lines are the expected output, in which "..." matches anything.
 - Code from a file in examples/, in which a line "..." marks an omission.
 - The commands that build and test the project, which cannot run inside a test.
+- The search for a planted bug, whose output //tools/mutants:commands_test checks.
 
 The commands run as written, with two exceptions: /tmp is a temporary directory, and
 ./bazelw is a script that installs the programs that Bazel has already built.
@@ -27,11 +28,11 @@ import skip
 from terminal import PROMPT, Terminal
 
 KEYS = {"^C": "\x03", "^D": "\x04"}
-BUILD_AND_TEST = [
+BUILD_AND_TEST = {
     "./bazelw run //:demo",
     "./bazelw test //sim/...",
     "./bazelw test //...",
-]
+}
 # What differs from run to run. Both the page and the real output are rewritten.
 VARYING = [
     (r"(?<![\d.])\d+:\d+\b", "PROCESS"),
@@ -153,12 +154,14 @@ class PageTest(unittest.TestCase):
     def test_every_block(self):
         sources = examples("*.cc") + examples("*.proto")
         for lines in blocks(PAGE.read_text()):
+            if lines[0].startswith("$ ./bazelw run //tools/mutants:find "):
+                continue
             if lines[0].startswith("# Terminal"):
                 numbers = re.findall(r"\d", lines.pop(0))
             elif lines[0].startswith("$ "):
                 numbers = ["1"]
             else:
-                if [line.split("#")[0].strip() for line in lines] != BUILD_AND_TEST:
+                if {line.split("#")[0].strip() for line in lines} - BUILD_AND_TEST:
                     found = any(is_excerpt(lines, source) for source in sources)
                     self.assertTrue(found, f"this code is not in examples/: {lines}")
                 continue
