@@ -16,6 +16,8 @@
 // directory is refused, 4 the disk failed, 5 the state is another one than a
 // majority's, 128 + N signal N stopped a command other than serving before it
 // wrote.
+#include <grp.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -153,6 +155,20 @@ int RunFormat(const CommandLine& line) {
 // ---------------------------------------------------------- save_recording
 
 // The next start does the same; this is for a node that shall not start.
+// Each user has separate recorder memory. If root has none for this directory,
+// the process continues as the directory's owner, who usually ran the node.
+absl::StatusOr<net::SharedMemory> OpenRecorderMemory(
+    const std::string& data_dir) {
+  auto own = net::SharedMemory::Open(data_dir, /*create=*/false);
+  if (!absl::IsNotFound(own.status()) || geteuid() != 0) return own;
+  struct stat directory = {};
+  if (stat(data_dir.c_str(), &directory) != 0 || setgroups(0, nullptr) != 0 ||
+      setgid(directory.st_gid) != 0 || setuid(directory.st_uid) != 0) {
+    return own;
+  }
+  return net::SharedMemory::Open(data_dir, /*create=*/false);
+}
+
 int RunSaveRecording(const net::RegistrydConfig& config) {
   if (config.data_dir.empty())
     return Fail(kWrongUsage,
@@ -160,7 +176,7 @@ int RunSaveRecording(const net::RegistrydConfig& config) {
   // A node that started meanwhile would delete the unfinished file.
   const auto lock = net::PosixVfs::Locked(config.data_dir);
   const absl::StatusOr<net::SharedMemory> left =
-      net::SharedMemory::Open(config.data_dir, /*create=*/false);
+      OpenRecorderMemory(config.data_dir);
   if (absl::IsAlreadyExists(left.status()) ||
       absl::IsFailedPrecondition(lock.status())) {
     return Fail(kCannotStart,
