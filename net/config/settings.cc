@@ -297,8 +297,8 @@ Group SecuritySettings() {
        Reloadable(
            Text("peer_tls_name", &Config::peer_tls_name, "NAME",
                 "name that every node's certificate must contain, such as "
-                "spiffe://example.org/raregistry (default: the host of the "
-                "node's peer address)")),
+                "spiffe://example.org/raregistry (default: none, which makes "
+                "the checks weaker)")),
        Reloadable(
            Choice("client_certificates", &Config::client_certificates,
                   {"asked", "required"},

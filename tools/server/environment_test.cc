@@ -120,6 +120,18 @@ TEST_F(ProcessEnvironmentTest, ADevelopmentClusterEndsWithItsTerminal) {
   EXPECT_THAT(ReadFile(log), HasSubstr("stopping on SIGHUP"));
 }
 
+TEST_F(ProcessEnvironmentTest, ASecondDevelopmentClusterWarnsAboutItsPort) {
+  const DefaultPortsTurn turn;
+  setenv("XDG_DATA_HOME", (folder_.path() + "/first").c_str(), 1);
+  const auto first = Start({kRegistryd}, folder_.path() + "/first.log");
+  setenv("XDG_DATA_HOME", (folder_.path() + "/second").c_str(), 1);
+  const std::string log = folder_.path() + "/second.log";
+  const auto second = Start({kRegistryd}, log);
+  second->Signal(SIGTERM);
+  EXPECT_EQ(second->Wait(), 0);
+  EXPECT_THAT(ReadFile(log), HasSubstr("port 7200 is in use"));
+}
+
 // ----------------------------------------------------------------- its log
 
 TEST_F(ProcessEnvironmentTest, TheReaderOfItsLogMayStop) {

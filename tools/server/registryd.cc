@@ -154,7 +154,6 @@ int RunFormat(const CommandLine& line) {
 
 // ---------------------------------------------------------- save_recording
 
-// The next start does the same; this is for a node that shall not start.
 // Each user has separate recorder memory. If root has none for this directory,
 // the process continues as the directory's owner, who usually ran the node.
 absl::StatusOr<net::SharedMemory> OpenRecorderMemory(
@@ -169,6 +168,7 @@ absl::StatusOr<net::SharedMemory> OpenRecorderMemory(
   return net::SharedMemory::Open(data_dir, /*create=*/false);
 }
 
+// The next start does the same; this is for a node that shall not start.
 int RunSaveRecording(const net::RegistrydConfig& config) {
   if (config.data_dir.empty())
     return Fail(kWrongUsage,
@@ -365,6 +365,12 @@ absl::StatusOr<std::unique_ptr<net::Server>> StartServer(
   if (development && absl::IsAlreadyExists(server.status())) {
     options.replica.members[0].client_address = "127.0.0.1:0";
     server = net::Server::Start(options);
+    if (server.ok()) {
+      spdlog::warn(
+          "port 7200 is in use, perhaps by another node; clients of this node "
+          "need RAREGISTRY_ENDPOINTS={}",
+          (*server)->client_address());
+    }
   }
   return server;
 }

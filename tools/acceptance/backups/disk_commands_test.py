@@ -228,6 +228,15 @@ class UsersTest(DiskCase):
             self.assertTrue(list(data.glob("traces/*-killed.trace")))
         self.assert_the_service_can_use(data)
 
+    def test_root_saves_the_recording_of_the_killed_service(self):
+        data = self.mount("killed")
+        with self.serving(data, "--format=if_empty", **AS_SERVICE) as node:
+            self.assertTrue(any("this node leads" in line for line in node.stderr))
+            node.kill()
+        output = self.expect(0, self.registryd(data, "save_recording"))
+        self.assertIn("-killed.trace", output)
+        self.assert_the_service_can_use(data)
+
     def test_each_command_as_root_and_as_the_service(self):
         self.assertEqual(self.backup.stat().st_mode & 0o777, 0o600)
 

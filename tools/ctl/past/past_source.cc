@@ -321,7 +321,7 @@ std::pair<std::string, std::string> PastSource::Limit() {
     return {"recording", "a recording begins at a snapshot of its node"};
   }
   if (reader().ranges().front().first == Revision(0)) {
-    return {"none", "the history reaches back to the cluster's creation"};
+    return {"none", "the oldest range begins at the cluster's creation"};
   }
   switch (raft::storage::ReadCoverageLimit(&vfs_, from_)) {
     case CoverageLimit::kAge:
