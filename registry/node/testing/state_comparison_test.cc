@@ -20,7 +20,7 @@ std::vector<NodeId> Voters(uint8_t count) {
   return voters;
 }
 StateMark Mark(uint64_t number, uint64_t digest) {
-  return {Index(number * kStateMarkEvery), digest, ~digest};
+  return {Index(number * kStateMarkEvery), {digest, ~digest}};
 }
 
 class StateComparisonTest : public testing::Test {
@@ -63,10 +63,10 @@ TEST_F(StateComparisonTest, HalfIsNoMajority) {
 }
 
 TEST_F(StateComparisonTest, EitherHalfOfTheDigestCounts) {
-  states.OnApplied({Index(kStateMarkEvery), 1, 2});
-  states.OnMarks(N(2), {{Index(kStateMarkEvery), 1, 3}});
+  states.OnApplied({Index(kStateMarkEvery), {1, 2}});
+  states.OnMarks(N(2), {{Index(kStateMarkEvery), {1, 3}}});
   EXPECT_EQ(Of(2), Verdict::kDisputed);
-  states.OnMarks(N(2), {{Index(kStateMarkEvery), 3, 2}});
+  states.OnMarks(N(2), {{Index(kStateMarkEvery), {3, 2}}});
   EXPECT_EQ(Of(2), Verdict::kDisputed);
 }
 
