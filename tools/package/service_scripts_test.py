@@ -74,10 +74,10 @@ class ServiceScriptsTest(unittest.TestCase):
         self.assertNotRegex(unit, "(?m)^(RemoveIPC|DynamicUser)=")
 
     def test_a_node_whose_address_arrives_late_is_started_again(self):
-        # Until then, the node exits with code 1, or with code 2 under `node = auto`.
+        # Until then, the node exits with code 1.
         unit = (DEBIAN / "raregistry.service").read_text().splitlines()
         self.assertIn("Restart=on-failure", unit)
-        self.assertIn("RestartPreventExitStatus=3 5", unit)
+        self.assertIn("RestartPreventExitStatus=2 3 5", unit)
         self.assertIn("StartLimitIntervalSec=0", unit)
 
 

@@ -202,10 +202,14 @@ absl::StatusOr<CommandLine> ParseCommandLine(
   if (!usage.ok()) return usage;
   net::RegistrydConfig& config = line.config;
   if (config.finds_node && !line.help) {
-    const absl::StatusOr<raft::NodeId> own =
-        net::FindOwnNode(config.cluster, net::OwnHostsIn(config.cluster));
+    const std::vector<std::string> hosts = net::OwnHostsIn(config.cluster);
+    const auto own = net::FindOwnNode(config.cluster, hosts);
     if (!own.ok()) {
-      return net::WrongConfig(config, std::string{own.status().message()});
+      const absl::Status wrong =
+          net::WrongConfig(config, std::string{own.status().message()});
+      const bool may_arrive = !config.cluster.empty() &&
+                              net::OwnNodes(config.cluster, hosts).empty();
+      return may_arrive ? absl::UnavailableError(wrong.message()) : wrong;
     }
     config.node = *own;
   }

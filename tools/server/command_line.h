@@ -34,6 +34,7 @@ struct CommandLine {
 // Reads the environment, the configuration file and the flags. Every command
 // accepts every configuration key. An action flag that the command does not
 // obey is an error.
+// Returns Unavailable if `node = auto` finds no node on this machine.
 absl::StatusOr<CommandLine> ParseCommandLine(
     const std::vector<std::string>& args);
 

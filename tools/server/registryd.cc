@@ -326,7 +326,7 @@ void Reload(const std::vector<std::string>& args,
     spdlog::warn(
         "SIGHUP: reload failed; keeping the previous configuration: {}",
         std::string(valid.message()));
-    return;
+    return TellServiceManager("STATUS=running; the last reload failed");
   }
   const net::RegistrydConfig& now = line->config;
   const std::vector<std::string> all = net::ChangedKeys(*before, now);
@@ -337,12 +337,13 @@ void Reload(const std::vector<std::string>& args,
   // Whoever sent the signal wants to see that it was heard.
   SetLogLevel("info");
   const std::vector<std::string> rest = net::ChangedKeys(*before, now);
+  const std::string pending = rest.empty() ? ""
+                                           : "; restart required to apply: " +
+                                                 absl::StrJoin(rest, ", ");
+  TellServiceManager("STATUS=running" + pending);
   spdlog::info(
       "SIGHUP: configuration reloaded; log_level = {}{}{}", now.log_level,
-      all.empty() ? "" : "; changed: " + absl::StrJoin(all, ", "),
-      rest.empty()
-          ? ""
-          : "; restart required to apply: " + absl::StrJoin(rest, ", "));
+      all.empty() ? "" : "; changed: " + absl::StrJoin(all, ", "), pending);
   SetLogLevel(now.log_level);
   net::WarnOfSettings(now, NodeLog());
 }
@@ -534,7 +535,11 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
 int Main(const std::vector<std::string>& args) {
   absl::StatusOr<CommandLine> line = ParseCommandLine(args);
   if (!line.ok()) {
-    return Fail(kWrongUsage, std::string(line.status().message()));
+    // systemd must retry until the machine has its address and DNS.
+    const bool retry = absl::IsUnavailable(line.status()) &&
+                       HasServiceManager() && AsksToServe(args);
+    return Fail(retry ? kCannotStart : kWrongUsage,
+                std::string(line.status().message()));
   }
   if (line->version) {
     PrintVersion();

@@ -47,8 +47,7 @@ class ServiceTest(unittest.TestCase):
         return node
 
     def await_notification(self, state):
-        while state not in self.manager.recv(1000).decode():
-            pass
+        until(lambda: state in self.manager.recv(1000).decode())
 
     def test_life(self):
         node = self.start(
@@ -63,8 +62,10 @@ class ServiceTest(unittest.TestCase):
         self.assertEqual((record["level"], record["node"]), ("info", "n1"))
         self.assertRegex(record["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
         self.assertIn("restart required to apply: election_ms", record["message"])
+        self.await_notification("restart required to apply: election_ms")
         self.write(election_ms="1")
         self.assertIn("reload failed", node.reload())
+        self.await_notification("STATUS=running; the last reload failed")
         node.process.terminate()
         self.await_notification("STOPPING=1")
         self.assertEqual(node.process.wait(), 0)
@@ -93,6 +94,21 @@ class ServiceTest(unittest.TestCase):
         self.assertIn("no node in the `cluster` setting matches this machine", text)
         self.write(cluster="1=127.0.0.1:1/127.0.0.1:2,2=127.0.0.1:3/127.0.0.1:4")
         self.assertIn("more than one node", check()[1])
+
+    def test_the_manager_retries_only_a_missing_address(self):
+        def exit_code(*flags, **env):
+            words = [REGISTRYD, f"--config={self.config}", *flags]
+            return subprocess.call(words, env=env, timeout=TIMEOUT)
+
+        managed = {"NOTIFY_SOCKET": str(self.directory / "notify")}
+        self.write(cluster="1=192.0.2.1:1/192.0.2.1:2")
+        self.assertEqual(exit_code(**managed), 1)
+        self.assertEqual(exit_code(), 2)
+        self.assertEqual(exit_code("--check", **managed), 2)
+        self.write(cluster="1=127.0.0.1:1/127.0.0.1:2,2=127.0.0.1:3/127.0.0.1:4")
+        self.assertEqual(exit_code(**managed), 2)
+        self.write(nonsense="1")
+        self.assertEqual(exit_code(**managed), 2)
 
     def test_alerts_name_what_there_is(self):
         subprocess.run([MAKE_CERTIFICATES, self.directory], check=True)

@@ -20,6 +20,8 @@ constexpr std::chrono::seconds kAnotherLook(5);
 
 }  // namespace
 
+bool HasServiceManager() { return std::getenv("NOTIFY_SOCKET") != nullptr; }
+
 void TellServiceManager(std::string_view state) {
   const char* path = std::getenv("NOTIFY_SOCKET");
   sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = {}};
@@ -45,7 +47,7 @@ std::function<void()> WatchdogSign() {
 }
 
 StartupTimeoutExtender::StartupTimeoutExtender() {
-  if (std::getenv("NOTIFY_SOCKET") == nullptr) return;
+  if (!HasServiceManager()) return;
   thread_ = std::jthread([](const std::stop_token& ready) {
     std::mutex mutex;
     std::condition_variable_any changed;

@@ -10,6 +10,8 @@
 
 namespace raregistry::tools {
 
+bool HasServiceManager();
+
 // "READY=1", "STATUS=...", one a line.
 void TellServiceManager(std::string_view state);
 
