@@ -154,7 +154,9 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 4Gi}
+          # Enough for the largest state that fits the memory limit. Kubernetes refuses to change
+          # this field of an existing StatefulSet, so keep your size when you update one.
+          requests: {storage: 8Gi}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
