@@ -297,8 +297,9 @@ Group SecuritySettings() {
        Reloadable(
            Text("peer_tls_name", &Config::peer_tls_name, "NAME",
                 "name that every node's certificate must contain, such as "
-                "spiffe://example.org/raregistry (default: none, which makes "
-                "the checks weaker)")),
+                "spiffe://example.org/raregistry (default: none; only host "
+                "names are then checked, so a client's certificate from the "
+                "same CA may pass as a node's)")),
        Reloadable(
            Choice("client_certificates", &Config::client_certificates,
                   {"asked", "required"},
@@ -315,9 +316,9 @@ Group SecuritySettings() {
                   "LISTENER,...",
                   "listeners (peers, clients, http) that accept unencrypted "
                   "connections from other machines even if TLS is configured; "
-                  "`none` refuses them even from this machine; without TLS, "
-                  "the peer and client listeners always accept them, and only "
-                  "`http` must be listed"))}};
+                  "with TLS, `none` refuses them even from this machine; "
+                  "without TLS, the peer and client listeners ignore this "
+                  "setting, and only `http` must be listed"))}};
 }
 
 Group TimingSettings() {

@@ -73,7 +73,7 @@ def _path(text: str) -> pathlib.Path:
 
 def _parser() -> argparse.ArgumentParser:
     sections = "".join(
-        f"  {name:13}{section.title}{'' if section.default else ' (with --only)'}\n"
+        f"  {name:13}{section.title}{'' if section.default else ' (optional)'}\n"
         for name, section in SECTIONS.items()
     )
     for name, members in GROUPS.items():

@@ -89,9 +89,9 @@ When the name has a holder, the command prints the same output as `registryctl l
                 "'daemon off;'",
      .notes = R"(
 If the registry is missing, registryctl creates it as a unique registry. If the name is taken,
-registryctl waits for it until --timeout, which does not limit how long COMMAND runs. If an
-operator releases the name, COMMAND keeps running. If another program then registers the name,
-registryctl stops COMMAND.
+registryctl waits for it until --timeout, which does not limit how long COMMAND runs. If the lease
+expires or an operator releases the name, COMMAND keeps running until registryctl learns that
+another program holds the name. Use `lock` if two commands must never run at the same time.
 
 Exit codes:
   123    another program took the name, so COMMAND was stopped
@@ -112,8 +112,8 @@ Without --timeout, registryctl waits indefinitely for the lock. The timeout does
 long COMMAND runs. registryctl holds the lock until COMMAND and all of its child processes have
 exited. To see the current holders, run `registryctl list locks`.
 
-If the lock is lost, registryctl stops COMMAND. It cannot stop another user's processes, so
-write `sudo registryctl lock job -- work` instead of `registryctl lock job -- sudo work`.
+COMMAND is stopped if the lock is lost or registryctl is killed. Another user's processes cannot
+be stopped, so write `sudo registryctl lock job -- work`, not `registryctl lock job -- sudo work`.
 
 Exit codes:
   123    the lock was lost while COMMAND was running
@@ -206,15 +206,15 @@ Subcommands:
   messages list TYPE      show each message's state, due time and last error
   messages retry TYPE     run the failing and parked messages now; with --id,
                           run that message now, even if it is a timer
-  messages discard TYPE   delete all messages and timers, or those that KEY,
-                          --id, --method, --timer and --failing select
+  messages discard TYPE   delete all messages and timers, or those that match every
+                          given filter (KEY, --id, --method, --timer and --failing)
   messages reschedule TYPE
                           after you have corrected node clocks that were set to a future time,
                           restart the delays of the timers and messages that were sent meanwhile
 
-A timer for a fixed date fires early after `reschedule`, so select the other timers with
---timer. A message is parked if its host repeatedly crashed or lost the actor while handling it.
-A parked message does not run again until you retry it.
+If a timer for a fixed date was set while the clocks were wrong, `reschedule` makes it fire early,
+so select the other timers with --timer. A message is parked if its host repeatedly crashed or
+lost the actor while handling it. A parked message does not run again until you retry it.
 
 `discard` also stops periodic timers. If handlers send messages faster than it can discard them,
 it says how many remain, and exits with 1.
@@ -268,13 +268,13 @@ FILE is a path, or - for standard input. These formats are accepted:
 A JSON object with the field "record" instead of "value" is a record.
 
 The file can contain the messages and timers from `export --messages`. Their actor types must
-have no hosts. The messages get new IDs, and repeating the import does not store them again,
-unless you pass --force after all of them have run or been discarded.
+have no hosts. The messages get new IDs, and repeating the import does not store them again.
+Only once all of them have run or been discarded does --force store them a second time.
 
-The names belong to a new permanent session. To remove them, pass that session's number to
-`registryctl end-session`. You can safely repeat an interrupted import, because names that
-already exist are left unchanged. --timeout limits how long the import may stall, not how long
-it may take in total.)",
+Each run registers its names in a new permanent session. To remove them, pass that session's
+number to `registryctl end-session`. You can safely repeat an interrupted import, because names
+that already exist stay unchanged in their session. --timeout limits how long the import may
+stall, not how long it may take in total.)",
      .run = RunImport,
      .patience = "30s"},
     {.name = "export",
@@ -385,7 +385,7 @@ everything. Clients that do not authenticate use the account `anonymous`.)",
      .summary = "show the role and state of each node in --endpoints",
      .example = "registryctl --endpoints=10.0.0.1:7201,10.0.0.2:7201 status",
      .notes = R"(
-The exit code is 1 if the nodes disagree about the state or belong to different clusters.
+The exit code is 1 if nodes have different data at the same revision or are in different clusters.
 Otherwise it is 3 if a node does not respond. If all nodes respond, it is 1 if a voter has had
 no contact with a leader for 5 s or has stalled, and 0 if not. A voter has stalled if its disk
 is full or hangs, or if it lags far behind the leader.)",

@@ -34,6 +34,11 @@
 namespace raregistry::tools {
 namespace {
 
+constexpr char kPurpose[] = R"(
+call_cost starts a cluster and a named server on this machine. It compares calls
+to that server with a plain TCP echo.
+)";
+
 using Clock = std::chrono::steady_clock;
 
 constexpr int kRounds = 5;
@@ -223,7 +228,7 @@ int Main(const char* program, const std::vector<std::string>& args) {
   flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse(args);
   if (help) {
-    std::fputs(flags.Help().c_str(), stdout);
+    std::printf("%s%s", flags.Help().c_str(), kPurpose);
     return 0;
   }
   if (!words.ok() || !words->empty()) {

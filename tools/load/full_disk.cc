@@ -37,6 +37,12 @@
 namespace raregistry::tools {
 namespace {
 
+constexpr char kPurpose[] = R"(
+full_disk starts three nodes under load, and fills and frees the disk of one. It
+checks that the node recovers and that the clients' results are consistent. It
+needs root. It exits with 1 if a check fails, and with 77 if it cannot run here.
+)";
+
 using raft::Millis;
 using registry::CallResult;
 using registry::Error;
@@ -317,7 +323,7 @@ int main(int argc, char** argv) {
   flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (help) {
-    std::fputs(flags.Help().c_str(), stdout);
+    std::printf("%s%s", flags.Help().c_str(), raregistry::tools::kPurpose);
     return 0;
   }
   if (!words.ok() || !words->empty()) {

@@ -23,6 +23,12 @@
 namespace raregistry::tools {
 namespace {
 
+constexpr char kPurpose[] = R"(
+kill_cycles starts three nodes under load, and repeatedly kills and restarts one.
+It exits with 1 if an acknowledged write is lost or applied twice, or if the
+clients' results are not linearizable.
+)";
+
 // The smallest that a share of `percent` does not exceed.
 double Percentile(std::vector<double> values, size_t percent) {
   std::ranges::sort(values);
@@ -90,7 +96,7 @@ int main(int argc, char** argv) {
   flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (help) {
-    std::fputs(flags.Help().c_str(), stdout);
+    std::printf("%s%s", flags.Help().c_str(), raregistry::tools::kPurpose);
     return 0;
   }
   if (!words.ok() || !words->empty()) {

@@ -12,6 +12,12 @@
 #include "tools/common/child_process.h"
 #include "tools/load/rolling_upgrade.h"
 
+constexpr char kPurpose[] = R"(
+rolling_upgrade starts three nodes of an older release under load, and replaces
+them one at a time with this build. It checks the clients' results, and exits
+with 1 if they are wrong or the upgrade fails.
+)";
+
 int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   raregistry::tools::RollingUpgradeOptions options;
@@ -35,7 +41,7 @@ int main(int argc, char** argv) {
   flags.Switch("help", &help, "print this help and exit");
   const auto words = flags.Parse({argv + 1, argv + argc});
   if (help) {
-    std::fputs(flags.Help().c_str(), stdout);
+    std::printf("%s%s", flags.Help().c_str(), kPurpose);
     return 0;
   }
   if (!words.ok() || !words->empty() || options.old_registryd.empty()) {

@@ -111,10 +111,10 @@ absl::Status ReadBounds(std::string_view text, ModelBounds* bounds) {
   return absl::OkStatus();
 }
 
-std::string BoundsText(ModelBounds bounds) {
+std::string BoundsText(ModelBounds bounds, const char* separator = ",") {
   std::string text;
   for (const auto& [name, value] : FieldsOf(&bounds)) {
-    if (!text.empty()) text += ',';
+    if (!text.empty()) text += separator;
     text += name + "=" + std::to_string(*value);
   }
   return text;
@@ -153,7 +153,7 @@ int Main(const std::vector<std::string>& args) {
       [&](std::string_view text) { return ReadBounds(text, &options.bounds); },
       "NAME=N,...",
       "change the bounds of the search; the defaults are " +
-          BoundsText(options.bounds));
+          BoundsText(options.bounds, ", "));
   flags.Switch(
       "elected", &options.bounds.elected,
       "start with a leader whose first entry is committed (default: true)");

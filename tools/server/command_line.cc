@@ -58,7 +58,8 @@ std::vector<ActionFlag> ActionFlags(CommandLine* line) {
        kRefused, kRefused, kObeyed, kRefused, kRefused},
       {"now", &line->begin.now,
        "with recover and restore: do not wait for leases to expire; safe only "
-       "if all members have been down for longer than the longest lease",  //
+       "if all members have been down for 1.125 times the longest lease that "
+       "any client held",  //
        kRefused, kRefused, kObeyed, kObeyed, kRefused},
       {"empty", &line->begin.empty,
        "with restore, instead of a backup: create an empty cluster whose "

@@ -152,9 +152,9 @@ void DeclareChecks(Flags* flags, SimulateOptions* options) {
                 "fail if some kind of fault had no effect in any run");
   flags->Switch("check_determinism", &options->sweep.check_determinism,
                 "run each seed twice, and compare the runs");
-  flags->Switch("sealed", &options->sweep.sealed,
-                "fail a run that uses a real clock, file or thread; "
-                "--sealed=false turns this check off");
+  flags->Switch(
+      "sealed", &options->sweep.sealed,
+      "fail a run that uses a real clock, file or thread (default: true)");
   flags->Repeated("disable_rule", &options->sweep.disabled_rules, "NAME,...",
                   "do not check these rules, for an experiment");
 }

@@ -255,9 +255,9 @@ int RunPastApply(Invocation* ctl) {
   ctl->flags().Switch("overwrite", &options.overwrite,
                       "also replace records that were written since the plan");
   bool incomplete = false;
-  ctl->flags().Switch(
-      "incomplete", &incomplete,
-      "accept the undo file of a killed run, which lacks its end");
+  ctl->flags().Switch("incomplete", &incomplete,
+                      "needed to revert a killed run: accept an undo file that "
+                      "has no end marker");
   if (auto code = ctl->Parse(1, 1)) return *code;
   const std::string name = Shown(ctl->word(0));
   const auto refuse = [&](const char* suffix, const absl::Status& status,
@@ -316,8 +316,9 @@ Every replaced value is first saved in PLAN.undo; apply that file to revert the 
 changes atomically, but the plan as a whole does not. After an interruption, run the same command
 again. The exit code is 1 if a record was skipped. The command needs the `admin` permission.
 
-After a kill, up to 256 records can be skipped as doubtful, and deleted ones are then still absent.
-List them in a file (--output=json names all), repeat `past plan` with --keys=FILE, the same
+After a kill, the next run cannot always tell whether a record was already restored and then changed
+again. It skips up to 256 such records as `doubtful`, so they may still be wrong or missing. To fix
+them, list them in a file (--output=json names all), repeat `past plan` with --keys=FILE, the same
 revision and a new PLAN, and apply that. Reverting then needs both undo files, the newer first.)",
     .run = RunPastApply};
 

@@ -362,7 +362,8 @@ int RunPastPlan(Invocation* ctl) {
       "select the keys in FILE, one on each line; - is standard input");
   ctl->flags().Switch("all", &all, "select every key");
   ctl->flags().Switch("keep-new", &scope.keep_new,
-                      "do not delete records that were created since");
+                      "do not delete records that were created after the "
+                      "chosen time or revision");
   if (auto code = ctl->Parse(1, 3)) return *code;
   const std::string& path = ctl->word(ctl->words() - 1);
   if (ctl->words() == 1 || path.empty() || path == "-") {

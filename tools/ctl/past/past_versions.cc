@@ -262,7 +262,8 @@ int RunPastKeys(Invocation* ctl) {
   Flags& flags = ctl->flags();
   flags.Text("prefix", &prefix, "PREFIX", "only keys that start with PREFIX");
   flags.Text("program", &program, "NAME",
-             "only changes by this program; `app` also matches `app[1234]`");
+             "only changes written by this program (an actor's host, not its "
+             "caller); `app` also matches `app[1234]`");
   flags.Text("machine", &machine, "NAME", "only changes from this machine");
   flags.Text("account", &account, "NAME", "only changes by this account");
   flags.Switch("deleted", &deleted, "only deletions");
@@ -305,8 +306,8 @@ const Command kPastVersions = {
         "--from=/var/lib/raregistry",
     .notes = R"(
 Each line has the revision, the time, the change, the value, the writer and the
-actor's callers. The list starts at the point that --at, --ago or --revision
-gives, or else as early as possible. A time can be a second late.)",
+programs whose calls caused that write. The list starts at the point that --at,
+--ago or --revision gives, or else as early as possible. A time can be a second late.)",
     .run = RunPastVersions};
 
 const Command kPastKeys = {
