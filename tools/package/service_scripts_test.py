@@ -28,11 +28,11 @@ def upgrade(old):
 
 
 class ServiceScriptsTest(unittest.TestCase):
-    def actions(self, calls, systemd=True):
+    def actions(self, calls, systemd=True, **mocks):
         """Returns what the scripts ask systemd to do with the unit."""
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (root / ("run/systemd/system" if systemd else "run")).mkdir(parents=True)
-        for name, body in MOCKS.items():
+        for name, body in (MOCKS | mocks).items():
             (root / name).write_text(f"#!/bin/sh\n{body}\n")
             (root / name).chmod(0o755)
         actions = []
@@ -50,6 +50,13 @@ class ServiceScriptsTest(unittest.TestCase):
 
     def test_the_first_installation_enables_and_starts(self):
         self.assertEqual(self.actions(INSTALL), ["enable", "start"])
+
+    def test_a_missing_user_or_group_is_created_alone(self):
+        mocks = {"useradd": 'echo useradd "$@"', "groupadd": "echo groupadd"}
+        actions = self.actions(INSTALL, getent='[ "$1" = group ]', **mocks)
+        self.assertEqual(actions[:4], ["useradd", "--system", "--gid", "raregistry"])
+        actions = self.actions(INSTALL, getent='[ "$1" = passwd ]', **mocks)
+        self.assertEqual(actions, ["groupadd", "enable", "start"])
 
     def test_an_upgrade_restarts_only_a_running_node(self):
         actions = self.actions(INSTALL + upgrade("1.2.0"))

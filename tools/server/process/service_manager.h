@@ -22,6 +22,7 @@ std::function<void()> WatchdogSign();
 
 // Extends the service manager's startup timeout for as long as this object
 // exists, because reading a large log can take longer than any fixed timeout.
+// Like the watchdog, it tolerates a hung disk, which no restart would repair.
 class StartupTimeoutExtender {
  public:
   StartupTimeoutExtender();
