@@ -268,7 +268,7 @@ FILE is a path, or - for standard input. These formats are accepted:
 A JSON object with the field "record" instead of "value" is a record.
 
 The file can contain the messages and timers from `export --messages`. Their actor types must
-have no hosts. The messages get new IDs, and repeating the import does not store them again.
+have no hosts. The messages get new IDs, and importing the same file again stores none twice.
 Only once all of them have run or been discarded does --force store them a second time.
 
 Each run registers its names in a new permanent session. To remove them, pass that session's
