@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -82,7 +83,10 @@ struct EventLoop::Impl {
     const std::lock_guard<std::mutex> lock(mutex);
     posted.swap(posted_in_turn);
     if (!signals.has_value()) return;
+    bool hangup = false;
     while (const std::optional<int> number = signals->Take()) {
+      // One reload covers them all, and many in a turn would stall the node.
+      if (*number == SIGHUP && std::exchange(hangup, true)) continue;
       posted_in_turn.emplace_back([this, one = *number] { on_signal(one); });
     }
   }

@@ -180,6 +180,16 @@ TEST_F(EventLoopTest, EveryLoopReceivesASignalUntilItEnds) {
   EXPECT_EQ(second, std::vector(3, SIGUSR1));
 }
 
+TEST_F(EventLoopTest, PendingHangupsAreMerged) {
+  std::vector<int> seen;
+  loop_.OnSignals({SIGHUP}, [&](int one) { seen.push_back(one); });
+  for (size_t turn = 1; turn <= 2; ++turn) {
+    for (int i = 0; i < 5; ++i) std::raise(SIGHUP);
+    Turn();
+    EXPECT_EQ(seen, std::vector(turn, SIGHUP));
+  }
+}
+
 TEST_F(EventLoopTest, BothEndsOfAConnectionAreRegisteredOnceAndTuned) {
   transport_.Connect(address_);
   const int dialed = spy.last_descriptor;
