@@ -65,22 +65,23 @@ class MemberDownloader {
     std::optional<registry::CallResult> result;
     client_.Start(
         request, [&result](const registry::CallResult& got) { result = got; },
-        options_.response_timeout);
+        options_.timeout);
     loop_.RunUntil([&result] { return result.has_value(); });
     if (auto* status = std::get_if<registry::StatusReply>(&*result)) {
       return std::move(*status);
     }
     const auto* failure = std::get_if<registry::Failure>(&*result);
-    error_ = failure != nullptr &&
-                     failure->error == registry::Error::kPermissionDenied
-                 ? "permission_denied: " + failure->detail
-                 : NoResponseFrom(endpoint_);
+    error_ =
+        failure != nullptr &&
+                failure->error == registry::Error::kPermissionDenied
+            ? "permission_denied: " + failure->detail
+            : NoResponseFrom(endpoint_) + "; on a slow link, raise --timeout";
     unresponsive_ = true;
     return std::nullopt;
   }
 
   registry::FetchReply Fetch(registry::FetchRequest request) {
-    const raft::Time until = net::Now() + options_.disk_timeout;
+    const raft::Time until = net::Now() + options_.timeout;
     while (auto status = Call({.fetch = request})) {
       if (!status->fetched.has_value()) {
         error_ =
@@ -107,7 +108,7 @@ class MemberDownloader {
 
   // Returns the recorder's status once it is not saving.
   registry::RecorderStatus AwaitRecorder(bool save) {
-    const raft::Time until = net::Now() + options_.disk_timeout;
+    const raft::Time until = net::Now() + options_.timeout;
     while (const auto status =
                Call({.save_recording = std::exchange(save, false)})) {
       if (!status->recorder.has_value()) {
@@ -128,10 +129,10 @@ class MemberDownloader {
 
   // Returns the ID of a recording that did not exist before this call.
   std::vector<std::string> CaptureAndSave(std::mutex* saving) {
-    const raft::Time until =
-        net::Now() + kSaveIgnoredFor + options_.disk_timeout;
+    const raft::Time until = net::Now() + kSaveIgnoredFor + options_.timeout;
     const registry::FetchRequest live{.open = true,
                                       .id = registry::kLiveRecording};
+    bool explained = false;
     while (const auto status = Call({.fetch = live})) {
       if (!status->fetched.has_value() || status->fetched->pending) {
         return SaveWithoutCapture();
@@ -149,6 +150,12 @@ class MemberDownloader {
         error_ = "the node is still saving another recording; try again later";
       }
       if (!error_.empty()) break;
+      if (!std::exchange(explained, true)) {
+        std::fprintf(stderr,
+                     "waiting for %s, which saves one recording at a time, and "
+                     "at most one every 10 s\n",
+                     node_.c_str());
+      }
       std::this_thread::sleep_for(kCaptureRetryPause);
     }
     return {};

@@ -14,10 +14,9 @@ namespace raregistry::tools::registryctl {
 
 struct DownloadOptions {
   std::string directory;
-  bool saved = false;  // earlier recordings instead of a new recording
-  std::string match;   // what their IDs must contain
-  raft::Duration response_timeout;
-  raft::Duration disk_timeout;  // for a node to save a file or to read a piece
+  bool saved = false;      // earlier recordings instead of a new recording
+  std::string match;       // what their IDs must contain
+  raft::Duration timeout;  // for a node to save a file or to send a piece
 };
 
 // Either a complete local file or an error.

@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "net/runtime/event_loop.h"
 #include "registry/text/plain_detail.h"
 #include "tools/ctl/ask_members.h"
@@ -128,7 +129,11 @@ std::optional<int> ForEachMember(const Invocation& ctl, const Work& work,
       return ctl.Report(denial->error, denial->detail);
     }
   }
-  return ctl.Report(registry::Error::kUnavailable, "no member answers");
+  // Scripts may compare the JSON field `detail`.
+  return ctl.Report(registry::Error::kUnavailable,
+                    ctl.json() ? "no member answers"
+                               : "no member responded at " +
+                                     absl::StrJoin(ctl.endpoints(), ", "));
 }
 
 void WarnOfEarlyEnd(const std::string& node) {
@@ -281,8 +286,7 @@ int RunDebug(Invocation* ctl) {
   }
   if (!fetch) return DumpAll(ctl);
   options.directory = ctl->word(1);
-  options.response_timeout = ctl->timeout();
-  options.disk_timeout = ctl->timeout(kDumpPatience);
+  options.timeout = ctl->timeout(kDumpPatience);
   return FetchAll(*ctl, options);
 }
 

@@ -41,6 +41,7 @@ class FetchTest(Machines):
         command = self.first_node_ctl(*words)
         run = subprocess.run(command, capture_output=True, text=True, umask=0)
         self.assertEqual(run.returncode, code, run.stdout + run.stderr)
+        self.stderr = run.stderr
         return run.stdout
 
     def fetch(self, *flags, into="out", code=0):
@@ -136,6 +137,13 @@ class FetchTest(Machines):
         self.assertIn(b"after", later.read_bytes())
         self.assertIn(b"before", saved.read_bytes())
         self.assertNotIn(b"after", saved.read_bytes())
+
+    def test_a_wait_and_an_outage_are_explained(self):
+        self.start_alone(b"", recorder_mib=1)
+        until(lambda: self.fetch() and self.stderr.count("waiting for n1") == 1)
+        self.kill("1")
+        self.run_ctl("debug", "dump", code=3)
+        self.assertIn(f"at 127.0.0.1:{self.cluster.clients['1']}", self.stderr)
 
     def test_a_frozen_endpoint_delays_no_other_member(self):
         self.configure(recorder_mib=1)

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from cluster import Cluster
 from proxy import Proxy
 
-BYTES_PER_SECOND = 64_000
 NAMES = 14
 VALUE = "x" * 30_000  # all values together need 6.5 s
 LINES = "".join(
@@ -19,10 +18,12 @@ LINES = "".join(
 
 
 class SlowLink(Proxy):
+    bytes_per_second = 64_000
+
     def chunks(self, source: socket.socket) -> Iterator[bytes]:
         while data := source.recv(4096):
             yield data
-            time.sleep(len(data) / BYTES_PER_SECOND)
+            time.sleep(len(data) / self.bytes_per_second)
 
 
 class SlowLinkTest(unittest.TestCase):
@@ -31,10 +32,19 @@ class SlowLinkTest(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.cluster.ctl("create", "big", "--kind=unique", "--timeout=60s")
 
-    def use_slow_link(self) -> None:
+    def use_slow_link(self) -> SlowLink:
         link = SlowLink(self.cluster.clients["1"])
         self.addCleanup(link.close)
         self.cluster.endpoints = link.endpoint
+        return link
+
+    def test_a_piece_of_a_recording_outlasts_the_timeout_of_a_request(self) -> None:
+        traces, out = (self.cluster.directory / name for name in ("n1/traces", "out"))
+        traces.mkdir(exist_ok=True)
+        (traces / "old.trace").write_bytes(bytes(130_000))
+        self.use_slow_link().bytes_per_second = 20_000
+        self.cluster.ctl("debug", "fetch", str(out), "--saved")
+        self.assertEqual((out / "n1-old.trace").read_bytes(), bytes(130_000))
 
     def test_an_advancing_import_outlasts_its_timeout(self) -> None:
         self.use_slow_link()
