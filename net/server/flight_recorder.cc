@@ -175,8 +175,10 @@ void FlightRecorder::Save(absl::StatusOr<CapturedRecording> captured,
                       file->length.value() / 1'000'000, " s of activity in ",
                       file->path);
   } else {
+    // Keeping a killed process's recording would double the recorder's memory.
     options_.log.Warn("the flight recorder could not save a recording (", id,
-                      "): ", file.status().message());
+                      "): ", file.status().message(),
+                      id.ends_with("killed") ? "; that recording is lost" : "");
   }
   const uint64_t saved = CountRecordings(options_.data_dir);
   lock.lock();

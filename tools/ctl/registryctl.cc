@@ -388,7 +388,7 @@ everything. Clients that do not authenticate use the account `anonymous`.)",
 The exit code is 1 if nodes have different data at the same revision or are in different clusters.
 Otherwise it is 3 if a node does not respond. If all nodes respond, it is 1 if a voter has had
 no contact with a leader for 5 s or has stalled, and 0 if not. A voter has stalled if its disk
-is full or hangs, or if it lags far behind the leader.)",
+hangs or has no room even for the Raft log, or if it lags far behind the leader.)",
      .run = RunStatus},
     {.name = "top",
      .summary = "show who and what is slow; on a terminal, refresh until `q`",

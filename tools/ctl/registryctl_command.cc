@@ -223,6 +223,9 @@ std::string Invocation::WhoAsks(std::string_view detail) {
 std::string Invocation::Explanation(Error error, std::string_view detail,
                                     bool holder) const {
   if (error == Error::kTooLarge) return LimitOf(detail);
+  if (detail.find("could not write a snapshot") != detail.npos) {
+    return "check that the node's disk has room for a snapshot";
+  }
   if (error == Error::kUnavailable) return TlsTrouble();
   if (error == Error::kPermissionDenied) return WhoAsks(detail);
   if (words_.empty()) return "";
