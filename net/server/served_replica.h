@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "net/http/front.h"
 #include "net/runtime/event_loop.h"
@@ -72,6 +73,9 @@ class ServedReplica : public TurnHandler {
   void Hear(const registry::Event& event, const registry::Effects& effects) {
     health_->OnEvent(event, turn_begun_);
     if (front_ != nullptr) meter_.Hear(effects);
+    if (const auto* received = std::get_if<registry::ClientReceived>(&event)) {
+      AllowSlowDownload(*received);
+    }
   }
   void TellThatItStops() {
     stopping_ = true;
@@ -164,6 +168,19 @@ class ServedReplica : public TurnHandler {
   }
 
  private:
+  // A proxy in front of a slow link stops reading for longer than the
+  // transport's usual limit, which would end the download.
+  void AllowSlowDownload(const registry::ClientReceived& received) {
+    constexpr unsigned kDownloadPauseMaxMs = 30'000;
+    const auto* body = &received.request.body;
+    const auto* status = std::get_if<registry::StatusRequest>(body);
+    const auto* read = std::get_if<registry::ReadRequest>(body);
+    if ((status != nullptr && status->fetch.has_value()) ||
+        (read != nullptr &&
+         std::holds_alternative<registry::Backup>(read->operation))) {
+      guarded_->GiveUpAfter(received.connection, kDownloadPauseMaxMs);
+    }
+  }
   void LimitKernelQueues() {
     const auto& outputs = replica_->peer_outputs();
     std::erase_if(kernel_bytes_, [&](const auto& entry) {

@@ -46,6 +46,13 @@ class SlowLinkTest(unittest.TestCase):
         self.cluster.ctl("debug", "fetch", str(out), "--saved")
         self.assertEqual((out / "n1-old.trace").read_bytes(), bytes(130_000))
 
+    def test_a_backup_survives_a_proxy_that_stops_reading(self) -> None:
+        self.cluster.ctl("import", "-", text="\n".join(LINES.splitlines()[:5]))
+        self.use_slow_link().bytes_per_second = 20_000
+        backup = self.cluster.directory / "backup"
+        self.cluster.ctl("backup", str(backup))
+        self.assertGreaterEqual(backup.read_bytes().count(VALUE.encode()), 5)
+
     def test_an_advancing_import_outlasts_its_timeout(self) -> None:
         self.use_slow_link()
         self.cluster.ctl("import", "-", "--timeout=4s", text=LINES)
