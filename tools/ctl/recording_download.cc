@@ -71,11 +71,10 @@ class MemberDownloader {
       return std::move(*status);
     }
     const auto* failure = std::get_if<registry::Failure>(&*result);
-    error_ =
-        failure != nullptr &&
-                failure->error == registry::Error::kPermissionDenied
-            ? "permission_denied: " + failure->detail
-            : NoResponseFrom(endpoint_) + "; on a slow link, raise --timeout";
+    error_ = failure != nullptr &&
+                     failure->error == registry::Error::kPermissionDenied
+                 ? "permission_denied: " + failure->detail
+                 : NoResponseFrom(endpoint_);
     unresponsive_ = true;
     return std::nullopt;
   }
