@@ -8,6 +8,7 @@ import pathlib
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import urllib.request
 from collections.abc import Iterator
@@ -169,8 +170,16 @@ class Etcd:
             "duration": f"{self.settings.seconds:f}s",
         }
         words = (f"--{name}={value}" for name, value in (defaults | flags).items())
-        # Rare garbage collection leaves more of the shared cores to the servers.
-        output, readings = cpu.run(self.pids, self.driver, *words, GOGC="800")
+        try:
+            # Rare garbage collection leaves more of the shared cores to the servers.
+            output, readings = cpu.run(self.pids, self.driver, *words, GOGC="800")
+        except BenchmarkError as error:
+            if "no response" not in str(error) or flags.keys() & {"duration", "signal"}:
+                raise
+            # A rate of 0 has no ratio. Dropping that sample can only favor etcd.
+            print("etcd paused for a whole sample; taking another", file=sys.stderr)
+            longer = f"{6 * self.settings.seconds:f}s"
+            return self.measure(callers, connections, duration=longer, **flags)
         if "signal" in flags:
             for pid in self.pids:
                 os.kill(pid, signal.SIGKILL)
