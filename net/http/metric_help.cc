@@ -33,7 +33,7 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The time from when the leader proposes a batch of writes until a "
      "majority has stored it."},
     {"raregistry_config_current",
-     "0 if the last reload of the configuration failed, otherwise 1."},
+     "Whether the last reload of the configuration, if any, succeeded."},
     {"raregistry_connections", "The number of open connections."},
     {"raregistry_connections_refused_total",
      "The number of connections that the node refused because it had reached "
