@@ -91,7 +91,7 @@ When the name has a holder, the command prints the same output as `registryctl l
 If the registry is missing, registryctl creates it as a unique registry. If the name is taken,
 registryctl waits for it until --timeout, which does not limit how long COMMAND runs. If the lease
 expires or an operator releases the name, COMMAND keeps running until registryctl learns that
-another program holds the name. Use `lock` if two commands must never run at the same time.
+another program holds the name.
 
 Exit codes:
   123    another program took the name, so COMMAND was stopped
