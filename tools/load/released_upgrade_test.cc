@@ -51,5 +51,9 @@ TEST(ReleasedUpgrade, FromB94d789) {
   ExpectUpgrade("b94d789", raft::Version(6));
 }
 
+TEST(ReleasedUpgrade, From67b43a0) {
+  ExpectUpgrade("67b43a0", raft::Version(6));
+}
+
 }  // namespace
 }  // namespace raregistry::tools
