@@ -51,7 +51,14 @@ class SlowLinkTest(unittest.TestCase):
         self.use_slow_link().bytes_per_second = 20_000
         backup = self.cluster.directory / "backup"
         self.cluster.ctl("backup", str(backup))
-        self.assertGreaterEqual(backup.read_bytes().count(VALUE.encode()), 5)
+        restored = Cluster(size=1, start=False)
+        self.addCleanup(restored.close)
+        self.cluster.end_all()
+        restored.configure("1")
+        result = restored.run_registryd("1", "restore", str(backup), "--now")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        restored.start("1")
+        self.assertEqual(restored.ctl("export", "big").count(VALUE), 5)
 
     def test_an_advancing_import_outlasts_its_timeout(self) -> None:
         self.use_slow_link()
