@@ -66,11 +66,6 @@ class DiskThread::Lane {
     changed_.notify_one();
   }
 
-  void SetIdleWork(std::function<bool()> step) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    idle_step_ = std::move(step);
-  }
-
  private:
   void Run() {
     // On Linux a thread's own. Not SCHED_IDLE: one that got no time at all
@@ -85,11 +80,6 @@ class DiskThread::Lane {
         lock.unlock();
         CheckGuard();
         lock.lock();
-        for (auto step = idle_step_; step && guards_ && !has_work();) {
-          lock.unlock();
-          if (!step()) step = nullptr;
-          lock.lock();
-        }
       }
       changed_.wait(lock, has_work);
       if (jobs_.empty()) return;
@@ -135,7 +125,6 @@ class DiskThread::Lane {
   DurationHistogram* const times_;  // null: HTTP is off
   bool guards_ = lane_ == registry::DiskLane::kWal && shared_->guard.check;
   std::mutex mutex_;
-  std::function<bool()> idle_step_;  // under mutex_
   std::condition_variable changed_;
   std::deque<Job> jobs_;  // under mutex_
   bool stop_ = false;     // under mutex_
@@ -163,11 +152,6 @@ void DiskThread::Submit(registry::DiskLane lane, uint64_t job,
   CHECK_LT(number, size_t{2});
   ++shared_->outstanding;
   lanes_[number]->Submit({.id = job, .work = std::move(work)});
-}
-
-void DiskThread::SetIdleWork(std::function<bool()> step) {
-  lanes_[static_cast<size_t>(registry::DiskLane::kWal)]->SetIdleWork(
-      std::move(step));
 }
 
 size_t DiskThread::outstanding() const { return shared_->outstanding; }

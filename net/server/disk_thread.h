@@ -41,10 +41,6 @@ class DiskThread : public registry::DiskQueue {
   void Submit(registry::DiskLane lane, uint64_t job,
               std::function<absl::Status()> work) override;
 
-  // After half a second without a job, the thread of kWal repeats `step` until
-  // it returns false or a job arrives. Requires a Guard.
-  void SetIdleWork(std::function<bool()> step);
-
   // Jobs submitted whose completion was not yet delivered. Loop's thread.
   size_t outstanding() const;
 

@@ -119,22 +119,6 @@ TEST_F(DiskThreadTest, FinishesSubmittedJobsWhenDestroyed) {
   EXPECT_TRUE(done_.empty());
 }
 
-TEST(DiskIdleWork, GivesWayToAJob) {
-  EventLoop loop;
-  int steps = 0;
-  bool done = false;
-  DiskThread disk(&loop, [&](uint64_t, absl::Status) { done = true; }, nullptr,
-                  {absl::OkStatus, nullptr});
-  disk.SetIdleWork([&] {
-    if (++steps == 3) {
-      loop.Post([&] { disk.Submit(DiskLane::kWal, 1, absl::OkStatus); });
-    }
-    return true;
-  });
-  loop.RunUntil([&] { return done; });
-  EXPECT_EQ(disk.outstanding(), 0u);
-}
-
 TEST(DiskGuard, FailsWithOrWithoutAJobAndHoldsBackTheCompletion) {
   for (const bool idle : {false, true}) {
     EventLoop loop;

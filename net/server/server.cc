@@ -445,8 +445,6 @@ absl::Status Server::Run() {
   const Replica& replica = *impl_->replica;
   const absl::Status& replaced = impl_->replaced;
   impl_->vfs.BeginServing();
-  impl_->disk->SetIdleWork(
-      std::bind_front(&Replica::ZeroAhead, impl_->replica.get()));
   impl_->loop.RunUntil([&] {
     impl_->has_served |= replica.node().raft().leader().valid();
     return replica.halted() || !replaced.ok() || next_label().has_value() ||

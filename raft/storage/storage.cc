@@ -87,7 +87,6 @@ class DirectoryStorage : public Storage {
   }
   bool more_to_release() const override { return wal_->more_to_release(); }
   bool short_of_room() const override { return wal_->short_of_room(); }
-  bool ZeroAhead() override { return wal_->ZeroAhead(); }
 
  private:
   Vfs* const vfs_;

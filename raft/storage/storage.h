@@ -147,11 +147,6 @@ class Storage {
   // on; whoever calls it should now keep it for what matters most. Known after
   // Open, and again after each of the calls above.
   virtual bool short_of_room() const = 0;
-
-  // An idle host may call this on the WAL lane, to speed up later appends. It
-  // writes and syncs one stretch of zeros in unused space, and returns whether
-  // to call it again. An error only ends the zeroing; see FORMAT.md, rule 2.
-  virtual bool ZeroAhead() { return false; }
 };
 
 struct OpenResult {

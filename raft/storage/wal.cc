@@ -1,7 +1,6 @@
 #include "raft/storage/wal.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,9 +16,6 @@ constexpr size_t kBufferKeptBytes = 4 << 20;
 // many times: 256 KiB at last, instead of 16 MiB.
 constexpr uint64_t kSmallerBy = 4;
 constexpr int kTimesSmaller = 3;
-// Only small batches gain from ZeroAhead. It begins once they have filled this
-// part of a segment, so that a node with few writes leaves its disk alone.
-constexpr uint64_t kSmallPartBeforeZeroing = 8;
 
 }  // namespace
 
@@ -88,9 +84,6 @@ absl::Status Wal::Append(std::span<const Persist> batch) {
 
   const uint64_t batch_end =
       end_ + RoundUp(BatchBytes(batch), options_.block_bytes);
-  if (batch_end - end_ == options_.block_bytes) {
-    small_bytes_ += options_.block_bytes;
-  }
   if (batch_end > size_) {
     SegmentHeader next = header_;
     next.sequence = header_.sequence + 1;
@@ -206,10 +199,6 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
   if (status.ok()) status = (*file)->Sync();
   if (status.ok()) status = vfs_->SyncDir(dir_);
   *held = status.ok();
-  if (*held && std::string_view(name) == kSpareSegment) {
-    spare_file_ = *std::move(file);
-    return status;
-  }
   if (!absl::IsResourceExhausted(status)) return status;
   // What it did get.
   if (file.ok()) *file = nullptr;
@@ -235,31 +224,6 @@ void Wal::PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch) {
   buffer_.resize(zeroed_ - begin, '\0');
 }
 
-bool Wal::ZeroAhead() {
-  const uint64_t whole = RoundUp(options_.segment_bytes, options_.block_bytes);
-  if (!halted_.ok() || short_of_room() || options_.zero_ahead_bytes == 0 ||
-      small_bytes_ < whole / kSmallPartBeforeZeroing) {
-    return false;
-  }
-  if (zeroed_ < size_) {
-    CHECK_GE(zeroed_, end_);
-    if (WriteZeros(file_.get(), size_, &zeroed_).ok()) return true;
-  } else if (spare_file_ != nullptr && spare_zeroed_ < whole &&
-             WriteZeros(spare_file_.get(), whole, &spare_zeroed_).ok()) {
-    return true;
-  }
-  small_bytes_ = 0;
-  return false;
-}
-
-absl::Status Wal::WriteZeros(File* file, uint64_t end, uint64_t* zeroed) {
-  buffer_.assign(std::min(options_.zero_ahead_bytes, end - *zeroed), '\0');
-  absl::Status status = file->Write(*zeroed, buffer_);
-  if (status.ok()) status = file->Sync();
-  if (status.ok()) *zeroed += buffer_.size();
-  return status;
-}
-
 // The new segment is complete and durable, first batch included, before it gets
 // a name that recovery looks at; the name is durable before anyone hears of the
 // batch. So a crash leaves either no new segment or a whole one.
@@ -275,10 +239,6 @@ absl::Status Wal::StartSegment(SegmentHeader header,
 
   const uint64_t old_size = std::exchange(size_, size);
   const uint64_t old_zeroed = std::exchange(zeroed_, 0);
-  if (!spare_) {  // If there was a spare, it has become this segment.
-    zeroed_ = std::min(size, std::exchange(spare_zeroed_, 0));
-    spare_file_.reset();
-  }
   header.block_bytes = options_.block_bytes;
   header.synced_end = end;
   header.segment_bytes = size;

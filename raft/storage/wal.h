@@ -50,8 +50,6 @@ class Wal {
   }
   // See Storage::short_of_room.
   bool short_of_room() const { return !spare_ || refused_; }
-  // See Storage::ZeroAhead.
-  bool ZeroAhead();
 
   const WalState& state() const { return state_; }
   uint64_t sequence() const { return header_.sequence; }
@@ -81,8 +79,6 @@ class Wal {
   absl::Status HoldRoom();
   absl::Status Halt(const absl::Status& why);
   void PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch);
-  // Zeroes one stretch between `*zeroed` and `end`, and advances `*zeroed`.
-  absl::Status WriteZeros(File* file, uint64_t end, uint64_t* zeroed);
 
   Vfs* const vfs_;
   const std::string dir_;
@@ -102,11 +98,6 @@ class Wal {
   uint64_t reserve_ = 0;  // likewise, so many bytes
   absl::Status halted_;   // the first error after which nothing may be written
   std::string buffer_;    // kept for its capacity
-
-  // The spare stays open, so that ZeroAhead never waits for a descriptor.
-  std::unique_ptr<File> spare_file_;
-  uint64_t spare_zeroed_ = 0;
-  uint64_t small_bytes_ = 0;  // of one-block batches since ZeroAhead finished
 };
 
 // The first segment of a log, one block long, holding no record. For Format.

@@ -132,8 +132,6 @@ class Replica : public TransportHandler, private ReplicaCore {
   // The host calls this after a halt; it blocks. If the disk has lost synced
   // data, it marks the directory, so that the node never starts on it again.
   absl::Status RecordHalt(raft::storage::Vfs* vfs) const;
-  // See Storage::ZeroAhead. Only the thread of DiskLane::kWal may call it.
-  bool ZeroAhead() { return disk_.ZeroAhead(); }
 
   const Node& node() const { return node_; }
   // The host applies PeerOutput::KernelBytes to these connections.

@@ -62,7 +62,6 @@ class ReplicaDisk {
   // The amount of queued work in each lane, for checkers.
   size_t persists() const { return persists_.size(); }
   size_t bulk() const { return bulk_.size(); }
-  bool ZeroAhead() { return storage_->ZeroAhead(); }
 
   // For checkpoints. False while a job is under way.
   bool CanBeSaved() const {

@@ -476,10 +476,6 @@ bool Cluster::StopsNow(uint32_t node) const {
 void Cluster::RunDiskJob(uint32_t node, const SimEvent& event) {
   Node& running = at(node);
   SimDiskQueue::Completion done = running.queue.OnEvent(event);
-  // A real node does this when its disk is idle.
-  if (done.ran && done.job % 64 == 63 && !running.disk.dead()) {
-    running.replica->ZeroAhead();
-  }
   if (DieIfDiskIsDead(node) || !done.ran) return;
   running.inbox.push_back(
       {.is_disk = true, .job = done.job, .status = std::move(done.status)});

@@ -63,45 +63,6 @@ class WalRoom : public testing::Test {
   uint64_t last = 0;
 };
 
-TEST_F(WalRoom, AppendsWriteNoZerosAfterAnIdlePeriod) {
-  EXPECT_FALSE(storage->ZeroAhead());
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Append(1).ok());
-  while (storage->ZeroAhead()) continue;
-  const uint64_t before = disk.effects().bytes_written;
-  for (int i = 0; i < 16; ++i) ASSERT_TRUE(Append(1).ok());
-  // One more block holds the next segment's header.
-  EXPECT_EQ(disk.effects().bytes_written - before,
-            17 * TinySegments().block_bytes);
-  Start();
-}
-
-TEST_F(WalRoom, AnErrorWhileZeroingFailsNoLaterAppend) {
-  for (uint32_t round = 0; round < 60; ++round) {
-    for (int i = 0; i < 3; ++i) ASSERT_TRUE(Append(1).ok());
-    const uint64_t before = disk.effects().failures();
-    disk.FailLater({round % 2 == 0 ? OperationClass::kWrite : OperationClass::kSync});
-    while (storage->ZeroAhead()) continue;
-    ASSERT_EQ(disk.effects().failures(), before + 1);
-    for (uint32_t i = 0; i < round % 20; ++i) ASSERT_TRUE(Append(1).ok());
-    disk.Crash(round);
-    ASSERT_NO_FATAL_FAILURE(Start());
-  }
-}
-
-TEST_F(WalRoom, ACrashWhileZeroingLosesNothing) {
-  disk.options().garbage_in_torn_sectors = true;
-  for (int crash = 0; crash < 100; ++crash) {
-    for (int i = 0; i < 2 + crash % 13; ++i) ASSERT_TRUE(Append(1).ok());
-    disk.set_hook([left = crash % 20](const FileOperation&) mutable {
-      return left-- > 0 ? absl::OkStatus() : absl::AbortedError("power loss");
-    });
-    while (storage->ZeroAhead()) continue;
-    disk.set_hook(nullptr);
-    disk.Crash(crash);
-    ASSERT_NO_FATAL_FAILURE(Start());
-  }
-}
-
 // A start writes the last batch anew before it can give anything back.
 TEST_F(WalRoom, ANodeStartsAfterTheLargestBatchThereIs) {
   for (uint64_t left = 0; left < 6000; left += 700) {
