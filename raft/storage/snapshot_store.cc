@@ -11,6 +11,8 @@ namespace raregistry::raft::storage {
 namespace {
 
 constexpr char kLocal[] = "local.tmp";
+// A multiple of the block size of ext4, XFS and btrfs.
+constexpr uint64_t kFileBlockBytesMax = 64 << 10;
 
 absl::Status ReadToEnd(SnapshotReader* reader) {
   SnapshotChunk chunk;
@@ -50,14 +52,12 @@ absl::Status SnapshotWriter::Usable() const {
       path(), ": nothing is written any more: ", ended_.message()));
 }
 
-// A local file is of no use any more. A received one waits for the next start,
-// unless the disk is full: the log needs the room more.
+// Blocks whose write or sync has failed may lose later data too, so the file is
+// abandoned. If it cannot be removed, Begin replaces it or Continue frees them.
 absl::Status SnapshotWriter::Fail(const absl::Status& why) {
   ended_ = why;
   file_.reset();
-  if (!received_ || absl::IsResourceExhausted(why)) {
-    (void)store_->vfs_->Remove(path());
-  }
+  (void)store_->vfs_->Remove(path());
   return why;
 }
 
@@ -100,7 +100,13 @@ absl::StatusOr<bool> SnapshotWriter::Continue() {
       store_->vfs_->Open(path(), OpenMode::kReadWrite);
   if (!file.ok()) return Fail(file.status());
   file_ = *std::move(file);
-  absl::Status status = file_->Truncate(cursor_.offset);
+  // The process may have been killed right after a failed sync. That sync also
+  // covered the block that contains the cursor, so this block is freed too.
+  const uint64_t block = cursor_.offset - cursor_.offset % kFileBlockBytesMax;
+  std::string kept;
+  absl::Status status = file_->Read(block, cursor_.offset - block, &kept);
+  if (status.ok()) status = file_->Truncate(block);
+  if (status.ok()) status = file_->Write(block, kept);
   if (status.ok()) status = file_->Sync();
   if (!status.ok()) return Fail(status);
   return true;

@@ -29,7 +29,14 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Start(
   wal->segments_ = std::move(older);
   absl::StatusOr<std::vector<std::string>> names = vfs->List(wal->dir_);
   if (!names.ok()) return names.status();
-  wal->spare_ = std::ranges::find(*names, kSpareSegment) != names->end();
+  // Release 1.6 wrote zeros to the spare, and ignored a failed sync. Batches in
+  // those blocks would be lost at a reboot, and nothing identifies such a file.
+  if (std::ranges::find(*names, kSpareSegment) != names->end()) {
+    absl::Status removed = vfs->Remove(wal->PathOf(kSpareSegment));
+    // Some file systems free the space only when the deletion is durable.
+    if (removed.ok()) removed = vfs->SyncDir(wal->dir_);
+    if (!removed.ok() && !absl::IsResourceExhausted(removed)) return removed;
+  }
   if (std::ranges::find(*names, kReserveSegment) != names->end()) {
     auto file = vfs->Open(wal->PathOf(kReserveSegment), OpenMode::kRead);
     const auto size = file.ok() ? (*file)->Size() : file.status();
@@ -199,10 +206,11 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
   if (status.ok()) status = (*file)->Sync();
   if (status.ok()) status = vfs_->SyncDir(dir_);
   *held = status.ok();
-  if (!absl::IsResourceExhausted(status)) return status;
-  // What it did get.
+  if (*held) return status;
+  // The file takes up space, and the next start must not rely on it.
   if (file.ok()) *file = nullptr;
-  return RemoveIfThere(vfs_, path);
+  const absl::Status removed = RemoveIfThere(vfs_, path);
+  return absl::IsResourceExhausted(status) ? removed : status;
 }
 
 // Ends buffer_, which is to be written at `begin`, on a block boundary; and

@@ -382,8 +382,15 @@ void SimDisk::ApplyWrite(Inode* inode, uint64_t offset, std::string_view data) {
     inode->current.resize(offset + data.size(), '\0');
   }
   inode->current.replace(offset, data.size(), data);
+  std::string stored(data);
+  for (const uint64_t sector : inode->failed_sectors) {
+    const uint64_t begin = std::max(offset, sector * kSectorBytes);
+    const uint64_t end =
+        std::min(offset + data.size(), (sector + 1) * kSectorBytes);
+    if (begin < end) std::fill_n(&stored[begin - offset], end - begin, '\0');
+  }
   inode->unsynced.push_back({.offset = offset,
-                             .data = std::string(data),
+                             .data = std::move(stored),
                              .size_after = inode->current.size()});
 }
 
@@ -424,6 +431,9 @@ absl::Status SimDisk::Resize(InodeId id, const std::string& path,
            std::min(used, options_.capacity);
   }
   inode.current.resize(size, '\0');
+  std::erase_if(inode.failed_sectors, [size](uint64_t sector) {
+    return sector * kSectorBytes >= size;
+  });
   inode.unsynced.push_back({.size_after = size});
   return room;
 }
@@ -439,6 +449,14 @@ absl::Status SimDisk::Sync(InodeId id, const std::string& path) {
   if (!status.ok()) {
     inode.durable = SurvivingSubset(
         inode, Mix(options_.seed, kFailedSync, effects_.operations));
+    for (const Change& change : inode.unsynced) {
+      const uint64_t end = std::min<uint64_t>(
+          change.offset + change.data.size(), inode.current.size());
+      for (uint64_t s = change.offset / kSectorBytes; s * kSectorBytes < end;
+           ++s) {
+        inode.failed_sectors.insert(s);
+      }
+    }
     inode.unsynced.clear();
     return status;
   }

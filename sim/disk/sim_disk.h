@@ -20,8 +20,11 @@
 //   failed sync     of a file: any subset of the changed sectors is durable,
 //                   the rest are lost, yet reads go on showing them and the
 //                   next Sync says OK without writing them (Linux drops the
-//                   dirty mark of pages that could not be written). Of a
-//                   folder: nothing has become durable, all may still
+//                   dirty mark of pages that could not be written). Later
+//                   writes to those sectors sync without an error, but read as
+//                   zeros after Crash(), as on ext4 in Linux 6.12. That ends
+//                   with the crash, or when a truncation frees the sectors. Of
+//                   a folder: nothing has become durable, all may still
 //   full disk       set_capacity, which may shrink and grow: nothing grows
 //                   beyond it; or FailLater, in any operation
 //   read-only       set_read_only: whatever would change the disk is refused,
@@ -262,6 +265,7 @@ class SimDisk : public raft::storage::Vfs {
     std::string durable;  // what the platter holds
     std::string current;  // what reads show
     std::vector<Change> unsynced;
+    std::set<uint64_t> failed_sectors;  // that a failed sync was to write
     int handles = 0;
   };
   using InodeId = uint64_t;

@@ -186,6 +186,7 @@ void SimDisk::Crash(uint64_t draw, Loss loss) {
     effects_.bytes_lost += CountDifferent(inode.current, inode.durable);
     inode.current = inode.durable;
     inode.unsynced.clear();
+    inode.failed_sectors.clear();
   }
   LoseNames(draw, loss);
   Kill();
