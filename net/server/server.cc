@@ -293,8 +293,9 @@ absl::Status Server::Impl::Boot() {
   initial.listed = initial.members;
   initial.members = registry::WithoutWildcards(
       registry::InitialMembers(initial.members, joiners), options.self);
-  absl::StatusOr<std::unique_ptr<Replica>> booted =
-      Replica::Boot(initial, ports, Now());
+  absl::StatusOr<std::unique_ptr<Replica>> booted = Replica::Boot(
+      initial, ports, Now(),
+      [this](const std::string& text) { options.log.Warn(text); });
   // The replica has the better explanation of a missing directory.
   if (booted.ok() && !locked.ok()) booted = locked.status();
   if (!booted.ok()) return booted.status();

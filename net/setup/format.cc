@@ -21,6 +21,7 @@
 #include "raft/parts/quorum.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/storage.h"
+#include "raft/storage/wal_recovery.h"
 #include "registry/enrollment/applicant.h"
 #include "registry/enrollment/founding_stall.h"
 
@@ -167,6 +168,17 @@ std::string ExplainCorruption(const RegistrydConfig& config,
                               const std::string& message) {
   const std::string cause =
       message.substr(0, message.find(" Move the files out of "));
+  if (IsOnlyNode(config) &&
+      cause.find(raft::storage::kOnlyTheEndIsCorrupt) != std::string::npos) {
+    return absl::StrCat(
+        cause,
+        "\n  `cluster` lists no other node that has the data. To see what a "
+        "recovery keeps and drops, run:\n    registryd recover --data_dir=",
+        ShellWord(config.data_dir),
+        " --cluster=", ShellWord(FormatCluster(config.cluster)),
+        "\n  Then repeat the command with --go. If you have added members, see "
+        "docs/recovery.md instead.");
+  }
   if (IsOnlyNode(config)) {
     return absl::StrCat(
         cause,

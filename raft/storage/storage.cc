@@ -217,6 +217,15 @@ absl::Status SettleVersion(Vfs* vfs, const std::string& dir,
   return absl::IsResourceExhausted(status) ? absl::OkStatus() : status;
 }
 
+void WarnOfOmissions(const RecoveredWal& wal, const Recovered& recovered,
+                     const Warn& warn) {
+  if (!wal.discarded.empty())
+    warn("truncating the Raft log by " + wal.discarded);
+  for (const std::string& why : recovered.snapshots_passed_over) {
+    warn("skipping a corrupt snapshot, which the Raft log replaces: " + why);
+  }
+}
+
 }  // namespace
 
 uint64_t StorageOptions::reserve_bytes() const {
@@ -307,7 +316,8 @@ absl::Status Format(Vfs* vfs, const std::string& dir, const Identity& identity,
 
 absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
                                 const StorageOptions& options,
-                                const SnapshotVisitor& visit) {
+                                const SnapshotVisitor& visit,
+                                const Warn& warn) {
   absl::StatusOr<std::unique_ptr<Vfs::Lock>> lock = vfs->LockDir(dir);
   absl::StatusOr<Identity> identity =
       lock.ok() ? ReadIdentity(vfs, dir, options.understands) : lock.status();
@@ -342,6 +352,7 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
                            &*identity);
   }
   if (!status.ok()) return status;
+  if (warn) WarnOfOmissions(*recovered, result.recovered, warn);
   absl::StatusOr<std::unique_ptr<Wal>> wal =
       Wal::Start(vfs, wal_dir, options, recovered->next, recovered->last_batch,
                  recovered->older);
@@ -364,6 +375,17 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
   result.storage = std::make_unique<DirectoryStorage>(
       vfs, dir, *std::move(identity), *std::move(lock), *std::move(wal));
   return result;
+}
+
+absl::Status DropCorruptEnd(Vfs* vfs, const std::string& dir,
+                            const WalOwner& owner) {
+  const absl::StatusOr<RecoveredWal> wal =
+      RecoverWal(vfs, WalDir(dir), owner, dir, CorruptEnd::kDrop);
+  if (!wal.ok()) return wal.status();
+  // The node's next start replaces this segment, so it needs no free space.
+  return Wal::Start(vfs, WalDir(dir), {.segment_bytes = 0}, wal->next,
+                    wal->last_batch)
+      .status();
 }
 
 }  // namespace raregistry::raft::storage

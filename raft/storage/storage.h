@@ -15,6 +15,7 @@
 #ifndef RAREGISTRY_RAFT_STORAGE_STORAGE_H_
 #define RAREGISTRY_RAFT_STORAGE_STORAGE_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -157,6 +158,9 @@ struct OpenResult {
   std::unique_ptr<SnapshotStore> snapshots;
 };
 
+// Receives a line for the diagnostic log.
+using Warn = std::function<void(const std::string&)>;
+
 // Opens a formatted directory, locks it for the life of the Storage, recovers
 // the log. Everything in Recovered is durable on return, also what a process
 // killed before its sync left in the page cache. Errors name file, offset and
@@ -165,10 +169,17 @@ struct OpenResult {
 // ResourceExhausted (no room for a segment; nothing was changed), DataLoss
 // (corruption anywhere but in the torn tail: never silently truncated). The
 // host compares Recovered::identity with its configuration. `visit` reads the
-// newest snapshot, see SnapshotStore::Recover.
+// newest snapshot, see SnapshotStore::Recover. `warn` is told what the recovery
+// leaves out, before the log changes.
 absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
                                 const StorageOptions& options,
-                                const SnapshotVisitor& visit = nullptr);
+                                const SnapshotVisitor& visit = nullptr,
+                                const Warn& warn = nullptr);
+
+// Durably removes a corrupt end of the log (see CorruptEnd). The directory must
+// already belong to a new cluster, and the caller must hold its lock.
+absl::Status DropCorruptEnd(Vfs* vfs, const std::string& dir,
+                            const WalOwner& owner);
 
 }  // namespace raregistry::raft::storage
 

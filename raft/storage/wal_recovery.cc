@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/base/check.h"
+#include "raft/storage/flipped_bit.h"
 #include "raft/storage/format/identity.h"
 
 namespace raregistry::raft::storage {
@@ -25,7 +26,10 @@ constexpr Verdict I = Verdict::kImpossible;
 //   durable); power cut; B1 reads broken  =>  not torn, rotten: refuse.
 //
 // One of the same batch proves nothing: sectors reach the disk in any order.
-// Not to be told apart from a torn batch is rot in the last batch of all.
+//
+// In the last batch, only a single flipped bit can be told from a torn write:
+//   n1 and n2 acknowledge B1 while n3 is down; a bit of B1 flips on n2's disk
+//   if n2 dropped B1, n2 and n3 would elect a leader that lacks it
 //
 // No crash puts a batch where it does not belong. Where a disk has, the batch
 // is missing elsewhere, and what it overwrote may have been durable:
@@ -35,13 +39,14 @@ constexpr Verdict I = Verdict::kImpossible;
 //   be cut
 // B2 may be the first of the next segment, which has no name yet: then B1 and
 // the batch before it can be gone, as a header comes with it.
-constexpr Verdict kVerdicts[4][3][2] = {
+constexpr Verdict kVerdicts[5][3][2] = {
     // Later:       kNone           kFound          kMisplaced
     // Synced:  not beyond, beyond  (likewise)
     /* kEnd             */ {{A, R}, {I, I}, {I, I}},
     /* kUnfinishedBatch */ {{C, R}, {I, I}, {I, I}},
     /* kBroken          */ {{C, R}, {C, R}, {R, R}},
     /* kContradiction   */ {{R, R}, {R, R}, {R, R}},
+    /* kFlippedBit      */ {{R, R}, {R, R}, {R, R}},
 };
 
 // Reads records of one segment in order.
@@ -62,6 +67,9 @@ class SegmentReader {
     }
     end_.synced =
         end_.offset < synced_mark ? Synced::kBeyond : Synced::kNotBeyond;
+    if (end_.tail == Tail::kBroken && end_.synced == Synced::kNotBeyond) {
+      LookForFlippedBit();
+    }
     return std::move(end_);
   }
 
@@ -121,6 +129,16 @@ class SegmentReader {
     }
   }
 
+  void LookForFlippedBit() {
+    const auto flip = FindFlippedBit(bytes_, end_.offset, header_);
+    if (!flip.has_value() || flip->in_zero_sector) return;
+    if (flip->in_zero_end && end_.later == Later::kNone) return;
+    // The checksum of a large torn record can match by chance.
+    if (!log_->WhyNotNext(flip->header, flip->persist).empty()) return;
+    end_.tail = Tail::kFlippedBit;
+    end_.why = absl::StrCat("one bit has flipped in byte ", flip->offset);
+  }
+
   // Looks for intact record headers behind the end; returns the highest synced
   // mark among them. A header is enough: it was written, and says when. At the
   // end itself there may be a misplaced one.
@@ -135,6 +153,8 @@ class SegmentReader {
       if (!record.has_value()) continue;
       if (end_.later == Later::kNone) end_.later = Later::kFound;
       mark = std::max(mark, record->synced_end);
+      end_.later_entries |=
+          record->synced_end > end_.offset && record->entry_count > 0;
     }
     return mark;
   }
@@ -173,6 +193,8 @@ std::string WhyRefused(const SegmentEnd& end) {
       return end.later == Later::kMisplaced
                  ? "the disk has written a batch to the wrong place"
                  : "a record that was already synced to disk is corrupt";
+    case Tail::kFlippedBit:
+      return absl::StrCat("a completely written record is corrupt: ", end.why);
     case Tail::kEnd:
     case Tail::kUnfinishedBatch:
       break;
@@ -180,12 +202,22 @@ std::string WhyRefused(const SegmentEnd& end) {
   return "records that were already synced to disk are missing";
 }
 
+// The batch of a clean stop has no entries, so it may follow.
+bool IsCorruptEnd(const SegmentEnd& end) {
+  return (end.tail == Tail::kBroken || end.tail == Tail::kFlippedBit) &&
+         end.later != Later::kMisplaced && !end.later_entries;
+}
+
 // The open segments of one directory.
 class Recovery {
  public:
   Recovery(Vfs* vfs, const std::string& dir, const WalOwner& owner,
-           const std::string& data_dir)
-      : vfs_(vfs), dir_(dir), owner_(owner), data_dir_(data_dir) {}
+           const std::string& data_dir, CorruptEnd corrupt_end)
+      : vfs_(vfs),
+        dir_(dir),
+        owner_(owner),
+        data_dir_(data_dir),
+        corrupt_end_(corrupt_end) {}
 
   absl::StatusOr<RecoveredWal> Run() {
     absl::Status status = ListSegments();
@@ -298,7 +330,13 @@ class Recovery {
     const Verdict verdict = Decide(end.tail, end.later, end.synced);
     CHECK(verdict != Verdict::kImpossible);
     if (verdict == Verdict::kRefuse) {
-      return DataLoss(path, end.offset, WhyRefused(end));
+      const std::string why = WhyRefused(end);
+      if (!last || !IsCorruptEnd(end)) return DataLoss(path, end.offset, why);
+      if (corrupt_end_ == CorruptEnd::kRefuse) {
+        return DataLoss(path, end.offset,
+                        absl::StrCat(why, ". ", kOnlyTheEndIsCorrupt));
+      }
+      wal_.corrupt_end = true;
     }
     if (!last && (verdict != Verdict::kAccept || end.offset != synced_mark)) {
       return DataLoss(path, end.offset,
@@ -310,6 +348,15 @@ class Recovery {
       return absl::OkStatus();
     }
     wal_.torn_bytes_cut = end.torn_bytes;
+    if (verdict != Verdict::kAccept) {
+      wal_.discarded = absl::StrCat(
+          end.torn_bytes, " bytes after log index ",
+          wal_.log.state.last_index.value(), " (", path, ", offset ",
+          end.offset, "): ",
+          wal_.corrupt_end
+              ? WhyRefused(end)
+              : "the last batch is incomplete, as after an interrupted write");
+    }
     return PrepareNext(bytes, header, end);
   }
 
@@ -345,6 +392,7 @@ class Recovery {
   const std::string& dir_;
   const WalOwner& owner_;
   const std::string& data_dir_;
+  const CorruptEnd corrupt_end_;
   uint64_t first_ = 1;                  // the number of the first segment
   std::vector<SegmentHeader> headers_;  // by sequence - first_
   // The segment at hand. One for all: fresh memory for each segment costs as
@@ -475,8 +523,9 @@ SegmentEnd ReadSegment(std::string_view bytes, const SegmentHeader& header,
 
 absl::StatusOr<RecoveredWal> RecoverWal(Vfs* vfs, const std::string& dir,
                                         const WalOwner& owner,
-                                        const std::string& data_dir) {
-  return Recovery(vfs, dir, owner, data_dir).Run();
+                                        const std::string& data_dir,
+                                        CorruptEnd corrupt_end) {
+  return Recovery(vfs, dir, owner, data_dir, corrupt_end).Run();
 }
 
 }  // namespace raregistry::raft::storage

@@ -23,6 +23,7 @@ enum class Tail : uint8_t {
   kUnfinishedBatch,  // the same, but the batch announced more records
   kBroken,           // bytes that are no record of this place
   kContradiction,    // a record with right checksums that cannot follow
+  kFlippedBit,       // a completely written record in which one bit has changed
 };
 // Is there an intact record header behind it? Or, there or behind, that of a
 // later record which was written for another place?
@@ -34,7 +35,7 @@ enum class Synced : uint8_t { kNotBeyond, kBeyond };
 
 enum class Verdict : uint8_t {
   kAccept,      // the log ends here
-  kCut,         // a batch that was never acknowledged: the log ends here
+  kCut,         // looks like an interrupted write: the log ends here
   kRefuse,      // durable bytes are damaged
   kImpossible,  // cannot be observed: a defect of the reader
 };
@@ -72,7 +73,8 @@ struct SegmentEnd {
   Synced synced = Synced::kNotBeyond;
   uint64_t offset = 0;      // where its records stop
   uint64_t torn_bytes = 0;  // from there to the last byte that is not zero
-  std::string why;          // for kContradiction
+  std::string why;          // for kContradiction and kFlippedBit
+  bool later_entries = false;  // a batch after the broken one has entries
   uint64_t records = 0;
   uint64_t batches = 0;
   uint64_t batch_begin = 0;     // of the last batch, when there is one
@@ -91,6 +93,9 @@ SegmentEnd ReadSegment(std::string_view bytes, const SegmentHeader& header,
 struct RecoveredWal {
   ReplayedLog log;
   uint64_t torn_bytes_cut = 0;
+  // Describes what is left out at the end of the log; empty if nothing is.
+  std::string discarded;
+  bool corrupt_end = false;  // only CorruptEnd::kDrop accepts this log
   uint64_t records = 0;
   uint64_t segments = 0;
   // The segments before `next`, oldest first.
@@ -125,12 +130,22 @@ struct RecoveredWal {
 absl::Status Reconcile(EntryId snapshot, const std::string& first_missing,
                        RecoveredWal* recovered);
 
+// What to do about a corrupt record in the newest segment, if no later batch
+// has entries. The node may have acknowledged that record, so only the recovery
+// into a new cluster may drop it.
+enum class CorruptEnd : uint8_t { kRefuse, kDrop };
+
+// A refusal contains this sentence if CorruptEnd::kDrop would accept the log.
+inline constexpr char kOnlyTheEndIsCorrupt[] =
+    "Only the end of the Raft log is affected, so if no majority is left, "
+    "`registryd recover` still accepts the directory";
+
 // Reads the segments in `dir`. Errors as Open's, with file, offset and what to
 // do; `data_dir` is for the latter. The first segments may be gone
 // (Wal::Release): whether what is left makes a log, Reconcile tells.
-absl::StatusOr<RecoveredWal> RecoverWal(Vfs* vfs, const std::string& dir,
-                                        const WalOwner& owner,
-                                        const std::string& data_dir);
+absl::StatusOr<RecoveredWal> RecoverWal(
+    Vfs* vfs, const std::string& dir, const WalOwner& owner,
+    const std::string& data_dir, CorruptEnd corrupt_end = CorruptEnd::kRefuse);
 
 }  // namespace raregistry::raft::storage
 

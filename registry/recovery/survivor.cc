@@ -116,10 +116,14 @@ absl::StatusOr<Survivor> ReadSurvivor(Vfs* vfs, const std::string& dir) {
   if (!disk.ok()) return disk.status();
   const WalOwner owner{.cluster = identity->cluster, .node = identity->node};
   absl::StatusOr<raft::storage::RecoveredWal> wal =
-      raft::storage::RecoverWal(vfs, absl::StrCat(dir, "/wal"), owner, dir);
+      raft::storage::RecoverWal(vfs, absl::StrCat(dir, "/wal"), owner, dir,
+                                raft::storage::CorruptEnd::kDrop);
   if (!wal.ok()) return wal.status();
 
-  Survivor survivor{.identity = *std::move(identity), .disk = *std::move(disk)};
+  Survivor survivor{.identity = *std::move(identity),
+                    .disk = *std::move(disk),
+                    .discarded = wal->discarded,
+                    .corrupt_end = wal->corrupt_end};
   raft::EntryId snapshot;
   const auto store = SnapshotStore::OpenToRead(vfs, dir, owner);
   const absl::StatusOr<std::vector<Index>> finished = store->List();
@@ -201,6 +205,11 @@ absl::Status BeginAnew(Vfs* vfs, const std::string& dir, Survivor survivor,
   if (!status.ok()) return status;
   status =
       Begin(store->get(), self, survivor.term, std::move(survivor.state), next);
+  // If this came first, a crash would let the node vote in its old cluster
+  // without entries that it has acknowledged.
+  if (status.ok() && survivor.corrupt_end) {
+    status = raft::storage::DropCorruptEnd(vfs, dir, owner);
+  }
   if (!status.ok()) return status;
   // The new cluster relies on nothing that this disk has lost.
   return raft::storage::ForgetRollback(vfs, dir);

@@ -51,10 +51,13 @@ struct Survivor {
   // members.
   raft::Membership members;
   StateMachine state;  // with every entry of the log applied
+  // As in raft::storage::RecoveredWal.
+  std::string discarded;
+  bool corrupt_end = false;
 };
 
 // Reads the stopped node's directory `dir`, and changes nothing. Errors as
-// raft::storage::Open's.
+// raft::storage::Open's, but a corrupt end of the log is left out.
 absl::StatusOr<Survivor> ReadSurvivor(raft::storage::Vfs* vfs,
                                       const std::string& dir);
 
@@ -75,8 +78,8 @@ raft::Index FirstIndexAfter(raft::Index last, uint64_t unix_seconds);
 bool ClockIsPast(raft::Index last, uint64_t unix_seconds);
 
 // Makes the directory the only member of a new cluster. If this is killed at
-// any point, the directory still opens, shares no cluster with other nodes, and
-// ReadSurvivor and this function can be repeated.
+// any point, a directory that opened before still opens, shares no cluster with
+// other nodes, and ReadSurvivor and this function can be repeated.
 absl::Status BeginAnew(raft::storage::Vfs* vfs, const std::string& dir,
                        Survivor survivor, const NewCluster& next);
 

@@ -275,7 +275,8 @@ absl::Status LoadSnapshot(const ReplicaOptions& options, const Ports& ports,
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
-    const ReplicaOptions& options, const Ports& ports, raft::Time now) {
+    const ReplicaOptions& options, const Ports& ports, raft::Time now,
+    const raft::storage::Warn& warn) {
   CHECK(ports.vfs != nullptr);
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
   BootState boot;
@@ -285,7 +286,8 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
       ports.vfs, options.data_dir, storage,
       [&](raft::storage::SnapshotReader* reader) {
         return LoadSnapshot(options, ports, now, reader, &boot);
-      });
+      },
+      warn);
   if (!opened.ok()) return opened.status();
   boot.opened = *std::move(opened);
   // Not in Start: a replay begins there, with the log that the member had.

@@ -74,7 +74,8 @@ class Replica : public TransportHandler, private ReplicaCore {
   // those of storage::Open; FailedPrecondition when the directory's cluster,
   // node or first members are not those of `options`.
   static absl::StatusOr<std::unique_ptr<Replica>> Boot(
-      const ReplicaOptions& options, const Ports& ports, raft::Time now);
+      const ReplicaOptions& options, const Ports& ports, raft::Time now,
+      const raft::storage::Warn& warn = nullptr);
   // Like Boot, but starts from state that is already loaded. A replay
   // (replay.h), which has no directory, also uses it. `ports.vfs` may be null.
   static absl::StatusOr<std::unique_ptr<Replica>> Start(

@@ -66,6 +66,7 @@ std::string_view TailWord(Tail tail) {
     case Tail::kUnfinishedBatch:
       return "unfinished_batch";
     case Tail::kBroken:
+    case Tail::kFlippedBit:
       return "broken";
     case Tail::kContradiction:
       return "contradiction";
@@ -80,6 +81,7 @@ std::string TailText(const SegmentEnd& end) {
     case Tail::kUnfinishedBatch:
       return absl::StrCat("unfinished batch at ", end.offset);
     case Tail::kBroken:
+    case Tail::kFlippedBit:
       return absl::StrCat("broken at ", end.offset, " (", end.torn_bytes,
                           " bytes)");
     case Tail::kContradiction:
@@ -128,9 +130,10 @@ const SegmentReport* CutSegment(const WalReport& report) {
 }
 
 std::string WhyCut(const SegmentEnd& end) {
-  return absl::StrCat(end.torn_bytes,
-                      " torn bytes of a batch that was never acknowledged: the "
-                      "log ends here");
+  return absl::StrCat(
+      end.torn_bytes,
+      " torn bytes of what looks like an interrupted write: the "
+      "log ends here");
 }
 
 // -------------------------------------------------------------------- text

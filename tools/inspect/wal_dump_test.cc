@@ -199,7 +199,7 @@ TEST_F(WalDumpTest, ShowsTheSample) {
       "\n"
       "log term 5, vote n3, last index 4 of term 5, 6 records, 9 torn bytes\n"
       "sound; recovery would cut wal/000000000003.wal: offset 1024: 9 torn "
-      "bytes of a batch that was never acknowledged: the log ends here\n");
+      "bytes of what looks like an interrupted write: the log ends here\n");
 }
 
 TEST_F(WalDumpTest, ShowsTheSampleAsJson) {
@@ -208,7 +208,7 @@ TEST_F(WalDumpTest, ShowsTheSampleAsJson) {
   const std::string verdict =
       R"("verdict":{"sound":true,"recovery":"cut",)"
       R"("file":"wal/000000000003.wal","offset":1024,)"
-      R"("why":"9 torn bytes of a batch that was never acknowledged: the log )"
+      R"("why":"9 torn bytes of what looks like an interrupted write: the log )"
       R"(ends here","what_to_do":null}})"
       "\n";
   EXPECT_EQ(

@@ -98,6 +98,12 @@ void PrintReport(const Survivor& survivor, const net::RegistrydConfig& config) {
   if (written != 0) absl::PrintF("  last written  %s\n", TimeText(written));
   absl::PrintF("  digest        %016x%016x\n", digest.high, digest.low);
   absl::PrintF("  rank          %s\n", Rank(survivor));
+  if (!survivor.discarded.empty()) {
+    absl::PrintF(
+        "  drops         %s.\n                Those bytes may contain "
+        "acknowledged writes.\n",
+        survivor.discarded);
+  }
   std::fflush(stdout);
 }
 
