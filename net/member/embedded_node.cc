@@ -480,6 +480,9 @@ absl::Status EmbeddedNode::Serve(Server* server,
     ran = absl::InternalError(thrown.what());
   }
   publish(nullptr);
+  const std::lock_guard lock(mutex_);
+  disk_hung_ = server->disk_hung();
+  changed_.notify_all();
   return ran;
 }
 
@@ -495,8 +498,9 @@ bool EmbeddedNode::Stop() {
   changed_.notify_all();
   const std::chrono::milliseconds handover(2 * facts_.config.election_ms);
   const std::chrono::seconds relayed_calls(5);  // HttpFront::FinishCalls
-  return changed_.wait_for(lock, handover + relayed_calls + kDiskPatience,
-                           [this] { return returned_; });
+  changed_.wait_for(lock, handover + relayed_calls + kDiskPatience,
+                    [this] { return returned_ || disk_hung_; });
+  return returned_;
 }
 
 MemberState EmbeddedNode::state() const {

@@ -120,6 +120,7 @@ class EmbeddedNode {
   bool start_decided_ = false;
   bool stopping_ = false;
   bool returned_ = false;
+  bool disk_hung_ = false;
 };
 
 }  // namespace raregistry::net

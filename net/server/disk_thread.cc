@@ -6,6 +6,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <deque>
+#include <future>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -23,6 +24,7 @@ constexpr std::chrono::milliseconds kGuardInterval{500};
 struct Job {
   uint64_t id = 0;
   std::function<absl::Status()> work;
+  bool awaited = false;  // by RunAndWait, so the loop gets no completion
 };
 
 }  // namespace
@@ -106,6 +108,7 @@ class DiskThread::Lane {
   void RunJob(const Job& job) {
     const raft::Time begun = times_ == nullptr ? raft::Time() : Now();
     const absl::Status status = job.work();
+    if (job.awaited) return;
     if (times_ != nullptr) times_->Add(Now() - begun);
     if (guards_) CheckGuard();
     // Taken apart: a status shared between two threads is counted by a library
@@ -152,6 +155,27 @@ void DiskThread::Submit(registry::DiskLane lane, uint64_t job,
   CHECK_LT(number, size_t{2});
   ++shared_->outstanding;
   lanes_[number]->Submit({.id = job, .work = std::move(work)});
+}
+
+absl::Status DiskThread::RunAndWait(std::function<absl::Status()> work,
+                                    std::chrono::milliseconds patience) {
+  // The status is taken apart for the same reason as in RunJob.
+  const auto done = std::make_shared<
+      std::promise<std::pair<absl::StatusCode, std::string>>>();
+  auto result = done->get_future();
+  auto run = [done, work = std::move(work)] {
+    const absl::Status status = work();
+    done->set_value({status.code(), std::string(status.message())});
+    return status;
+  };
+  lanes_[static_cast<size_t>(registry::DiskLane::kWal)]->Submit(
+      {.work = std::move(run), .awaited = true});
+  if (result.wait_for(patience) != std::future_status::ready) {
+    ++shared_->outstanding;
+    return absl::DeadlineExceededError("the disk did not respond in time");
+  }
+  const auto [code, message] = result.get();
+  return absl::Status(code, message);
 }
 
 size_t DiskThread::outstanding() const { return shared_->outstanding; }

@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_NET_SERVER_DISK_THREAD_H_
 #define RAREGISTRY_NET_SERVER_DISK_THREAD_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -40,6 +41,11 @@ class DiskThread : public registry::DiskQueue {
 
   void Submit(registry::DiskLane lane, uint64_t job,
               std::function<absl::Status()> work) override;
+
+  // Runs `work` on the thread of kWal, and waits for it without turning the
+  // loop. Returns DeadlineExceeded if it is still outstanding after `patience`.
+  absl::Status RunAndWait(std::function<absl::Status()> work,
+                          std::chrono::milliseconds patience);
 
   // Jobs submitted whose completion was not yet delivered. Loop's thread.
   size_t outstanding() const;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "net/runtime/event_loop.h"
+#include "net/server/log.h"
 #include "registry/recovery/rival_check.h"
 
 namespace raregistry::net {
@@ -21,6 +22,21 @@ class RivalGate : public TurnHandler {
       : check_(std::move(options), transport), replica_(replica) {}
 
   const registry::RivalCheck& check() const { return check_; }
+  // Call this once the check has passed.
+  void WarnOfOtherNodes(const Log& log) const {
+    for (const registry::MemberStatus& member : check_.replaced()) {
+      log.Warn(ToString(member.node), " at ", member.peer_address,
+               " is still running the old cluster. Stop that node and delete "
+               "its data "
+               "directory; until you do, two clients can hold the same name");
+    }
+    for (const registry::MemberStatus& member : check_.unreachable()) {
+      log.Warn(
+          ToString(member.node), " at ", member.peer_address,
+          " did not respond. If it was restored or recovered too, stop it and "
+          "delete its data directory; otherwise it will form a second cluster");
+    }
+  }
 
   void OnTime(raft::Time now) override { handler()->OnTime(now); }
   void OnAccepted(registry::ConnectionId connection,

@@ -4,7 +4,7 @@
 #include <sys/random.h>
 
 #include <algorithm>
-#include <cctype>
+#include <chrono>
 #include <cstring>
 #include <functional>
 #include <optional>
@@ -31,6 +31,7 @@
 #include "net/server/recording_reader.h"
 #include "net/server/rival_gate.h"
 #include "net/server/served_replica.h"
+#include "net/server/server_addresses.h"
 #include "net/server/server_gates.h"
 #include "net/server/trace_file.h"
 #include "net/tls/secrets.h"
@@ -46,6 +47,7 @@ using registry::Replica;
 
 // How long a clean stop waits for the disk.
 constexpr raft::Duration kDrainMax = raft::Millis(10'000);
+constexpr std::chrono::seconds kSealWaitMax{1};
 
 uint64_t RandomNumber() {
   uint64_t number = 0;
@@ -73,15 +75,6 @@ bool IsRefusedRequest(const registry::Event& event,
   const auto* reply = std::get_if<registry::Reply>(&effects.back());
   return reply != nullptr &&
          std::holds_alternative<registry::Failure>(reply->response.body);
-}
-
-// Gives `address` the port of `taken` where it leaves the choice open.
-void FillPort(std::string* address, const std::string& taken) {
-  absl::StatusOr<Address> parsed = ParseAddress(*address);
-  const absl::StatusOr<Address> real = ParseAddress(taken);
-  if (!parsed.ok() || !real.ok() || parsed->port != 0) return;
-  parsed->port = real->port;
-  *address = ToString(*parsed);
 }
 
 }  // namespace
@@ -127,10 +120,10 @@ struct Server::Impl {
   bool finishing_calls = false;  // that `front` relays through this node
   bool has_served = false;
   absl::Status replaced;  // the error of HostVfs::CheckLog
+  absl::Status sealed;    // the result of Replica::LastDiskJob
 
   void BeginStop();
   absl::Status Bind();
-  std::vector<std::string> HttpHosts() const;
   absl::Status OpenFront();
   absl::Status OpenTrace();
   absl::Status Boot();
@@ -140,6 +133,7 @@ struct Server::Impl {
   absl::Status Enroll();
   absl::Status CheckForRivals(const registry::RecoveryRecord& record);
   void Drain();
+  void SealLog();
 };
 
 absl::Status Server::Impl::Bind() {
@@ -190,19 +184,6 @@ absl::Status Server::Impl::Bind() {
   return absl::OkStatus();
 }
 
-std::vector<std::string> Server::Impl::HttpHosts() const {
-  std::vector<std::string> hosts = options.http_names;
-  for (const MemberStatus& member : options.replica.members) {
-    const absl::StatusOr<Address> address = ParseAddress(member.client_address);
-    if (address.ok()) hosts.push_back(address->host);
-  }
-  for (std::string& host : hosts) {
-    std::ranges::transform(host, host.begin(),
-                           [](unsigned char c) { return std::tolower(c); });
-  }
-  return hosts;
-}
-
 // Before the member reads its log, which may take minutes: a health check gets
 // the answer "starting" meanwhile.
 absl::Status Server::Impl::OpenFront() {
@@ -211,7 +192,7 @@ absl::Status Server::Impl::OpenFront() {
                         .node = ToString(options.self),
                         .release = options.replica.release,
                         .data_dir = options.replica.data_dir,
-                        .hosts = HttpHosts(),
+                        .hosts = HttpHosts(options),
                         .syncs = &syncs};
   http.access = gates->http_door();
   http.connections_max = limit.http;
@@ -397,18 +378,7 @@ absl::Status Server::Impl::CheckForRivals(
             ? options.explain_rival(*rival)
             : rival->address + " was restored or recovered too");
   }
-  for (const MemberStatus& member : check.replaced()) {
-    options.log.Warn(
-        ToString(member.node), " at ", member.peer_address,
-        " is still running the old cluster. Stop that node and delete its data "
-        "directory; until you do, two clients can hold the same name");
-  }
-  for (const MemberStatus& member : check.unreachable()) {
-    options.log.Warn(
-        ToString(member.node), " at ", member.peer_address,
-        " did not respond. If it was restored or recovered too, stop it and "
-        "delete its data directory; otherwise it will form a second cluster");
-  }
+  rival_gate->WarnOfOtherNodes(options.log);
   return absl::OkStatus();
 }
 
@@ -466,6 +436,7 @@ absl::Status Server::Run() {
         marked.message());
   }
   impl_->vfs.StopWaiting();
+  if (impl_->stopping && replaced.ok()) impl_->SealLog();
   impl_->past->Stop(replica.node(), /*wait=*/impl_->disk->outstanding() == 0);
   FlushTrace();
   if (impl_->recorder != nullptr) {
@@ -518,6 +489,16 @@ void Server::Impl::Drain() {
   }
 }
 
+void Server::Impl::SealLog() {
+  const auto job = replica->LastDiskJob();
+  if (job) sealed = disk->RunAndWait(job, kSealWaitMax);
+  if (sealed.ok()) return;
+  options.log.Warn(
+      "cannot record the clean stop in the Raft log, so the next "
+      "start may treat it as a crash: ",
+      sealed.message());
+}
+
 bool Server::enrolling() const { return impl_->enrollment != nullptr; }
 
 std::optional<registry::DirectoryLabel> Server::next_label() const {
@@ -531,9 +512,12 @@ bool Server::disk_busy() const {
   return impl_->disk->outstanding() > 0 || impl_->past->busy();
 }
 
+bool Server::disk_hung() const { return IsDeadlineExceeded(impl_->sealed); }
+
 void Server::SetHttpNames(std::vector<std::string> names) {
   impl_->options.http_names = std::move(names);
-  if (impl_->front != nullptr) impl_->front->SetHosts(impl_->HttpHosts());
+  if (impl_->front != nullptr)
+    impl_->front->SetHosts(HttpHosts(impl_->options));
 }
 
 absl::Status Server::SetTls(const TlsSettings& settings) {

@@ -119,6 +119,8 @@ class Server {
   // After Run: the disk has not finished what it was given, so that the
   // destructor will wait for it, however long it hangs.
   bool disk_busy() const;
+  // After Run: the disk is busy because the write of a clean stop timed out.
+  bool disk_hung() const;
 
   // A node that leads hands over first, and serves until another leads: for two
   // election timeouts at most. A second call does not wait for that.

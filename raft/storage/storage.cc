@@ -87,6 +87,7 @@ class DirectoryStorage : public Storage {
   }
   bool more_to_release() const override { return wal_->more_to_release(); }
   bool short_of_room() const override { return wal_->short_of_room(); }
+  absl::Status Seal() override { return wal_->Seal(); }
 
  private:
   Vfs* const vfs_;

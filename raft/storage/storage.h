@@ -148,6 +148,11 @@ class Storage {
   // on; whoever calls it should now keep it for what matters most. Known after
   // Open, and again after each of the calls above.
   virtual bool short_of_room() const = 0;
+
+  // For a clean stop. Appends a batch that repeats the term and vote, so that
+  // recovery cannot take corruption of the last batch for an interrupted write.
+  // Does nothing after an error, on a full disk, or if the log has that proof.
+  virtual absl::Status Seal() = 0;
 };
 
 struct OpenResult {

@@ -114,6 +114,15 @@ absl::Status Wal::Append(std::span<const Persist> batch) {
   return absl::OkStatus();
 }
 
+absl::Status Wal::Seal() {
+  // The header of a segment already proves its first batch.
+  if (!halted_.ok() || short_of_room() || end_ == header_.synced_end) {
+    return absl::OkStatus();
+  }
+  const Persist same{.term = state_.term, .vote = state_.vote};
+  return Append({&same, 1});
+}
+
 absl::Status Wal::StartAfter(EntryId base, std::span<const Persist> batch) {
   std::vector<Persist> records(batch.begin(), batch.end());
   records.front().base = {};

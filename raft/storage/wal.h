@@ -41,6 +41,8 @@ class Wal {
   // begins a new segment: all of it, and of what follows it in the batch, or
   // nothing is there after a crash. What the batch holds before it is void.
   absl::Status Append(std::span<const Persist> batch);
+  // See Storage::Seal.
+  absl::Status Seal();
   // See Storage::Release.
   absl::Status Release(Index through);
   // See Storage::more_to_release.

@@ -21,6 +21,7 @@ class NoStorage : public raft::storage::Storage {
   absl::Status Release(raft::Index) override {
     return absl::UnimplementedError("a replay removes nothing");
   }
+  absl::Status Seal() override { return Append({}); }
   bool more_to_release() const override { return false; }
   bool short_of_room() const override { return false; }
   absl::Status Remember(const raft::DiskRecord&) override {

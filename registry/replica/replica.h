@@ -133,6 +133,9 @@ class Replica : public TransportHandler, private ReplicaCore {
   // The host calls this after a halt; it blocks. If the disk has lost synced
   // data, it marks the directory, so that the node never starts on it again.
   absl::Status RecordHalt(raft::storage::Vfs* vfs) const;
+  // The job that the host runs after the last turn of a clean stop; see
+  // Storage::Seal. Null after a halt, and while the log's lane is busy.
+  std::function<absl::Status()> LastDiskJob() const { return disk_.LastJob(); }
 
   const Node& node() const { return node_; }
   // The host applies PeerOutput::KernelBytes to these connections.

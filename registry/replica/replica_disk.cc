@@ -79,6 +79,11 @@ void ReplicaDisk::Halt() {
   bulk_.clear();
 }
 
+std::function<absl::Status()> ReplicaDisk::LastJob() const {
+  if (replica_->halted() || wal_job_ != 0) return nullptr;
+  return [storage = storage_] { return storage->Seal(); };
+}
+
 void ReplicaDisk::AddCounters(StatusReply* status) const {
   AddCounter(status, counters::kBulkDropped, counters_.bulk_dropped);
   AddCounter(status, counters::kBulkJobs, counters_.bulk_jobs);

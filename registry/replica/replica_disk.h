@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -58,6 +59,8 @@ class ReplicaDisk {
   raft::Time NextDeadline() const;
   // Discards the queued work.
   void Halt();
+  // See Replica::LastDiskJob.
+  std::function<absl::Status()> LastJob() const;
   void AddCounters(StatusReply* status) const;
   // The amount of queued work in each lane, for checkers.
   size_t persists() const { return persists_.size(); }

@@ -414,6 +414,9 @@ void Cluster::EndTurn(uint32_t node) {
   if (StopsNow(node)) {
     ++effects_.clean_stops;
     running.awaited.erase(Trigger::kHandOver);
+    // A real host logs an error of this job, and stops all the same.
+    if (const auto job = replica.LastDiskJob()) job().IgnoreError();
+    if (DieIfDiskIsDead(node)) return;
     ResetIfEmbedded(node);
     return Die(node, false, *running.stop_down_us);
   }
