@@ -397,11 +397,11 @@ absl::StatusOr<bool> EmbeddedNode::StartAndServe(const MemberPlan& plan,
                         ExplainFailedStart(config, server.status()));
   }
   if (plan.default_directory) {
-    WriteNote(locked, kHostNameNote, facts_.host_name);
+    WriteNote(locked, kHostNameNote, facts_.host_name, log_);
   }
   if (plan.default_directory ||
       !ReadNote(config.data_dir, kClusterNote).empty()) {
-    WriteNote(locked, kClusterNote, FormatCluster(plan.config.cluster));
+    WriteNote(locked, kClusterNote, FormatCluster(plan.config.cluster), log_);
   }
   lock->SetStarted();
   status = Serve(server->get(), config);

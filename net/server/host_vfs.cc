@@ -2,9 +2,12 @@
 
 #include <cerrno>
 #include <chrono>
+#include <memory>
 #include <thread>
 
 #include "net/runtime/descriptors.h"
+#include "net/runtime/event_loop.h"
+#include "net/server/disk_error_log.h"
 
 namespace raregistry::net {
 namespace {
@@ -13,6 +16,14 @@ constexpr std::chrono::milliseconds kDescriptorPoll{5};
 constexpr int64_t kShortageWarningSeconds = 60;
 
 }  // namespace
+
+void HostVfs::Adopt(const PosixVfs& locked) {
+  PosixVfs::operator=(locked);
+  const auto errors = std::make_shared<DiskErrorLog>(log_);
+  ObserveErrors([errors](const char* call, const absl::Status& error) {
+    errors->Add(call, error, Now());
+  });
+}
 
 // The open segment keeps the inode of its directory from being reused.
 void HostVfs::BeginServing() {

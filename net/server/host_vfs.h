@@ -18,7 +18,8 @@ class HostVfs : public PosixVfs {
  public:
   explicit HostVfs(Log log) : log_(std::move(log)) {}
 
-  void Adopt(const PosixVfs& locked) { PosixVfs::operator=(locked); }
+  // From now on, failures in the directory are logged.
+  void Adopt(const PosixVfs& locked);
 
   // Call this once, after the recovery. From now on, no segment is replaced,
   // and a call that finds no free descriptor waits for one. To the node, that

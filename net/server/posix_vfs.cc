@@ -52,10 +52,13 @@ absl::StatusCode CodeOf(int error) {
   }
 }
 
-absl::Status Failed(const char* call, const std::string& path, int error) {
-  return absl::Status(CodeOf(error),
-                      absl::StrCat(call, " ", path, ": ",
-                                   std::generic_category().message(error)));
+absl::Status Report(const PosixVfs::ErrorObserver& observer, const char* call,
+                    const std::string& path, int error) {
+  const absl::Status status(
+      CodeOf(error), absl::StrCat(call, " ", path, ": ",
+                                  std::generic_category().message(error)));
+  if (observer) observer(call, status);
+  return status;
 }
 
 // Repeats a call that a signal interrupted.
@@ -116,8 +119,10 @@ class Descriptor {
 
 class PosixFile : public File {
  public:
-  PosixFile(std::string path, Descriptor fd)
-      : path_(std::move(path)), fd_(std::move(fd)) {}
+  PosixFile(std::string path, Descriptor fd, PosixVfs::ErrorObserver observer)
+      : path_(std::move(path)),
+        fd_(std::move(fd)),
+        observer_(std::move(observer)) {}
 
   absl::Status Write(uint64_t offset, std::string_view data) override {
     while (!data.empty()) {
@@ -125,8 +130,8 @@ class PosixFile : public File {
         return pwrite(fd_.get(), data.data(), data.size(),
                       static_cast<off_t>(offset));
       });
-      if (n < 0) return Failed("write", path_, errno);
-      if (n == 0) return Failed("write", path_, ENOSPC);
+      if (n < 0) return Failed("write", errno);
+      if (n == 0) return Failed("write", ENOSPC);
       offset += static_cast<uint64_t>(n);
       data.remove_prefix(static_cast<size_t>(n));
     }
@@ -136,7 +141,7 @@ class PosixFile : public File {
   absl::Status Read(uint64_t offset, size_t size, std::string* out) override {
     if (size > kReadAtOnceBytes) {
       struct stat info;
-      if (fstat(fd_.get(), &info) != 0) return Failed("stat", path_, errno);
+      if (fstat(fd_.get(), &info) != 0) return Failed("stat", errno);
       const auto end = static_cast<uint64_t>(info.st_size);
       size = std::min<uint64_t>(size, end - std::min(end, offset));
     }
@@ -150,7 +155,7 @@ class PosixFile : public File {
       if (n < 0) {
         const int error = errno;
         out->clear();
-        return Failed("read", path_, error);
+        return Failed("read", error);
       }
       if (n == 0) break;  // end of file
       filled += static_cast<size_t>(n);
@@ -162,7 +167,7 @@ class PosixFile : public File {
   absl::Status Sync() override {
     // No retry on EINTR either: Linux does not interrupt fdatasync, and any
     // failure at all means that the state of the dirty pages is unknown.
-    if (fdatasync(fd_.get()) != 0) return Failed("fdatasync", path_, errno);
+    if (fdatasync(fd_.get()) != 0) return Failed("fdatasync", errno);
     // A restart would not find what was written to a deleted segment.
     if (path_.find("/wal/") != std::string::npos && IsDeleted(fd_.get())) {
       return absl::UnknownError(path_ +
@@ -180,7 +185,7 @@ class PosixFile : public File {
   absl::Status Preallocate(uint64_t size) override {
     constexpr uint64_t kBlock = 512;  // of st_blocks, on every file system
     struct stat info;
-    if (fstat(fd_.get(), &info) != 0) return Failed("stat", path_, errno);
+    if (fstat(fd_.get(), &info) != 0) return Failed("stat", errno);
     if (static_cast<uint64_t>(info.st_size) >= size &&
         static_cast<uint64_t>(info.st_blocks) * kBlock >= size) {
       return absl::OkStatus();
@@ -189,7 +194,7 @@ class PosixFile : public File {
     do {
       error = posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
     } while (error == EINTR);
-    if (error != 0) return Failed("fallocate", path_, error);
+    if (error != 0) return Failed("fallocate", error);
     return absl::OkStatus();
   }
 
@@ -197,20 +202,25 @@ class PosixFile : public File {
     if (Retrying([&] {
           return ftruncate(fd_.get(), static_cast<off_t>(size));
         }) != 0) {
-      return Failed("truncate", path_, errno);
+      return Failed("truncate", errno);
     }
     return absl::OkStatus();
   }
 
   absl::StatusOr<uint64_t> Size() override {
     struct stat info;
-    if (fstat(fd_.get(), &info) != 0) return Failed("stat", path_, errno);
+    if (fstat(fd_.get(), &info) != 0) return Failed("stat", errno);
     return static_cast<uint64_t>(info.st_size);
   }
 
  private:
+  absl::Status Failed(const char* call, int error) const {
+    return Report(observer_, call, path_, error);
+  }
+
   const std::string path_;
   const Descriptor fd_;
+  const PosixVfs::ErrorObserver observer_;
 };
 
 class PosixLock : public raft::storage::Vfs::Lock {
@@ -260,6 +270,15 @@ PosixVfs::Place PosixVfs::Locate(const std::string& path) const {
   if (!inside) return {AT_FDCWD, path.c_str()};
   const size_t name = path.find_first_not_of('/', end);
   return {root_descriptor_, name == std::string::npos ? "." : &path[name]};
+}
+
+PosixVfs::ErrorObserver PosixVfs::ObserverOf(const std::string& path) const {
+  return Locate(path).directory == AT_FDCWD ? nullptr : observer_;
+}
+
+absl::Status PosixVfs::Failed(const char* call, const std::string& path,
+                              int error) const {
+  return Report(ObserverOf(path), call, path, error);
 }
 
 int PosixVfs::OpenAt(const std::string& path, int flags, unsigned mode) {
@@ -351,7 +370,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixVfs::Open(const std::string& path,
     const Place at = Locate(path);
     InheritOwner(fd.get(), at.directory, at.name);
   }
-  return std::make_unique<PosixFile>(path, std::move(fd));
+  return std::make_unique<PosixFile>(path, std::move(fd), ObserverOf(path));
 }
 
 absl::Status PosixVfs::Rename(const std::string& from, const std::string& to) {

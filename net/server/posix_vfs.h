@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raft/storage/format/vfs.h"
@@ -36,6 +37,14 @@ class PosixVfs : public raft::storage::Vfs {
   static absl::StatusOr<PosixVfs> Locked(const std::string& root);
   // Likewise for a descriptor that the caller has locked, and keeps open.
   static PosixVfs LockedBy(const std::string& root, int descriptor);
+
+  // `observer` is told of each failed call on a path in root(), on the thread
+  // of that call. Copies, and files that are opened later, keep the observer.
+  using ErrorObserver =
+      std::function<void(const char* call, const absl::Status&)>;
+  void ObserveErrors(ErrorObserver observer) {
+    observer_ = std::move(observer);
+  }
 
   const std::string& root() const { return root_; }
   // Unavailable if root() leads to another directory now, or to none.
@@ -71,10 +80,14 @@ class PosixVfs : public raft::storage::Vfs {
   };
   Place Locate(const std::string& path) const;
   int OpenAt(const std::string& path, int flags, unsigned mode = 0);
+  ErrorObserver ObserverOf(const std::string& path) const;
+  absl::Status Failed(const char* call, const std::string& path,
+                      int error) const;
 
   std::string root_;  // empty: no directory is locked
   int root_descriptor_ = -1;
   std::shared_ptr<Lock> lock_;
+  ErrorObserver observer_;
 };
 
 }  // namespace raregistry::net

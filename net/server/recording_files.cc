@@ -29,12 +29,13 @@ constexpr size_t kListedRecordingsMax = 4096;
 std::vector<fs::path> Recordings(const std::string& data_dir,
                                  std::string_view suffix = ".trace") {
   std::vector<fs::path> found;
-  std::error_code ignored;
-  for (const auto& entry :
-       fs::directory_iterator(RecordingsDirectory(data_dir), ignored)) {
-    if (entry.path().native().ends_with(suffix)) found.push_back(entry.path());
+  const fs::path directory = RecordingsDirectory(data_dir);
+  // Unlike a directory_iterator, List does not throw at an I/O error.
+  const auto names = PosixVfs().List(directory);
+  if (!names.ok()) return found;
+  for (const std::string& name : *names) {  // sorted, and thus oldest first
+    if (name.ends_with(suffix)) found.push_back(directory / name);
   }
-  std::ranges::sort(found);  // their names begin with the time
   return found;
 }
 

@@ -226,7 +226,7 @@ absl::Status Server::Impl::OpenTrace() {
       absl::StrCat(options.record_dir, "/", ToString(options.self), "-",
                    absl::Hex(options.replica.boot, absl::kZeroPad16), ".trace");
   absl::StatusOr<std::unique_ptr<TraceFile>> file =
-      TraceFile::Create(&vfs, path, 0666);
+      TraceFile::Create(&vfs, path, 0666, options.log);
   if (!file.ok()) return file.status();
   trace = *std::move(file);
   options.log.Info("recording all inputs of this node in ", path);

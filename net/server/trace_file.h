@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "net/server/log.h"
 #include "net/server/posix_vfs.h"
 #include "registry/ports/ports.h"
 
@@ -23,20 +24,21 @@ namespace raregistry::net {
 // process, however it ends. Not thread-safe.
 class TraceFile : public registry::TraceSink {
  public:
-  // Creates `path`, replacing what was there. Errors are those of `vfs`.
+  // Creates `path`, replacing what was there. Errors are those of `vfs`. A
+  // failed write later ends the recording with a warning; the node goes on.
   static absl::StatusOr<std::unique_ptr<TraceFile>> Create(
-      PosixVfs* vfs, const std::string& path, unsigned mode);
+      PosixVfs* vfs, const std::string& path, unsigned mode, Log log);
   ~TraceFile() override;
 
   void Append(std::string_view record) override;
   void Flush();
 
-  // False once a write failed (a full disk): recording has ended, the node
-  // goes on.
-  bool ok() const { return ok_; }
-
  private:
-  explicit TraceFile(FILE* file);
+  TraceFile(FILE* file, std::string path, Log log);
+  void Check(bool written);
+
+  const std::string path_;
+  const Log log_;
   std::unique_ptr<char[]> buffer_;  // of file_, which ends first
   FILE* const file_;
   bool ok_ = true;

@@ -6,7 +6,6 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
@@ -133,11 +132,12 @@ std::string NameIfShared(int64_t type) {
 
 bool IsEmptyDirectory(const std::string& path) {
   std::error_code error;
-  const std::filesystem::directory_iterator files(path, error);
+  fs::directory_iterator file(path, error);
   if (error) return error == std::errc::no_such_file_or_directory;
-  return std::all_of(begin(files), end(files), [](const auto& file) {
-    return file.path().filename() == "lost+found";
-  });
+  if (file != end(file) && file->path().filename() == "lost+found") {
+    file.increment(error);
+  }
+  return !error && file == end(file);
 }
 
 std::string ReadNote(const std::string& data_dir, const char* name) {
@@ -149,15 +149,17 @@ std::string ReadNote(const std::string& data_dir, const char* name) {
   return read ? text : "";
 }
 
-void WriteNote(PosixVfs* locked, const char* name, const std::string& text) {
+void WriteNote(PosixVfs* locked, const char* name, const std::string& text,
+               const Log& log) {
   const std::string& data_dir = locked->root();
   const std::string before = ReadNote(data_dir, name);
   if (before == text) return;
   // A note that could not be read may be correct.
-  if (!before.empty()) {
-    locked->Remove(absl::StrCat(data_dir, "/", name)).IgnoreError();
-  }
-  raft::storage::ReplaceFile(locked, data_dir, name, text).IgnoreError();
+  absl::Status status;
+  if (!before.empty())
+    status = locked->Remove(absl::StrCat(data_dir, "/", name));
+  status.Update(raft::storage::ReplaceFile(locked, data_dir, name, text));
+  if (!status.ok()) log.Warn("a disk operation failed: ", status.message());
 }
 
 std::string SharedFileSystem(const std::string& path) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "net/server/log.h"
 #include "net/server/posix_vfs.h"
 
 namespace raregistry::net {
@@ -37,7 +38,8 @@ inline constexpr char kClusterNote[] = "cluster_list";
 // Empty if the note is missing or cannot be read.
 std::string ReadNote(const std::string& data_dir, const char* name);
 // After a failure the note is missing, which is better than outdated.
-void WriteNote(PosixVfs* locked, const char* name, const std::string& text);
+void WriteNote(PosixVfs* locked, const char* name, const std::string& text,
+               const Log& log);
 
 // The name of the file system of `path` if its locks are not enforced across
 // machines, so that two machines could run the same node. Otherwise empty.

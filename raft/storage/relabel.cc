@@ -15,8 +15,18 @@ constexpr char kNextIdentity[] = "identity.next";
 constexpr char kNextDisk[] = "disk.next";
 constexpr Version kRelabelVersion{4};
 
-absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
-  const absl::StatusOr<Identity> identity = ReadIdentity(vfs, dir);
+absl::StatusOr<Identity> ReadNextIdentity(Vfs* vfs, const std::string& dir) {
+  const auto file =
+      vfs->Open(absl::StrCat(dir, "/", kNextIdentity), OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  std::string bytes;
+  const absl::Status status = ReadWhole(file->get(), &bytes);
+  if (!status.ok()) return status;
+  return DecodeIdentity(bytes);
+}
+
+absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir,
+                             const absl::StatusOr<Identity>& identity) {
   if (!identity.ok()) return identity.status();
   const absl::StatusOr<RecoveredWal> wal =
       RecoverWal(vfs, dir + "/wal",
@@ -29,6 +39,21 @@ absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir) {
   return wal->log.state.term > Term(0) ||
          wal->log.state.last_index > Index(0) ||
          (snapshots.ok() && !snapshots->empty());
+}
+
+// An interrupted Relabel leaves the old log, no log, or the new log. A log that
+// is corrupt or unreadable must not count as empty, or it would be deleted.
+absl::StatusOr<bool> HasDataDuringRelabel(Vfs* vfs, const std::string& dir) {
+  const auto names = vfs->List(dir + "/wal");
+  if (!names.ok()) return names.status();
+  if (std::ranges::none_of(*names, [](const std::string& name) {
+        return ParseSegmentName(name).has_value();
+      })) {
+    return false;
+  }
+  absl::StatusOr<bool> has_data = HasData(vfs, dir, ReadIdentity(vfs, dir));
+  if (!absl::IsFailedPrecondition(has_data.status())) return has_data;
+  return HasData(vfs, dir, ReadNextIdentity(vfs, dir));
 }
 
 // An older release would ignore an interrupted Relabel, and could store data
@@ -60,14 +85,10 @@ absl::Status ReplaceEmptyLog(Vfs* vfs, const std::string& wal,
 // Every step can be repeated. The caller holds the lock.
 absl::Status InstallNextIdentity(Vfs* vfs, const std::string& dir) {
   const std::string next = absl::StrCat(dir, "/", kNextIdentity);
-  const auto file = vfs->Open(next, OpenMode::kRead);
-  if (!file.ok()) return file.status();
-  std::string bytes;
-  absl::Status status = ReadWhole(file->get(), &bytes);
-  if (!status.ok()) return status;
-  const absl::StatusOr<Identity> identity = DecodeIdentity(bytes);
+  const absl::StatusOr<Identity> identity = ReadNextIdentity(vfs, dir);
   if (!identity.ok()) return identity.status();
-  status = vfs->SyncDir(dir);  // A killed process may not have synced `next`.
+  // A killed process may not have synced `next`.
+  absl::Status status = vfs->SyncDir(dir);
   if (status.ok()) status = ReplaceEmptyLog(vfs, dir + "/wal", *identity);
   if (!status.ok()) return status;
   status = vfs->Rename(absl::StrCat(dir, "/", kNextDisk), dir + "/disk");
@@ -82,7 +103,8 @@ absl::Status Relabel(Vfs* vfs, const std::string& dir, const Identity& identity,
                      const DiskRecord& disk) {
   const auto lock = vfs->LockDir(dir);
   if (!lock.ok()) return lock.status();
-  const absl::StatusOr<bool> has_data = HasData(vfs, dir);
+  const absl::StatusOr<bool> has_data =
+      HasData(vfs, dir, ReadIdentity(vfs, dir));
   if (!has_data.ok()) return has_data.status();
   if (*has_data) {
     return absl::FailedPreconditionError(
@@ -99,17 +121,19 @@ absl::Status Relabel(Vfs* vfs, const std::string& dir, const Identity& identity,
 }
 
 absl::Status FinishRelabel(Vfs* vfs, const std::string& dir) {
-  // Open explains why a directory cannot be read.
   const auto names = vfs->List(dir);
-  if (!names.ok() ||
-      std::ranges::count(*names, std::string(kNextIdentity)) == 0) {
+  // Open explains a missing directory.
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
+  if (!names.ok()) return names.status();
+  if (std::ranges::count(*names, std::string(kNextIdentity)) == 0) {
     return absl::OkStatus();
   }
   const auto lock = vfs->LockDir(dir);
   if (!lock.ok()) return lock.status();
-  // No node has run since Relabel checked the log, so an error only means that
-  // the log is half replaced. Data means that the file was copied here.
-  if (HasData(vfs, dir).value_or(false)) {
+  const absl::StatusOr<bool> has_data = HasDataDuringRelabel(vfs, dir);
+  if (!has_data.ok()) return has_data.status();
+  // No node has run since Relabel checked the log, so the file was copied here.
+  if (*has_data) {
     return absl::FailedPreconditionError(
         absl::StrCat(dir, " contains data and a stray file ", kNextIdentity,
                      "; delete that file"));

@@ -215,7 +215,13 @@ absl::Status SettleVersion(Vfs* vfs, const std::string& dir,
   settled.version = needed;
   const absl::Status status = WriteIdentity(vfs, dir, settled);
   if (status.ok()) *identity = std::move(settled);
-  return absl::IsResourceExhausted(status) ? absl::OkStatus() : status;
+  if (!absl::IsResourceExhausted(status)) return status;
+  // The error may have come after the rename. With a version that is too high
+  // here, Raise would skip its write.
+  const absl::StatusOr<Identity> stored = ReadIdentity(vfs, dir);
+  if (stored.ok())
+    identity->version = std::min(identity->version, stored->version);
+  return stored.status();
 }
 
 void WarnOfOmissions(const RecoveredWal& wal, const Recovered& recovered,

@@ -456,8 +456,9 @@ absl::Status PrepareDirectory(const net::RegistrydConfig& config) {
   if (!locked.ok()) return absl::OkStatus();  // The start explains the error.
   // A Member that waits for the lock compares its addresses with this note.
   if (!net::ReadNote(config.data_dir, net::kClusterNote).empty()) {
+    SetUpLog(config.node, config.log_level, config.log_format);
     net::WriteNote(&*locked, net::kClusterNote,
-                   net::FormatCluster(config.cluster));
+                   net::FormatCluster(config.cluster), NodeLog());
   }
   return net::FinishLabel(&*locked, config);
 }
