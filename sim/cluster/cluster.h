@@ -462,6 +462,8 @@ class Cluster {
   absl::StatusOr<DiskState> Recover(SimDisk disk,
                                     uint64_t* records = nullptr) const;
   bool NoticeGrownDamage(uint32_t node);
+  Deviation ChargeDamage(uint32_t node, const DiskDamage& damage,
+                         const Copies& copies);
   void ReportNeedless(uint32_t node, SimDisk refused, SimDisk::Loss loss,
                       const absl::Status& refusal);
   Copies CopiesNow() const;

@@ -193,14 +193,14 @@ Deviation Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
   if (founding || HasEmptiedFounder() || !IsChecked(node) ||
       victim.new_directory || !budget_.Intact(copy(node), copies)) {
     ++effects_.damage_withheld;
-    return {founding ? kNothingCommitted : "a disk was already damaged or new"};
+    return {founding ? kNothingCommitted : kAlreadyDamaged};
   }
   const DurableLog& owed = checker_->disk(copy(node));
   const std::string name = ToString(id(node));
   uint64_t records_before = 0;
   uint64_t records_after = 0;
   absl::StatusOr<DiskState> before = Recover(victim.disk, &records_before);
-  if (!before.ok() && NoticeGrownDamage(node)) return {kCopyIsNeeded};
+  if (!before.ok() && NoticeGrownDamage(node)) return {kAlreadyDamaged};
   if (!before.ok() || !owed.Explains(*before)) {
     violations_->Add(
         Violation::Kind::kSafety, "durable_disk",
@@ -231,6 +231,9 @@ Deviation Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
       GrowsWhileItRuns(what, records_before, records_after)) {
     damage.after.reset();
   }
+  // Recovery must notice this, so the checkers excuse no start without the
+  // batch.
+  if (kind == DamageKind::kNewestBit && damage.silent()) damage.after.reset();
   if (damage.silent() && !owed.MayBeLeft(*damage.after, damage.before)) {
     violations_->Add(
         Violation::Kind::kSafety, "recovery",
@@ -238,16 +241,26 @@ Deviation Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
             what);
     return {};
   }
+  const Deviation deviation = ChargeDamage(node, damage, copies);
+  if (deviation.why.empty()) victim.disk.Damage(kind, draw);
+  return deviation;
+}
+
+// Records the damage in the budget, or says why it must be withheld.
+Deviation Cluster::ChargeDamage(uint32_t node, const DiskDamage& damage,
+                                const Copies& copies) {
   const bool stops_founding =
       !damage.after.has_value() && checker_->committed() == raft::Index(0) &&
       node < first_voters() && OldFoundingNeeds(node, options_, nodes_);
-  if (!budget_.Allows(copy(node), damage, copies) || stops_founding) {
+  const std::string_view why =
+      stops_founding ? kNothingCommitted
+                     : budget_.WhyWithheld(copy(node), damage, copies);
+  if (!why.empty()) {
     ++effects_.damage_withheld;
-    return {kCopyIsNeeded};
+    return {why};
   }
-  victim.disk.Damage(kind, draw);
   budget_.OnDamage(copy(node), damage);
-  victim.harmless_damage |= damage.harmless();
+  at(node).harmless_damage |= damage.harmless();
   ++(damage.harmless() ? effects_.damage_harmless
      : damage.silent() ? effects_.damage_silent
                        : effects_.damage_plain);

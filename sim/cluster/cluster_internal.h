@@ -33,9 +33,6 @@ inline constexpr int64_t kHealedRestartUs = 100'000;
 
 inline constexpr std::string_view kNothingCommitted =
     "the cluster had not committed anything yet";
-inline constexpr std::string_view kCopyIsNeeded =
-    "the cluster could not spare this copy of the data (`config "
-    "beyond_minority=yes` allows the loss of a majority)";
 
 inline raft::NodeId IdOf(uint32_t node) {
   return {.slot = static_cast<uint8_t>(node + 1), .incarnation = 1};

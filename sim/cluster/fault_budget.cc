@@ -51,22 +51,34 @@ bool FaultBudget::ForAll(const Copies& copies, Demand demand) const {
                      demand);
 }
 
-bool FaultBudget::Allows(uint32_t node, const DiskDamage& damage,
-                         const Copies& copies) {
+std::string_view FaultBudget::WhyWithheld(uint32_t node,
+                                          const DiskDamage& damage,
+                                          const Copies& copies) {
   CHECK_EQ(copies.nodes.size(), nodes_.size());
   NoticeRepairs(copies);
-  if (!IntactNow(nodes_.at(node))) return false;
-  if (damage.harmless()) return true;
+  if (!IntactNow(nodes_.at(node))) return kAlreadyDamaged;
+  if (damage.harmless()) return "";
   for (const Node& other : nodes_) {
     const bool may_be_short =
         other.damage.has_value() && other.damage->silent();
     if (other.lost) continue;
-    if (may_be_short || other.missing.has_value()) return false;
+    if (may_be_short || other.missing.has_value()) {
+      return "another node may have lost its last batch without noticing";
+    }
   }
-  if (damage.silent()) {
-    return MinorityAllows(node, copies) && MayForget(node, damage, copies);
+  if (damage.silent() && !MinorityAllows(node, copies)) {
+    return "the node would not notice this damage, and too few intact copies "
+           "would remain";
   }
-  return options_.beyond_minority || MinorityAllows(node, copies);
+  if (damage.silent() && !MayForget(node, damage, copies)) {
+    return "the node would take this damage for an interrupted write, and "
+           "forget an entry or a vote that the cluster still depends on; "
+           "RaRegistry does not tolerate that (`kind=newest_bit` is always "
+           "detected)";
+  }
+  return options_.beyond_minority || MinorityAllows(node, copies)
+             ? ""
+             : kCopyIsNeeded;
 }
 
 bool FaultBudget::MinorityAllows(uint32_t node, const Copies& copies) const {

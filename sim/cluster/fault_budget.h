@@ -42,6 +42,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "raft/base/types.h"
@@ -50,6 +51,12 @@
 #include "sim/checkers/log/log_checkers.h"
 
 namespace raregistry::sim {
+
+inline constexpr std::string_view kCopyIsNeeded =
+    "the cluster could not spare this copy of the data (`config "
+    "beyond_minority=yes` allows the loss of a majority)";
+inline constexpr std::string_view kAlreadyDamaged =
+    "a disk was already damaged or new";
 
 // What all nodes hold durably, as their disks have confirmed it, and what is
 // committed. Outlived by what it points to.
@@ -86,7 +93,12 @@ class FaultBudget {
   explicit FaultBudget(const Options& options);
 
   // Whether `node` may be damaged like this now.
-  bool Allows(uint32_t node, const DiskDamage& damage, const Copies& copies);
+  bool Allows(uint32_t node, const DiskDamage& damage, const Copies& copies) {
+    return WhyWithheld(node, damage, copies).empty();
+  }
+  // The rule that forbids it, for the user; empty if there is none.
+  std::string_view WhyWithheld(uint32_t node, const DiskDamage& damage,
+                               const Copies& copies);
 
   // ----------------------------------------------------- what has happened
   // It was damaged.

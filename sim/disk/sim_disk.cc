@@ -478,6 +478,7 @@ absl::Status SimDisk::Sync(InodeId id, const std::string& path) {
     }
     ApplyChange(change, &inode.durable);
     if (is_last) {
+      inode.last_synced_write = change.offset;
       last_write_ = {id, change.offset, change.data, std::move(before)};
     }
   }

@@ -34,7 +34,8 @@
 // Damage to what was synced. Nobody is told. It is dealt at rest, so whoever
 // deals it can try on a copy first what it would do (fault_budget.h):
 //   bit rot           RotBits: some bits, or all, of one sector change;
-//                     FlipBit: the one that is named
+//                     FlipBit: the one that is named;
+//                     FlipNewestBit: one in the newest batch of the Raft log
 //   lost write        LoseSyncedWrite: the last write that was synced, or some
 //                     of its sectors, never reached the platter (a drive that
 //                     acknowledges from a cache without power)
@@ -126,6 +127,7 @@ enum class DamageKind : uint8_t {
   kLostWrite = 1,
   kMisdirectedWrite = 2,
   kFlippedBit = 3,
+  kNewestBit = 4,
 };
 std::string_view ToString(DamageKind kind);
 
@@ -239,6 +241,9 @@ class SimDisk : public raft::storage::Vfs {
   std::string MisdirectSyncedWrite(uint64_t draw);
   // Bit `bit` of all that the files hold, one after the other, by name.
   std::string FlipBit(uint64_t bit);
+  // A bit of the last synced write to the newest segment. The byte never
+  // becomes zero, so the result cannot look like an interrupted write.
+  std::string FlipNewestBit(uint64_t draw);
 
   // For tests and checkers; no operation, no hook. Paths of all files, sorted.
   std::vector<std::string> Files() const;
@@ -266,6 +271,7 @@ class SimDisk : public raft::storage::Vfs {
     std::string current;  // what reads show
     std::vector<Change> unsynced;
     std::set<uint64_t> failed_sectors;  // that a failed sync was to write
+    uint64_t last_synced_write = 0;     // its offset
     int handles = 0;
   };
   using InodeId = uint64_t;
@@ -313,6 +319,7 @@ class SimDisk : public raft::storage::Vfs {
   void CountFailure(FileOperation::Kind kind);
   void CountFull(FileOperation::Kind kind);
   std::vector<Place> Places(bool zeros_too) const;
+  std::string Flip(InodeId id, uint64_t bit);
   bool LastWriteIsThere() const;
   std::string PathOf(InodeId id) const;
   void Overwrite(InodeId id, uint64_t offset, std::string_view data,

@@ -76,6 +76,8 @@ std::string_view ToString(DamageKind kind) {
       return "misdirected_write";
     case DamageKind::kFlippedBit:
       return "flipped_bit";
+    case DamageKind::kNewestBit:
+      return "newest_bit";
   }
   return "?";
 }
@@ -206,6 +208,8 @@ std::string SimDisk::Damage(DamageKind kind, uint64_t draw) {
       return MisdirectSyncedWrite(draw);
     case DamageKind::kFlippedBit:
       return FlipBit(draw);
+    case DamageKind::kNewestBit:
+      return FlipNewestBit(draw);
   }
   return "";
 }
@@ -249,15 +253,33 @@ std::string SimDisk::FlipBit(uint64_t bit) {
       at -= here;
       continue;
     }
-    const uint64_t offset = place.offset + at;
-    const char flipped = static_cast<char>(bytes[offset] ^ (1 << bit % 8));
-    Overwrite(place.inode, offset, std::string(1, flipped),
-              /*cached=*/!cache_cold_);
-    ++effects_.sectors_rotted;
-    return absl::StrCat(PathOf(place.inode), ": offset ", offset, ": bit ",
-                        bit % 8);
+    return Flip(place.inode, 8 * (place.offset + at) + bit % 8);
   }
   return "";
+}
+
+std::string SimDisk::FlipNewestBit(uint64_t draw) {
+  InodeId newest = kFolder;
+  for (const auto& [path, id] : names_) {
+    if (path.ends_with(".wal")) newest = id;
+  }
+  if (newest == kFolder) return "";
+  const Inode& inode = inodes_.at(newest);
+  const uint64_t begin = inode.last_synced_write;
+  const uint64_t end = inode.durable.find_last_not_of('\0') + 1;
+  if (end <= begin) return "";
+  uint64_t bit = 8 * begin + Mix(draw, kRotBits) % (8 * (end - begin));
+  if (static_cast<uint8_t>(inode.durable[bit / 8]) == 1 << bit % 8) bit ^= 1;
+  return Flip(newest, bit);
+}
+
+std::string SimDisk::Flip(InodeId id, uint64_t bit) {
+  const uint64_t offset = bit / 8;
+  const char flipped =
+      static_cast<char>(inodes_.at(id).durable[offset] ^ (1 << bit % 8));
+  Overwrite(id, offset, std::string(1, flipped), /*cached=*/!cache_cold_);
+  ++effects_.sectors_rotted;
+  return absl::StrCat(PathOf(id), ": offset ", offset, ": bit ", bit % 8);
 }
 
 bool SimDisk::LastWriteIsThere() const {

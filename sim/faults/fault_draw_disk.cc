@@ -44,7 +44,17 @@ int64_t DrawDamage(const FaultDrawing& drawing, FaultClass which, int64_t at_us,
   const int64_t down = DrawLength(draws, 300 * kMillisecond);
   const int64_t within = draws->Between(1, down);
   const auto node = static_cast<uint32_t>(draws->Below(drawing.options.nodes));
-  if (shape == 0) {
+  const bool newest = which == FaultClass::kBitRot && damage.salt % 2 == 0;
+  if (newest) damage.kind = DamageKind::kNewestBit;
+  if (newest && damage.salt % 4 == 0 &&
+      at_us + within < drawing.options.heal_at_us) {
+    // Another node misses the batch, and is back for the next election.
+    damage.victim = {node};
+    drawing.Add(at_us, Crash{.victim = {(node + 1) % drawing.options.nodes},
+                             .down_us = down});
+    drawing.Add(at_us + within, damage);
+    drawing.Add(at_us + within, PowerCut{down});
+  } else if (shape == 0) {
     drawing.Add(at_us, damage);
   } else if (shape == 1) {
     drawing.Add(at_us, damage);

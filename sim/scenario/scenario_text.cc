@@ -35,7 +35,7 @@ constexpr std::array kOperationClassList = {
     OperationClass::kOther};
 constexpr std::array kDamageKinds = {
     DamageKind::kBitRot, DamageKind::kLostWrite, DamageKind::kMisdirectedWrite,
-    DamageKind::kFlippedBit};
+    DamageKind::kFlippedBit, DamageKind::kNewestBit};
 constexpr std::array kLosses = {
     SimDisk::Loss::kDrawn, SimDisk::Loss::kEverything, SimDisk::Loss::kNothing};
 constexpr std::array kBlocks = {SimNetwork::Block::kHold,

@@ -84,6 +84,8 @@ std::string CorruptionWords(sim::DamageKind kind) {
       return " puts a write in the wrong place";
     case sim::DamageKind::kFlippedBit:
       return " flips a stored bit";
+    case sim::DamageKind::kNewestBit:
+      return " flips a bit in the newest batch of its Raft log";
     case sim::DamageKind::kBitRot:
       break;
   }

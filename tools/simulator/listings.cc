@@ -98,7 +98,8 @@ constexpr std::pair<std::string_view, const char*> kFaultExamples[] = {
      "After `skip` good operations of the kind `of`, one fails: with an I/O "
      "error, or with `full` for lack of space."},
     {"DamageDisk victim=n2",
-     "Synced data is corrupted. `salt` is the seed that decides where."},
+     "Synced data is corrupted. `salt` is the seed that decides where. "
+     "`kind=newest_bit` flips one bit in the newest batch of the Raft log."},
     {"", "Operators"},
     {"WipeDisk victim=n2 length=1s",
      "The node rejoins with an empty disk. With `image` it gets its directory "
