@@ -117,6 +117,25 @@ TEST(DiskDamageTest, DamageToANodeThatIsDownIsMetWhenItStarts) {
   EXPECT_EQ(sums["damage_withheld"], 0u);
 }
 
+// n3 lacks the batch, and n1, which has the only other copy, returns last.
+TEST(DiskDamageTest, AFlippedBitLosesNothingWhileAnotherNodeLags) {
+  Sums sums;
+  for (uint64_t salt = 1; salt <= 10; ++salt) {
+    const Scenario scenario = ThreeNodes(
+        salt,
+        {{600'000, Crash{.victim = {2}, .down_us = 700'000}},
+         {1'200'000, Crash{.victim = {0}, .down_us = 750'000}},
+         {1'200'000, Crash{.victim = {1}, .power = true, .down_us = kDownUs}},
+         {1'250'000, DamageDisk{{1}, DamageKind::kNewestBit, salt}}});
+    const SimulationResult result = Simulate(scenario);
+    ExpectNothingWrong(result, scenario);
+    sums.Add(result);
+  }
+  EXPECT_GT(sums["copies_refused"], 5u);
+  EXPECT_EQ(sums["damage_withheld"], 0u);
+  EXPECT_EQ(sums["boots_short"], 0u);
+}
+
 std::vector<TimedFault> RotEverywhere(uint64_t salt) {
   std::vector<TimedFault> faults;
   for (uint32_t node = 0; node < 3; ++node) {

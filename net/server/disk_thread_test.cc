@@ -1,6 +1,7 @@
 #include "net/server/disk_thread.h"
 
 #include <condition_variable>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -117,6 +118,24 @@ TEST_F(DiskThreadTest, FinishesSubmittedJobsWhenDestroyed) {
   EXPECT_EQ(ran, 2);
   loop_.Turn(Now());  // the completions are posted, and must find nobody
   EXPECT_TRUE(done_.empty());
+}
+
+TEST(DiskRunAndWait, ReturnsTheResultOrGivesUp) {
+  EventLoop loop;
+  std::promise<void> release;
+  DiskThread disk(&loop, [](uint64_t, absl::Status) { ADD_FAILURE(); });
+  const auto fails = [] { return absl::DataLossError("EIO"); };
+  EXPECT_EQ(disk.RunAndWait(fails, std::chrono::hours(1)), fails());
+  EXPECT_EQ(disk.outstanding(), 0u);
+  const auto hangs = [released = release.get_future().share()] {
+    released.wait();
+    return absl::OkStatus();
+  };
+  EXPECT_TRUE(absl::IsDeadlineExceeded(
+      disk.RunAndWait(hangs, std::chrono::milliseconds(1))));
+  EXPECT_EQ(disk.outstanding(), 1u);
+  release.set_value();
+  loop.Turn(Now());
 }
 
 TEST(DiskGuard, FailsWithOrWithoutAJobAndHoldsBackTheCompletion) {

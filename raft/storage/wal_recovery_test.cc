@@ -43,7 +43,8 @@ struct Sample {
     bytes.resize(kFileBytes, '\0');
   }
 
-  void Damage(uint64_t offset) { bytes[offset + 20] ^= 1; }
+  void Damage(uint64_t offset) { bytes[offset + 20] ^= 3; }
+  void FlipBit(uint64_t offset) { bytes[offset + 20] ^= 1; }
   void ZeroFrom(uint64_t offset) {
     bytes.replace(offset, std::string::npos, kFileBytes - offset, '\0');
   }
@@ -133,6 +134,12 @@ std::vector<Case> Cases() {
            s->Copy(s->records[2], s->records[4]);
          });
        }},
+      {"a bit of the last record has flipped", Tail::kFlippedBit, Later::kNone,
+       Synced::kNotBeyond, Verdict::kRefuse, 5,
+       [] { return After([](Sample* s) { s->FlipBit(s->records[5]); }); }},
+      {"a bit earlier in the last batch has flipped", Tail::kFlippedBit,
+       Later::kFound, Synced::kNotBeyond, Verdict::kRefuse, 4,
+       [] { return After([](Sample* s) { s->FlipBit(s->records[4]); }); }},
       {"a record of another log", Tail::kContradiction, Later::kNone,
        Synced::kNotBeyond, Verdict::kRefuse, 0,
        [] {
@@ -147,7 +154,7 @@ std::vector<Case> Cases() {
 }
 
 TEST(WalRecovery, TheTableCellByCell) {
-  bool reached[4][3][2] = {};
+  bool reached[5][3][2] = {};
   for (const Case& c : Cases()) {
     SCOPED_TRACE(c.name);
     const SegmentEnd end = c.read();
@@ -161,14 +168,14 @@ TEST(WalRecovery, TheTableCellByCell) {
   }
   // Every other cell is impossible, or (behind a contradiction nobody looks
   // further) refused.
-  for (int tail = 0; tail < 4; ++tail) {
+  for (int tail = 0; tail < 5; ++tail) {
     for (int later = 0; later < 3; ++later) {
       for (int synced = 0; synced < 2; ++synced) {
         if (reached[tail][later][synced]) continue;
         EXPECT_EQ(Decide(Tail{static_cast<uint8_t>(tail)},
                          Later{static_cast<uint8_t>(later)},
                          Synced{static_cast<uint8_t>(synced)}),
-                  tail == static_cast<int>(Tail::kContradiction)
+                  tail >= static_cast<int>(Tail::kContradiction)
                       ? Verdict::kRefuse
                       : Verdict::kImpossible)
             << tail << later << synced;
@@ -177,13 +184,13 @@ TEST(WalRecovery, TheTableCellByCell) {
   }
 }
 
-// Damage to any byte of any record, by the place of the record: everything
+// Two bits in any byte of any record, by the place of the record: everything
 // before the last batch is refused, the last batch is cut.
 TEST(WalRecovery, OnlyTheLastBatchIsEverCut) {
   const Sample whole;
   for (uint64_t at = kBlock; at < whole.records[5] + 104; ++at) {
     Sample sample;
-    sample.bytes[at] = static_cast<char>(sample.bytes[at] ^ 0x40);
+    sample.bytes[at] = static_cast<char>(sample.bytes[at] ^ 0x60);
     const SegmentEnd end = sample.Read();
     const Verdict verdict = Decide(end.tail, end.later, end.synced);
     if (end.records == 6) {

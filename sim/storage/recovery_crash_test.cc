@@ -27,7 +27,7 @@ raft::storage::Identity Member() {
 }
 
 // A member that has committed some names, and was stopped.
-SimDisk DiskOfMember() {
+SimDisk DiskOfMember(bool corrupt_end) {
   SimDisk disk;
   EXPECT_TRUE(disk.MakeDir(kDir).ok());
   const raft::DiskRecord record =
@@ -59,6 +59,12 @@ SimDisk DiskOfMember() {
   for (uint64_t n = 0; n < kNames; ++n) {
     act(registry::Register{.registry = "r", .key = std::to_string(n)});
   }
+  if (corrupt_end) {
+    act(registry::Register{.registry = "r", .key = "dropped"});
+    disk.Crash(0);
+    EXPECT_NE(disk.FlipNewestBit(1), "");
+  }
+  opened->storage.reset();
   return disk;
 }
 
@@ -72,8 +78,17 @@ absl::Status Recover(SimDisk* disk, uint64_t seconds) {
                               .contact = "a/b"});
 }
 
-TEST(RecoveryCrash, AtEveryOperation) {
-  const SimDisk before = DiskOfMember();
+bool StartsInOldCluster(SimDisk disk) {
+  const auto opened =
+      raft::storage::Open(&disk, kDir, raft::storage::StorageOptions::Tiny());
+  return opened.ok() && !raft::IsRecovered(opened->recovered.disk.cluster);
+}
+
+using RecoveryCrash = testing::TestWithParam<bool>;
+INSTANTIATE_TEST_SUITE_P(IntactAndCorruptEnd, RecoveryCrash, testing::Bool());
+
+TEST_P(RecoveryCrash, AtEveryOperation) {
+  const SimDisk before = DiskOfMember(GetParam());
   uint64_t operations = 0;
   SimDisk whole = before;
   whole.set_hook([&](const FileOperation&) {
@@ -95,6 +110,7 @@ TEST(RecoveryCrash, AtEveryOperation) {
       EXPECT_FALSE(Recover(&disk, 1).ok());
       disk.set_hook(nullptr);
       draw == 0 ? disk.Kill() : disk.Crash(draw);
+      EXPECT_FALSE(GetParam() && StartsInOldCluster(disk));
       ASSERT_TRUE(Recover(&disk, 2).ok());
       disk.Crash(draw, SimDisk::Loss::kEverything);
       const auto opened = raft::storage::Open(

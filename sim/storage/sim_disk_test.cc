@@ -200,6 +200,24 @@ TEST(SimDisk, AFailedSyncDropsPagesSilently) {
   EXPECT_TRUE(lost);
 }
 
+TEST(SimDisk, SectorsOfAFailedSyncLoseLaterWritesUntilTheyAreFreed) {
+  const std::string zeros(kSectorBytes, '\0');
+  const std::string data(kSectorBytes, 'x');
+  for (const bool freed : {false, true}) {
+    SimDisk disk;
+    const auto file = *disk.Open("f", raft::storage::OpenMode::kCreate);
+    ASSERT_TRUE(disk.SyncDir("").ok() && file->Write(0, zeros).ok());
+    disk.FailLater({OperationClass::kSync});
+    ASSERT_FALSE(file->Sync().ok());
+    ASSERT_TRUE(file->Truncate(freed ? 0 : 1).ok());
+    ASSERT_TRUE(file->Write(0, data + data).ok() && file->Sync().ok());
+    disk.Kill();
+    EXPECT_EQ(disk.Peek("f"), data + data);
+    disk.Crash(0);
+    EXPECT_EQ(disk.Peek("f"), (freed ? data : zeros) + data);
+  }
+}
+
 TEST(SimDisk, AFailedWriteLeavesAPrefix) {
   std::set<std::string> left;
   for (uint64_t seed = 0; seed < 50; ++seed) {

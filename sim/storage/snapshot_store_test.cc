@@ -194,6 +194,24 @@ TEST_P(SnapshotStoreTest, AnErrorAtEveryOperation) {
   }
 }
 
+// The process dies before it can remove the file.
+TEST_P(SnapshotStoreTest, AKillRightAfterAnErrorAtEveryOperation) {
+  for (uint64_t n = Operations(); n > 0; --n) {
+    SimDisk disk = disk_;
+    disk.set_hook([fatal = disk.effects().operations +
+                           n](const FileOperation& operation) {
+      return operation.number < fatal ? absl::OkStatus()
+                                      : absl::DataLossError("EIO");
+    });
+    EXPECT_FALSE(WriteNew(&disk).ok());
+    disk.set_hook(nullptr);
+    disk.Kill();
+    ASSERT_EQ(WriteNew(&disk), absl::OkStatus());
+    disk.Crash(n);
+    EXPECT_EQ(WholeSnapshot(&disk), kNew) << n;
+  }
+}
+
 TEST_P(SnapshotStoreTest, ALyingSyncIsCaught) {
   SimDisk disk = disk_;
   disk.options().lie_about_fsync = true;

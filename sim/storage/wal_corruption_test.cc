@@ -103,21 +103,16 @@ TEST_F(WalCorruption, OneBitInEveryByteOfEveryFile) {
       Judge(&copy, path, &here);
       if (HasFatalFailure()) return;
     }
-    // Only the last segment may lose its last batch.
-    if (path != Segment(last_sequence())) {
-      EXPECT_EQ(here.last_batch_cut, 0u);
-    }
+    EXPECT_EQ(here.last_batch_cut, 0u);
     if (path == Spare() || path == Reserve()) {
       EXPECT_EQ(here.harmless, content.size());
       continue;
     }
     EXPECT_GT(here.refused, 0u) << path;
     outcomes.harmless += here.harmless;
-    outcomes.last_batch_cut += here.last_batch_cut;
     outcomes.refused += here.refused;
   }
   EXPECT_GT(outcomes.harmless, 0u) << "padding";
-  EXPECT_GT(outcomes.last_batch_cut, 0u);
   EXPECT_GT(outcomes.refused, 1000u);
 }
 

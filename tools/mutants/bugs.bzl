@@ -104,6 +104,8 @@ BUGS = [
     _bug("ended_session_keeps_link", "//registry/node:node_commands.cc", "bounds"),
     _bug("expected_kind_ignored", "//registry/state:state_machine_acting.cc", "apply_order"),
     _bug("expiry_by_local_clock", "//registry/node:node_commands.cc", "state_agreement"),
+    _bug("flipped_bit_taken_for_torn", "//raft/storage:wal_recovery.cc", "durable_log",
+         profile = "disk"),
     _bug("followers_keep_covered_log", "//registry/node:kept_log.cc", "kept_log",
          profile = "membership"),
     _bug("forgotten_applied_again", "//registry/state:state_machine.cc",
@@ -283,6 +285,8 @@ BUGS = [
     _bug("wrong_directory_starts", "//registry/replica:replica.cc", "identity", profile = "disk"),
     _bug("wrong_secret_is_none", "//registry/node:access_control.cc", "apply_order",
          profile = "accounts"),
+    _bug("zeroing_error_ignored", "//raft/storage:wal.cc", "boot durable_disk durable_log",
+         profile = "disk"),
 
     # Broken checkers.
     _bug("checkers/commit_was_shown", "//raft/invariants:invariants.cc",

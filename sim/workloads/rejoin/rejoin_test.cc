@@ -129,6 +129,22 @@ TEST_F(RelabelTest, IsAtomicAtEveryPowerCut) {
   }
 }
 
+TEST_F(RelabelTest, AReadErrorNeverLetsAStrayFileDeleteTheLog) {
+  ASSERT_TRUE(
+      OpenDirectory(&disk_)->storage->Append({{.term = raft::Term(1)}}).ok());
+  ASSERT_TRUE(
+      ReplaceFile(&disk_, "d", "identity.next", EncodeIdentity(after_.identity))
+          .ok());
+  for (const auto of : {OperationClass::kRead, OperationClass::kOther}) {
+    for (uint32_t skip = 0; skip < 12; ++skip) {
+      SimDisk disk = disk_;
+      disk.FailLater({of, skip});
+      EXPECT_FALSE(FinishRelabel(&disk, "d").ok());
+      EXPECT_EQ(disk.StateDigest(), disk_.StateDigest());
+    }
+  }
+}
+
 TEST_F(RelabelTest, RefusesADirectoryWithAVote) {
   ASSERT_TRUE(OpenDirectory(&disk_)
                   ->storage
