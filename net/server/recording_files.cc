@@ -27,11 +27,12 @@ constexpr size_t kRecordingPieceBytes = 128 << 10;
 constexpr size_t kListedRecordingsMax = 4096;
 
 std::vector<fs::path> Recordings(const std::string& data_dir,
-                                 std::string_view suffix = ".trace") {
+                                 std::string_view suffix = ".trace",
+                                 PosixVfs vfs = {}) {
   std::vector<fs::path> found;
   const fs::path directory = RecordingsDirectory(data_dir);
   // Unlike a directory_iterator, List does not throw at an I/O error.
-  const auto names = PosixVfs().List(directory);
+  const auto names = vfs.List(directory);
   if (!names.ok()) return found;
   for (const std::string& name : *names) {  // sorted, and thus oldest first
     if (name.ends_with(suffix)) found.push_back(directory / name);
@@ -63,7 +64,7 @@ std::string PartialRecordingPath(const std::string& data_dir) {
 }
 
 void RemovePartialRecordings(PosixVfs* vfs, const std::string& data_dir) {
-  for (const fs::path& file : Recordings(data_dir, ".trace.part")) {
+  for (const fs::path& file : Recordings(data_dir, ".trace.part", *vfs)) {
     vfs->Remove(file).IgnoreError();
   }
 }
@@ -75,7 +76,7 @@ void RemoveOldRecordings(PosixVfs* vfs, const std::string& data_dir,
     const uint64_t bytes = fs::file_size(file, error);
     return error ? 0 : bytes;
   };
-  const std::vector<fs::path> files = Recordings(data_dir);
+  const std::vector<fs::path> files = Recordings(data_dir, ".trace", *vfs);
   uint64_t sum = 0;
   std::string other_id;  // the newest of the other kind
   for (const fs::path& file : files) {

@@ -491,7 +491,8 @@ void Server::Impl::Drain() {
 
 void Server::Impl::SealLog() {
   const auto job = replica->LastDiskJob();
-  if (job) sealed = disk->RunAndWait(job, kSealWaitMax);
+  if (!job || disk->outstanding() > 0) return;
+  sealed = disk->RunAndWait(job, kSealWaitMax);
   if (sealed.ok()) return;
   options.log.Warn(
       "cannot record the clean stop in the Raft log, so the next "

@@ -171,7 +171,7 @@ using Warn = std::function<void(const std::string&)>;
 // killed before its sync left in the page cache. Errors name file, offset and
 // what to do: NotFound (not formatted), FailedPrecondition (locked; of a newer
 // format; segments of another cluster or node than the identity),
-// ResourceExhausted (no room for a segment; nothing was changed), DataLoss
+// ResourceExhausted (no room for a segment; the log is unchanged), DataLoss
 // (corruption anywhere but in the torn tail: never silently truncated). The
 // host compares Recovered::identity with its configuration. `visit` reads the
 // newest snapshot, see SnapshotStore::Recover. `warn` is told what the recovery

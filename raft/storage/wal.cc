@@ -207,6 +207,7 @@ absl::Status Wal::HoldReserve() {
 absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
   const std::string path = PathOf(name);
   absl::Status status = RemoveIfThere(vfs_, path);
+  if (absl::IsResourceExhausted(status)) return absl::OkStatus();
   if (!status.ok()) return status;
   absl::StatusOr<std::unique_ptr<File>> file =
       vfs_->Open(path, OpenMode::kCreate);

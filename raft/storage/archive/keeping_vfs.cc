@@ -97,7 +97,7 @@ absl::Status KeepingVfs::WithRoom(const std::function<absl::Status()>& call) {
       vfs_->SyncDir(absl::StrCat(dir_, "/", kPastFolder)).IgnoreError();
       for (const char* folder : {"/wal", "/snapshots"}) {
         status = vfs_->SyncDir(dir_ + folder);
-        // The node must learn of a failed sync of its own files.
+        // The node must learn of an I/O error in its own directories.
         if (absl::IsDataLoss(status)) return;
       }
     }
