@@ -71,15 +71,26 @@ std::optional<FlippedBit> FindFlippedBit(std::string_view segment,
   std::string repaired(stored);
   Flip(found->bit, &repaired);
   if (!BodyIsIntact(repaired, 0, found->header)) return std::nullopt;
+  // The CRC alone would point to some bit in one of 500 torn records of 1 MiB.
+  if (found->header.body_sum != 0 &&
+      found->header.body_sum !=
+          BodySum(std::string_view(repaired).substr(kRecordHeaderBytes))) {
+    return std::nullopt;
+  }
   absl::StatusOr<Persist> persist = DecodeRecord(repaired, 0, found->header);
   if (!persist.ok()) return std::nullopt;
   const uint64_t at = offset + found->bit / 8;
-  return FlippedBit{.offset = at,
-                    .in_zero_sector = IsAllZeros(segment.substr(
-                        at - at % kBlockBytesMin, kBlockBytesMin)),
-                    .in_zero_end = IsAllZeros(stored.substr(found->bit / 8)),
-                    .header = found->header,
-                    .persist = *std::move(persist)};
+  const uint64_t sector = at - at % kBlockBytesMin;
+  const uint64_t end = offset + stored.size();
+  // An interrupted write leaves zeros, but no record after them in one sector.
+  const bool continues =
+      end < sector + kBlockBytesMin &&
+      ReadRecordHeader(segment, end, header.owner, header.sequence).has_value();
+  if (IsAllZeros(segment.substr(sector, kBlockBytesMin)) ||
+      (IsAllZeros(stored.substr(found->bit / 8)) && !continues)) {
+    return std::nullopt;
+  }
+  return FlippedBit{at, found->header, *std::move(persist)};
 }
 
 }  // namespace raregistry::raft::storage

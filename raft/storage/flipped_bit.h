@@ -13,16 +13,14 @@ namespace raregistry::raft::storage {
 
 struct FlippedBit {
   uint64_t offset = 0;  // of the byte in the segment
-  // An interrupted write leaves zeros, so it could also explain these cases.
-  bool in_zero_sector = false;
-  bool in_zero_end = false;  // of the record
   // The record with the bit changed back.
   RecordHeader header;
   Persist persist;
 };
 
 // Returns the bit that alone keeps the bytes at `offset` from being a
-// well-formed record. The time is linear in the size of the record.
+// well-formed record, unless an interrupted write explains that bit. The time
+// is linear in the size of the record.
 std::optional<FlippedBit> FindFlippedBit(std::string_view segment,
                                          uint64_t offset,
                                          const SegmentHeader& header);

@@ -55,7 +55,8 @@ class SegmentReader {
   SegmentReader(std::string_view bytes, const SegmentHeader& header,
                 ReplayedLog* log)
       : bytes_(bytes), header_(header), log_(log) {
-    end_.offset = header.block_bytes;
+    end_.offset = end_.batch_begin = header.block_bytes;
+    end_.state_before_batch = log->state;
   }
 
   SegmentEnd Read(uint64_t synced_mark) {
@@ -131,9 +132,8 @@ class SegmentReader {
 
   void LookForFlippedBit() {
     const auto flip = FindFlippedBit(bytes_, end_.offset, header_);
-    if (!flip.has_value() || flip->in_zero_sector) return;
-    if (flip->in_zero_end && end_.later == Later::kNone) return;
-    // The checksum of a large torn record can match by chance.
+    if (!flip.has_value()) return;
+    // Without a body sum, a torn record can match by chance.
     if (!log_->WhyNotNext(flip->header, flip->persist).empty()) return;
     end_.tail = Tail::kFlippedBit;
     end_.why = absl::StrCat("one bit has flipped in byte ", flip->offset);
@@ -202,6 +202,14 @@ std::string WhyRefused(const SegmentEnd& end) {
   return "records that were already synced to disk are missing";
 }
 
+std::string WhyCut(const SegmentEnd& end) {
+  return end.tail == Tail::kUnfinishedBatch
+             ? "the rest of the last batch is missing, as after an interrupted "
+               "write"
+             : "those bytes do not begin with a valid record, as after an "
+               "interrupted write";
+}
+
 // The batch of a clean stop has no entries, so it may follow.
 bool IsCorruptEnd(const SegmentEnd& end) {
   return (end.tail == Tail::kBroken || end.tail == Tail::kFlippedBit) &&
@@ -222,7 +230,8 @@ class Recovery {
   absl::StatusOr<RecoveredWal> Run() {
     absl::Status status = ListSegments();
     if (status.ok()) status = ReadHeaders();
-    for (size_t i = 0; status.ok() && i < headers_.size(); ++i) {
+    for (size_t i = 0; status.ok() && !wal_.corrupt_end && i < headers_.size();
+         ++i) {
       status = Replay(i);
     }
     if (!status.ok()) return status;
@@ -304,7 +313,7 @@ class Recovery {
   absl::Status Replay(size_t i) {
     const SegmentHeader& header = headers_[i];
     const std::string path = PathOf(header.sequence);
-    const bool last = i + 1 == headers_.size();
+    bool last = i + 1 == headers_.size();
     if (!wal_.log.Enter(header, i == 0)) {
       return DataLoss(path, 0,
                       "the header does not continue the segment before it");
@@ -331,12 +340,15 @@ class Recovery {
     CHECK(verdict != Verdict::kImpossible);
     if (verdict == Verdict::kRefuse) {
       const std::string why = WhyRefused(end);
-      if (!last || !IsCorruptEnd(end)) return DataLoss(path, end.offset, why);
+      const absl::StatusOr<bool> at_end =
+          IsCorruptEnd(end) ? NoEntriesAfter(i) : false;
+      if (!at_end.ok()) return at_end.status();
+      if (!*at_end) return DataLoss(path, end.offset, why);
       if (corrupt_end_ == CorruptEnd::kRefuse) {
         return DataLoss(path, end.offset,
                         absl::StrCat(why, ". ", kOnlyTheEndIsCorrupt));
       }
-      wal_.corrupt_end = true;
+      wal_.corrupt_end = last = true;
     }
     if (!last && (verdict != Verdict::kAccept || end.offset != synced_mark)) {
       return DataLoss(path, end.offset,
@@ -352,12 +364,26 @@ class Recovery {
       wal_.discarded = absl::StrCat(
           end.torn_bytes, " bytes after log index ",
           wal_.log.state.last_index.value(), " (", path, ", offset ",
-          end.offset, "): ",
-          wal_.corrupt_end
-              ? WhyRefused(end)
-              : "the last batch is incomplete, as after an interrupted write");
+          end.offset, "): ", wal_.corrupt_end ? WhyRefused(end) : WhyCut(end));
     }
     return PrepareNext(bytes, header, end);
+  }
+
+  // The batch of a clean stop can be alone in one further segment.
+  absl::StatusOr<bool> NoEntriesAfter(size_t i) const {
+    if (i + 1 == headers_.size()) return true;
+    const SegmentHeader& next = headers_.back();
+    if (i + 2 != headers_.size() || next.base != headers_[i].base) return false;
+    const auto file = vfs_->Open(PathOf(next.sequence), OpenMode::kRead);
+    std::string bytes;
+    const absl::Status read =
+        file.ok() ? ReadWhole(file->get(), &bytes) : file.status();
+    if (!read.ok()) return read;
+    ReplayedLog log;
+    log.Enter(next, /*first=*/true);
+    const SegmentEnd end = ReadSegment(bytes, next, next.synced_end, &log);
+    return log.entries.empty() &&
+           Decide(end.tail, end.later, end.synced) != Verdict::kRefuse;
   }
 
   // The last batch moves into a new segment; what lies before it stays where
@@ -367,8 +393,8 @@ class Recovery {
   absl::Status PrepareNext(std::string_view bytes, const SegmentHeader& header,
                            const SegmentEnd& end) {
     wal_.next = header;
-    if (end.batches == 0) return absl::OkStatus();
-    if (end.batches > 1) {
+    // After a corrupt end, the new segment replaces any successor.
+    if (end.batches > 1 || wal_.corrupt_end) {
       wal_.older.push_back({header.sequence, header.state.last_index});
       wal_.next.sequence = header.sequence + 1;
       wal_.next.previous_end = end.batch_begin;

@@ -130,8 +130,8 @@ struct RecoveredWal {
 absl::Status Reconcile(EntryId snapshot, const std::string& first_missing,
                        RecoveredWal* recovered);
 
-// What to do about a corrupt record in the newest segment, if no later batch
-// has entries. The node may have acknowledged that record, so only the recovery
+// What to do about a corrupt record if no later batch has entries.
+// The node may have acknowledged that record, so only the recovery
 // into a new cluster may drop it.
 enum class CorruptEnd : uint8_t { kRefuse, kDrop };
 

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "raft/base/crc32c.h"
 #include "raft/storage/storage.h"
 #include "raft/storage/wal_recovery.h"
 #include "sim/disk/sim_disk.h"
@@ -135,6 +136,17 @@ TEST_F(NewestBatch, ALostOrGarbledSectorIsRefusedOnlyAfterACleanStop) {
   }
 }
 
+TEST_F(NewestBatch, ATornRecordWhoseCrcPointsToABitIsTruncated) {
+  // These bytes are the CRC's polynomial, so they do not change the CRC.
+  const std::string neutral = "\xf1\x76\xec\x05\x01";
+  ASSERT_EQ(raft::Crc32c(neutral), raft::Crc32c(std::string(5, '\0')));
+  Write({Command(std::string(1200, '\0') + "end")});
+  SimDisk garbled = With(kSectorBytes, neutral + "@");
+  EXPECT_EQ(Start(&garbled).status(), absl::OkStatus());
+  SimDisk flipped = With(kSectorBytes + neutral.size(), "@");
+  EXPECT_TRUE(absl::IsDataLoss(Start(&flipped).status()));
+}
+
 TEST_F(NewestBatch, OnlyTheLastEntriesMayBeDropped) {
   const auto drop = [this] {
     SimDisk copy = With(96, "??");
@@ -143,11 +155,14 @@ TEST_F(NewestBatch, OnlyTheLastEntriesMayBeDropped) {
                .ok() &&
            Start(&copy).ok();
   };
-  Write({Command("first")});
-  ASSERT_TRUE(storage_->Seal().ok());
-  EXPECT_TRUE(drop());
-  ASSERT_TRUE(storage_->Append({Command("second", 2)}).ok());
-  EXPECT_FALSE(drop());
+  // After the second command, the batch of the stop begins a new segment.
+  for (const size_t size : {10, 5400}) {
+    Write({Command(std::string(size, 'x'))});
+    ASSERT_TRUE(storage_->Seal().ok());
+    EXPECT_TRUE(drop());
+    ASSERT_TRUE(storage_->Append({Command("later", 2)}).ok());
+    EXPECT_FALSE(drop());
+  }
 }
 
 TEST_F(NewestBatch, ACleanStopWritesNothingAfterAnErrorAStartOrWithoutRoom) {

@@ -90,6 +90,17 @@ TEST(WalSample, Version1) {
           .ok());
 }
 
+TEST(WalSample, RecordWithABodySum) {
+  const Persist persist{.term = Term(1),
+                        .entries = {SampleEntry(1, 1, EntryKind::kCommand,
+                                                std::string(600, 'x'))}};
+  raft::storage::WalState state;
+  std::string bytes;
+  EncodeBatch({&persist, 1}, 512, {TheIdentity().cluster, TheIdentity().node},
+              1, &state, &bytes);
+  EXPECT_EQ(bytes, ReadSample("testdata/wal/body_sum/record.bin"));
+}
+
 // ------------------------------------------- cluster version 2, disks with ids
 
 constexpr char kSample2[] = "testdata/wal/v2";

@@ -25,6 +25,7 @@ constexpr size_t kRecordChecksumAt = 4;
 constexpr size_t kRecordCoveredAt = 8;
 constexpr size_t kBodyChecksumAt = 8;
 constexpr size_t kBatchOffsetAt = 32;
+constexpr size_t kBodySumAt = 76;
 
 // What a record's checksum covers besides its bytes. A block written to the
 // wrong place, or left there by another node, never passes for a record.
@@ -85,6 +86,10 @@ uint32_t SealRecord(size_t begin, uint32_t place_checksum, std::string* out) {
   const std::string_view record = std::string_view(*out).substr(begin);
   PutAt<uint32_t>(begin + kBodyChecksumAt,
                   Crc32c(record.substr(kRecordHeaderBytes)), out);
+  if (record.size() > kBlockBytesMin) {
+    PutAt<uint32_t>(begin + kBodySumAt,
+                    BodySum(record.substr(kRecordHeaderBytes)), out);
+  }
   const uint32_t checksum = Crc32c(
       record.substr(kRecordCoveredAt, kRecordHeaderBytes - kRecordCoveredAt),
       place_checksum);
@@ -119,6 +124,7 @@ std::optional<RecordHeader> ParseHeader(std::string_view segment,
   header.truncate_from = Index(Get<uint64_t>(bytes, 56));
   header.first_index = Index(Get<uint64_t>(bytes, 64));
   header.entry_count = Get<uint32_t>(bytes, 72);
+  header.body_sum = Get<uint32_t>(bytes, kBodySumAt);
   if (header.size < kRecordHeaderBytes || header.size % kRecordAlignment != 0) {
     return std::nullopt;
   }
@@ -259,6 +265,15 @@ std::optional<RecordHeader> ReadMisplacedHeader(std::string_view segment,
     if (moved.has_value()) return moved;
   }
   return ParseHeader(segment, offset, owner, sequence + 1, place);
+}
+
+uint32_t BodySum(std::string_view body) {
+  constexpr uint64_t kPrime = 4'294'967'291;
+  uint64_t sum = 0;
+  for (size_t at = 0; at + 4 <= body.size(); at += 4) {
+    sum += Get<uint32_t>(body, at);
+  }
+  return static_cast<uint32_t>(1 + sum % kPrime);
 }
 
 bool BodyIsIntact(std::string_view segment, uint64_t offset,

@@ -104,7 +104,11 @@ struct RecordHeader {
   Index truncate_from;
   Index first_index;
   uint32_t entry_count = 0;
+  uint32_t body_sum = 0;  // see BodySum; 0 if the record has none
 };
+
+// A check of a record's body that is independent of its CRC, and is never 0.
+uint32_t BodySum(std::string_view body);
 
 // The record header at `offset` of segment `sequence`, whose bytes up to the
 // end of the log's possible range are `segment`; nullopt unless magic and
