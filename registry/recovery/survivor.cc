@@ -209,6 +209,9 @@ absl::Status BeginAnew(Vfs* vfs, const std::string& dir, Survivor survivor,
   // without entries that it has acknowledged.
   if (status.ok() && survivor.corrupt_end) {
     status = raft::storage::DropCorruptEnd(vfs, dir, owner);
+  } else if (status.ok()) {
+    // An earlier attempt may have been killed before that removal was durable.
+    status = vfs->SyncDir(absl::StrCat(dir, "/wal"));
   }
   if (!status.ok()) return status;
   // The new cluster relies on nothing that this disk has lost.
