@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "net/server/posix_vfs.h"
 #include "net/setup/command_text.h"
@@ -152,6 +154,10 @@ absl::Status WriteFirstFiles(raft::storage::Vfs* vfs,
     disk = raft::FoundedBy({{identity.node, disk.disk}}, identity.node);
   }
   return raft::storage::Format(vfs, config.data_dir, identity, disk);
+}
+
+std::string IoErrorText() {
+  return ": " + std::generic_category().message(EIO);
 }
 
 // A list with one node is also the setting of a node that joined a cluster.
@@ -441,9 +447,19 @@ std::string WithoutData(const RegistrydConfig& config) {
       restore);
 }
 
+bool IsIoError(const absl::Status& status) {
+  return absl::IsDataLoss(status) &&
+         absl::StrContains(status.message(), IoErrorText());
+}
+
 std::string ExplainFailedStart(const RegistrydConfig& config,
                                const absl::Status& status) {
   std::string text(status.message());
+  if (IsIoError(status)) {
+    return text.substr(0, text.find(IoErrorText())) + IoErrorText() +
+           ". The data may be intact, so start the node again when the disk "
+           "works. If the disk is lost, see docs/recovery.md";
+  }
   if (absl::IsNotFound(status)) text += WithoutData(config);
   return absl::IsDataLoss(status) ? ExplainCorruption(config, text) : text;
 }

@@ -69,6 +69,10 @@ std::string LostDisk(const RegistrydConfig& config, bool moves);
 std::string JoinRecovered(const RegistrydConfig& config,
                           const std::vector<registry::MemberStatus>& unlisted);
 
+// Whether a system call failed with EIO. Unlike corruption, which has the same
+// status code, such an error can pass and leave the data intact.
+bool IsIoError(const absl::Status& status);
+
 // The error of Server::Start, with the commands that help.
 std::string ExplainFailedStart(const RegistrydConfig& config,
                                const absl::Status& status);

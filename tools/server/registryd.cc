@@ -350,7 +350,8 @@ void Reload(const std::vector<std::string>& args,
 
 int StartFailed(const net::RegistrydConfig& config,
                 const absl::Status& status) {
-  return Fail(CodeOf(status), net::ExplainFailedStart(config, status));
+  return Fail(net::IsIoError(status) ? kDiskFailed : CodeOf(status),
+              net::ExplainFailedStart(config, status));
 }
 
 // A development cluster takes other ports where its own are in use.

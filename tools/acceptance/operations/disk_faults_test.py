@@ -17,10 +17,10 @@ class DiskFaultsTest(unittest.TestCase):
         self.addCleanup(self.cluster.close)
         self.cluster.configure("1")
         self.cluster.format("1")
-        env = {"LD_PRELOAD": os.path.abspath("tools/inspect/libslow_sync.so")}
+        self.env = {"LD_PRELOAD": os.path.abspath("tools/inspect/libslow_sync.so")}
         for fault in ("SLOW_SYNC", "FAILING_SYNC"):
-            env[fault] = str(self.cluster.directory / fault)
-        with mock.patch.dict(os.environ, env):
+            self.env[fault] = str(self.cluster.directory / fault)
+        with mock.patch.dict(os.environ, self.env):
             self.node = self.cluster.start("1")
         name = json.dumps({"registry": "r", "key": "kept", "value": 1})
         self.cluster.ctl("import", "-", "--create=unique", text=name)
@@ -70,6 +70,16 @@ class DiskFaultsTest(unittest.TestCase):
     def test_release_1_6_starts_after_a_clean_stop(self) -> None:
         self.cluster.end("1", signal.SIGTERM)
         self.expect_name_after_start(RELEASE_1_6)
+
+    def test_an_io_error_at_startup_is_not_called_corruption(self) -> None:
+        self.cluster.end("1")
+        (self.cluster.directory / "FAILING_SYNC").touch()
+        with mock.patch.dict(os.environ, self.env):
+            failed = self.cluster.run_registryd("1")
+        self.assertEqual(failed.returncode, 4)
+        self.assertIn("start the node again when the disk works", failed.stderr)
+        self.assertNotIn("aside", failed.stderr)
+        self.expect_name_after_start()
 
     def expect_clean_stop(self, fault: str, warning: str) -> None:
         (self.cluster.directory / fault).touch()
