@@ -346,7 +346,9 @@ class Recovery {
       if (!*at_end) return DataLoss(path, end.offset, why);
       if (corrupt_end_ == CorruptEnd::kRefuse) {
         return DataLoss(path, end.offset,
-                        absl::StrCat(why, ". ", kOnlyTheEndIsCorrupt));
+                        absl::StrCat(why, ". ", kOnlyTheEndIsCorrupt,
+                                     ". Do not recover while a majority of the "
+                                     "disks may still return"));
       }
       wal_.corrupt_end = last = true;
     }

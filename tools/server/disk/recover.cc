@@ -210,9 +210,10 @@ absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
   } catch (const std::filesystem::filesystem_error& error) {
     std::error_code ignored;
     std::filesystem::remove_all(partial, ignored);
-    return absl::ResourceExhaustedError(
-        absl::StrCat("cannot save a copy of ", data_dir,
-                     " before the recovery: ", error.what()));
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "cannot save a copy of ", data_dir,
+        " before the recovery: ", error.what(),
+        ". The copy needs as much free space as the files wal/*.wal"));
   }
   absl::Status synced = net::PosixVfs().SyncDir(data_dir);
   if (!synced.ok()) return synced;
