@@ -490,9 +490,11 @@ void Server::Impl::Drain() {
 }
 
 void Server::Impl::SealLog() {
+  if (replica->halted()) return;
   const auto job = replica->LastDiskJob();
-  if (!job || disk->outstanding() > 0) return;
-  sealed = disk->RunAndWait(job, kSealWaitMax);
+  sealed = job && disk->outstanding() == 0
+               ? disk->RunAndWait(job, kSealWaitMax)
+               : absl::UnavailableError("the disk is still busy");
   if (sealed.ok()) return;
   options.log.Warn(
       "cannot record the clean stop in the Raft log, so the next "

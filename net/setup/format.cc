@@ -458,7 +458,8 @@ std::string ExplainFailedStart(const RegistrydConfig& config,
   if (IsIoError(status)) {
     return text.substr(0, text.find(IoErrorText())) + IoErrorText() +
            ". The data may be intact, so start the node again when the disk "
-           "works. If the disk is lost, see docs/recovery.md";
+           "works. If the error persists, treat the disk as lost; see "
+           "docs/recovery.md";
   }
   if (absl::IsNotFound(status)) text += WithoutData(config);
   return absl::IsDataLoss(status) ? ExplainCorruption(config, text) : text;

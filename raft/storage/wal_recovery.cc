@@ -347,8 +347,8 @@ class Recovery {
       if (corrupt_end_ == CorruptEnd::kRefuse) {
         return DataLoss(path, end.offset,
                         absl::StrCat(why, ". ", kOnlyTheEndIsCorrupt,
-                                     ". Do not recover while a majority of the "
-                                     "disks may still return"));
+                                     ". Recover only if the other nodes cannot "
+                                     "form a majority again"));
       }
       wal_.corrupt_end = last = true;
     }
@@ -362,13 +362,24 @@ class Recovery {
       return absl::OkStatus();
     }
     wal_.torn_bytes_cut = end.torn_bytes;
-    if (verdict != Verdict::kAccept) {
-      wal_.discarded = absl::StrCat(
-          end.torn_bytes, " bytes after log index ",
-          wal_.log.state.last_index.value(), " (", path, ", offset ",
-          end.offset, "): ", wal_.corrupt_end ? WhyRefused(end) : WhyCut(end));
-    }
+    if (verdict != Verdict::kAccept) wal_.discarded = DescribeRest(i, end);
     return PrepareNext(bytes, header, end);
+  }
+
+  // Describes what follows the valid records of segment `i`. A successor knows
+  // where the log ended, even if the bytes before that are missing.
+  std::string DescribeRest(size_t i, const SegmentEnd& end) const {
+    uint64_t bytes = end.torn_bytes;
+    std::string why = wal_.corrupt_end ? WhyRefused(end) : WhyCut(end);
+    if (i + 1 < headers_.size()) {
+      bytes = headers_[i + 1].previous_end - end.offset;
+      absl::StrAppend(&why, ", and the log had reached index ",
+                      headers_[i + 1].state.last_index.value());
+    }
+    return absl::StrCat(bytes, " bytes after log index ",
+                        wal_.log.state.last_index.value(), " (",
+                        PathOf(headers_[i].sequence), ", offset ", end.offset,
+                        "): ", why);
   }
 
   // The batch of a clean stop can be alone in one further segment.

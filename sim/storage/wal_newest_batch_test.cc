@@ -165,6 +165,18 @@ TEST_F(NewestBatch, OnlyTheLastEntriesMayBeDropped) {
   }
 }
 
+TEST_F(NewestBatch, ADropAlsoCountsBytesThatHaveBecomeZeros) {
+  Write({Command(std::string(5400, 'x'))});
+  ASSERT_TRUE(storage_->Seal().ok());
+  SimDisk copy = With(90, std::string(size_ - 90, '\0'));
+  const auto wal = RecoverWal(&copy, "data/n1/wal",
+                              {TheIdentity().cluster, TheIdentity().node},
+                              kDataDir, raft::storage::CorruptEnd::kDrop);
+  ASSERT_EQ(wal.status(), absl::OkStatus());
+  EXPECT_TRUE(wal->discarded.starts_with("5632 bytes after log index 0"));
+  EXPECT_TRUE(wal->discarded.ends_with("had reached index 1"));
+}
+
 TEST_F(NewestBatch, ACleanStopWritesNothingAfterAnErrorAStartOrWithoutRoom) {
   const auto writes = [this] {
     const uint64_t before = disk_.effects().operations;

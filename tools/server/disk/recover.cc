@@ -213,7 +213,7 @@ absl::StatusOr<std::string> KeepAside(const std::string& data_dir,
     return absl::ResourceExhaustedError(absl::StrCat(
         "cannot save a copy of ", data_dir,
         " before the recovery: ", error.what(),
-        ". The copy needs as much free space as the files wal/*.wal"));
+        ". The copy needs at least as much free space as the files wal/*.wal"));
   }
   absl::Status synced = net::PosixVfs().SyncDir(data_dir);
   if (!synced.ok()) return synced;
