@@ -156,8 +156,9 @@ void WriteNote(PosixVfs* locked, const char* name, const std::string& text,
   if (before == text) return;
   // A note that could not be read may be correct.
   absl::Status status;
-  if (!before.empty())
+  if (!before.empty()) {
     status = locked->Remove(absl::StrCat(data_dir, "/", name));
+  }
   status.Update(raft::storage::ReplaceFile(locked, data_dir, name, text));
   if (!status.ok()) log.Warn("a disk operation failed: ", status.message());
 }

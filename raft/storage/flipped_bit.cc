@@ -74,7 +74,7 @@ std::optional<FlippedBit> FindFlippedBit(std::string_view segment,
   // The CRC alone would point to some bit in one of 500 torn records of 1 MiB.
   if (found->header.body_sum != 0 &&
       found->header.body_sum !=
-          BodySum(std::string_view(repaired).substr(kRecordHeaderBytes))) {
+          BodySum(std::string_view{repaired}.substr(kRecordHeaderBytes))) {
     return std::nullopt;
   }
   absl::StatusOr<Persist> persist = DecodeRecord(repaired, 0, found->header);

@@ -14,6 +14,7 @@ namespace {
 const WalOwner kOwner = {.cluster = ClusterId(7), .node = {1, 1}};
 constexpr uint64_t kBlock = 512;
 constexpr uint64_t kFileBytes = 16 * kBlock;
+constexpr uint64_t kAll = kFileBytes;  // a mark beyond everything
 
 // A segment of three batches of two records each, a block to a batch, and where
 // its records lie.
@@ -82,7 +83,6 @@ SegmentEnd After(const std::function<void(Sample*)>& damage,
 }
 
 std::vector<Case> Cases() {
-  constexpr uint64_t kAll = kFileBytes;  // a mark beyond everything
   return {
       {"a clean stop", Tail::kEnd, Later::kNone, Synced::kNotBeyond,
        Verdict::kAccept, 6, [] { return After([](Sample*) {}); }},

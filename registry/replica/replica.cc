@@ -282,12 +282,11 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
   BootState boot;
   raft::storage::StorageOptions storage = options.storage;
   storage.understands = options.versions.understands;
-  absl::StatusOr<raft::storage::OpenResult> opened = raft::storage::Open(
-      ports.vfs, options.data_dir, storage,
-      [&](raft::storage::SnapshotReader* reader) {
-        return LoadSnapshot(options, ports, now, reader, &boot);
-      },
-      warn);
+  const auto load = [&](raft::storage::SnapshotReader* reader) {
+    return LoadSnapshot(options, ports, now, reader, &boot);
+  };
+  absl::StatusOr<raft::storage::OpenResult> opened =
+      raft::storage::Open(ports.vfs, options.data_dir, storage, load, warn);
   if (!opened.ok()) return opened.status();
   boot.opened = *std::move(opened);
   // Not in Start: a replay begins there, with the log that the member had.

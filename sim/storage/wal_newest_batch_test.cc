@@ -192,8 +192,9 @@ TEST_F(NewestBatch, ACleanStopWritesNothingAfterAnErrorAStartOrWithoutRoom) {
   storage_ = std::move(Start(&disk_).value().storage);
   EXPECT_FALSE(writes());
   disk_.set_capacity(disk_.bytes_used());
-  while (!storage_->short_of_room())
+  while (!storage_->short_of_room()) {
     ASSERT_TRUE(storage_->Append({Vote()}).ok());
+  }
   ASSERT_TRUE(storage_->Append({Vote()}).ok());
   EXPECT_FALSE(writes());
 }

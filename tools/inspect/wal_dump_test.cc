@@ -269,8 +269,8 @@ TEST_F(WalDumpTest, SaysThatATornTailWouldBeCut) {
   EXPECT_EQ(ran.code, 0) << ran.err;
   EXPECT_EQ(ran.out, absl::StrCat("sound; recovery would cut ", kNewest,
                                   ": offset ", end,
-                                  ": 16 torn bytes of a batch that was never "
-                                  "acknowledged: the log ends here\n"));
+                                  ": 16 torn bytes of what looks like an "
+                                  "interrupted write: the log ends here\n"));
   // As recovery then does.
   const auto opened = raft::storage::Open(&disk_, dir_, StorageOptions::Tiny());
   ASSERT_TRUE(opened.ok()) << opened.status();
