@@ -25,7 +25,7 @@ namespace raregistry::net {
 class TraceFile : public registry::TraceSink {
  public:
   // Creates `path`, replacing what was there. Errors are those of `vfs`. A
-  // failed write later ends the recording with a warning; the node goes on.
+  // later write error ends the recording with a warning, but not the node.
   static absl::StatusOr<std::unique_ptr<TraceFile>> Create(
       PosixVfs* vfs, const std::string& path, unsigned mode, Log log);
   ~TraceFile() override;

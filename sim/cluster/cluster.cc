@@ -414,7 +414,7 @@ void Cluster::EndTurn(uint32_t node) {
   if (StopsNow(node)) {
     ++effects_.clean_stops;
     running.awaited.erase(Trigger::kHandOver);
-    // A real host logs an error of this job, and stops all the same.
+    // If this job fails, a real host logs the error and still stops.
     if (const auto job = replica.LastDiskJob()) job().IgnoreError();
     if (DieIfDiskIsDead(node)) return;
     ResetIfEmbedded(node);
