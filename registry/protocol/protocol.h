@@ -355,7 +355,8 @@ struct ClientResponse {
 
 }  // namespace raregistry::registry
 
-// Compiled once, because raft::Describe needs them in dozens of units.
+// Compiled once, because raft::Describe needs them in dozens of units. Such a
+// unit depends on //registry/protocol:printing.
 namespace raregistry::raft::digest_internal {
 extern template void Print(std::string*, const registry::Operation&);
 extern template void Print(std::string*, const registry::ReadOperation&);

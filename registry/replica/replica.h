@@ -86,7 +86,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   // snapshot, with the log up to its commit index. Returns DataLoss if that
   // gives a different state, and InvalidArgument for a newer layout. If the
   // header's `release` is 1.2 to 1.4, it restores and verifies only the state,
-  // and returns FailedPrecondition.
+  // and returns FailedPrecondition. The library :replay defines this method.
   absl::Status Resume(const wire::TraceCheckpoint& checkpoint,
                       const std::string& release);
 
