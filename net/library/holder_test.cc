@@ -113,7 +113,7 @@ TEST(HolderTest, OptionsOverrideTheEnvironmentAndTheDefaults) {
   ASSERT_EQ(gethostname(host.data(), host.size() - 1), 0);
   const std::string pid = "[" + std::to_string(getpid()) + "]";
   EXPECT_EQ(Who(RegisteredWith(As())),
-            "holder_test" + pid + " on " + host.data());
+            "client_test" + pid + " on " + host.data());
   setenv("RAREGISTRY_MACHINE", "rack-7", 1);
   setenv("RAREGISTRY_PROGRAM", "orders", 1);
   EXPECT_EQ(Who(RegisteredWith(As())), "orders on rack-7");

@@ -31,7 +31,7 @@ MemberTrace Read(int member) {
   return {.path = path, .bytes = {std::istreambuf_iterator<char>(file), {}}};
 }
 
-Recording All() {
+Recording AllMembers() {
   std::vector<MemberTrace> lives;
   for (const int member : {2, 3, 1}) lives.push_back(Read(member));
   return Recording(std::move(lives));
@@ -49,7 +49,7 @@ std::vector<std::string> StoryOf(const Run& run) {
 }
 
 TEST(Recording, MembersInTheOrderOfCause) {
-  const Recording recording = All();
+  const Recording recording = AllMembers();
   EXPECT_TRUE(recording.as_recorded());
   EXPECT_EQ(recording.voters(), 3u);
   EXPECT_THAT(
@@ -64,7 +64,7 @@ TEST(Recording, MembersInTheOrderOfCause) {
 
 // Nothing arrives before it was sent, and what arrived is known on both sides.
 TEST(Recording, MessagesFindTheirOtherEnd) {
-  const Recording recording = All();
+  const Recording recording = AllMembers();
   std::map<Place, raft::Time> seen;
   size_t arrived = 0;
   size_t unknown = 0;
@@ -229,7 +229,7 @@ TEST(Recording, ClockTimesOfAKilledNode) {
   for (const char* text : {"25:00:00", "2026-02-30 10:00", "infinite-past"}) {
     EXPECT_FALSE(CheckPositionSyntax(text).ok()) << text;
   }
-  EXPECT_THAT(FindPosition(All(), "12:54", RangeEnd::kFrom, {}, &warning)
+  EXPECT_THAT(FindPosition(AllMembers(), "12:54", RangeEnd::kFrom, {}, &warning)
                   .status()
                   .ToString(),
               HasSubstr("has no clock times"));
