@@ -224,8 +224,10 @@ class UsersTest(DiskCase):
         data = self.mount("run-once-as-root")
         with self.serving(data, "--format=if_empty") as node:
             node.kill()
+        # The node saves the recording in the background, and a stop waits for that.
         with self.serving(data):
-            self.assertTrue(list(data.glob("traces/*-killed.trace")))
+            pass
+        self.assertTrue(list(data.glob("traces/*-killed.trace")))
         self.assert_the_service_can_use(data)
 
     def test_root_saves_the_recording_of_the_killed_service(self):
