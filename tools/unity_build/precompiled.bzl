@@ -1,7 +1,16 @@
-"""A precompiled header of g++, made with the flags of the build."""
+"""A precompiled header of g++ or clang, made with the flags of the build."""
 
 load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
 load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
+
+# clang can instantiate the headers' templates once for all sources. The other flags keep times
+# and the checkout's path out of the result, so that clones can share it through a cache.
+_CLANG_FLAGS = [
+    "-fpch-instantiate-templates",
+    "-Xclang=-fno-pch-timestamp",
+    "--relocatable-pch",
+    "-isysroot/proc/self/cwd",
+]
 
 def _precompiled_impl(ctx):
     header = ctx.actions.declare_file(ctx.label.name + ".h")
@@ -33,16 +42,19 @@ def _precompiled_impl(ctx):
             preprocessor_defines = context.defines,
         ),
     )
+    uses_clang = ctx.var.get("precompile") == "clang"
     ctx.actions.run(
         executable = toolchain.compiler_executable,
         # With -MD the result records its input files, and -fpch-deps reports them to
         # Bazel. Otherwise a source would not be recompiled when a header changes.
-        arguments = ["-x", "c++-header", "-MD", "-MF", listed.path] + flags,
+        arguments = ["-x", "c++-header", "-MD", "-MF", listed.path] + flags +
+                    (_CLANG_FLAGS if uses_clang else []),
         inputs = depset([header], transitive = [context.headers]),
         outputs = [compiled, listed],
         mnemonic = "CppPrecompile",
         progress_message = "Precompiling " + header.short_path,
-        use_default_shell_env = True,
+        env = {"PWD": "/proc/self/cwd"} if uses_clang else {},
+        use_default_shell_env = not uses_clang,
     )
     own = cc_common.create_compilation_context(headers = depset([header, compiled]))
     return [
@@ -55,7 +67,7 @@ def _precompiled_impl(ctx):
 
 precompiled = rule(
     implementation = _precompiled_impl,
-    doc = "`<name>.h`, which includes `headers`, and what g++ makes of it. Links nothing.",
+    doc = "`<name>.h`, which includes `headers`, and its precompiled form. Links nothing.",
     attrs = {
         "deps": attr.label_list(providers = [CcInfo]),
         "headers": attr.string_list(),

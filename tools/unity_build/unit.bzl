@@ -87,6 +87,10 @@ _FAST_HEAP = [
     ":glibc.malloc.tcache_count=4000",
 ]
 
+# The paths in clang's precompiled header are relative to this root; see precompiled.bzl. clang's
+# validation would refuse a source with another -O level, and Bazel tracks the inputs anyway.
+_CLANG_FLAGS = ["-isysroot", ".", "-Xclang", "-fno-validate-pch"]
+
 def with_precompiled(header, attributes):
     """The attributes of a C++ rule whose source begins with a precompiled header.
 
@@ -97,16 +101,18 @@ def with_precompiled(header, attributes):
     if not header:
         return attributes
     label = "//tools/unity_build:" + header
+    include = ["-include", "$(execpath %s)" % label]
     more = {
-        "copts": ["-fpch-deps", "-include", "$(execpath %s)" % label] + _FAST_HEAP,
-        "deps": [label],
+        "copts": (["-fpch-deps"] + include + _FAST_HEAP, include + _CLANG_FLAGS),
+        "deps": ([label], [label]),
     }
     return dict(attributes, **{
         key: attributes.get(key, []) + select({
             "//conditions:default": [],
-            "//tools/unity_build:precompiles": values,
+            "//tools/unity_build:precompiles": for_gcc,
+            "//tools/unity_build:precompiles_with_clang": for_clang,
         })
-        for key, values in more.items()
+        for key, (for_gcc, for_clang) in more.items()
     })
 
 def cc_library(name, srcs = [], precompiled = "standard", **kwargs):
