@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import unittest
 
+import skip
 from benchmark import holders
 from benchmark.deployment import REGISTRY, Deployment, Load
 from benchmark.processes import BenchmarkError, proc_bytes, wait_for
@@ -30,7 +31,7 @@ class DeploymentTest(unittest.TestCase):
     def test_an_idle_node_returns_the_memory_of_its_log(self):
         [pid] = self.node.pids
         if "san.so" in pathlib.Path(f"/proc/{pid}/maps").read_text():
-            self.skipTest("a sanitizer has its own heap")
+            skip.because("a sanitizer has its own heap")
         # The log grows by 28 MiB, which is too little for a regular snapshot.
         self.node.import_names(220_000)
 

@@ -364,7 +364,7 @@ TEST(MessageStoreTest, AWaitingTimerCountsAboutItsHeapUse) {
                    static_cast<int64_t>(1 + raft::Mix(1, i) % 1'000'000'000))});
   }
   const uint64_t used = (mallinfo2().uordblks - before) / kTimers;
-  if (used == 0) GTEST_SKIP() << "another allocator is in use";
+  if (used == 0) GTEST_SKIP() << "SKIPPED: another allocator is in use";
   RecordProperty("bytes_per_timer", std::to_string(used));
   EXPECT_LE(used, 400U);
   EXPECT_GE(store.bytes() / kTimers, used - used / 10);

@@ -184,7 +184,7 @@ class Trials:
         if not seconds:
             return
         if not isinstance(network, Namespaces):
-            self._report(f"SKIPPED the cut between {ends}: no network namespaces")
+            print(f"SKIPPED: needs network namespaces, for the cut between {ends}")
             return
         condition = f"Link between {ends} cut for {seconds} s"
         # CI shares its machine, where a starved host can lose its lease anyway.

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import unittest
 
+import skip
 from disk_fixture import LISTEN, NAMES, REGISTRYD, DiskCase, contents, run, started
 
 SERVICE = 65534
@@ -202,8 +203,7 @@ class UsersTest(DiskCase):
             run([self.program, "--help"], **AS_SERVICE)
         except OSError as error:
             # Bazel's sandbox may have only one user, so CI allows this skip.
-            print("\nSKIPPED: needs root, to run a program as another user")
-            self.skipTest(f"this user cannot run a program as another: {error}")
+            skip.because(f"needs root, to run a program as another user: {error}")
 
     def mount(self, name):
         data = self.directory / name

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import unittest
 from collections.abc import Iterator
+from typing import NoReturn
 
 
 def has(available: object, what: str) -> bool:
@@ -25,6 +26,12 @@ def has(available: object, what: str) -> bool:
 def require(available: object, what: str) -> None:
     if not has(available, what):
         raise unittest.SkipTest(f"needs {what}")
+
+
+def because(reason: str) -> NoReturn:
+    """Skips a case that does not apply. This is allowed under .ci/run too."""
+    print(f"\nSKIPPED: {reason}", flush=True)
+    raise unittest.SkipTest(reason)
 
 
 @contextlib.contextmanager

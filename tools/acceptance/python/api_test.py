@@ -15,6 +15,7 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
+import skip
 from cluster import TIMEOUT, until
 from support import ClusterTest, endpoints_of, start_cluster
 
@@ -105,7 +106,7 @@ class ApiTest(ClusterTest):
 
     def test_a_renewal_reports_a_removed_name(self):
         if int(os.environ["CLUSTER_VERSION"]) < 6:
-            self.skipTest("only periodic checks find a removal")
+            skip.because("only periodic checks find a removal")
         # Periodic checks are as rare as with 100,000 names.
         rare = mock.patch("raregistry._holds._CHECKS_PER_RENEWAL", 0.001)
         rare.start()
@@ -292,7 +293,7 @@ class ApiTest(ClusterTest):
 
     def test_update_while_others_add(self):
         if int(os.environ["CLUSTER_VERSION"]) < 4:
-            self.skipTest("every update is a compare-and-set")
+            skip.because("every update is a compare-and-set")
         other = self.names()
 
         def add_first(data):
@@ -309,8 +310,9 @@ class ApiTest(ClusterTest):
         found = {(one.node, one.role) for one in self.client().members()}
         self.assertEqual(found, {("n1", "voter"), ("n2", "voter"), ("n3", "voter")})
 
-    @unittest.skipIf(os.environ["CLUSTER_VERSION"] == "3", "records need version 4")
     def test_records_before_the_registry_exists(self):
+        if os.environ["CLUSTER_VERSION"] == "3":
+            skip.because("records need version 4")
         for force in (False, True):
             records = self.client().unique(f"{self.registry}-{force}")
             self.assertEqual(records.load("k"), raregistry.Record("k", b"", 0))

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 import raregistry
+import skip
 from cluster import TIMEOUT
 from raregistry._identity import truncated
 from support import ClusterTest
@@ -77,8 +78,9 @@ class HolderTest(ClusterTest):
         self.assertEqual(refused.returncode, 2)
         self.assertIn("RAREGISTRY_PROGRAM) has 129 bytes", refused.stderr)
 
-    @unittest.skipUnless(STORED, "release 1.2 does not know the parameters")
     def test_http(self):
+        if not STORED:
+            skip.because("release 1.2 does not know the parameters")
         client = self.client()
         path = f"names/{self.registry}/key"
         given = {"session": "of-the-test", "ttl": "10m", "create": "unique"}

@@ -141,7 +141,7 @@ class ArchiveTest(unittest.TestCase):
 
     def test_the_manual_states_the_oldest_glibc(self):
         if platform.freedesktop_os_release().get("VERSION_ID") != "12":
-            self.skipTest("the manual's promise is for archives built on Debian 12")
+            skip.because("the manual's promise is for archives built on Debian 12")
         page = self.files["docs/installing.md"].decode()
         stated = re.search(r"glibc (\S+) or newer", page).group(1)
         headers = run("objdump", "-p", *(self.bin / name for name in PROGRAMS))

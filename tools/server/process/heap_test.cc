@@ -24,7 +24,7 @@ int64_t ResidentMib() {
 // As after a start: the entries of the log are freed, the names stay.
 TEST(HeapTest, FreePagesBetweenUsedOnesGoBackToTheSystem) {
 #ifdef RAREGISTRY_SANITIZED
-  GTEST_SKIP() << "a sanitizer has a heap of its own";
+  GTEST_SKIP() << "SKIPPED: a sanitizer has a heap of its own";
 #endif
   std::vector<std::string> entries;
   std::vector<std::string> names;

@@ -1,0 +1,180 @@
+"""Prints the cost, the skipped cases and the verdict of a run of .ci/run.
+
+The last line is "N passed, N failed". The exit status is 0 only if there were tests
+and all of them passed.
+"""
+
+import argparse
+import collections
+import json
+import pathlib
+import re
+import sys
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+SLOWEST = 20
+# How unittest and GoogleTest count their skipped cases.
+SKIP_TOTAL = re.compile(r"(?m)^(?:(?:OK|FAILED) \(.*skipped=|\[  SKIPPED \] )(\d+)")
+
+
+class Step(NamedTuple):
+    """A build action or a test. Times are in seconds."""
+
+    name: str
+    start: float
+    duration: float
+
+
+def json_lines(path: str) -> Iterator[dict[str, Any]]:
+    """If Bazel was killed, the file ends early. Its complete lines still count."""
+    try:
+        with open(path, encoding="utf-8") as lines:
+            yield from map(json.loads, lines)
+    except (OSError, ValueError) as error:
+        print(f"cannot read all of {path}: {error}")
+
+
+def skip_reasons(log: str) -> list[str]:
+    """Returns one reason for each skipped case in a test's output."""
+    reasons = re.findall(r"(?m)^SKIPPED:? (.*)", log)
+    unexplained = sum(map(int, SKIP_TOTAL.findall(log))) - len(reasons)
+    return reasons + ["the test gave no reason"] * unexplained
+
+
+class Events:
+    """What Bazel's build events say about the tests."""
+
+    def __init__(self, path: str) -> None:
+        self.results: dict[str, str] = {}
+        self.expected: set[str] = set()  # tests, and targets that did not build
+        self.incompatible: set[str] = set()
+        self.tests: list[Step] = []
+        self.cached = 0
+        self.skips: collections.Counter[tuple[str, str]] = collections.Counter()
+        for event in json_lines(path):
+            self._add(event)
+
+    def _add(self, event: dict[str, Any]) -> None:
+        kind, about = next(iter(event["id"].items()))
+        label = about.get("label", "")
+        if kind in ("targetConfigured", "configuredLabel"):
+            rule = event.get("configured", {}).get("targetKind", "")
+            if "aborted" in event or rule.endswith("_test rule"):
+                self.expected.add(label)
+        elif kind == "targetCompleted":
+            if not event.get("completed", {}).get("success", False):
+                self.expected.add(label)
+            if event.get("aborted", {}).get("reason") == "SKIPPED":
+                self.incompatible.add(label)
+        elif kind == "testSummary" and kind in event:
+            self.results[label] = event[kind].get("overallStatus", "NO_STATUS")
+        elif kind == "testResult" and kind in event:
+            self._add_shard(label, event[kind])
+
+    def _add_shard(self, label: str, result: dict[str, Any]) -> None:
+        execution = result.get("executionInfo", {})
+        if result.get("cachedLocally") or execution.get("cachedRemotely"):
+            self.cached += 1
+        else:
+            start = int(result.get("testAttemptStartMillisEpoch", 0)) / 1000
+            duration = int(result.get("testAttemptDurationMillis", 0)) / 1000
+            self.tests.append(Step(label, start, duration))
+        for output in result.get("testActionOutput", []):
+            if output["name"] == "test.log":
+                path = urllib.parse.unquote(output["uri"].removeprefix("file://"))
+                try:
+                    log = pathlib.Path(path).read_text("utf-8", errors="replace")
+                except OSError as error:
+                    print(f"cannot count the skipped cases of {label}: {error}")
+                else:
+                    self.skips.update((label, why) for why in skip_reasons(log))
+
+
+def build_actions(profile: str) -> list[Step]:
+    """Returns the actions in Bazel's profile, without their waits for a free core."""
+    try:
+        events = json.loads(pathlib.Path(profile).read_bytes())["traceEvents"]
+    except (OSError, ValueError) as error:
+        print(f"cannot read {profile}: {error}")
+        return []
+    waits: collections.Counter[tuple[int, str]] = collections.Counter()
+    for event in events:
+        if event.get("cat") == "action resource lock":
+            waits[event["tid"], event["name"]] += event["dur"]
+    actions = []
+    for event in events:
+        name = event["name"]
+        if event.get("cat") == "action processing" and not name.startswith("Testing "):
+            wait = min(waits[event["tid"], name], event["dur"])
+            waits[event["tid"], name] -= wait
+            start, duration = event["ts"] + wait, event["dur"] - wait
+            actions.append(Step(name, start / 1e6, duration / 1e6))
+    return actions
+
+
+def elapsed(steps: list[Step]) -> float:
+    """Returns the time during which at least one of the steps ran."""
+    total = end = 0.0
+    for step in sorted(steps, key=lambda step: step.start):
+        total += max(0, step.start + step.duration - max(end, step.start))
+        end = max(end, step.start + step.duration)
+    return total
+
+
+def print_cost(activity: str, noun: str, steps: list[Step]) -> None:
+    durations: dict[str, float] = collections.defaultdict(float)
+    for step in steps:  # Adds up the shards of a test.
+        durations[step.name] += step.duration
+    print(
+        f"\n{activity} took {elapsed(steps) / 60:.1f} minutes. The durations of "
+        f"the {noun} add up to {sum(durations.values()) / 60:.1f} minutes."
+    )
+    for name in sorted(durations, key=lambda name: -durations[name])[:SLOWEST]:
+        print(f"{durations[name]:7.1f} s  {name}")
+
+
+def print_verdict(events: Events, bazel_status: int) -> bool:
+    """Returns whether the run has passed."""
+    results = events.results
+    passed = {label for label in results if results[label] in ("PASSED", "FLAKY")}
+    failed = (events.expected | set(results)) - passed
+    for label in sorted(passed):
+        if results[label] == "FLAKY":
+            print(f"FLAKY: {label}")
+    for label in sorted(failed):
+        print(f"FAILED: {label} ({results.get(label, 'not built or not run')})")
+    failures = len(failed) or int(bazel_status != 0 or not passed)
+    print(f"{len(passed)} passed, {failures} failed")
+    return failures == 0
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("events", help="the build events of `bazel test`, as JSON")
+    parser.add_argument("profile", help="the profile of the command that compiled")
+    parser.add_argument("status", type=int, help="the exit status of `bazel test`")
+    parser.add_argument("lint", choices=["PASSED", "FAILED", "skipped"])
+    args = parser.parse_args()
+
+    events = Events(args.events)
+    print_cost("Compiling", "actions", build_actions(args.profile))
+    print_cost("Testing", "tests", events.tests)
+    print(f"Test results from a cache: {events.cached}")
+    print(f"\nSkipped cases: {events.skips.total()}")
+    for (label, reason), count in sorted(events.skips.items()):
+        print(f"{count:7}  {label}: {reason}")
+    if args.lint == "skipped":  # Only the default configuration must run every target.
+        for label in sorted(events.incompatible):
+            print(f"Not run in this configuration: {label}")
+            events.expected.discard(label)
+            events.results.pop(label, None)
+    else:
+        events.results["//tools/lint"] = args.lint
+    print()
+    sys.exit(0 if print_verdict(events, args.status) else 1)
+
+
+if __name__ == "__main__":
+    main()
