@@ -3,12 +3,11 @@
 load("@rules_cc//cc:defs.bzl", "cc_library")
 load("//tools/unity_build:unit.bzl", "unit", "with_precompiled")
 
-def metered_library(of, copts = [], changed = {}):
+def metered_library(of, changed = {}):
     """Defines metered_NAME for the library //PACKAGE:NAME.
 
     Args:
       of: the library.
-      copts: further flags, which exclude the precompiled headers.
       changed: replacements for its sources, as in `unit`.
     """
     name = "metered_" + of.split(":")[1]
@@ -20,7 +19,7 @@ def metered_library(of, copts = [], changed = {}):
         tags = ["manual"],
         alwayslink = True,
         **with_precompiled(
-            None if copts else header,
-            {"copts": ["-fsanitize-coverage=trace-pc"] + copts, "deps": [of]},
+            header,
+            {"copts": ["-fsanitize-coverage=trace-pc"], "deps": [of]},
         )
     )
