@@ -358,7 +358,8 @@ void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
   if (attempt.accepts) return attempt.done(Socket());
   const bool retries = NotePlaintext(attempt, failure);
   // A program without a certificate is no fault where plaintext is allowed.
-  if (!options_.between_programs || (!retries && !why.empty())) {
+  // An abandoned dial has no cause, and must not hide that of an earlier dial.
+  if (!why.empty() && !(options_.between_programs && retries)) {
     failures_.Failed(attempt.address, absl::StrCat(address, ": ", why),
                      /*after_handshake=*/false);
   }

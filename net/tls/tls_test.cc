@@ -1,5 +1,10 @@
 // TLS between two transports of one loop, with certificates that the tests
 // make.
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -224,6 +229,30 @@ TEST_F(TlsTest, TheDiallerRefuses) {
     UntilSaid("client", one.said);
     EXPECT_NE(said_["client"].find(address_), std::string::npos);
   }
+}
+
+TEST_F(TlsTest, AnAbandonedDialKeepsTheCauseOfAnEarlierFailure) {
+  const auto client = Gate(With("client", {}, authority_.certificate()));
+  const IssuedForTests wrong = authority_.Issue({"127.0.0.2"});
+  Open(Gate(With("server", wrong, authority_.certificate())), client);
+  Until([this] { return here_.closed == 1; });
+  const std::string cause = client->trouble();
+  ASSERT_NE(cause, "");
+
+  int ends[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+  const auto given_up = std::make_shared<std::atomic<bool>>(false);
+  client->Dial(Socket(ends[0]), address_, given_up, [this](const Socket&) {
+    loop_.Post([this] { ++here_.closed; });
+  });
+  pollfd hello{.fd = ends[1], .events = POLLIN};
+  ASSERT_EQ(poll(&hello, 1, -1), 1);
+  *given_up = true;
+  // The first byte of a record wakes the handshake, but cannot make it fail.
+  ASSERT_EQ(write(ends[1], "\x16", 1), 1);
+  Until([this] { return here_.closed == 2; });
+  close(ends[1]);
+  EXPECT_EQ(client->trouble(), cause);
 }
 
 // The accepting side also checks certificates, if it requests them. Both sides

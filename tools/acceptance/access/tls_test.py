@@ -49,6 +49,10 @@ class TlsTest(unittest.TestCase):
         run = self.cluster.run_ctl(*flags, *words, code=code, text=True)
         return run.stdout + run.stderr
 
+    def await_refusal(self, cause, tls=None):
+        flags = [f"--tls={self.directory / tls}"] if tls else []
+        self.cluster.await_refusal(cause, *flags)
+
     def ask(self, path, tls=None):
         """Returns the status and the body of a GET over HTTP or HTTPS."""
         port, words = self.http_port, {"timeout": TIMEOUT}
@@ -73,14 +77,10 @@ class TlsTest(unittest.TestCase):
         self.start(peer_tls="member", client_tls="member-crl", plaintext="none")
         self.ctl("create", "services", "--kind=unique", tls="client")
         self.ctl("registries", tls="program")
-        text = self.ctl("registries", "--timeout=2s", code=3)
-        self.assertIn("RAREGISTRY_TLS", text)
+        self.await_refusal("RAREGISTRY_TLS")
         self.nodes["1"].await_log("does not use TLS")
-        text = self.ctl("registries", "--timeout=2s", tls="revoked", code=3)
-        self.assertIn("certificate revoked", text)
-        text = self.ctl("registries", "--timeout=2s", tls="other", code=3)
-        self.assertIn("no CA in ", text)
-        self.assertIn("certificate is for 127.0.0.1", text)
+        self.await_refusal("certificate revoked", "revoked")
+        self.await_refusal("no CA in .*certificate is for 127.0.0.1", "other")
         self.assertIn("--tls: ", self.ctl("registries", tls="nowhere", code=2))
 
         self.assertEqual(self.ask("/livez"), (200, "ok\n"))
@@ -193,8 +193,7 @@ class TlsTest(unittest.TestCase):
     def test_certificates_of_clients_may_be_required(self):
         self.start("1", client_tls="member", client_certificates="required")
         self.ctl("registries", tls="program", code=0)
-        text = self.ctl("registries", "--timeout=2s", tls="client", code=3)
-        self.assertIn("certificate required", text)
+        self.await_refusal("certificate required", "client")
         self.assertEqual(self.ask("/v1/registries", "client")[0], 403)
         self.assertEqual(self.ask("/v1/registries", "program")[0], 200)
         self.assertEqual(self.ask("/readyz", "client")[0], 200)
@@ -292,7 +291,7 @@ class TlsTest(unittest.TestCase):
 
     def test_the_log_says_which_side_refuses(self):
         self.start("1", client_tls="member")
-        self.ctl("registries", "--timeout=1s", tls="other", code=3)
+        self.await_refusal("no CA in ", "other")
         self.nodes["1"].await_log("127.0.0.1 refused the TLS handshake with this node")
 
     def test_wrong_files_end_the_start(self):

@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import queue
+import re
 import signal
 import subprocess
 import tempfile
@@ -123,7 +124,9 @@ class Cluster:
         for node in self.initial_members if start else ():
             self.configure(node, more, released)
             self.format(node)
-            self.start(node, registryd)
+            self.launch(node, registryd)
+        for process in self.nodes.values():
+            process.await_ready()
 
     def close(self) -> None:
         self.end_all()
@@ -228,6 +231,17 @@ class Cluster:
         env = os.environ | {"RAREGISTRY_SECRET": secret}
         result = self.run_ctl(*args, code=code, input=text, env=env, text=True)
         return str(result.stderr if code else result.stdout)
+
+    def await_refusal(self, cause: str, *flags: str) -> None:
+        """Expects that registryctl cannot connect, and prints the pattern `cause`.
+
+        The command uses up its timeout, so only a slow machine gets a long one.
+        """
+        for seconds in (1, 4, 16):
+            text = self.ctl("registries", f"--timeout={seconds}s", *flags, code=3)
+            if re.search(cause, text):
+                return
+        raise AssertionError(f"{cause!r} is not in {text!r}")
 
     def transfer(self, node: str, secret: str = "") -> str:
         """Makes `node` the leader, and returns the output of registryctl.
