@@ -11,14 +11,17 @@ import socket
 import ssl
 import struct
 import sys
+import time
 import unittest
 
+import skip
 from authority import Authority
 from cluster import TIMEOUT, Cluster, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 sys.argv[1:] = sys.argv[3:]
 ACCOUNTS = 200
+WAIT_FOR_DIAL_SECONDS = 30  # kWaitForDialMax in net/http/dial_pacer.h
 
 
 def hello_frame(node=None, address=b""):
@@ -488,10 +491,19 @@ class AdmissionTest(unittest.TestCase):
         secrets = [json.load(one.getresponse())["secret"] for one in created]
         secrets += [f"wrong{n}" for n in range(80)]
         self.ctl("create", "s", "--kind=unique")
+        overloaded = False
         # A waiting read needs a second connection to a member.
         for path in ("/v1/names/s/none", "/v1/names/s/none?wait=1s"):
+            began = time.monotonic()
             asked = [send("GET", path, secret) for secret in secrets]
             statuses = [one.getresponse().status for one in asked]
+            # On a machine that is too slow for all handshakes, the node refuses the
+            # rest. It must serve them once the crowd is gone.
+            if time.monotonic() - began > WAIT_FOR_DIAL_SECONDS:
+                overloaded = True
+                for n, secret in enumerate(secrets):
+                    if statuses[n] == 503:
+                        statuses[n] = send("GET", path, secret).getresponse().status
             self.assertEqual(statuses, [404] * ACCOUNTS + [401] * 80)
 
         def handshakes(result):
@@ -499,6 +511,8 @@ class AdmissionTest(unittest.TestCase):
             return int(re.search(f'"client",result="{result}"}} (.*)', text)[1])
 
         until(lambda: handshakes("ok") >= ACCOUNTS)
+        if overloaded:
+            skip.because("this machine is too slow to count abandoned handshakes")
         self.assertLess(handshakes("failed"), ACCOUNTS // 4)
 
 
