@@ -15,8 +15,6 @@
 namespace raregistry::sim {
 namespace {
 
-using registry::Survivor;
-
 constexpr char kDir[] = "n1";
 constexpr uint64_t kNames = 40;
 
@@ -69,7 +67,8 @@ SimDisk DiskOfMember(bool corrupt_end) {
 }
 
 absl::Status Recover(SimDisk* disk, uint64_t seconds) {
-  absl::StatusOr<Survivor> survivor = registry::ReadSurvivor(disk, kDir);
+  absl::StatusOr<registry::Survivor> survivor =
+      registry::ReadSurvivor(disk, kDir);
   if (!survivor.ok()) return survivor.status();
   EXPECT_EQ(survivor->state.registration_count(), kNames);
   return registry::BeginAnew(disk, kDir, *std::move(survivor),
