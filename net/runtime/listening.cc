@@ -1,10 +1,11 @@
 #include "net/runtime/listening.h"
 
+#include <netdb.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <asio/io_context.hpp>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -29,26 +30,51 @@ Endpoints LoopbackEndpoints(uint16_t port) {
           {asio::ip::address_v6::loopback(), port}};
 }
 
-Endpoints Resolve(const Address& address, tcp::resolver::flags flags,
-                  asio::error_code* error) {
-  asio::io_context io;
+// Sets `error` to the result of getaddrinfo. Asio's resolver locks mutexes, a
+// different number in each release. Each lock is a step of an application's
+// simulation, so a seed would run differently on another system.
+Endpoints Resolve(const Address& address, int flags, int* error) {
+  const addrinfo hints{.ai_flags = flags | AI_PASSIVE | AI_NUMERICSERV,
+                       .ai_socktype = SOCK_STREAM};
+  addrinfo* list = nullptr;
+  *error = getaddrinfo(address.host.empty() ? nullptr : address.host.c_str(),
+                       std::to_string(address.port).c_str(), &hints, &list);
+  if (*error != 0) return {};
   Endpoints found;
-  for (const auto& entry : tcp::resolver(io).resolve(
-           address.host, std::to_string(address.port),
-           flags | tcp::resolver::passive | tcp::resolver::numeric_service,
-           *error)) {
-    if (std::ranges::find(found, entry.endpoint()) == found.end()) {
-      found.push_back(entry.endpoint());
-    }
+  for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
+    tcp::endpoint one;
+    one.resize(entry->ai_addrlen);
+    std::memcpy(one.data(), entry->ai_addr, entry->ai_addrlen);
+    if (std::ranges::find(found, one) == found.end()) found.push_back(one);
   }
+  freeaddrinfo(list);
   return found;
+}
+
+asio::error_code LookupError(int result) {
+  switch (result) {
+    case 0:
+      return {};
+    case EAI_ADDRFAMILY:
+    case EAI_NODATA:
+    case EAI_NONAME:
+      return asio::error::host_not_found;
+    case EAI_AGAIN:
+      return asio::error::host_not_found_try_again;
+    case EAI_MEMORY:
+      return asio::error::no_memory;
+    default:
+      if (result == EAI_SYSTEM && errno != 0) return LastSystemError();
+      return asio::error::no_recovery;
+  }
 }
 
 // Resolves a host name to the endpoints on which this machine should listen.
 absl::StatusOr<Endpoints> LookUp(const Address& address, AddressFor purpose) {
   if (IsLocalhost(address.host)) return LoopbackEndpoints(address.port);
-  asio::error_code error;
-  const Endpoints found = Resolve(address, {}, &error);
+  int result = 0;
+  const Endpoints found = Resolve(address, 0, &result);
+  const asio::error_code error = LookupError(result);
   const bool for_others = purpose == AddressFor::kDialling;
   if (for_others && error == asio::error::host_not_found) {
     return EveryEndpoint(address.port);
@@ -117,11 +143,10 @@ asio::error_code BindEach(const Endpoints& endpoints,
 absl::StatusOr<std::vector<Socket>> BindAll(const Address& address,
                                             AddressFor purpose) {
   std::vector<Socket> bound;
-  asio::error_code is_name;
-  const Endpoints literal =
-      Resolve(address, tcp::resolver::numeric_host, &is_name);
+  int result = 0;
+  const Endpoints literal = Resolve(address, AI_NUMERICHOST, &result);
   asio::error_code error;
-  if (!is_name) {
+  if (result == 0) {
     error = BindEach(literal, &bound);
   } else {
     const absl::StatusOr<Endpoints> found = LookUp(address, purpose);

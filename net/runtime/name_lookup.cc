@@ -1,7 +1,9 @@
 #include "net/runtime/name_lookup.h"
 
+#include <netdb.h>
+
 #include <algorithm>
-#include <asio/io_context.hpp>
+#include <cstring>
 #include <mutex>
 #include <system_error>
 #include <thread>
@@ -16,13 +18,17 @@ using asio::ip::tcp;
 
 NameLookup::Endpoints Resolve(const Address& address) {
   ReserveStandardDescriptors();
-  asio::io_context io;
-  asio::error_code error;
+  // listening.cc explains why this does not use Asio's resolver.
+  const addrinfo hints{.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
+  const std::string port = std::to_string(address.port);
   NameLookup::Endpoints found;
-  for (const auto& entry :
-       tcp::resolver(io).resolve(address.host, std::to_string(address.port),
-                                 tcp::resolver::numeric_service, error)) {
-    found.push_back(entry.endpoint());
+  addrinfo* list = nullptr;
+  if (getaddrinfo(address.host.c_str(), port.c_str(), &hints, &list) == 0) {
+    for (const addrinfo* one = list; one != nullptr; one = one->ai_next) {
+      found.emplace_back().resize(one->ai_addrlen);
+      std::memcpy(found.back().data(), one->ai_addr, one->ai_addrlen);
+    }
+    freeaddrinfo(list);
   }
   if (IsLocalhost(address.host)) {
     for (const asio::ip::address& loopback :
