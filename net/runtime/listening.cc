@@ -30,9 +30,10 @@ Endpoints LoopbackEndpoints(uint16_t port) {
           {asio::ip::address_v6::loopback(), port}};
 }
 
-// Sets `error` to the result of getaddrinfo. Asio's resolver locks mutexes, a
-// different number in each release. Each lock is a step of an application's
-// simulation, so a seed would run differently on another system.
+// Sets `error` to the result of getaddrinfo. This avoids Asio's resolver, in
+// which the number of mutex operations depends on Asio's release. Each such
+// operation is a step of an application's simulation, so a seed would run
+// differently on another system.
 Endpoints Resolve(const Address& address, int flags, int* error) {
   const addrinfo hints{.ai_flags = flags | AI_PASSIVE | AI_NUMERICSERV,
                        .ai_socktype = SOCK_STREAM};

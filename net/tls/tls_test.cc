@@ -248,8 +248,14 @@ TEST_F(TlsTest, AnAbandonedDialKeepsTheCauseOfAnEarlierFailure) {
   pollfd hello{.fd = ends[1], .events = POLLIN};
   ASSERT_EQ(poll(&hello, 1, -1), 1);
   *given_up = true;
-  // The first byte of a record wakes the handshake, but cannot make it fail.
-  ASSERT_EQ(write(ends[1], "\x16", 1), 1);
+  // Parts of a long record wake the handshake, but cannot make it fail.
+  const auto has_ended = [&](std::string_view part) {
+    return send(ends[1], part.data(), part.size(), MSG_NOSIGNAL) < 0;
+  };
+  for (bool ended = has_ended("\x16\x03\x03\x3f\xff"); !ended;
+       ended = has_ended("x")) {
+    poll(nullptr, 0, 10);
+  }
   Until([this] { return here_.closed == 2; });
   close(ends[1]);
   EXPECT_EQ(client->trouble(), cause);

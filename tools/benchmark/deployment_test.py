@@ -30,7 +30,7 @@ class DeploymentTest(unittest.TestCase):
 
     def test_an_idle_node_returns_the_memory_of_its_log(self):
         [pid] = self.node.pids
-        if "san.so" in pathlib.Path(f"/proc/{pid}/maps").read_text():
+        if b"san_init" in pathlib.Path(f"/proc/{pid}/exe").read_bytes():
             skip.because("a sanitizer has its own heap")
         # The log grows by 28 MiB, which is too little for a regular snapshot.
         self.node.import_names(220_000)

@@ -163,7 +163,7 @@ def show(a, b, seed, flags):
 
 
 def build(config):
-    """Builds //tools:simulate with bazelw; "asan+ubsan" is two configurations."""
+    """Builds //tools:simulate with bazelw; "clang+apart" is two configurations."""
     os.chdir(os.environ["BUILD_WORKSPACE_DIRECTORY"])
     if config == "O0":
         flags = ["--compilation_mode=dbg"]
@@ -186,7 +186,7 @@ def main():
     parser.add_argument("--seeds", default="1..100", help="the seeds to run, as A..B")
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument(
-        "--configs", default="", help="builds to compare, such as clang,asan+ubsan,O0"
+        "--configs", default="", help="builds to compare, such as clang,asan,O0"
     )
     parser.add_argument(
         "--binaries", default="", help="comma-separated paths of other simulate builds"

@@ -36,13 +36,12 @@ TEST(CompletionTest, ZshCompletesWordsWithoutAnError) {
   const TemporaryFolder directory("completion-test-");
   const std::string tools =
       std::filesystem::absolute("tools/registryctl").parent_path();
-  setenv("PATH", absl::StrCat(tools, ":", std::getenv("PATH")).c_str(), 1);
-  setenv("HOME", directory.path().c_str(), 1);
-  setenv("TERM", "dumb", 1);
   const auto shell = ChildProcess::Start(
-      {"/usr/bin/env", "zsh", "-f", "-c", kTerminal, "zsh", "registryctl sess",
-       "registryctl --timeout=1s unreg", "registryctl wait services db --g",
-       "registryctl import scr", "registryctl lookup services scr"});
+      {"/usr/bin/env", absl::StrCat("PATH=", tools, ":", std::getenv("PATH")),
+       "HOME=" + directory.path(), "TERM=dumb", "zsh", "-f", "-c", kTerminal,
+       "zsh", "registryctl sess", "registryctl --timeout=1s unreg",
+       "registryctl wait services db --g", "registryctl import scr",
+       "registryctl lookup services scr"});
   ASSERT_TRUE(shell.ok()) << shell.status();
   std::string out = (*shell)->ReadOutput();
   std::erase(out, '\r');

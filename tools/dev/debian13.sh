@@ -7,7 +7,8 @@ usage() {
 Usage: sudo tools/dev/debian13.sh [--keep=DIRECTORY] COMMAND...
 
 Installs a minimal Debian 13 with debootstrap, copies this checkout into it, and runs the
-command there. The copy includes uncommitted changes. The exit status is that of the command.
+command there. The copy includes uncommitted changes, but not the directory .git. The exit
+status is that of the command.
 
   --keep=DIRECTORY  Keeps the system in this directory, and reuses its packages and build
                     outputs next time. By default, the system is deleted afterwards.
@@ -44,7 +45,7 @@ exec 9<"$directory"
 flock --nonblock 9 || die "another command is using $directory."
 
 # Mounts and processes end with the namespaces, even after an interruption.
-isolated=(unshare --mount --pid --fork --kill-child)
+isolated=(setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child)
 root="$directory/root"
 if [[ ! -e "$directory/installed" ]]; then
   [[ -z "$(ls -A "$directory")" ]] ||

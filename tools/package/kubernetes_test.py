@@ -268,8 +268,6 @@ class ClusterTest(unittest.TestCase):
         match words[2:] if words[:2] == ["-n", "raregistry"] else words:
             case ["exec", "-i", name, "--", *rest] | ["exec", name, "--", *rest]:
                 pod = self.pods[int(name[-1])] if name[-1].isdigit() else self.idle
-                if "--go" in rest or rest[-2:] == ["restore", "-"]:
-                    rest.append("--now")  # recovery_page_test waits for the leases.
                 return pod.inside(rest) + ("" if "-i" in words else " </dev/null")
             case ["apply", "-f", "examples/kubernetes/raregistry.yaml"]:
                 self.scale(SET["spec"]["replicas"])

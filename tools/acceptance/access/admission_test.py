@@ -498,7 +498,7 @@ class AdmissionTest(unittest.TestCase):
             asked = [send("GET", path, secret) for secret in secrets]
             statuses = [one.getresponse().status for one in asked]
             # On a machine that is too slow for all handshakes, the node refuses the
-            # rest. It must serve them once the crowd is gone.
+            # rest. It must serve them when they are repeated one at a time.
             if time.monotonic() - began > WAIT_FOR_DIAL_SECONDS:
                 overloaded = True
                 for n, secret in enumerate(secrets):
@@ -511,8 +511,8 @@ class AdmissionTest(unittest.TestCase):
             return int(re.search(f'"client",result="{result}"}} (.*)', text)[1])
 
         until(lambda: handshakes("ok") >= ACCOUNTS)
-        if overloaded:
-            skip.because("this machine is too slow to count abandoned handshakes")
+        # A fault in the node would look the same, so CI does not allow this skip.
+        skip.require(not overloaded, "a faster machine, to count failed handshakes")
         self.assertLess(handshakes("failed"), ACCOUNTS // 4)
 
 

@@ -235,7 +235,8 @@ class Cluster:
     def await_refusal(self, cause: str, *flags: str) -> None:
         """Expects that registryctl cannot connect, and prints the pattern `cause`.
 
-        The command uses up its timeout, so only a slow machine gets a long one.
+        The command always runs until its timeout. That timeout starts short, and grows
+        if the machine is too slow to finish a handshake in time.
         """
         for seconds in (1, 4, 16):
             text = self.ctl("registries", f"--timeout={seconds}s", *flags, code=3)

@@ -74,7 +74,7 @@ class LimitsTest(unittest.TestCase):
             self.write("POST", "one")
         for node in self.cluster.nodes.values():
             proc = pathlib.Path(f"/proc/{node.process.pid}")
-            if re.search("lib[at]san", (proc / "maps").read_text()):
+            if re.search(rb"__[at]san_init", (proc / "exe").read_bytes()):
                 skip.because("a sanitizer multiplies the memory")
             peak_kib = re.search(r"VmHWM:\s*(\d+)", (proc / "status").read_text())[1]
             self.assertLess(int(peak_kib) / 1024, limit_mib)

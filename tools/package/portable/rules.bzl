@@ -108,7 +108,7 @@ release_archive = rule(
     },
 )
 
-# Sanitizers need their shared runtime libraries, so those builds have no archive.
+# Sanitizers need dynamic linking, so those builds have no archive.
 WITHOUT_SANITIZERS = select({
     "//tools/package/portable:sanitized": ["//tools/package/portable:incompatible"],
     "//conditions:default": [],
