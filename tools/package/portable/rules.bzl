@@ -108,6 +108,12 @@ release_archive = rule(
     },
 )
 
+# An application's simulation refuses to run under ThreadSanitizer.
+WITHOUT_TSAN = select({
+    "//tools/package/portable:tsan": ["//tools/package/portable:incompatible"],
+    "//conditions:default": [],
+})
+
 # Sanitizers need dynamic linking, so those builds have no archive.
 WITHOUT_SANITIZERS = select({
     "//tools/package/portable:sanitized": ["//tools/package/portable:incompatible"],
