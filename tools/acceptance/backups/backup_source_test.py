@@ -5,7 +5,7 @@ import signal
 import unittest
 
 import skip
-from cluster import TIMEOUT, REGISTRYD
+from cluster import REGISTRYD, TIMEOUT, freeze
 from ctl_fixture import CtlTest
 from proxy import Proxy
 
@@ -30,7 +30,7 @@ class BackupSourceTest(CtlTest):
 
     def test_a_frozen_node_is_passed_over_or_named(self):
         cluster = self.found(REGISTRYD, REGISTRYD, REGISTRYD)
-        cluster.nodes["1"].process.send_signal(signal.SIGSTOP)
+        freeze(cluster.nodes["1"].process)
         self.assert_restores(self.ctl("backup", "-", "--timeout=1h").stdout)
         cluster.endpoints = cluster.endpoints_of("1")
         result = self.ctl("backup", "-", "--timeout=200ms", code=3)

@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-from cluster import TIMEOUT, REGISTRYD, until
+from cluster import REGISTRYD, TIMEOUT, freeze, until
 from ctl_fixture import CtlTest, run
 from proxy import Proxy
 
@@ -36,7 +36,7 @@ class TargetFileTest(CtlTest):
 
     def begin(self, *words, prepare=default_signals):
         """Starts a command, which the frozen node keeps from finishing."""
-        self.node.process.send_signal(signal.SIGSTOP)
+        freeze(self.node.process)
         before = self.temporaries()
         process = self.spawn_ctl(*words, preexec_fn=prepare)
         (name,) = until(lambda: self.temporaries() - before)

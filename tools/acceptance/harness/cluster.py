@@ -35,6 +35,12 @@ def until(condition: Callable[[], Any]) -> Any:
     return value
 
 
+def freeze(process: subprocess.Popen[Any]) -> None:
+    """Sends SIGSTOP, and waits until all threads have stopped, which takes time."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def config_text(settings: Mapping[str, object]) -> str:
     """Formats a configuration file. A setting whose value is None is left out."""
     return "".join(f"{k} = {v}\n" for k, v in settings.items() if v is not None)

@@ -14,7 +14,7 @@ import subprocess
 import unittest
 
 import skip
-from cluster import Cluster, until
+from cluster import Cluster, freeze, until
 
 ME, OTHER = "session=11111111-aaaa", "session=22222222-bbbb"
 
@@ -69,7 +69,11 @@ class ClusterCase(unittest.TestCase):
 
     def signal(self, how, *nodes):
         for node in nodes:
-            self.members.nodes[node].process.send_signal(how)
+            process = self.members.nodes[node].process
+            if how == signal.SIGSTOP:
+                freeze(process)
+            else:
+                process.send_signal(how)
 
     def goes(self, key):
         self.assertEqual(

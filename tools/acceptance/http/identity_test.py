@@ -19,7 +19,7 @@ import unittest
 from unittest import mock
 
 import skip
-from cluster import TIMEOUT, Cluster, until
+from cluster import TIMEOUT, Cluster, freeze, until
 
 REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
 READS_FAILED = 'requests_total{surface="binary",result="unavailable"}'
@@ -177,7 +177,7 @@ class SecretsTest(ClosedClusterCase):
         leader, follower, _ = self.cluster.roles()
         process = self.cluster.nodes[follower].process
         for n in range(3):
-            process.send_signal(signal.SIGSTOP)
+            freeze(process)
             try:
                 secret = self.new_account(f"new{n}", "read:s", node=leader)
                 link = self.cluster.send("GET", "names/s", node=follower, secret=secret)
@@ -237,7 +237,7 @@ class CallsTest(ClosedClusterCase):
 
     def test_other_callers_do_not_abort_a_call(self):
         secrets = [self.new_account(f"c{n}", "call:counters") for n in range(20)]
-        self.server.send_signal(signal.SIGSTOP)
+        freeze(self.server)
         try:
             calls = [self.cluster.send(*self.CALL, secret=one) for one in secrets]
             wrong = [self.cluster.send(*self.CALL, secret=f"x{n}") for n in range(20)]

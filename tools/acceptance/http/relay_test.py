@@ -15,7 +15,7 @@ import threading
 import raregistry
 import raregistry.aio
 from http_case import HttpCase, main
-from cluster import TIMEOUT, until
+from cluster import TIMEOUT, freeze, until
 
 WRITES = int(os.environ.get("WRITES", 400))
 KILLS = int(os.environ.get("KILLS", 2))
@@ -94,7 +94,7 @@ class RelayTest(HttpCase):
     def test_a_stopping_node_finishes_its_calls_and_refuses_others(self) -> None:
         path = "calls/rooms/stop?method=append&timeout=50s"
         self.assertEqual(self.ok("POST", path, "1"), 1)
-        self.host.send_signal(signal.SIGSTOP)
+        freeze(self.host)
         self.addCleanup(self.host.send_signal, signal.SIGCONT)
         running = self.start("POST", path, "2")
         self.ok("GET", "registries")  # the node has now read the call

@@ -7,7 +7,7 @@ relay_test.py repeats actor calls.
 import signal
 
 from http_case import HttpCase, main
-from cluster import until
+from cluster import freeze, until
 from ports import free_ports
 
 
@@ -179,7 +179,7 @@ class AccountsTest(HttpCase):
         secret = self.as_admin("PUT", "accounts/viewer?allow=read:r")["secret"]
         leader, follower, stale = self.cluster.roles()
         until(lambda: self.cluster.ask("GET", "status", secret=secret, node=stale))
-        self.cluster.nodes[stale].process.send_signal(signal.SIGSTOP)
+        freeze(self.cluster.nodes[stale].process)
         self.as_admin("DELETE", "accounts/viewer", node=leader)
         viewers = [
             self.start("GET", "cluster", secret=one, node=stale)

@@ -9,7 +9,7 @@ import sys
 import unittest
 
 import skip
-from cluster import Cluster, until
+from cluster import Cluster, freeze, until
 
 RELEASE_1_5 = "testdata/released/b94d789/registryd"
 
@@ -60,7 +60,7 @@ class ArchiveTest(unittest.TestCase):
         archived = self.archived()
         # A running node could delete its archive early, and lose that space too.
         node = self.cluster.nodes["1"].process
-        node.send_signal(signal.SIGSTOP)
+        freeze(node)
         self.fill_disk()
         node.send_signal(signal.SIGCONT)
         self.assert_yields(archived)

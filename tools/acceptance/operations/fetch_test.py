@@ -11,7 +11,7 @@ import unittest
 from unittest import mock
 
 import skip
-from cluster import TIMEOUT, until
+from cluster import TIMEOUT, freeze, until
 from machines import Machines
 
 RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
@@ -101,7 +101,7 @@ class FetchTest(Machines):
         self.assertIn("steps as recorded", self.replay("killed"))
 
         self.kill("3")
-        self.running["2"].process.send_signal(signal.SIGSTOP)
+        freeze(self.running["2"].process)
         until(lambda: self.request("1", "GET", "/readyz") is None)
         alone, frozen, stopped = self.fetch(into="alone", code=1)
         self.assertEqual(alone["error"], "")
@@ -148,7 +148,7 @@ class FetchTest(Machines):
     def test_a_frozen_endpoint_delays_no_other_member(self):
         self.configure(recorder_mib=1)
         self.create_cluster()
-        self.running["2"].process.send_signal(signal.SIGSTOP)
+        freeze(self.running["2"].process)
         self.cluster.endpoints = self.cluster.endpoints_of("21")
         out = self.root / "out"
         command = self.cluster.ctl_command("debug", "fetch", out, "--timeout=600s")

@@ -10,7 +10,7 @@ import sys
 import threading
 import unittest
 
-from cluster import TIMEOUT, Cluster, until
+from cluster import TIMEOUT, Cluster, freeze, until
 from ports import free_ports
 from proxy import Proxy
 
@@ -147,14 +147,14 @@ class HealthTest(unittest.TestCase):
 
         until(lambda: margins("123") == [(1, 0)] * 3)
         leader, follower, hung = cluster.roles()
-        cluster.nodes[hung].process.send_signal(signal.SIGSTOP)
+        freeze(cluster.nodes[hung].process)
         until(lambda: margins([leader, follower], leader_only=True) == [(0, 1)])
         cluster.endpoints = cluster.endpoints_of([leader, follower])
         status = cluster.ctl_command("status")
         until(lambda: subprocess.run(status, capture_output=True).returncode == 1)
         output = cluster.run_ctl("status", code=1).stdout.decode()
         self.assertIn(f"n{hung}: the leader cannot reach this voter", output)
-        cluster.nodes[leader].process.send_signal(signal.SIGSTOP)
+        freeze(cluster.nodes[leader].process)
         until(lambda: margins([follower]) == [(-1, 2)])
         self.assertEqual(cluster.metrics(follower)["stuck"], 0)
         alone = f"--endpoints={cluster.endpoints_of([follower])}"

@@ -2,13 +2,12 @@
 
 import http.client
 import json
-import signal
 import socket
 import subprocess
 import time
 import unittest
 
-from cluster import REGISTRYCTL, until
+from cluster import REGISTRYCTL, freeze, until
 from machines import Machines
 
 
@@ -46,7 +45,7 @@ class HistoryTest(Machines):
         self.assertIn("registryctl", self.ctl("lookup", "r", "job", "--holders"))
         self.assertNotIn("PROGRAM", self.ctl("list", "r"))
         before = time.time() * 1000
-        holder.send_signal(signal.SIGSTOP)
+        freeze(holder)
         change = self.removal("job")
         self.assertEqual(change["registration"]["machine"], socket.gethostname())
         times = [self.removal("job", node)["time_ms"] or 0 for node in "123"]

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from cluster import until
+from cluster import freeze, until
 from machines import Machines
 
 
@@ -44,7 +44,7 @@ class IncidentTest(Machines):
         self.configure(recorder_mib=16)
         self.addCleanup(self.stop_nodes)
         self.create_cluster()
-        self.hold("old", "host-a", "2s").send_signal(signal.SIGSTOP)
+        freeze(self.hold("old", "host-a", "2s"))
         until(lambda: "expired" in self.ctl("history", "r", "job"))
         self.hold("new", "host-b", "60s")
         live = json.loads(self.ctl("history", "r", "job", "--output=json"))["changes"]

@@ -9,7 +9,7 @@ import subprocess
 import termios
 import unittest
 
-from cluster import TIMEOUT, Cluster, until
+from cluster import TIMEOUT, Cluster, freeze, until
 
 ENTER, LEAVE, FOOTER = b"\x1b[?1049h", b"\x1b[?1049l", b"Press q to quit."
 
@@ -56,7 +56,7 @@ class TopTerminalTest(unittest.TestCase):
             top.send_signal(number)
             self.assertEqual(top.wait(TIMEOUT), -number)
             self.assert_restored()
-        self.cluster.nodes["3"].process.send_signal(signal.SIGSTOP)
+        freeze(self.cluster.nodes["3"].process)
         top = self.start("--timeout=3600s")
         top.send_signal(signal.SIGTSTP)
         self.assertTrue(os.WIFSTOPPED(os.waitpid(top.pid, os.WUNTRACED)[1]))

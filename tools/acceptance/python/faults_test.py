@@ -20,7 +20,7 @@ from unittest import mock
 
 import skip
 import raregistry
-from cluster import TIMEOUT, until
+from cluster import TIMEOUT, freeze, until
 from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
 
 RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+(?:\?removed_after=\d+)? HTTP")
@@ -148,7 +148,7 @@ sys.stdin.read()
         endpoints, lease = endpoints_of(self.cluster, follower), 6
         held = self.names(endpoints, lease=lease).hold("web", "here")
         process = self.cluster.nodes[follower].process
-        process.send_signal(signal.SIGSTOP)
+        freeze(process)
         self.addCleanup(process.send_signal, signal.SIGCONT)
         names = self.names(endpoints, timeout=8)
         self.assertEqual(names.lookup("web").value, "here")

@@ -13,7 +13,7 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
-from cluster import TIMEOUT, until
+from cluster import TIMEOUT, freeze, until
 from raregistry._network import Network
 from support import ClusterTest, endpoints_of
 
@@ -334,7 +334,7 @@ except raregistry.Unavailable as error:
             waiter = threads.submit(names.lock, "job", timeout=TIMEOUT)
             until(lambda: self.queue("job"))
             process = self.cluster.nodes[follower].process
-            process.send_signal(signal.SIGSTOP)
+            freeze(process)
             self.addCleanup(process.send_signal, signal.SIGCONT)
             held.release()
             self.assertTrue(waiter.result())

@@ -19,7 +19,7 @@ import urllib.parse
 import urllib.request
 
 from browser import Browser
-from cluster import Cluster, until
+from cluster import Cluster, freeze, until
 
 MARKUP = "</td><img src=x onerror=document.title=1>//../&a=#%+"
 
@@ -52,7 +52,7 @@ class RoutesTest(ClusterCase):
             return cluster["quorum_margin"], member["problems"], member.get("lag")
 
         process = self.cluster.nodes[self.other].process
-        process.send_signal(signal.SIGSTOP)
+        freeze(process)
         until(lambda: report() == (0, ["unreachable"], None))
         process.send_signal(signal.SIGCONT)
         until(lambda: report() == (1, [], 0))
@@ -286,7 +286,7 @@ class PageTest(ClusterCase):
         self.see("#holders", "backup on host-a")
         self.contend("host-b", "lock job -- /bin/cat")
         self.see("#queue", "backup on host-b")
-        first.send_signal(signal.SIGSTOP)
+        freeze(first)
         self.see("#holders", "backup on host-b")
         self.see("#queue", "Nobody is waiting")
         self.see(".timeline", "host-b")

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster import Cluster, until
+from cluster import Cluster, freeze, until
 
 LEADER, REPLAY = sys.argv[1:3]
 
@@ -52,7 +52,7 @@ class IncidentTest(unittest.TestCase):
     def test_a_frozen_leader_fails_the_test_until_the_store_checks_tokens(self):
         first = self.start_leader("web1")
         first.stdout.readline()
-        first.send_signal(signal.SIGSTOP)
+        freeze(first)
         self.start_leader("web2")
         until(self.tokens)
         first.send_signal(signal.SIGCONT)
