@@ -30,6 +30,7 @@ class OriginalScenariosTest : public testing::Test {
   // Scenario 1: the application's nodes form the cluster, with a Raft setting
   // overridden. Scenario 2: one process starts user_123.
   void SetUp() override {
+    unsetenv("RAREGISTRY_ENDPOINTS");  // Other tests of this program set it.
     const std::vector<uint16_t> ports = tools::FreePorts(6);
     for (size_t i = 0; i < 3; ++i) {
       nodes_ += (i == 0 ? "" : ",") + std::to_string(i + 1) +

@@ -1,7 +1,6 @@
 """A backup uses a node that can take it, or ends with the reason."""
 
 import os
-import signal
 import unittest
 
 import skip
@@ -37,13 +36,17 @@ class BackupSourceTest(CtlTest):
         self.assertIn(cluster.endpoints, result.stderr.decode())
 
     def test_a_node_that_stops_during_the_transfer_ends_the_backup(self):
-        for how in (signal.SIGSTOP, signal.SIGKILL):
+        def kill(process):
+            process.kill()
+            process.wait()
+
+        for stop in (freeze, kill):
             cluster = self.found(REGISTRYD)
             self.fill(50)
             # The full pipe holds the backup after its first piece.
             backup = self.spawn_ctl("backup", "-", "--timeout=3s")
             self.assertTrue(os.read(backup.stdout.fileno(), 1))
-            cluster.nodes["1"].process.send_signal(how)
+            stop(cluster.nodes["1"].process)
             errors = backup.communicate(timeout=TIMEOUT)[1].decode()
             self.assertEqual(backup.returncode, 3, errors)
             self.assertIn(f"{cluster.endpoints} stopped sending the backup", errors)
