@@ -35,10 +35,19 @@ esac
 command -v debootstrap >/dev/null || die "install the package debootstrap first."
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 
+# After a signal, the command could still be creating files.
+delete_system() {
+  jobs -p | xargs --no-run-if-empty kill -KILL 2>/dev/null || true
+  wait
+  sleep 1 # for the processes of the namespace, which the kernel now kills
+  rm -rf --one-file-system "$directory"
+}
+
+[[ "$directory/" != "$PWD"/* ]] || die "the directory must be outside of the checkout."
 if [[ -z "$directory" ]]; then
   # A build needs several gigabytes, and /tmp is often in memory.
   directory="$(mktemp -d -p "${TMPDIR:-/var/tmp}" raregistry-debian13.XXXXXX)"
-  trap 'rm -rf --one-file-system "$directory"' EXIT
+  trap delete_system EXIT
 fi
 mkdir -p "$directory"
 exec 9<"$directory"
