@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 SLOWEST = 20
+LINT = "//tools/lint"
 # How unittest and GoogleTest count their skipped cases.
 SKIP_TOTAL = re.compile(r"(?m)^(?:(?:OK|FAILED) \(.*skipped=|\[  SKIPPED \] )(\d+)")
 
@@ -53,6 +54,7 @@ class Events:
         self.tests: list[Step] = []
         self.cached = 0
         self.skips: collections.Counter[tuple[str, str]] = collections.Counter()
+        self.unread_logs = 0
         for event in json_lines(path):
             self._add(event)
 
@@ -83,11 +85,13 @@ class Events:
             self.tests.append(Step(label, start, duration))
         for output in result.get("testActionOutput", []):
             if output["name"] == "test.log":
-                path = urllib.parse.unquote(output["uri"].removeprefix("file://"))
+                uri = output.get("uri", "")
+                path = urllib.parse.unquote(uri.removeprefix("file://"))
                 try:
                     log = pathlib.Path(path).read_text("utf-8", errors="replace")
                 except OSError as error:
                     print(f"cannot count the skipped cases of {label}: {error}")
+                    self.unread_logs += 1
                 else:
                     self.skips.update((label, why) for why in skip_reasons(log))
 
@@ -124,6 +128,9 @@ def elapsed(steps: list[Step]) -> float:
 
 
 def print_cost(activity: str, noun: str, steps: list[Step]) -> None:
+    if not steps:
+        print(f"\nBazel has recorded no times of {noun}.")
+        return
     durations: dict[str, float] = collections.defaultdict(float)
     for step in steps:  # Adds up the shards of a test.
         durations[step.name] += step.duration
@@ -145,7 +152,7 @@ def print_verdict(events: Events, bazel_status: int) -> bool:
             print(f"FLAKY: {label}")
     for label in sorted(failed):
         print(f"FAILED: {label} ({results.get(label, 'not built or not run')})")
-    failures = len(failed) or int(bazel_status != 0 or not passed)
+    failures = len(failed) or int(bazel_status != 0 or not passed - {LINT})
     print(f"{len(passed)} passed, {failures} failed")
     return failures == 0
 
@@ -162,7 +169,8 @@ def main() -> None:
     print_cost("Compiling", "actions", build_actions(args.profile))
     print_cost("Testing", "tests", events.tests)
     print(f"Test results from a cache: {events.cached}")
-    print(f"\nSkipped cases: {events.skips.total()}")
+    unread = f", not counting {events.unread_logs} logs" if events.unread_logs else ""
+    print(f"\nSkipped cases: {events.skips.total()}{unread}")
     for (label, reason), count in sorted(events.skips.items()):
         print(f"{count:7}  {label}: {reason}")
     if args.lint == "skipped":  # Only the default configuration must run every target.
@@ -171,7 +179,7 @@ def main() -> None:
             events.expected.discard(label)
             events.results.pop(label, None)
     else:
-        events.results["//tools/lint"] = args.lint
+        events.results[LINT] = args.lint
     print()
     sys.exit(0 if print_verdict(events, args.status) else 1)
 

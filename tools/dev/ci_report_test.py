@@ -48,7 +48,8 @@ class ReportTest(unittest.TestCase):
         return done.stdout
 
     def test_a_run_passes_only_if_everything_has_passed(self):
-        self.report(0, 1)
+        self.assertIn("no times of actions", self.report(0, 1))
+        self.report(1, 1, lint="PASSED")
         self.add_test("//a")
         self.report(2, 0, lint="PASSED")
         self.report(1, 1, lint="FAILED")
@@ -94,6 +95,10 @@ class ReportTest(unittest.TestCase):
             "      1  //py: the test gave no reason\n",
             self.report(2, 0),
         )
+
+    def test_a_missing_log_is_reported(self):
+        self.add_test("//a", testActionOutput=[{"name": "test.log"}])
+        self.assertIn("Skipped cases: 0, not counting 1 logs", self.report(1, 0))
 
 
 if __name__ == "__main__":

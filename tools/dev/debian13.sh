@@ -8,7 +8,8 @@ Usage: sudo tools/dev/debian13.sh [--keep=DIRECTORY] COMMAND...
 
 Installs a minimal Debian 13 with debootstrap, copies this checkout into it, and runs the
 command there. The copy includes uncommitted changes, but not the directory .git. The exit
-status is that of the command.
+status is that of the command. The command inherits only the variables TERM and http_proxy.
+To set others, begin it with "env NAME=VALUE".
 
   --keep=DIRECTORY  Keeps the system in this directory, and reuses its packages and build
                     outputs next time. By default, the system is deleted afterwards.
@@ -23,6 +24,7 @@ die() {
 }
 
 directory=
+[[ "${1:-}" != --keep=\~* ]] || die "the shell does not expand ~ after --keep=. Use \$HOME."
 if [[ "${1:-}" == --keep=?* ]]; then
   directory="$(realpath -m -- "${1#--keep=}")"
   shift
@@ -34,21 +36,24 @@ esac
 ((EUID == 0)) || die "only root can install a system. Use sudo."
 command -v debootstrap >/dev/null || die "install the package debootstrap first."
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
+git rev-parse --git-dir >/dev/null || die "Git must be able to list the files of $PWD."
 
 # After a signal, the command could still be creating files.
 delete_system() {
+  trap '' HUP INT TERM
+  echo "debian13.sh: deleting $directory" >&2 || true
   jobs -p | xargs --no-run-if-empty kill -KILL 2>/dev/null || true
   wait
   sleep 1 # for the processes of the namespace, which the kernel now kills
   rm -rf --one-file-system "$directory"
 }
 
-[[ "$directory/" != "$PWD"/* ]] || die "the directory must be outside of the checkout."
 if [[ -z "$directory" ]]; then
   # A build needs several gigabytes, and /tmp is often in memory.
   directory="$(mktemp -d -p "${TMPDIR:-/var/tmp}" raregistry-debian13.XXXXXX)"
   trap delete_system EXIT
 fi
+[[ "$(realpath -m -- "$directory")/" != "$PWD"/* ]] || die "$directory is inside the checkout."
 mkdir -p "$directory"
 exec 9<"$directory"
 flock --nonblock 9 || die "another command is using $directory."

@@ -184,7 +184,7 @@ class Trials:
         if not seconds:
             return
         if not isinstance(network, Namespaces):
-            print(f"SKIPPED: needs network namespaces, for the cut between {ends}")
+            print(f"\nSKIPPED: needs network namespaces, for the cut between {ends}")
             return
         condition = f"Link between {ends} cut for {seconds} s"
         # CI shares its machine, where a starved host can lose its lease anyway.
