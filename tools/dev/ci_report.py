@@ -119,12 +119,12 @@ def build_actions(profile: str) -> list[Step]:
 
 
 def elapsed(steps: list[Step]) -> float:
-    """Returns the time during which at least one of the steps ran."""
-    total = end = 0.0
-    for step in sorted(steps, key=lambda step: step.start):
-        total += max(0, step.start + step.duration - max(end, step.start))
-        end = max(end, step.start + step.duration)
-    return total
+    """Returns the time from the first start to the last end.
+
+    Gaps count too, because Bazel notes a test's start before it waits for a core.
+    """
+    first = min(step.start for step in steps)
+    return max(step.start + step.duration for step in steps) - first
 
 
 def print_cost(activity: str, noun: str, steps: list[Step]) -> None:

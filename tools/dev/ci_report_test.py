@@ -70,10 +70,10 @@ class ReportTest(unittest.TestCase):
 
     def test_shards_add_up_and_cached_results_cost_nothing(self):
         self.add_test("//a", start=60, seconds=120)
-        self.add_test("//a", start=120, seconds=120)
+        self.add_test("//a", start=240, seconds=120)
         self.add_test("//b", seconds=600, cachedLocally=True)
         self.add_test("//c", seconds=600, executionInfo={"cachedRemotely": True})
-        expected = r"Testing took 3.0 .* 4.0 minutes.\n +240.0 s  //a\n.*cache: 2\n"
+        expected = r"Testing took 5.0 .* 4.0 minutes.\n +240.0 s  //a\n.*cache: 2\n"
         self.assertRegex(self.report(3, 0), expected)
 
     def test_the_slowest_actions_exclude_waits_and_tests(self):
