@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import skip
+from cluster import REGISTRYCTL, until
 from disk_fixture import LISTEN, NAMES, REGISTRYD, DiskCase, contents, run, started
 
 SERVICE = 65534
@@ -202,7 +203,7 @@ class UsersTest(DiskCase):
         try:
             run([self.program, "--help"], **AS_SERVICE)
         except OSError as error:
-            # Bazel's sandbox may have only one user, so CI allows this skip.
+            # CI does not have to run as root, so it allows this skip.
             skip.because(f"needs root, to run a program as another user: {error}")
 
     def mount(self, name):
@@ -220,10 +221,18 @@ class UsersTest(DiskCase):
         with self.serving(data, **AS_SERVICE):
             pass
 
+    def run_and_kill(self, data, **user):
+        serve = self.registryd(data, *LISTEN, "--format=if_empty")
+        with started(serve, **user) as node:
+            address = node.stdout.readline().split(" client=")[1].split()[0]
+            # A node that is ready may not have recorded anything yet.
+            dump = [REGISTRYCTL, f"--endpoints={address}", "debug", "dump"]
+            until(lambda: run(dump).returncode == 0)
+            node.kill()
+
     def test_a_node_that_root_has_run_leaves_its_files_to_the_service(self):
         data = self.mount("run-once-as-root")
-        with self.serving(data, "--format=if_empty") as node:
-            node.kill()
+        self.run_and_kill(data)
         # The node saves the recording in the background, and a stop waits for that.
         with self.serving(data):
             pass
@@ -232,9 +241,7 @@ class UsersTest(DiskCase):
 
     def test_root_saves_the_recording_of_the_killed_service(self):
         data = self.mount("killed")
-        with self.serving(data, "--format=if_empty", **AS_SERVICE) as node:
-            self.assertTrue(any("this node leads" in line for line in node.stderr))
-            node.kill()
+        self.run_and_kill(data, **AS_SERVICE)
         output = self.expect(0, self.registryd(data, "save_recording"))
         self.assertIn("-killed.trace", output)
         self.assert_the_service_can_use(data)

@@ -7,7 +7,7 @@ PROGRAMS = [
     "//tools:registryctl",
 ]
 
-def acceptance_test(name, main = None, inputs = [], args = [], data = [], **kwargs):
+def acceptance_test(name, main = None, inputs = [], args = [], data = [], tags = [], **kwargs):
     """Runs NAME.py with the harness and PROGRAMS in its runfiles, and without a network.
 
     The test receives the paths of `inputs` as its first arguments, followed by `args`.
@@ -19,6 +19,6 @@ def acceptance_test(name, main = None, inputs = [], args = [], data = [], **kwar
         args = ["$(locations %s)" % label for label in inputs] + args,
         data = {label: None for label in PROGRAMS + inputs + data}.keys(),
         main = main or name + ".py",
-        tags = ["block-network"],
+        tags = ["block-network"] + tags,
         **kwargs
     )
