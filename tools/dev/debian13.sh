@@ -40,7 +40,7 @@ git rev-parse --git-dir >/dev/null || die "Git must be able to list the files of
 
 # After a signal, the command could still be creating files.
 delete_system() {
-  trap '' HUP INT TERM
+  trap '' HUP INT PIPE TERM
   echo "debian13.sh: deleting $directory" >&2 || true
   jobs -p | xargs --no-run-if-empty kill -KILL 2>/dev/null || true
   wait
@@ -75,6 +75,7 @@ git ls-files -z --cached --others --exclude-standard |
   tar --extract --no-same-owner --directory="$root/raregistry"
 
 # After chroot, Linux would refuse the user namespaces that Bazel's sandbox needs.
+# With a shared /dev/shm, nodes would delete the recordings of the other system's nodes.
 # The shell stays as process 1, which collects orphaned processes.
 "${isolated[@]}" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM="${TERM:-dumb}" \
   ${http_proxy:+"http_proxy=$http_proxy"} bash -ec '
@@ -82,6 +83,7 @@ git ls-files -z --cached --others --exclude-standard |
     cd "$0"
     mount -t proc proc proc
     mount --rbind /dev dev
+    mount -t tmpfs tmpfs dev/shm
     mount --rbind /sys sys
     pivot_root . mnt
     hash -r

@@ -511,8 +511,8 @@ class AdmissionTest(unittest.TestCase):
             return int(re.search(f'"client",result="{result}"}} (.*)', text)[1])
 
         until(lambda: handshakes("ok") >= ACCOUNTS)
-        if overloaded:
-            skip.because("the machine is too slow to count failed handshakes")
+        # A fault in the node would look the same, so CI does not allow this skip.
+        skip.require(not overloaded, "a faster machine, to count failed handshakes")
         self.assertLess(handshakes("failed"), ACCOUNTS // 4)
 
 

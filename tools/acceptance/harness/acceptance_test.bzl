@@ -11,6 +11,7 @@ def acceptance_test(name, main = None, inputs = [], args = [], data = [], tags =
     """Runs NAME.py with the harness and PROGRAMS in its runfiles, and without a network.
 
     The test receives the paths of `inputs` as its first arguments, followed by `args`.
+    With the tag "no-sandbox", the test shares the machine's network.
     """
     python_test(
         name = name,
