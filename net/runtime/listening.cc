@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/runtime/name_lookup.h"
 
 namespace raregistry::net {
 namespace {
@@ -28,28 +28,6 @@ Endpoints EveryEndpoint(uint16_t port) {
 Endpoints LoopbackEndpoints(uint16_t port) {
   return {{asio::ip::address_v4::loopback(), port},
           {asio::ip::address_v6::loopback(), port}};
-}
-
-// Sets `error` to the result of getaddrinfo. This avoids Asio's resolver, in
-// which the number of mutex operations depends on Asio's release. Each such
-// operation is a step of an application's simulation, so a seed would run
-// differently on another system.
-Endpoints Resolve(const Address& address, int flags, int* error) {
-  const addrinfo hints{.ai_flags = flags | AI_PASSIVE | AI_NUMERICSERV,
-                       .ai_socktype = SOCK_STREAM};
-  addrinfo* list = nullptr;
-  *error = getaddrinfo(address.host.empty() ? nullptr : address.host.c_str(),
-                       std::to_string(address.port).c_str(), &hints, &list);
-  if (*error != 0) return {};
-  Endpoints found;
-  for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
-    tcp::endpoint one;
-    one.resize(entry->ai_addrlen);
-    std::memcpy(one.data(), entry->ai_addr, entry->ai_addrlen);
-    if (std::ranges::find(found, one) == found.end()) found.push_back(one);
-  }
-  freeaddrinfo(list);
-  return found;
 }
 
 asio::error_code LookupError(int result) {
@@ -74,7 +52,7 @@ asio::error_code LookupError(int result) {
 absl::StatusOr<Endpoints> LookUp(const Address& address, AddressFor purpose) {
   if (IsLocalhost(address.host)) return LoopbackEndpoints(address.port);
   int result = 0;
-  const Endpoints found = Resolve(address, 0, &result);
+  const Endpoints found = ResolveAddress(address, AI_PASSIVE, &result);
   const asio::error_code error = LookupError(result);
   const bool for_others = purpose == AddressFor::kDialling;
   if (for_others && error == asio::error::host_not_found) {
@@ -145,7 +123,8 @@ absl::StatusOr<std::vector<Socket>> BindAll(const Address& address,
                                             AddressFor purpose) {
   std::vector<Socket> bound;
   int result = 0;
-  const Endpoints literal = Resolve(address, AI_NUMERICHOST, &result);
+  const Endpoints literal =
+      ResolveAddress(address, AI_PASSIVE | AI_NUMERICHOST, &result);
   asio::error_code error;
   if (result == 0) {
     error = BindEach(literal, &bound);

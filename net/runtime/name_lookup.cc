@@ -18,18 +18,8 @@ using asio::ip::tcp;
 
 NameLookup::Endpoints Resolve(const Address& address) {
   ReserveStandardDescriptors();
-  // listening.cc explains why this does not use Asio's resolver.
-  const addrinfo hints{.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-  const std::string port = std::to_string(address.port);
-  NameLookup::Endpoints found;
-  addrinfo* list = nullptr;
-  if (getaddrinfo(address.host.c_str(), port.c_str(), &hints, &list) == 0) {
-    for (const addrinfo* one = list; one != nullptr; one = one->ai_next) {
-      found.emplace_back().resize(one->ai_addrlen);
-      std::memcpy(found.back().data(), one->ai_addr, one->ai_addrlen);
-    }
-    freeaddrinfo(list);
-  }
+  int error = 0;  // The caller treats every failure as an empty answer.
+  NameLookup::Endpoints found = ResolveAddress(address, 0, &error);
   if (IsLocalhost(address.host)) {
     for (const asio::ip::address& loopback :
          {asio::ip::address(asio::ip::address_v4::loopback()),
@@ -44,6 +34,29 @@ NameLookup::Endpoints Resolve(const Address& address) {
 }
 
 }  // namespace
+
+// This avoids Asio's resolver, in which the number of mutex operations depends
+// on Asio's release. Each such operation is a step of an application's
+// simulation, so a seed would run differently on another system.
+std::vector<tcp::endpoint> ResolveAddress(const Address& address, int flags,
+                                          int* error) {
+  const addrinfo hints{.ai_flags = flags | AI_NUMERICSERV,
+                       .ai_socktype = SOCK_STREAM};
+  const bool any = address.host.empty() && (flags & AI_PASSIVE) != 0;
+  addrinfo* list = nullptr;
+  *error = getaddrinfo(any ? nullptr : address.host.c_str(),
+                       std::to_string(address.port).c_str(), &hints, &list);
+  if (*error != 0) return {};
+  std::vector<tcp::endpoint> found;
+  for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
+    tcp::endpoint one;
+    one.resize(entry->ai_addrlen);
+    std::memcpy(one.data(), entry->ai_addr, entry->ai_addrlen);
+    if (std::ranges::find(found, one) == found.end()) found.push_back(one);
+  }
+  freeaddrinfo(list);
+  return found;
+}
 
 // Where the threads leave their answers.
 struct NameLookup::Mailbox {

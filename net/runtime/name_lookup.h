@@ -15,6 +15,12 @@
 
 namespace raregistry::net {
 
+// Returns the distinct endpoints of `address`, and blocks meanwhile. `flags`
+// are those of getaddrinfo, and `error` is set to its result. With AI_PASSIVE,
+// an empty host denotes every local address.
+std::vector<asio::ip::tcp::endpoint> ResolveAddress(const Address& address,
+                                                    int flags, int* error);
+
 // The C library looks up one name a thread, and may take longer for it than a
 // dial is waited for:
 //   n1's machine is off, and its name takes 5 s to fail; n2 dials n1 and n3,
