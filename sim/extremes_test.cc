@@ -34,6 +34,8 @@ NameSet OptionsThatNoSeedSets() {
       "release",
       // Only replays of releases before 1.5 read it.
       "limits.freed_per_turn",
+      // Only replays of releases before 1.6 clear it.
+      "limits.attach_kinds",
       // The rule `grace` demands this wait. Only replays lower it.
       "limits.holder_wait_us",
       // Only the scenario output_reserve fits it to small queues.

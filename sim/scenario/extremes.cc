@@ -64,7 +64,6 @@ void DrawTinyLimits(Draws draws, Scenario* scenario) {
   node.request_bytes = load * draws.Between(4'000, 16'000);
   node.page_items = load * draws.Between(1, 3);
   node.batch_items = draws.Between(1, 4);
-  node.attach_kinds = false;
   bounds.peer_queue_bytes = 2 * raft.inflight_bytes;
   bounds.inputs_per_turn = draws.Between(1, 3);
   bounds.short_timers = true;
