@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/limits.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
@@ -48,6 +49,7 @@ struct Config {
   Limits limits;
   Versions versions;    // of this node
   bool founded = true;  // see the input of that name
+  Behavior behavior;
 };
 
 // What storage has read at boot. `log` is contiguous from behind `base`, up to
@@ -426,7 +428,7 @@ class Raft {
   void ExpireAskedReads();
   void FailForwardedReads();
   void ExpireForwardedReads();
-  bool reads_ask_all() const { return config_.limits.read_fallback_us == 0; }
+  Behavior behavior() const { return config_.behavior; }
   bool CommittedInTerm() const { return commit_ >= leadership_.first_entry; }
 
   Config config_;

@@ -74,7 +74,7 @@ void Raft::AnswerReadsConfirmedByAsker() {
 //   n1 runs again, a new read comes, and with it the late answers to round 1
 //   those answers are older than the write: counting them reads the past.
 void Raft::StartReadRound() {
-  if (!reads_ask_all()) AnswerReadsConfirmedByAsker();
+  if (behavior().confirms_reads_by_request()) AnswerReadsConfirmedByAsker();
   if (asked_.empty()) return;
   ++leadership_.newest_round;
   for (WaitingRead& read : asked_) {
@@ -85,7 +85,7 @@ void Raft::StartReadRound() {
   asked_.clear();
   // Appends carry the round as well, but their answers wait for the follower's
   // disk. A read does not.
-  reads_ask_all() ? AskRemainingPeers() : AskFastestQuorum();
+  behavior().asks_fastest_quorum() ? AskFastestQuorum() : AskRemainingPeers();
   ConfirmReads();
 }
 
@@ -129,7 +129,9 @@ void Raft::AskRemainingPeers() {
 
 // When the oldest read that some peer was not asked to confirm is overdue.
 Time Raft::ReadFallbackAt() const {
-  if (leadership_.confirming.empty() || reads_ask_all()) return Time::Never();
+  if (leadership_.confirming.empty() || !behavior().asks_fastest_quorum()) {
+    return Time::Never();
+  }
   Round asked_of_all = leadership_.newest_round;
   for (const Peer& peer : peers_) {
     asked_of_all = std::min(asked_of_all, peer.follower.rounds.asked());
@@ -179,7 +181,7 @@ void Raft::AnswerRead(const WaitingRead& read) {
   if (read.from == config_.self) {
     Emit(ReadReady{read.id, read.index});
   } else {
-    if (!reads_ask_all()) TellReadIndexCommitted(read);
+    if (behavior().tells_commits_early()) TellReadIndexCommitted(read);
     QueueSend(read.from, ReadIndexReply{.term = term_,
                                         .id = read.id,
                                         .boot = read.boot,

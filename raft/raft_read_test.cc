@@ -18,7 +18,7 @@ namespace raregistry::raft {
 namespace {
 
 constexpr Duration kNear = Micros(100);
-constexpr Limits kReadsAskAll{.read_fallback_us = 0};
+constexpr Behavior kReadsAskAll(Release::k1_5);
 
 // n1 leads. Each other node has its own round trip to n1.
 class TimedCluster {
@@ -35,14 +35,14 @@ class TimedCluster {
   };
 
   explicit TimedCluster(std::vector<Duration> round_trips,
-                        const Limits& limits = {}) {
+                        Behavior behavior = {}) {
     round_trips.insert(round_trips.begin(), Duration(0));
     const auto voters = Voters(static_cast<int>(round_trips.size()));
     for (const NodeId id : voters) {
       const Config config{.self = id,
                           .members = Membership::OfVoters(voters),
                           .election = Millis(id == N(1) ? 300 : 60'000),
-                          .limits = limits};
+                          .behavior = behavior};
       hosts_.push_back({Raft(config, {}, now_), round_trips[id.slot - 1]});
     }
     Run(Millis(3'000));

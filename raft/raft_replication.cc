@@ -219,7 +219,7 @@ void Raft::Handle(NodeId from, const HeartbeatReply& reply) {
   // Regular heartbeats repair lost appends, so a read during a write need not
   // cost an empty append. A round trip of 0 may mean that the clock has
   // stopped, and then there are no regular heartbeats.
-  if (reads_ask_all() ||
+  if (!behavior().repairs_with_heartbeats() ||
       RoundTripTo(*peer).value_or(Duration(0)) == Duration(0) ||
       peer->follower.progress.state() != Progress::State::kReplicate) {
     peer->follower.progress.AskAgain();
@@ -284,7 +284,7 @@ void Raft::TickLeader() {
   if (now_ >= leadership_.heartbeat_due) {
     leadership_.heartbeat_due = now_ + config_.heartbeat;
     const bool measures =
-        !reads_ask_all() && now_ >= leadership_.measurement_due;
+        behavior().asks_fastest_quorum() && now_ >= leadership_.measurement_due;
     if (measures) leadership_.measurement_due = now_ + kRoundTripInterval;
     // Its echo says that the pieces sent before it are through.
     if (measures ||
@@ -333,7 +333,8 @@ void Raft::TellCommit() {
     const Follower& follower = peer.follower;
     // Its answer plans the next notice, but may wait for a slow disk.
     if (follower.progress.waiting()) {
-      if (!reads_ask_all() && follower.progress.next() == commit_ + 1 &&
+      if (behavior().tells_commits_early() &&
+          follower.progress.next() == commit_ + 1 &&
           follower.progress.state() == Progress::State::kReplicate &&
           follower.commit_told < commit_) {
         SendAppend(&peer, /*with_entries=*/false);

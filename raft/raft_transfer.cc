@@ -107,6 +107,7 @@ void Raft::HandOverIfLowOnSpace() {
 //   n2 has applied them, but lacks the last entry, so only n3 can be elected
 //   clients would wait 400 ms for n3; n2 leads after some milliseconds
 void Raft::HandOverIfBehind(const Peer& peer, Index applied) {
+  if (!behavior().hands_over_when_behind()) return;
   if (applied <= commit_ || applied - commit_ <= config_.limits.apply_lag) {
     return;
   }

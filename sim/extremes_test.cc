@@ -30,19 +30,15 @@ NameSet OptionsThatNoSeedSets() {
       "listed",
       // Only refuses a start, which Cluster::TryWrongDirectory checks.
       "self",
+      // Only scenarios set it.
+      "behavior",
       // Only labels a recording.
       "release",
       // Only replays of releases before 1.5 read it.
       "limits.freed_per_turn",
-      // Only replays of releases before 1.6 clear it.
-      "limits.attach_kinds",
-      // The rule `grace` demands this wait. Only replays lower it.
-      "limits.holder_wait_us",
       // Only the scenario output_reserve fits it to small queues.
       "limits.reserved_response_bytes",
-      // Seeds with a tiny `snapshot_copy_bytes` can reach the default.
-      "limits.snapshot_attempts",
-      // A small value would hide corrupt lengths. Only replays change it.
+      // A small value would hide corrupt lengths.
       "limits.frame_progress_bytes",
       // Replica overwrites it with `versions`.
       "storage.understands",
@@ -73,7 +69,7 @@ VISIT_OPTIONS(registry::ReplicaOptions, data_dir, self, members, listed, absent,
               raft_limits, limits, peer_queue_bytes_max, client_queue_bytes_max,
               all_client_queues_bytes_max, clients_max, clients_max_text, life,
               dial_backoff_min, dial_backoff_max, handshake, frame_timeout,
-              memory, release)
+              memory, release, behavior)
 #undef VISIT_OPTIONS
 
 using OptionDigests = std::map<std::string, uint64_t>;
@@ -88,6 +84,8 @@ OptionDigests DigestsOf(const T& options, const std::string& prefix = "") {
                       (raft::HasFields<Field> &&
                        !std::is_same_v<Field, raft::NodeId>)) {
           digests.merge(DigestsOf(field, path + "."));
+        } else if constexpr (std::is_same_v<Field, raft::Behavior>) {
+          digests[path] = static_cast<uint64_t>(field.release());
         } else {
           digests[path] = raft::DigestOf(field);
         }

@@ -35,6 +35,7 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
                          .beyond_minority = config.beyond_minority,
                          .on_file_operation = files,
                          .observer = nodes};
+  options.releases = config.releases;
   options.distant = config.distance.round_trip_us > 0;
   options.lead_after_snapshot = config.lead_after_snapshot;
   options.storage.segment_bytes = config.segment_bytes;

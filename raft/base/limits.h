@@ -75,8 +75,7 @@ struct Limits {
   // Lowers the number of entries that one turn commits or frees.
   uint64_t batch_entries = UINT64_MAX;
   // The longest that a read waits for the fastest quorum before the leader asks
-  // all peers. 0: every read asks all peers, even a read that its follower has
-  // confirmed, as before release 1.6.
+  // all peers.
   uint64_t read_fallback_us = 6'000;
 
   // Each is at least 1, and at most the constant: receivers, frames and the
@@ -91,7 +90,7 @@ struct Limits {
            in(inflight_bytes, kInflightBytesMax) &&
            in(uncommitted_bytes, kUncommittedBytesMax) &&
            in(apply_lag, UINT64_MAX) && in(batch_entries, UINT64_MAX) &&
-           read_fallback_us <= 1'000'000;
+           in(read_fallback_us, 1'000'000);
   }
   constexpr uint64_t commit_step() const {
     return std::min<uint64_t>(kCommitStepEntries, batch_entries);

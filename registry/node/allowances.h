@@ -31,7 +31,7 @@ struct LeaderView {
   raft::Time now;
   ClusterTime cluster_now;
   bool clock_settled = true;
-  bool legacy_scheduling = false;  // see Limits
+  bool legacy_scheduling = false;  // see Behavior::budgets_turns
   size_t batch_items = SIZE_MAX;   // likewise
 
   size_t Batch(size_t usual) const { return std::min(usual, batch_items); }

@@ -25,7 +25,7 @@ inline constexpr int64_t kCatchUpPatience = 10;
 
 class CatchUpLog {
  public:
-  // With `bytes_max` 0, nothing is kept or counted, as before release 1.3.
+  // With `bytes_max` 0, nothing is kept or counted.
   explicit CatchUpLog(uint64_t bytes_max);
 
   // The leader sends an offer or a piece of a snapshot.

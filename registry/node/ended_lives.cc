@@ -6,13 +6,15 @@
 namespace raregistry::registry {
 namespace {
 
+// The least time that the holders of a program get to contact a leader, when
+// their program seems to have been killed.
+constexpr raft::Duration kHolderWait = raft::Millis(500);
 constexpr raft::Duration kExtraWaitMax = raft::Millis(2'000);
 
 }  // namespace
 
 void EndedLives::Note(const std::string& life, bool ended, raft::Time now) {
-  const raft::Duration extra =
-      wait_ > raft::Duration(0) ? kEvidenceLasts : raft::Duration(0);
+  const raft::Duration extra = waits_ ? kEvidenceLasts : raft::Duration(0);
   std::erase_if(evidence_, [&](const Evidence& one) {
     return one.life == life || one.until + extra <= now;
   });
@@ -26,12 +28,13 @@ void EndedLives::Note(const std::string& life, bool ended, raft::Time now) {
 // election took, so the wait grows by that time.
 raft::Time EndedLives::WaitEnd(const Leases& leases) const {
   raft::Time end;
-  if (wait_ == raft::Duration(0)) return end;
+  if (!waits_) return end;
   for (const Evidence& one : evidence_) {
     if (one.until <= leases.leading_since()) continue;
     const raft::Time noted(one.until.micros() - kEvidenceLasts.value());
     const raft::Time start = std::max(noted, leases.leading_since());
-    end = std::max(end, start + wait_ + std::min(start - noted, kExtraWaitMax));
+    end = std::max(
+        end, start + kHolderWait + std::min(start - noted, kExtraWaitMax));
   }
   return end;
 }
@@ -39,7 +42,7 @@ raft::Time EndedLives::WaitEnd(const Leases& leases) const {
 // Evidence that was valid at the election outlasts the wait.
 bool EndedLives::IsValid(const Evidence& evidence, const Leases& leases,
                          raft::Time now) const {
-  if (wait_ == raft::Duration(0)) return now < evidence.until;
+  if (!waits_) return now < evidence.until;
   return leases.leading_since() < evidence.until &&
          now < evidence.until + kEvidenceLasts;
 }
@@ -70,7 +73,7 @@ std::vector<SessionId> EndedLives::Take(const StateMachine& state,
     };
     // Links also knows the keep-alives from before the leader's first entry.
     const bool heard = leases.HeardAsLeader(info.session) ||
-                       (wait_ > raft::Duration(0) && links.Has(info.session));
+                       (waits_ && links.Has(info.session));
     if (!heard && std::ranges::any_of(evidence_, applies)) {
       ended.push_back(info.session);
     }

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/types.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
@@ -27,8 +28,8 @@ class EndedLives {
   // Older evidence is ignored, and the leases decide.
   static constexpr raft::Duration kEvidenceLasts = raft::Millis(5'000);
 
-  explicit EndedLives(uint64_t wait_us)
-      : wait_(static_cast<int64_t>(wait_us)) {}
+  explicit EndedLives(raft::Behavior behavior)
+      : waits_(behavior.waits_for_holders()) {}
 
   // With `ended` false, this takes earlier evidence back.
   void Note(const std::string& life, bool ended, raft::Time now);
@@ -57,7 +58,7 @@ class EndedLives {
   bool IsValid(const Evidence& evidence, const Leases& leases,
                raft::Time now) const;
 
-  raft::Duration wait_;
+  bool waits_;
   std::vector<Evidence> evidence_;
   // The scan: the start of its leadership, and the last session it examined.
   raft::Time leadership_;

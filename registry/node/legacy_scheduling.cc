@@ -1,5 +1,5 @@
-// Only replays of releases before 1.5 run this code, so its behavior must never
-// change. See Limits::legacy_scheduling.
+// This code only imitates releases before 1.5, so its behavior must never
+// change. See Behavior::budgets_turns.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -37,7 +37,9 @@ void Node::LegacyAdjustTotals(Revision type, MessagePage* page) const {
 }
 
 void Node::LegacyFreeEnded(uint64_t applied) {
-  const uint64_t most = config_.limits.freed_per_turn;
+  const uint64_t most = behavior().frees_names_in_steps()
+                            ? config_.limits.freed_per_turn
+                            : UINT64_MAX;
   state_.FreeEnded(most + std::min(applied, UINT64_MAX - most));
 }
 

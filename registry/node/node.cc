@@ -45,7 +45,7 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
       now_(now),
       role_(raft_.role()),
       term_(raft_.term()),
-      snapshots_(loaded.bytes) {
+      snapshots_(loaded.bytes, behavior()) {
   CHECK(config_.limits.valid());
   CHECK_EQ(state_.applied(), raft_.snapshot().index);
   leases_.Follow(state_.version());

@@ -133,6 +133,7 @@ class Node {
 
   // Observers, for status, checkers and tests.
   const raft::Raft& raft() const { return raft_; }
+  raft::Behavior behavior() const { return config_.raft.behavior; }
   const StateMachine& state() const { return state_; }
   const Leases& leases() const { return leases_; }
   const History& history() const { return watches_.history(); }
@@ -409,8 +410,8 @@ class Node {
   void TellStateMarks(Effects* effects);
   void CompareStates(Effects* effects);
 
-  // legacy_scheduling.cc: only for replays of releases before 1.5.
-  bool legacy_scheduling() const { return config_.limits.legacy_scheduling(); }
+  // legacy_scheduling.cc: only to imitate releases before 1.5.
+  bool legacy_scheduling() const { return !behavior().budgets_turns(); }
   void LegacyFreeEnded(uint64_t applied);
   void LegacyAdjustTotals(Revision type, MessagePage* page) const;
 
@@ -419,10 +420,12 @@ class Node {
   StateMachine state_;
   Leases leases_;
   Links links_;
-  EndedLives ended_lives_{config_.limits.holder_wait_us};
+  EndedLives ended_lives_{behavior()};
   RemovalLog removals_;
   raft::Time now_;
-  TurnBudget budget_{config_.limits.work_per_turn};
+  TurnBudget budget_ = behavior().budgets_turns()
+                           ? TurnBudget(config_.limits.work_per_turn)
+                           : TurnBudget::Unlimited();
   // As of the last step of raft_; what pending_ and leases_ belong to.
   raft::Role role_;
   raft::Term term_;
@@ -448,7 +451,7 @@ class Node {
   ClusterClock clock_;
   DueRequests due_;
 
-  WatchService watches_{config_.limits};
+  WatchService watches_{config_.limits, behavior()};
   // The last change of accounts in the log while it is not applied yet
   // (pending_permissions.h); afterwards the last one that watchers have seen.
   Revision accounts_seen_;
@@ -464,7 +467,8 @@ class Node {
   SnapshotTaker snapshots_;
   Backups backups_;
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it
-  CatchUpLog catch_up_log_{config_.limits.catch_up_bytes};
+  CatchUpLog catch_up_log_{
+      behavior().keeps_log_for_catch_up() ? config_.limits.catch_up_bytes : 0};
 
   Room room_ = Room::kEnough;
   MemoryLimits memory_;

@@ -222,7 +222,9 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   std::string account;
   std::optional<RegistryOrigin> origin;
   if (pending.has_value()) {
-    if (limits().attach_kinds) origin = OriginFor(state_, pending->command);
+    if (behavior().states_registry_kinds()) {
+      origin = OriginFor(state_, pending->command);
+    }
     audited = AccessControl::ToAudit(pending->command);
     // It may be gone afterwards.
     if (audited.has_value()) {

@@ -71,8 +71,8 @@ struct Limits {
   uint64_t snapshot_slice_bytes = kSnapshotSliceBytes;
   // Of slices that go to a follower together; one goes always.
   uint64_t snapshot_message_bytes = raft::kSnapshotPieceBytesMax;
-  // Only with legacy_scheduling(): the registrations of ended sessions that a
-  // turn frees, beside one for each entry that it has applied.
+  // Only without Behavior::budgets_turns: the registrations of ended sessions
+  // that a turn frees, beside one for each entry that it has applied.
   uint64_t freed_per_turn = 256;
   uint64_t watchers = kWatchersMax;
   uint64_t history_changes = kHistoryChanges;
@@ -98,25 +98,15 @@ struct Limits {
   // A snapshot may take even larger slices once so many bytes of the Raft log
   // have been applied since it began; see SliceBytes and IsOutrun. 0: never.
   uint64_t snapshot_surge_bytes = 4 * kSnapshotEveryBytes;
-  // The least time that the holders of a program get to contact a leader, when
-  // their program seems to have been killed; see EndedLives. With 0, they are
-  // not sent to that leader either (HolderConnections).
-  uint64_t holder_wait_us = 500'000;
   // The longest that a keep-alive waits to share a round of confirmation; see
   // Node::KeepAliveRoundAt. 0: it never waits.
   uint64_t keep_alive_pause_us = 50'000;
   // The largest response that may use the reserve of the clients' queues; see
   // OutputMeter. 0: there is no reserve.
   uint64_t reserved_response_bytes = 64 << 10;
-  // After so many abandoned snapshots in a row, a leader fails the waiting
-  // backups. New commands wait for the last of these attempts. 0: neither.
-  uint64_t snapshot_attempts = 3;
   // ReplicaOptions::frame_timeout starts again with each so many bytes of a
-  // frame. The heartbeats behind a corrupt length are far fewer. 0: never.
+  // frame. The heartbeats behind a corrupt length are far fewer.
   uint64_t frame_progress_bytes = 16 << 10;
-  // Whether responses state the kind of their registry, which saves clients a
-  // request; see CommandReply::origin and Queue::kEnd.
-  bool attach_kinds = true;
   // Only simulations set these two, so that short runs reach the end of a page
   // or a batch. They lower the size of every page of a read, and every constant
   // that bounds the items of one step or one list.
@@ -126,10 +116,6 @@ struct Limits {
   constexpr uint64_t Batch(uint64_t usual) const {
     return std::min(usual, batch_items);
   }
-
-  // Whether the node behaves like the releases before 1.5, which had none of
-  // the limits from `work_per_turn` on. Only replays of their traces do.
-  constexpr bool legacy_scheduling() const { return work_per_turn == 0; }
 
   constexpr bool valid() const {
     const auto in = [](uint64_t limit, uint64_t most) {
@@ -147,10 +133,10 @@ struct Limits {
            in(changes_bytes, kLookupBytesMax) &&
            in(history_bytes, kHistoryBytes) &&
            catch_up_bytes <= kCatchUpBytesMax && sync_spacing_us <= 1'000'000 &&
-           sync_stall_us <= 1'000'000 && work_per_turn <= kWorkPerTurn &&
+           sync_stall_us <= 1'000'000 && in(work_per_turn, kWorkPerTurn) &&
            in(request_bytes, kRequestBytesMax) &&
            in(snapshot_copy_bytes, kSnapshotCopyBytesMax) && page_items >= 1 &&
-           batch_items >= 1 && holder_wait_us <= 1'000'000 &&
+           batch_items >= 1 && frame_progress_bytes >= 1 &&
            keep_alive_pause_us <= 1'000'000;
   }
   bool operator==(const Limits&) const = default;
@@ -162,9 +148,8 @@ struct Limits {
                     catch_up_bytes, sync_spacing_us, sync_stall_us,
                     work_per_turn, request_bytes, snapshot_copy_bytes,
                     snapshot_syncs, snapshot_gap_syncs, snapshot_surge_bytes,
-                    holder_wait_us, keep_alive_pause_us,
-                    reserved_response_bytes, snapshot_attempts,
-                    frame_progress_bytes, attach_kinds, page_items, batch_items)
+                    keep_alive_pause_us, reserved_response_bytes,
+                    frame_progress_bytes, page_items, batch_items)
 };
 
 struct NodeConfig {

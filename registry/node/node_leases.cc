@@ -96,6 +96,7 @@ bool Node::MayRenew(ConnectionId connection, SessionId session) const {
 // that closely follows a round waits for the next round, at most until the
 // regular heartbeat wakes all members anyway.
 raft::Time Node::KeepAliveRoundAt(const KeepAliveRequest& body) const {
+  if (!behavior().batches_keep_alives()) return now_;
   // Only a client's own periodic keep-alives acknowledge replies. A caller may
   // be waiting for any other keep-alive, such as that of an HTTP request.
   const bool periodic = body.acknowledged != Sequence();

@@ -73,7 +73,7 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
   }
   const auto* queue = std::get_if<Queue>(&operation);
   if (queue != nullptr && queue->asks_for_kind() && reply.error == Error::kOk &&
-      limits().attach_kinds) {
+      behavior().states_registry_kinds()) {
     const Registry& registry = *state_.FindRegistry(queue->registry);
     reply.registries.push_back({registry.name(), registry.kind(),
                                 registry.registrations(), registry.created()});

@@ -44,7 +44,7 @@ void Node::GoOnWithSnapshot(Effects* effects) {
   }
   if (snapshots_.IsStuck(now_)) {
     ++counters_.snapshots_abandoned;
-    if (snapshots_.IsLastAttempt(config_.limits, is_leader())) {
+    if (snapshots_.IsLastAttempt(is_leader())) {
       backups_.OnDiskTooSlow(effects);
     }
     snapshots_.OnAbandoned(config_.limits, &state_);

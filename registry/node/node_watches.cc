@@ -34,7 +34,7 @@ WatchService::Context Node::WatchContext(Effects* effects) {
 void Node::FollowState() {
   state_.TellChanges();
   state_.BoundCosts(StateMachine::ProcessNamesMax(budget_));
-  if (legacy_scheduling()) state_.UseLegacyScheduling();
+  state_.set_behavior(behavior());
   watches_.OnStateReplaced(state_.applied());
   removals_.Begin(state_.applied());
 }

@@ -35,7 +35,7 @@ uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
   constexpr uint64_t kSurgeFactor = 5;
   const uint64_t usual = limits.snapshot_slice_bytes;
   const uint64_t large = kSliceGrowthMax * usual;
-  const bool surges = limits.snapshot_surge_bytes > 0 &&
+  const bool surges = progress.may_surge && limits.snapshot_surge_bytes > 0 &&
                       progress.bytes_applied > limits.snapshot_surge_bytes;
   const uint64_t grace = limits.snapshot_bytes / 2;
   const uint64_t due =
@@ -51,7 +51,8 @@ bool IsOutrun(const Limits& limits, const SnapshotProgress& progress,
   // With a lagging follower, a leader keeps the logs of three snapshots.
   const uint64_t allowed = limits.snapshot_surge_bytes + unused_memory / 4 +
                            progress.bytes_taken / kOwedPerByte;
-  return limits.snapshot_surge_bytes > 0 && progress.bytes_applied > allowed;
+  return progress.may_surge && limits.snapshot_surge_bytes > 0 &&
+         progress.bytes_applied > allowed;
 }
 
 // All members take their snapshots at about the same time, and a write waits

@@ -25,6 +25,7 @@ struct SnapshotProgress {
   uint64_t bytes_taken = 0;    // of the snapshot
   uint64_t next_due_at = 0;    // the bytes_applied that start the next snapshot
   bool full_speed = false;     // see IsIdle and IsAtRest
+  bool may_surge = true;       // see Limits::snapshot_surge_bytes
 };
 
 // Whether a node that has had no reads or writes for `quiet` need not pace a

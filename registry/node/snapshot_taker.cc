@@ -8,6 +8,9 @@ namespace raregistry::registry {
 namespace {
 
 constexpr uint32_t kFollowerDoublingsMax = 8;
+// After so many abandoned snapshots in a row, a leader fails the waiting
+// backups. New commands wait for the last of these attempts.
+constexpr uint32_t kLeaderAttempts = 3;
 // The election timeouts for which commands wait for one slice. With the
 // defaults, that is half of a client's timeout.
 constexpr int64_t kHoldTimeouts = 8;
@@ -16,7 +19,9 @@ constexpr int64_t kHoldTimeouts = 8;
 
 uint64_t SnapshotTaker::DueAt(const Limits& limits) const {
   const uint64_t usual = limits.snapshot_bytes;
-  const uint64_t soonest = std::min(limits.snapshot_soonest_bytes, usual);
+  const uint64_t soonest = behavior_.snapshots_small_states_early()
+                               ? std::min(limits.snapshot_soonest_bytes, usual)
+                               : usual;
   return std::clamp(last_bytes_, soonest, 2 * usual);
 }
 
@@ -24,7 +29,8 @@ SnapshotProgress SnapshotTaker::Progress(const Limits& limits) const {
   return {.bytes_applied = bytes_applied_,
           .bytes_taken = bytes_taken_,
           .next_due_at = DueAt(limits),
-          .full_speed = full_speed_ || hurries_};
+          .full_speed = full_speed_ || hurries_,
+          .may_surge = behavior_.hurries_outrun_snapshots()};
 }
 
 bool SnapshotTaker::CanBegin(const raft::Raft& raft,
@@ -39,13 +45,15 @@ bool SnapshotTaker::CanBegin(const raft::Raft& raft,
 
 bool SnapshotTaker::IsDue(const Limits& limits, raft::Time now) const {
   const bool fills_disk =
-      limits.snapshot_syncs > 0 && bytes_applied_ > 0 &&
+      behavior_.snapshots_after_syncs() && limits.snapshot_syncs > 0 &&
+      bytes_applied_ > 0 &&
       syncs_ >= std::max(limits.snapshot_syncs, last_bytes_ / kSyncBytesMin);
   return bytes_applied_ >= DueAt(limits) || fills_disk || RetakeIsDue(now);
 }
 
 bool SnapshotTaker::IsInGap(const NodeConfig& config, raft::Time now) const {
-  return syncs_in_gap_ < config.limits.snapshot_gap_syncs && !unreadable_ &&
+  return behavior_.spaces_snapshots() &&
+         syncs_in_gap_ < config.limits.snapshot_gap_syncs && !unreadable_ &&
          !IsIdle(config, now - committed_at_);
 }
 
@@ -131,16 +139,16 @@ void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
 
 // A leader then starts over with impatient attempts, so that a hung disk does
 // not hold up the commands during every snapshot.
-bool SnapshotTaker::IsLastAttempt(const Limits& limits, bool leads) const {
-  if (limits.snapshot_attempts == 0) return false;
-  return leads ? (abandoned_ + 1) % limits.snapshot_attempts == 0
+bool SnapshotTaker::IsLastAttempt(bool leads) const {
+  if (!behavior_.limits_snapshot_attempts()) return false;
+  return leads ? (abandoned_ + 1) % kLeaderAttempts == 0
                : abandoned_ >= kFollowerDoublingsMax;
 }
 
 raft::Time SnapshotTaker::HoldsCommandsUntil(const NodeConfig& config,
                                              uint64_t bytes) const {
   if (bytes <= config.limits.snapshot_copy_bytes / 2 ||
-      !IsLastAttempt(config.limits, /*leads=*/true)) {
+      !IsLastAttempt(/*leads=*/true)) {
     return raft::Time();
   }
   return slice_begun_at_ +

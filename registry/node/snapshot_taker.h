@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "raft/base/behavior.h"
 #include "raft/io/raft_io.h"
 #include "raft/raft.h"
 #include "registry/node/node_config.h"
@@ -25,7 +26,8 @@ inline constexpr int64_t kRetakePauseMax = 2'000;  // ten minutes, as it ships
 class SnapshotTaker {
  public:
   // `loaded_bytes` is the size of the snapshot from which the node starts.
-  explicit SnapshotTaker(uint64_t loaded_bytes) : last_bytes_(loaded_bytes) {}
+  explicit SnapshotTaker(uint64_t loaded_bytes, raft::Behavior behavior = {})
+      : behavior_(behavior), last_bytes_(loaded_bytes) {}
 
   void OnApplied(uint64_t entry_bytes) { bytes_applied_ += entry_bytes; }
   // Earlier processes have synced the Raft log so often since the snapshot.
@@ -67,7 +69,7 @@ class SnapshotTaker {
   // in the log may cause.
   raft::Time HoldsCommandsUntil(const NodeConfig& config, uint64_t bytes) const;
   // Whether no later attempt would be more patient than the current one.
-  bool IsLastAttempt(const Limits& limits, bool leads) const;
+  bool IsLastAttempt(bool leads) const;
   // When TakeSlice is due, or IsStuck becomes true.
   raft::Time NextDeadline() const { return std::min(slice_at_, abandon_at_); }
 
@@ -101,6 +103,7 @@ class SnapshotTaker {
     return unreadable_ && now >= retake_at_;
   }
 
+  raft::Behavior behavior_;
   std::optional<raft::SnapshotName> taking_;
   uint64_t bytes_applied_ = 0;  // since the last snapshot began
   uint64_t syncs_ = 0;          // of the Raft log, likewise

@@ -34,8 +34,8 @@ uint64_t BytesOfChanges(const ReadReply& reply) {
 
 }  // namespace
 
-WatchService::WatchService(const Limits& limits)
-    : legacy_scheduling_(limits.legacy_scheduling()),
+WatchService::WatchService(const Limits& limits, raft::Behavior behavior)
+    : legacy_scheduling_(!behavior.budgets_turns()),
       history_(limits.history_changes, limits.history_drops,
                limits.history_bytes, legacy_scheduling_, limits.batch_items),
       watchers_(legacy_scheduling_, limits.batch_items) {}

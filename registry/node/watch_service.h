@@ -42,7 +42,7 @@ class WatchService {
     std::function<void(WatchId)> redirect;  // responds with `not_leader`
   };
 
-  explicit WatchService(const Limits& limits);
+  WatchService(const Limits& limits, raft::Behavior behavior);
 
   // Refuses a request, queues it for Flush, or returns its watcher. In the last
   // case, the caller must call FollowChanges and then Serve.

@@ -21,8 +21,9 @@ class LargeProgramTest : public testing::Test {
   static constexpr uint64_t kFirstRequest = uint64_t{1} << 40;
 
   explicit LargeProgramTest(const Limits& limits = {},
-                            raft::Versions versions = raft::kNewestVersions)
-      : world_(1, limits, versions) {
+                            raft::Versions versions = raft::kNewestVersions,
+                            raft::Behavior behavior = {})
+      : world_(1, limits, versions, behavior) {
     world_.Leader();
     world_.Run(raft::Millis(500));  // the cluster version rises
     other_ = world_.Open(0, raft::Duration(0));
@@ -208,7 +209,9 @@ TEST_F(LargeProgramTest, AHoldIsOneRequestAmongManyRegistries) {
 
 class OmittedKindsTest : public LargeProgramTest {
  protected:
-  OmittedKindsTest() : LargeProgramTest({.attach_kinds = false}) {}
+  OmittedKindsTest()
+      : LargeProgramTest({}, raft::kNewestVersions,
+                         raft::Behavior(raft::Release::k1_5)) {}
 };
 
 TEST_F(OmittedKindsTest, AHoldAlsoListsTheRegistries) {

@@ -26,12 +26,13 @@ OutputMeter::OutputMeter(const ReplicaOptions& options)
       all_max_(options.all_client_queues_bytes_max == 0
                    ? UINT64_MAX
                    : options.all_client_queues_bytes_max / 2),
-      noted_(options.limits.legacy_scheduling()
-                 ? UINT64_MAX
-                 : std::min({kNotedBytes, one_max_, all_max_ / 4})),
+      noted_(options.behavior.budgets_turns()
+                 ? std::min({kNotedBytes, one_max_, all_max_ / 4})
+                 : UINT64_MAX),
       few_queues_(options.limits.Batch(kFewQueues)),
       patience_(options.frame_timeout),
-      has_reserve_(options.limits.reserved_response_bytes > 0 &&
+      has_reserve_(options.behavior.reserves_output() &&
+                   options.limits.reserved_response_bytes > 0 &&
                    options.limits.reserved_response_bytes <= all_max_ / 2) {}
 
 void OutputMeter::OnQueued(ConnectionId connection, uint64_t bytes,

@@ -78,20 +78,6 @@ ReplicaOptions OptionsOf(const wire::TraceHeader& header) {
   options.founding_wait = raft::Duration(header.founding_wait());
   options.storage.segment_bytes = header.segment_bytes();
   options.storage.block_bytes = header.block_bytes();
-  // A trace of before they could be set says nothing of them.
-  options.limits.freed_per_turn = UINT64_MAX;
-  options.limits.work_per_turn = 0;
-  options.limits.attach_kinds = false;
-  options.limits.snapshot_syncs = 0;
-  options.limits.snapshot_surge_bytes = 0;
-  options.limits.holder_wait_us = 0;
-  options.limits.keep_alive_pause_us = 0;
-  options.limits.reserved_response_bytes = 0;
-  options.limits.snapshot_attempts = 0;
-  options.limits.frame_progress_bytes = 0;
-  options.limits.snapshot_soonest_bytes = kSnapshotEveryBytes;
-  options.raft_limits.apply_lag = UINT64_MAX;
-  options.raft_limits.read_fallback_us = 0;
   if (header.has_limits()) TakeLimits(header.limits(), &options);
   return options;
 }
@@ -192,7 +178,10 @@ class TraceRun::Player : public Transport, public DiskQueue {
           "; this build replays versions " + std::to_string(kTraceVersion) +
           " and " + std::to_string(kRecordingVersion));
     }
-    const ReplicaOptions options = OptionsOf(header);
+    const absl::StatusOr<raft::Behavior> behavior = BehaviorOf(header);
+    if (!behavior.ok()) return behavior.status();
+    ReplicaOptions options = OptionsOf(header);
+    options.behavior = *behavior;
     leases_per_check_ = options.limits.leases_per_check;
     now_ = raft::Time(header.now());
     BootState boot;

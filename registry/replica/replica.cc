@@ -184,6 +184,7 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_memory(options.memory);
   header.set_founding_wait(options.founding_wait.value());
   header.set_release(options.release);
+  header.set_behavior(static_cast<uint32_t>(options.behavior.release()));
   header.set_peer_address(options.peer_address);
   header.set_understands(options.versions.understands.value());
   header.set_allows(options.versions.allows.value());
@@ -227,7 +228,8 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
                            .boot = options.boot,
                            .limits = options.raft_limits,
                            .versions = options.versions,
-                           .founded = founding.may_stand()},
+                           .founded = founding.may_stand(),
+                           .behavior = options.behavior},
       .cluster = identity.cluster,
       .session_ttl_max = options.session_ttl_max,
       .memory = options.memory,
@@ -565,7 +567,6 @@ void Replica::Halt(const raft::Halt& halt) {
       raft::storage::HowToComeBack(options_.data_dir,
                                    node_.raft().config().self));
 }
-
 void Replica::Halt(const StateDiffers& differs) {
   state_differs_ = true;
   Halt("this node's state differs from the majority's: after index " +
@@ -589,7 +590,6 @@ StatusReply Replica::Status() const {
   AddCounters(&status);
   return status;
 }
-
 void Replica::AddCounters(StatusReply* status) const {
   connections_.AddCounters(status);
   disk_.AddCounters(status);

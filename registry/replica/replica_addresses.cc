@@ -162,7 +162,7 @@ bool ReplicaConnections::HasOtherOwner(const Peer& peer) const {
     const Peer& other = entry.second;
     // A half-open connection keeps a replaced member as a guest. Its dials must
     // not displace those to its successor either, which are not ready yet.
-    const bool succeeds = options_->limits.frame_progress_bytes > 0 &&
+    const bool succeeds = options_->behavior.prefers_successor() &&
                           peer.guest && !other.guest &&
                           other.node.slot == peer.node.slot &&
                           other.node.incarnation > peer.node.incarnation;

@@ -60,7 +60,7 @@ void ReplicaConnections::CloseClients() {
 }
 
 void ReplicaConnections::CloseHoldersAtRisk() {
-  if (holders_.empty() || options_->limits.holder_wait_us == 0 ||
+  if (holders_.empty() || !options_->behavior.waits_for_holders() ||
       replica_->halted()) {
     return;
   }

@@ -15,6 +15,13 @@ void Tell(const raft::storage::Storage& storage, WalResult* result) {
   result->version = storage.version();
 }
 
+SyncPacer PacerFor(const ReplicaOptions& options) {
+  if (!options.behavior.paces_syncs()) return SyncPacer({}, {});
+  return SyncPacer(
+      raft::Micros(static_cast<int64_t>(options.limits.sync_spacing_us)),
+      raft::Micros(static_cast<int64_t>(options.limits.sync_stall_us)));
+}
+
 }  // namespace
 
 ReplicaDisk::ReplicaDisk(const ReplicaOptions* options, const Ports& ports,
@@ -26,9 +33,7 @@ ReplicaDisk::ReplicaDisk(const ReplicaOptions* options, const Ports& ports,
       replica_(replica),
       storage_(std::move(opened.storage)),
       version_(opened.recovered.identity.version),
-      pacer_(
-          raft::Micros(static_cast<int64_t>(options->limits.sync_spacing_us)),
-          raft::Micros(static_cast<int64_t>(options->limits.sync_stall_us))),
+      pacer_(PacerFor(*options)),
       worker_(std::make_shared<SnapshotWorker>(
           SnapshotWorker::Options{
               .data_dir = options->data_dir,

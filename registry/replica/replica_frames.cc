@@ -56,10 +56,12 @@ void ReplicaConnections::OnBytes(ConnectionId id, std::string_view bytes) {
     if (result == raft::FrameDecoder::Result::kNeedMore) {
       const uint64_t step = options_->limits.frame_progress_bytes;
       const auto passed = [&](uint64_t unit) {
-        return unit > 0 && decoder->buffered_bytes() / unit > buffered / unit;
+        return options_->behavior.credits_frame_progress() &&
+               decoder->buffered_bytes() / unit > buffered / unit;
       };
       WaitForRest(id, &found->second, ended || passed(step));
-      if (passed(step / 4)) OnFrameAdvanced(id, found->second.peer);
+      if (passed(std::max<uint64_t>(step / 4, 1)))
+        OnFrameAdvanced(id, found->second.peer);
       return;
     }
     if (result == raft::FrameDecoder::Result::kBad) {
@@ -157,7 +159,8 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
              frame.type == raft::FrameType::kForwarded) {
     // Many frames of moderate size delay a heartbeat as one large frame does.
     const uint64_t moderate = options_->limits.frame_progress_bytes / 32;
-    if (moderate > 0 && frame.payload.size() >= moderate) {
+    if (options_->behavior.credits_frame_progress() &&
+        frame.payload.size() >= moderate) {
       OnFrameAdvanced(id, connection->peer);
     }
     if (!connections_.contains(id)) return;
@@ -195,7 +198,7 @@ void ReplicaConnections::OnPeerMessage(ConnectionId id, Connection* connection,
     return Refuse(id, raft::FrameError::kStranger);
   }
   if (founding_->MayTalk(peer.node, peer.introduction)) {
-    if (options_->limits.frame_progress_bytes > 0) {
+    if (options_->behavior.credits_frame_progress()) {
       const bool stands =
           std::holds_alternative<raft::VoteRequest>(receive.message);
       raft_heard_at_[peer.node] =
@@ -378,7 +381,7 @@ void ReplicaConnections::QueueToClient(Reply* reply,
 void ReplicaConnections::FrameQueued(ConnectionId id, Connection* connection) {
   ++counters_.frames_out;
   const uint64_t step = options_->limits.frame_progress_bytes;
-  if (connection->kind == Kind::kDialled && step > 0 &&
+  if (connection->kind == Kind::kDialled && options_->behavior.paces_peers() &&
       connection->queued + connection->own_bytes() >= step) {
     peer_outputs_.try_emplace(id, 2 * step, connection->queued);
   }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/limits.h"
 #include "raft/base/types.h"
 #include "raft/base/version.h"
@@ -88,12 +89,13 @@ struct ReplicaOptions {
   //   length. No election succeeds, because n2 does not see n3's messages.
   // A large frame on a slow link gets more time while it advances; see
   // Limits::frame_progress_bytes. That limit also sizes the smallest window of
-  // a PeerOutput, and 0 turns all of replica_pacing.cc off.
+  // a PeerOutput.
   raft::Duration frame_timeout = raft::Millis(5000);
   // The memory for the state and a second copy of it, in bytes, which is
   // reported to the other members. 0 means no limit. See MemoryLimits.
   uint64_t memory = 0;
-  std::string release;  // of the program, for its trace
+  std::string release;      // of the program, for its trace
+  raft::Behavior behavior;  // Only replays and simulations change it.
 };
 
 }  // namespace raregistry::registry

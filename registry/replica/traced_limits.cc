@@ -1,5 +1,7 @@
 #include "registry/replica/traced_limits.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -8,6 +10,10 @@ uint64_t ZeroIfUnlimited(uint64_t limit) {
 }
 uint64_t UnlimitedIfZero(uint64_t told) {
   return told == 0 ? UINT64_MAX : told;
+}
+
+void TakeIfRecorded(uint64_t recorded, uint64_t* limit) {
+  if (recorded > 0) *limit = recorded;
 }
 
 }  // namespace
@@ -40,16 +46,13 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_snapshot_syncs(options.limits.snapshot_syncs);
   told->set_snapshot_gap_syncs(options.limits.snapshot_gap_syncs);
   told->set_snapshot_surge_bytes(options.limits.snapshot_surge_bytes);
-  told->set_holder_wait_us(options.limits.holder_wait_us);
   told->set_keep_alive_pause_us(options.limits.keep_alive_pause_us);
   told->set_reserved_response_bytes(options.limits.reserved_response_bytes);
-  told->set_snapshot_attempts(options.limits.snapshot_attempts);
   told->set_frame_progress_bytes(options.limits.frame_progress_bytes);
   told->set_changes_bytes(options.limits.changes_bytes);
   told->set_history_drops(options.limits.history_drops);
   told->set_requests_per_second(options.limits.requests_per_second);
   told->set_sessions_per_account(options.limits.sessions_per_account);
-  told->set_attach_kinds(options.limits.attach_kinds);
   told->set_batch_entries(ZeroIfUnlimited(raft_limits.batch_entries));
   told->set_page_items(ZeroIfUnlimited(options.limits.page_items));
   told->set_batch_items(ZeroIfUnlimited(options.limits.batch_items));
@@ -62,54 +65,61 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
       .inflight_appends = told.inflight_appends(),
       .inflight_bytes = told.inflight_bytes(),
       .uncommitted_bytes = told.uncommitted_bytes(),
-      .apply_lag = UnlimitedIfZero(told.apply_lag()),
-      .batch_entries = UnlimitedIfZero(told.batch_entries()),
-      .read_fallback_us = told.read_fallback_us()};
-  options->limits = {.waiting_reads = told.waiting_reads(),
-                     .leases_per_check = told.leases_per_check(),
-                     .freed_per_turn = UnlimitedIfZero(told.freed_per_turn()),
-                     .page_items = UnlimitedIfZero(told.page_items()),
-                     .batch_items = UnlimitedIfZero(told.batch_items())};
-  if (told.watchers() > 0) {
-    options->limits.watchers = told.watchers();
-    options->limits.history_changes = told.history_changes();
-    options->limits.changes_bytes = told.changes_bytes();
+      .batch_entries = UnlimitedIfZero(told.batch_entries())};
+  TakeIfRecorded(told.apply_lag(), &options->raft_limits.apply_lag);
+  TakeIfRecorded(told.read_fallback_us(),
+                 &options->raft_limits.read_fallback_us);
+  Limits& limits = options->limits;
+  limits = {.waiting_reads = told.waiting_reads(),
+            .leases_per_check = told.leases_per_check(),
+            .requests_per_second = told.requests_per_second(),
+            .sessions_per_account = told.sessions_per_account(),
+            .catch_up_bytes = told.catch_up_bytes(),
+            .sync_spacing_us = told.sync_spacing_us(),
+            .sync_stall_us = told.sync_stall_us(),
+            .snapshot_syncs = told.snapshot_syncs(),
+            .snapshot_gap_syncs = told.snapshot_gap_syncs(),
+            .snapshot_surge_bytes = told.snapshot_surge_bytes(),
+            .keep_alive_pause_us = told.keep_alive_pause_us(),
+            .reserved_response_bytes = told.reserved_response_bytes(),
+            .page_items = UnlimitedIfZero(told.page_items()),
+            .batch_items = UnlimitedIfZero(told.batch_items())};
+  TakeIfRecorded(told.snapshot_bytes(), &limits.snapshot_bytes);
+  TakeIfRecorded(told.snapshot_soonest_bytes(), &limits.snapshot_soonest_bytes);
+  TakeIfRecorded(told.snapshot_slice_bytes(), &limits.snapshot_slice_bytes);
+  TakeIfRecorded(told.snapshot_message_bytes(), &limits.snapshot_message_bytes);
+  TakeIfRecorded(told.freed_per_turn(), &limits.freed_per_turn);
+  TakeIfRecorded(told.watchers(), &limits.watchers);
+  TakeIfRecorded(told.history_changes(), &limits.history_changes);
+  TakeIfRecorded(told.history_drops(), &limits.history_drops);
+  TakeIfRecorded(told.changes_bytes(), &limits.changes_bytes);
+  TakeIfRecorded(told.history_bytes(), &limits.history_bytes);
+  TakeIfRecorded(told.work_per_turn(), &limits.work_per_turn);
+  TakeIfRecorded(told.request_bytes(), &limits.request_bytes);
+  TakeIfRecorded(told.snapshot_copy_bytes(), &limits.snapshot_copy_bytes);
+  TakeIfRecorded(told.frame_progress_bytes(), &limits.frame_progress_bytes);
+}
+
+absl::StatusOr<raft::Behavior> BehaviorOf(const wire::TraceHeader& header) {
+  if (header.behavior() == 0) {
+    // Release 1.0 did not record its name, and 1.6 was the last without the
+    // number.
+    for (const raft::Release release : raft::kReleases) {
+      if (header.release().empty() || release == raft::Release::k1_6 ||
+          header.release().starts_with(ToString(release) + ".")) {
+        return raft::Behavior(release);
+      }
+    }
   }
-  options->limits.requests_per_second = told.requests_per_second();
-  options->limits.sessions_per_account = told.sessions_per_account();
-  options->limits.attach_kinds = told.attach_kinds();
-  options->limits.snapshot_syncs = told.snapshot_syncs();
-  options->limits.snapshot_gap_syncs = told.snapshot_gap_syncs();
-  options->limits.snapshot_surge_bytes = told.snapshot_surge_bytes();
-  options->limits.holder_wait_us = told.holder_wait_us();
-  options->limits.keep_alive_pause_us = told.keep_alive_pause_us();
-  options->limits.reserved_response_bytes = told.reserved_response_bytes();
-  options->limits.snapshot_attempts = told.snapshot_attempts();
-  options->limits.frame_progress_bytes = told.frame_progress_bytes();
-  options->limits.catch_up_bytes = told.catch_up_bytes();
-  options->limits.sync_spacing_us = told.sync_spacing_us();
-  options->limits.sync_stall_us = told.sync_stall_us();
-  options->limits.work_per_turn = told.work_per_turn();
-  if (!options->limits.legacy_scheduling()) {
-    options->limits.request_bytes = told.request_bytes();
-    options->limits.snapshot_copy_bytes = told.snapshot_copy_bytes();
+  for (const raft::Release release : raft::kReleases) {
+    if (header.behavior() == static_cast<uint32_t>(release)) {
+      return raft::Behavior(release);
+    }
   }
-  if (told.history_bytes() > 0) {
-    options->limits.history_bytes = told.history_bytes();
-  }
-  if (told.history_drops() > 0) {
-    options->limits.history_drops = told.history_drops();
-  }
-  if (told.snapshot_soonest_bytes() > 0) {
-    options->limits.snapshot_soonest_bytes = told.snapshot_soonest_bytes();
-  }
-  if (told.snapshot_bytes() > 0) {
-    options->limits.snapshot_bytes = told.snapshot_bytes();
-    options->limits.snapshot_slice_bytes = told.snapshot_slice_bytes();
-  }
-  if (told.snapshot_message_bytes() > 0) {
-    options->limits.snapshot_message_bytes = told.snapshot_message_bytes();
-  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "this program imitates only releases up to ",
+      ToString(raft::kCurrentRelease), "; replay the trace with release ",
+      header.release(), " or later"));
 }
 
 }  // namespace raregistry::registry

@@ -66,12 +66,13 @@ struct TurnWork {
 
 class TurnBudget {
  public:
-  // 0 means no limit.
   explicit TurnBudget(uint64_t work_per_turn = kWorkPerTurn)
-      : share_(work_per_turn == 0
-                   ? UINT64_MAX
-                   : std::max<uint64_t>(work_per_turn / kJobs, 1)) {}
-  static TurnBudget Unlimited() { return TurnBudget(0); }
+      : share_(std::max<uint64_t>(work_per_turn / kJobs, 1)) {}
+  static TurnBudget Unlimited() {
+    TurnBudget budget;
+    budget.share_ = UINT64_MAX;
+    return budget;
+  }
 
   // The most that one job gets.
   uint64_t share() const { return share_; }

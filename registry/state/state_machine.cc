@@ -400,7 +400,8 @@ CommandReply StateMachine::Decide(const Context& at, UpdateValue&& operation) {
 CommandReply StateMachine::Decide(const Context& at, EndProcess&& operation) {
   Session& session = sessions_.at(at.session);
   LeaveQueues(session, operation.process);
-  if (session.HoldsMoreThan(operation.process, process_names_max_)) {
+  if (!legacy_scheduling() &&
+      session.HoldsMoreThan(operation.process, process_names_max_)) {
     return Removed(at.index,
                    RemoveLargeProcess({at.session, operation.process}));
   }

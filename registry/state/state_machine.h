@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "raft/base/behavior.h"
 #include "raft/base/fields.h"
 #include "raft/base/version.h"
 #include "raft/io/message.h"
@@ -95,9 +96,9 @@ class StateMachine : private StateTables {
   static uint64_t ProcessNamesMax(const TurnBudget& budget) {
     return budget.share() / WorkOf(16, 0);
   }
-  // See Limits::legacy_scheduling. Processes are then freed at once, sessions
-  // are freed in order and without holds(), and memory() omits text_bytes().
-  void UseLegacyScheduling() { process_names_max_ = UINT64_MAX; }
+  // Without Behavior::budgets_turns, processes are freed at once, sessions are
+  // freed in order and without holds(), and memory() omits text_bytes().
+  void set_behavior(raft::Behavior behavior) { behavior_ = behavior; }
   // The work of all entries and all freeing so far, as TurnBudget counts it.
   uint64_t work() const { return work_; }
   // The session and the operation of the last command.
@@ -304,7 +305,7 @@ class StateMachine : private StateTables {
     raft::Index at;
   };
 
-  bool legacy_scheduling() const { return process_names_max_ == UINT64_MAX; }
+  bool legacy_scheduling() const { return !behavior_.budgets_turns(); }
   // Everything except registrations, records, receipts and messages.
   StateDigest DigestOfTheRest() const;
   StateUpdate Update() {
@@ -502,6 +503,7 @@ class StateMachine : private StateTables {
   raft::Version version_ = raft::kFirstVersion;
   std::deque<End> freeing_;  // in the order of the ends
   uint64_t process_names_max_ = ProcessNamesMax(TurnBudget());
+  raft::Behavior behavior_;
   uint64_t work_ = 0;
   WorkCause last_command_;
   uint64_t text_bytes_ = 0;  // of kept replies, queue positions and metadata

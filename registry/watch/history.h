@@ -58,7 +58,7 @@ class ChangeListener {
 // revision that created it. A copy is independent of the original.
 class History {
  public:
-  // With Limits::legacy_scheduling, all registries share one sequence of
+  // With `legacy_scheduling`, all registries share one sequence of
   // changes and its limits, and no gaps are reported.
   explicit History(uint64_t changes_max, uint64_t drops_max = kRegistriesMax,
                    uint64_t bytes_max = kHistoryBytes,

@@ -1,5 +1,5 @@
-// Only replays of releases before 1.5 run this code, so its behavior must never
-// change. See Limits::legacy_scheduling.
+// This code only imitates releases before 1.5, so its behavior must never
+// change. See Behavior::budgets_turns.
 #include <algorithm>
 #include <utility>
 #include <vector>

@@ -40,7 +40,7 @@ struct Watcher {
 // of the original.
 class Watchers final : public ChangeListener {
  public:
-  // With Limits::legacy_scheduling, watchers are woken at once, and wait in one
+  // With `legacy_scheduling`, watchers are woken at once, and wait in one
   // queue.
   explicit Watchers(bool legacy_scheduling = false,
                     size_t batch_items = SIZE_MAX)

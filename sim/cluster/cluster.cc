@@ -54,6 +54,10 @@ Cluster::Cluster(const ClusterOptions& options, Scheduler* scheduler,
     if (options_.old_release && !node.outsider) {
       node.versions = options_.old_versions;
     }
+    if (const size_t named = options_.releases.size(); named > 0) {
+      node.behavior =
+          raft::Behavior(options_.releases[std::min<size_t>(i, named - 1)]);
+    }
     node.ports =
         std::make_unique<Ports>(network_->transport(process), &node.queue);
     if (options_.cut.node == i && options_.cut.at > 0) {
@@ -118,6 +122,7 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
     options.handshake = raft::Millis(500);
   }
   options.versions = nodes_[node]->versions;
+  options.behavior = nodes_[node]->behavior;
   options.founding_wait = founding_wait_;
   if (life_of_) options.life = life_of_(node);
   // An enrolling clone claims the address of its original.

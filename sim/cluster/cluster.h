@@ -47,6 +47,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/fields.h"
 #include "registry/replica/replica.h"
 #include "sim/checkers/cluster_checker.h"
@@ -120,6 +121,7 @@ struct ClusterOptions {
   bool distant = false;              // the nodes are far apart
   bool lead_after_snapshot = false;  // see WorldConfig
   bool meters = false;               // for `registryctl top`
+  std::vector<raft::Release> releases;  // see WorldConfig
 
   uint32_t copies() const {
     return rejoin.has_value() || grows ? kNoCopy + 1 : nodes;

@@ -172,6 +172,7 @@ struct Cluster::Node {
   uint64_t restart = 0;  // number of the restart that counts
   int64_t slowness = 100;
   raft::Versions versions = raft::kNewestVersions;  // of its release
+  raft::Behavior behavior;
   raft::Version allowed;  // the newest, in this life or an earlier one
   std::optional<StrangeDisk> stranger;  // it runs on this, for good
   bool wrong_directory = false;         // its next boot finds another node's

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/fields.h"
 #include "registry/client/client.h"
 #include "sim/disk/sim_disk_queue.h"
@@ -37,6 +38,9 @@ struct WorldConfig {
   bool old_release = false;   // the cluster begins as one of the release before
   uint32_t old_version = 0;   // what that release understands; 0: the usual
   bool unfounded = false;     // it begins with blank disks
+  // The releases that n1, n2 and so on imitate at first. The last entry also
+  // applies to the remaining nodes. Empty: all run the current release.
+  std::vector<raft::Release> releases;
   uint32_t clients = 6;
   int64_t length_us = 10'000'000;
   int64_t heartbeat_us = 50'000;
@@ -89,7 +93,7 @@ struct WorldConfig {
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
-                    clients, length_us, heartbeat_us, election_us,
+                    releases, clients, length_us, heartbeat_us, election_us,
                     segment_bytes, disk, links, distance, call_deadline_us,
                     answer_us, lease_us, watch_us, still_from_us, caught_up_us,
                     degraded_sync_us, bounds, cut, watches, accounts,

@@ -98,6 +98,9 @@ std::string WhyInvalid(const WorldConfig& config) {
     return "heartbeat, election, call_deadline and length must be positive";
   }
   if (config.distance.round_trip_us < 0) return "round_trip is negative";
+  if (config.releases.size() > config.nodes) {
+    return "`releases` has more entries than there are nodes";
+  }
   if (config.old_version > raft::kNewestVersion.value()) {
     return "old_version is unknown";
   }

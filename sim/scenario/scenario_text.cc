@@ -57,6 +57,8 @@ template <>
 struct WordForm<OperationClass>
     : EnumForm<OperationClass, kOperationClassList> {};
 template <>
+struct WordForm<raft::Release> : EnumForm<raft::Release, raft::kReleases> {};
+template <>
 struct WordForm<DamageKind> : EnumForm<DamageKind, kDamageKinds> {};
 template <>
 struct WordForm<SimDisk::Loss> : EnumForm<SimDisk::Loss, kLosses> {};
@@ -522,6 +524,7 @@ absl::Status ReadStatement(const std::vector<Word>& words, Reading* reading) {
     std::vector<Word> fields = line.Rest();
     status = ExpandPercentages(reading->has_units, &fields);
     if (!status.ok()) return status;
+    ReplaceFormerLimits(&fields);
     FieldReader reader(std::move(fields));
     reader.Read(&scenario.config);
     return reader.Finish();

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "raft/base/behavior.h"
 #include "sim/faults/fault_plan.h"
 #include "sim/scenario/scenario_checks.h"
 #include "sim/scenario/time_text.h"
@@ -277,6 +278,31 @@ absl::Status ExpandPercentages(bool has_units, std::vector<Word>* fields) {
     }
   }
   return absl::OkStatus();
+}
+
+void ReplaceFormerLimits(std::vector<Word>* fields) {
+  std::optional<raft::Release> oldest;
+  std::erase_if(*fields, [&oldest](const Word& word) {
+    std::string_view name = word.name;
+    if (name.ends_with("_us")) name.remove_suffix(3);
+    const bool removed = IsOneOf(
+        name, {"bounds.node.holder_wait", "bounds.node.snapshot_attempts",
+               "bounds.node.attach_kinds"});
+    int64_t value = 0;
+    if (!ReadTime(word.text, &value) || value != 0) return removed;
+    if (name == "bounds.node.work_per_turn") {
+      oldest = raft::Release::k1_4;
+    } else if (removed || IsOneOf(name, {"bounds.raft.read_fallback",
+                                         "bounds.node.frame_progress_bytes"})) {
+      oldest = oldest.value_or(raft::Release::k1_5);
+    } else {
+      return false;
+    }
+    return true;
+  });
+  if (oldest.has_value() && FindField(*fields, "releases") == nullptr) {
+    fields->push_back({"releases", ToString(*oldest)});
+  }
 }
 
 bool IsEssentialField(std::string_view name) {

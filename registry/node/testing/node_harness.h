@@ -28,8 +28,10 @@ class NodeHarness {
  public:
   // Without `versions` the cluster stays at the first one.
   explicit NodeHarness(size_t size, const Limits& limits = {},
-                       raft::Versions versions = {}) {
+                       raft::Versions versions = {},
+                       raft::Behavior behavior = {}) {
     NodeConfig& config = config_;
+    config.raft.behavior = behavior;
     config.raft.versions = versions;
     config.limits = limits;
     config.cluster = raft::ClusterId(77);
