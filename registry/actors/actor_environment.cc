@@ -24,12 +24,6 @@ void ActorEnvironment::Answer(const CallTicket& ticket, CallOutcome outcome,
   Emit(AnswerMessage{ticket, outcome, std::move(text)});
 }
 
-raft::Duration RetryDelay(uint32_t failures, raft::Duration limit) {
-  if (failures <= 1) return raft::Duration(0);
-  return std::min(limit,
-                  raft::Millis(int64_t{1} << std::min(failures - 1, 20u)));
-}
-
 const ReadReply* LookupReplyIn(const CallResult& result) {
   const Error error = ErrorOf(result);
   if (error != Error::kOk && error != Error::kNotFound) return nullptr;

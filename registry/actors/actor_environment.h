@@ -55,10 +55,6 @@ struct ActorEnvironment {
   std::vector<AnswerMessage> own_answers;  // to kOwnConnection
 };
 
-// The pause after a number of consecutive failures: none after the first, and
-// then 2 ms, doubling up to `limit`.
-raft::Duration RetryDelay(uint32_t failures, raft::Duration limit);
-
 // Returns the response if it says who holds the name, or that nobody does.
 const ReadReply* LookupReplyIn(const CallResult& result);
 

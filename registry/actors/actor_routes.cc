@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "registry/actors/actor_calls.h"
 #include "registry/actors/undo_holder.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 namespace {
@@ -14,7 +15,7 @@ constexpr raft::Duration kHostListLifetime = raft::Millis(1'000);
 // Applies instead when the list has proved to be wrong or useless.
 constexpr raft::Duration kDoubtedListLifetime = raft::Millis(50);
 constexpr raft::Duration kRereadInterval = raft::Millis(5'000);
-constexpr raft::Duration kRelocateDelayMax = raft::Millis(200);
+constexpr Backoff kRelocateDelay{raft::Millis(2), raft::Millis(200)};
 // A host whose session was just replaced has no address for a moment. So many
 // lookups take about half a second.
 constexpr uint8_t kLookupsWithoutAddress = 9;
@@ -108,7 +109,7 @@ void ActorCalls::Relocate(RouteId id, Route* route, Env* env) {
   LeaveHost(id, route);
   route->phase = Phase::kLookingUp;
   route->tried.clear();
-  const raft::Duration delay = RetryDelay(++route->failures, kRelocateDelayMax);
+  const raft::Duration delay = kRelocateDelay.AfterFreeRetry(++route->failures);
   if (delay == raft::Duration(0)) return to_look_up_.push_back(id);
   pauses_.emplace(env->now + delay, id.value());
 }
@@ -210,7 +211,7 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   if (route->waiting.empty()) return EraseRoute(id);
   // Hosts are often killed together, and the next death would be final.
   if (excused && env->options.host_crashes_max == 1) {
-    pauses_.emplace(env->now + kRelocateDelayMax, id.value());
+    pauses_.emplace(env->now + kRelocateDelay.longest, id.value());
     return;
   }
   if (reply->registrations.empty()) return ChooseHost(id, route, env);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/client/backoff.h"
+
 namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kMonitorDialTimeout = raft::Millis(2'000);
-constexpr raft::Duration kMonitorDelayMax = raft::Millis(1'000);
+constexpr Backoff kMonitorDelay{raft::Millis(2), raft::Millis(1'000)};
 
 }  // namespace
 
@@ -52,7 +54,7 @@ void Eviction::OnLink(const HostClosed& event, ActorEnvironment* env) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.linked = false;
-  if (env->now - peer.dialed >= kMonitorDelayMax) peer.failures = 0;
+  if (env->now - peer.dialed >= kMonitorDelay.longest) peer.failures = 0;
   OnFailure(&peer, event.refused, env);
 }
 
@@ -64,7 +66,7 @@ void Eviction::OnFailure(Peer* peer, bool absent, ActorEnvironment* env) {
                kHostSession, EndSession{peer->session},
                env->now + env->options.lease);
   } else {
-    peer->due = env->now + RetryDelay(++peer->failures, kMonitorDelayMax);
+    peer->due = env->now + kMonitorDelay.AfterFreeRetry(++peer->failures);
   }
 }
 
@@ -75,7 +77,7 @@ void Eviction::OnResponse(const ClusterResponse& response,
   if (error != Error::kUnavailable && error != Error::kOutcomeUnknown) return;
   for (auto& [address, peer] : peers_) {
     if (peer.session.value() == response.tag.id && !peer.linked) {
-      peer.due = env->now + kMonitorDelayMax;
+      peer.due = env->now + kMonitorDelay.longest;
     }
   }
 }

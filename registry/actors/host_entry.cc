@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/actors/host_list.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 
@@ -101,7 +102,8 @@ void HostEntry::OnResponse(const CallResult& result, ActorEnvironment* env) {
       std::exchange(pending_, std::nullopt).value_or(Step::kRemove), result);
   if (why.error == Error::kOk) return;
   // A new cluster reaches its version moments after it has started.
-  retry_at_ = env->now + RetryDelay(5 + ++failures_, raft::Millis(1'000));
+  constexpr Backoff kDelay{raft::Millis(32), raft::Millis(1'000)};
+  retry_at_ = env->now + kDelay.Doubled(failures_++);
   trouble_ = std::move(why);
 }
 

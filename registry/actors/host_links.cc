@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/client/backoff.h"
+
 namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kLinkScanInterval = raft::Millis(100);
-constexpr raft::Duration kRedialDelayMax = raft::Millis(500);
+constexpr Backoff kRedialDelay{raft::Millis(2), raft::Millis(500)};
 constexpr int64_t kSaturatedUs = 100'000;
 // A failure that is older than this says nothing about the host.
 constexpr raft::Duration kAvoidFor = raft::Millis(3'000);
@@ -47,7 +49,7 @@ void HostLinks::DialOrPing(const std::string& address, Link* link,
   due_ = std::min(due_, env->now + kLinkScanInterval);
   const raft::Duration elapsed = env->now - link->since;
   if (link->state == State::kClosed &&
-      elapsed >= RetryDelay(link->failures, kRedialDelayMax)) {
+      elapsed >= kRedialDelay.AfterFreeRetry(link->failures)) {
     link->state = State::kDialing;
     link->since = env->now;
     env->Emit(SetActorLink{channel_, address, /*open=*/true});

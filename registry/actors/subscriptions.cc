@@ -5,6 +5,7 @@
 
 #include "raft/base/digest.h"
 #include "registry/actors/batch_execution.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 namespace {
@@ -17,15 +18,14 @@ constexpr raft::Duration kPollIntervalMin = raft::Millis(10);
 // take the whole processor.
 constexpr int64_t kPauseUsPerSubscriber = 150;
 constexpr raft::Duration kCrowdPollInterval = raft::Millis(70);
-constexpr raft::Duration kPollBackoffMax = raft::Millis(1'000);
-constexpr uint32_t kPollBackoffSkips = 4;  // the first pause is 16 ms
+constexpr Backoff kPollBackoff{raft::Millis(16), raft::Millis(1'000)};
 // A missing method is awaited for about five minutes. The retries keep a
 // volatile actor on the host that lacks the method, so they must end.
 constexpr uint32_t kMissingMethodRetries = 300;
 // A handler may crash only in its second run, when its poll is parked. After so
 // many such deaths in a row, growing pauses let the hosts restart.
 constexpr uint32_t kExcusedDeathsMax = 3;
-constexpr uint32_t kCrashPauseDoublings = 5;
+constexpr Backoff kCrashPause{raft::Millis(1'000), raft::Millis(32'000)};
 
 }  // namespace
 
@@ -145,9 +145,7 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
     return End(id, std::move(result.done), env);
   }
   topic.crashes = result.crashes;
-  Wait(id, std::move(result.done),
-       RetryDelay(topic.failures + 1 + kPollBackoffSkips, kPollBackoffMax),
-       env);
+  Wait(id, std::move(result.done), kPollBackoff.Doubled(topic.failures), env);
 }
 
 void Subscriptions::Wait(uint64_t id, MessageDone why, raft::Duration pause,
@@ -169,12 +167,10 @@ void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
   topic.crashes = {.excused = deaths};
   if (deaths > std::exchange(topic.paused_for, deaths) &&
       deaths >= kExcusedDeathsMax) {
-    const uint32_t doublings =
-        std::min(deaths - kExcusedDeathsMax, kCrashPauseDoublings);
     return Wait(id,
                 {.error = Error::kUnavailable,
                  .text = "the actor's hosts keep crashing"},
-                raft::Millis(int64_t{1'000} << doublings), env);
+                kCrashPause.Doubled(deaths - kExcusedDeathsMax), env);
   }
   topic.waiting = 0;
   const auto audience = static_cast<int64_t>(topic.subscribers.size());

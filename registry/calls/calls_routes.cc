@@ -5,14 +5,14 @@
 
 #include "raft/base/check.h"
 #include "registry/calls/calls.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 namespace {
 
 // A holder that rejects messages but still has the name is retried after this
 // delay, which doubles with each attempt. A change to the name ends the wait.
-constexpr raft::Duration kFirstWait = raft::Millis(100);
-constexpr uint32_t kLongestWait = 5;  // the maximum number of doublings
+constexpr Backoff kDoubtedWait{raft::Millis(100), raft::Millis(3'200)};
 
 }  // namespace
 
@@ -64,13 +64,12 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
       if (route.waiting.empty()) return;
       route.asking = route.patient = true;
       route.asked = last_order_;
-      effects->push_back(FindHolder{
-          .route = event.route,
-          .registry = route.registry,
-          .key = route.key,
-          .after = reply->revision,
-          .wait = raft::Duration(kFirstWait.value()
-                                 << std::min(route.doubts - 1, kLongestWait))});
+      effects->push_back(
+          FindHolder{.route = event.route,
+                     .registry = route.registry,
+                     .key = route.key,
+                     .after = reply->revision,
+                     .wait = kDoubtedWait.Doubled(route.doubts - 1)});
       return;
     } else {
       if (holder != route.doubted) route.doubts = 0;

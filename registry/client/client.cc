@@ -50,17 +50,17 @@ Client::Client(ClientOptions options, raft::Time now)
   CHECK_GT(options_.dial_timeout.value(), 0);
   CHECK_GE(options_.session_ttl.value(), 0);
   CHECK_GT(options_.keep_alives, 0u);
-  lanes_.push_back(LaneState{.route = MakeRoute(options_, 0),
-                             .window = options_.in_flight_max});
-  lanes_.push_back(LaneState{.route = MakeRoute(options_, 1),
-                             .window = options_.in_flight_max});
+  const auto add_lane = [this](Lane role, uint32_t window) {
+    lanes_.push_back({.role = role,
+                      .route = MakeRoute(options_, static_cast<uint64_t>(role)),
+                      .window = window});
+  };
+  add_lane(Lane::kCommand, options_.in_flight_max);
+  add_lane(Lane::kRead, options_.in_flight_max);
   // What waits for changes costs the member nothing, and the link neither.
-  lanes_.push_back(LaneState{
-      .route = MakeRoute(options_, 2),
-      .window = options_.is_program ? options_.in_flight_max : UINT32_MAX});
-  if (options_.is_program) {
-    lanes_.push_back(LaneState{.route = MakeRoute(options_, 3)});
-  }
+  add_lane(Lane::kWatch,
+           options_.is_program ? options_.in_flight_max : UINT32_MAX);
+  if (options_.is_program) add_lane(Lane::kGrace, 0);
   SessionState session{.nonce = options_.nonce,
                        .grace = options_.grace,
                        .ttl = options_.session_ttl,
@@ -119,7 +119,7 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
   lane->last_answer = now_;
   lane->answered = false;
   lane->version = event.version;
-  if (lane == &command_lane()) KeepAliveSoon();
+  if (lane->role == Lane::kCommand) KeepAliveSoon();
   if (IsGraceLane(*lane)) {
     for (const SessionState& session : sessions_) TellGrace(session, effects);
   }
@@ -189,7 +189,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
     OnRefusal(lane, *failure, response.forward_term);
   } else if (!std::holds_alternative<StatusReply>(response.body)) {
     // A follower that serves a read does not end the search for the leader.
-    if (!options_.is_program || lane != &command_lane() ||
+    if (!options_.is_program || lane->role != Lane::kCommand ||
         !lane->leave.has_value() ||
         !std::holds_alternative<ReadReply>(response.body)) {
       lane->route.OnAnswered();
@@ -471,7 +471,7 @@ void Client::Enqueue(CallId id, const Call& call) {
     sessions_[call.session].commands.emplace(
         fresh ? Sequence(UINT64_MAX) : command->sequence, id);
   } else {
-    lanes_[static_cast<size_t>(call.lane)].others.insert(id);
+    LaneAs(call.lane).others.insert(id);
   }
 }
 
@@ -481,7 +481,7 @@ void Client::Dequeue(CallId id, const Call& call) {
     sessions_[call.session].commands.erase(
         {fresh ? Sequence(UINT64_MAX) : command->sequence, id});
   } else {
-    lanes_[static_cast<size_t>(call.lane)].others.erase(id);
+    LaneAs(call.lane).others.erase(id);
   }
 }
 
@@ -525,7 +525,7 @@ void Client::ExpireCalls(ClientEffects* effects) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
     const CallId id = deadlines_.begin()->second;
     Call& call = calls_.at(id);
-    const LaneState& lane = lanes_[static_cast<size_t>(call.lane)];
+    const LaneState& lane = LaneAs(call.lane);
     if (call.extendable && now_ < lane.advancing_until &&
         call.parked_until == raft::Time::Never()) {
       deadlines_.erase(deadlines_.begin());

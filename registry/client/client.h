@@ -103,10 +103,11 @@ class Client {
   }
   // The link of the sessions; 0 while none is open.
   LinkId session_link() const {
-    return lanes_[0].route.Ready(now_) ? lanes_[0].route.link() : LinkId();
+    const ClientRoute& route = command_lane().route;
+    return route.Ready(now_) ? route.link() : LinkId();
   }
   // The link of a program's lists and views.
-  LinkId list_link() const { return lanes_[2].route.link(); }
+  LinkId list_link() const { return LaneAs(Lane::kWatch).route.link(); }
   // The link that SendReport would use; 0 while there is none.
   LinkId report_link() const;
   // The last failure that was met, in the words of the failures' details; may
@@ -125,7 +126,7 @@ class Client {
   // Its questions share the second, and lists, whose pages would stand before
   // the turn of a lock, go over the third. A program has a fourth lane, which
   // no call takes: see client_grace.cc.
-  enum class Lane : uint8_t { kCommand = 0, kRead = 1, kWatch = 2 };
+  enum class Lane : uint8_t { kCommand, kRead, kWatch, kGrace };
 
   using Body =
       std::variant<Command, ReadRequest, StatusRequest, TransferRequest,
@@ -184,6 +185,7 @@ class Client {
   // One link at a time, what is outstanding on it, and what waits for it.
   // Request ids rise, so the first outstanding one is the oldest.
   struct LaneState {
+    Lane role;
     ClientRoute route;
     absl::btree_map<uint64_t, Outstanding> outstanding;
     // Of a program: when each of them should have its answer. One that the
@@ -249,6 +251,7 @@ class Client {
   void OnEvent(const LinkClosed& event, ClientEffects* effects);
   void OnEvent(ResponseReceived&& event, ClientEffects* effects);
   void OnEvent(const BytesArrived& event, ClientEffects* effects);
+  void OnEvent(const SlowCallAdvanced& event, ClientEffects* effects);
   void OnEvent(StartCall&& event, ClientEffects* effects);
   void OnEvent(const CloseClient& event, ClientEffects* effects);
   void OnEvent(const WantSession& event, ClientEffects* effects);
@@ -284,7 +287,6 @@ class Client {
   void MeasureLink(LaneState* lane, const Outstanding& attempt,
                    const ClientResponse& response);
   void MeasureRoundTrip(const Outstanding& attempt);
-  raft::Duration StallLimit() const;
   void Dial(LaneState* lane, ClientEffects* effects);
   // Whether the cluster, or this release of its leader, is too old for the
   // call, or the account has used up its requests for now.
@@ -312,7 +314,7 @@ class Client {
   const CallId* NextToSend(const LaneState& lane) const;
   Lane LaneFor(const Body& body) const;
   bool IsTooOldFor(const LaneState& lane, CallId id) const;
-  void MoveToThird(CallId id);
+  void MoveToWatchLane(CallId id);
   void Send(LaneState* lane, CallId id, ClientEffects* effects);
   void Emit(LaneState* lane, Asker asker, decltype(ClientRequest::body) body,
             ClientEffects* effects);
@@ -325,7 +327,13 @@ class Client {
   raft::Time SilenceLimit(const LaneState& lane) const;
   raft::Time IdleUntil(const LaneState& lane) const;
   LaneState* LaneOf(LinkId link);
-  LaneState& command_lane() { return lanes_[0]; }
+  // Only a program has Lane::kGrace.
+  LaneState& LaneAs(Lane role) { return lanes_[static_cast<size_t>(role)]; }
+  const LaneState& LaneAs(Lane role) const {
+    return lanes_[static_cast<size_t>(role)];
+  }
+  LaneState& command_lane() { return LaneAs(Lane::kCommand); }
+  const LaneState& command_lane() const { return LaneAs(Lane::kCommand); }
   size_t waiting() const;
 
   // client_detour.cc: requests through a follower.
@@ -367,7 +375,9 @@ class Client {
   bool IsEndOfOwnSession(const Call& call) const;
 
   // client_grace.cc: the link whose end tells the leader of a program's death.
-  bool IsGraceLane(const LaneState& lane) const;
+  static bool IsGraceLane(const LaneState& lane) {
+    return lane.role == Lane::kGrace;
+  }
   static bool HasGrace(const SessionState& session);
   bool NeedsGraceLink() const;
   void OnCommandNumbered(Sequence sequence, ClientEffects* effects);

@@ -38,16 +38,12 @@ bool EndsEarly(raft::Duration grace, const ClientOptions& options) {
 
 }  // namespace
 
-bool Client::IsGraceLane(const LaneState& lane) const {
-  return options_.is_program && &lane == &lanes_.back();
-}
-
 bool Client::HasGrace(const SessionState& session) {
   return session.phase == SessionPhase::kOpen && session.grace.has_value();
 }
 
 bool Client::NeedsGraceLink() const {
-  if (lanes_[0].detour.has_value()) return false;
+  if (command_lane().detour.has_value()) return false;
   const auto ends_early = [this](const SessionState& session) {
     return HasGrace(session) && EndsEarly(*session.grace, options_);
   };
@@ -56,12 +52,12 @@ bool Client::NeedsGraceLink() const {
   };
   return options_.is_program && std::ranges::any_of(sessions_, ends_early) &&
          (std::ranges::any_of(sessions_, is_busy) ||
-          !lanes_.back().route.address().empty());
+          !LaneAs(Lane::kGrace).route.address().empty());
 }
 
 void Client::OnCommandNumbered(Sequence sequence, ClientEffects* effects) {
   if (sequence == kBusyFromCommand && NeedsGraceLink() &&
-      lanes_.back().route.link() == LinkId()) {
+      LaneAs(Lane::kGrace).route.link() == LinkId()) {
     KeepAliveSoon();
     PumpSessions(effects);
   }
@@ -73,7 +69,7 @@ void Client::OnCommandNumbered(Sequence sequence, ClientEffects* effects) {
 void Client::TendGraceLink(const SessionState& renewed, raft::Time sent,
                            ClientEffects* effects) {
   if (!options_.is_program) return;
-  LaneState& lane = lanes_.back();
+  LaneState& lane = LaneAs(Lane::kGrace);
   const raft::Duration patience(KeepAliveInterval(renewed).value() / 2);
   const bool silent = !lane.outstanding.empty() &&
                       lane.outstanding.begin()->second.sent + patience <= sent;
@@ -94,7 +90,7 @@ void Client::TendGraceLink(const SessionState& renewed, raft::Time sent,
 }
 
 void Client::DialGraceLink(const std::string& address, ClientEffects* effects) {
-  ClientRoute& route = lanes_.back().route;
+  ClientRoute& route = LaneAs(Lane::kGrace).route;
   route.OnHint(now_, address);
   if (auto dial = route.Dial(now_, last_link_ + 1)) {
     ++last_link_;
@@ -105,7 +101,7 @@ void Client::DialGraceLink(const std::string& address, ClientEffects* effects) {
 // The attempt names no session, because its fate does not concern the lease.
 void Client::TellGrace(const SessionState& session, ClientEffects* effects) {
   if (!HasGrace(session) || !EndsEarly(*session.grace, options_)) return;
-  Emit(&lanes_.back(), KeepAliveAttempt{},
+  Emit(&LaneAs(Lane::kGrace), KeepAliveAttempt{},
        KeepAliveRequest{.session = session.id, .grace = session.grace},
        effects);
 }
@@ -117,7 +113,7 @@ void Client::BypassResponses(ClientEffects* effects) {
       command_lane().detour.has_value()) {
     return;
   }
-  LaneState& lane = lanes_.back();
+  LaneState& lane = LaneAs(Lane::kGrace);
   const raft::Duration pause(ShortestLease().value() / 12);
   for (const SessionState& session : sessions_) {
     if (!session.keep_alive_outstanding ||
@@ -146,7 +142,7 @@ void Client::BypassResponses(ClientEffects* effects) {
 void Client::OnGraceResponse(const Outstanding& attempt,
                              const ClientResponse& response,
                              ClientEffects* effects) {
-  LaneState& lane = lanes_.back();
+  LaneState& lane = LaneAs(Lane::kGrace);
   const auto* failure = std::get_if<Failure>(&response.body);
   const auto* reply = std::get_if<KeepAliveReply>(&response.body);
   SessionState* session =
@@ -170,7 +166,7 @@ void Client::OnGraceResponse(const Outstanding& attempt,
 // The leader still watches the broken link, so one that worked is replaced
 // soon. One that never worked waits for the next regular keep-alive.
 void Client::OnGraceLinkClosed() {
-  if (!std::exchange(lanes_.back().answered, false)) return;
+  if (!std::exchange(LaneAs(Lane::kGrace).answered, false)) return;
   for (SessionState& session : sessions_) {
     session.keep_alive_due =
         std::min(session.keep_alive_due, now_ + options_.backoff_min);

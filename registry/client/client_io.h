@@ -92,12 +92,17 @@ struct ResponseReceived {
   RAREGISTRY_FIELDS(link, response)
 };
 // Part of a large response has arrived.
-// Without a link, a transfer to or from another program has advanced slowly.
 struct BytesArrived {
   static constexpr std::string_view kName = "BytesArrived";
   LinkId link;
   bool operator==(const BytesArrived&) const = default;
   RAREGISTRY_FIELDS(link)
+};
+// A transfer to or from another program has advanced, but slowly.
+struct SlowCallAdvanced {
+  static constexpr std::string_view kName = "SlowCallAdvanced";
+  bool operator==(const SlowCallAdvanced&) const = default;
+  RAREGISTRY_FIELDS()
 };
 // `deadline`: absolute; without one, ClientOptions::deadline from now.
 // `session`: with which of the client's sessions a command goes.
@@ -148,9 +153,10 @@ struct CloseClient {
   bool operator==(const CloseClient&) const = default;
   RAREGISTRY_FIELDS()
 };
-struct ClientEvent : std::variant<raft::Tick, LinkOpened, LinkClosed,
-                                  ResponseReceived, StartCall, CloseClient,
-                                  WantSession, CancelRead, BytesArrived> {
+struct ClientEvent
+    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
+                   StartCall, CloseClient, WantSession, CancelRead,
+                   BytesArrived, SlowCallAdvanced> {
   RAREGISTRY_DECLARE_VARIANT(ClientEvent);
 };
 

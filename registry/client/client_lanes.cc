@@ -7,17 +7,14 @@
 #include "registry/client/client.h"
 #include "registry/client/holder_pages.h"
 #include "registry/client/in_place.h"
+#include "registry/client/link_silence.h"
 #include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
 namespace {
 
-// How often attempt_timeout may double while no response arrives.
-constexpr uint32_t kPatienceDoublingsMax = 2;
 constexpr raft::Duration kIdle = raft::Millis(10'000);
-// For this long, plus a round trip, commands may queue in the network.
-constexpr raft::Duration kQueueTime = raft::Millis(250);
 
 }  // namespace
 
@@ -77,22 +74,20 @@ bool Client::ForgotSecret(LaneState* lane, const ClientResponse& response) {
   return false;
 }
 
-// On a congested link, TCP pauses for seconds after repeated losses.
-raft::Duration Client::StallLimit() const {
-  return raft::Duration(5 * options_.attempt_timeout.value());
+void Client::OnEvent(const SlowCallAdvanced&, ClientEffects*) {
+  slow_calls_until_ = now_ + StallLimit(options_);
 }
 
 void Client::OnEvent(const BytesArrived& event, ClientEffects* effects) {
-  if (event.link == LinkId()) slow_calls_until_ = now_ + StallLimit();
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
   lane->receiving_since = lane->receiving_since.value_or(now_);
   if (now_ - *lane->receiving_since >= kQueueTime) {
-    congested_until_ = now_ + StallLimit();
+    congested_until_ = now_ + StallLimit(options_);
   }
   lane->last_answer = now_;
-  lane->advancing_until = now_ + StallLimit();
-  if (lane == &command_lane()) BypassResponses(effects);
+  lane->advancing_until = now_ + StallLimit(options_);
+  if (lane->role == Lane::kCommand) BypassResponses(effects);
 }
 
 // A keep-alive waits for the window and for one more command. If that command
@@ -111,7 +106,7 @@ void Client::MeasureLink(LaneState* lane, const Outstanding& attempt,
   const bool advanced = lane->bytes.OnResponse(
       attempt.mark, std::get_if<CommandReply>(&response.body));
   if (measures && advanced && attempt.mark.in_flight >= ByteWindow::kBytesMin) {
-    lane->advancing_until = now_ + StallLimit();
+    lane->advancing_until = now_ + StallLimit(options_);
   }
 }
 
@@ -140,65 +135,42 @@ raft::Time Client::FirstDue(const LaneState& lane) {
 
 raft::Time Client::SilenceLimit(const LaneState& lane) const {
   if (lane.outstanding.empty() || IsGraceLane(lane)) return raft::Time::Never();
-  raft::Duration limit(options_.attempt_timeout.value()
-                       << std::min(lane.silences, kPatienceDoublingsMax));
-  // Round trips this long come from queues, whose length varies widely.
-  if (round_trip_.estimate() >= raft::Duration(2 * kQueueTime.value())) {
-    limit = std::max(limit, raft::Duration(4 * round_trip_.estimate().value()));
-  }
-  // A limit beyond the deadline of a call only delays the next attempt:
-  //   five members, attempt_timeout 0.8 s, two silences before; n5 loses power
-  //   every call waits 3.2 s for n5, and then for the dials to two dead members
-  limit =
-      std::min(limit, std::max(options_.attempt_timeout, options_.deadline));
-  // No byte arrives during an upload. The leader check still finds the
-  // successor of a frozen leader.
-  raft::Duration upload = lane.bytes.UploadTime();
-  if (upload > limit) {
-    upload = std::min(upload, raft::Duration(ShortestLease().value() / 3));
-    limit = std::max(limit, upload);
-  }
   const Outstanding& oldest = lane.outstanding.begin()->second;
-  raft::Time end =
+  const raft::Time since =
       lane.awaited.empty()
-          ? std::max(oldest.sent, lane.last_answer) + oldest.waits + limit
-          : std::max(lane.awaited.begin()->first, lane.last_answer) + limit;
-  // All connections of the program share the congested path.
+          ? std::max(oldest.sent, lane.last_answer) + oldest.waits
+          : std::max(lane.awaited.begin()->first, lane.last_answer);
+  LinkSilence silence(options_, since, lane.silences);
+  silence.AllowRoundTrip(round_trip_.estimate());
+  if (const raft::Duration upload = lane.bytes.UploadTime();
+      upload > options_.attempt_timeout) {
+    silence.AllowUpload(upload, ShortestLease());
+  }
   // A slow call may be the other program's fault, so it excuses only the link
   // on which the leader check detects a frozen node.
-  const raft::Time excused = std::max(
-      congested_until_, &lane == lanes_.data() ? slow_calls_until_ : end);
-  end = std::max(end, std::min(excused, end + StallLimit()));
-  // A message between members can be lost while later messages arrive. Its
-  // request would otherwise occupy the window forever.
-  if (lane.detour.has_value()) {
-    end = std::min(end, FirstDue(lane) + std::max({options_.attempt_timeout,
-                                                   options_.deadline, upload}));
-  }
-  if (&lane != &lanes_[0]) return end;
-  // If no other member responds either, other programs may be filling the path,
-  // and a new connection would need several slow round trips. So keep-alives
-  // get their whole interval.
+  const bool has_sessions = lane.role == Lane::kCommand;
+  silence.AllowCongestion(has_sessions
+                              ? std::max(congested_until_, slow_calls_until_)
+                              : congested_until_);
+  if (lane.detour.has_value()) silence.LimitDetour(FirstDue(lane));
+  if (!has_sessions) return silence.deadline();
   if (!lane.detour.has_value() && check_.IsUnanswered(LeaderLink()) &&
       std::ranges::any_of(sessions_, &SessionState::keep_alive_outstanding)) {
-    end = end + StallLimit();
+    silence.AllowAllSilent();
   }
-  // A dead link must not cost the session. Keep-alives alone are so urgent:
-  // they wait for no disk. A command may take longer than a third of a short
-  // lease, and would not be done sooner by sending it to one member after
-  // another.
   for (const SessionState& session : sessions_) {
     if (!session.keep_alive_outstanding) continue;
-    end = std::min(end, std::max(session.keep_alive_sent, lane.last_answer) +
-                            KeepAliveInterval(session));
+    silence.LimitForKeepAlive(
+        std::max(session.keep_alive_sent, lane.last_answer) +
+        KeepAliveInterval(session));
   }
-  return end;
+  return silence.deadline();
 }
 
 // A program lists seldom: that link closes when it is not used.
 raft::Time Client::IdleUntil(const LaneState& lane) const {
-  if (!options_.is_program || &lane != &lanes_[2] || !lane.route.Ready(now_) ||
-      Wanted(lane)) {
+  if (!options_.is_program || lane.role != Lane::kWatch ||
+      !lane.route.Ready(now_) || Wanted(lane)) {
     return raft::Time::Never();
   }
   return lane.last_answer + kIdle;
@@ -274,7 +246,7 @@ void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
 
 bool Client::Wanted(const LaneState& lane) const {
   if (!lane.others.empty() || !lane.outstanding.empty()) return true;
-  if (&lane != &lanes_[0]) return false;
+  if (lane.role != Lane::kCommand) return false;
   return std::ranges::any_of(sessions_, [](const SessionState& session) {
     return !session.commands.empty() ||
            session.phase == SessionPhase::kWanted ||
@@ -284,7 +256,7 @@ bool Client::Wanted(const LaneState& lane) const {
 
 bool Client::HasToSend(const LaneState& lane) const {
   if (!lane.others.empty()) return true;
-  if (&lane != &lanes_[0]) return false;
+  if (lane.role != Lane::kCommand) return false;
   return std::ranges::any_of(sessions_, [this](const SessionState& session) {
     return !session.commands.empty() ||
            session.phase == SessionPhase::kWanted ||
@@ -299,8 +271,8 @@ void Client::Pump(ClientEffects* effects) {
     // Otherwise each keep-alive on a new link would be denied immediately, and
     // the next command would wait for another link each time.
     if (lane.stale &&
-        (&lane == &lanes_[0] ? lane.outstanding.size() == lane.patient
-                             : lane.outstanding.empty()) &&
+        (lane.role == Lane::kCommand ? lane.outstanding.size() == lane.patient
+                                     : lane.outstanding.empty()) &&
         !lane.leave.has_value() && (lane.known || now_ >= lane.once_until) &&
         HasToSend(lane)) {
       lane.once_until = now_ + KeepAliveInterval(sessions_[0]);
@@ -314,7 +286,7 @@ void Client::Pump(ClientEffects* effects) {
     const bool dials = !lane.route.Ready(now_) && Wanted(lane);
     if (dials || lane.route.has_spares()) Dial(&lane, effects);
     if (!lane.route.Ready(now_) || lane.leave.has_value()) continue;
-    if (&lane == &lanes_[0]) PumpSessions(effects);
+    if (lane.role == Lane::kCommand) PumpSessions(effects);
     PumpCalls(&lane, effects);
   }
   AskForMembers(effects);
@@ -326,9 +298,9 @@ void Client::Dial(LaneState* lane, ClientEffects* effects) {
   }
   if (!Wanted(*lane)) return;
   // The leader serves lookups without forwarding a request to another member.
-  if (options_.is_program && lane == &lanes_[1] &&
-      lanes_[0].route.Ready(now_)) {
-    lane->route.Prefer(lanes_[0].route.address());
+  if (options_.is_program && lane->role == Lane::kRead &&
+      command_lane().route.Ready(now_)) {
+    lane->route.Prefer(command_lane().route.address());
   }
   if (auto dial = lane->route.Dial(now_, last_link_ + 1)) {
     ++last_link_;
@@ -358,8 +330,8 @@ void Client::NarrowWindow(LaneState* lane) const {
 // keeps so many from filling a slow link. On a detour, a keep-alive could not
 // bypass their responses.
 uint32_t Client::WindowMax(const LaneState& lane) const {
-  const bool commands =
-      options_.is_program && &lane == lanes_.data() && !lane.detour.has_value();
+  const bool commands = options_.is_program && lane.role == Lane::kCommand &&
+                        !lane.detour.has_value();
   const uint32_t factor = std::max(pipeline(), commands ? 8U : 1U);
   return std::min<uint32_t>(options_.in_flight_max * factor, kReplyWindow - 1);
 }
@@ -380,13 +352,13 @@ void Client::PumpCalls(LaneState* lane, ClientEffects* effects) {
     }
     if (!IsTooOldFor(*lane, *next)) {
       Send(lane, *next, effects);
-    } else if (lane == &lanes_[0]) {
+    } else if (lane->role == Lane::kCommand) {
       // A read on this lane must not drive the commands away.
       GiveUp(*next, Error::kUnavailable,
              lane->route.address() + " runs a release that is too old for this",
              effects);
-    } else if (options_.is_program && lane == &lanes_[1]) {
-      MoveToThird(*next);
+    } else if (options_.is_program && lane->role == Lane::kRead) {
+      MoveToWatchLane(*next);
     } else {
       trouble_ =
           lane->route.address() + " runs a release that is too old for this";
@@ -434,7 +406,7 @@ bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
   return (history ? kHistorySince : VersionOf(read->operation)) > lane.version;
 }
 
-// On the third lane, a request can move from member to member without taking
+// On the watch lane, a request can move from member to member without taking
 // other requests along. Otherwise:
 //   1. All members run release 1.0, and a program waits for a registration to
 //      end.
@@ -442,7 +414,7 @@ bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
 //      again.
 //   3. The program's lookups share that link, and never get a response.
 // (simulate --world=names --seed=9435439 --profile=process, at 85a4dc7)
-void Client::MoveToThird(CallId id) {
+void Client::MoveToWatchLane(CallId id) {
   Call& call = calls_.at(id);
   Dequeue(id, call);
   call.lane = Lane::kWatch;
@@ -454,7 +426,7 @@ void Client::MoveToThird(CallId id) {
 const CallId* Client::NextToSend(const LaneState& lane) const {
   const CallId* next = nullptr;
   if (!lane.others.empty()) next = &*lane.others.begin();
-  if (&lane != &lanes_[0] || !lane.bytes.open()) return next;
+  if (lane.role != Lane::kCommand || !lane.bytes.open()) return next;
   for (const SessionState& session : sessions_) {
     if (session.commands.empty()) continue;
     const auto& [sequence, id] = *session.commands.begin();
@@ -511,7 +483,7 @@ void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
     if (command->sequence != Sequence()) return;
     return GiveUp(event.call, Error::kUnavailable, "", effects);
   }
-  const LaneState& lane = lanes_[static_cast<size_t>(call.lane)];
+  const LaneState& lane = LaneAs(call.lane);
   ReadRequest read = std::get<ReadRequest>(call.body);
   auto* changes = std::get_if<Changes>(&read.operation);
   if (changes != nullptr && changes->wait > raft::Duration(0) &&

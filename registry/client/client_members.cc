@@ -93,7 +93,7 @@ bool Client::AllAreForeign(LaneState* lane) {
 
 // A host's watch of its peers keeps this lane dialing, also without a leader.
 LinkId Client::report_link() const {
-  const LaneState& lane = lanes_[static_cast<size_t>(Lane::kRead)];
+  const LaneState& lane = LaneAs(Lane::kRead);
   return lane.route.Ready(now_) && !lane.leave.has_value() && !lane.stale
              ? lane.route.link()
              : LinkId();
@@ -120,7 +120,8 @@ void Client::AskForMembers(ClientEffects* effects) {
     members_due_ = NeedsMembersAtOnce(options_) ? now_ : now_ + kMembersFirst;
   }
   if (MembersDue() > now_) return;
-  for (LaneState* lane : {&lanes_[1], &lanes_[0], &lanes_[2]}) {
+  for (LaneState* lane :
+       {&LaneAs(Lane::kRead), &command_lane(), &LaneAs(Lane::kWatch)}) {
     if (!lane->route.Ready(now_) || lane->leave.has_value()) continue;
     members_asked_ = true;
     members_due_ = now_ + kMembersAgain;
@@ -146,7 +147,7 @@ void Client::OnMembers(const ClientResponse& response) {
 }
 
 LeaderCheck::Leader Client::LeaderLink() const {
-  const LaneState& lane = lanes_[0];
+  const LaneState& lane = command_lane();
   const raft::Time since = lane.outstanding.empty()
                                ? raft::Time::Never()
                                : std::max(lane.last_answer, FirstDue(lane));

@@ -43,7 +43,7 @@ struct ClientOptions {
   // the response. The timeout does not grow beyond `deadline`, if that is
   // longer than this value. While a keep-alive is outstanding, the timeout is
   // at most TTL / keep_alives, so that a dead link does not cost the session.
-  // Slow transfers and a congested path extend it; see Client::SilenceLimit.
+  // Slow transfers and a congested path extend it; see LinkSilence.
   raft::Duration attempt_timeout = raft::Millis(1000);
   // The client gives up a dial that takes longer than this, or than a sixth of
   // the TTL. It waits longer once the dials to all members have timed out.

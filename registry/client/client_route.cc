@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 namespace {
@@ -92,10 +93,10 @@ std::optional<OpenLink> ClientRoute::Dial(raft::Time now, LinkId link) {
   link_ = link;
   dialed_at_ = now;
   // A TLS handshake with a distant member can outlast the usual timeout.
-  const int64_t usual = options_.dial_timeout.value();
-  const int64_t stretched = std::max(
-      2 * dial_took_.value(), usual << std::min<size_t>(timeouts_ / count, 2));
-  due_ = now + raft::Duration(std::min(stretched, 4 * usual));
+  const Backoff timeout{options_.dial_timeout,
+                        raft::Duration(4 * options_.dial_timeout.value())};
+  due_ = now + std::clamp(raft::Duration(2 * dial_took_.value()),
+                          timeout.Doubled(timeouts_ / count), timeout.longest);
   return OpenLink{link_, address_};
 }
 
@@ -241,8 +242,9 @@ raft::Time ClientRoute::NextDeadline(raft::Time now, bool wanted) const {
 // milliseconds), the wait after the one that found it ready costs a client less
 // than half of the time that has already passed.
 raft::Duration ClientRoute::BackoffCeiling() const {
-  const uint32_t doublings = std::min<uint32_t>(failures_ / 2, 30);
-  return raft::Duration(options_.backoff_min.value() << doublings);
+  // It exceeds backoff_max, so that spare dials become ever rarer.
+  const Backoff backoff{options_.backoff_min, raft::Duration(INT64_MAX / 4)};
+  return backoff.Doubled(std::min<uint32_t>(failures_ / 2, 30));
 }
 
 raft::Duration ClientRoute::NextBackoff() {

@@ -52,7 +52,7 @@ raft::Duration Client::ShortestLease() const {
 }
 
 raft::Time Client::KeepAliveDue(const SessionState& session) const {
-  const LaneState& lane = lanes_[0];
+  const LaneState& lane = command_lane();
   if (session.keep_alive_outstanding || !lane.route.Ready(now_) ||
       lane.leave.has_value()) {
     return raft::Time::Never();  // or something else comes first

@@ -149,7 +149,7 @@ TEST(SlowLinkTest, ASlowCallToAnotherProgramExcusesALateResponse) {
   Hand hand;
   hand.OpenSessionNow();
   hand.Start(1, Get("k"));
-  hand.Step(BytesArrived{});
+  hand.Step(SlowCallAdvanced{});
   hand.RunTo(hand.now + Millis(3'000));
   EXPECT_TRUE(hand.closes.empty());
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/base/digest.h"
+#include "registry/client/backoff.h"
 
 namespace raregistry::registry {
 namespace {
@@ -14,8 +15,7 @@ namespace {
 constexpr uint64_t kConflictsPerPause = 4;
 // The bound of the first pause, which doubles. The last bound is low, because
 // a caller that sleeps for long loses to every new one.
-constexpr raft::Duration kFirstBackoff = raft::Millis(4);
-constexpr uint64_t kBackoffDoublingsMax = 4;
+constexpr Backoff kConflictPause{raft::Millis(4), raft::Millis(64)};
 
 }  // namespace
 
@@ -69,8 +69,9 @@ AtomicUpdate::Next AtomicUpdate::OnResult(CallResult result, raft::Time now) {
   }
   // The write was not applied and never will be. The client opens another
   // session.
-  if (error == Error::kSessionExpired && now + kFirstBackoff < deadline_) {
-    return Read(now + kFirstBackoff);
+  if (error == Error::kSessionExpired &&
+      now + kConflictPause.first < deadline_) {
+    return Read(now + kConflictPause.first);
   }
   return Done{std::move(result)};
 }
@@ -80,9 +81,8 @@ AtomicUpdate::Next AtomicUpdate::OnConflict(const Registration& current,
   ++conflicts_;
   write_took_ = now - written_at_;
   if (conflicts_ % kConflictsPerPause != 0) return ComputeFrom(current);
-  const uint64_t bound =
-      static_cast<uint64_t>(kFirstBackoff.value())
-      << std::min(conflicts_ / kConflictsPerPause - 1, kBackoffDoublingsMax);
+  const auto bound = static_cast<uint64_t>(
+      kConflictPause.Doubled(conflicts_ / kConflictsPerPause - 1).value());
   const raft::Time resume = now + raft::Duration(static_cast<int64_t>(
                                       raft::Mix(seed_, conflicts_) % bound));
   if (resume + write_took_ >= deadline_) return ComputeFrom(current);

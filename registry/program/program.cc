@@ -103,10 +103,13 @@ void Program::OnEvent(LinkClosed event, ProgramEffects* effects) {
 }
 void Program::OnEvent(BytesArrived event, ProgramEffects* effects) {
   ToClient(event, effects);
-  if (event.link == LinkId() || event.link != client_.list_link()) return;
+  if (event.link != client_.list_link()) return;
   ViewsEffects wanted;
   views_.OnProgress(now_, &wanted);
   OnViews(std::move(wanted), effects);
+}
+void Program::OnEvent(SlowCallAdvanced event, ProgramEffects* effects) {
+  ToClient(event, effects);
 }
 void Program::OnEvent(ResponseReceived&& event, ProgramEffects* effects) {
   ToClient(std::move(event), effects);

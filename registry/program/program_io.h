@@ -162,7 +162,7 @@ struct ProgramEvent
                    EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
                    StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
                    HandlersSeen, CallerCongested, StoreMessage, Subscribe,
-                   Unsubscribe, BytesArrived> {
+                   Unsubscribe, BytesArrived, SlowCallAdvanced> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 

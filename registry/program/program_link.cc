@@ -193,7 +193,7 @@ void ProgramLink::OnRefused(ConnectionId connection) {
 void ProgramLink::OnTurnEnd() {
   bool slow = hosts_.TakeSlowTransfer();
   for (const auto& hosts : actor_hosts_) slow |= hosts->TakeSlowTransfer();
-  if (receiver_.TakeSlowTransfer() || slow) Do(BytesArrived{});
+  if (receiver_.TakeSlowTransfer() || slow) Do(SlowCallAdvanced{});
   members_.OnTurnEnd();
   hosts_.OnTurnEnd();
   for (const auto& hosts : actor_hosts_) hosts->OnTurnEnd();

@@ -109,6 +109,10 @@ ProgramCost ReceivePart(Scene* scene) {
                          scene->own->program().client().list_link()});
 }
 
+ProgramCost AdvanceSlowCall(Scene* scene) {
+  return Only(scene, registry::SlowCallAdvanced{});
+}
+
 ProgramCost WaitForName(Scene* scene) {
   const std::string key = scene->world.NewKey();
   return scene->Measure([&] {
@@ -279,6 +283,7 @@ auto RunOf(const registry::LinkOpened&) { return Reconnect; }
 auto RunOf(const registry::LinkClosed&) { return Reconnect; }
 auto RunOf(const registry::ResponseReceived&) { return LookUp; }
 auto RunOf(const registry::BytesArrived&) { return ReceivePart; }
+auto RunOf(const registry::SlowCallAdvanced&) { return AdvanceSlowCall; }
 auto RunOf(const registry::HostOpened&) { return RedialServer; }
 auto RunOf(const registry::HostClosed&) { return RedialServer; }
 auto RunOf(const registry::MessageAnswered&) { return CallServer; }
